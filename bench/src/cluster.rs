@@ -25,7 +25,7 @@ const IN_SYNC_TIMEOUT: Duration = Duration::from_secs(60);
 ///
 /// Fails if the cluster cannot be started or fails under load.
 pub(super) fn throughput(system: &System, durations: Durations) -> Result<Measurements> {
-    let cluster = Cluster::start(&ClusterOptions::three(system))?;
+    let cluster = Cluster::start(&ClusterOptions::three_nodes(system))?;
     let routes = ready_topic(&cluster)?;
     load::produce_unthrottled(&routes, TOPIC, LARGE, 2, WARM_UP_FACTOR * durations.warm_up)?;
     let cpu = cluster.cpu_seconds()?;
@@ -57,7 +57,7 @@ pub(super) fn latency(
     mb_per_second: f64,
     durations: Durations,
 ) -> Result<Measurements> {
-    let cluster = Cluster::start(&ClusterOptions::three(system))?;
+    let cluster = Cluster::start(&ClusterOptions::three_nodes(system))?;
     let routes = ready_topic(&cluster)?;
     let rate = mb_per_second * 1e6 / PACED.bytes(1);
     let (none, warm_up) = (Duration::ZERO, WARM_UP_FACTOR * durations.warm_up);
@@ -78,7 +78,7 @@ pub(super) fn latency(
 
 /// Creates the topic and produces one record to each partition.
 fn ready_topic(cluster: &Cluster) -> Result<Vec<Route>> {
-    cluster.create(TOPIC, PARTITIONS, &[])?;
+    cluster.create_topic(TOPIC, PARTITIONS, &[])?;
     let state = cluster.topic(TOPIC)?;
     let mut routes = Vec::new();
     for broker in cluster.brokers() {

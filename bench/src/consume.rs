@@ -60,7 +60,7 @@ fn start_filled(system: &System) -> Result<Server> {
     for (topic, shape, records) in
         [("large", LARGE, RECORDS), ("paced", PACED, SINGLE_BATCH_RECORDS)]
     {
-        measure::ready_topic(&mut connection, topic)?;
+        measure::create_ready_topic(&mut connection, topic)?;
         let mut needs_more = true;
         while needs_more {
             let second = Duration::from_secs(1);

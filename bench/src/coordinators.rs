@@ -16,7 +16,7 @@ use barnabas_wire::api::init_producer_id::InitProducerIdRequest;
 use barnabas_wire::api::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 
 use crate::load::{Latencies, PARTITIONS};
-use crate::measure::{Durations, LARGE, PACED, ready_topic, timed, tool};
+use crate::measure::{Durations, LARGE, PACED, create_ready_topic, timed, tool};
 use crate::measurements::{GB, Measurements, as_f64, median, name};
 use crate::server::Server;
 
@@ -60,7 +60,7 @@ const SESSIONS: &[(&str, &str)] = &[
 pub(super) fn transactions(system: &System, durations: Durations) -> Result<Measurements> {
     let server = Server::start(system, &[])?;
     let address = server.bootstrap();
-    ready_topic(&mut Connection::open(&address)?, TOPIC)?;
+    create_ready_topic(&mut Connection::open(&address)?, TOPIC)?;
     commit_repeatedly(&address, durations.warm_up)?;
     let (commits, seconds, cpu) =
         timed(&server, || commit_repeatedly(&address, durations.measure))?;
@@ -113,7 +113,7 @@ pub(super) fn share(system: &System, _: Durations) -> Result<Measurements> {
     let server = Server::start(system, &state_topic_configs)?;
     let address = server.bootstrap();
     let mut connection = Connection::open(&address)?;
-    ready_topic(&mut connection, TOPIC)?;
+    create_ready_topic(&mut connection, TOPIC)?;
     let value = vec![7; LARGE.record_bytes];
     let values = std::iter::repeat_n(value.as_slice(), LARGE.batch_records);
     let batch = kafka::batch(kafka::now_ms(), values);
@@ -163,7 +163,7 @@ fn commit_repeatedly(address: &str, time: Duration) -> Result<Latencies> {
     std::thread::scope(|scope| {
         let work = |number: usize| -> Result<Latencies> {
             let mut producer = Producer::open(address, number)?;
-            let mut commits = Latencies::none()?;
+            let mut commits = Latencies::empty()?;
             let deadline = Instant::now() + time;
             while Instant::now() < deadline {
                 let micros = u64::try_from(producer.transact()?.as_micros()).unwrap_or(u64::MAX);

@@ -147,7 +147,7 @@ impl Latencies {
     /// # Errors
     ///
     /// Fails if the histogram cannot be created.
-    pub(super) fn none() -> Result<Self> {
+    pub(super) fn empty() -> Result<Self> {
         let histogram = Histogram::new_with_bounds(1, LATENCY_MAX_MICROS, 3);
         let histogram = histogram.map_err(|error| Failure::new(format!("{error:?}")))?;
         Ok(Self { histogram, batches: 0 })
@@ -161,7 +161,7 @@ impl Latencies {
     pub(super) fn merge(
         workers: Vec<std::thread::ScopedJoinHandle<'_, Result<Self>>>,
     ) -> Result<Self> {
-        let mut all = Self::none()?;
+        let mut all = Self::empty()?;
         for worker in workers {
             let one = worker.join().map_err(|_| Failure::new("a worker panicked"))??;
             all.batches += one.batches;
@@ -218,7 +218,7 @@ fn produce_to_broker_at_rate(
     let end = count_from + time;
     std::thread::scope(|scope| {
         let reading = scope.spawn(|| -> Result<Latencies> {
-            let Latencies { mut histogram, mut batches } = Latencies::none()?;
+            let Latencies { mut histogram, mut batches } = Latencies::empty()?;
             for at in awaited {
                 expect_acknowledged(&mut reader)
                     .inspect_err(|_| failed.store(true, Ordering::Relaxed))?;

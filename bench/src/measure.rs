@@ -42,7 +42,7 @@ pub(super) fn throughput(system: &System, durations: Durations) -> Result<Measur
     let mut connection = Connection::open(&address)?;
     let mut measurements = Measurements::new();
 
-    ready_topic(&mut connection, "large")?;
+    create_ready_topic(&mut connection, "large")?;
     load::produce_unthrottled(&routes, "large", LARGE, 2, durations.warm_up)?;
     let (batches, seconds, cpu) = timed(&server, || {
         load::produce_unthrottled(&routes, "large", LARGE, 2, durations.measure)
@@ -51,14 +51,14 @@ pub(super) fn throughput(system: &System, durations: Durations) -> Result<Measur
     measurements.insert(name::PRODUCE_CPU, cpu / (bytes / GB));
     measurements.insert(name::PRODUCE_PEAK, bytes / 1e6 / seconds);
 
-    ready_topic(&mut connection, "paced")?;
+    create_ready_topic(&mut connection, "paced")?;
     load::produce_unthrottled(&routes, "paced", PACED, 2, durations.warm_up)?;
     let started_at = Instant::now();
     let batches = load::produce_unthrottled(&routes, "paced", PACED, 2, durations.measure)?;
     let seconds = started_at.elapsed().as_secs_f64();
     measurements.insert(name::PACED_PEAK, PACED.bytes(batches) / 1e6 / seconds);
 
-    ready_topic(&mut connection, "single")?;
+    create_ready_topic(&mut connection, "single")?;
     for (rate, name) in SINGLE_RATES.iter().zip([name::SINGLE_4K_CPU, name::SINGLE_10K_CPU]) {
         load::produce_at_rate(&routes, "single", SINGLE, *rate, durations.warm_up, Duration::ZERO)?;
         let (latencies, _, cpu) = timed(&server, || {
@@ -85,7 +85,7 @@ pub(super) fn latency(
     let server = Server::start(system, &[])?;
     let address = server.bootstrap();
     let routes = load::plaintext_routes(&address);
-    ready_topic(&mut Connection::open(&address)?, "paced")?;
+    create_ready_topic(&mut Connection::open(&address)?, "paced")?;
     let rate = mb_per_second * 1e6 / PACED.bytes(1);
     // A JVM needs its warm-up: three times as long as for throughput.
     let warm_up = 3 * durations.warm_up;
@@ -151,7 +151,7 @@ pub(super) fn restart(system: &System) -> Result<Measurements> {
 pub(super) fn java_tools(system: &System, records: u32) -> Result<Measurements> {
     let server = Server::start(system, &[])?;
     let address = server.bootstrap();
-    ready_topic(&mut Connection::open(&address)?, "java")?;
+    create_ready_topic(&mut Connection::open(&address)?, "java")?;
     let records = records.to_string();
     let produce = |count: &str| {
         tool(
@@ -205,7 +205,7 @@ pub(super) fn tool(name: &str, address: &str, arguments: &[&str]) -> Result<Stri
 }
 
 /// Creates a topic and waits until every partition accepts records.
-pub(super) fn ready_topic(connection: &mut Connection, name: &str) -> Result<()> {
+pub(super) fn create_ready_topic(connection: &mut Connection, name: &str) -> Result<()> {
     connection.create_topic(name, load::PARTITIONS, &[])?;
     for partition in 0..load::PARTITIONS {
         connection.produce(name, partition, one_record())?;

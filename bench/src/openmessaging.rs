@@ -81,7 +81,7 @@ pub(super) fn run(contenders: &[Contender; 2], options: &Options) -> Result<()> 
     let what = "start and warm up both clusters and the client";
     let (clusters, mut client) = step(what, || {
         let start =
-            |contender: &Contender| Cluster::start(&ClusterOptions::three(&contender.system));
+            |contender: &Contender| Cluster::start(&ClusterOptions::three_nodes(&contender.system));
         let clusters = [start(first)?, start(second)?];
         let mut client = Client::start()?;
         let [_, usual, ..] = QUICK_WORKLOADS;
@@ -187,7 +187,7 @@ impl Client {
     ) -> Result<(ClientReport, f64)> {
         self.runs += 1;
         let topic = format!("workload-{}", self.runs);
-        cluster.create_with(&topic, workload.partitions, workload.replicas, &[])?;
+        cluster.create_topic_with_replicas(&topic, workload.partitions, workload.replicas, &[])?;
         let Durations { warm_up, measure } = durations;
         let ms = |time: Duration| time.as_millis();
         writeln!(

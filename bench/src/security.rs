@@ -80,7 +80,7 @@ pub(super) fn acls(system: &System, durations: Durations) -> Result<Measurements
         )
     };
     for listener in [&without, &with] {
-        measure::ready_topic(&mut listener.admin()?, TOPIC)?;
+        measure::create_ready_topic(&mut listener.admin()?, TOPIC)?;
         speed(listener, durations.warm_up)?;
     }
     let mut shares = Vec::new();
@@ -107,7 +107,7 @@ fn measure_throughput(
     let (server, route) = (&listener.server, listener.route());
     let routes = [route.clone()];
     let mut connection = listener.admin()?;
-    measure::ready_topic(&mut connection, TOPIC)?;
+    measure::create_ready_topic(&mut connection, TOPIC)?;
     load::produce_unthrottled(&routes, TOPIC, LARGE, 2, durations.warm_up)?;
     let produce = || load::produce_unthrottled(&routes, TOPIC, LARGE, 2, durations.measure);
     let (batches, seconds, cpu) = measure::timed(server, produce)?;

@@ -192,7 +192,7 @@ pub(crate) fn skip_failed_dir(
 }
 
 /// Returns the stored cluster ID, or `None` if no directory is formatted.
-pub(crate) fn cluster_of(
+pub(crate) fn stored_cluster_id(
     disk: &dyn Disk,
     config: &BrokerConfig,
 ) -> Result<Option<String>, StartError> {

@@ -11,7 +11,7 @@ use dns_lookup::{AddrInfoHints, getaddrinfo};
 const CANONICAL_NAME: i32 = 2;
 
 /// The default advertised host: the FQDN, or the short host name if the FQDN cannot be resolved.
-pub(crate) fn own_name() -> String {
+pub(crate) fn local_hostname() -> String {
     static NAME: LazyLock<String> = LazyLock::new(|| {
         let name = std::fs::read_to_string(Path::new("/proc/sys/kernel/hostname"));
         let name = name.map(|name| name.trim().to_owned()).unwrap_or_default();
@@ -41,7 +41,7 @@ fn canonical_name(name: &str) -> Option<String> {
 /// # Errors
 ///
 /// Fails if the host cannot be resolved or has no address.
-pub(crate) fn address_of(host: &str, port: u16) -> io::Result<SocketAddr> {
+pub(crate) fn resolve(host: &str, port: u16) -> io::Result<SocketAddr> {
     let addresses: Vec<SocketAddr> = (host, port).to_socket_addrs()?.collect();
     preferred(&addresses).ok_or_else(|| io::Error::other("the host name has no address"))
 }

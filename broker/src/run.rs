@@ -69,7 +69,7 @@ pub(crate) fn dev(
 ) -> Result<(), StartError> {
     let machine = Machine { loggers: log::start(log_arguments)?, ..Machine::real() };
     let config = preset::dev(arguments)?;
-    let cluster_id = match format::cluster_of(&RealDisk, &config)? {
+    let cluster_id = match format::stored_cluster_id(&RealDisk, &config)? {
         Some(stored_id) => stored_id,
         None => format::new_id().to_string(),
     };
@@ -97,7 +97,7 @@ pub(crate) fn container(
     let machine = Machine { loggers: log::start(log_arguments)?, ..Machine::real() };
     let Container { config, cluster_id, voters, bootstrap } =
         Container::new(&environment::variables(), &arguments.voters, Path::new("/"))?;
-    let cluster_id = format::cluster_of(&RealDisk, &config)?.unwrap_or(cluster_id);
+    let cluster_id = format::stored_cluster_id(&RealDisk, &config)?.unwrap_or(cluster_id);
     execute(&machine, &config, Some(&cluster_id), &voters, &bootstrap, async |_| {})
 }
 

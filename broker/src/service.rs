@@ -315,11 +315,11 @@ fn node(
         return Err(StartError::NoLogDir);
     }
     let cluster_id = dirs.first().map(|dir| dir.meta.cluster_id.as_str()).unwrap_or_default();
-    let tcp = LoggingDialer::over(Arc::clone(&machine.dialer));
+    let tcp = LoggingDialer::wrap(Arc::clone(&machine.dialer));
     // SASL runs over TLS.
     let dialer = |listener: &str, login| {
-        let dialer = SaslDialer::over(tls.dialer(listener, &tcp), login);
-        ConfiguredDialer::over(dialer, &config.file())
+        let dialer = SaslDialer::wrap(tls.dialer(listener, &tcp), login);
+        ConfiguredDialer::wrap(dialer, &config.file())
     };
     let mut node = Node::new(NodeParts {
         identity: Identity { node_id: config.node_id, cluster_id: Arc::from(cluster_id) },
@@ -406,7 +406,7 @@ fn bind_one(
             bind_to(SocketAddr::from((Ipv4Addr::UNSPECIFIED, listener.port)))
         });
     }
-    bind_to(host::address_of(&listener.host, listener.port)?)
+    bind_to(host::resolve(&listener.host, listener.port)?)
 }
 
 fn listen(bound: BoundListener) -> Result<Listening, StartError> {
@@ -475,7 +475,7 @@ fn resolved(
         port => port,
     };
     let host = match advertised.host.as_str() {
-        "" => host::own_name(),
+        "" => host::local_hostname(),
         host => host.to_owned(),
     };
     AdvertisedListener { name: advertised.name.clone(), host, port }

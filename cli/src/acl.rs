@@ -106,7 +106,7 @@ async fn list(cluster: &Cluster, user: Option<&str>, on: Option<&Pattern>) -> Re
             ]);
         }
     }
-    Ok(Report::of("acls", table))
+    Ok(Report::from_table("acls", table))
 }
 
 /// Formats the name of an ACL for the result table.
@@ -132,7 +132,7 @@ async fn create(cluster: &Cluster, rule: &AclArguments, deny: bool) -> Result<Re
             // CreateAcls has no validate-only mode. DescribeAcls at least detects a missing
             // authorizer.
             let listed = count(cluster, rule, *operation).await;
-            changes.note(&title(rule, *operation), listed.map(drop));
+            changes.record(&title(rule, *operation), listed.map(drop));
         }
         return Ok(changes.report());
     }
@@ -140,7 +140,7 @@ async fn create(cluster: &Cluster, rule: &AclArguments, deny: bool) -> Result<Re
     for (operation, result) in rule.operation.iter().zip(response.results) {
         let title = title(rule, *operation);
         let created = Rejection::check(&title, result.error_code, result.error_message);
-        changes.note(&title, created.map_err(Error::from));
+        changes.record(&title, created.map_err(Error::from));
     }
     Ok(changes.report())
 }
@@ -158,7 +158,7 @@ async fn delete(cluster: &Cluster, rule: &AclArguments) -> Result<Report> {
             0 => Err(Error::NotFound(format!("{title}: ACL not found"))),
             _ => Ok(()),
         });
-        changes.note(&title, deleted);
+        changes.record(&title, deleted);
     }
     Ok(changes.report())
 }

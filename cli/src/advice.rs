@@ -18,9 +18,9 @@ pub(crate) enum Cause {
 }
 
 impl Cause {
-    pub(crate) fn of(error: &io::Error) -> Self {
-        let cause = CertificateFailure::of(error).map(Self::Certificate);
-        let cause = cause.or_else(|| SaslFailure::of(error).map(Self::Login));
+    pub(crate) fn from_error(error: &io::Error) -> Self {
+        let cause = CertificateFailure::from_io_error(error).map(Self::Certificate);
+        let cause = cause.or_else(|| SaslFailure::from_io_error(error).map(Self::Login));
         cause.unwrap_or(match error.kind() {
             ErrorKind::UnexpectedEof
             | ErrorKind::ConnectionReset
@@ -77,7 +77,7 @@ mod tests {
     fn suggests_security_protocol_only_on_mismatch() {
         let advice = |cause: Cause| cause.advice(SecurityProtocol::SaslSsl);
         let cases = [
-            (Cause::of(&ErrorKind::ConnectionRefused.into()), "--bootstrap"),
+            (Cause::from_error(&ErrorKind::ConnectionRefused.into()), "--bootstrap"),
             (Cause::Certificate(CertificateFailure::ClientMissing), "ssl.keystore.location"),
             (Cause::Certificate(CertificateFailure::ServerUntrusted), "ssl.truststore.location"),
             (Cause::Login(SaslFailure::Rejected), "sasl.jaas.config"),
@@ -87,7 +87,7 @@ mod tests {
             let text = advice(cause);
             assert!(text.contains(config) && !text.contains("security.protocol"), "{text}");
         }
-        let closed = Cause::of(&ErrorKind::UnexpectedEof.into());
+        let closed = Cause::from_error(&ErrorKind::UnexpectedEof.into());
         assert!(advice(closed).contains("security.protocol is SASL_SSL"));
         assert!(closed.advice(SecurityProtocol::Plaintext).contains("set security.protocol"));
     }

@@ -134,7 +134,7 @@ pub(crate) async fn run(connector: &Connector, command: &BenchCommand) -> Result
     if load.topic.is_some() {
         return Box::pin(bench.measure(command)).await;
     }
-    let create = TopicCommand::Create(Create::one(temporary.clone(), load.partitions));
+    let create = TopicCommand::Create(Create::single_topic(temporary.clone(), load.partitions));
     run_topic_command(&bench.producer, &create).await?;
     let measured = tokio::select! {
         measured = Box::pin(bench.measure(command)) => measured,
@@ -205,7 +205,7 @@ impl Benchmark<'_> {
         let ranges = locate(&self.consumer, metadata, partitions, from, all).await?;
         let mut reader = self.consumer.fetcher(self.topic, metadata.clone(), all);
         for ((_, index), range) in ranges {
-            reader.add(index, range.at, (from == Position::Start).then_some(range.end));
+            reader.add(index, range.start, (from == Position::Start).then_some(range.end));
         }
         Ok(reader)
     }

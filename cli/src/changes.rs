@@ -21,7 +21,7 @@ impl Changes {
     }
 
     /// Records the result for one resource.
-    pub(crate) fn note(&mut self, name: &str, outcome: Result<()>) {
+    pub(crate) fn record(&mut self, name: &str, outcome: Result<()>) {
         match outcome {
             Ok(()) => {
                 let would = if self.is_dry_run { "would be " } else { "" };
@@ -32,7 +32,7 @@ impl Changes {
     }
 
     pub(crate) fn report(self) -> Report {
-        self.report.and("changes", self.table)
+        self.report.with_table("changes", self.table)
     }
 }
 
@@ -45,8 +45,8 @@ mod tests {
     #[test]
     fn reports_successes_alongside_failures() {
         let mut changes = Changes::new("deleted", true);
-        changes.note("a", Ok(()));
-        changes.note("b", Err(Error::NotFound("b".to_owned())));
+        changes.record("a", Ok(()));
+        changes.record("b", Err(Error::NotFound("b".to_owned())));
         let report = changes.report();
         assert_eq!(report.render(Format::Table), "NAME  RESULT\na     would be deleted\n");
         assert_eq!(report.failures.len(), 1);

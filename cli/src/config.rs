@@ -67,7 +67,7 @@ pub(crate) async fn run(cluster: &Cluster, command: &ConfigCommand) -> Result<Re
             let resource = resource.resource();
             cluster.change_configs(&resource, &change, *dry_run).await?;
             let mut changes = Changes::new("changed", *dry_run);
-            changes.note(&resource.to_string(), Ok(()));
+            changes.record(&resource.to_string(), Ok(()));
             Ok(changes.report())
         }
     }
@@ -80,7 +80,7 @@ pub(crate) async fn describe(cluster: &Cluster, resource: &Resource, all: bool) 
     for config in configs.iter().filter(|it| all || it.config_source != DEFAULT) {
         table.push([json!(config.name), value(config), json!(source(config))]);
     }
-    Ok(Report::of("configs", table))
+    Ok(Report::from_table("configs", table))
 }
 
 fn value(config: &DescribeConfigsResourceResult) -> Value {

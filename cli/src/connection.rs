@@ -67,7 +67,10 @@ impl Connector {
 
 impl ConnectionArguments {
     /// Selects a second cluster by profile or properties file.
-    pub(crate) fn other(profile: Option<String>, properties: Option<PathBuf>) -> Self {
+    pub(crate) fn from_profile_or_file(
+        profile: Option<String>,
+        properties: Option<PathBuf>,
+    ) -> Self {
         Self { properties, profile, ..Self::default() }
     }
 
@@ -83,20 +86,20 @@ impl ConnectionArguments {
 
     /// Resolves the dialer, bootstrap addresses and security protocol.
     pub(crate) async fn connector(&self) -> Result<Connector> {
-        Connector::new(&self.find().await?)
+        Connector::new(&self.resolve().await?)
     }
 
     /// Creates a client and also returns its properties.
     pub(crate) async fn cluster_with_configs(&self) -> Result<(Cluster, Properties)> {
-        let resolved = self.find().await?;
+        let resolved = self.resolve().await?;
         let cluster = Connector::new(&resolved)?.cluster()?;
         Ok((cluster, resolved.properties.with("bootstrap.servers", resolved.bootstrap.join(","))))
     }
 
-    async fn find(&self) -> Result<ResolvedConnection> {
+    async fn resolve(&self) -> Result<ResolvedConnection> {
         let effective = self.effective();
         if effective.uses_kubernetes() {
-            return Box::pin(effective.kubernetes.find()).await;
+            return Box::pin(effective.kubernetes.resolve()).await;
         }
         let properties = effective.client_properties()?;
         let bootstrap = effective.brokers(&properties);
@@ -129,9 +132,9 @@ impl ConnectionArguments {
     }
 
     /// Returns the KafkaCluster that generated manifests refer to. It need not exist yet.
-    pub(crate) fn home(&self) -> Result<ManifestCluster<'_>> {
+    pub(crate) fn manifest_cluster(&self) -> Result<ManifestCluster<'_>> {
         self.kubernetes
-            .home()
+            .manifest_cluster()
             .ok_or_else(|| Error::Usage("specify the resource's KafkaCluster with -c".to_owned()))
     }
 
@@ -151,8 +154,8 @@ impl ConnectionArguments {
 
     /// Creates a client for the KafkaCluster `name`.
     pub(crate) async fn kafka_cluster(&self, name: &str) -> Result<Cluster> {
-        let arguments = self.kubernetes.named(name);
-        let resolved = Box::pin(arguments.find()).await?;
+        let arguments = self.kubernetes.with_cluster(name);
+        let resolved = Box::pin(arguments.resolve()).await?;
         Connector::new(&resolved)?.cluster()
     }
 

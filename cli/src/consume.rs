@@ -78,7 +78,7 @@ pub(crate) async fn run(cluster: &Cluster, consume: &Consume, output: Format) ->
     };
     let mut reader = cluster.fetcher(topic, metadata, isolation);
     for ((_, index), range) in ranges {
-        reader.add(index, range.at, consume.exit.then_some(range.end));
+        reader.add(index, range.start, consume.exit.then_some(range.end));
     }
     if consume.max != Some(0) {
         reader.run(&mut printer).await?;

@@ -97,7 +97,7 @@ impl From<ClientError> for Error {
 
 /// Returns advice for the underlying I/O error, or for `fallback` if there is none.
 fn advice_for(error: &ConnectionError, fallback: Cause) -> String {
-    error.source.as_deref().map_or(fallback, Cause::of).advice(error.security_protocol)
+    error.source.as_deref().map_or(fallback, Cause::from_error).advice(error.security_protocol)
 }
 
 /// Formats a rejection with a hint. Text from the broker is escaped for the terminal.

@@ -87,7 +87,9 @@ pub(crate) async fn run(
 }
 
 /// All groups by name, each with its coordinator.
-pub(crate) async fn all(cluster: &Cluster) -> Result<BTreeMap<String, (PeerAddress, ListedGroup)>> {
+pub(crate) async fn list_all(
+    cluster: &Cluster,
+) -> Result<BTreeMap<String, (PeerAddress, ListedGroup)>> {
     let metadata = cluster.metadata(Some(&[])).await?;
     let responses = metadata.brokers.values().map(|broker| coordinated_by(cluster, broker));
     let responses = try_join_all(responses).await?;
@@ -111,11 +113,11 @@ async fn coordinated_by(cluster: &Cluster, broker: &PeerAddress) -> Result<Vec<L
 
 async fn list(cluster: &Cluster) -> Result<Report> {
     let mut table = Table::new(&["name", "state", "type", "protocol"]);
-    for (name, (_, group)) in all(cluster).await? {
+    for (name, (_, group)) in list_all(cluster).await? {
         let (state, kind) = (json!(group.group_state), json!(group.group_type));
         table.push([json!(name), state, kind, json!(group.protocol_type)]);
     }
-    Ok(Report::of("groups", table))
+    Ok(Report::from_table("groups", table))
 }
 
 async fn describe(cluster: &Cluster, names: &[String]) -> Result<Report> {
@@ -137,11 +139,11 @@ async fn describe(cluster: &Cluster, names: &[String]) -> Result<Report> {
     for name in names {
         let coordinator = cluster.coordinator(name).await?;
         let group = cluster.group(&coordinator, name).await?;
-        let committed = cluster.progress(&coordinator, name, group.kind).await?;
+        let committed = cluster.consumed_offsets(&coordinator, name, group.kind).await?;
         let shared = group.share_members.iter().flat_map(|(_, partitions)| partitions);
         let partitions: BTreeSet<&Partition> =
             committed.keys().chain(group.owners.keys()).chain(shared).collect();
-        let ends = ends(cluster, &partitions).await?;
+        let ends = end_offsets(cluster, &partitions).await?;
         let unread =
             committed.iter().filter(|(it, offset)| ends.get(*it).is_some_and(|end| end > *offset));
         let unread = unread.map(|(partition, offset)| (partition.clone(), *offset)).collect();
@@ -183,7 +185,9 @@ async fn describe(cluster: &Cluster, names: &[String]) -> Result<Report> {
         let (lag, age) = (json!(total), json!(oldest(&all_ages)));
         groups.push([json!(name), state, members, lag, age, json!(group.kind)]);
     }
-    Ok(Report::of("groups", groups).and("offsets", offsets).and("shareMembers", share_members))
+    Ok(Report::from_table("groups", groups)
+        .with_table("offsets", offsets)
+        .with_table("shareMembers", share_members))
 }
 
 /// Returns the maximum lag in seconds over a group's committed partitions. Zero is reported only if
@@ -194,7 +198,7 @@ fn oldest(ages: &[Option<i64>]) -> Option<i64> {
 }
 
 /// Returns the end offsets of the partitions that exist and have a leader.
-pub(crate) async fn ends(
+pub(crate) async fn end_offsets(
     cluster: &Cluster,
     partitions: &BTreeSet<&Partition>,
 ) -> Result<BTreeMap<Partition, i64>> {
@@ -238,7 +242,7 @@ async fn reset_offsets(cluster: &Cluster, reset: &Reset) -> Result<Report> {
     }
     let ranges = locate(cluster, &metadata, &partitions, reset.to, Isolation::Uncommitted).await?;
     let targets: BTreeMap<Partition, i64> =
-        ranges.into_iter().map(|(partition, range)| (partition, range.at)).collect();
+        ranges.into_iter().map(|(partition, range)| (partition, range.start)).collect();
     if !reset.dry_run {
         cluster.commit(&coordinator, name, &targets).await?;
     }
@@ -247,7 +251,7 @@ async fn reset_offsets(cluster: &Cluster, reset: &Reset) -> Result<Report> {
         let before = json!(committed.get(partition));
         table.push([json!(partition.0), json!(partition.1), before, json!(after)]);
     }
-    Ok(Report::of("offsets", table))
+    Ok(Report::from_table("offsets", table))
 }
 
 /// Fails if the group has members, which would keep consuming from their own positions.
@@ -263,7 +267,7 @@ fn ensure_empty(name: &str, group: &Group) -> Result<()> {
 async fn delete(cluster: &Cluster, names: &[String], dry_run: bool) -> Result<Report> {
     let mut changes = Changes::new("deleted", dry_run);
     for name in names {
-        changes.note(name, delete_one(cluster, name, dry_run).await);
+        changes.record(name, delete_one(cluster, name, dry_run).await);
     }
     Ok(changes.report())
 }

@@ -92,13 +92,13 @@ impl KubernetesArguments {
     }
 
     /// Returns the KafkaCluster given by `--cluster`, if any.
-    pub(crate) fn home(&self) -> Option<ManifestCluster<'_>> {
+    pub(crate) fn manifest_cluster(&self) -> Option<ManifestCluster<'_>> {
         let cluster = self.cluster.as_deref()?;
         Some(ManifestCluster { cluster, namespace: self.namespace.as_deref() })
     }
 
     /// Resolves the connection to the selected KafkaCluster.
-    pub(crate) async fn find(&self) -> Result<ResolvedConnection> {
+    pub(crate) async fn resolve(&self) -> Result<ResolvedConnection> {
         let namespace = self.namespace().await?;
         if let Some(user) = &self.kafka_user
             && let Some(found) = Box::pin(self.find_as_tenant(&namespace, user)).await?
@@ -207,7 +207,7 @@ impl KubernetesArguments {
     }
 
     /// Returns a copy that selects the KafkaCluster `name`.
-    pub(crate) fn named(&self, name: &str) -> Self {
+    pub(crate) fn with_cluster(&self, name: &str) -> Self {
         Self { cluster: Some(name.to_owned()), ..self.clone() }
     }
 
@@ -250,7 +250,7 @@ async fn resolves(address: &str) -> bool {
 
 /// Returns the name of the cluster's only KafkaUser with credentials in its Secret.
 async fn only_user(namespace: &Namespace, cluster: &str) -> Result<String> {
-    let found = namespace.list_of(KAFKA_USER, cluster).await;
+    let found = namespace.list_for_cluster(KAFKA_USER, cluster).await;
     let mut found = found
         .map_err(|error| Error::Failed(format!("{error}\nSpecify a KafkaUser with --user.")))?;
     found.retain(|user| has_credentials(&user.data));
@@ -299,7 +299,7 @@ async fn login(
 /// Reads a KafkaUser's client properties from its Secret.
 async fn user_properties(namespace: &Namespace, user: &str) -> Result<Properties> {
     let what = format!("Secret {user} of the KafkaUser");
-    let secret = namespace.api(SECRET).get(user).await.map_err(|error| failed(&what, &error))?;
+    let secret = namespace.api(SECRET).get(user).await.map_err(|error| api_error(&what, &error))?;
     let text = secret_text(&secret.data, PROPERTIES);
     let text = text.ok_or_else(|| Error::NotFound(format!("{what} has no {PROPERTIES}")))?;
     let properties = Properties::parse(&text);
@@ -313,7 +313,7 @@ fn secret_text(secret: &Value, key: &str) -> Option<String> {
 }
 
 /// Converts a Kubernetes error, preserving the API server's message.
-fn failed(what: &str, error: &kube::Error) -> Error {
+fn api_error(what: &str, error: &kube::Error) -> Error {
     match error {
         kube::Error::Api(status) if status.code == 404 => {
             Error::NotFound(format!("{what}: {}", status.message))

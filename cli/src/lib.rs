@@ -141,7 +141,7 @@ async fn execute(arguments: &Arguments) -> Result<Report> {
         Command::Top(command) => top::run(&arguments.connection, command, arguments.output).await,
         Command::Report(command) => report::run(&arguments.connection, command).await,
         Command::Topic(TopicCommand::Create(create)) if create.yaml => {
-            create.manifests(arguments.connection.home()?)
+            create.manifests(arguments.connection.manifest_cluster()?)
         }
         Command::Topic(command) => topic::run(&cluster().await?, command).await,
         Command::Produce(command) => produce::run(&cluster().await?, command).await,
@@ -191,7 +191,7 @@ fn version() -> Report {
     let mut table = Table::new(&["version"]);
     table.push([json!(env!("CARGO_PKG_VERSION"))]);
     let text = concat!("barnabas ", env!("CARGO_PKG_VERSION"), "\n");
-    Report::of("version", table).with_text(text.to_owned())
+    Report::from_table("version", table).with_text(text.to_owned())
 }
 
 /// Fetches topic or group names from the cluster selected by a partial command line.
@@ -199,7 +199,7 @@ async fn fetch_names(words: &[String], names: Names) -> Result<Vec<String>> {
     let cluster = connection::from_partial(Arguments::command(), words).cluster().await?;
     match names {
         Names::Topics => Ok(cluster.metadata(None).await?.topics.into_keys().collect()),
-        Names::Groups => Ok(group::all(&cluster).await?.into_keys().collect()),
+        Names::Groups => Ok(group::list_all(&cluster).await?.into_keys().collect()),
     }
 }
 

@@ -148,7 +148,7 @@ fn report(ids: impl IntoIterator<Item = i64>, result: &str) -> Report {
     for id in ids {
         table.push([json!(id), json!(result)]);
     }
-    Report::of("nodes", table)
+    Report::from_table("nodes", table)
 }
 
 /// Finds a node by ID.

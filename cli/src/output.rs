@@ -111,7 +111,7 @@ impl Table {
 
 impl Report {
     /// A report with one table.
-    pub(crate) fn of(name: &'static str, table: Table) -> Self {
+    pub(crate) fn from_table(name: &'static str, table: Table) -> Self {
         Self { tables: vec![(name, table)], ..Self::default() }
     }
 
@@ -128,14 +128,14 @@ impl Report {
     }
 
     #[must_use]
-    pub(crate) fn and(mut self, name: &'static str, table: Table) -> Self {
+    pub(crate) fn with_table(mut self, name: &'static str, table: Table) -> Self {
         self.tables.push((name, table));
         self
     }
 
     /// Adds the tables, or a warning if they are unavailable. Empty tables would look healthy.
     #[must_use]
-    pub(crate) fn and_if_known<const N: usize>(
+    pub(crate) fn with_tables_or_warning<const N: usize>(
         mut self,
         names: [&'static str; N],
         tables: Result<[Table; N], String>,
@@ -219,7 +219,7 @@ mod tests {
 
     #[test]
     fn table_aligns_columns_and_escapes_control_characters() {
-        let text = Report::of("topics", topics()).render(Format::Table);
+        let text = Report::from_table("topics", topics()).render(Format::Table);
         let expected = "NAME        PARTITIONS  IN-SYNC\n\
                         orders              12  1,2\n\
                         a\\u{1b}[2J           1  -\n";
@@ -234,7 +234,7 @@ mod tests {
         }
         let mut top_names = |max| {
             table.keep_largest("lag", max);
-            Report::of("groups", table.clone()).render(Format::Name)
+            Report::from_table("groups", table.clone()).render(Format::Name)
         };
         assert_eq!(top_names(10), "c\nb\nd\na\n");
         assert_eq!(top_names(2), "c\nb\n");
@@ -242,22 +242,22 @@ mod tests {
 
     #[test]
     fn renders_names_json_and_yaml() {
-        let report = Report::of("topics", topics());
+        let report = Report::from_table("topics", topics());
         assert_eq!(report.render(Format::Name), "orders\na\\u{1b}[2J\n");
         let parsed: Value = serde_json::from_str(&report.render(Format::Json)).unwrap();
         assert_eq!(parsed[0], json!({"name": "orders", "partitions": 12, "inSync": [1, 2]}));
         assert_eq!(parsed[1]["name"], "a\u{1b}[2J");
         let first = "- inSync:\n  - 1\n  - 2\n  name: orders\n  partitions: 12\n";
         assert!(report.render(Format::Yaml).starts_with(first));
-        let both = report.and("more", Table::new(&["name"])).render(Format::Json);
+        let both = report.with_table("more", Table::new(&["name"])).render(Format::Json);
         let parsed: Value = serde_json::from_str(&both).unwrap();
         assert_eq!((parsed["topics"].as_array().unwrap().len(), &parsed["more"]), (2, &json!([])));
     }
 
     #[test]
     fn unavailable_table_is_omitted_with_warning() {
-        let report = Report::of("topics", topics()).and("more", Table::default());
-        let report = report.and_if_known(["groups"], Err("timed out".to_owned()));
+        let report = Report::from_table("topics", topics()).with_table("more", Table::default());
+        let report = report.with_tables_or_warning(["groups"], Err("timed out".to_owned()));
         let parsed: Value = serde_json::from_str(&report.render(Format::Json)).unwrap();
         assert_eq!((parsed.get("groups"), report.warnings), (None, vec!["timed out".to_owned()]));
     }

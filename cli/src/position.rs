@@ -27,7 +27,7 @@ pub(crate) enum Position {
 /// A position resolved to the offset `at` in one partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct OffsetRange {
-    pub at: i64,
+    pub start: i64,
     /// The offset after the last record.
     pub end: i64,
 }
@@ -121,7 +121,7 @@ pub(crate) async fn locate(
     let resolve = |(partition, end): (Partition, i64)| {
         let start = starts.get(&partition).copied().unwrap_or_default().min(end);
         let at = position.resolve(start, end, found.get(&partition).copied());
-        (partition, OffsetRange { at, end })
+        (partition, OffsetRange { start: at, end })
     };
     Ok(ends.into_iter().map(resolve).collect())
 }

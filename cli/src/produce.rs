@@ -205,7 +205,8 @@ pub(crate) async fn run(cluster: &Cluster, produce: &Produce) -> Result<Report> 
     let mut table = Table::new(&["name", "records"]);
     table.push([json!(topic), json!(sent.records)]);
     let would = if produce.dry_run { "would be " } else { "" };
-    Ok(Report::of("topics", table).with_text(format!("{} {would}sent\n", records(sent.records))))
+    Ok(Report::from_table("topics", table)
+        .with_text(format!("{} {would}sent\n", records(sent.records))))
 }
 
 /// Whether the leader may have appended a batch that failed with this error.

@@ -87,11 +87,11 @@ impl Properties {
         if !protocol.has_sasl() {
             return Ok(dialer);
         }
-        let utf8 = SaslDialer::over(Arc::clone(&dialer), Some(&self.credentials()?));
+        let utf8 = SaslDialer::wrap(Arc::clone(&dialer), Some(&self.credentials()?));
         let as_java = self.java_jaas_config.clone();
         match as_java.and_then(|text| self.clone().with(JAAS_CONFIG, text).credentials().ok()) {
             Some(java) => {
-                Ok(Arc::new(CharsetFallback::new(utf8, SaslDialer::over(dialer, Some(&java)))))
+                Ok(Arc::new(CharsetFallback::new(utf8, SaslDialer::wrap(dialer, Some(&java)))))
             }
             None => Ok(utf8),
         }

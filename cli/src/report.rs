@@ -116,8 +116,10 @@ async fn collect_kubernetes(kubernetes: &KubernetesArguments, archive: &mut Arch
         Ok(json(&[cluster], resources::custom_resource)),
     );
     for kind in [KAFKA_TOPIC, KAFKA_USER, KAFKA_TENANT] {
-        let result =
-            namespace.list_of(kind, &name).await.map(|all| json(&all, resources::custom_resource));
+        let result = namespace
+            .list_for_cluster(kind, &name)
+            .await
+            .map(|all| json(&all, resources::custom_resource));
         let file = format!("kubernetes/{}s.json", kind.name.to_lowercase());
         archive.add(&file, &format!("the {}s of the namespace", kind.name), result);
     }

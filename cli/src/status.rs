@@ -73,14 +73,14 @@ pub(crate) async fn kafka_status(cluster: &Cluster, wait: u32) -> Result<Report>
         let is_healthy = result.as_ref().is_ok_and(|metadata| failures(metadata).is_empty());
         if is_healthy || Instant::now() >= deadline {
             let metadata = result?;
-            let behind = Box::pin(top::behind(cluster, GROUPS_MAX));
+            let behind = Box::pin(top::most_lagging_groups(cluster, GROUPS_MAX));
             let (disks, quorum, groups) = tokio::join!(
                 disks(cluster, &metadata),
                 quorum(cluster),
                 detail("consumer lag", behind),
             );
-            let report = report(&metadata, &disks).and("quorum", quorum);
-            return Ok(report.and_if_known(["groups"], groups.map(|groups| [groups])));
+            let report = report(&metadata, &disks).with_table("quorum", quorum);
+            return Ok(report.with_tables_or_warning(["groups"], groups.map(|groups| [groups])));
         }
         sleep(POLL_INTERVAL).await;
     }
@@ -132,7 +132,7 @@ fn report(metadata: &Metadata, disks: &[(i32, FreeSpace)]) -> Report {
     let mut all = Table::new(&["topics", "partitions", "underReplicated", "withoutLeader"]);
     let topics = metadata.topics.len();
     all.push([json!(topics), json!(partitions), json!(behind), json!(offline)]);
-    let mut report = Report::of("brokers", brokers).and("partitions", all);
+    let mut report = Report::from_table("brokers", brokers).with_table("partitions", all);
     let problems = [
         ("partitions without a leader", offline, "unavailable until their brokers recover"),
         ("under-replicated partitions", behind, "brokers are down or catching up"),

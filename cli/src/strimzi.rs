@@ -209,7 +209,7 @@ impl Conversion {
         match user::spec(&mut user, has_full_access) {
             Ok(spec) => {
                 if let Some(kind) = self.missing_listener(&spec) {
-                    user.remark(&format!(
+                    user.note_resource(&format!(
                         "cannot authenticate and will not become ready (`NoListener`): give the \
                          KafkaCluster a listener with `tls: true` and `authentication: {{type: \
                          {kind}}}`"

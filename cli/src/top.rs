@@ -101,8 +101,8 @@ pub(crate) async fn lags(cluster: &Cluster) -> Result<Report> {
 }
 
 /// Lists the groups with the highest nonzero lag. Fails above [`STATUS_GROUPS_MAX`] groups.
-pub(crate) async fn behind(cluster: &Cluster, max: usize) -> Result<Table> {
-    let all_groups = group::all(cluster).await?;
+pub(crate) async fn most_lagging_groups(cluster: &Cluster, max: usize) -> Result<Table> {
+    let all_groups = group::list_all(cluster).await?;
     if all_groups.len() > STATUS_GROUPS_MAX {
         let text = format!("too many groups ({}): use `barnabas top groups`", all_groups.len());
         return Err(Error::Failed(text));
@@ -117,7 +117,7 @@ pub(crate) async fn behind(cluster: &Cluster, max: usize) -> Result<Table> {
 }
 
 async fn groups(cluster: &Cluster, sampling: Sampling) -> Result<Report> {
-    let all_groups = group::all(cluster).await?;
+    let all_groups = group::list_all(cluster).await?;
     let listed = as_pairs(&all_groups);
     let (before, after, time) =
         sampling.sample_twice(async || committed(cluster, &listed).await).await?;
@@ -132,7 +132,7 @@ async fn groups(cluster: &Cluster, sampling: Sampling) -> Result<Report> {
         table.push([json!(name), json!(group.group_state), lag, read]);
     }
     table.keep_largest("lag", sampling.max);
-    Ok(Report::of("groups", table))
+    Ok(Report::from_table("groups", table))
 }
 
 /// Builds a table of the `max` groups with the highest nonzero lag.
@@ -152,7 +152,7 @@ fn as_pairs(all_groups: &BTreeMap<String, Listed>) -> Vec<(&str, &Listed)> {
 /// Returns the end offsets of all partitions with committed offsets.
 async fn ends_of(cluster: &Cluster, committed: &BTreeMap<&str, Offsets>) -> Result<Offsets> {
     let partitions: BTreeSet<&Partition> = committed.values().flat_map(BTreeMap::keys).collect();
-    group::ends(cluster, &partitions).await
+    group::end_offsets(cluster, &partitions).await
 }
 
 /// Returns the committed offsets of each group that the user may describe.
@@ -173,7 +173,7 @@ async fn committed<'a>(
 /// Returns a group's offsets: empty if the group was deleted, `None` if access is denied.
 async fn group_offsets(cluster: &Cluster, listed: &Listed, name: &str) -> Result<Option<Offsets>> {
     let (coordinator, group) = listed;
-    match cluster.progress(coordinator, name, &group.group_type).await {
+    match cluster.consumed_offsets(coordinator, name, &group.group_type).await {
         Err(Error::Rejected(rejection)) if rejection.is_unauthorized() => Ok(None),
         Err(error) if error.exit_code() == 3 => Ok(Some(Offsets::new())),
         found => found.map(Some),
@@ -225,7 +225,7 @@ mod tests {
     fn omits_groups_without_lag() {
         let lags = [("a", 0), ("b", 2), ("c", 9), ("d", 5)];
         let lags = lags.map(|(name, lag)| (name, "Stable", lag)).into();
-        let shown = Report::of("groups", highest_lag(lags, 2)).render(Format::Name);
+        let shown = Report::from_table("groups", highest_lag(lags, 2)).render(Format::Name);
         assert_eq!(shown, "c\nd\n");
     }
 

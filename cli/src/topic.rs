@@ -91,7 +91,7 @@ pub(crate) struct Create {
 
 impl Create {
     /// Arguments for a single topic. A negative partition count selects the broker's default.
-    pub(crate) fn one(topic: String, partitions: i32) -> Self {
+    pub(crate) fn single_topic(topic: String, partitions: i32) -> Self {
         let (topics, set) = (vec![topic], Vec::new());
         Self { topics, partitions, replicas: -1, set, dry_run: false, yaml: false }
     }
@@ -143,7 +143,7 @@ async fn list(cluster: &Cluster, internal: bool) -> Result<Report> {
             ]);
         }
     }
-    Ok(Report::of("topics", table))
+    Ok(Report::from_table("topics", table))
 }
 
 fn replicas(topic: &MetadataResponseTopic) -> usize {
@@ -179,7 +179,7 @@ pub(crate) async fn describe(cluster: &Cluster, names: &[String]) -> Result<Repo
             configs.push([json!(name), json!(config.name), json!(config.value)]);
         }
     }
-    Ok(Report::of("partitions", partitions).and("configs", configs))
+    Ok(Report::from_table("partitions", partitions).with_table("configs", configs))
 }
 
 /// The partitions that have a leader.
@@ -237,7 +237,7 @@ async fn create_topics(cluster: &Cluster, create: &Create) -> Result<Report> {
     let mut new = Vec::new();
     for topic in cluster.admin(request).await?.topics {
         let created = Rejection::check(&topic.name, topic.error_code, topic.error_message);
-        changes.note(&topic.name, created.map_err(Error::from));
+        changes.record(&topic.name, created.map_err(Error::from));
         if topic.error_code.is_none() && !create.dry_run {
             new.push(topic.name);
         }
@@ -266,7 +266,7 @@ async fn delete(
     let mut changes = Changes::new("deleted", dry_run);
     if dry_run {
         for name in names {
-            changes.note(name, metadata.topic(name).map(|_| ()).map_err(Error::from));
+            changes.record(name, metadata.topic(name).map(|_| ()).map_err(Error::from));
         }
         return Ok(changes.report());
     }
@@ -279,7 +279,7 @@ async fn delete(
     for topic in cluster.admin_in(1, 5, request).await?.responses {
         let name = topic.name.unwrap_or_default();
         let deleted = Rejection::check(&name, topic.error_code, topic.error_message);
-        changes.note(&name, deleted.map_err(Error::from));
+        changes.record(&name, deleted.map_err(Error::from));
     }
     Ok(changes.report())
 }
@@ -302,7 +302,7 @@ async fn alter_topic(cluster: &Cluster, alter: &Alter) -> Result<Report> {
         }
     }
     let mut changes = Changes::new("changed", alter.dry_run);
-    changes.note(&alter.topic, Ok(()));
+    changes.record(&alter.topic, Ok(()));
     Ok(changes.report())
 }
 

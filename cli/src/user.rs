@@ -105,7 +105,9 @@ pub(crate) async fn run(connection: &ConnectionArguments, command: &UserCommand)
             let configs = connection.settings(user.as_deref()).await?;
             Ok(Report::default().with_text(settings(*client, &configs)?))
         }
-        UserCommand::Create { create, yaml: true } => create.manifest(connection.home()?),
+        UserCommand::Create { create, yaml: true } => {
+            create.manifest(connection.manifest_cluster()?)
+        }
         UserCommand::Create { create, .. } => {
             let (cluster, configs) = connection.cluster_with_configs().await?;
             if !credentials(&cluster, &create.user).await?.is_empty() {
@@ -127,7 +129,7 @@ pub(crate) async fn run(connection: &ConnectionArguments, command: &UserCommand)
             let cluster = cluster().await?;
             let mut changes = Changes::new("deleted", *dry_run);
             for user in users {
-                changes.note(user, delete(&cluster, user, *dry_run).await);
+                changes.record(user, delete(&cluster, user, *dry_run).await);
             }
             Ok(changes.report())
         }
@@ -158,7 +160,7 @@ async fn list(cluster: &Cluster) -> Result<Report> {
         let mechanisms: Vec<&str> = mechanisms.map(ScramMechanism::name).collect();
         table.push([json!(user.user), json!(mechanisms)]);
     }
-    Ok(Report::of("users", table))
+    Ok(Report::from_table("users", table))
 }
 
 /// Returns a user's SCRAM credentials; empty if the user does not exist.
@@ -186,7 +188,7 @@ async fn set_password(
 ) -> Result<Report> {
     let user = &arguments.user;
     let mut changes = Changes::new(done, arguments.dry_run);
-    changes.note(user, Ok(()));
+    changes.record(user, Ok(()));
     if arguments.dry_run {
         return Ok(changes.report());
     }
@@ -210,7 +212,7 @@ async fn set_password(
         }
         let mut table = Table::new(&["name", "mechanism", "password"]);
         table.push([json!(user), json!(mechanism.name()), json!(password.reveal())]);
-        Report::of("users", table).with_text(text)
+        Report::from_table("users", table).with_text(text)
     } else {
         // Do not echo a user-supplied password to the terminal or logs.
         changes.report()

@@ -81,14 +81,14 @@ fn report(
         let [kind, status] = ["type", "status"].map(|field| it[field].clone());
         conditions.push([kind, status, since, it["reason"].clone(), it["message"].clone()]);
     }
-    let add = |report: Report, (name, table): (&'static str, Table)| report.and(name, table);
+    let add = |report: Report, (name, table): (&'static str, Table)| report.with_table(name, table);
     let shown = details.iter().cloned().fold(Report::default(), add).render(Format::Table);
     let (mut text, is_ready) = summarize(title, object, now);
     if !shown.is_empty() {
         text.push('\n');
         text.push_str(&shown);
     }
-    let mut report = details.into_iter().fold(Report::of("conditions", conditions), add);
+    let mut report = details.into_iter().fold(Report::from_table("conditions", conditions), add);
     if !is_ready {
         report.failures.push(Error::Unhealthy(format!("{title} is not ready")));
     }
@@ -290,7 +290,7 @@ mod tests {
             {"id": 1, "pod": "p-1", "state": "Failed"},
             {"id": 2, "pod": "p-2", "state": "Running", "restart": "its image changed"},
         ]}});
-        let shown = Report::of("nodes", nodes(&cluster)).render(Format::Name);
+        let shown = Report::from_table("nodes", nodes(&cluster)).render(Format::Name);
         assert_eq!(shown, "1\n2\n");
     }
 
@@ -302,7 +302,8 @@ mod tests {
             json!({"eventTime": "2026-01-01T00:00:00Z", "reason": "c",
                    "series": {"lastObservedTime": "2026-01-01T00:00:02Z"}}),
         ];
-        let shown = Report::of("events", recent_events(events, SHOWN_MAX)).render(Format::Json);
+        let shown =
+            Report::from_table("events", recent_events(events, SHOWN_MAX)).render(Format::Json);
         let shown: Value = serde_json::from_str(&shown).unwrap();
         let reasons = items(&shown).filter_map(|event| event["reason"].as_str());
         assert_eq!(reasons.collect::<String>(), "bca");

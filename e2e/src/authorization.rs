@@ -24,7 +24,7 @@ use barnabas_testkit::system::System;
 use self::acls::SetResponses;
 use self::case::Row;
 use self::resources::ResourceIds;
-use self::server::{Server, Side};
+use self::server::{ListenerType, Server};
 use self::users::{NOBODY, User, Users};
 
 /// Prefix of the placeholder recorded for a request that could not be sent.
@@ -43,7 +43,7 @@ struct UserResponse {
 #[derive(Clone, Copy)]
 struct Probe {
     row: usize,
-    side: Side,
+    side: ListenerType,
     user: User,
 }
 
@@ -118,14 +118,14 @@ fn query_open(system: &System) -> Result<Both<Vec<SetResponses>>> {
 
 /// Starts a node with credentials for all test users.
 fn start(system: &System, rows: &[Row]) -> Result<Server> {
-    let users = Users::of(rows).names();
+    let users = Users::from_rows(rows).names();
     let names: Vec<String> = users.into_iter().chain(acls::users()).collect();
     Server::start(system, &names, "")
 }
 
 fn query_all(system: &System, server: &Server, rows: &[Row]) -> Result<Responses> {
-    let users = Users::of(rows);
-    let ids = users::fill(server, &users).context(system.name())?;
+    let users = Users::from_rows(rows);
+    let ids = users::create_resources(server, &users).context(system.name())?;
     let mut responses = Vec::new();
     for (index, row) in rows.iter().enumerate() {
         row.prepare(server).context(system.name())?;
@@ -150,7 +150,7 @@ fn query(
     server: &Server,
     ids: &ResourceIds,
     row: &Row,
-    side: Side,
+    side: ListenerType,
     user: Option<&str>,
 ) -> Result<String> {
     row.query(&mut server.connect(side, user)?, ids)
@@ -164,7 +164,7 @@ fn check_permissions(row: &Row, responses: &[&UserResponse]) -> Option<String> {
             .zip(responses_to(User::NoAcls))
             .all(|(one, other)| one.summary == other.summary);
     has_no_effect.then(|| {
-        let Row { api, version, what, permissions, .. } = row;
+        let Row { api, version, label: what, permissions, .. } = row;
         let mismatch =
             format!("{api} {version} {what}: {permissions:?} have no effect on Apache Kafka");
         println!("{mismatch}");
@@ -197,6 +197,6 @@ fn compare(
 
 fn name(row: &Row, probe: Probe) -> String {
     let Probe { side, user, .. } = probe;
-    let what = if row.what.is_empty() { String::new() } else { format!(" ({})", row.what) };
+    let what = if row.label.is_empty() { String::new() } else { format!(" ({})", row.label) };
     format!("{} {}{what}, {side:?}, {user:?}", row.api, row.version)
 }

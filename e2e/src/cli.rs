@@ -79,13 +79,14 @@ struct Cli<'a> {
 /// Runs all checks against both systems.
 pub fn run(program: &Path, broker: &Path) -> Tally {
     let mut tally = Tally::default();
-    tally.check("README.md", || doc_examples::begin(program, broker));
+    tally.check("README.md", || doc_examples::run_readme(program, broker));
     tally.check("user config, accepted by clients", || {
         client_config::clients_accept(program, broker)
     });
     tally.check("TLS and SASL errors, new users", || authentication::check(program, broker));
     for system in [System::Barnabas(broker.to_owned()), System::Apache] {
-        let start = || Cluster::start(&ClusterOptions::three(&system).with(PROPERTIES));
+        let start =
+            || Cluster::start(&ClusterOptions::three_nodes(&system).with_properties(PROPERTIES));
         let started = tally.check(&format!("start of {}", system.name()), start);
         let Some(cluster) = started else { continue };
         let cli = Cli { program, bootstrap: cluster.bootstrap().join(",") };

@@ -105,7 +105,7 @@ impl Page {
     /// # Errors
     ///
     /// Fails if a block remains.
-    pub fn end(&self) -> Result<()> {
+    pub fn finish(&self) -> Result<()> {
         let next = self.commands.front().map(|block| block.line);
         ensure!(next.is_none(), "{}:{} was not run", self.name, next.unwrap_or(0));
         Ok(())
@@ -173,10 +173,10 @@ mod tests {
         assert_eq!(page.configuration("a=")?, "a=b\n");
         assert_eq!(page.configuration("c:")?, "c: d\n");
         assert!(page.configuration("pwd").is_err());
-        let error = page.end().unwrap_err().to_string();
+        let error = page.finish().unwrap_err().to_string();
         assert!(error.contains("page.md:8"), "{error}");
         assert_eq!(page.run(&shell, "echo")?, "here\n");
-        page.end()
+        page.finish()
     }
 
     #[test]

@@ -199,7 +199,7 @@ fn under_load<T>(
     work: impl FnOnce(&mut Cluster, &Load) -> Result<T>,
 ) -> Result<(T, LoadReport)> {
     let mut cluster = Cluster::start(plan)?;
-    cluster.create(TOPIC, PARTITIONS, &[])?;
+    cluster.create_topic(TOPIC, PARTITIONS, &[])?;
     let mut options = Options::new(&cluster.bootstrap(), TOPIC, PARTITIONS);
     options.timeouts = timeouts;
     let load = Load::start(&options).map_err(|error| cluster.with_log_tails(&error))?;

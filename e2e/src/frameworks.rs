@@ -82,15 +82,15 @@ pub fn run(options: RunOptions<'_>, names: &[String]) -> Result<Tally> {
 }
 
 /// A broker that is its own controller.
-fn alone(system: &System) -> Result<Cluster> {
+fn start_single_broker(system: &System) -> Result<Cluster> {
     let (controllers, properties) =
         (Controllers::Combined, [SETTINGS, SINGLE_BROKER_SETTINGS].concat());
     Cluster::start(&ClusterOptions { system, brokers: 1, controllers, properties: &properties })
 }
 
 /// A three-broker cluster, which tolerates one failure.
-fn three(system: &System) -> Result<Cluster> {
-    Cluster::start(&ClusterOptions::three(system).with(SETTINGS))
+fn start_three_brokers(system: &System) -> Result<Cluster> {
+    Cluster::start(&ClusterOptions::three_nodes(system).with_properties(SETTINGS))
 }
 
 /// Appends records without keys to a partition. Its leader must be available.

@@ -45,7 +45,7 @@ impl Options {
     }
 
     /// Uses a tenth of the partitions and the usual default open-file limit.
-    pub fn tenth(broker: PathBuf, is_replicated: bool) -> Self {
+    pub fn scaled_down(broker: PathBuf, is_replicated: bool) -> Self {
         let all = Self::new(broker, is_replicated);
         let creation_max = Duration::from_secs(30);
         Self { count: all.count / 10, files: 1_024, creation_max, ..all }

@@ -247,7 +247,7 @@ pub fn run(local_cluster: &LocalCluster, names: &[String]) -> Result<Tally> {
         )));
     }
     let binaries = Binaries::build()?;
-    let kubernetes = Kubernetes::of(local_cluster);
+    let kubernetes = Kubernetes::for_local_cluster(local_cluster);
     step("install the operator", || {
         deployment::load_images(local_cluster, &binaries)?;
         deployment::install(&kubernetes, &[])
@@ -326,7 +326,12 @@ pub fn upgrade() -> Result<Tally> {
             interrupted.down();
         }
         let local_cluster = LocalCluster::up(&name)?;
-        tally.add(run_scenario(&local_cluster, &Kubernetes::of(&local_cluster), scenario, false));
+        tally.add(run_scenario(
+            &local_cluster,
+            &Kubernetes::for_local_cluster(&local_cluster),
+            scenario,
+            false,
+        ));
         local_cluster.down();
     }
     Ok(tally)

@@ -60,7 +60,7 @@ pub fn run(options: RunOptions<'_>, names: &[String]) -> Result<Tally> {
 
 /// Topics, reassignments, elections, log directories, the quorum.
 fn admin(options: RunOptions<'_>) -> Result<()> {
-    let cluster = Cluster::start(&ClusterOptions::three(options.system))?;
+    let cluster = Cluster::start(&ClusterOptions::three_nodes(options.system))?;
     let mut matrix = clients::java(&barnabas_testkit::repository().join("e2e/clients"))?;
     matrix.arg(cluster.bootstrap().join(","));
     let printed = process::output(&mut matrix).map_err(|error| cluster.with_log_tails(&error))?;
@@ -70,7 +70,7 @@ fn admin(options: RunOptions<'_>) -> Result<()> {
 
 /// A controller is removed from the voters and added again.
 fn voters(options: RunOptions<'_>) -> Result<()> {
-    let cluster = Cluster::start(&ClusterOptions::three(options.system))?;
+    let cluster = Cluster::start(&ClusterOptions::three_nodes(options.system))?;
     let outcome = remove_and_add(&cluster);
     outcome.map_err(|error| cluster.with_log_tails(&error))
 }
@@ -92,13 +92,13 @@ fn remove_and_add(cluster: &Cluster) -> Result<()> {
         let quorum = cluster.quorum()?;
         Ok((quorum.voters.len() != 2).then(|| format!("{quorum:?}")))
     })?;
-    cluster.create("with-two-voters", 1, &[])?;
+    cluster.create_topic("with-two-voters", 1, &[])?;
     process::output(add(&bootstrap, other)?.arg("add-controller"))?;
     until("the quorum has three voters again", VOTER_CHANGE_TIMEOUT, || {
         let quorum = cluster.quorum()?;
         Ok((quorum.voters.len() != 3).then(|| format!("{quorum:?}")))
     })?;
-    cluster.create("with-three-voters", 1, &[])
+    cluster.create_topic("with-three-voters", 1, &[])
 }
 
 fn quorum(bootstrap: &str) -> Result<Command> {

@@ -37,7 +37,7 @@ struct Revision {
 }
 
 impl Revision {
-    fn of(resource: &impl ResourceExt) -> Self {
+    fn from_resource(resource: &impl ResourceExt) -> Self {
         let meta = resource.meta();
         Self {
             generation: meta.generation,
@@ -140,7 +140,7 @@ struct Workers<K: ManagedResource> {
     running: BTreeMap<ClusterKey, (mpsc::UnboundedSender<Name>, AbortHandle)>,
     /// The worker tasks, aborted on drop.
     tasks: JoinSet<()>,
-    seen: BTreeMap<Name, Revision>,
+    revisions: BTreeMap<Name, Revision>,
     /// Clusters with at least one ready broker.
     serving: BTreeSet<ClusterKey>,
     /// Whether a watch has completed its initial list of the resources.
@@ -156,7 +156,7 @@ impl<K: ManagedResource> Workers<K> {
             count,
             running,
             tasks: JoinSet::new(),
-            seen,
+            revisions: seen,
             serving,
             is_listed: false,
         }
@@ -205,7 +205,7 @@ impl<K: ManagedResource> Workers<K> {
         match event {
             Event::Apply(member) => self.wake_if_changed(member),
             Event::Delete(member) => {
-                self.seen.remove(&member.full_name());
+                self.revisions.remove(&member.full_name());
                 self.retire(&member.key());
             }
             // Ownership of a Kafka name cannot be decided until the list is complete.
@@ -220,13 +220,13 @@ impl<K: ManagedResource> Workers<K> {
                 }
             }
         }
-        self.count.set(i64::try_from(self.seen.len()).unwrap_or(i64::MAX));
+        self.count.set(i64::try_from(self.revisions.len()).unwrap_or(i64::MAX));
     }
 
     /// Wakes the resource's worker if the resource changed.
     fn wake_if_changed(&mut self, member: &K) {
-        let seen = Revision::of(member);
-        if seen.has_changed_since(self.seen.insert(member.full_name(), seen)) {
+        let seen = Revision::from_resource(member);
+        if seen.has_changed_since(self.revisions.insert(member.full_name(), seen)) {
             self.wake(member);
         }
     }

@@ -3,7 +3,7 @@
 
 /// The hash of `text` as 16 hexadecimal digits.
 #[must_use]
-pub(crate) fn of(text: &str) -> String {
+pub(crate) fn compute(text: &str) -> String {
     format!("{:016x}", fnv(text))
 }
 
@@ -19,7 +19,7 @@ pub(crate) fn fnv(text: &str) -> u64 {
 mod tests {
     #[test]
     fn is_fnv_1a() {
-        assert_eq!(super::of(""), "cbf29ce484222325");
-        assert_eq!(super::of("foobar"), "85944171f73967e8");
+        assert_eq!(super::compute(""), "cbf29ce484222325");
+        assert_eq!(super::compute("foobar"), "85944171f73967e8");
     }
 }

@@ -96,8 +96,8 @@ struct CertificateFields {
     issuer: String,
     names: Vec<String>,
     public_key: Vec<u8>,
-    begins: i64,
-    ends: i64,
+    not_before: i64,
+    not_after: i64,
 }
 
 impl Identity {
@@ -112,7 +112,7 @@ impl Identity {
     /// The certificate's expiry time.
     #[must_use]
     pub(crate) fn expires(&self) -> Option<Timestamp> {
-        Timestamp::from_second(read(&self.certificate)?.ends).ok()
+        Timestamp::from_second(read(&self.certificate)?.not_after).ok()
     }
 
     /// The certificate's subject alternative names.
@@ -154,8 +154,8 @@ impl CaSet {
     /// Fails if signing fails.
     pub(crate) fn renew(&mut self, name: &str, now: i64) -> Result<bool, Error> {
         let count = self.all.len();
-        self.all.retain(|ca| ca.fields.ends > now);
-        let needs_successor = |last: &Ca| last.fields.ends - now < CA_RENEWAL;
+        self.all.retain(|ca| ca.fields.not_after > now);
+        let needs_successor = |last: &Ca| last.fields.not_after - now < CA_RENEWAL;
         if self.signers().next_back().is_none_or(needs_successor) {
             self.add(name, now)?;
             return Ok(true);
@@ -208,7 +208,7 @@ impl CaSet {
             params.extended_key_usages.push(ExtendedKeyUsagePurpose::ServerAuth);
         }
         params.use_authority_key_identifier_extension = true;
-        set_validity(&mut params, now, signer.fields.ends.min(now + CERTIFICATE_VALIDITY));
+        set_validity(&mut params, now, signer.fields.not_after.min(now + CERTIFICATE_VALIDITY));
         let key = KeyPair::generate()?;
         let certificate = params.signed_by(&key, &signer.issuer()?)?;
         let key = Secret::new(key.serialize_pem());
@@ -242,13 +242,13 @@ impl CaSet {
         let is_rotating = matches!(self.takeover, Some(Takeover::Started { .. }));
         let renewal = if is_rotating { RENEWAL_LATEST } else { RENEWAL };
         let is_fresh = |ends: i64| {
-            let is_last = |signer: &Ca| signer.fields.ends <= ends;
+            let is_last = |signer: &Ca| signer.fields.not_after <= ends;
             ends - now > renewal || ends > now && self.signer(now).is_some_and(is_last)
         };
         read(&identity.certificate).is_some_and(|fields| {
             fields.subject == subject
                 && fields.names == hosts
-                && is_fresh(fields.ends)
+                && is_fresh(fields.not_after)
                 && is_active_issuer(&fields.issuer)
                 && identity.has_key(&fields.public_key)
         })
@@ -264,7 +264,7 @@ impl CaSet {
     /// The expiry of the signing CA. Its successor takes over half a year earlier.
     #[must_use]
     pub(crate) fn expires(&self, now: i64) -> Option<Timestamp> {
-        Timestamp::from_second(self.signer(now)?.fields.ends).ok()
+        Timestamp::from_second(self.signer(now)?.fields.not_after).ok()
     }
 
     /// When the next CA, if any, starts signing. Peers must trust it by then.
@@ -319,8 +319,8 @@ impl Ca {
     /// When this CA takes over signing from `before`. A CA created late, after operator downtime,
     /// gets a shorter distribution period so that it signs before the older CA expires.
     fn signs_after(&self, before: &Self) -> i64 {
-        let begins = self.fields.begins;
-        begins + CA_DISTRIBUTION.min((before.fields.ends - begins) * 2 / 3)
+        let begins = self.fields.not_before;
+        begins + CA_DISTRIBUTION.min((before.fields.not_after - begins) * 2 / 3)
     }
 
     fn issuer(&self) -> Result<Issuer<'static, KeyPair>, Error> {
@@ -379,7 +379,7 @@ impl CertificateSummary {
 /// Parses the first certificate in PEM text, even if it has no common name.
 #[must_use]
 pub(crate) fn summarize(text: &str) -> Option<CertificateSummary> {
-    first(text, |certificate| {
+    with_first_certificate(text, |certificate| {
         let validity = certificate.validity();
         let (begins, ends) = (validity.not_before.timestamp(), validity.not_after.timestamp());
         Some(CertificateSummary {
@@ -396,20 +396,23 @@ fn read(text: &str) -> Option<CertificateFields> {
         let found = name.iter_common_name().next()?;
         found.as_str().ok().map(str::to_owned)
     };
-    first(text, |certificate| {
+    with_first_certificate(text, |certificate| {
         Some(CertificateFields {
             subject: common_name(certificate.subject())?,
             issuer: common_name(certificate.issuer())?,
             names: hosts_of(certificate)?,
             public_key: certificate.public_key().subject_public_key.data.to_vec(),
-            begins: certificate.validity().not_before.timestamp(),
-            ends: certificate.validity().not_after.timestamp(),
+            not_before: certificate.validity().not_before.timestamp(),
+            not_after: certificate.validity().not_after.timestamp(),
         })
     })
 }
 
 /// Applies `inspect` to the first certificate in PEM text.
-fn first<T>(text: &str, inspect: impl FnOnce(&X509Certificate<'_>) -> Option<T>) -> Option<T> {
+fn with_first_certificate<T>(
+    text: &str,
+    inspect: impl FnOnce(&X509Certificate<'_>) -> Option<T>,
+) -> Option<T> {
     let is_certificate = |block: &String| block.contains("-----BEGIN CERTIFICATE-----");
     let certificate = blocks(text).into_iter().find(is_certificate)?;
     let (_, pem) = parse_x509_pem(certificate.as_bytes()).ok()?;
@@ -532,14 +535,14 @@ mod tests {
         let late = signed_by_new - announced.unwrap().as_second();
         assert!((0..7 * DAY).contains(&late), "signing starts on the announced day");
         let successor = &all.all[0];
-        assert!(signed_by_new - successor.fields.begins >= CA_DISTRIBUTION);
+        assert!(signed_by_new - successor.fields.not_before >= CA_DISTRIBUTION);
         assert!(!all.certificates().contains(&first), "the old CA has expired");
     }
 
     #[test]
     fn late_successor_signs_before_old_ca_expires() {
         let mut all = cas();
-        let end = all.all[0].fields.ends;
+        let end = all.all[0].fields.not_after;
         let restarted_at = end - 90 * DAY;
         assert!(all.renew("events-clients", restarted_at).unwrap());
         let first = all.issue("app", &[], restarted_at).unwrap();

@@ -92,7 +92,7 @@ struct Load {
 }
 
 impl Load {
-    fn of(partitions: &[Partition]) -> Self {
+    fn from_partitions(partitions: &[Partition]) -> Self {
         let mut load = Self::default();
         for partition in partitions {
             for (position, id) in partition.replicas.iter().enumerate() {
@@ -122,7 +122,7 @@ pub(crate) fn reassign(
     replication_factor: usize,
     eligible: &EligibleBrokers,
 ) -> Option<Assignment> {
-    let mut load = Load::of(partitions);
+    let mut load = Load::from_partitions(partitions);
     let mut changed = Assignment::new();
     for partition in partitions {
         let mut replicas = partition.replicas.clone();
@@ -161,7 +161,7 @@ pub(crate) fn assign_new_partitions(
     replication_factor: usize,
     eligible: &EligibleBrokers,
 ) -> Option<Vec<Vec<i32>>> {
-    let mut load = Load::of(partitions);
+    let mut load = Load::from_partitions(partitions);
     let mut new = Vec::new();
     for _ in 0..count {
         let mut replicas = Vec::new();

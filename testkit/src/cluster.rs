@@ -51,12 +51,12 @@ pub struct ClusterOptions<'a> {
 
 impl<'a> ClusterOptions<'a> {
     /// Three combined nodes with default settings.
-    pub fn three(system: &'a System) -> Self {
+    pub fn three_nodes(system: &'a System) -> Self {
         Self { system, brokers: 3, controllers: Controllers::Combined, properties: &[] }
     }
 
     /// Sets the additional properties.
-    pub fn with(self, properties: &'a [(&'a str, &'a str)]) -> Self {
+    pub fn with_properties(self, properties: &'a [(&'a str, &'a str)]) -> Self {
         Self { properties, ..self }
     }
 }
@@ -177,7 +177,7 @@ impl Cluster {
 
     /// Appends the nodes' log tails to an error.
     pub fn with_log_tails(&self, error: &Failure) -> Failure {
-        let logs: Vec<String> = self.nodes.iter().map(Node::tail).collect();
+        let logs: Vec<String> = self.nodes.iter().map(Node::log_tail).collect();
         Failure::new(format!("{error}\n{}", logs.join("\n")))
     }
 }

@@ -83,7 +83,7 @@ pub fn load_images(cluster: &LocalCluster, binaries: &Binaries) -> Result<()> {
 /// The broker and operator images that contain `binaries`.
 pub fn images(binaries: &Binaries) -> [Image; 2] {
     [
-        Image::of_broker(BROKER_IMAGE, &binaries.broker),
-        Image::of_binary(OPERATOR_IMAGE, &binaries.operator, "barnabas-operator"),
+        Image::for_broker(BROKER_IMAGE, &binaries.broker),
+        Image::for_binary(OPERATOR_IMAGE, &binaries.operator, "barnabas-operator"),
     ]
 }

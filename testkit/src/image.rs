@@ -61,8 +61,8 @@ pub struct Image {
 
 impl Image {
     /// The broker image, equivalent to its `Dockerfile`.
-    pub fn of_broker(name: &str, binary: &Path) -> Self {
-        let mut image = Self::of_binary(name, binary, "barnabas-broker");
+    pub fn for_broker(name: &str, binary: &Path) -> Self {
+        let mut image = Self::for_binary(name, binary, "barnabas-broker");
         image.dirs = MOUNT_POINTS.map(str::to_owned).into();
         image.command = vec!["container".to_owned()];
         image.ports = vec![CLIENT_PORT];
@@ -70,7 +70,7 @@ impl Image {
     }
 
     /// An image of one static binary, equivalent to its `Dockerfile`.
-    pub fn of_binary(name: &str, binary: &Path, path: &str) -> Self {
+    pub fn for_binary(name: &str, binary: &Path, path: &str) -> Self {
         Self {
             name: name.to_owned(),
             entries: vec![Entry { path: path.to_owned(), from: binary.to_owned() }],
@@ -92,7 +92,7 @@ impl Image {
 
     /// Busybox with its applets reached as `/bin/busybox APPLET`.
     pub fn busybox() -> Self {
-        let mut image = Self::of_binary(BUSYBOX, Path::new("/bin/busybox"), "bin/busybox");
+        let mut image = Self::for_binary(BUSYBOX, Path::new("/bin/busybox"), "bin/busybox");
         image.user = "0:0".to_owned();
         image
     }
@@ -222,14 +222,14 @@ mod tests {
 
     #[test]
     fn broker_image_exposes_client_port() {
-        let config = Image::of_broker("broker:1", Path::new("broker")).config("amd64", "", &[]);
+        let config = Image::for_broker("broker:1", Path::new("broker")).config("amd64", "", &[]);
         assert_eq!(config["config"]["ExposedPorts"], json!({"9092/tcp": {}}));
     }
 
     #[test]
     fn directories_precede_their_contents() -> Result<()> {
         let program = tempfile::NamedTempFile::new()?;
-        let layer = Image::of_broker("broker:1", program.path()).layer()?;
+        let layer = Image::for_broker("broker:1", program.path()).layer()?;
         let mut seen = vec![PathBuf::new()];
         for entry in tar::Archive::new(&layer[..]).entries()? {
             let path = entry?.path()?.into_owned();
@@ -247,7 +247,7 @@ mod tests {
     #[test]
     fn broker_user_owns_parent_of_data_directory() -> Result<()> {
         let program = tempfile::NamedTempFile::new()?;
-        let layer = Image::of_broker("broker:1", program.path()).layer()?;
+        let layer = Image::for_broker("broker:1", program.path()).layer()?;
         let mut owners = Vec::new();
         for entry in tar::Archive::new(&layer[..]).entries()? {
             let entry = entry?;

@@ -23,7 +23,7 @@ pub struct Kubernetes {
 
 impl Kubernetes {
     /// Targets a local test cluster.
-    pub fn of(cluster: &LocalCluster) -> Self {
+    pub fn for_local_cluster(cluster: &LocalCluster) -> Self {
         Self { kubeconfig: Some(cluster.kubeconfig()), bin_dir: cluster.bin_dir().to_owned() }
     }
 

@@ -48,7 +48,7 @@ pub struct Backoff {
 }
 
 impl Backoff {
-    fn after(&self, failures: u32) -> Duration {
+    fn delay(&self, failures: u32) -> Duration {
         let mut delays = ExponentialBuilder::new()
             .with_min_delay(self.initial)
             .with_max_delay(self.max)

@@ -56,8 +56,8 @@ pub fn write(dir: &Path, registry: &str, programs: &[ReleaseBinaries]) -> Result
     let commit = Commit::current()?;
     let [broker, operator] = image_names(registry);
     let brokers =
-        programs.iter().map(|it| (it.architecture, Image::of_broker(&broker, &it.broker)));
-    let operator_image = |path: &Path| Image::of_binary(&operator, path, "barnabas-operator");
+        programs.iter().map(|it| (it.architecture, Image::for_broker(&broker, &it.broker)));
+    let operator_image = |path: &Path| Image::for_binary(&operator, path, "barnabas-operator");
     let operators = programs.iter().map(|it| (it.architecture, operator_image(&it.operator)));
     save(&image_file("broker"), &layout::pack(&commit, &brokers.collect::<Vec<_>>())?)?;
     save(&image_file("operator"), &layout::pack(&commit, &operators.collect::<Vec<_>>())?)?;
@@ -68,7 +68,7 @@ pub fn write(dir: &Path, registry: &str, programs: &[ReleaseBinaries]) -> Result
     let licence = fs::read(repository().join("LICENSE"))?;
     let pack = |path: &Path| {
         let program = fs::read(path).context(path.display())?;
-        archive::of(&[("LICENSE", 0o644, &licence[..]), ("barnabas", 0o755, &program[..])])
+        archive::tar_gz(&[("LICENSE", 0o644, &licence[..]), ("barnabas", 0o755, &program[..])])
     };
     let linux = programs.iter().map(|it| it.architecture.target()).collect::<Vec<_>>();
     let mut cli_targets = linux.clone();

@@ -29,7 +29,7 @@ pub struct SecurityConfig {
 /// # Errors
 ///
 /// Fails if the CA certificate is invalid.
-pub fn trusting(ca: CertificateDer<'static>) -> Result<Arc<ClientConfig>> {
+pub fn tls_client_config(ca: CertificateDer<'static>) -> Result<Arc<ClientConfig>> {
     let mut trusted = RootCertStore::empty();
     trusted.add(ca)?;
     let provider = Arc::new(aws_lc_rs::default_provider());
@@ -55,7 +55,7 @@ impl SecurityConfig {
             names: &["localhost"],
             addresses: &[Ipv4Addr::LOCALHOST],
         })?;
-        let tls = trusting(ca.certificate())?;
+        let tls = tls_client_config(ca.certificate())?;
         Ok(Self { dir: dir.to_owned(), password: password.to_owned(), tls })
     }
 

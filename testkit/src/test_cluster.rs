@@ -216,7 +216,7 @@ impl LocalCluster {
     }
 
     /// Builds a command that runs in the cluster's network namespace, with cluster DNS.
-    pub fn inside(&self, program: &str) -> Command {
+    pub fn command_in_namespace(&self, program: &str) -> Command {
         let mut command = Command::new("ip");
         command.args(["netns", "exec", &self.layout.slot.namespace(), program]);
         command

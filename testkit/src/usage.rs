@@ -45,7 +45,7 @@ impl Stopwatch {
     }
 
     /// The time since the start.
-    pub fn spent(&self) -> Elapsed {
+    pub fn elapsed(&self) -> Elapsed {
         let cpu = cpu_with_children().saturating_sub(self.cpu);
         Elapsed { wall: self.started_at.elapsed(), cpu }
     }

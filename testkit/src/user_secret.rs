@@ -37,7 +37,7 @@ pub struct UserFiles {
 
 impl UserFiles {
     /// Uses the existing files in a directory.
-    pub fn of(dir: &Path) -> Self {
+    pub fn from_dir(dir: &Path) -> Self {
         Self { dir: dir.to_owned() }
     }
 
@@ -51,7 +51,7 @@ impl UserFiles {
             let value = STANDARD.decode(value.as_str().context(key)?).context(key)?;
             fs::write(dir.join(key), value).context(key)?;
         }
-        Ok(Self::of(dir))
+        Ok(Self::from_dir(dir))
     }
 
     /// The directory of the files.
@@ -112,7 +112,7 @@ impl UserFiles {
         if self.text("security.protocol")? != "SASL_SSL" {
             return Ok(encrypted);
         }
-        Ok(SaslDialer::over(encrypted, Some(&Credentials::Fixed(self.login()?))))
+        Ok(SaslDialer::wrap(encrypted, Some(&Credentials::Fixed(self.login()?))))
     }
 
     /// Settings for this crate's test client, with the user's certificate or password.

@@ -38,7 +38,7 @@ pub(crate) fn test(names: &[String], file: Option<&Path>) -> Result<()> {
     let report = run(phases)?;
     match file {
         Some(file) => report.write(file),
-        None => report.print_summary(stopwatch.spent()),
+        None => report.print_summary(stopwatch.elapsed()),
     }
 }
 
@@ -53,7 +53,7 @@ pub(crate) fn qualify(names: &[String]) -> Result<()> {
     let shards = SHARDS.iter().filter(|shard| names.is_empty() || chosen.contains(&shard.name));
     let phases: Vec<Phase<'_>> = shards.flat_map(|shard| shard.phases).copied().collect();
     let stopwatch = Stopwatch::start();
-    run(&phases)?.print_summary(stopwatch.spent())
+    run(&phases)?.print_summary(stopwatch.elapsed())
 }
 
 /// Returns `names` in the order of `valid_names`, or an error that lists the valid names.
@@ -105,7 +105,7 @@ fn run_stages(names: &[&str], report: &mut Report) {
         println!("\n== {heading} ==");
         let stopwatch = Stopwatch::start();
         let outcome = stage.map_or_else(|| Err(Failure::new("no such stage")), |it| (it.run)());
-        report.add(name, heading, outcome, stopwatch.spent());
+        report.add(name, heading, outcome, stopwatch.elapsed());
     }
 }
 

@@ -430,7 +430,7 @@ fn load(arguments: &LoadArguments) -> Result<()> {
         options.timeouts = load::Timeouts::SHORT;
     }
     if let Some(dir) = &arguments.secret {
-        options.dialer = UserFiles::of(dir).dialer()?;
+        options.dialer = UserFiles::from_dir(dir).dialer()?;
     }
     load::serve(&options)
 }

@@ -49,7 +49,7 @@ pub(crate) fn up(target: Target) -> Result<()> {
     let before = elapsed_since(started.as_deref(), SystemTime::now());
     let stopwatch = Stopwatch::start();
     let suggested = start(target, &cluster_name())?;
-    let total = usage::format_duration(before + stopwatch.spent().wall);
+    let total = usage::format_duration(before + stopwatch.elapsed().wall);
     println!("\nBarnabas is up after {total}.\n\n{suggested}");
     Ok(())
 }
@@ -75,7 +75,7 @@ fn start(target: Target, name: &str) -> Result<String> {
             // The suggested commands use kcat.
             packages::ensure(&[("kcat", "kcat")])?;
             let local = LocalCluster::up(name)?;
-            let kubernetes = Kubernetes::of(&local);
+            let kubernetes = Kubernetes::for_local_cluster(&local);
             (Some(local), kubernetes)
         }
         Target::Current => (None, Kubernetes::current()?),

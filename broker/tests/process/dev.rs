@@ -70,11 +70,11 @@ impl DevBroker {
 
     /// Sends SIGTERM and returns the exit code.
     pub(crate) fn terminate(&mut self) -> Option<i32> {
-        self.end(Signal::TERM)
+        self.stop_with_signal(Signal::TERM)
     }
 
     /// Sends a signal and returns the exit code.
-    pub(crate) fn end(&mut self, signal: Signal) -> Option<i32> {
+    pub(crate) fn stop_with_signal(&mut self, signal: Signal) -> Option<i32> {
         self.send(signal);
         self.child.wait().expect("broker should exit").code()
     }

@@ -133,7 +133,7 @@ fn stops_cleanly_on_sighup_and_sigquit() {
         terminal.args(["--default-signal=HUP", binary]);
         let mut dev = DevBroker::start_as(terminal, &data, &[], Stdio::inherit());
         assert!(!marker.exists());
-        assert_eq!(dev.end(signal), Some(0), "{signal:?}");
+        assert_eq!(dev.stop_with_signal(signal), Some(0), "{signal:?}");
         assert!(marker.exists(), "{signal:?}");
     }
     // Ignore SIGHUP, as `nohup` does.

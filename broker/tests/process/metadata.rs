@@ -131,7 +131,7 @@ fn corruption_prevents_startup_but_torn_tail_does_not() {
         let mut node = DevBroker::start(&data);
         create(&node, "first");
         create(&node, "second");
-        node.end(signal);
+        node.stop_with_signal(signal);
         let segment = data.join(LOG).join(FIRST_SEGMENT);
         let mut bytes = fs::read(&segment).expect("path should exist");
         let name = bytes

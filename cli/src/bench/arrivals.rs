@@ -27,7 +27,7 @@ pub(super) struct Arrivals<'a> {
 impl Sink for Arrivals<'_> {
     type Error = Error;
 
-    fn take(
+    fn on_record(
         &mut self,
         _: &str,
         _: i32,

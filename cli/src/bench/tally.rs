@@ -57,7 +57,7 @@ impl Tally {
             ms(999),
             ms(1000),
         ]);
-        Report::of("benchmarks", table)
+        Report::from_table("benchmarks", table)
     }
 }
 

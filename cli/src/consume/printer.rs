@@ -37,7 +37,7 @@ impl Sink for Printer {
     type Error = Error;
 
     /// Prints a record if it matches the filter. Breaks at the record limit.
-    fn take(
+    fn on_record(
         &mut self,
         topic: &str,
         partition: i32,

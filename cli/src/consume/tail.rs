@@ -52,7 +52,7 @@ pub(super) async fn locate_last(
         reader.run(&mut searches).await?;
         searches.0.retain(|index, search| {
             let Some(offset) = search.finish_round() else { return true };
-            ranges.entry((topic.to_owned(), *index)).and_modify(|range| range.at = offset);
+            ranges.entry((topic.to_owned(), *index)).and_modify(|range| range.start = offset);
             false
         });
     }
@@ -63,8 +63,8 @@ impl Search {
     /// `log` is the whole partition.
     fn new(log: OffsetRange, count: i64) -> Self {
         Self {
-            log_start: log.at,
-            window: log.end.saturating_sub(count).max(log.at)..log.end,
+            log_start: log.start,
+            window: log.end.saturating_sub(count).max(log.start)..log.end,
             missing: usize::try_from(count).unwrap_or_default(),
             found: VecDeque::new(),
         }
@@ -97,7 +97,7 @@ impl Search {
 impl Sink for Searches {
     type Error = Error;
 
-    fn take(
+    fn on_record(
         &mut self,
         _: &str,
         partition: i32,
@@ -121,7 +121,7 @@ mod tests {
 
     /// Returns the start of the last `count` records in a log with offsets 10 to 999.
     fn start(visible: &[i64], count: i64) -> i64 {
-        let mut search = Search::new(OffsetRange { at: 10, end: 1000 }, count);
+        let mut search = Search::new(OffsetRange { start: 10, end: 1000 }, count);
         loop {
             let window = search.window.clone();
             for offset in visible.iter().filter(|offset| window.contains(*offset)) {

@@ -9,7 +9,7 @@ use barnabas_wire::api::describe_share_group_offsets::{
 };
 use barnabas_wire::api::share_group_describe::{DescribedGroup, ShareGroupDescribeRequest};
 
-use super::ends;
+use super::end_offsets;
 use super::members::{Group, GroupMember, not_found};
 use crate::cluster::{Cluster, Partition, retry};
 use crate::error::{Rejection, Result};
@@ -34,7 +34,7 @@ impl Cluster {
 
     /// Returns a group's committed offsets. For a share group, returns the end offset minus the
     /// lag, so that callers compute lag the same way for all group types.
-    pub(crate) async fn progress(
+    pub(crate) async fn consumed_offsets(
         &self,
         coordinator: &PeerAddress,
         name: &str,
@@ -44,7 +44,7 @@ impl Cluster {
             return self.committed(coordinator, name).await;
         }
         let share_offsets = self.share_offsets(coordinator, name).await?;
-        let ends = ends(self, &share_offsets.keys().collect()).await?;
+        let ends = end_offsets(self, &share_offsets.keys().collect()).await?;
         let offsets = share_offsets.into_iter().map(|(partition, position)| {
             let end = ends.get(&partition).copied();
             (partition, offset(position, end))

@@ -11,7 +11,7 @@ use kube::{Api, Client, ResourceExt};
 use serde_json::{Value, json};
 
 use super::resource::belongs_to;
-use super::{failed, pods};
+use super::{api_error, pods};
 use crate::error::Result;
 use crate::text::print_note;
 
@@ -72,7 +72,7 @@ pub(crate) struct Namespace {
 impl Namespace {
     pub(crate) async fn get(&self, kind: ApiKind, name: &str) -> Result<DynamicObject> {
         let response = self.api(kind).get(name).await;
-        response.map_err(|error| failed(&format!("{} {name}", kind.name), &error))
+        response.map_err(|error| api_error(&format!("{} {name}", kind.name), &error))
     }
 
     /// Sets or removes an annotation, optionally as a server-side dry run.
@@ -85,7 +85,7 @@ impl Namespace {
         let patch = json!({"metadata": {"annotations": {annotation: value}}});
         let parameters = PatchParams { dry_run: is_dry_run, ..PatchParams::default() };
         let patched = self.api(kind).patch(name, &parameters, &Patch::Merge(&patch)).await;
-        patched.map_err(|error| failed(&format!("{} {name}", kind.name), &error))?;
+        patched.map_err(|error| api_error(&format!("{} {name}", kind.name), &error))?;
         Ok(())
     }
 
@@ -97,7 +97,7 @@ impl Namespace {
         match self.api(EVENT).list(&ListParams::default().fields(&field_selector)).await {
             Ok(list) => list.items.into_iter().map(|event| event.data).collect(),
             Err(error) => {
-                print_note(&failed("failed to list Events", &error).to_string());
+                print_note(&api_error("failed to list Events", &error).to_string());
                 Vec::new()
             }
         }
@@ -117,12 +117,16 @@ impl Namespace {
         let (api, all) = (self.api(kind), ListParams::default());
         let response = Box::pin(api.list(&all)).await;
         Ok(response
-            .map_err(|error| failed(&format!("failed to list {}s", kind.name), &error))?
+            .map_err(|error| api_error(&format!("failed to list {}s", kind.name), &error))?
             .items)
     }
 
     /// Lists the objects that refer to the KafkaCluster `cluster` in this namespace.
-    pub(crate) async fn list_of(&self, kind: ApiKind, cluster: &str) -> Result<Vec<DynamicObject>> {
+    pub(crate) async fn list_for_cluster(
+        &self,
+        kind: ApiKind,
+        cluster: &str,
+    ) -> Result<Vec<DynamicObject>> {
         let mut response = self.list(kind, None).await?;
         response.retain(|it| belongs_to(&it.data, cluster, &self.name));
         Ok(response)
@@ -153,7 +157,7 @@ impl Namespace {
             ..LogParams::default()
         };
         let log = Box::pin(self.pods(pod).logs(&pod.name_any(), &params)).await;
-        log.map_err(|error| failed("failed to read logs", &error))
+        log.map_err(|error| api_error("failed to read logs", &error))
     }
 
     /// Opens a port-forward to a pod.
@@ -185,7 +189,7 @@ async fn list_limited(
     params.label_selector = labels.map(str::to_owned);
     let response = Box::pin(api.list(&params)).await;
     let response =
-        response.map_err(|error| failed(&format!("failed to list {}s", kind.name), &error))?;
+        response.map_err(|error| api_error(&format!("failed to list {}s", kind.name), &error))?;
     if response.metadata.continue_.is_some_and(|next| !next.is_empty()) {
         let name = kind.name;
         print_note(&format!("list truncated to the first {OBJECTS_MAX} {name}s"));

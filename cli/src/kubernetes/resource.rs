@@ -69,14 +69,14 @@ pub(crate) struct Node<'a> {
 }
 
 impl Node<'_> {
-    pub(crate) fn serves(&self) -> bool {
+    pub(crate) fn is_serving(&self) -> bool {
         ["Running", "CatchingUp"].contains(&self.state)
     }
 }
 
 /// Returns the pod names of the serving brokers.
 pub(super) fn broker_pods(cluster: &Value) -> Vec<String> {
-    let brokers = nodes(cluster).into_iter().filter(|node| node.is_broker && node.serves());
+    let brokers = nodes(cluster).into_iter().filter(|node| node.is_broker && node.is_serving());
     brokers.map(|node| node.pod.to_owned()).collect()
 }
 

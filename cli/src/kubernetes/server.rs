@@ -6,7 +6,7 @@ use std::path::Path;
 use kube::config::{KubeConfigOptions, Kubeconfig};
 use kube::{Client, Config};
 
-use super::failed;
+use super::api_error;
 use crate::error::{Error, Result};
 
 /// The environment variable that holds the API server address in every pod.
@@ -42,7 +42,7 @@ impl Server {
         }
         let client = Client::try_from(config);
         let client =
-            client.map_err(|error| failed("failed to create the Kubernetes client", &error))?;
+            client.map_err(|error| api_error("failed to create the Kubernetes client", &error))?;
         Ok(Self {
             client,
             is_in_cluster: is_in_cluster(&host, variable(SERVICE_HOST_ENV).as_deref()),

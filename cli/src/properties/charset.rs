@@ -32,7 +32,8 @@ impl Dialer for CharsetFallback {
         Box::pin(async move {
             if !self.is_java.load(Ordering::Relaxed) {
                 match self.utf8.dial(&host, port).await {
-                    Err(error) if SaslFailure::of(&error) == Some(SaslFailure::Rejected) => {}
+                    Err(error)
+                        if SaslFailure::from_io_error(&error) == Some(SaslFailure::Rejected) => {}
                     outcome => return outcome,
                 }
             }

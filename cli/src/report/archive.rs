@@ -45,7 +45,7 @@ impl Archive {
         for (name, size, description) in &self.entries {
             table.push([json!(name), json!(size), json!(description)]);
         }
-        Report::of("files", table)
+        Report::from_table("files", table)
     }
 
     /// Builds the `.tar.gz` file. `mtime` is in seconds since the Unix epoch.

@@ -64,7 +64,7 @@ mod tests {
             ResponseTopicData { partitions: vec![partition], ..ResponseTopicData::default() };
         let response =
             DescribeQuorumResponse { topics: vec![topic], ..DescribeQuorumResponse::default() };
-        let shown = Report::of("quorum", voters(&response)).render(Format::Json);
+        let shown = Report::from_table("quorum", voters(&response)).render(Format::Json);
         let expected = json!([
             {"voter": 1, "role": "follower", "lag": 10},
             {"voter": 2, "role": "leader", "lag": 0},

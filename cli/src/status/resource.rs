@@ -17,7 +17,7 @@ const WARNINGS_MAX: usize = 3;
 /// Adds the KafkaCluster's tables to `report`.
 pub(super) async fn add_to(report: Report, kubernetes: &KubernetesArguments) -> Report {
     let tables = detail("the KafkaCluster status", Box::pin(collect(kubernetes)));
-    report.and_if_known(["cluster", "certificates", "warnings"], tables.await)
+    report.with_tables_or_warning(["cluster", "certificates", "warnings"], tables.await)
 }
 
 async fn collect(kubernetes: &KubernetesArguments) -> Result<[Table; 3]> {
@@ -77,7 +77,7 @@ mod tests {
             let status = json!({"conditions": conditions.collect::<Value>()});
             let cluster = json!({"metadata": {"name": "events"}, "status": status});
             let table = readiness(&serde_json::from_value(cluster).unwrap());
-            let text = Report::of("cluster", table).render(Format::Table);
+            let text = Report::from_table("cluster", table).render(Format::Table);
             text.lines().nth(1).unwrap().split_whitespace().collect::<Vec<_>>().join(" ")
         };
         let ready = ("Ready", "True", "BrokersReady");
@@ -99,7 +99,8 @@ mod tests {
             ],
         });
         let now = "2026-02-01T12:00:00Z".parse().unwrap();
-        let shown = Report::of("certificates", certificates(&status, now)).render(Format::Json);
+        let shown =
+            Report::from_table("certificates", certificates(&status, now)).render(Format::Json);
         let expected = json!([
             {"certificate": "nodes", "daysLeft": 88},
             {"certificate": "listener external", "daysLeft": 27},
@@ -116,7 +117,7 @@ mod tests {
         };
         let warned = [1, 2, 3, 4].map(|second| ("Warning", second));
         let events = [("Normal", 5)].into_iter().chain(warned).map(event).collect();
-        let shown = Report::of("warnings", warnings(events));
+        let shown = Report::from_table("warnings", warnings(events));
         let newest = "2026-01-01T00:00:04Z\n2026-01-01T00:00:03Z\n2026-01-01T00:00:02Z\n";
         assert_eq!(shown.render(Format::Name), newest);
         assert!(warnings(vec![event(("Normal", 1))]).is_empty());

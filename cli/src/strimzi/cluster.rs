@@ -46,7 +46,8 @@ pub(super) fn spec(
     }
     let name = cluster_name(&kafka.name);
     if name != kafka.name {
-        kafka.remark(&format!("becomes the KafkaCluster {name}: its name has to be shorter"));
+        kafka
+            .note_resource(&format!("becomes the KafkaCluster {name}: its name has to be shorter"));
     }
     let pools = node_pools(kafka, pools, &name)?;
     let listeners = listeners(kafka, is_authorized);
@@ -59,7 +60,7 @@ pub(super) fn spec(
         spec["rack"] = json!({"topologyKey": label});
     }
     put(&mut spec, "config", configs(kafka, "/spec/kafka/config", &broker::CONFIGS));
-    kafka.remark(
+    kafka.note_resource(
         "addresses and CAs change: see `status.listeners` of the KafkaCluster for the addresses, \
          and the KafkaUser Secrets for the CA certificates",
     );

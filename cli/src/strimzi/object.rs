@@ -108,13 +108,13 @@ impl Object {
     }
 
     /// Whether a field has this value.
-    pub(super) fn is(&self, path: &str, expected: &str) -> bool {
+    pub(super) fn field_equals(&self, path: &str, expected: &str) -> bool {
         self.fields.pointer(path).is_some_and(|value| value == expected)
     }
 
     /// Takes a field if it equals `expected`. Any other value remains and is reported.
     pub(super) fn take_if(&mut self, path: &str, expected: &str) -> bool {
-        let matches = self.is(path, expected);
+        let matches = self.field_equals(path, expected);
         if matches {
             self.take(path);
         }
@@ -136,7 +136,7 @@ impl Object {
     }
 
     /// Adds a note about the whole resource.
-    pub(super) fn remark(&mut self, text: &str) {
+    pub(super) fn note_resource(&mut self, text: &str) {
         self.notes.push(text.to_owned());
     }
 

@@ -60,7 +60,7 @@ pub(super) fn node_pools(
         let name = pool["name"].as_str().unwrap_or_default().to_owned();
         let shortened = shorten(&name, NAMES_MAX.saturating_sub(cluster.len()).min(NAME_MAX));
         if shortened != name {
-            kafka.remark(&format!(
+            kafka.note_resource(&format!(
                 "KafkaNodePool {name} becomes {shortened} to fit the limits on names"
             ));
             pool["name"] = json!(shortened);
@@ -82,7 +82,7 @@ fn has_role(pool: &Value, role: &str) -> bool {
 fn node_pool(object: &mut Object, at: &str, name: &str, common: &Value) -> Option<Value> {
     let replicas = object.number(&format!("{at}/replicas"), 0, 1000).as_i64()?;
     if replicas == 0 {
-        object.remark("left out: it has no nodes");
+        object.note_resource("left out: it has no nodes");
         return None;
     }
     let roles = match object.take(&format!("{at}/roles")) {
@@ -117,7 +117,7 @@ fn storage(object: &mut Object, at: &str) -> Value {
         }
         let is_ephemeral = object.take_if(&format!("{path}/type"), "ephemeral");
         if is_ephemeral {
-            object.remark(
+            object.note_resource(
                 "ephemeral storage becomes persistent volumes, which are deleted with the \
                  KafkaCluster",
             );
@@ -131,13 +131,14 @@ fn storage(object: &mut Object, at: &str) -> Value {
     }
     classes.dedup();
     if classes.len() > 1 {
-        object.remark("volumes of several classes are merged into one: check `storage.class`");
+        object
+            .note_resource("volumes of several classes are merged into one: check `storage.class`");
     }
     let size = total(&sizes).unwrap_or_else(|| DEFAULT_SIZE.to_owned());
     if paths.len() > 1 {
-        object.remark(&format!("the volumes of each node are merged into one of {size}"));
+        object.note_resource(&format!("the volumes of each node are merged into one of {size}"));
     } else if sizes.is_empty() {
-        object.remark(&format!("specifies no volume size: using {size}"));
+        object.note_resource(&format!("specifies no volume size: using {size}"));
     }
     let mut storage = json!({"size": size});
     put(&mut storage, "class", classes.into_iter().find(Value::is_string).unwrap_or_default());

@@ -48,8 +48,9 @@ struct AclItem {
 
 /// Returns the principal in Strimzi: the certificate subject for mTLS, otherwise the user name.
 pub(super) fn principal(user: &Object) -> String {
-    let has_certificate =
-        ["tls", "tls-external"].iter().any(|kind| user.is("/spec/authentication/type", kind));
+    let has_certificate = ["tls", "tls-external"]
+        .iter()
+        .any(|kind| user.field_equals("/spec/authentication/type", kind));
     let start = if has_certificate { "CN=" } else { "" };
     format!("{start}{}", user.name)
 }
@@ -65,7 +66,7 @@ pub(super) fn spec(user: &mut Object, has_full_access: bool) -> Result<Value, St
         if !user.take(path).is_null() {
             user.note(path, &Value::Null, "left out: has no effect on this user in Strimzi");
         }
-        user.remark("has full access, as in Strimzi: restrict `acls` if needed");
+        user.note_resource("has full access, as in Strimzi: restrict `acls` if needed");
         spec["acls"] = json!([
             {"topics": ["*"], "groups": ["*"], "transactionalIds": ["*"], "operations": ["All"]},
             {"resource": {"type": "Cluster"}, "operations": ["All"]},
@@ -96,13 +97,13 @@ fn authentication(user: &mut Object) -> Value {
                 "copy its password from Strimzi's Secret to a Secret NAME-strimzi in the new \
                  namespace, with the key `password`. Or remove `passwordFrom` for a new password"
             };
-            user.remark(text);
+            user.note_resource(text);
             let key = key.filter(|_| chosen.is_some()).unwrap_or_else(|| "password".to_owned());
             let secret = chosen.unwrap_or_else(|| format!("{}-strimzi", user.name));
             json!({"type": "scram-sha-512", "passwordFrom": {"name": secret, "key": key}})
         }
         Some("tls") => {
-            user.remark(
+            user.note_resource(
                 "gets a new certificate, in a Secret of the same name. To accept the old \
                  certificate, copy the Secret CLUSTER-clients-ca-cert and set the listener's \
                  `authentication.clientCaSecretName` to the copy",
@@ -110,14 +111,14 @@ fn authentication(user: &mut Object) -> Value {
             json!({"type": "tls"})
         }
         Some("tls-external") => {
-            user.remark(
+            user.note_resource(
                 "set the listener's `authentication.clientCaSecretName` to a Secret with the CA \
                  that issued this user's certificate",
             );
             json!({"type": "tls-external"})
         }
         _ => {
-            user.remark(
+            user.note_resource(
                 "has no credentials in Strimzi and becomes `tls-external`, which generates none: \
                  choose another `authentication.type`",
             );

@@ -64,7 +64,7 @@ pub(super) async fn run(kubernetes: &KubernetesArguments, tenants: Tenants) -> R
     // Sort by percentage of the limit, breaking ties by absolute usage.
     table.keep_largest("used", usize::MAX);
     table.keep_largest("percent", tenants.max);
-    Ok(Report::of("tenants", table))
+    Ok(Report::from_table("tenants", table))
 }
 
 impl Usage<'_> {

@@ -26,7 +26,7 @@ pub(super) async fn run(cluster: &Cluster, sampling: Sampling) -> Result<Report>
     let (before, after, time) = sampling.sample_twice(async || sample(cluster).await).await?;
     let mut table = growth(&before, &after, time);
     table.keep_largest("records", sampling.max);
-    Ok(Report::of("topics", table))
+    Ok(Report::from_table("topics", table))
 }
 
 async fn sample(cluster: &Cluster) -> Result<Sample> {
@@ -142,7 +142,7 @@ mod tests {
             bytes: numbers(&[("a", 0, 3000), ("a", 1, 200)]),
         };
         let table = growth(&before, &after, Duration::from_secs(2));
-        let shown = Report::of("topics", table).render(Format::Json);
+        let shown = Report::from_table("topics", table).render(Format::Json);
         let expected = json!([
             {
                 "name": "a", "partitions": 2, "records": 22, "perSecond": 11,

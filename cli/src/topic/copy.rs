@@ -47,7 +47,10 @@ impl CopyTopic {
         if self.to_profile.is_none() && self.to_properties.is_none() {
             return Ok(None);
         }
-        let other = ConnectionArguments::other(self.to_profile.clone(), self.to_properties.clone());
+        let other = ConnectionArguments::from_profile_or_file(
+            self.to_profile.clone(),
+            self.to_properties.clone(),
+        );
         Box::pin(other.cluster()).await.map(Some)
     }
 }
@@ -62,7 +65,7 @@ pub(super) async fn run(cluster: &Cluster, copy: &CopyTopic) -> Result<Report> {
     let ranges =
         locate(cluster, &metadata, &partitions, Position::Start, Isolation::Committed).await?;
     // An upper bound, because offsets may have gaps.
-    let upper_bound: i64 = ranges.values().map(|range| range.end - range.at).sum();
+    let upper_bound: i64 = ranges.values().map(|range| range.end - range.start).sum();
     let configs = if destination_exists(target, copy, &source).await? {
         // Write access does not imply the DescribeConfigs permission.
         target.configs(&resource(to)).await.unwrap_or_default()
@@ -90,7 +93,7 @@ pub(super) async fn run(cluster: &Cluster, copy: &CopyTopic) -> Result<Report> {
     let mut writer = Writer::new(target, to, batch_bytes(&configs), upper_bound);
     let mut reader = cluster.fetcher(from, metadata, Isolation::Committed);
     for ((_, index), range) in ranges {
-        reader.add(index, range.at, Some(range.end));
+        reader.add(index, range.start, Some(range.end));
     }
     let outcome = tokio::select! {
         outcome = reader.run(&mut writer) => outcome,
@@ -107,7 +110,7 @@ pub(super) async fn run(cluster: &Cluster, copy: &CopyTopic) -> Result<Report> {
 fn report(to: &str, records: i64, text: &str) -> Report {
     let mut table = Table::new(&["name", "records"]);
     table.push([json!(to), json!(records)]);
-    Report::of("topics", table).with_text(text.to_owned())
+    Report::from_table("topics", table).with_text(text.to_owned())
 }
 
 /// Appends the state of the destination topic and retry advice to an error.
@@ -151,7 +154,7 @@ async fn destination_exists(
         let partitions = metadata.partitions(to)?;
         let all = Isolation::Uncommitted;
         let ranges = locate(target, &metadata, &partitions, Position::Start, all).await?;
-        if ranges.values().any(|range| range.at < range.end) {
+        if ranges.values().any(|range| range.start < range.end) {
             let text = format!("{to} is not empty: use --append to add to its records");
             return Err(Error::Failed(text));
         }

@@ -52,9 +52,9 @@ pub(super) async fn run(cluster: &Cluster, trim: &Trim) -> Result<Report> {
     let mut failures = Vec::new();
     if trim.dry_run {
         for ((_, index), range) in &ranges {
-            note(*index, range.at);
+            note(*index, range.start);
         }
-        return Ok(Report::of("offsets", table));
+        return Ok(Report::from_table("offsets", table));
     }
     for (leader, request) in requests(&metadata, topic, &ranges)? {
         let response = match cluster.send(leader, request).await {
@@ -73,7 +73,7 @@ pub(super) async fn run(cluster: &Cluster, trim: &Trim) -> Result<Report> {
             }
         }
     }
-    let mut report = Report::of("offsets", table);
+    let mut report = Report::from_table("offsets", table);
     report.failures = failures;
     Ok(report)
 }
@@ -110,7 +110,7 @@ fn requests<'a>(
             .into_iter()
             .map(|((_, partition_index), range)| DeleteRecordsPartition {
                 partition_index,
-                offset: range.at,
+                offset: range.start,
             })
             .collect();
         DeleteRecordsRequest {
@@ -130,7 +130,7 @@ mod tests {
 
     #[test]
     fn rejects_positions_past_the_end() {
-        let range = |(index, end)| (("t".to_owned(), index), OffsetRange { at: end, end });
+        let range = |(index, end)| (("t".to_owned(), index), OffsetRange { start: end, end });
         let ranges = [(0, 4), (1, 2)].map(range).into();
         let rejection = |to| check_in_range(to, &ranges, 1000).err().map(|error| error.to_string());
         for to in [Position::End, Position::Offset(2), Position::Time(1000), Position::Last(0)] {
@@ -152,7 +152,7 @@ mod tests {
         let broker = |id: i32| (id, PeerAddress { id, host: "b".to_owned(), port: 9092 });
         let (brokers, topics) = ([1, 2].map(broker).into(), [("t".to_owned(), topic)].into());
         let metadata = Metadata { brokers, topics, ..Metadata::default() };
-        let range = |index: i32| (("t".to_owned(), index), OffsetRange { at: 7, end: 9 });
+        let range = |index: i32| (("t".to_owned(), index), OffsetRange { start: 7, end: 9 });
         let requests = requests(&metadata, "t", &[0, 1, 2].map(range).into()).unwrap();
         let actual: Vec<(i32, Vec<(i32, i64)>)> = requests
             .iter()

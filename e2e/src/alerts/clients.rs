@@ -45,7 +45,7 @@ pub(super) fn run(binary: &Path) -> Result<()> {
     }
     prometheus.until_raised("KafkaTransactionsTimeOut")?;
 
-    quotas::limit(&mut client, iter::once(None))?;
+    quotas::set_produce_quotas(&mut client, iter::once(None))?;
     let [short, long] = RECORDS;
     until("a client is throttled", THROTTLE_TIMEOUT, || {
         send(&broker, short)?;

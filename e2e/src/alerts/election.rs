@@ -20,8 +20,8 @@ const ELECTION_TIMEOUT: Duration = Duration::from_secs(60);
 /// The third broker hosts no replica and preserves the controller quorum's majority.
 pub(super) fn run(binary: &Path) -> Result<()> {
     let system = System::Barnabas(binary.to_owned());
-    let mut cluster = Cluster::start(&ClusterOptions::three(&system))?;
-    cluster.create_with(TOPIC, 1, 2, &CONFIGS)?;
+    let mut cluster = Cluster::start(&ClusterOptions::three_nodes(&system))?;
+    cluster.create_topic_with_replicas(TOPIC, 1, 2, &CONFIGS)?;
     let targets = cluster.nodes().iter().map(target).collect::<Result<Vec<_>>>()?;
     let prometheus = Prometheus::with_chart_alerts(&targets)?;
     // Prometheus sees no increase where a series begins with the fault.
@@ -30,7 +30,7 @@ pub(super) fn run(binary: &Path) -> Result<()> {
     let partition = cluster.topic(TOPIC)?.into_iter().next().context("no partition")?;
     let last = partition.leader;
     let other = partition.replicas.into_iter().find(|id| *id != last).context("no follower")?;
-    cluster.node_mut(other)?.stop()?;
+    cluster.node_mut(other)?.suspend()?;
     cluster.await_partitions(TOPIC, "one replica is in sync", ELECTION_TIMEOUT, |partition| {
         partition.in_sync == [last]
     })?;

@@ -41,7 +41,7 @@ pub(super) fn run(binary: &Path) -> Result<()> {
 
     drop(proxy);
     let ids = (0..QUOTAS).map(|number| Some(format!("client-{number}")));
-    quotas::limit(&mut Connection::open(&first.bootstrap())?, ids)?;
+    quotas::set_produce_quotas(&mut Connection::open(&first.bootstrap())?, ids)?;
     prometheus.until_raised(ALERT)?;
     let _proxy = Proxy::listen(proxy_port, controller)?;
     // The alert would also be absent without the second broker's metrics.

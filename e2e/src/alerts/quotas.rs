@@ -13,7 +13,7 @@ const ALTER_QUOTAS_VERSION: i16 = 1;
 const RATE: f64 = 1_000.0;
 
 /// Sets a quota for each client id, where `None` is the default. Each writes a metadata record.
-pub(super) fn limit(
+pub(super) fn set_produce_quotas(
     connection: &mut Connection,
     ids: impl Iterator<Item = Option<String>>,
 ) -> Result<()> {

@@ -9,7 +9,7 @@ use barnabas_wire::api::metadata::{MetadataRequest, MetadataRequestTopic};
 
 use super::permission::{Operation, ResourceType};
 use super::response::summary;
-use super::server::{ADMIN, Server, Side};
+use super::server::{ADMIN, ListenerType, Server};
 use super::transactional;
 use super::users::{NOBODY, add_acls};
 
@@ -146,7 +146,7 @@ fn topic(set: usize) -> String {
 
 /// Creates topics and ACLs, and returns the responses for each set's user and for another user.
 pub(super) fn query(server: &Server) -> Result<Vec<SetResponses>> {
-    let mut admin = server.connect(Side::Broker, Some(ADMIN))?;
+    let mut admin = server.connect(ListenerType::Broker, Some(ADMIN))?;
     for set in 0..SETS.len() {
         admin.create_topic(&topic(set), 1, &[])?;
         // Waits for the leader.
@@ -178,7 +178,7 @@ fn query_set(server: &Server, set: usize) -> Result<String> {
 }
 
 fn query_as(server: &Server, user: &str, topic: &str) -> Result<String> {
-    let mut connection = server.connect(Side::Broker, Some(user))?;
+    let mut connection = server.connect(ListenerType::Broker, Some(user))?;
     let described = describe(&mut connection, topic)?;
     let produced = produce(&mut connection, topic)?;
     let in_transaction = produce_in_transaction(&mut connection, topic)?;

@@ -9,7 +9,7 @@ use barnabas_wire::{ApiKey, Listeners, Request};
 use super::permission::Permission;
 use super::resources::ResourceIds;
 use super::response::summary;
-use super::server::{Server, Side};
+use super::server::{ListenerType, Server};
 
 type Query = Box<dyn Fn(&mut Connection, &ResourceIds, i16) -> Result<String>>;
 type Prepare = fn(&Server) -> Result<()>;
@@ -21,7 +21,7 @@ pub(super) struct Row {
     /// Permissions sufficient to change the response. Empty if the request requires none.
     pub permissions: &'static [Permission],
     /// Label that distinguishes rows of the same API.
-    pub what: &'static str,
+    pub label: &'static str,
     prepare: Option<Prepare>,
     query: Query,
 }
@@ -41,22 +41,22 @@ where
         Ok(result.map_or_else(|_| "no response".to_owned(), |response| summary(&response)))
     };
     let version = R::KEY.latest_stable_version();
-    Row { api: R::KEY, version, permissions, what: "", prepare: None, query: Box::new(query) }
+    Row { api: R::KEY, version, permissions, label: "", prepare: None, query: Box::new(query) }
 }
 
 impl Row {
     /// Sets the API version.
-    pub(super) fn at(self, version: i16) -> Self {
+    pub(super) fn with_version(self, version: i16) -> Self {
         Self { version, ..self }
     }
 
     /// Sets the label.
-    pub(super) fn called(self, what: &'static str) -> Self {
-        Self { what, ..self }
+    pub(super) fn with_label(self, what: &'static str) -> Self {
+        Self { label: what, ..self }
     }
 
     /// Adds a setup step whose effects earlier rows must not see.
-    pub(super) fn after(self, prepare: Prepare) -> Self {
+    pub(super) fn with_setup(self, prepare: Prepare) -> Self {
         Self { prepare: Some(prepare), ..self }
     }
 
@@ -66,11 +66,11 @@ impl Row {
     }
 
     /// The listeners that serve the API.
-    pub(super) fn sides(&self) -> &'static [Side] {
+    pub(super) fn sides(&self) -> &'static [ListenerType] {
         match self.api.listeners() {
-            Listeners::Broker => &[Side::Broker],
-            Listeners::Controller => &[Side::Controller],
-            Listeners::Both => &[Side::Broker, Side::Controller],
+            Listeners::Broker => &[ListenerType::Broker],
+            Listeners::Controller => &[ListenerType::Controller],
+            Listeners::Both => &[ListenerType::Broker, ListenerType::Controller],
         }
     }
 

@@ -2,13 +2,13 @@
 
 use barnabas_wire::ApiKey;
 
-use super::server::Side;
+use super::server::ListenerType;
 use super::users::User;
 
 /// A substitution that turns Apache Kafka's response into ours.
 struct Difference {
     api: ApiKey,
-    side: Side,
+    side: ListenerType,
     /// The affected user, or `None` for all users.
     user: Option<User>,
     kafka: &'static str,
@@ -18,7 +18,7 @@ struct Difference {
 /// Quorum nodes reject a malformed request before they check the cluster id.
 const MALFORMED: Difference = Difference {
     api: ApiKey::Vote,
-    side: Side::Controller,
+    side: ListenerType::Controller,
     user: None,
     kafka: "error_code=INCONSISTENT_CLUSTER_ID",
     barnabas: "error_code=INVALID_REQUEST",
@@ -30,11 +30,11 @@ const DIFFERENCES: &[Difference] = &[
     Difference { api: ApiKey::EndQuorumEpoch, ..MALFORMED },
     Difference { api: ApiKey::FetchSnapshot, ..MALFORMED },
     Difference { api: ApiKey::AddRaftVoter, ..MALFORMED },
-    Difference { api: ApiKey::AddRaftVoter, side: Side::Broker, ..MALFORMED },
+    Difference { api: ApiKey::AddRaftVoter, side: ListenerType::Broker, ..MALFORMED },
     // A denial is reported once, not per partition.
     Difference {
         api: ApiKey::Fetch,
-        side: Side::Controller,
+        side: ListenerType::Controller,
         user: None,
         kafka: " {topic=\"absent\" {partition_index=0 error_code=CLUSTER_AUTHORIZATION_FAILED}} \
                  {topic=\"t\" {partition_index=0 error_code=CLUSTER_AUTHORIZATION_FAILED}}",
@@ -43,7 +43,7 @@ const DIFFERENCES: &[Difference] = &[
     // The result names the user that it is about.
     Difference {
         api: ApiKey::DescribeUserScramCredentials,
-        side: Side::Broker,
+        side: ListenerType::Broker,
         user: None,
         kafka: "{user=\"\" ",
         barnabas: "{user=\"somebody\" ",
@@ -51,7 +51,7 @@ const DIFFERENCES: &[Difference] = &[
     // The broker epoch is always validated.
     Difference {
         api: ApiKey::AlterPartition,
-        side: Side::Controller,
+        side: ListenerType::Controller,
         user: None,
         kafka: "error_code=NONE",
         barnabas: "error_code=STALE_BROKER_EPOCH",
@@ -60,7 +60,7 @@ const DIFFERENCES: &[Difference] = &[
     // end those without a coordinator.
     Difference {
         api: ApiKey::ListTransactions,
-        side: Side::Broker,
+        side: ListenerType::Broker,
         user: Some(User::OtherAcls),
         kafka: "error_code=NONE",
         barnabas: "error_code=NONE {transactional_id=\"orders\"}",
@@ -68,14 +68,14 @@ const DIFFERENCES: &[Difference] = &[
     // An auto-created topic already exists when the response is sent.
     Difference {
         api: ApiKey::Metadata,
-        side: Side::Broker,
+        side: ListenerType::Broker,
         user: None,
         kafka: "error_code=UNKNOWN_TOPIC_OR_PARTITION name=\"made-2\"",
         barnabas: "error_code=NONE name=\"made-2\" {error_code=NONE partition_index=0}",
     },
     Difference {
         api: ApiKey::Metadata,
-        side: Side::Broker,
+        side: ListenerType::Broker,
         user: None,
         kafka: "error_code=UNKNOWN_TOPIC_OR_PARTITION name=\"made-3\"",
         barnabas: "error_code=NONE name=\"made-3\" {error_code=NONE partition_index=0}",
@@ -84,18 +84,18 @@ const DIFFERENCES: &[Difference] = &[
 
 /// Whether the responses are comparable. Apache Kafka's controllers fail to describe credentials
 /// and delegation tokens, and ApiVersions lists supported APIs regardless of ACLs.
-pub(super) fn is_comparable(api: ApiKey, side: Side) -> bool {
+pub(super) fn is_comparable(api: ApiKey, side: ListenerType) -> bool {
     match api {
         ApiKey::ApiVersions => false,
         ApiKey::DescribeUserScramCredentials | ApiKey::DescribeDelegationToken => {
-            side == Side::Broker
+            side == ListenerType::Broker
         }
         _ => true,
     }
 }
 
 /// Returns our expected response, given Apache Kafka's.
-pub(super) fn expected(api: ApiKey, side: Side, user: User, kafka: &str) -> String {
+pub(super) fn expected(api: ApiKey, side: ListenerType, user: User, kafka: &str) -> String {
     let differences = DIFFERENCES.iter().filter(|difference| {
         difference.api == api
             && difference.side == side

@@ -34,6 +34,6 @@ impl ResourceIds {
 }
 
 /// [`TOPIC`] and [`ABSENT`], which an unauthorized user must be unable to tell apart.
-pub(super) fn both() -> [String; 2] {
+pub(super) fn existing_and_absent() -> [String; 2] {
     [TOPIC, ABSENT].map(str::to_owned)
 }

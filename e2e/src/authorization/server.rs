@@ -27,7 +27,7 @@ const HEAP: &str = "-Xmx512m";
 
 /// The listener type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Side {
+pub(super) enum ListenerType {
     /// Clients and brokers.
     Broker,
     /// Controllers.
@@ -72,13 +72,13 @@ impl Server {
     }
 
     /// Connects as `user`, or anonymously.
-    pub(super) fn connect(&self, side: Side, user: Option<&str>) -> Result<Connection> {
+    pub(super) fn connect(&self, side: ListenerType, user: Option<&str>) -> Result<Connection> {
         let [users, open, controllers, open_controllers] = self.ports;
         let port = match (side, user) {
-            (Side::Broker, Some(_)) => users,
-            (Side::Broker, None) => open,
-            (Side::Controller, Some(_)) => controllers,
-            (Side::Controller, None) => open_controllers,
+            (ListenerType::Broker, Some(_)) => users,
+            (ListenerType::Broker, None) => open,
+            (ListenerType::Controller, Some(_)) => controllers,
+            (ListenerType::Controller, None) => open_controllers,
         };
         let mut connection = Connection::open(&format!("127.0.0.1:{port}"))?;
         connection.set_read_timeout(RESPONSE_TIMEOUT)?;

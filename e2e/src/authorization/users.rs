@@ -18,7 +18,7 @@ use barnabas_wire::{ErrorCode, SecretBytes};
 use super::case::Row;
 use super::permission::{Permission, acl, others};
 use super::resources::{DOOMED, DOOMED_GROUP, GROUP, ResourceIds, TOKEN_OWNER, TOPIC};
-use super::server::{ADMIN, Server, Side};
+use super::server::{ADMIN, ListenerType, Server};
 
 /// A user without ACLs.
 pub(super) const NOBODY: &str = "nobody";
@@ -58,7 +58,7 @@ pub(super) struct Users {
 }
 
 impl Users {
-    pub(super) fn of(rows: &[Row]) -> Self {
+    pub(super) fn from_rows(rows: &[Row]) -> Self {
         let mut permissions: Vec<_> = rows.iter().map(|row| row.permissions).collect();
         permissions.sort_unstable();
         permissions.dedup();
@@ -109,8 +109,8 @@ fn authorized_user(number: usize) -> String {
 }
 
 /// Creates the resources that rows refer to, and the users' ACLs.
-pub(super) fn fill(server: &Server, users: &Users) -> Result<ResourceIds> {
-    let mut admin = server.connect(Side::Broker, Some(ADMIN))?;
+pub(super) fn create_resources(server: &Server, users: &Users) -> Result<ResourceIds> {
+    let mut admin = server.connect(ListenerType::Broker, Some(ADMIN))?;
     for topic in [TOPIC, DOOMED[0], DOOMED[1]] {
         admin.create_topic(topic, 1, &[])?;
         admin.produce(topic, 0, batch(now_ms(), [&b"a record"[..]]))?;
@@ -167,8 +167,8 @@ fn create_token(admin: &mut Connection) -> Result<SecretBytes> {
 /// them.
 pub(super) fn add_acls(server: &Server, creations: Vec<AclCreation>) -> Result<()> {
     let mut sides = [
-        server.connect(Side::Broker, Some(ADMIN))?,
-        server.connect(Side::Controller, Some(ADMIN))?,
+        server.connect(ListenerType::Broker, Some(ADMIN))?,
+        server.connect(ListenerType::Controller, Some(ADMIN))?,
     ];
     let [broker, _] = &mut sides;
     let count = count_acls(broker)? + creations.len();

@@ -32,7 +32,7 @@ const RECORD_SHOWN: Budget = ("a record is on its page", 5);
 const TRIES: usize = 3;
 
 /// The first commands of the README: a broker that needs no configuration, and a topic.
-pub(super) fn begin(program: &Path, broker: &Path) -> Result<()> {
+pub(super) fn run_readme(program: &Path, broker: &Path) -> Result<()> {
     let mut shortest = [Duration::MAX; 2];
     for _ in 0..TRIES {
         let times = follow_readme(program, broker)?;
@@ -57,8 +57,8 @@ fn follow_readme(program: &Path, broker: &Path) -> Result<[Duration; 2]> {
     let mut page = Page::open("README.md", DocTest::Commands)?;
     let started_at = Instant::now();
     let dev = page.start(&shell, "-p barnabas-broker -- dev")?;
-    dev.listens(port)?;
-    dev.listens(page_port)?;
+    dev.await_port(port)?;
+    dev.await_port(page_port)?;
     let ready = started_at.elapsed();
     let greetings = page.run(&shell, "barnabas produce greetings")?;
     ensure!(greetings.contains("hello"), "read {greetings:?}");
@@ -75,7 +75,7 @@ fn follow_readme(program: &Path, broker: &Path) -> Result<[Duration; 2]> {
     let cli = Cli { program, bootstrap: format!("127.0.0.1:{port}") };
     let code = cli.exit_code("acl create a --on topic:greetings --operation read --dry-run")?;
     ensure!(code == Some(1), "the dry run of an unsupported ACL exited with {code:?}");
-    page.end()?;
+    page.finish()?;
     Ok([ready, shown])
 }
 
@@ -96,7 +96,7 @@ pub(super) fn examples(cli: &Cli<'_>) -> Result<()> {
     forwards(cli, &mut page)?;
     let measured = page.run(&shell, "barnabas bench")?;
     ensure!(measured.contains("PER-SECOND"), "measured {measured:?}");
-    page.end()
+    page.finish()
 }
 
 /// Points the documented profile at this cluster and substitutes a free port.
@@ -114,7 +114,7 @@ fn forwards(cli: &Cli<'_>, page: &mut Page) -> Result<()> {
     program.arg(format!("XDG_CONFIG_HOME={}", configs.display()));
     shell.install("barnabas", program.arg(std::path::absolute(cli.program)?))?;
     let forward = page.start(&shell, "--profile production forward")?;
-    forward.listens(port)?;
+    forward.await_port(port)?;
     let listed = page.run(&shell, "kcat -b")?;
     ensure!(listed.contains("\"greetings\""), "kcat lists {listed:?}");
     Ok(())

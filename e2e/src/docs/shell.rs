@@ -100,7 +100,7 @@ impl Shell {
     ///
     /// See [`Self::install_kafka_tools`].
     pub fn install_kafka_tools_in(&self, local_cluster: &LocalCluster) -> Result<()> {
-        self.install_tools(&|| local_cluster.inside("java"))
+        self.install_tools(&|| local_cluster.command_in_namespace("java"))
     }
 
     fn install_tools(&self, java: &dyn Fn() -> Command) -> Result<()> {
@@ -174,7 +174,7 @@ impl BackgroundJob {
     /// # Errors
     ///
     /// Fails on timeout.
-    pub fn prints(&self, text: &str) -> Result<()> {
+    pub fn await_output(&self, text: &str) -> Result<()> {
         let shown = until(&format!("`{text}` is printed"), VISIBLE_TIMEOUT, || {
             let printed = self.printed();
             Ok((!printed.contains(text)).then_some(printed))
@@ -187,7 +187,7 @@ impl BackgroundJob {
     /// # Errors
     ///
     /// Fails on timeout.
-    pub fn listens(&self, port: u16) -> Result<()> {
+    pub fn await_port(&self, port: u16) -> Result<()> {
         let open = until(&format!("port {port} is open"), VISIBLE_TIMEOUT, || {
             let rejected = TcpStream::connect(("127.0.0.1", port)).err();
             Ok(rejected.map(|error| format!("{error}; {}", self.printed())))
@@ -200,7 +200,7 @@ impl BackgroundJob {
     /// # Errors
     ///
     /// Fails if its exit status is nonzero.
-    pub fn end(mut self) -> Result<()> {
+    pub fn terminate(mut self) -> Result<()> {
         let status = self.stop()?;
         ensure!(status.success(), "the command exited with {status}: {}", self.printed());
         Ok(())
@@ -258,7 +258,7 @@ mod tests {
         // Write the file with a builtin, because `timeout` also signals child processes. Trap TERM
         // instead of EXIT, because its second SIGTERM would interrupt an EXIT trap.
         let job = shell.start("trap 'echo >ended; exit' TERM; echo begun; sleep 1000 & wait")?;
-        job.prints("begun")?;
+        job.await_output("begun")?;
         assert!(!dir.path().join("ended").exists());
         drop(job);
         assert!(dir.path().join("ended").exists());
@@ -272,8 +272,8 @@ mod tests {
         for (status, is_clean) in [(0, true), (3, false)] {
             let script = format!("trap \"exit {status}\" TERM; echo begun; sleep 1000 & wait");
             let job = shell.start(&format!("sh -c '{script}'"))?;
-            job.prints("begun")?;
-            assert_eq!(job.end().is_ok(), is_clean);
+            job.await_output("begun")?;
+            assert_eq!(job.terminate().is_ok(), is_clean);
         }
         Ok(())
     }

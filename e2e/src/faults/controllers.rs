@@ -16,7 +16,7 @@ pub(super) fn kill(options: RunOptions<'_>) -> Result<Vec<Measurement>> {
     let kills = if options.is_short { 3 } else { 12 };
     let plan = ClusterOptions {
         controllers: Controllers::Separate(3),
-        ..ClusterOptions::three(options.system)
+        ..ClusterOptions::three_nodes(options.system)
     };
     let (times, outcome) = under_load(&plan, Timeouts::DEFAULT, |cluster, load| {
         (0..kills).map(|number| kill_once(cluster, load, number)).collect::<Result<Vec<_>>>()

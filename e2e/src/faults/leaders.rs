@@ -15,7 +15,7 @@ use super::{
 /// acknowledge a default client again.
 pub(super) fn kill(options: RunOptions<'_>) -> Result<Vec<Measurement>> {
     let kills = if options.is_short { 6 } else { 36 };
-    let plan = ClusterOptions::three(options.system);
+    let plan = ClusterOptions::three_nodes(options.system);
     let (times, outcome) = under_load(&plan, Timeouts::DEFAULT, |cluster, load| {
         (0..kills).map(|number| kill_once(cluster, load, number)).collect::<Result<Vec<_>>>()
     })?;
@@ -58,7 +58,7 @@ fn kill_once(cluster: &mut Cluster, load: &Load, number: i32) -> Result<Failover
 /// Sends SIGSTOP to a leader, which leaves its connections open but silent.
 pub(super) fn stop(options: RunOptions<'_>) -> Result<Vec<Measurement>> {
     let stops = if options.is_short { 3 } else { 12 };
-    let plan = ClusterOptions::three(options.system);
+    let plan = ClusterOptions::three_nodes(options.system);
     let (times, outcome) = under_load(&plan, Timeouts::SHORT, |cluster, load| {
         (0..stops).map(|number| stop_once(cluster, load, number)).collect::<Result<Vec<_>>>()
     })?;
@@ -71,7 +71,7 @@ pub(super) fn stop(options: RunOptions<'_>) -> Result<Vec<Measurement>> {
 fn stop_once(cluster: &mut Cluster, load: &Load, number: i32) -> Result<Failover> {
     let (leader, led) = leader_of(cluster, number % PARTITIONS)?;
     let was_controller = cluster.quorum()?.leader == leader;
-    cluster.node_mut(leader)?.stop()?;
+    cluster.node_mut(leader)?.suspend()?;
     // The leader may have acknowledged records up to this point.
     let started_at = Instant::now();
     let took = load.await_resumed(&led, started_at, RESUME_TIMEOUT);
@@ -85,7 +85,7 @@ fn stop_once(cluster: &mut Cluster, load: &Load, number: i32) -> Result<Failover
 /// Sends SIGSTOP to a broker and measures how long the partitions it follows stall.
 pub(super) fn stop_follower(options: RunOptions<'_>) -> Result<Vec<Measurement>> {
     let stops = if options.is_short { 2 } else { 9 };
-    let plan = ClusterOptions::three(options.system);
+    let plan = ClusterOptions::three_nodes(options.system);
     let (times, outcome) = under_load(&plan, Timeouts::DEFAULT, |cluster, load| {
         (0..stops).map(|number| stall_once(cluster, load, number)).collect::<Result<Vec<_>>>()
     })?;
@@ -99,7 +99,7 @@ fn stall_once(cluster: &mut Cluster, load: &Load, number: i32) -> Result<Duratio
     let followed: Vec<i32> =
         load.partitions().iter().filter(|partition| !led.contains(partition)).copied().collect();
     let started_at = Instant::now();
-    cluster.node_mut(broker)?.stop()?;
+    cluster.node_mut(broker)?.suspend()?;
     // In-flight sends may still be acknowledged, but slightly later ones cannot.
     let stopped = Instant::now() + Duration::from_millis(100);
     let resumed = load.await_resumed(&followed, stopped, RESUME_TIMEOUT);

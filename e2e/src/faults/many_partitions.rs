@@ -26,7 +26,7 @@ const COMPARABLE: f64 = 0.5;
 
 /// Idle, then a kill -9 of one broker and its restart.
 pub(super) fn run(options: RunOptions<'_>) -> Result<Vec<Measurement>> {
-    let mut cluster = Cluster::start(&ClusterOptions::three(options.system))?;
+    let mut cluster = Cluster::start(&ClusterOptions::three_nodes(options.system))?;
     let measurements = measure(&mut cluster, options);
     measurements.map_err(|error| cluster.with_log_tails(&error))
 }
@@ -34,7 +34,7 @@ pub(super) fn run(options: RunOptions<'_>) -> Result<Vec<Measurement>> {
 fn measure(cluster: &mut Cluster, options: RunOptions<'_>) -> Result<Vec<Measurement>> {
     let empty = idle(cluster, options, "idle CPU of an empty cluster", SETTLED)?;
     for topic in 0..TOPICS {
-        cluster.create(&name(topic), PARTITIONS_EACH, &[])?;
+        cluster.create_topic(&name(topic), PARTITIONS_EACH, &[])?;
         fill(cluster, &name(topic))?;
     }
     let settled = if options.is_short { SETTLED } else { AT_REST };

@@ -15,7 +15,7 @@ use super::{
 /// fail.
 pub(super) fn rolling(options: RunOptions<'_>) -> Result<Vec<Measurement>> {
     let rounds = if options.is_short { 1 } else { 4 };
-    let plan = ClusterOptions::three(options.system);
+    let plan = ClusterOptions::three_nodes(options.system);
     let (ends, outcome) = under_load(&plan, Timeouts::DEFAULT, |cluster, load| {
         let mut ends = Vec::new();
         for _ in 0..rounds {
@@ -47,7 +47,8 @@ pub(super) fn restart(cluster: &mut Cluster, load: &Load, broker: i32) -> Result
 /// All brokers killed at the same moment, with every append flushed before it is acknowledged.
 pub(super) fn kill_all(options: RunOptions<'_>) -> Result<Vec<Measurement>> {
     let rounds = if options.is_short { 2 } else { 10 };
-    let plan = ClusterOptions::three(options.system).with(&[("log.flush.interval.messages", "1")]);
+    let plan = ClusterOptions::three_nodes(options.system)
+        .with_properties(&[("log.flush.interval.messages", "1")]);
     let (times, outcome) = under_load(&plan, Timeouts::DEFAULT, |cluster, load| {
         let mut times = Vec::new();
         for _ in 0..rounds {

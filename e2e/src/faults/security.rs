@@ -62,7 +62,7 @@ const RENEWED: &str = "new certificates or TLS settings are in use";
 /// send may fail, no connection may be rejected, and rotation must not restart a node.
 pub(super) fn turn_on(options: RunOptions<'_>) -> Result<Vec<Measurement>> {
     ensure!(options.system.is_barnabas(), "Apache Kafka listeners do not support two protocols");
-    let combined = ClusterOptions::three(options.system);
+    let combined = ClusterOptions::three_nodes(options.system);
     let mut measurements = turn_on_in(&combined)?;
     if !options.is_short {
         measurements.extend(turn_on_in(&ClusterOptions {
@@ -130,7 +130,7 @@ fn prepare(cluster: &Cluster, certificates: &Certificates) -> Result<()> {
                 BROKER.password
             ));
         }
-        node.set(&settings)?;
+        node.append_configs(&settings)?;
     }
     Ok(())
 }
@@ -164,7 +164,7 @@ fn roll(cluster: &mut Cluster, load: &Load, first: &Protocols, second: &Protocol
         };
         let node_protocols: Vec<_> =
             second.iter().copied().filter(|(name, _)| has_listener(name)).collect();
-        node.set(&[
+        node.append_configs(&[
             format!("listener.security.protocol.map={}", map(first)),
             format!("barnabas.migration.protocol.map={}", map(&node_protocols)),
         ])?;
@@ -176,7 +176,7 @@ fn roll(cluster: &mut Cluster, load: &Load, first: &Protocols, second: &Protocol
             node.terminate()?;
             node.start()?;
             until("the controller serves", RECOVERY_TIMEOUT, || {
-                Ok((starts(node)? == before).then(|| node.tail()))
+                Ok((starts(node)? == before).then(|| node.log_tail()))
             })?;
         }
         await_follower(cluster, id)?;

@@ -15,7 +15,7 @@ use tempfile::TempDir;
 
 use super::jvm::Jvm;
 use super::reader::Reader;
-use super::{TIMEOUT, alone};
+use super::{TIMEOUT, start_single_broker};
 use crate::faults::RunOptions;
 
 const TOPIC: &str = "file";
@@ -29,7 +29,7 @@ const WORD: &str = "line ";
 /// Kills the worker once in a short run, otherwise four times.
 pub(super) fn run(options: RunOptions<'_>) -> Result<()> {
     let kills = if options.is_short { 1 } else { 4 };
-    let cluster = alone(options.system)?;
+    let cluster = start_single_broker(options.system)?;
     copy(&cluster, kills).map_err(|error| cluster.with_log_tails(&error))
 }
 
@@ -37,7 +37,7 @@ fn copy(cluster: &Cluster, kills: usize) -> Result<()> {
     let dir = TempDir::with_prefix("barnabas-connect-")?;
     let (source, sink) = (dir.path().join("source"), dir.path().join("sink"));
     let mut file = File::create(&source)?;
-    cluster.create(TOPIC, 1, &[])?;
+    cluster.create_topic(TOPIC, 1, &[])?;
     let [port] = ports::free()?;
     let settings = dir.path().join("worker.properties");
     fs::write(&settings, worker_settings(&cluster.bootstrap().join(","), port))?;
@@ -139,7 +139,7 @@ fn configure(worker: &mut Jvm, port: u16, name: &str, config: &Value) -> Result<
         stream.read_to_string(&mut response)?;
         Ok((!response.starts_with("HTTP/1.1 20")).then_some(response))
     });
-    worker.must_be_alive()?;
+    worker.ensure_alive()?;
     created.map(|_| ())
 }
 
@@ -150,7 +150,7 @@ fn await_sink(worker: &mut Jvm, sink: &Path, count: usize) -> Result<()> {
         let missing = missing(&written, count);
         Ok((missing > 0).then(|| format!("{missing} are missing")))
     });
-    worker.must_be_alive()?;
+    worker.ensure_alive()?;
     filled.map(|_| ())
 }
 

@@ -27,7 +27,8 @@ const SETTINGS: &[(&str, &str)] =
 /// Each broker is killed once, or three times.
 pub(super) fn run(options: RunOptions<'_>) -> Result<()> {
     let rounds = if options.is_short { 1 } else { 3 };
-    let mut cluster = Cluster::start(&ClusterOptions::three(options.system).with(SETTINGS))?;
+    let mut cluster =
+        Cluster::start(&ClusterOptions::three_nodes(options.system).with_properties(SETTINGS))?;
     let outcome = copy(&mut cluster, rounds);
     outcome.map_err(|error| cluster.with_log_tails(&error))
 }
@@ -35,7 +36,7 @@ pub(super) fn run(options: RunOptions<'_>) -> Result<()> {
 fn copy(cluster: &mut Cluster, rounds: usize) -> Result<()> {
     let dir = TempDir::with_prefix("barnabas-copiers-")?;
     for topic in TOPICS {
-        cluster.create(topic, PARTITIONS, &[])?;
+        cluster.create_topic(topic, PARTITIONS, &[])?;
     }
     let mut copiers = [
         copier(cluster, dir.path(), TOPICS[0], TOPICS[1])?,
@@ -76,7 +77,7 @@ fn copier(cluster: &Cluster, dir: &Path, from: &str, to: &str) -> Result<Jvm> {
     let transactions = ["--transaction-size", "50", "--enable-random-aborts"];
     let broker = ["--broker-list", bootstrap.as_str()];
     let arguments = [&broker[..], &ids, &topics, &group, &transactions].concat();
-    Ok(Jvm::start(dir, &name, class, &arguments)?.repeated())
+    Ok(Jvm::start(dir, &name, class, &arguments)?.with_auto_restart())
 }
 
 /// Checks that each partition contains `0..written` in order.

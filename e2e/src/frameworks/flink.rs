@@ -11,7 +11,7 @@ use tempfile::TempDir;
 
 use super::jvm::Jvm;
 use super::reader::Reader;
-use super::{alone, write};
+use super::{start_single_broker, write};
 use crate::faults::RunOptions;
 
 const TOPICS: [&str; 2] = ["original", "copy"];
@@ -34,19 +34,19 @@ pub(super) fn run_pooling(options: RunOptions<'_>) -> Result<()> {
 /// times.
 fn run(options: RunOptions<'_>, naming: &str) -> Result<()> {
     let kills = if options.is_short { 1 } else { 4 };
-    let cluster = alone(options.system)?;
+    let cluster = start_single_broker(options.system)?;
     copy(&cluster, naming, kills).map_err(|error| cluster.with_log_tails(&error))
 }
 
 fn copy(cluster: &Cluster, naming: &str, kills: usize) -> Result<()> {
     let dir = TempDir::with_prefix("barnabas-flink-")?;
     for topic in TOPICS {
-        cluster.create(topic, 1, &[])?;
+        cluster.create_topic(topic, 1, &[])?;
     }
     let bootstrap = cluster.bootstrap().join(",");
     let checkpoints = dir.path().join("checkpoints").display().to_string();
     let arguments = [bootstrap.as_str(), &checkpoints, TOPICS[0], TOPICS[1], naming];
-    let mut job = Jvm::start_by(clients::flink, dir.path(), "flink", "Copy", &arguments)?;
+    let mut job = Jvm::start_with(clients::flink, dir.path(), "flink", "Copy", &arguments)?;
     let mut reader = Reader::start(cluster, dir.path(), TOPICS[1])?;
     let mut written = 0;
     for round in 0..=kills {
@@ -58,7 +58,7 @@ fn copy(cluster: &Cluster, naming: &str, kills: usize) -> Result<()> {
             thread::sleep(PAUSE);
         }
         if round < kills {
-            job.must_be_alive()?;
+            job.ensure_alive()?;
             job.kill();
             println!("    killed after {} of {written} records", reader.count()?);
             job.restart()?;

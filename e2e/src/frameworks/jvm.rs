@@ -34,11 +34,11 @@ pub(super) struct Jvm {
 impl Jvm {
     /// Starts a class of Apache Kafka or `e2e/clients/java` and saves its output in `dir`.
     pub(super) fn start(dir: &Path, name: &str, class: &str, arguments: &[&str]) -> Result<Self> {
-        Self::start_by(clients::jvm, dir, name, class, arguments)
+        Self::start_with(clients::jvm, dir, name, class, arguments)
     }
 
     /// Like [`Jvm::start`], with a custom JVM command.
-    pub(super) fn start_by(
+    pub(super) fn start_with(
         java: Java,
         dir: &Path,
         name: &str,
@@ -77,8 +77,8 @@ impl Jvm {
         Ok(())
     }
 
-    /// Makes [`Jvm::must_be_alive`] restart the process after it finishes or fails.
-    pub(super) fn repeated(mut self) -> Self {
+    /// Makes [`Jvm::ensure_alive`] restart the process after it finishes or fails.
+    pub(super) fn with_auto_restart(mut self) -> Self {
         self.is_repeated = true;
         self
     }
@@ -98,7 +98,7 @@ impl Jvm {
     ///
     /// Fails if the process had already exited or does not exit in time.
     pub(super) fn terminate(&mut self) -> Result<()> {
-        self.must_be_alive()?;
+        self.ensure_alive()?;
         if let Some(child) = &self.process {
             process::signal_process(child.id(), Signal::TERM);
         }
@@ -122,7 +122,7 @@ impl Jvm {
     }
 
     /// Fails with the log tail if the process has exited unexpectedly.
-    pub(super) fn must_be_alive(&mut self) -> Result<()> {
+    pub(super) fn ensure_alive(&mut self) -> Result<()> {
         let Some(child) = &mut self.process else { fail!("{} is not running", self.name) };
         match child.try_wait()? {
             None => Ok(()),

@@ -12,7 +12,7 @@ use tempfile::TempDir;
 
 use super::jvm::Jvm;
 use super::reader::{END, Reader};
-use super::{TIMEOUT, alone, write};
+use super::{TIMEOUT, start_single_broker, write};
 use crate::faults::RunOptions;
 
 const PARTITIONS: i32 = 2;
@@ -38,7 +38,8 @@ impl Flow<'_> {
 
 /// Apache Kafka is always one side.
 pub(super) fn run(options: RunOptions<'_>) -> Result<()> {
-    let (apache, tested) = (alone(&System::Apache)?, alone(options.system)?);
+    let (apache, tested) =
+        (start_single_broker(&System::Apache)?, start_single_broker(options.system)?);
     let forward = Flow { alias: "apache", from: &apache, to: &tested, topic: "orders" };
     let reverse = Flow { alias: "tested", from: &tested, to: &apache, topic: "invoices" };
     mirror([forward, reverse])
@@ -48,7 +49,7 @@ pub(super) fn run(options: RunOptions<'_>) -> Result<()> {
 fn mirror(flows: [Flow<'_>; 2]) -> Result<()> {
     let dir = TempDir::with_prefix("barnabas-mirror-")?;
     for flow in flows {
-        flow.from.create(flow.topic, PARTITIONS, &[])?;
+        flow.from.create_topic(flow.topic, PARTITIONS, &[])?;
         fill(flow, 0)?;
         let half = i64::try_from(RECORDS)?;
         flow.from.query(|connection| connection.commit(GROUP, flow.topic, 0, half))?;
@@ -71,7 +72,7 @@ fn follow(flow: Flow<'_>, maker: &mut Jvm, dir: &Path) -> Result<()> {
         flow.to.topic(&name)?;
         Ok(None)
     });
-    maker.must_be_alive()?;
+    maker.ensure_alive()?;
     created?;
     let reader = Reader::start(flow.to, dir, &name)?;
     fill(flow, RECORDS)?;
@@ -80,7 +81,7 @@ fn follow(flow: Flow<'_>, maker: &mut Jvm, dir: &Path) -> Result<()> {
     }
     let all = 2 * RECORDS;
     let read = reader.records();
-    maker.must_be_alive()?;
+    maker.ensure_alive()?;
     let records = read.map_err(|error| Failure::new(format!("{error}\n{}", maker.tail())))?;
     for partition in 0..PARTITIONS {
         let partition_records = records.iter().filter(|record| record.partition == partition);

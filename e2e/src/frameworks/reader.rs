@@ -39,7 +39,7 @@ impl Reader {
 
     /// Returns the number of records read so far. Fails if the reader has exited.
     pub(super) fn count(&mut self) -> Result<usize> {
-        self.jvm.must_be_alive()?;
+        self.jvm.ensure_alive()?;
         Ok(self.jvm.printed()?.bytes().filter(|byte| *byte == b'\n').count())
     }
 
@@ -55,7 +55,7 @@ impl Reader {
             if count >= least {
                 return Ok(());
             }
-            writers.iter_mut().try_for_each(Jvm::must_be_alive)?;
+            writers.iter_mut().try_for_each(Jvm::ensure_alive)?;
             if Instant::now() > deadline {
                 let logs: String = writers.iter().map(|it| format!("\n{}", it.tail())).collect();
                 let topic = &self.topic;

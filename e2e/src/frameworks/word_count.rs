@@ -13,7 +13,7 @@ use tempfile::TempDir;
 
 use super::jvm::Jvm;
 use super::reader::{Reader, Record};
-use super::{TIMEOUT, alone, three, write};
+use super::{TIMEOUT, start_single_broker, start_three_brokers, write};
 use crate::faults::RunOptions;
 
 /// The topics of `WordCount.java`.
@@ -62,8 +62,8 @@ pub(super) fn run_streams(options: RunOptions<'_>) -> Result<()> {
 fn run(options: RunOptions<'_>, protocol: Protocol) -> Result<()> {
     let kills = if options.is_short { 1 } else { 4 };
     let mut cluster = match protocol {
-        Protocol::Classic => alone(options.system)?,
-        Protocol::Streams => three(options.system)?,
+        Protocol::Classic => start_single_broker(options.system)?,
+        Protocol::Streams => start_three_brokers(options.system)?,
     };
     let outcome = count(&mut cluster, protocol, kills);
     outcome.map_err(|error| cluster.with_log_tails(&error))
@@ -71,8 +71,8 @@ fn run(options: RunOptions<'_>, protocol: Protocol) -> Result<()> {
 
 fn count(cluster: &mut Cluster, protocol: Protocol, kills: usize) -> Result<()> {
     let dir = TempDir::with_prefix("barnabas-streams-")?;
-    cluster.create(INPUT, PARTITIONS, &[])?;
-    cluster.create(OUTPUT, PARTITIONS, &[])?;
+    cluster.create_topic(INPUT, PARTITIONS, &[])?;
+    cluster.create_topic(OUTPUT, PARTITIONS, &[])?;
     let bootstrap = cluster.bootstrap().join(",");
     let start = |name: &str| {
         let state = dir.path().join(format!("state-of-{name}")).display().to_string();
@@ -95,7 +95,7 @@ fn count(cluster: &mut Cluster, protocol: Protocol, kills: usize) -> Result<()> 
     }
     let mut apps = [app, start("second-word-count")?];
     until("the second instance is running", TIMEOUT, || {
-        apps.iter_mut().try_for_each(Jvm::must_be_alive)?;
+        apps.iter_mut().try_for_each(Jvm::ensure_alive)?;
         let states = apps[1].printed()?;
         Ok(if states.contains(RUNNING) {
             None

@@ -24,7 +24,8 @@ pub(super) fn run(options: &Options, binary: PathBuf, topics: Topics) -> Result<
     );
     let system = System::Barnabas(binary);
     let properties = [("auto.create.topics.enable", "false")];
-    let cluster = Cluster::start(&ClusterOptions::three(&system).with(&properties))?;
+    let cluster =
+        Cluster::start(&ClusterOptions::three_nodes(&system).with_properties(&properties))?;
     let mut fixture = Fixture { cluster, topics, meter: Meter::default() };
     let outcome = fixture.exercise(options.creation_max);
     outcome.map_err(|error| fixture.cluster.with_log_tails(&error))

@@ -77,7 +77,7 @@ fn check_running(binary: &Path) -> Result<()> {
     for (name, value) in [("location", &*file.display().to_string()), ("key", NEW_KEY)] {
         responses += &set_invalid(&secured, &address, name, value)?;
     }
-    let (rejections, hmac) = tokens.show(&secured, &address)?;
+    let (rejections, hmac) = tokens.exercise(&secured, &address)?;
     responses += &rejections;
     let token_secrets = tokens.secrets(&hmac);
     let token_secrets: Vec<&str> = token_secrets.iter().map(String::as_str).collect();

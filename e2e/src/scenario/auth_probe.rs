@@ -30,7 +30,7 @@ impl Clients {
     }
 
     /// Switches later attempts to another Secret.
-    pub(super) fn take(&self, files: &UserFiles) -> Result<()> {
+    pub(super) fn use_secret(&self, files: &UserFiles) -> Result<()> {
         *self.newest.lock().unpoisoned() = files.access()?;
         Ok(())
     }
@@ -48,7 +48,7 @@ impl Clients {
 /// # Errors
 ///
 /// Fails if a connection is rejected or `work` fails.
-pub(super) fn during(
+pub(super) fn probe_during(
     work: impl FnOnce() -> Result<()>,
     (brokers, all, pause): (&[Broker], &[Clients], Duration),
 ) -> Result<usize> {

@@ -11,9 +11,9 @@ use barnabas_testkit::image;
 use k8s_openapi::api::core::v1::Pod;
 use serde_json::json;
 
-use crate::scenario::brokers::{Brokers, ClientTimeout, THREE};
-use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_of};
-use crate::scenario::watch::{PodHistory, Watch, always_ready};
+use crate::scenario::brokers::{Brokers, ClientTimeout, THREE_NODE_POOL};
+use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_with_pools};
+use crate::scenario::watch::{PodHistory, Watch, ensure_always_ready};
 
 const CLUSTER: &str = "broken";
 /// An image that cannot be pulled.
@@ -23,8 +23,8 @@ const STALL_TIMEOUT: Duration = Duration::from_secs(150);
 
 /// Applies an unpullable image, a non-broker image, then the correct one.
 pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
-    fixture.apply(&cluster_of(CLUSTER, THREE))?;
-    fixture.settled(CLUSTER, READY_TIMEOUT)?;
+    fixture.apply(&cluster_with_pools(CLUSTER, THREE_NODE_POOL))?;
+    fixture.await_reconciled(CLUSTER, READY_TIMEOUT)?;
     let brokers = Brokers::new(fixture, CLUSTER);
     brokers.create_topic("")?;
     let before = brokers.list()?;
@@ -48,7 +48,7 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     fixture.log(&format!("recovered {recovery_s:.1} s after the revert, longest wait {wait:.2} s"));
     brokers.verify(load)?;
 
-    let pods = PodHistory::of(&pods.finish()?);
+    let pods = PodHistory::from_events(&pods.finish()?);
     let replaced: BTreeSet<&str> = pods.names().into_iter().collect();
     ensure!(replaced.len() == 1, "more than one broker was restarted: {replaced:?}");
     ensure!(
@@ -64,7 +64,7 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
         reported == BTreeSet::from([victim]),
         "the status named {reported:?} instead of {victim}"
     );
-    always_ready(&states.finish()?)
+    ensure_always_ready(&states.finish()?)
 }
 
 /// Sets the image, waits for `Stalled` and returns the broker named in the condition.

@@ -8,7 +8,7 @@ use barnabas_testkit::error::Result;
 use barnabas_testkit::kafka::{Connection, Partition};
 
 use crate::scenario::brokers::{Broker, Brokers, ClientTimeout, TOPIC};
-use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_of, topic_of};
+use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_with_pools, topic_manifest};
 
 const CLUSTER: &str = "scaling";
 /// The broker that is added and removed.
@@ -20,7 +20,7 @@ const MOVE_TIMEOUT: Duration = Duration::from_secs(60);
 /// Scales from three brokers to four and back, under load.
 pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     fixture.apply(&manifest(3))?;
-    fixture.settled(CLUSTER, READY_TIMEOUT)?;
+    fixture.await_reconciled(CLUSTER, READY_TIMEOUT)?;
     let brokers = Brokers::new(fixture, CLUSTER);
     brokers.create_topic("")?;
     let before = brokers.list()?;
@@ -53,11 +53,11 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
 fn scale_up(fixture: &Fixture<'_>) -> Result<()> {
     let started_at = Instant::now();
     fixture.apply(&manifest(4))?;
-    fixture.settled(CLUSTER, READY_TIMEOUT)?;
+    fixture.await_reconciled(CLUSTER, READY_TIMEOUT)?;
     let took = started_at.elapsed().as_secs_f64();
     fixture.log(&format!("a fourth broker serves after {took:.1} s"));
-    fixture.apply(&topic_of(CLUSTER, "wide", "  partitions: 3\n  replicas: 4\n"))?;
-    fixture.ready("kafkatopic/wide")?;
+    fixture.apply(&topic_manifest(CLUSTER, "wide", "  partitions: 3\n  replicas: 4\n"))?;
+    fixture.await_ready("kafkatopic/wide")?;
     let wide = Brokers::new(fixture, CLUSTER).topic("wide")?;
     let uses = |partition: &Partition| partition.replicas.contains(&FOURTH);
     ensure!(wide.len() == 3 && wide.iter().all(uses), "the new topic does not use it: {wide:?}");
@@ -97,8 +97,8 @@ fn scale_down_is_blocked(fixture: &Fixture<'_>, all: &[Broker]) -> Result<()> {
 /// Moves all replicas off the fourth broker.
 fn drain_fourth_broker(fixture: &Fixture<'_>) -> Result<()> {
     let brokers = Brokers::new(fixture, CLUSTER);
-    fixture.apply(&topic_of(CLUSTER, "wide", "  partitions: 3\n  replicas: 3\n"))?;
-    fixture.ready("kafkatopic/wide")?;
+    fixture.apply(&topic_manifest(CLUSTER, "wide", "  partitions: 3\n  replicas: 3\n"))?;
+    fixture.await_ready("kafkatopic/wide")?;
     for topic in [TOPIC, "wide"] {
         let partitions = brokers.topic(topic)?;
         let partitions = partitions.iter().filter(|partition| partition.replicas.contains(&FOURTH));
@@ -117,5 +117,5 @@ fn manifest(brokers: usize) -> String {
   - {{name: brokers, roles: [broker], replicas: {brokers}, firstNodeId: 10, \
          storage: {{size: 1Gi}}}}\n"
     );
-    cluster_of(CLUSTER, &pools)
+    cluster_with_pools(CLUSTER, &pools)
 }

@@ -19,7 +19,7 @@ const RECOVERY_TIMEOUT: Duration = Duration::from_secs(120);
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The node pool of three nodes that are brokers and controllers.
-pub(super) const THREE: &str = "  - {name: brokers, replicas: 3, storage: {size: 1Gi}}\n";
+pub(super) const THREE_NODE_POOL: &str = "  - {name: brokers, replicas: 3, storage: {size: 1Gi}}\n";
 
 /// The load client's request timeout.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -124,8 +124,8 @@ impl<'a> Brokers<'a> {
     /// additional indented spec lines.
     pub(super) fn create_topic(self, more: &str) -> Result<()> {
         let spec = format!("  partitions: {PARTITIONS}\n  replicas: 3\n{more}");
-        self.fixture.apply(&super::context::topic_of(self.cluster, TOPIC, &spec))?;
-        self.fixture.ready(&format!("kafkatopic/{TOPIC}"))?;
+        self.fixture.apply(&super::context::topic_manifest(self.cluster, TOPIC, &spec))?;
+        self.fixture.await_ready(&format!("kafkatopic/{TOPIC}"))?;
         self.await_healthy(self.list()?.len())
     }
 
@@ -140,7 +140,7 @@ impl<'a> Brokers<'a> {
         self.until(TOPIC, "all replicas are in sync", RECOVERY_TIMEOUT, |partition| {
             partition.leader >= 0 && partition.in_sync.len() == partition.replicas.len()
         })?;
-        self.fixture.settled(self.cluster, RECOVERY_TIMEOUT).map(|_| ())
+        self.fixture.await_reconciled(self.cluster, RECOVERY_TIMEOUT).map(|_| ())
     }
 
     /// Waits until `predicate` holds for every partition. On timeout, reports the first that fails.
@@ -182,7 +182,8 @@ impl<'a> Brokers<'a> {
 
     fn load_command(self, bootstrap: &str) -> Result<Command> {
         let binary = self.fixture.local_cluster.harness_binary()?;
-        let mut command = self.fixture.local_cluster.inside(&binary.display().to_string());
+        let mut command =
+            self.fixture.local_cluster.command_in_namespace(&binary.display().to_string());
         command.args(["load", "--bootstrap", bootstrap, "--topic", TOPIC, "--rate", "500"]);
         command.args(["--partitions", &PARTITIONS.to_string()]);
         Ok(command)

@@ -30,7 +30,7 @@ impl Capture {
     pub(super) fn start(local_cluster: &LocalCluster, filter: &str) -> Result<Self> {
         packages::ensure(&[("tcpdump", "tcpdump")])?;
         let dir = tempfile::tempdir()?;
-        let mut tcpdump = local_cluster.inside("tcpdump");
+        let mut tcpdump = local_cluster.command_in_namespace("tcpdump");
         // Write unbuffered, as the directory's owner.
         tcpdump.args(["-i", "kube0", "--immediate-mode", "-U", "-Z", "root", "-w"]);
         tcpdump.arg(dir.path().join(FILE)).arg(filter);
@@ -46,7 +46,7 @@ impl Capture {
     }
 
     /// Whether any single captured packet contains `text`.
-    pub(super) fn has(&self, text: &str) -> Result<bool> {
+    pub(super) fn contains(&self, text: &str) -> Result<bool> {
         let seen = std::fs::read(self.dir.path().join(FILE))?;
         Ok(String::from_utf8_lossy(&seen).contains(text))
     }

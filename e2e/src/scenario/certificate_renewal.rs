@@ -13,7 +13,7 @@ use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::kafka::Connection;
 
 use crate::scenario::auth_probe::{self, Clients};
-use crate::scenario::brokers::{Brokers, THREE, TOPIC};
+use crate::scenario::brokers::{Brokers, THREE_NODE_POOL, TOPIC};
 use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_with};
 use crate::scenario::operator;
 use crate::scenario::user::User;
@@ -97,8 +97,8 @@ const STEPS: [RenewalStep; 4] = [
 
 /// Runs a renewal by age, a full requested replacement, and the first step after key loss.
 pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
-    fixture.apply(&cluster_with(CLUSTER, LISTENERS, THREE))?;
-    fixture.settled(CLUSTER, READY_TIMEOUT)?;
+    fixture.apply(&cluster_with(CLUSTER, LISTENERS, THREE_NODE_POOL))?;
+    fixture.await_reconciled(CLUSTER, READY_TIMEOUT)?;
     let brokers = Brokers::new(fixture, CLUSTER);
     brokers.create_topic("")?;
     let user = User::create(fixture, (CLUSTER, "app"), "scram-sha-512", TOPIC)?;
@@ -117,7 +117,7 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
             let mut have_cas = true;
             for (user, clients) in users.iter_mut().zip(&all) {
                 user.renew()?;
-                clients.take(&user.files)?;
+                clients.use_secret(&user.files)?;
                 let trusted = user.files.text("ca.crt")?.matches("BEGIN CERTIFICATE").count();
                 have_cas &= trusted == step.trusted;
             }
@@ -144,7 +144,7 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
         }
         advance(&FIRST, &|| kubectl(&["delete", "secret", CA_SECRET]))
     };
-    let attempts = auth_probe::during(renew, (&before, &all, PAUSE))?;
+    let attempts = auth_probe::probe_during(renew, (&before, &all, PAUSE))?;
     fixture.log(&format!("{attempts} new connections meanwhile, none rejected"));
 
     let wait = load.mark()?.as_secs_f64();

@@ -7,7 +7,7 @@ use barnabas_testkit::prometheus::Prometheus;
 use barnabas_testkit::{ensure, repository};
 use serde_json::{Value, json};
 
-use crate::scenario::context::{Fixture, READY_TIMEOUT, scram_cluster, topic_of};
+use crate::scenario::context::{Fixture, READY_TIMEOUT, scram_cluster, topic_manifest};
 use crate::scenario::operator;
 
 /// The operator image, retagged as a later version.
@@ -51,8 +51,8 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     );
 
     let more = "  partitions: 1\n  deletionPolicy: Delete\n";
-    fixture.apply(&topic_of("lasting", "abandoned", more))?;
-    fixture.ready("kafkatopic/abandoned")?;
+    fixture.apply(&topic_manifest("lasting", "abandoned", more))?;
+    fixture.await_ready("kafkatopic/abandoned")?;
     let prometheus = monitor_operator(fixture)?;
     revoke_operator_permission(fixture, &prometheus)
         .context("an operator with a missing permission")?;
@@ -106,7 +106,7 @@ fn revoke_operator_permission(fixture: &Fixture<'_>, prometheus: &Prometheus) ->
     change("kafkatopic/abandoned", &json!({"spec": {"config": {"retention.ms": 3_600_000}}}))?;
     prometheus.until_raised(FAILS)?;
     change(ROLE, &json!({"rules": all}))?;
-    fixture.topic_settled("abandoned", READY_TIMEOUT).map(|_| ())
+    fixture.await_topic_reconciled("abandoned", READY_TIMEOUT).map(|_| ())
 }
 
 /// A team installs and upgrades its own operator with a tool that ignores hook annotations, then
@@ -124,8 +124,12 @@ fn upgrade_team_operator(inner: &Fixture<'_>) -> Result<()> {
     let rendered = |more: &[&str]| inner.kubernetes.helm(&[&render[..], &values, more].concat());
     inner.apply(&rendered(&[])?)?;
     inner.cluster("own")?;
-    inner.apply(&topic_of("own", "guarded", "  partitions: 1\n  deletionPolicy: Delete\n"))?;
-    inner.ready("kafkatopic/guarded")?;
+    inner.apply(&topic_manifest(
+        "own",
+        "guarded",
+        "  partitions: 1\n  deletionPolicy: Delete\n",
+    ))?;
+    inner.await_ready("kafkatopic/guarded")?;
     inner.apply(&rendered(&["--set", "image.tag=next"])?).context("the upgrade")?;
     inner.kubectl(&["rollout", "status", "deployment/team", "--timeout=60s"])?;
     let topic = inner.get("kafkatopic/guarded")?;
@@ -172,9 +176,9 @@ spec:
   acls: [{{topics: [shop.orders], operations: [Read]}}]
 "
     ))?;
-    owner.ready("kafkacluster/shared")?;
-    shop.ready("kafkatopic/shop.orders")?;
-    shop.ready("kafkauser/app")?;
+    owner.await_ready("kafkacluster/shared")?;
+    shop.await_ready("kafkatopic/shop.orders")?;
+    shop.await_ready("kafkauser/app")?;
     shop.get("secret/app")?;
     // The finalizers must be removed before the Role is deleted with the namespace.
     shop.kubectl(&["delete", "kafkatopic/shop.orders", "kafkauser/app", "--timeout=60s"]).map(drop)
@@ -183,7 +187,7 @@ spec:
 /// Checks that the operator reconciles the cluster, using a change that needs no restart.
 fn check_reconciles(fixture: &Fixture<'_>, throttle: i64) -> Result<()> {
     fixture.patch_spec("lasting", &json!({"replicationThrottle": throttle}))?;
-    fixture.settled("lasting", READY_TIMEOUT).map(|_| ())
+    fixture.await_reconciled("lasting", READY_TIMEOUT).map(|_| ())
 }
 
 /// Checks that `manifests/operator.yaml` ends with the chart's default rendering.

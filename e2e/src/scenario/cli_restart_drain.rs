@@ -8,7 +8,7 @@ use barnabas_testkit::kafka::Partition;
 use barnabas_testkit::{ensure, process};
 
 use crate::scenario::brokers::{Brokers, ClientTimeout, TOPIC};
-use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_of, topic_of};
+use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_with_pools, topic_manifest};
 
 const CLUSTER: &str = "tended";
 /// One broker more than the topics have replicas.
@@ -43,8 +43,8 @@ impl Cli<'_> {
 /// Restarts, drains and uncordons a partition leader.
 pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     let cli = Cli { fixture };
-    fixture.apply(&cluster_of(CLUSTER, POOLS))?;
-    fixture.settled(CLUSTER, READY_TIMEOUT)?;
+    fixture.apply(&cluster_with_pools(CLUSTER, POOLS))?;
+    fixture.await_reconciled(CLUSTER, READY_TIMEOUT)?;
     let brokers = Brokers::new(fixture, CLUSTER);
     brokers.create_topic("")?;
     let diagnosis = cli.run("why")?;
@@ -91,8 +91,8 @@ fn drain(cli: &Cli<'_>, brokers: Brokers<'_>, id: i32) -> Result<()> {
     cli.run(&format!("drain {id} --wait {WAIT_SECONDS}"))?;
     let took = started_at.elapsed().as_secs_f64();
     cli.fixture.log(&format!("a broker was drained in {took:.1} s"));
-    cli.fixture.apply(&topic_of(CLUSTER, "later", "  partitions: 4\n  replicas: 3\n"))?;
-    cli.fixture.ready("kafkatopic/later")?;
+    cli.fixture.apply(&topic_manifest(CLUSTER, "later", "  partitions: 4\n  replicas: 3\n"))?;
+    cli.fixture.await_ready("kafkatopic/later")?;
     for topic in [TOPIC, "later"] {
         let partitions = brokers.topic(topic)?;
         let is_drained = |it: &Partition| it.replicas.len() == 3 && !it.replicas.contains(&id);
@@ -115,12 +115,12 @@ fn uncordon(cli: &Cli<'_>, brokers: Brokers<'_>, id: i32) -> Result<()> {
         cli.exit_code(&format!("uncordon {id}"))? == Some(3),
         "a second uncordon should exit with 3"
     );
-    cli.fixture.apply(&topic_of(CLUSTER, "wide", "  partitions: 1\n  replicas: 4\n"))?;
-    cli.fixture.ready("kafkatopic/wide")?;
+    cli.fixture.apply(&topic_manifest(CLUSTER, "wide", "  partitions: 1\n  replicas: 4\n"))?;
+    cli.fixture.await_ready("kafkatopic/wide")?;
     let wide = brokers.topic("wide")?;
     ensure!(
         wide.iter().all(|it| it.replicas.contains(&id)),
         "the uncordoned broker has no replica: {wide:?}"
     );
-    cli.fixture.settled(CLUSTER, READY_TIMEOUT).map(|_| ())
+    cli.fixture.await_reconciled(CLUSTER, READY_TIMEOUT).map(|_| ())
 }

@@ -9,7 +9,7 @@ use barnabas_testkit::ensure;
 use barnabas_testkit::error::{Context, Result};
 use serde_json::Value;
 
-use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_of, scram_cluster};
+use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_with_pools, scram_cluster};
 use crate::scenario::user::User;
 
 const CLUSTER: &str = "anew";
@@ -20,14 +20,14 @@ const RECREATE_TIMEOUT: Duration = Duration::from_secs(120);
 /// Deletes the cluster and immediately reapplies its manifest.
 pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     fix_storage_class(fixture)?;
-    let manifest = cluster_of(CLUSTER, POOL);
+    let manifest = cluster_with_pools(CLUSTER, POOL);
     fixture.apply(&manifest)?;
-    fixture.settled(CLUSTER, READY_TIMEOUT)?;
+    fixture.await_reconciled(CLUSTER, READY_TIMEOUT)?;
     let before = cluster_id(fixture)?;
     let started_at = Instant::now();
     fixture.kubectl(&["delete", "kafkacluster", CLUSTER, "--wait=false"])?;
     fixture.apply(&manifest)?;
-    fixture.settled(CLUSTER, RECREATE_TIMEOUT)?;
+    fixture.await_reconciled(CLUSTER, RECREATE_TIMEOUT)?;
     fixture.log(&format!("recreated after {:.1} s", started_at.elapsed().as_secs_f64()));
     ensure!(
         cluster_id(fixture)? != before,
@@ -54,7 +54,7 @@ fn revoke_on_return(fixture: &Fixture<'_>) -> Result<()> {
     ])?;
     fixture.kubectl(&["delete", "kafkauser", "deleted", "--timeout=60s"])?;
     fixture.apply(&manifest)?;
-    fixture.settled("kept", RECREATE_TIMEOUT)?;
+    fixture.await_reconciled("kept", RECREATE_TIMEOUT)?;
     fixture.kubernetes.until("only the deleted user is rejected", READY_TIMEOUT, || {
         // The cluster has a new CA.
         other.renew()?;
@@ -68,7 +68,7 @@ fn revoke_on_return(fixture: &Fixture<'_>) -> Result<()> {
 fn fix_storage_class(fixture: &Fixture<'_>) -> Result<()> {
     let with_class = |class: &str| {
         let pool = format!("  - {{name: brokers, storage: {{size: 1Gi, class: {class}}}}}\n");
-        cluster_of("mistyped", &pool)
+        cluster_with_pools("mistyped", &pool)
     };
     fixture.apply(&with_class("standart"))?;
     let until = |object: &str, what: &str, path: &str, value: Value| {
@@ -80,7 +80,7 @@ fn fix_storage_class(fixture: &Fixture<'_>) -> Result<()> {
     let disks = "/status/nodePools/0/disks";
     until("kafkacluster/mistyped", "the status reports no volumes", disks, 0.into())?;
     fixture.apply(&with_class("standard"))?;
-    let took = fixture.settled("mistyped", READY_TIMEOUT)?.as_secs_f64();
+    let took = fixture.await_reconciled("mistyped", READY_TIMEOUT)?.as_secs_f64();
     fixture.log(&format!("serves {took:.1} s after its storage class was corrected"));
     Ok(())
 }

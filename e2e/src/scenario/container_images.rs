@@ -68,7 +68,7 @@ fn images(manifests: &str) -> BTreeSet<String> {
 fn check_round_trip(fixture: &Fixture<'_>, name: &str, service: &Value) -> Result<()> {
     fixture.apply(&pod(name, service).to_string())?;
     let pod = format!("pod/{name}");
-    fixture.ready(&pod)?;
+    fixture.await_ready(&pod)?;
     let forward = fixture.kubernetes.forward(&fixture.namespace, &pod, 9092)?;
     let mut connection = Connection::open(forward.address())?;
     connection.create_topic(TOPIC, 1, &[])?;

@@ -84,12 +84,12 @@ impl Fixture<'_> {
     pub(super) fn cluster(&self, name: &str) -> Result<Duration> {
         let started_at = Instant::now();
         self.apply(&cluster(name))?;
-        self.ready(&format!("kafkacluster/{name}"))?;
+        self.await_ready(&format!("kafkacluster/{name}"))?;
         Ok(started_at.elapsed())
     }
 
     /// Waits until an object is Ready.
-    pub(super) fn ready(&self, object: &str) -> Result<()> {
+    pub(super) fn await_ready(&self, object: &str) -> Result<()> {
         self.kubernetes.wait(&self.namespace, object, "Ready", READY_TIMEOUT)
     }
 
@@ -106,21 +106,23 @@ impl Fixture<'_> {
     }
 
     /// Waits until a cluster's latest generation is fully reconciled.
-    pub(super) fn settled(&self, cluster: &str, limit: Duration) -> Result<Duration> {
-        self.settles(&format!("kafkacluster/{cluster}"), limit).map(|(took, _)| took)
+    pub(super) fn await_reconciled(&self, cluster: &str, limit: Duration) -> Result<Duration> {
+        self.await_object_reconciled(&format!("kafkacluster/{cluster}"), limit)
+            .map(|(took, _)| took)
     }
 
-    /// Like [`Self::settled`], but returns the cluster object.
-    pub(super) fn settled_cluster(&self, cluster: &str, limit: Duration) -> Result<Value> {
-        self.settles(&format!("kafkacluster/{cluster}"), limit).map(|(_, object)| object)
+    /// Like [`Self::await_reconciled`], but returns the cluster object.
+    pub(super) fn await_reconciled_cluster(&self, cluster: &str, limit: Duration) -> Result<Value> {
+        self.await_object_reconciled(&format!("kafkacluster/{cluster}"), limit)
+            .map(|(_, object)| object)
     }
 
-    /// Like [`Self::settled`], for a topic.
-    pub(super) fn topic_settled(&self, topic: &str, limit: Duration) -> Result<Duration> {
-        self.settles(&format!("kafkatopic/{topic}"), limit).map(|(took, _)| took)
+    /// Like [`Self::await_reconciled`], for a topic.
+    pub(super) fn await_topic_reconciled(&self, topic: &str, limit: Duration) -> Result<Duration> {
+        self.await_object_reconciled(&format!("kafkatopic/{topic}"), limit).map(|(took, _)| took)
     }
 
-    fn settles(&self, object: &str, limit: Duration) -> Result<(Duration, Value)> {
+    fn await_object_reconciled(&self, object: &str, limit: Duration) -> Result<(Duration, Value)> {
         let what = format!("{object} is reconciled");
         let mut settled = Value::Null;
         let took =
@@ -159,7 +161,7 @@ impl Fixture<'_> {
     }
 
     /// Waits until an object is `Stalled` for violating this KafkaTenant rule.
-    pub(super) fn rejected(&self, object: &str, rule: &str) -> Result<()> {
+    pub(super) fn await_rejected(&self, object: &str, rule: &str) -> Result<()> {
         let is_rejected = || {
             let found = self.get(object)?;
             Ok(condition(&found, "Stalled").is_ok_and(|stalled| stalled["reason"] == rule))
@@ -210,7 +212,7 @@ impl Fixture<'_> {
     }
 
     /// Waits until the only broker of a cluster takes connections, and connects to it.
-    pub(super) fn connect(&self, cluster: &str) -> Result<Link> {
+    pub(super) fn connect(&self, cluster: &str) -> Result<ForwardedConnection> {
         let started_at = Instant::now();
         loop {
             let service = format!("service/{cluster}-bootstrap");
@@ -218,7 +220,7 @@ impl Fixture<'_> {
                 self.kubernetes.forward(&self.namespace, &service, 9092).and_then(|forward| {
                     let mut connection = Connection::open(forward.address())?;
                     connection.brokers()?;
-                    Ok(Link { connection, _forward: forward })
+                    Ok(ForwardedConnection { connection, _forward: forward })
                 });
             match link {
                 Ok(link) => return Ok(link),
@@ -230,18 +232,18 @@ impl Fixture<'_> {
 }
 
 /// A connection to a broker in the cluster.
-pub(super) struct Link {
+pub(super) struct ForwardedConnection {
     pub connection: Connection,
     _forward: PortForward,
 }
 
 /// A minimal KafkaCluster manifest.
 pub(super) fn cluster(name: &str) -> String {
-    cluster_of(name, "  - name: brokers\n    storage: {size: 1Gi}\n")
+    cluster_with_pools(name, "  - name: brokers\n    storage: {size: 1Gi}\n")
 }
 
 /// A cluster with these node pools, as indented lines.
-pub(super) fn cluster_of(name: &str, pools: &str) -> String {
+pub(super) fn cluster_with_pools(name: &str, pools: &str) -> String {
     cluster_with(name, "  - {name: clients, port: 9092}\n", pools)
 }
 
@@ -266,7 +268,7 @@ pub(super) fn scram_cluster(name: &str) -> String {
 }
 
 /// A topic of a cluster, with more of its spec as indented lines.
-pub(super) fn topic_of(cluster: &str, name: &str, more: &str) -> String {
+pub(super) fn topic_manifest(cluster: &str, name: &str, more: &str) -> String {
     format!(
         "apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTopic

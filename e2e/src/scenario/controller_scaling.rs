@@ -14,10 +14,10 @@ use k8s_openapi::api::core::v1::Pod;
 use serde_json::{Value, json};
 
 use crate::scenario::brokers::{Brokers, ClientTimeout};
-use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_of};
+use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_with_pools};
 use crate::scenario::operator;
 use crate::scenario::quorum_probe::{QuorumHistory, QuorumProbe};
-use crate::scenario::watch::{PodHistory, Watch, WatchEvent, always_ready, reason};
+use crate::scenario::watch::{PodHistory, Watch, WatchEvent, ensure_always_ready, reason};
 
 const CLUSTER: &str = "voting";
 const THREE: [i32; 3] = [0, 1, 2];
@@ -31,7 +31,7 @@ const MEDIAN_FACTOR: u32 = 30;
 
 pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     fixture.apply(&manifest(THREE.len()))?;
-    fixture.settled(CLUSTER, SCALE_TIMEOUT)?;
+    fixture.await_reconciled(CLUSTER, SCALE_TIMEOUT)?;
     let brokers = Brokers::new(fixture, CLUSTER);
     brokers.create_topic("")?;
     let before = pods(fixture)?;
@@ -52,7 +52,7 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     brokers.verify(load)?;
 
     check_voters(fixture, &probe.finish()?)?;
-    let mut replaced = PodHistory::of(&pods_seen.finish()?).replaced;
+    let mut replaced = PodHistory::from_events(&pods_seen.finish()?).replaced;
     replaced.sort_by(|one, other| one.1.cmp(&other.1));
     let gone: Vec<&str> = replaced.iter().map(|(_, name)| name.as_str()).collect();
     ensure!(gone == ["voting-control-3", "voting-control-4"], "these pods ended: {gone:?}");
@@ -88,7 +88,7 @@ fn scale_down(fixture: &Fixture<'_>, probe: &QuorumProbe, load: &mut Remote) -> 
 /// Checks that the first settled status lists the voters, a leader among them and no lagging voter.
 /// A later status might catch a momentarily slow controller.
 fn await_voters(fixture: &Fixture<'_>, voters: &[i32]) -> Result<()> {
-    let cluster = fixture.settled_cluster(CLUSTER, SCALE_TIMEOUT)?;
+    let cluster = fixture.await_reconciled_cluster(CLUSTER, SCALE_TIMEOUT)?;
     let quorum = &cluster["status"]["quorum"];
     let leader = quorum["leaderId"].as_i64().and_then(|id| i32::try_from(id).ok());
     let is_healthy = quorum["voters"] == json!(voters)
@@ -142,7 +142,7 @@ fn voters(fixture: &Fixture<'_>) -> Result<Vec<BTreeSet<i64>>> {
 
 /// Checks that the cluster stayed Ready and reported `ChangingVoters`.
 fn check_status(states: &[WatchEvent<KafkaCluster>]) -> Result<()> {
-    always_ready(states)?;
+    ensure_always_ready(states)?;
     let conditions =
         states.iter().filter_map(|state| Some(&state.object.status.as_ref()?.conditions));
     let mut reasons = conditions.filter_map(|conditions| reason(conditions, "Reconciling"));
@@ -164,5 +164,5 @@ fn manifest(controllers: usize) -> String {
          storage: {{size: 1Gi}}}}
   - {{name: brokers, roles: [broker], replicas: 3, firstNodeId: 10, storage: {{size: 1Gi}}}}\n"
     );
-    cluster_of(CLUSTER, &pools)
+    cluster_with_pools(CLUSTER, &pools)
 }

@@ -9,7 +9,7 @@ use barnabas_testkit::error::Result;
 use barnabas_testkit::pki::{Ca, Subject};
 
 use crate::scenario::certificate;
-use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_with, topic_of};
+use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_with, topic_manifest};
 use crate::scenario::user::User;
 
 const CLUSTER: &str = "signed";
@@ -49,12 +49,12 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     let ca_file = from_file("ca.crt", "ca.crt");
     fixture.kubectl(&["create", "secret", "generic", "company", &ca_file])?;
     certificate::create_secret(fixture, CLUSTER, &ca, VALIDITY)?;
-    fixture.settled(CLUSTER, DETECTION_TIMEOUT)?;
+    fixture.await_reconciled(CLUSTER, DETECTION_TIMEOUT)?;
     let resource = fixture.get(&format!("kafkacluster/{CLUSTER}"))?;
     let expires = &resource["status"]["listeners"][0]["certificateExpires"];
     ensure!(expires.is_string(), "the status of {CLUSTER} has no certificate expiry");
-    fixture.apply(&topic_of(CLUSTER, TOPIC, "  partitions: 1\n"))?;
-    fixture.ready(&format!("kafkatopic/{TOPIC}"))?;
+    fixture.apply(&topic_manifest(CLUSTER, TOPIC, "  partitions: 1\n"))?;
+    fixture.await_ready(&format!("kafkatopic/{TOPIC}"))?;
 
     let app = User::create(fixture, (CLUSTER, "app"), "scram-sha-512", TOPIC)?;
     let ca_count = app.files.text("ca.crt")?.matches("BEGIN CERTIFICATE").count();
@@ -100,7 +100,7 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
 /// Replacing the deprecated `authority` fields must not restart the broker or reissue certificates.
 fn rename_ca_fields(fixture: &Fixture<'_>) -> Result<()> {
     let snapshot = || -> Result<_> {
-        fixture.settled(CLUSTER, DETECTION_TIMEOUT)?;
+        fixture.await_reconciled(CLUSTER, DETECTION_TIMEOUT)?;
         Ok((
             fixture.pod_uid(CLUSTER)?,
             fixture.get(&format!("secret/{CLUSTER}-tls"))?["data"].take(),

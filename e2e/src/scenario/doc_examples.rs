@@ -59,7 +59,7 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     walkthrough.restart_brokers(&mut page)?;
     let shown = page.run(&walkthrough.shell, "get kafkacluster events")?;
     ensure!(shown.contains("kind: KafkaCluster"), "unexpected output: {shown}");
-    page.end()?;
+    page.finish()?;
     walkthrough.run_reference_examples()
 }
 
@@ -83,7 +83,7 @@ impl<'a> Walkthrough<'a> {
         shell.install_for(fixture.local_cluster, "kubectl")?;
         // The operator and the samples are there already.
         shell.install("make", &Command::new("true"))?;
-        shell.install("kcat", &fixture.local_cluster.inside("kcat"))?;
+        shell.install("kcat", &fixture.local_cluster.command_in_namespace("kcat"))?;
         shell.install_kafka_tools_in(fixture.local_cluster)?;
         shell.link("barnabas", &artifacts::cli()?)?;
         shell.link("manifests", &repository().join("manifests"))?;
@@ -97,20 +97,20 @@ impl<'a> Walkthrough<'a> {
         ensure!(topics.contains("orders"), "the topics are {topics:?}");
         let settings = page.run(&self.shell, "user config")?;
         ensure!(settings.contains("spring.kafka."), "the settings are {settings:?}");
-        page.end()
+        page.finish()
     }
 
     /// Runs the `forward` examples of two pages.
     fn check_forward(&self, page: &mut Page) -> Result<()> {
         let list = format!("barnabas --bootstrap 127.0.0.1:{} topic list", self.port);
         let forward = page.start(&self.shell, "--user orders-app forward")?;
-        forward.listens(self.port)?;
+        forward.await_port(self.port)?;
         let topics = self.shell.run(&list)?;
         ensure!(topics.contains("orders"), "forwarded, the topics are {topics:?}");
         drop(forward);
         let mut page = Page::open("docs/outside.md", DocTest::Kubernetes)?;
-        page.start(&self.shell, "kubectl barnabas")?.prints(&self.port.to_string())?;
-        page.end()
+        page.start(&self.shell, "kubectl barnabas")?.await_output(&self.port.to_string())?;
+        page.finish()
     }
 
     /// Runs the in-pod commands on the host, with the files that the pod mounts.
@@ -124,11 +124,11 @@ impl<'a> Walkthrough<'a> {
             shown.contains("kafkauser.kafka.barnabas.dev/orders-app"),
             "unexpected output: {shown}"
         );
-        readme.start(&self.shell, "kafka-console-producer.sh")?.prints(TYPED)?;
-        readme.end()?;
+        readme.start(&self.shell, "kafka-console-producer.sh")?.await_output(TYPED)?;
+        readme.finish()?;
         let produce = "kubectl barnabas -n kafka --user orders-app produce orders";
         self.shell.run(&format!("echo {LATER} | {produce}"))?;
-        page.start(&self.shell, "kafka-console-consumer.sh")?.prints(LATER)?;
+        page.start(&self.shell, "kafka-console-consumer.sh")?.await_output(LATER)?;
         let read = page.run(&self.shell, "kcat -F")?;
         ensure!(read.contains(TYPED) && read.contains(LATER), "kcat reads {read:?}");
         Ok(())
@@ -194,12 +194,12 @@ impl<'a> Walkthrough<'a> {
     }
 
     fn replace_volume(&self, page: &mut Page) -> Result<()> {
-        self.fixture.settled(CLUSTER, READY_TIMEOUT)?;
+        self.fixture.await_reconciled(CLUSTER, READY_TIMEOUT)?;
         let disk = format!("pvc/data-{BROKER}");
         let before = self.fixture.uid(&disk)?;
         let watch = page.start(&self.shell, "delete pvc")?;
         self.fixture.await_recreated(&disk, &before, READY_TIMEOUT)?;
-        self.fixture.settled(CLUSTER, READY_TIMEOUT)?;
+        self.fixture.await_reconciled(CLUSTER, READY_TIMEOUT)?;
         drop(watch);
         Ok(())
     }
@@ -207,7 +207,7 @@ impl<'a> Walkthrough<'a> {
     fn restart_brokers(&self, page: &mut Page) -> Result<()> {
         let pod = format!("pod/{BROKER}");
         for commands in ["restart 1", "rollout restart"] {
-            self.fixture.ready(&pod)?;
+            self.fixture.await_ready(&pod)?;
             let before = self.fixture.uid(&pod)?;
             page.run(&self.shell, commands)?;
             self.fixture.await_recreated(&pod, &before, ROLLOUT_TIMEOUT)?;
@@ -230,6 +230,6 @@ impl<'a> Walkthrough<'a> {
             let ca_bundle = fs::read_to_string(self.dir.join("user/ca.crt"))?;
             Ok(ca_bundle.matches("BEGIN CERTIFICATE").count() == 2)
         })?;
-        page.end()
+        page.finish()
     }
 }

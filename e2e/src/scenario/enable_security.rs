@@ -14,11 +14,11 @@ use barnabas_testkit::{ensure, process};
 use k8s_openapi::api::core::v1::Pod;
 use serde_json::json;
 
-use crate::scenario::brokers::{Brokers, ClientTimeout, THREE};
-use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_of, topic_of};
+use crate::scenario::brokers::{Brokers, ClientTimeout, THREE_NODE_POOL};
+use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_with_pools, topic_manifest};
 use crate::scenario::operator;
 use crate::scenario::user::User;
-use crate::scenario::watch::{PodHistory, Watch, always_ready};
+use crate::scenario::watch::{PodHistory, Watch, ensure_always_ready};
 
 const CLUSTER: &str = "opened";
 /// Restarts per node: to accept TLS, to use it, and to require it.
@@ -29,9 +29,10 @@ const ROLLOUT_TIMEOUT: Duration = Duration::from_secs(1_200);
 /// Three rolling updates under load, then one more.
 pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     let metadata = format!("{{name: {CLUSTER}, annotations: {{{PLAINTEXT_NODES}: 'true'}}}}");
-    let open = cluster_of(CLUSTER, THREE).replace(&format!("{{name: {CLUSTER}}}"), &metadata);
+    let open = cluster_with_pools(CLUSTER, THREE_NODE_POOL)
+        .replace(&format!("{{name: {CLUSTER}}}"), &metadata);
     fixture.apply(&open)?;
-    fixture.settled(CLUSTER, READY_TIMEOUT)?;
+    fixture.await_reconciled(CLUSTER, READY_TIMEOUT)?;
     let brokers = Brokers::new(fixture, CLUSTER);
     brokers.create_topic("")?;
 
@@ -48,22 +49,22 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     fixture.patch_spec(CLUSTER, &json!({"listeners": [&open, &guarded[0], &guarded[1]]}))?;
     fixture.until_condition(CLUSTER, "Reconciling", "RollingUpdate", READY_TIMEOUT)?;
     operator::kill(fixture)?;
-    let took = fixture.settled(CLUSTER, ROLLOUT_TIMEOUT)?.as_secs_f64();
+    let took = fixture.await_reconciled(CLUSTER, ROLLOUT_TIMEOUT)?.as_secs_f64();
     brokers.await_healthy(3)?;
     let wait = load.mark()?.as_secs_f64();
     fixture.log(&format!("mutual TLS after {took:.0} s, longest wait {wait:.2} s"));
     brokers.verify(load)?;
-    PodHistory::of(&pods.finish()?).each_replaced(3, &(ROLLS..=ROLLS))?;
-    always_ready(&states.finish()?)?;
+    PodHistory::from_events(&pods.finish()?).ensure_each_replaced(3, &(ROLLS..=ROLLS))?;
+    ensure_always_ready(&states.finish()?)?;
 
-    fixture.apply(&topic_of(CLUSTER, "orders", "  partitions: 1\n"))?;
-    fixture.ready("kafkatopic/orders")?;
+    fixture.apply(&topic_manifest(CLUSTER, "orders", "  partitions: 1\n"))?;
+    fixture.await_ready("kafkatopic/orders")?;
     let users = [("by-password", "scram-sha-512"), ("by-certificate", "tls")];
     let users = users.map(|(name, type_)| User::create(fixture, (CLUSTER, name), type_, "orders"));
     let users: Vec<User<'_>> = users.into_iter().collect::<Result<_>>()?;
     java_opens_store(users.last().context("no user")?)?;
     fixture.patch_spec(CLUSTER, &json!({"listeners": guarded}))?;
-    fixture.settled(CLUSTER, ROLLOUT_TIMEOUT)?;
+    fixture.await_reconciled(CLUSTER, ROLLOUT_TIMEOUT)?;
     for (user, count) in users.iter().zip(1..) {
         user.send("orders", "a record\n")?;
         let read = user.receive("orders")?.lines().count();

@@ -8,9 +8,9 @@ use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::kafka::{self, ClientSecurity, Connection, Partition};
 use barnabas_testkit::{ensure, repository};
 
-use crate::scenario::brokers::{Brokers, THREE};
+use crate::scenario::brokers::{Brokers, THREE_NODE_POOL};
 use crate::scenario::capture::Capture;
-use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_of};
+use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_with_pools};
 use crate::scenario::user::User;
 
 const HIDDEN: &str = "for the eyes of orders-app only";
@@ -26,13 +26,13 @@ const CAPTURE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Records of the samples are sent, replicated and read.
 pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
-    fixture.apply(&cluster_of("open", THREE))?;
+    fixture.apply(&cluster_with_pools("open", THREE_NODE_POOL))?;
     fixture.kubernetes.apply_path(&fixture.namespace, &repository().join("manifests/samples"))?;
-    fixture.settled("events", READY_TIMEOUT)?;
-    fixture.ready("kafkatopic/orders")?;
-    fixture.settled("open", READY_TIMEOUT)?;
+    fixture.await_reconciled("events", READY_TIMEOUT)?;
+    fixture.await_ready("kafkatopic/orders")?;
+    fixture.await_reconciled("open", READY_TIMEOUT)?;
     let capture = Capture::start(fixture.local_cluster, "tcp")?;
-    let user = User::of(fixture, "orders-app")?;
+    let user = User::load(fixture, "orders-app")?;
     user.send("orders", &format!("{HIDDEN}\n").repeat(COUNT))?;
     let read = user.receive("orders")?.lines().filter(|line| *line == HIDDEN).count();
     ensure!(read == COUNT, "{read} of {COUNT} records came back");
@@ -41,10 +41,10 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     // Sent last, and repeatedly, because captures on a busy network drop packets.
     fixture.kubernetes.until("the plaintext record is captured", CAPTURE_TIMEOUT, || {
         open.produce(PLAINTEXT_TOPIC, 0, kafka::batch(kafka::now_ms(), [OPEN.as_bytes()]))?;
-        capture.has(OPEN)
+        capture.contains(OPEN)
     })?;
-    ensure!(!capture.has(HIDDEN)?, "a record went over the network in plaintext");
-    ensure!(!capture.has(&user.files.text("password")?)?, "a password was sent in plaintext");
+    ensure!(!capture.contains(HIDDEN)?, "a record went over the network in plaintext");
+    ensure!(!capture.contains(&user.files.text("password")?)?, "a password was sent in plaintext");
     nodes_require_certificates(fixture, &user)
 }
 
@@ -88,6 +88,6 @@ fn produce_plaintext(fixture: &Fixture<'_>) -> Result<Connection> {
     fixture
         .kubernetes
         .until("both copies are seen", CAPTURE_TIMEOUT, || Ok(copies.size()? >= size))?;
-    ensure!(!copies.has(OPEN)?, "brokers copied a record in plaintext");
+    ensure!(!copies.contains(OPEN)?, "brokers copied a record in plaintext");
     Ok(connection)
 }

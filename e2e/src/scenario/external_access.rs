@@ -11,8 +11,8 @@ use barnabas_testkit::{checkov, ensure, gateway_api, kafka, process};
 use serde_json::json;
 
 use crate::docs::{DocTest, Page, Shell};
-use crate::scenario::brokers::{Brokers, THREE};
-use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_with, topic_of};
+use crate::scenario::brokers::{Brokers, THREE_NODE_POOL};
+use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_with, topic_manifest};
 use crate::scenario::user::User;
 use clients::{Client, Outside, Pod};
 
@@ -59,15 +59,15 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     fixture.kubectl(&["wait", ROUTES_CRD, "--for=condition=Established", "--timeout=30s"])?;
     let port = fixture.local_cluster.slot().node_port().to_string();
     let listeners = LISTENERS.replace(LAPTOP_PORT, &port);
-    fixture.apply(&cluster_with(CLUSTER, &listeners, THREE))?;
+    fixture.apply(&cluster_with(CLUSTER, &listeners, THREE_NODE_POOL))?;
     assign_load_balancers(fixture)?;
     // The brokers start meanwhile.
     Pod::load_image(fixture)?;
-    fixture.settled(CLUSTER, READY_TIMEOUT)?;
+    fixture.await_reconciled(CLUSTER, READY_TIMEOUT)?;
     passes_checkov(fixture)?;
     let before = Brokers::new(fixture, CLUSTER).list()?;
-    fixture.apply(&topic_of(CLUSTER, TOPIC, "  partitions: 3\n"))?;
-    fixture.ready(&format!("kafkatopic/{TOPIC}"))?;
+    fixture.apply(&topic_manifest(CLUSTER, TOPIC, "  partitions: 3\n"))?;
+    fixture.await_ready(&format!("kafkatopic/{TOPIC}"))?;
     let user = User::create(fixture, (CLUSTER, USER), "scram-sha-512", TOPIC)?;
 
     // The Secret has the addresses of the first listener. The CLI needs the last one.
@@ -136,7 +136,7 @@ fn assign_load_balancers(fixture: &Fixture<'_>) -> Result<()> {
         let address = fixture.local_cluster.slot().load_balancer(id + 1).to_string();
         // The address is in the pod subnet, so an interface there must own it.
         let arguments = ["address", "replace", &format!("{address}/32"), "dev", "kube0"];
-        process::output(fixture.local_cluster.inside("ip").args(arguments))?;
+        process::output(fixture.local_cluster.command_in_namespace("ip").args(arguments))?;
         let status = json!({"status": {"loadBalancer": {"ingress": [{"ip": address}]}}});
         let patch = status.to_string();
         fixture.kubectl(&[
@@ -166,19 +166,23 @@ fn run_doc_examples(fixture: &Fixture<'_>, client: &dyn Client) -> Result<()> {
     let mut page = Page::open("docs/outside.md", DocTest::Outside)?;
     let forwarded = page.start(&shell, "port-forward")?;
     for id in BROKERS {
-        forwarded.listens(port + u16::from(id))?;
+        forwarded.await_port(port + u16::from(id))?;
     }
     round_trip(fixture, "laptop", client)?;
     page.run(&shell, "get secret")?;
     let read = page.run(&shell, "echo hello | kcat")?;
     ensure!(read.lines().any(|line| line == "hello"), "the page reads {read:?}");
-    page.end()
+    page.finish()
 }
 
 /// Removes `ingressClass` and checks that the Ingresses are deleted.
 fn disable_ingresses(fixture: &Fixture<'_>, listeners: &str) -> Result<()> {
-    fixture.apply(&cluster_with(CLUSTER, &listeners.replace(INGRESS_CLASS, ""), THREE))?;
-    fixture.settled(CLUSTER, READY_TIMEOUT)?;
+    fixture.apply(&cluster_with(
+        CLUSTER,
+        &listeners.replace(INGRESS_CLASS, ""),
+        THREE_NODE_POOL,
+    ))?;
+    fixture.await_reconciled(CLUSTER, READY_TIMEOUT)?;
     let left = fixture.kubectl(&["get", "ingresses", "-o", "name"])?;
     ensure!(left.trim().is_empty(), "leftover Ingresses: {left}");
     Ok(())

@@ -6,8 +6,8 @@ use std::time::Instant;
 use barnabas_testkit::ensure;
 use barnabas_testkit::error::Result;
 
-use crate::scenario::brokers::{Broker, Brokers, ClientTimeout, THREE};
-use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_of};
+use crate::scenario::brokers::{Broker, Brokers, ClientTimeout, THREE_NODE_POOL};
+use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_with_pools};
 
 const CLUSTER: &str = "outage";
 /// The broker's process name.
@@ -17,8 +17,8 @@ const ROUNDS: usize = 2;
 /// In the second round the kubelet delays restarts by 10 s or more (`CrashLoopBackOff`). That delay
 /// is printed separately, because the cluster does not cause it.
 pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
-    fixture.apply(&cluster_of(CLUSTER, THREE))?;
-    fixture.settled(CLUSTER, READY_TIMEOUT)?;
+    fixture.apply(&cluster_with_pools(CLUSTER, THREE_NODE_POOL))?;
+    fixture.await_reconciled(CLUSTER, READY_TIMEOUT)?;
     let brokers = Brokers::new(fixture, CLUSTER);
     brokers.create_topic("  config: {flush.messages: 1}\n")?;
     let mut load = brokers.load(ClientTimeout::Default)?;

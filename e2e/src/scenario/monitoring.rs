@@ -19,7 +19,7 @@ use barnabas_testkit::{ensure, process, repository};
 use serde::Deserialize;
 use serde_json::Value;
 
-use crate::scenario::brokers::THREE;
+use crate::scenario::brokers::THREE_NODE_POOL;
 use crate::scenario::context::{Fixture, cluster_with};
 use crate::scenario::operator;
 
@@ -62,10 +62,10 @@ const VISIBLE_TIMEOUT: Duration = Duration::from_secs(120);
 /// Runs all queries on a healthy cluster, then injects faults and checks the alerts.
 pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     faults::create_expiring_certificate(fixture)?;
-    fixture.apply(&cluster_with(CLUSTER, LISTENERS, THREE))?;
-    fixture.ready(&format!("kafkacluster/{CLUSTER}"))?;
+    fixture.apply(&cluster_with(CLUSTER, LISTENERS, THREE_NODE_POOL))?;
+    fixture.await_ready(&format!("kafkacluster/{CLUSTER}"))?;
     fixture.apply(USER)?;
-    fixture.ready("kafkauser/watcher")?;
+    fixture.await_ready("kafkauser/watcher")?;
     generate_activity(fixture)?;
     let chart = Monitoring::render(fixture)?;
     let dir = tempfile::tempdir()?;
@@ -142,9 +142,11 @@ impl Monitoring {
 
     /// The queries of all panels and variables, for this cluster.
     fn dashboard_queries(&self, namespace: &str) -> Result<Vec<String>> {
-        let queries: Vec<String> = self.dashboards.iter().flat_map(queries::of_dashboard).collect();
+        let queries: Vec<String> =
+            self.dashboards.iter().flat_map(queries::from_dashboard).collect();
         ensure!(queries.len() > 40, "the dashboards have {} queries", queries.len());
-        let filled = queries.iter().map(|query| queries::fill(query, namespace, CLUSTER));
+        let filled =
+            queries.iter().map(|query| queries::substitute_variables(query, namespace, CLUSTER));
         let expected = filled.filter(|query| !is_quiet(query));
         Ok(expected.map(|query| without_limit(&query).to_owned()).collect())
     }

@@ -7,7 +7,7 @@ use barnabas_testkit::kubernetes::condition;
 use barnabas_testkit::{ensure, process};
 use serde_json::{Value, json};
 
-use crate::scenario::context::{Fixture, READY_TIMEOUT, scram_cluster, topic_of};
+use crate::scenario::context::{Fixture, READY_TIMEOUT, scram_cluster, topic_manifest};
 use crate::scenario::user::User;
 
 const CLUSTER: &str = "shared";
@@ -15,16 +15,16 @@ const CLUSTER: &str = "shared";
 /// Onboards the tenant `shop` and exceeds its limits.
 pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     fixture.apply(&scram_cluster(CLUSTER))?;
-    fixture.ready(&format!("kafkacluster/{CLUSTER}"))?;
-    fixture.apply(&topic_of(CLUSTER, "salaries", "  partitions: 1\n"))?;
-    fixture.ready("kafkatopic/salaries")?;
+    fixture.await_ready(&format!("kafkacluster/{CLUSTER}"))?;
+    fixture.apply(&topic_manifest(CLUSTER, "salaries", "  partitions: 1\n"))?;
+    fixture.await_ready("kafkatopic/salaries")?;
     fixture.in_sibling("shop", |shop| in_shop(fixture, shop))
 }
 
 fn in_shop(fixture: &Fixture<'_>, shop: &Fixture<'_>) -> Result<()> {
     let tenant_topic = format!("{}.orders", shop.namespace);
     topic(fixture, shop, "orders", &tenant_topic, (2, 1_000_000))?;
-    shop.rejected("kafkatopic/orders", "NotGranted")?;
+    shop.await_rejected("kafkatopic/orders", "NotGranted")?;
     fixture.apply(&format!(
         "apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTenant
@@ -38,22 +38,22 @@ spec:
 ",
         shop.namespace
     ))?;
-    shop.ready("kafkatopic/orders")?;
+    shop.await_ready("kafkatopic/orders")?;
     topic(fixture, shop, "foreign", "salaries", (1, 1_000_000))?;
-    shop.rejected("kafkatopic/foreign", "TopicPrefix")?;
+    shop.await_rejected("kafkatopic/foreign", "TopicPrefix")?;
     for (name, size, rule) in
         [("wide", (2, 500_000), "PartitionLimit"), ("deep", (1, 1_000_001), "StorageLimit")]
     {
         topic(fixture, shop, name, &format!("{}.{name}", shop.namespace), size)?;
-        shop.rejected(&format!("kafkatopic/{name}"), rule)?;
+        shop.await_rejected(&format!("kafkatopic/{name}"), rule)?;
     }
 
     user(fixture, shop, "greedy", ("'*'", 1_000))?;
-    shop.rejected("kafkauser/greedy", "AclPrefix")?;
+    shop.await_rejected("kafkauser/greedy", "AclPrefix")?;
     user(fixture, shop, "app", (&tenant_topic, 900_000))?;
-    let app = User::of(shop, "app")?;
+    let app = User::load(shop, "app")?;
     user(fixture, shop, "fast", (&tenant_topic, 200_000))?;
-    shop.rejected("kafkauser/fast", "ProducerLimit")?;
+    shop.await_rejected("kafkauser/fast", "ProducerLimit")?;
     app.send(&tenant_topic, "ours\n")?;
     ensure!(app.receive(&tenant_topic)? == "ours\n", "the tenant does not get its own record back");
     let seen = app.topics()?;
@@ -78,10 +78,10 @@ spec:
     let id = || Ok::<_, Failure>(fixture.get("kafkatopic/salaries")?["status"]["topicId"].clone());
     let before = id()?;
     shop.kubectl(&["delete", "kafkatopic", "foreign", "--timeout=30s"])?;
-    fixture.topic_settled("salaries", READY_TIMEOUT)?;
+    fixture.await_topic_reconciled("salaries", READY_TIMEOUT)?;
     ensure!(id()? == before, "deleting the tenant's KafkaTopic deleted a foreign topic");
     fixture.kubectl(&["delete", "kafkatenant", "shop"])?;
-    shop.rejected("kafkauser/app", "NotGranted")?;
+    shop.await_rejected("kafkauser/app", "NotGranted")?;
     ensure!(app.receive(&tenant_topic).is_err(), "the user keeps its ACLs without a KafkaTenant");
     Ok(())
 }
@@ -146,7 +146,7 @@ fn topic(
   deletionPolicy: Delete
 "
     );
-    shop.apply(&topic_of(&cluster, name, &more))
+    shop.apply(&topic_manifest(&cluster, name, &more))
 }
 
 /// Applies a user with access to `topics` and a produce quota of `rate` bytes/s.

@@ -4,7 +4,7 @@
 use barnabas_testkit::ensure;
 use barnabas_testkit::error::Result;
 
-use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_of};
+use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_with_pools};
 
 /// Clusters with their pools.
 const CLUSTERS: [(&str, &str); 2] = [("shop", "eu-brokers"), ("shop-eu", "brokers")];
@@ -14,7 +14,7 @@ const NAME: &str = "configmap/shop-eu-brokers";
 /// Either cluster may win.
 pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     let manifests = CLUSTERS.map(|(cluster, pool)| {
-        cluster_of(cluster, &format!("  - {{name: {pool}, storage: {{size: 1Gi}}}}\n"))
+        cluster_with_pools(cluster, &format!("  - {{name: {pool}, storage: {{size: 1Gi}}}}\n"))
     });
     fixture.apply(&manifests.join("---\n"))?;
     let mut owner = String::new();
@@ -32,6 +32,6 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     let other = if owner == "shop" { "shop-eu" } else { "shop" };
     let message = fixture.until_condition(other, "Stalled", "NameTaken", READY_TIMEOUT)?;
     ensure!(message.contains(&format!("belongs to KafkaCluster {owner}:")), "{message}");
-    fixture.settled(&owner, READY_TIMEOUT)?;
+    fixture.await_reconciled(&owner, READY_TIMEOUT)?;
     Ok(())
 }

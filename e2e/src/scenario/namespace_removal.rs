@@ -2,7 +2,7 @@
 
 use barnabas_testkit::error::{Context, Result};
 
-use crate::scenario::context::{Fixture, cluster, cluster_with, topic_of};
+use crate::scenario::context::{Fixture, cluster, cluster_with, topic_manifest};
 use crate::scenario::user::User;
 
 const LISTENER: &str =
@@ -24,11 +24,11 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
 
 fn healthy(fixture: &Fixture<'_>) -> Result<()> {
     fixture.apply(&cluster_with("healthy", LISTENER, POOL))?;
-    fixture.ready("kafkacluster/healthy")?;
+    fixture.await_ready("kafkacluster/healthy")?;
     for (name, policy) in [("kept", "Retain"), ("gone", "Delete")] {
         let more = format!("  partitions: 1\n  deletionPolicy: {policy}\n");
-        fixture.apply(&topic_of("healthy", name, &more))?;
-        fixture.ready(&format!("kafkatopic/{name}"))?;
+        fixture.apply(&topic_manifest("healthy", name, &more))?;
+        fixture.await_ready(&format!("kafkatopic/{name}"))?;
     }
     User::create(fixture, ("healthy", "app"), "scram-sha-512", "kept").map(|_| ())
 }
@@ -37,10 +37,10 @@ fn unready(fixture: &Fixture<'_>) -> Result<()> {
     let broken = format!("{}  image: barnabas/no-such-image:0\n", cluster("unready"));
     fixture.apply(&broken)?;
     let more = "  partitions: 1\n  deletionPolicy: Delete\n";
-    fixture.apply(&topic_of("unready", "waiting", more))
+    fixture.apply(&topic_manifest("unready", "waiting", more))
 }
 
 fn orphaned(fixture: &Fixture<'_>) -> Result<()> {
     let more = "  partitions: 1\n  deletionPolicy: Delete\n";
-    fixture.apply(&topic_of("no-such-cluster", "orphan", more))
+    fixture.apply(&topic_manifest("no-such-cluster", "orphan", more))
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use barnabas_testkit::error::{Context, Result};
 
-use crate::scenario::context::{Fixture, cluster, topic_of};
+use crate::scenario::context::{Fixture, cluster, topic_manifest};
 use crate::scenario::operator;
 
 /// Delays between apply and kill, from before the first reconciliation until after the last.
@@ -15,12 +15,14 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     for (number, after) in KILLED_AFTER_MS.into_iter().enumerate() {
         let name = format!("interrupted{number}");
         fixture.apply(&cluster(&name))?;
-        fixture.apply(&topic_of(&name, &name, "  partitions: 3\n"))?;
+        fixture.apply(&topic_manifest(&name, &name, "  partitions: 3\n"))?;
         std::thread::sleep(Duration::from_millis(after));
         // Other scenarios cover Lease expiry, which would only add waiting here.
         operator::kill_without_lease(fixture).context("killing the operator")?;
-        fixture.ready(&format!("kafkacluster/{name}")).context(format!("after {after} ms"))?;
-        fixture.ready(&format!("kafkatopic/{name}")).context(format!("after {after} ms"))?;
+        fixture
+            .await_ready(&format!("kafkacluster/{name}"))
+            .context(format!("after {after} ms"))?;
+        fixture.await_ready(&format!("kafkatopic/{name}")).context(format!("after {after} ms"))?;
     }
     Ok(())
 }

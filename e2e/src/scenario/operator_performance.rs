@@ -12,7 +12,7 @@ use kube::runtime::{WatchStreamExt, watcher};
 use serde_json::Value;
 
 use crate::scenario::OPERATOR_LABEL;
-use crate::scenario::context::{Fixture, topic_of};
+use crate::scenario::context::{Fixture, topic_manifest};
 
 /// Factor by which a goal may be missed.
 const SLACK: f64 = 3.0;
@@ -50,7 +50,8 @@ fn measure_sequential(fixture: &Fixture<'_>) -> Result<f64> {
         let mut seen = pin!(watcher(topics.clone(), watcher::Config::default()).applied_objects());
         for number in 0..=20 {
             let name = format!("single{number}");
-            let object = serde_yaml::from_str(&topic_of("figures", &name, "  partitions: 1\n"))?;
+            let object =
+                serde_yaml::from_str(&topic_manifest("figures", &name, "  partitions: 1\n"))?;
             let started_at = Instant::now();
             topics.create(&kube::api::PostParams::default(), &object).await?;
             let ready = async {
@@ -73,7 +74,7 @@ fn measure_sequential(fixture: &Fixture<'_>) -> Result<f64> {
 
 fn measure_bulk(fixture: &Fixture<'_>) -> Result<f64> {
     let manifests: Vec<String> = (0..TOPICS)
-        .map(|number| topic_of("figures", &format!("many{number}"), "  partitions: 3\n"))
+        .map(|number| topic_manifest("figures", &format!("many{number}"), "  partitions: 3\n"))
         .collect();
     let file = tempfile::NamedTempFile::new()?;
     std::fs::write(file.path(), manifests.join("---\n"))?;

@@ -13,8 +13,8 @@ use barnabas_testkit::user_secret::UserFiles;
 use serde_json::Value;
 
 use crate::scenario::auth_probe::{self, Clients};
-use crate::scenario::brokers::{Brokers, THREE};
-use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_with, topic_of};
+use crate::scenario::brokers::{Brokers, THREE_NODE_POOL};
+use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_with, topic_manifest};
 use crate::scenario::user::User;
 
 const CLUSTER: &str = "passwords";
@@ -32,10 +32,10 @@ const NEXT_RECONCILE: Duration = Duration::from_secs(5);
 
 /// Tests the old and the new Secret while a probe authenticates continuously.
 pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
-    fixture.apply(&cluster_with(CLUSTER, LISTENERS, THREE))?;
-    fixture.settled(CLUSTER, READY_TIMEOUT)?;
-    fixture.apply(&topic_of(CLUSTER, TOPIC, "  partitions: 1\n"))?;
-    fixture.ready(&format!("kafkatopic/{TOPIC}"))?;
+    fixture.apply(&cluster_with(CLUSTER, LISTENERS, THREE_NODE_POOL))?;
+    fixture.await_reconciled(CLUSTER, READY_TIMEOUT)?;
+    fixture.apply(&topic_manifest(CLUSTER, TOPIC, "  partitions: 1\n"))?;
+    fixture.await_ready(&format!("kafkatopic/{TOPIC}"))?;
     let old = User::create(fixture, (CLUSTER, USER), "scram-sha-512", TOPIC)?;
     old.send(TOPIC, "by the old one\n")?;
 
@@ -45,9 +45,9 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
         fixture.kubectl(&["patch", "kafkauser", USER, "--type=merge", "-p", request])?;
         replaced_once(fixture, &old, &clients[0])
     };
-    let attempts = auth_probe::during(replace, (&brokers, &clients, PAUSE))?;
+    let attempts = auth_probe::probe_during(replace, (&brokers, &clients, PAUSE))?;
     fixture.log(&format!("{attempts} authentications during the rotation, none rejected"));
-    let new = User::of(fixture, USER)?;
+    let new = User::load(fixture, USER)?;
     new.send(TOPIC, "by the new one\n")?;
     let records = old.receive(TOPIC)?;
     ensure!(records == "by the old one\nby the new one\n", "these records came back: {records:?}");
@@ -61,7 +61,7 @@ fn replaced_once(fixture: &Fixture<'_>, old: &User<'_>, clients: &Clients) -> Re
     let mut passwords = BTreeSet::from([first.clone()]);
     let mut take = |secret: &Value| -> Result<bool> {
         let files = UserFiles::write(secret, dir.path())?;
-        clients.take(&files)?;
+        clients.use_secret(&files)?;
         let password = files.text("password")?;
         let is_new = password != first;
         passwords.insert(password);
@@ -70,7 +70,7 @@ fn replaced_once(fixture: &Fixture<'_>, old: &User<'_>, clients: &Clients) -> Re
     let (namespace, secret) = (&fixture.namespace, format!("secret/{USER}"));
     let what = "there is a new password";
     fixture.kubernetes.until_object(namespace, &secret, what, READY_TIMEOUT, &mut take)?;
-    fixture.ready(&format!("kafkauser/{USER}"))?;
+    fixture.await_ready(&format!("kafkauser/{USER}"))?;
     thread::sleep(NEXT_RECONCILE);
     take(&fixture.get(&secret)?)?;
     ensure!(passwords.len() == 2, "the password was replaced {} times", passwords.len() - 1);

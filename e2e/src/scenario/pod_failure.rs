@@ -4,7 +4,7 @@ use barnabas_testkit::ensure;
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::kafka;
 
-use crate::scenario::context::{Fixture, READY_TIMEOUT, topic_of};
+use crate::scenario::context::{Fixture, READY_TIMEOUT, topic_manifest};
 
 const RECORDS: i64 = 1_000;
 const GROUP: &str = "readers";
@@ -13,8 +13,8 @@ const GROUP: &str = "readers";
 pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     let took = fixture.cluster("durable")?;
     fixture.log(&format!("cluster apply to Ready: {:.1} s (goal 15 s)", took.as_secs_f64()));
-    fixture.apply(&topic_of("durable", "ledger", "  partitions: 3\n"))?;
-    fixture.ready("kafkatopic/ledger")?;
+    fixture.apply(&topic_manifest("durable", "ledger", "  partitions: 3\n"))?;
+    fixture.await_ready("kafkatopic/ledger")?;
     let mut link = fixture.connect("durable")?;
     for partition in 0..3 {
         let values: Vec<String> = (0..RECORDS).map(|n| format!("{partition}-{n}")).collect();
@@ -50,8 +50,8 @@ fn verify_data(fixture: &Fixture<'_>) -> Result<()> {
     }
     let committed = link.connection.committed(GROUP, "ledger", 1)?;
     ensure!(committed == 417, "the group is at {committed}");
-    fixture.ready("kafkacluster/durable")?;
-    fixture.ready("kafkatopic/ledger")
+    fixture.await_ready("kafkacluster/durable")?;
+    fixture.await_ready("kafkatopic/ledger")
 }
 
 fn container_of(fixture: &Fixture<'_>) -> Result<String> {

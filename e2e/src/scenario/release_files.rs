@@ -7,7 +7,7 @@ use barnabas_testkit::release;
 use barnabas_testkit::test_cluster::LocalCluster;
 
 /// The directory in `BARNABAS_RELEASE`, if set.
-pub(super) fn given() -> Option<PathBuf> {
+pub(super) fn prebuilt_dir() -> Option<PathBuf> {
     std::env::var_os("BARNABAS_RELEASE").map(PathBuf::from)
 }
 

@@ -22,8 +22,8 @@ use barnabas_testkit::{ensure, ports, process};
 
 use crate::docs::{DocTest, Page, Shell};
 use crate::quickstart::{Budget, format_with_budget};
-use crate::scenario::brokers::{Brokers, THREE};
-use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_with, topic_of};
+use crate::scenario::brokers::{Brokers, THREE_NODE_POOL};
+use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_with, topic_manifest};
 use crate::scenario::{await_removal, clean_up, release_files};
 use registry::Registry;
 
@@ -62,7 +62,7 @@ const RECORD_FORWARDED: Budget = ("kcat reads the record through `forward`", 5);
 /// Installs the manifest, then replaces it with the chart without restarting brokers.
 pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     let temporary = tempfile::tempdir()?;
-    let dir = match release_files::given() {
+    let dir = match release_files::prebuilt_dir() {
         Some(given) => given,
         None => package_release(temporary.path())?,
     };
@@ -82,8 +82,8 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
         "--timeout=120s",
     ])?;
     timed(fixture, CLUSTER_READY, || {
-        fixture.apply(&cluster_with(CLUSTER, LISTENER, THREE))?;
-        fixture.ready(&format!("kafkacluster/{CLUSTER}"))
+        fixture.apply(&cluster_with(CLUSTER, LISTENER, THREE_NODE_POOL))?;
+        fixture.await_ready(&format!("kafkacluster/{CLUSTER}"))
     })?;
     let brokers = Brokers::new(fixture, CLUSTER);
     let before = brokers.list()?;
@@ -98,8 +98,8 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     fixture.kubernetes.kubectl(&labelled)?;
     let chart = dir.join(release::chart_file());
     deployment::install_chart(&fixture.kubernetes, &chart, &[])?;
-    fixture.apply(&topic_of(CLUSTER, "kept", "  partitions: 2\n"))?;
-    fixture.ready("kafkatopic/kept")?;
+    fixture.apply(&topic_manifest(CLUSTER, "kept", "  partitions: 2\n"))?;
+    fixture.await_ready("kafkatopic/kept")?;
     ensure!(brokers.list()? == before, "the chart restarted a broker of the manifest");
     let read = cli.run("consume kept --exit")?;
     ensure!(read == LINE, "read {read:?}");
@@ -218,11 +218,11 @@ fn shell(
 /// Installs skopeo and helm, with their registry credentials stored in `work_dir`.
 fn install_publishers(shell: &Shell, local_cluster: &LocalCluster, work_dir: &Path) -> Result<()> {
     packages::ensure(&[("skopeo", "skopeo")])?;
-    let mut skopeo = local_cluster.inside("env");
+    let mut skopeo = local_cluster.command_in_namespace("env");
     skopeo.arg(format!("REGISTRY_AUTH_FILE={}", work_dir.join("skopeo.json").display()));
     // Ignore the host's signature policy.
     shell.install("skopeo", skopeo.args(["skopeo", "--insecure-policy"]))?;
-    let mut helm = local_cluster.inside("env");
+    let mut helm = local_cluster.command_in_namespace("env");
     helm.arg(format!("KUBECONFIG={}", local_cluster.kubeconfig().display()));
     helm.arg(format!("HELM_REGISTRY_CONFIG={}", work_dir.join("helm.json").display()));
     shell.install("helm", helm.arg(local_cluster.bin_dir().join("helm")))
@@ -240,7 +240,7 @@ fn run_pages(shell: &Shell, registry: &Registry) -> Result<()> {
     let mut releases = Page::open("docs/releases.md", DocTest::Release)?;
     releases.run(shell, "helm push")?;
     releases.run(shell, "helm install")?;
-    releases.end()?;
+    releases.finish()?;
     shell.run(REPLACE)?;
     let mut operator = Page::open("docs/operator.md", DocTest::Release)?;
     operator.run(shell, "skopeo copy")?;
@@ -248,7 +248,7 @@ fn run_pages(shell: &Shell, registry: &Registry) -> Result<()> {
 
     let mut page = Page::open("README.md", DocTest::Release)?;
     let printed = page.run(shell, "helm install")?;
-    page.end()?;
+    page.finish()?;
     let topic = printed.lines().last().unwrap_or_default();
     ensure!(topic.starts_with("orders "), "the user sees {topic:?}");
     let image = shell.run(IMAGE)?;
@@ -260,13 +260,13 @@ fn run_pages(shell: &Shell, registry: &Registry) -> Result<()> {
         "unexpected output: {applied:?}"
     );
     strimzi::import(shell, &mut examples)?;
-    examples.end()?;
+    examples.finish()?;
 
-    operator.start(shell, "helm upgrade")?.prints("events")?;
+    operator.start(shell, "helm upgrade")?.await_output("events")?;
     operator.run(shell, "helm uninstall")?;
     let released = operator.run(shell, "finalizers")?;
     ensure!(released.contains("kafkauser.kafka.barnabas.dev/orders-app"), "{released:?}");
-    operator.end()
+    operator.finish()
 }
 
 /// Runs the release's CLI as a kubectl plugin, from outside the pod network.
@@ -289,7 +289,7 @@ impl<'a> Cli<'a> {
     fn run_quickstart(&self) -> Result<()> {
         let settings = timed(self.fixture, USER_READY, || {
             self.fixture.apply(USER)?;
-            self.fixture.ready("kafkauser/admin")?;
+            self.fixture.await_ready("kafkauser/admin")?;
             self.run("user config")
         })?;
         ensure!(settings.contains("sasl.jaas.config="), "the settings have no password");

@@ -13,11 +13,11 @@ use barnabas_testkit::{deployment, ensure, release};
 use k8s_openapi::api::core::v1::Pod;
 use serde_json::json;
 
-use crate::scenario::brokers::{Brokers, ClientTimeout, THREE};
-use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_of, topic_of};
+use crate::scenario::brokers::{Brokers, ClientTimeout, THREE_NODE_POOL};
+use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_with_pools, topic_manifest};
 use crate::scenario::release_files;
 use crate::scenario::user::User;
-use crate::scenario::watch::{PodHistory, Watch, always_ready};
+use crate::scenario::watch::{PodHistory, Watch, ensure_always_ready};
 
 const CLUSTER: &str = "veteran";
 /// Image of the earlier release. The current release uses the chart's default names.
@@ -50,7 +50,7 @@ pub(super) fn from_0_1_0_with_security(fixture: &Fixture<'_>) -> Result<()> {
 pub(super) fn from_0_2_0(fixture: &Fixture<'_>) -> Result<()> {
     install_earlier(fixture, V0_2_0)?;
     enable_security(fixture)?;
-    fixture.settled(CLUSTER, ROLLOUT_TIMEOUT)?;
+    fixture.await_reconciled(CLUSTER, ROLLOUT_TIMEOUT)?;
     let user = create_user_and_produce(fixture)?;
     upgrade(fixture, 1..=1, || Ok(()))?;
     verify_record(&user)
@@ -74,8 +74,8 @@ fn enable_security(fixture: &Fixture<'_>) -> Result<()> {
 }
 
 fn create_user_and_produce<'a>(fixture: &'a Fixture<'a>) -> Result<User<'a>> {
-    fixture.apply(&topic_of(CLUSTER, "orders", "  partitions: 1\n"))?;
-    fixture.ready("kafkatopic/orders")?;
+    fixture.apply(&topic_manifest(CLUSTER, "orders", "  partitions: 1\n"))?;
+    fixture.await_ready("kafkatopic/orders")?;
     let user = User::create(fixture, (CLUSTER, "app"), "scram-sha-512", "orders")?;
     user.send("orders", &format!("{RECORD}\n"))?;
     Ok(user)
@@ -104,13 +104,13 @@ fn upgrade(
     let new = install_next(fixture)?;
     fixture.until_condition(CLUSTER, "Reconciling", "RollingUpdate", READY_TIMEOUT)?;
     meanwhile()?;
-    let took = fixture.settled(CLUSTER, ROLLOUT_TIMEOUT)?.as_secs_f64();
+    let took = fixture.await_reconciled(CLUSTER, ROLLOUT_TIMEOUT)?.as_secs_f64();
     brokers.await_healthy(3)?;
     let wait = load.mark()?.as_secs_f64();
     fixture.log(&format!("three nodes upgraded in {took:.1} s, longest wait {wait:.2} s"));
     brokers.verify(load)?;
-    PodHistory::of(&pods.finish()?).each_replaced(3, &restarts)?;
-    always_ready(&states.finish()?)?;
+    PodHistory::from_events(&pods.finish()?).ensure_each_replaced(3, &restarts)?;
+    ensure_always_ready(&states.finish()?)?;
     let cluster = fixture.get(&format!("kafkacluster/{CLUSTER}"))?;
     let image = cluster["status"]["image"].as_str();
     ensure!(image == Some(new.as_str()), "the brokers run {image:?}, not {new}");
@@ -119,7 +119,7 @@ fn upgrade(
 
 /// Installs the prebuilt release if given, otherwise the checkout. Returns the broker image.
 fn install_next(fixture: &Fixture<'_>) -> Result<String> {
-    let Some(dir) = release_files::given() else {
+    let Some(dir) = release_files::prebuilt_dir() else {
         deployment::load_images(fixture.local_cluster, &Binaries::build()?)?;
         deployment::install(&fixture.kubernetes, DEFAULTS)?;
         return Ok(deployment::BROKER_IMAGE.to_owned());
@@ -133,11 +133,11 @@ fn install_next(fixture: &Fixture<'_>) -> Result<String> {
 fn install_earlier(fixture: &Fixture<'_>, commit: &str) -> Result<EarlierRelease> {
     let release = EarlierRelease::build(commit)?;
     let Binaries { broker, operator } = release.binaries();
-    fixture.local_cluster.load(&Image::of_binary(BROKER, &broker, "barnabas-broker"))?;
-    fixture.local_cluster.load(&Image::of_binary(OPERATOR, &operator, "barnabas-operator"))?;
+    fixture.local_cluster.load(&Image::for_binary(BROKER, &broker, "barnabas-broker"))?;
+    fixture.local_cluster.load(&Image::for_binary(OPERATOR, &operator, "barnabas-operator"))?;
     let values = ["image.tag=earlier", &format!("brokerImage={BROKER}")];
     deployment::install_chart(&fixture.kubernetes, &release.chart(), &values)?;
-    fixture.apply(&cluster_of(CLUSTER, THREE))?;
-    fixture.settled(CLUSTER, READY_TIMEOUT)?;
+    fixture.apply(&cluster_with_pools(CLUSTER, THREE_NODE_POOL))?;
+    fixture.await_reconciled(CLUSTER, READY_TIMEOUT)?;
     Ok(release)
 }

@@ -13,7 +13,7 @@ use barnabas_testkit::kafka::{self, Connection, Partition};
 use serde_json::json;
 
 use crate::scenario::brokers::{Broker, Brokers, ClientTimeout, PARTITIONS, TOPIC};
-use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_of, topic_of};
+use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_with_pools, topic_manifest};
 use crate::scenario::operator;
 use crate::scenario::watch::{Watch, WatchEvent, reason};
 
@@ -38,11 +38,11 @@ const MOVE_TIMEOUT: Duration = Duration::from_secs(240);
 /// Moves to another node pool with a throttle, then to two racks without one.
 pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     fixture.apply(&manifest())?;
-    fixture.settled(CLUSTER, START_TIMEOUT)?;
+    fixture.await_reconciled(CLUSTER, START_TIMEOUT)?;
     let brokers = Brokers::new(fixture, CLUSTER);
     let all = brokers.list()?;
     fixture.apply(&bulk("{pools: [first]}"))?;
-    fixture.ready(&format!("kafkatopic/{BULK}"))?;
+    fixture.await_ready(&format!("kafkatopic/{BULK}"))?;
     brokers.create_topic("  placement: {pools: [first]}\n")?;
     let first: BTreeSet<i32> = all.iter().map(|broker| broker.id).filter(|id| *id < 20).collect();
     check_placement(brokers, &first)?;
@@ -58,7 +58,7 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     verify_data(brokers, &all).context("after the move to another pool")?;
 
     fixture.patch_spec(CLUSTER, &json!({"replicationThrottle": null}))?;
-    fixture.settled(CLUSTER, READY_TIMEOUT)?;
+    fixture.await_reconciled(CLUSTER, READY_TIMEOUT)?;
     move_to_two_racks(fixture, &all)?;
     let wait = load.mark()?.as_secs_f64();
     fixture.log(&format!("longest wait of a send meanwhile {wait:.2} s"));
@@ -90,7 +90,7 @@ fn move_to_second_pool(fixture: &Fixture<'_>, all: &[Broker]) -> Result<()> {
     let moved = started_at.elapsed().as_secs_f64();
     brokers.until(TOPIC, "all replicas are in the second pool", MOVE_TIMEOUT, arrived)?;
     for topic in [BULK, TOPIC] {
-        fixture.topic_settled(topic, MOVE_TIMEOUT)?;
+        fixture.await_topic_reconciled(topic, MOVE_TIMEOUT)?;
         until_throttled(broker, topic, false)?;
     }
     let ended = started_at.elapsed().as_secs_f64();
@@ -155,7 +155,7 @@ fn move_to_two_racks(fixture: &Fixture<'_>, all: &[Broker]) -> Result<()> {
                 && partition.replicas.len() == 2
                 && racks == BTreeSet::from(["zone-1", "zone-2"])
         })?;
-        fixture.topic_settled(topic, MOVE_TIMEOUT)?;
+        fixture.await_topic_reconciled(topic, MOVE_TIMEOUT)?;
     }
     let took = started_at.elapsed().as_secs_f64();
     fixture.log(&format!("in two racks, without a throttle, after {took:.1} s"));
@@ -265,13 +265,13 @@ fn bulk(placement: &str) -> String {
     let spec = format!(
         "  partitions: {BULK_PARTITIONS}\n  replicas: {BULK_REPLICAS}\n  placement: {placement}\n"
     );
-    topic_of(CLUSTER, BULK, &spec)
+    topic_manifest(CLUSTER, BULK, &spec)
 }
 
 fn ledger(replicas: usize, placement: &str) -> String {
     let spec =
         format!("  partitions: {PARTITIONS}\n  replicas: {replicas}\n  placement: {placement}\n");
-    topic_of(CLUSTER, TOPIC, &spec)
+    topic_manifest(CLUSTER, TOPIC, &spec)
 }
 
 fn manifest() -> String {
@@ -281,5 +281,5 @@ fn manifest() -> String {
   - {{name: second, roles: [broker], replicas: 3, firstNodeId: 20, storage: {{size: 1Gi}}}}
   replicationThrottle: {THROTTLE}\n"
     );
-    cluster_of(CLUSTER, &pools)
+    cluster_with_pools(CLUSTER, &pools)
 }

@@ -10,8 +10,8 @@ use k8s_openapi::api::core::v1::Pod;
 use serde_json::json;
 
 use crate::scenario::brokers::{Brokers, ClientTimeout};
-use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_of};
-use crate::scenario::watch::{PodHistory, Watch, WatchEvent, always_ready, reason};
+use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_with_pools};
+use crate::scenario::watch::{PodHistory, Watch, WatchEvent, ensure_always_ready, reason};
 
 const CLUSTER: &str = "rolling";
 const POOLS: &str = "  - {name: control, roles: [controller], replicas: 3, storage: {size: 1Gi}}
@@ -23,8 +23,8 @@ const ROLLOUT_TIMEOUT: Duration = Duration::from_secs(180);
 
 /// One roll of three brokers and three controllers.
 pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
-    fixture.apply(&cluster_of(CLUSTER, POOLS))?;
-    fixture.settled(CLUSTER, READY_TIMEOUT)?;
+    fixture.apply(&cluster_with_pools(CLUSTER, POOLS))?;
+    fixture.await_reconciled(CLUSTER, READY_TIMEOUT)?;
     let brokers = Brokers::new(fixture, CLUSTER);
     brokers.create_topic("")?;
 
@@ -34,14 +34,14 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     load.mark()?;
     let started_at = Instant::now();
     fixture.patch_spec(CLUSTER, &json!({"config": {"replica.lag.time.max.ms": 20_000}}))?;
-    fixture.settled(CLUSTER, ROLLOUT_TIMEOUT)?;
+    fixture.await_reconciled(CLUSTER, ROLLOUT_TIMEOUT)?;
     let took = started_at.elapsed().as_secs_f64();
     brokers.await_healthy(3)?;
     let wait = load.mark()?.as_secs_f64();
     fixture.log(&format!("six nodes restarted in {took:.1} s, longest wait {wait:.2} s"));
     brokers.verify(load)?;
 
-    let (pods, states) = (PodHistory::of(&pods.finish()?), states.finish()?);
+    let (pods, states) = (PodHistory::from_events(&pods.finish()?), states.finish()?);
     check_restart_order(&pods, &states)?;
     check_status(&pods, &states)
 }
@@ -69,7 +69,7 @@ fn check_restart_order(pods: &PodHistory, states: &[WatchEvent<KafkaCluster>]) -
 /// Checks that the cluster stayed Ready and was Reconciling until every node was replaced.
 fn check_status(pods: &PodHistory, states: &[WatchEvent<KafkaCluster>]) -> Result<()> {
     let generation = states.last().context("no status")?.object.metadata.generation;
-    always_ready(states)?;
+    ensure_always_ready(states)?;
     let mut rolled = false;
     let mut done = None;
     for WatchEvent { at, object, .. } in states {

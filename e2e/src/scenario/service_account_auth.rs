@@ -7,7 +7,7 @@ use barnabas_testkit::{ensure, process};
 use serde_json::json;
 
 use crate::docs::{DocTest, Page, Shell};
-use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_with, topic_of};
+use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_with, topic_manifest};
 use crate::scenario::user::User;
 
 const CLUSTER: &str = "tokens";
@@ -27,10 +27,10 @@ const MOUNTED: &str = "/var/run/secrets/kafka/token";
 pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     let pool = "  - name: brokers\n    storage: {size: 1Gi}\n";
     fixture.apply(&cluster_with(CLUSTER, LISTENERS, pool))?;
-    fixture.ready(&format!("kafkacluster/{CLUSTER}"))?;
+    fixture.await_ready(&format!("kafkacluster/{CLUSTER}"))?;
     for topic in [TOPIC, "salaries"] {
-        fixture.apply(&topic_of(CLUSTER, topic, "  partitions: 1\n"))?;
-        fixture.ready(&format!("kafkatopic/{topic}"))?;
+        fixture.apply(&topic_manifest(CLUSTER, topic, "  partitions: 1\n"))?;
+        fixture.await_ready(&format!("kafkatopic/{topic}"))?;
     }
     fixture.kubectl(&["create", "serviceaccount", ACCOUNT])?;
     let user = User::create(fixture, (CLUSTER, ACCOUNT), "service-account", TOPIC)?;
@@ -81,7 +81,7 @@ fn transfer_acls(fixture: &Fixture<'_>) -> Result<()> {
             "groupConfigs": {TOPIC: {config: value}},
         }});
         fixture.kubectl(&["patch", &user, "--type=merge", "-p", &patch.to_string()])?;
-        fixture.ready(&user)?;
+        fixture.await_ready(&user)?;
     }
     let has_config = || {
         let describe = ["config", "describe", "group", TOPIC];
@@ -103,7 +103,7 @@ fn topics(fixture: &Fixture<'_>, user: &User<'_>, token: &str) -> Result<String>
     shell.install_kafka_tools_in(fixture.local_cluster)?;
     let mut page = Page::open("docs/operator.md", DocTest::ServiceAccounts)?;
     let settings = page.take("JAVA_TOOL_OPTIONS")?.text;
-    page.end()?;
+    page.finish()?;
     let servers = user.files.text("bootstrap.servers")?;
     let list = format!("--list --bootstrap-server {servers} --command-config token.properties");
     shell.run(&format!("{settings}kafka-topics.sh {list}"))

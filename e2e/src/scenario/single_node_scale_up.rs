@@ -12,7 +12,7 @@ use barnabas_wire::api::alter_share_group_offsets::{
 };
 
 use crate::scenario::brokers::{Brokers, ClientTimeout, PARTITIONS, TOPIC};
-use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_of, topic_of};
+use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_with_pools, topic_manifest};
 
 const CLUSTER: &str = "small";
 const POOLS: &str = "  - {name: brokers, storage: {size: 1Gi}}
@@ -26,21 +26,21 @@ const SCALE_TIMEOUT: Duration = Duration::from_secs(120);
 pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     fixture.cluster(CLUSTER)?;
     let ledger = format!("  partitions: {PARTITIONS}\n");
-    fixture.apply(&topic_of(CLUSTER, TOPIC, &ledger))?;
-    fixture.ready(&format!("kafkatopic/{TOPIC}"))?;
+    fixture.apply(&topic_manifest(CLUSTER, TOPIC, &ledger))?;
+    fixture.await_ready(&format!("kafkatopic/{TOPIC}"))?;
     let brokers = Brokers::new(fixture, CLUSTER);
     create_internal_topics(fixture, brokers)?;
     let mut load = brokers.load(ClientTimeout::Default)?;
 
     let started_at = Instant::now();
-    fixture.apply(&cluster_of(CLUSTER, POOLS))?;
-    fixture.settled(CLUSTER, SCALE_TIMEOUT)?;
+    fixture.apply(&cluster_with_pools(CLUSTER, POOLS))?;
+    fixture.await_reconciled(CLUSTER, SCALE_TIMEOUT)?;
     let took = started_at.elapsed().as_secs_f64();
     let wait = load.mark()?.as_secs_f64();
     fixture
         .log(&format!("three brokers instead of one after {took:.1} s, longest wait {wait:.2} s"));
-    fixture.apply(&topic_of(CLUSTER, "newer", "  partitions: 3\n"))?;
-    fixture.ready("kafkatopic/newer")?;
+    fixture.apply(&topic_manifest(CLUSTER, "newer", "  partitions: 3\n"))?;
+    fixture.await_ready("kafkatopic/newer")?;
     let newer = brokers.topic("newer")?;
     let is_replicated =
         |partition: &Partition| partition.replicas.len() == 3 && partition.in_sync.len() == 3;
@@ -54,9 +54,9 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
         )?;
     }
 
-    fixture.apply(&topic_of(CLUSTER, TOPIC, &format!("{ledger}  replicas: 3\n")))?;
+    fixture.apply(&topic_manifest(CLUSTER, TOPIC, &format!("{ledger}  replicas: 3\n")))?;
     brokers.until(TOPIC, "the older topic has three replicas", SCALE_TIMEOUT, is_replicated)?;
-    fixture.ready(&format!("kafkatopic/{TOPIC}"))?;
+    fixture.await_ready(&format!("kafkatopic/{TOPIC}"))?;
     brokers.await_healthy(3)?;
     brokers.verify(load)
 }

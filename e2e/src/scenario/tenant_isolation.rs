@@ -70,7 +70,7 @@ fn check_isolation(fixture: &Fixture<'_>, shop: &Fixture<'_>) -> Result<()> {
     for cluster in CLUSTERS {
         limit(fixture, shop, cluster, &clicks)?;
     }
-    let user = User::of(shop, BUSY)?;
+    let user = User::load(shop, BUSY)?;
     let servers = user.files.text("bootstrap.servers")?;
     let (host, port) = servers.rsplit_once(':').context("bootstrap.servers without a port")?;
     let (address, access) = (format!("{}:{port}", busy.address), user.files.access()?);
@@ -92,7 +92,7 @@ fn check_isolation(fixture: &Fixture<'_>, shop: &Fixture<'_>) -> Result<()> {
 
 /// The only broker of a cluster.
 fn broker(fixture: &Fixture<'_>, cluster: &'static str) -> Result<Broker> {
-    fixture.ready(&format!("kafkacluster/{cluster}"))?;
+    fixture.await_ready(&format!("kafkacluster/{cluster}"))?;
     Brokers::new(fixture, cluster).list()?.pop().context("no pod has an address")
 }
 
@@ -135,9 +135,9 @@ spec:
     };
     let user = format!("kafkauser/{cluster}");
     apply_user(REQUEST_PERCENTAGE + 1)?;
-    shop.rejected(&user, "RequestLimit")?;
+    shop.await_rejected(&user, "RequestLimit")?;
     apply_user(REQUEST_PERCENTAGE)?;
-    shop.ready(&user)
+    shop.await_ready(&user)
 }
 
 /// Compares how long the neighbour waits at the busy cluster and at the quiet one.

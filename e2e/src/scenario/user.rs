@@ -40,13 +40,13 @@ spec:
   acls: [{{topics: [{topics}], operations: [Read, Write]}}]
 "
         ))?;
-        Self::of(fixture, name)
+        Self::load(fixture, name)
     }
 
     /// Loads an existing user's Secret once it is Ready.
-    pub(super) fn of(fixture: &'a Fixture<'a>, name: &str) -> Result<Self> {
+    pub(super) fn load(fixture: &'a Fixture<'a>, name: &str) -> Result<Self> {
         packages::ensure(&[("kcat", "kcat")])?;
-        fixture.ready(&format!("kafkauser/{name}"))?;
+        fixture.await_ready(&format!("kafkauser/{name}"))?;
         let dir = tempfile::tempdir()?;
         let files = UserFiles::write(&fixture.get(&format!("secret/{name}"))?, dir.path())?;
         Ok(Self { fixture, name: name.to_owned(), files, dir })
@@ -86,7 +86,7 @@ spec:
     }
 
     fn kcat(&self) -> Result<Command> {
-        let mut kcat = self.fixture.local_cluster.inside("kcat");
+        let mut kcat = self.fixture.local_cluster.command_in_namespace("kcat");
         kcat.arg("-F").arg(self.files.kcat()?);
         Ok(kcat)
     }

@@ -13,7 +13,7 @@ use barnabas_wire::ErrorCode;
 
 use crate::scenario::OPERATOR_LABEL;
 use crate::scenario::brokers::{Broker, Brokers};
-use crate::scenario::context::{Fixture, READY_TIMEOUT, topic_of};
+use crate::scenario::context::{Fixture, READY_TIMEOUT, topic_manifest};
 use crate::scenario::user::User;
 
 /// The topic of the samples, and one that their user may not read.
@@ -38,12 +38,12 @@ const DIFF_TIMEOUT: Duration = Duration::from_secs(20);
 pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     let [allowed, denied] = TOPICS;
     fixture.kubernetes.apply_path(&fixture.namespace, &repository().join("manifests/samples"))?;
-    fixture.apply(&topic_of("events", denied, "  partitions: 1\n"))?;
-    fixture.settled("events", READY_TIMEOUT)?;
+    fixture.apply(&topic_manifest("events", denied, "  partitions: 1\n"))?;
+    fixture.await_reconciled("events", READY_TIMEOUT)?;
     for topic in TOPICS {
-        fixture.ready(&format!("kafkatopic/{topic}"))?;
+        fixture.await_ready(&format!("kafkatopic/{topic}"))?;
     }
-    let user = User::of(fixture, "orders-app")?;
+    let user = User::load(fixture, "orders-app")?;
     check_no_diff(fixture)?;
     user.send(allowed, "first\nsecond\n")?;
     let read = user.receive(allowed)?;
@@ -92,7 +92,7 @@ fn check_no_diff(fixture: &Fixture<'_>) -> Result<()> {
 
 /// Checks that the Secret's keys work directly as librdkafka properties.
 fn check_librdkafka(fixture: &Fixture<'_>, user: &User<'_>) -> Result<()> {
-    let mut kcat = fixture.local_cluster.inside("kcat");
+    let mut kcat = fixture.local_cluster.command_in_namespace("kcat");
     kcat.args(["-F", "none", "-L"]);
     for name in PROPERTIES {
         // kcat config files do not support multi-line values.
@@ -120,7 +120,7 @@ fn check_java(fixture: &Fixture<'_>, user: &User<'_>) -> Result<()> {
     let libs = clients::kafka_libs()?;
     let bootstrap = user.files.text("bootstrap.servers")?;
     for properties in [whole, pkcs12] {
-        let mut java = fixture.local_cluster.inside("java");
+        let mut java = fixture.local_cluster.command_in_namespace("java");
         java.arg("-cp").arg(format!("{}/*", libs.display()));
         java.args(["org.apache.kafka.tools.TopicCommand", "--list", "--bootstrap-server"]);
         java.arg(&bootstrap).arg("--command-config").arg(&properties);
@@ -183,7 +183,7 @@ spec:
   acls: [{resource: {type: Cluster}, operations: [Alter]}]
 ",
     )?;
-    fixture.ready("kafkauser/admin")?;
+    fixture.await_ready("kafkauser/admin")?;
     let run_cli = |line: &str| {
         process::output(fixture.barnabas()?.args(["--user", "admin"]).args(line.split(' ')))
     };

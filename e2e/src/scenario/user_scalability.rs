@@ -49,7 +49,7 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     // Goals apply only to release builds.
     let baseline_s = artifacts::wants_release().then(|| baseline::measure(fixture)).transpose()?;
     fixture.apply(&cluster_with(CLUSTER, LISTENERS, POOLS))?;
-    fixture.settled(CLUSTER, READY_TIMEOUT)?;
+    fixture.await_reconciled(CLUSTER, READY_TIMEOUT)?;
     let few = create(fixture, 0..FEW)?;
     let (usual, _) = change(fixture)?;
     let many = create(fixture, FEW..FEW + MANY)?;

@@ -20,13 +20,13 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
         let sizes = fixture.kubectl(&["get", "persistentvolumeclaims", "-o", capacity])?;
         Ok(sizes.trim() == "2Gi")
     })?;
-    fixture.ready("kafkacluster/growing")?;
+    fixture.await_ready("kafkacluster/growing")?;
     resize(fixture, "1Gi")?;
     let message =
         fixture.until_condition("growing", "Stalled", "StorageCannotShrink", READY_TIMEOUT)?;
     ensure!(message.contains("has 2Gi and cannot shrink"), "{message}");
     resize(fixture, "2Gi")?;
-    fixture.settled("growing", READY_TIMEOUT)?;
+    fixture.await_reconciled("growing", READY_TIMEOUT)?;
     ensure!(fixture.pod_uid("growing")? == started, "the broker was restarted");
     Ok(())
 }
@@ -39,7 +39,7 @@ fn restart(fixture: &Fixture<'_>) -> Result<String> {
     fixture.kubectl(&["rollout", "restart", "statefulset", "-l", sets])?;
     let is_new = || Ok(fixture.pod_uid("growing")? != before);
     fixture.kubernetes.until("the broker was restarted", READY_TIMEOUT, is_new)?;
-    fixture.settled("growing", READY_TIMEOUT)?;
+    fixture.await_reconciled("growing", READY_TIMEOUT)?;
     fixture.pod_uid("growing")
 }
 

@@ -6,15 +6,15 @@ use barnabas_testkit::ensure;
 use barnabas_testkit::error::Result;
 use barnabas_testkit::kafka::Connection;
 
-use crate::scenario::brokers::{Brokers, ClientTimeout, THREE};
-use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_of};
+use crate::scenario::brokers::{Brokers, ClientTimeout, THREE_NODE_POOL};
+use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_with_pools};
 
 const CLUSTER: &str = "diskless";
 
 /// Deletes the PVC of the active controller, which is also a broker.
 pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
-    fixture.apply(&cluster_of(CLUSTER, THREE))?;
-    fixture.settled(CLUSTER, READY_TIMEOUT)?;
+    fixture.apply(&cluster_with_pools(CLUSTER, THREE_NODE_POOL))?;
+    fixture.await_reconciled(CLUSTER, READY_TIMEOUT)?;
     let brokers = Brokers::new(fixture, CLUSTER);
     brokers.create_topic("")?;
     let mut load = brokers.load(ClientTimeout::Short)?;

@@ -128,7 +128,7 @@ pub(super) struct PodHistory {
 
 impl PodHistory {
     /// Builds the history from watch events.
-    pub(super) fn of(changes: &[WatchEvent<Pod>]) -> Self {
+    pub(super) fn from_events(changes: &[WatchEvent<Pod>]) -> Self {
         let mut pods = Self::default();
         let mut serving: BTreeMap<String, bool> = BTreeMap::new();
         let mut stopped: BTreeSet<String> = BTreeSet::new();
@@ -154,7 +154,11 @@ impl PodHistory {
     }
 
     /// Fails unless `count` pods were replaced one at a time, each as often as `times` allows.
-    pub(super) fn each_replaced(&self, count: usize, times: &RangeInclusive<usize>) -> Result<()> {
+    pub(super) fn ensure_each_replaced(
+        &self,
+        count: usize,
+        times: &RangeInclusive<usize>,
+    ) -> Result<()> {
         let unavailable = &self.max_unavailable;
         ensure!(unavailable.len() == 1, "unavailable at the same time: {unavailable:?}");
         let mut replaced: BTreeMap<&str, usize> = BTreeMap::new();
@@ -174,7 +178,7 @@ fn is_ready(pod: &Pod) -> bool {
 }
 
 /// Fails unless the cluster was Ready in all `states`.
-pub(super) fn always_ready(states: &[WatchEvent<KafkaCluster>]) -> Result<()> {
+pub(super) fn ensure_always_ready(states: &[WatchEvent<KafkaCluster>]) -> Result<()> {
     for WatchEvent { object, .. } in states {
         let status = object.status.as_ref().context("a cluster without status")?;
         let conditions = &status.conditions;
@@ -219,7 +223,8 @@ mod tests {
             ("b", "2", "gone"),
             ("b", "4", "ready"),
         ];
-        let pods = PodHistory::of(&states.map(|(name, uid, state)| change(name, uid, state)));
+        let pods =
+            PodHistory::from_events(&states.map(|(name, uid, state)| change(name, uid, state)));
         assert_eq!(pods.names(), ["a", "b"]);
         assert_eq!(pods.max_unavailable.len(), 1);
     }
@@ -235,7 +240,8 @@ mod tests {
             ("a", "3", "ready"),
             ("b", "4", "ready"),
         ];
-        let pods = PodHistory::of(&states.map(|(name, uid, state)| change(name, uid, state)));
+        let pods =
+            PodHistory::from_events(&states.map(|(name, uid, state)| change(name, uid, state)));
         assert_eq!(pods.max_unavailable, BTreeSet::from(["a".to_owned(), "b".to_owned()]));
     }
 }

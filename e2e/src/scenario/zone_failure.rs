@@ -8,8 +8,8 @@ use barnabas_testkit::ensure;
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::load::Remote;
 
-use crate::scenario::brokers::{Brokers, ClientTimeout, THREE};
-use crate::scenario::context::{Fixture, cluster_of};
+use crate::scenario::brokers::{Brokers, ClientTimeout, THREE_NODE_POOL};
+use crate::scenario::context::{Fixture, cluster_with_pools};
 
 const CLUSTER: &str = "zones";
 /// How long the network partition continues after sends resume.
@@ -18,8 +18,8 @@ const ISOLATION_TIME: Duration = Duration::from_secs(5);
 /// Injects the faults in sequence, with full recovery in between.
 pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     let started_at = Instant::now();
-    fixture.apply(&cluster_of(CLUSTER, THREE))?;
-    fixture.ready(&format!("kafkacluster/{CLUSTER}"))?;
+    fixture.apply(&cluster_with_pools(CLUSTER, THREE_NODE_POOL))?;
+    fixture.await_ready(&format!("kafkacluster/{CLUSTER}"))?;
     fixture.log(&format!(
         "three brokers, apply to Ready: {:.1} s",
         started_at.elapsed().as_secs_f64()

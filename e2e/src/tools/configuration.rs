@@ -25,7 +25,7 @@ pub(super) fn run(options: RunOptions<'_>) -> Result<()> {
     shell.write("server.properties", smallest)?;
     page.run(&shell, "barnabas-broker format")?;
     let broker = page.start(&shell, "barnabas-broker run")?;
-    broker.listens(clients)?;
+    broker.await_port(clients)?;
     for (command, expected) in [
         ("kafka-features.sh", "kraft.version was upgraded to 1"),
         ("kafka-client-metrics.sh", "Altered client metrics config for producers"),
@@ -34,9 +34,9 @@ pub(super) fn run(options: RunOptions<'_>) -> Result<()> {
         let printed = page.run(&shell, command)?;
         ensure!(printed.contains(expected), "{command} did not print {expected}: {printed}");
     }
-    page.end()?;
+    page.finish()?;
     move_offsets(&shell)?;
-    broker.end()
+    broker.terminate()
 }
 
 /// Exports a group's offsets to a file and imports them again.
@@ -52,7 +52,7 @@ fn move_offsets(shell: &Shell) -> Result<()> {
     ensure!(written.contains("moved"), "the file has {written:?}");
     let printed = page.run(shell, "--from-file")?;
     ensure!(printed.contains("moved"), "the offsets are not set: {printed}");
-    page.end()
+    page.finish()
 }
 
 /// Builds a shell with substitutions for the page's placeholders.

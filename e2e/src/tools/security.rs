@@ -11,7 +11,7 @@ use barnabas_testkit::broker::CLUSTER_ID;
 use barnabas_testkit::cluster::until;
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::kafka::{ClientSecurity, Connection};
-use barnabas_testkit::security_config::trusting;
+use barnabas_testkit::security_config::tls_client_config;
 use barnabas_testkit::system::System;
 use barnabas_testkit::test_cluster::packages;
 use barnabas_testkit::{ensure, fail, ports};
@@ -91,7 +91,7 @@ fn one_node(binary: &Path, dir: &Path) -> Result<()> {
     node.expect_output("--entity-name ann", "producer_byte_rate=1048576")?;
     node.restart_with("delegation.token.secret.key=")?;
     node.expect_output("kafka-delegation-tokens.sh", "User:app")?;
-    node.page.end()
+    node.page.finish()
 }
 
 /// Adds a user and rotates its password while clients still use the old password.
@@ -192,7 +192,7 @@ impl Node {
         shell.write("app.properties", &app_properties(admin))?;
         page.run(&shell, "barnabas-broker format")?;
         let command = page.take("barnabas-broker run")?.text;
-        let tls = trusting(CertificateDer::from_pem_file(dir.join("keys/ca.pem"))?)?;
+        let tls = tls_client_config(CertificateDer::from_pem_file(dir.join("keys/ca.pem"))?)?;
         Ok(Self { page, shell, file, command, process: None, port, tls })
     }
 
@@ -206,7 +206,7 @@ impl Node {
         self.file.push_str(self.page.configuration(part)?);
         self.shell.write("server.properties", &self.file)?;
         if let Some(process) = self.process.take() {
-            process.end()?;
+            process.terminate()?;
         }
         self.start()?;
         self.await_ready()
@@ -214,7 +214,7 @@ impl Node {
 
     fn await_ready(&self) -> Result<()> {
         if let Some(process) = &self.process {
-            process.listens(self.port)?;
+            process.await_port(self.port)?;
         }
         self.await_accepts(&BROKER)
     }

@@ -28,8 +28,8 @@ const READ_TIMEOUT: Duration = Duration::from_secs(90);
 /// Kills each broker twice in a short run, otherwise ten times.
 pub(super) fn run(options: RunOptions<'_>) -> Result<()> {
     let rounds = if options.is_short { 2 } else { 10 };
-    let mut cluster = Cluster::start(&ClusterOptions::three(options.system))?;
-    cluster.create(TOPIC, PARTITIONS, &[])?;
+    let mut cluster = Cluster::start(&ClusterOptions::three_nodes(options.system))?;
+    cluster.create_topic(TOPIC, PARTITIONS, &[])?;
     let outcome = kill_brokers(&mut cluster, rounds);
     outcome.map_err(|error| cluster.with_log_tails(&error))
 }

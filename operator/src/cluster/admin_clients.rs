@@ -30,7 +30,7 @@ impl AdminClients {
 
     /// Returns the broker connection settings.
     #[must_use]
-    pub(crate) fn reach(&self) -> &Connections {
+    pub(crate) fn connections(&self) -> &Connections {
         &self.connections
     }
 

@@ -52,7 +52,7 @@ enum StepError {
     /// The object was created concurrently, so the plan is stale.
     Outdated(Health),
     /// The request was rejected.
-    Refused(Health),
+    Rejected(Health),
 }
 
 /// Executes the steps in order, skipping those that depend on a rejected step.
@@ -87,10 +87,10 @@ pub(super) async fn execute(
                 failures.by_kubernetes = true;
                 break;
             }
-            Err(StepError::Refused(health)) if has_no_dependents(step) => {
+            Err(StepError::Rejected(health)) if has_no_dependents(step) => {
                 failures.non_blocking.get_or_insert(health);
             }
-            Err(StepError::Refused(health)) => {
+            Err(StepError::Rejected(health)) => {
                 failures.blocking.get_or_insert(still_rolling(cluster, health));
                 failures.by_kubernetes |= matches!(step, PlanStep::Kubernetes(_));
                 rejected.push(step);
@@ -136,7 +136,7 @@ async fn apply_to_kubernetes(
             Ok(Err(if is_outdated {
                 StepError::Outdated(health)
             } else {
-                StepError::Refused(health)
+                StepError::Rejected(health)
             }))
         }
         Err(error) => Err(error.into()),
@@ -200,7 +200,7 @@ async fn apply_to_kafka(
 
 fn retryable(title: &str, why: &dyn Display) -> StepError {
     let message = format!("{title}: {why}; retrying");
-    StepError::Refused(Health::reconciling("TryingAgain", message))
+    StepError::Rejected(Health::reconciling("TryingAgain", message))
 }
 
 /// Logs a completed step, and publishes an Event if `reason` is set.

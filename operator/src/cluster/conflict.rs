@@ -54,7 +54,7 @@ pub(crate) enum Conflict {
          operator the RBAC permissions of its release, or change the quota or policy named in \
          the error"
     )]
-    Refused {
+    SecretRejected {
         /// The API server's error message.
         why: String,
     },
@@ -116,7 +116,7 @@ impl Conflict {
         match self {
             Self::Foreign { .. } => "NameTaken",
             Self::CorruptSecret { .. } => "CertificatesDamaged",
-            Self::Refused { .. } => "Refused",
+            Self::SecretRejected { .. } => "Refused",
             Self::Certificate { .. } | Self::ParentCa { .. } => "CertificateUnusable",
             Self::OldImage { .. } => "ImageTooOld",
             Self::Moved { .. } => "DisksOfAnotherCluster",

@@ -45,12 +45,12 @@ pub(crate) fn cluster(edit: impl FnOnce(&mut KafkaCluster)) -> Cluster {
 }
 
 /// Three nodes, each broker and controller.
-pub(crate) fn three() -> Cluster {
+pub(crate) fn three_node_cluster() -> Cluster {
     cluster(|raw| raw.spec.node_pools[0].replicas = 3)
 }
 
 /// Three controllers, ids 0 to 2, and three brokers, ids 10 to 12.
-pub(crate) fn separate() -> Cluster {
+pub(crate) fn dedicated_controller_cluster() -> Cluster {
     cluster(|raw| {
         let pools = &mut raw.spec.node_pools;
         pools.push(pools[0].clone());

@@ -75,7 +75,7 @@ async fn read_state(
     let mut observed = Observed {
         at: Timestamp::now(),
         claims: claims.into_iter().map(|claim| (claim.name_any(), claim)).collect(),
-        leaving: leaving.iter().map(ResourceExt::name_any).collect(),
+        terminating: leaving.iter().map(ResourceExt::name_any).collect(),
         ..Observed::default()
     };
     observed.objects = external_objects(client, cluster).await?;
@@ -106,7 +106,7 @@ async fn read_state(
     let (pods, leaving): (Vec<_>, Vec<_>) = pods.partition(|pod| has_no_foreign_owner(pod, &sets));
     observed.sets = sets;
     observed.pods = pods.into_iter().map(|pod| (pod.name_any(), trimmed(pod))).collect();
-    observed.leaving.extend(leaving.iter().map(ResourceExt::name_any));
+    observed.terminating.extend(leaving.iter().map(ResourceExt::name_any));
     observed.racks = racks(client, &spec.topology_key, observed.pods.values()).await?;
     if addresses::needs_node_addresses(spec) {
         observed.hosts = hosts(client, observed.pods.values()).await?;
@@ -175,7 +175,7 @@ pub(super) async fn mark_converged(
         let namespace = &target.cluster.namespace;
         let api = Api::namespaced_with(client.clone(), namespace, &rendered.api);
         if has_drifted(rendered, live) && !apply::would_change(&api, rendered, live).await? {
-            observed.settled.insert((rendered.api.kind.clone(), rendered.name.clone()));
+            observed.converged.insert((rendered.api.kind.clone(), rendered.name.clone()));
         }
     }
     Ok(())

@@ -88,8 +88,8 @@ pub(crate) fn decide(
 ) -> Result<(Vec<PlanStep>, RollAction), Conflict> {
     quorum::check_not_moved(cluster, observed)?;
     let mut actions = changes(cluster, desired_objects, observed)?;
-    actions.extend(racks::missing(cluster, observed));
-    actions.extend(addresses::missing(cluster, observed));
+    actions.extend(racks::rack_actions(cluster, observed));
+    actions.extend(addresses::address_actions(cluster, observed));
     actions.extend(quorum::marks(cluster, observed, live));
     // Restart no ready node until the StatefulSet controller has observed the new spec.
     let changed: BTreeSet<String> = actions.iter().filter_map(changed_set).collect();

@@ -137,12 +137,12 @@ async fn reconcile_certificates(
     cluster_state: &mut ClusterState,
 ) -> Result<Result<Option<Conflict>, Conflict>, Error> {
     let (validated, observed) = (spec.cluster(), &cluster_state.observed);
-    let (client, reach) = (&context.client, context.admins.reach());
+    let (client, reach) = (&context.client, context.admins.connections());
     let progress = progress(validated, observed, cluster_state.live.as_ref());
     let nodes = (validated, progress, addresses::hosts(validated, observed));
     let result = match context.certificates.reconcile(client, reach, nodes).await? {
         Err(conflict) if can_run_without_certificates(validated, observed) => {
-            let as_before = (validated, MigrationState::OPEN, BTreeSet::new());
+            let as_before = (validated, MigrationState::PLAINTEXT, BTreeSet::new());
             let result = context.certificates.reconcile(client, reach, as_before).await?;
             cluster_state.lacks_certificates = true;
             result.map(|_| Some(conflict))

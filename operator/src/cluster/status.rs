@@ -11,7 +11,7 @@ use barnabas_crds::cluster::{ListenerStatus, NodePoolStatus, NodeState, NodeStat
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt;
 
-use super::plan::objects::{blocking_leftover, current_revision, runs};
+use super::plan::objects::{blocking_leftover, current_revision, runs_revision};
 use super::plan::resize::{self, Expansion};
 use super::plan::roll::{self, Node, RollAction};
 use super::plan::step::{AdminRequest, KubeAction, PlanStep};
@@ -115,7 +115,9 @@ fn pool_status(cluster: &Cluster, pool: &Pool, observed: &Observed) -> NodePoolS
         name: pool.name.clone(),
         replicas: count(&|_| true),
         ready_replicas: count(&pods::is_serving),
-        updated_replicas: count(&|pod| revision.is_some_and(|revision| runs(pod, revision))),
+        updated_replicas: count(&|pod| {
+            revision.is_some_and(|revision| runs_revision(pod, revision))
+        }),
         node_ids: pool.node_ids().collect(),
         label_selector: labels::selector_text(cluster, Some(pool)),
         disks: Some(unbound_claims::disks(pool, observed)),
@@ -142,7 +144,8 @@ pub(crate) fn health(
     } else if inputs.nodes.len() > 1 && health.ready.0 && !formed(inputs) {
         health = Health::reconciling("Starting", "the nodes are forming a cluster");
     }
-    let Some((reason, mut message)) = work(cluster, inputs.observed, steps, next) else {
+    let Some((reason, mut message)) = work_in_progress(cluster, inputs.observed, steps, next)
+    else {
         return health;
     };
     // Keep the reason stable while objects are applied between voter removals.
@@ -283,7 +286,7 @@ fn not_ready(node_id: i32, pod: &str, observed: &Observed, fenced: bool) -> Heal
         };
     };
     if pods::is_lost(pod, observed.at) {
-        return Health::stalled("NodeLost", lost(node_id, pod));
+        return Health::stalled("NodeLost", stuck_terminating_message(node_id, pod));
     }
     if pod.metadata.deletion_timestamp.is_some() {
         return Health::reconciling("Restarting", format!("broker {node_id} is shutting down"));
@@ -333,7 +336,7 @@ fn unbound_claim_hint(name: &str, observed: &Observed) -> Option<String> {
 }
 
 /// Returns the message for a pod stuck terminating on an unresponsive Kubernetes node.
-fn lost(node_id: i32, pod: &Pod) -> String {
+fn stuck_terminating_message(node_id: i32, pod: &Pod) -> String {
     let name = pod.spec.as_ref().and_then(|spec| spec.node_name.as_deref()).unwrap_or("unknown");
     format!(
         "Kubernetes node {name} has not confirmed that broker {node_id} shut down, so the pod \
@@ -344,7 +347,7 @@ fn lost(node_id: i32, pod: &Pod) -> String {
 }
 
 /// Returns the reason and message of the work in progress, if any.
-fn work(
+fn work_in_progress(
     cluster: &Cluster,
     observed: &Observed,
     steps: &[PlanStep],

@@ -151,7 +151,7 @@ fn ignores_own_writes() {
         topic.metadata.generation = Some(generation);
         topic.metadata.deletion_timestamp = deleted.then_some(Time(Timestamp::UNIX_EPOCH));
         topic.metadata.finalizers = Some(finalizers.iter().map(|&name| name.into()).collect());
-        Revision::of(&topic)
+        Revision::from_resource(&topic)
     };
     let new = seen(1, false, &[]);
     let adopted = seen(1, false, &["kafka.barnabas.dev/topic"]);
@@ -167,5 +167,8 @@ fn ignores_own_writes() {
 fn annotation_change_triggers_reconciliation() {
     let mut annotated = topic("a");
     annotated.annotations_mut().insert("example.com/refresh".to_owned(), "1".to_owned());
-    assert!(Revision::of(&annotated).has_changed_since(Some(Revision::of(&topic("a")))));
+    assert!(
+        Revision::from_resource(&annotated)
+            .has_changed_since(Some(Revision::from_resource(&topic("a"))))
+    );
 }

@@ -10,7 +10,7 @@ pub(crate) fn less(a: &Quantity, b: &Quantity) -> bool {
 
 /// Whether two texts are the same quantity.
 #[must_use]
-pub(crate) fn same(a: &str, b: &str) -> bool {
+pub(crate) fn is_equal(a: &str, b: &str) -> bool {
     thousandths(a).zip(thousandths(b)).is_some_and(|(a, b)| a == b)
 }
 
@@ -53,12 +53,12 @@ mod tests {
 
     #[test]
     fn units_do_not_matter() {
-        assert!(same("1024Mi", "1Gi"));
-        assert!(same("0.5", "500m"));
-        assert!(same("1.5Gi", "1536Mi"));
-        assert!(!same("1G", "1Gi"));
-        assert!(same("20e9", "20G") && same("5e-1", "500m") && same("1E", "1000P"));
-        assert!(!same("broker", "broker"));
+        assert!(is_equal("1024Mi", "1Gi"));
+        assert!(is_equal("0.5", "500m"));
+        assert!(is_equal("1.5Gi", "1536Mi"));
+        assert!(!is_equal("1G", "1Gi"));
+        assert!(is_equal("20e9", "20G") && is_equal("5e-1", "500m") && is_equal("1E", "1000P"));
+        assert!(!is_equal("broker", "broker"));
     }
 
     #[test]

@@ -54,7 +54,7 @@ pub(crate) fn rendered<K: Resource<DynamicType = ()> + Serialize>(mut object: K)
         .meta_mut()
         .annotations
         .get_or_insert_default()
-        .insert(APPLIED.to_owned(), fingerprint::of(&text));
+        .insert(APPLIED.to_owned(), fingerprint::compute(&text));
     Rendered {
         api: api::<K>(),
         name: object.meta().name.clone().expect("object should have a name"),

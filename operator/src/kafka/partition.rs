@@ -22,7 +22,7 @@ impl Partition {
     /// Whether a replica is out of sync, ignoring those being added.
     #[must_use]
     pub(crate) fn under_replicated(&self) -> bool {
-        self.missing().next().is_some()
+        self.out_of_sync_replicas().next().is_some()
     }
 
     /// Caps the `configured` `min.insync.replicas` at the replica count, ignoring those being
@@ -33,7 +33,7 @@ impl Partition {
     }
 
     /// The out-of-sync replicas, ignoring those being added.
-    pub(crate) fn missing(&self) -> impl Iterator<Item = i32> {
+    pub(crate) fn out_of_sync_replicas(&self) -> impl Iterator<Item = i32> {
         let is_in_sync_or_adding = |id: &i32| self.isr.contains(id) || self.adding.contains(id);
         self.replicas.iter().copied().filter(move |id| !is_in_sync_or_adding(id))
     }

@@ -13,8 +13,8 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use x509_parser::certificate::X509Certificate;
 
 use super::{
-    Ca, CaSet, CertificateSummary, Error, Identity, blocks, ca_params, first, read, set_validity,
-    summarize,
+    Ca, CaSet, CertificateSummary, Error, Identity, blocks, ca_params, read, set_validity,
+    summarize, with_first_certificate,
 };
 
 const BEGIN: &str = "-----BEGIN CERTIFICATE-----";
@@ -66,7 +66,7 @@ impl ParentCa {
         if certificates.len() > CERTIFICATES_MAX {
             return Err(ParentCaError::ChainTooLarge);
         }
-        let cert = first(&certificates, |cert| {
+        let cert = with_first_certificate(&certificates, |cert| {
             let ends = cert.validity().not_after.timestamp();
             can_sign_cas(cert).then(|| (ends, has_simple_subject(cert)))
         });
@@ -92,8 +92,8 @@ impl ParentCa {
         // The default serial number is derived from the key, but must be unique per certificate.
         params.serial_number = Some(SerialNumber::from(rand::random::<u64>()));
         params.use_authority_key_identifier_extension = true;
-        set_validity(&mut params, now, ca.fields.ends.min(self.ends));
-        let key = first(&ca.certificate, |it| Some(it.public_key().raw.to_vec()));
+        set_validity(&mut params, now, ca.fields.not_after.min(self.ends));
+        let key = with_first_certificate(&ca.certificate, |it| Some(it.public_key().raw.to_vec()));
         let key = SubjectPublicKeyInfo::from_der(&key.ok_or(Error::Malformed)?)?;
         Ok(params.signed_by(&key, &self.issuer()?)?.pem())
     }
@@ -105,7 +105,9 @@ impl CaSet {
     pub(crate) fn with_chains(mut self, text: &str) -> Self {
         let mut last = None;
         for block in blocks(text) {
-            let key = first(&block, |it| Some(it.public_key().subject_public_key.data.to_vec()));
+            let key = with_first_certificate(&block, |it| {
+                Some(it.public_key().subject_public_key.data.to_vec())
+            });
             let found = self.all.iter().position(|it| Some(&it.fields.public_key) == key.as_ref());
             last = found.or(last);
             if let Some(ca) = last.and_then(|at| self.all.get_mut(at)) {

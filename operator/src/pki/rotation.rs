@@ -135,7 +135,7 @@ impl CaRotation {
 
     /// The state of a CA that starts signing in phase `signs`.
     fn takeover(self, signs: RotationPhase) -> Option<Takeover> {
-        let signs_at = self.reaches(signs);
+        let signs_at = self.earliest_start(signs);
         match self.phase {
             RotationPhase::Done => None,
             phase if phase >= signs => Some(Takeover::Complete),
@@ -147,7 +147,7 @@ impl CaRotation {
     }
 
     /// The earliest start of phase `later`.
-    fn reaches(self, later: RotationPhase) -> i64 {
+    fn earliest_start(self, later: RotationPhase) -> i64 {
         let between =
             RotationPhase::ALL.into_iter().filter(|phase| (self.phase..later).contains(phase));
         let pauses = between.filter_map(RotationPhase::next).map(|(_, pause)| pause);
@@ -167,7 +167,7 @@ impl fmt::Display for CaRotation {
 fn has_lost_keys(cas: &CaSet, now: i64) -> bool {
     let [others @ .., newest] = cas.all.as_slice() else { return false };
     // Validity starts at midnight on the day before creation.
-    let is_new = now - newest.fields.begins < 2 * DAY;
+    let is_new = now - newest.fields.not_before < 2 * DAY;
     is_new && !others.is_empty() && others.iter().all(|ca| ca.key.is_none())
 }
 

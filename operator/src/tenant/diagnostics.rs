@@ -10,7 +10,7 @@ use kube::ResourceExt;
 
 use super::grant::PrefixScope;
 use super::namespace_cache::NamespaceMap;
-use super::overlap::{filled_in, resolve};
+use super::overlap::{expand_prefixes, resolve};
 use super::warning::Warning;
 use crate::key::ClusterKey;
 
@@ -168,7 +168,7 @@ fn prefixes(
     }
     for namespace in directory.keys().filter(|name| **name != key.namespace) {
         let Some(Some(grant)) = resolve(tenants, key, namespace, directory) else { continue };
-        for (scope, text) in filled_in(&grant.tenant, namespace) {
+        for (scope, text) in expand_prefixes(&grant.tenant, namespace) {
             if let Some(other) = grant.overlap(scope, &text) {
                 let example =
                     format!("namespace {namespace} does not get {text}, which overlaps {other}");
@@ -219,7 +219,7 @@ mod tests {
     use crate::tenant::namespace_cache::tests::directory;
 
     /// The warnings of tenants `a`, `b` and so on, each as `tenant Reason: message`.
-    fn found(specs: &[Value], namespaces: &[&str]) -> Vec<String> {
+    fn warning_lines(specs: &[Value], namespaces: &[&str]) -> Vec<String> {
         let tenants: Vec<_> =
             ["a", "b"].into_iter().zip(specs).map(|(name, spec)| tenant(name, spec)).collect();
         let topics = BTreeSet::from(["orders.v1".to_owned()]);
@@ -235,7 +235,7 @@ mod tests {
         assert!(begin && found.len() == expected.len(), "{found:#?}");
     }
 
-    fn named(names: &[&str], prefixes: &[&str]) -> Value {
+    fn spec_for_namespaces(names: &[&str], prefixes: &[&str]) -> Value {
         let list = json!({"key": "kubernetes.io/metadata.name", "operator": "In", "values": names});
         let selector = json!({"matchLabels": null, "matchExpressions": [list]});
         json!({"namespaceSelector": selector, "topicPrefixes": prefixes})
@@ -244,23 +244,28 @@ mod tests {
     #[test]
     fn ordinary_tenants_have_no_warning() {
         let spec_with_prefixes = json!({"topicPrefixes": ["{namespace}.", "public.", "orders."]});
-        assert_starts_with(&found(&[spec_with_prefixes], &["shop", "shop-eu", "kafka"]), &[]);
-        let disjoint =
-            [named(&["shop"], &["shop.", "{namespace}.x."]), named(&["b", "c"], &["b."])];
-        assert_starts_with(&found(&disjoint, &["shop", "b", "c"]), &[]);
+        assert_starts_with(
+            &warning_lines(&[spec_with_prefixes], &["shop", "shop-eu", "kafka"]),
+            &[],
+        );
+        let disjoint = [
+            spec_for_namespaces(&["shop"], &["shop.", "{namespace}.x."]),
+            spec_for_namespaces(&["b", "c"], &["b."]),
+        ];
+        assert_starts_with(&warning_lines(&disjoint, &["shop", "b", "c"]), &[]);
     }
 
     #[test]
     fn reports_empty_selector_and_shadowed_tenant() {
         let all = json!({"namespaceSelector": {"matchLabels": null}});
         let expected = ["a AllNamespaces", "b NamespaceTaken: KafkaTenant a selects all"];
-        assert_starts_with(&found(&[all, json!({})], &[]), &expected);
+        assert_starts_with(&warning_lines(&[all, json!({})], &[]), &expected);
     }
 
     #[test]
     fn warning_lists_some_shadowed_namespaces() {
         let names = ["n1", "n2", "n3", "n4", "n5"];
-        let lines = found(&[named(&names, &["x."]), json!({})], &names);
+        let lines = warning_lines(&[spec_for_namespaces(&names, &["x."]), json!({})], &names);
         assert_starts_with(
             &lines,
             &["b NamespaceTaken: namespace n1 is assigned to KafkaTenant a; "],
@@ -272,14 +277,17 @@ mod tests {
     fn overlaps_are_reported() {
         let dlq = json!({"topicPrefixes": ["{namespace}.", "dlq.{namespace}."]});
         let expected = ["a PrefixWithheld: namespace dlq does not get dlq., which overlaps"];
-        assert_starts_with(&found(&[dlq], &["dlq", "shop"]), &expected);
-        let specs = [named(&["audit"], &["shop."]), named(&["shop"], &["{namespace}."])];
+        assert_starts_with(&warning_lines(&[dlq], &["dlq", "shop"]), &expected);
+        let specs = [
+            spec_for_namespaces(&["audit"], &["shop."]),
+            spec_for_namespaces(&["shop"], &["{namespace}."]),
+        ];
         let expected = [
             "a PrefixOverlap: prefix shop. of KafkaTenant a covers prefix shop. of namespace shop",
             "b PrefixOverlap",
         ];
-        assert_starts_with(&found(&specs, &["audit", "shop"]), &expected);
+        assert_starts_with(&warning_lines(&specs, &["audit", "shop"]), &expected);
         let expected = ["a OwnerTopics: prefix orders. of namespace orders covers topic orders.v1"];
-        assert_starts_with(&found(&[json!({})], &["orders"]), &expected);
+        assert_starts_with(&warning_lines(&[json!({})], &["orders"]), &expected);
     }
 }

@@ -36,7 +36,7 @@ struct Template<'a> {
 /// The other namespaces that [`resolve`] must find in the directory. `tenants` are those of the
 /// cluster.
 #[must_use]
-pub(super) fn needed(
+pub(super) fn required_namespaces(
     tenants: &[Arc<KafkaTenant>],
     key: &ClusterKey,
     namespace: &str,
@@ -45,7 +45,7 @@ pub(super) fn needed(
     let info = directory.get(namespace).and_then(Option::as_ref);
     let grant = info.and_then(|info| Grant::find(tenants, key, namespace, &info.labels));
     let tenant_prefixes =
-        grant.map(|grant| filled_in(&grant.tenant, namespace)).unwrap_or_default();
+        grant.map(|grant| expand_prefixes(&grant.tenant, namespace)).unwrap_or_default();
     let all = tenant_prefixes
         .iter()
         .flat_map(|(scope, prefix)| colliding_namespaces(tenants, *scope, namespace, prefix));
@@ -67,8 +67,8 @@ pub(super) fn resolve(
     };
     let rank =
         |name: &str, info: &NamespaceInfo| (info.created.clone(), name.len(), name.to_owned());
-    for (scope, prefix) in filled_in(&grant.tenant, namespace) {
-        if let Some(template) = covered(tenants, scope, namespace, &prefix) {
+    for (scope, prefix) in expand_prefixes(&grant.tenant, namespace) {
+        if let Some(template) = covered_template(tenants, scope, namespace, &prefix) {
             grant.withhold(scope, &prefix, format!("{template} of other namespaces"));
             continue;
         }
@@ -87,7 +87,7 @@ pub(super) fn resolve(
 
 /// The prefixes with `{namespace}` that a KafkaTenant gives a namespace.
 #[must_use]
-pub(super) fn filled_in(tenant: &KafkaTenant, namespace: &str) -> Vec<(PrefixScope, String)> {
+pub(super) fn expand_prefixes(tenant: &KafkaTenant, namespace: &str) -> Vec<(PrefixScope, String)> {
     let all = PrefixScope::ALL.into_iter().flat_map(|scope| {
         let tenant_prefixes = scope.prefixes(tenant).iter().filter(|text| text.contains(NAMESPACE));
         tenant_prefixes.map(move |text| (scope, text.replace(NAMESPACE, namespace)))
@@ -109,7 +109,7 @@ fn templates(
 
 /// A template that `prefix` covers for any number of other namespaces: the prefix ends before the
 /// name of the namespace does.
-fn covered<'a>(
+fn covered_template<'a>(
     tenants: &'a [Arc<KafkaTenant>],
     scope: PrefixScope,
     namespace: &str,
@@ -144,7 +144,7 @@ fn colliding_namespaces<'a>(
         }
         let theirs = template.text.replace(NAMESPACE, other);
         let overlaps = theirs.starts_with(prefix) || prefix.starts_with(&theirs);
-        let collides = overlaps && covered(tenants, scope, other, &theirs).is_none();
+        let collides = overlaps && covered_template(tenants, scope, other, &theirs).is_none();
         collides.then(|| (other.to_owned(), template.tenant))
     });
     all.collect()
@@ -162,7 +162,7 @@ mod tests {
     fn grants(tenants: &[Arc<KafkaTenant>], names: &[&str]) -> Vec<Grant> {
         let mut directory = directory(names);
         for name in names {
-            for other in needed(tenants, &key(), name, &directory) {
+            for other in required_namespaces(tenants, &key(), name, &directory) {
                 directory.entry(other).or_insert(None);
             }
         }

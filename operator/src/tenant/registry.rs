@@ -176,7 +176,7 @@ impl Tenants {
         let tenants = self.of_cluster(key);
         let mut others = BTreeSet::new();
         for namespace in &namespaces {
-            others.extend(overlap::needed(&tenants, key, namespace, &directory));
+            others.extend(overlap::required_namespaces(&tenants, key, namespace, &directory));
         }
         others.retain(|other| !directory.contains_key(other));
         directory.extend(self.read_all(client, others, Lookup::Name).await);

@@ -110,7 +110,7 @@ fn create(topic: &Topic, observed: &ObservedTopics) -> TopicStep {
         partitions: partitions.unwrap_or(-1),
         replicas: topic.replicas.unwrap_or(-1),
         configs: topic.configs.clone(),
-        assignment: added(topic, &[], partitions, &eligible),
+        assignment: new_partition_replicas(topic, &[], partitions, &eligible),
     })
 }
 
@@ -144,7 +144,7 @@ fn eligible_brokers(
 }
 
 /// The replicas of new partitions of a topic that is restricted to some brokers.
-fn added(
+fn new_partition_replicas(
     topic: &Topic,
     settled: &[Partition],
     total: Option<i32>,
@@ -227,14 +227,14 @@ fn change(
         Ok(eligible) => eligible,
         Err(step) => return step,
     };
-    let settled = settled(topic, state, observed);
+    let settled = partitions_after_reassignment(topic, state, observed);
     let Some(replicas) = replicas(topic, &settled, &eligible) else {
         return too_few_brokers(topic, &eligible, observed).unwrap_or(TopicStep::Nothing);
     };
     let next = current.saturating_add(PARTITIONS_MAX.into());
     let partitions =
         topic.partitions.map(|desired| desired.min(next)).filter(|total| *total > current);
-    let placed = added(topic, &settled, partitions, &eligible);
+    let placed = new_partition_replicas(topic, &settled, partitions, &eligible);
     let in_progress = observed.moves.get(&topic.name).is_some_and(|moves| !moves.is_empty());
     let throttle = (in_progress || !replicas.is_empty()).then_some(observed.layout.throttled);
     let mut configs = config_change(&topic.configs, configs, throttle);
@@ -283,7 +283,11 @@ fn extra_configs<'a>(desired: &Configs, found: &'a Configs) -> impl Iterator<Ite
 }
 
 /// The partitions with the replicas that they will have when all moves are finished.
-fn settled(topic: &Topic, state: &TopicState, observed: &ObservedTopics) -> Vec<Partition> {
+fn partitions_after_reassignment(
+    topic: &Topic,
+    state: &TopicState,
+    observed: &ObservedTopics,
+) -> Vec<Partition> {
     let moves = observed.moves.get(&topic.name);
     let settled = |partition: &Partition| {
         let target = moves.and_then(|moves| moves.get(&partition.index));

@@ -39,7 +39,7 @@ pub(crate) struct TopicReconciler {
     /// The last written statuses by UID, because the watch cache lags.
     written: BTreeMap<String, KafkaTopicStatus>,
     /// The topics of tenants, if they have limits.
-    found: Option<TenantTopics>,
+    tenant_topics: Option<TenantTopics>,
 }
 
 impl Reconciler for TopicReconciler {
@@ -50,7 +50,7 @@ impl Reconciler for TopicReconciler {
     fn new(key: ClusterKey, context: Arc<WorkerContext<KafkaTopic>>) -> Self {
         let admin = context.connections.admin(&key);
         context.tenants.set_topics(&context.members);
-        Self { key, context, admin, written: BTreeMap::new(), found: None }
+        Self { key, context, admin, written: BTreeMap::new(), tenant_topics: None }
     }
 
     fn metrics(metrics: &Metrics) -> (&IntGauge, &Histogram) {
@@ -137,13 +137,13 @@ impl TopicReconciler {
         let taken = topics.iter().map(|topic| &topic.resource);
         let tenant_resources = self.context.cross_namespace(&self.key, taken);
         if tenant_resources.is_empty() {
-            self.found = None;
+            self.tenant_topics = None;
             self.context.tenants.record_usage(&self.key, UsageKind::Topics, UsageByTenant::new());
             return Admissions::default();
         }
         let mut grants = self.context.grants(&self.key, &tenant_resources).await;
-        self.find(&grants, full).await;
-        if self.found.is_none() {
+        self.load_tenant_topics(&grants, full).await;
+        if self.tenant_topics.is_none() {
             // Usage is not known yet, so limits cannot be checked.
             let is_limited =
                 |grant: &Option<Grant>| grant.as_ref().is_some_and(Grant::has_limits_for_topics);
@@ -151,11 +151,13 @@ impl TopicReconciler {
         }
         let claimed = claimed(&self.resources(), &grants);
         let unclaimed = |grant: &Grant| {
-            self.found.as_ref().map_or_else(Amounts::default, |it| it.unclaimed(grant, &claimed))
+            self.tenant_topics
+                .as_ref()
+                .map_or_else(Amounts::default, |it| it.unclaimed(grant, &claimed))
         };
         let usage_of = |topic: &KafkaTopic| {
             let uses = |found: &TenantTopics| found.uses(topic.topic_name());
-            self.found.as_ref().map(uses).unwrap_or_default()
+            self.tenant_topics.as_ref().map(uses).unwrap_or_default()
         };
         let grant_request = |topic: &KafkaTopic, grant: &Grant| {
             tenancy::grant_request(topic, grant, &usage_of(topic))
@@ -173,18 +175,18 @@ impl TopicReconciler {
     }
 
     /// Lists tenants' topics in Kafka, if any limit applies to them.
-    async fn find(&mut self, grants: &Grants, full: bool) {
+    async fn load_tenant_topics(&mut self, grants: &Grants, full: bool) {
         if !grants.values().flatten().any(Grant::has_limits_for_topics) {
-            self.found = None;
+            self.tenant_topics = None;
             return;
         }
-        let is_due = full || self.found.is_none();
+        let is_due = full || self.tenant_topics.is_none();
         let is_serving = self.context.cluster_serves(&self.key);
         if !is_due || !is_serving || self.context.trust(&self.key).is_err() {
             return;
         }
         match TenantTopics::read(&self.admin, grants).await {
-            Ok(found) => self.found = Some(found),
+            Ok(found) => self.tenant_topics = Some(found),
             // The reconciliation queries the same brokers next and reports any failure.
             Err(error) => tracing::debug!(%error, "failed to count tenant topics"),
         }
@@ -219,7 +221,8 @@ impl TopicReconciler {
         // The health of a resource that does not manage its topic.
         let excluded = |topic: &Topic| {
             let uid = uid(&topic.resource);
-            excluded(&uid).or_else(|| superseded.get(&uid).map(|owner| taken(topic, owner)))
+            excluded(&uid)
+                .or_else(|| superseded.get(&uid).map(|owner| conflict_health(topic, owner)))
         };
         let owned: Vec<&Topic> = topics.iter().filter(|topic| excluded(topic).is_none()).collect();
         let mut observed = observe(&self.admin, &owned, self.layout()).await?;
@@ -468,7 +471,7 @@ impl TopicReconciler {
         }
         let last_status = self.last_status(&outcome.topic.resource);
         outcome.finalizer_change().is_some()
-            || last_status.is_none_or(|last_status| !same(last_status, &outcome.status))
+            || last_status.is_none_or(|last_status| !is_same_status(last_status, &outcome.status))
     }
 
     /// The status that was written last.
@@ -479,7 +482,7 @@ impl TopicReconciler {
 }
 
 /// The health of a resource whose topic is managed by another resource.
-fn taken(topic: &Topic, owner: &str) -> Health {
+fn conflict_health(topic: &Topic, owner: &str) -> Health {
     let message = format!(
         "topic {} belongs to KafkaTopic {owner}, which is older: delete this resource, or \
          recreate it with a different topicName",
@@ -520,7 +523,7 @@ impl TopicReport {
 }
 
 /// Whether two statuses are equal, ignoring transition times.
-fn same(a: &KafkaTopicStatus, b: &KafkaTopicStatus) -> bool {
+fn is_same_status(a: &KafkaTopicStatus, b: &KafkaTopicStatus) -> bool {
     let timeless = |status: &KafkaTopicStatus| {
         let conditions = condition::without_transition_times(&status.conditions);
         KafkaTopicStatus { conditions, ..status.clone() }

@@ -73,7 +73,7 @@ pub(super) fn changes(
 }
 
 /// The groups that a resource manages or is about to adopt.
-pub(super) fn held<'a>(
+pub(super) fn claimed_groups<'a>(
     groups: &'a Groups,
     found: &'a ResultsByName<Configs>,
 ) -> impl Iterator<Item = &'a String> {
@@ -149,7 +149,7 @@ mod tests {
         };
         let found = ResultsByName::from([("g".to_owned(), Ok(configs(&[other])))]);
         assert!(changes(&group(false), &found).is_empty());
-        assert_eq!(held(&group(false), &found).count(), 0);
+        assert_eq!(claimed_groups(&group(false), &found).count(), 0);
         let Some(UserStep::Stall { reason, message }) = adoption_conflict(&group(false), &found)
         else {
             panic!("expected a stall")

@@ -6,7 +6,7 @@ use barnabas_security::sasl::{self, random_text};
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::Secret;
 
-use super::secret::{CA_BUNDLE, CERTIFICATE, KEY, kept_certificate, text};
+use super::secret::{CA_BUNDLE, CERTIFICATE, KEY, stored_certificate, text};
 use crate::pkcs12::{Error, key_store, trust_store};
 
 /// The password of the stores.
@@ -36,7 +36,7 @@ pub(super) fn add(
         };
         put(desired, TRUST_STORE, store);
     }
-    if let Some(own) = kept_certificate(desired) {
+    if let Some(own) = stored_certificate(desired) {
         let store = match reusable(desired, found, (KEY_STORE, &[CERTIFICATE, KEY])) {
             Some(store) => store,
             None => key_store(&own, &password)?,

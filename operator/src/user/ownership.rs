@@ -115,7 +115,7 @@ pub(super) fn lost_claims<'a>(claimants: impl Iterator<Item = &'a Claimant>) -> 
     let claims =
         claimants.flat_map(|claimant| claimant.claims.iter().map(move |claim| (claimant, claim)));
     let mut claims: Vec<(&Claimant, &OwnershipClaim)> = claims.collect();
-    let kept = kept(claims.iter().copied());
+    let kept = retained_entities(claims.iter().copied());
     claims.sort_by_cached_key(|(claimant, claim)| {
         let resource = &claimant.resource;
         let is_tenant = resource.is_cross_namespace();
@@ -146,7 +146,7 @@ pub(super) fn lost_claims<'a>(claimants: impl Iterator<Item = &'a Claimant>) -> 
 }
 
 /// The entities that are granted and still wanted, each with whether its holder is a tenant.
-fn kept<'a>(
+fn retained_entities<'a>(
     claims: impl Iterator<Item = (&'a Claimant, &'a OwnershipClaim)>,
 ) -> BTreeSet<(&'a Entity, bool)> {
     let kept =
@@ -166,7 +166,7 @@ pub(super) fn successors<'a>(
         let users = claimant.claims.iter().filter(|claim| matches!(claim.entity, Entity::User(_)));
         all.extend(users.map(|claim| (claimant, claim)));
     }
-    let kept = kept(all.iter().copied());
+    let kept = retained_entities(all.iter().copied());
     let mut successors = BTreeSet::new();
     for (claimant, claim) in all {
         if claim.is_wanted

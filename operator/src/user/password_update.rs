@@ -39,20 +39,23 @@ pub(super) async fn publish_secrets(
     prepared: &PreparedSecrets,
     steps: &mut Steps,
 ) -> Result<(), ReconcileError> {
-    let mut added = due(prepared, steps);
+    let mut added = unblocked_secrets(prepared, steps);
     added.retain(|(name, it)| it.added().is_some() && pending_mechanism(steps.get(name)).is_some());
     if !added.is_empty() {
         // Dry run first, or a rejected Secret would cause a new password in every reconciliation.
         write(client, added.clone(), true, steps).await?;
         set_in_kafka(admin, &added, steps).await?;
     }
-    let due = due(prepared, steps);
+    let due = unblocked_secrets(prepared, steps);
     write(client, due, false, steps).await?;
     Ok(())
 }
 
 /// The Secrets of users that are not blocked.
-fn due<'a>(prepared: &'a PreparedSecrets, steps: &Steps) -> Vec<(String, &'a PreparedSecret)> {
+fn unblocked_secrets<'a>(
+    prepared: &'a PreparedSecrets,
+    steps: &Steps,
+) -> Vec<(String, &'a PreparedSecret)> {
     let due = prepared.iter().filter(|(name, _)| applies_spec(steps.get(*name)));
     due.filter_map(|(name, prepared)| Some((name.clone(), prepared.as_ref().ok()?))).collect()
 }

@@ -17,7 +17,7 @@ use prometheus::{Histogram, IntGauge};
 use tokio::time::Instant;
 
 use self::records::has_finalizer;
-use self::report::{UserReport, same};
+use self::report::{UserReport, is_same_status};
 use super::ledger::Ledger;
 use super::ownership::{self, Claimant, Entity};
 use super::secrets::Secrets;
@@ -295,7 +295,7 @@ impl UserReconciler {
             return has_finalizer(&report.user.resource);
         }
         let last_status = self.last_status(&report.user.resource);
-        last_status.is_none_or(|last_status| !same(last_status, &report.status))
+        last_status.is_none_or(|last_status| !is_same_status(last_status, &report.status))
     }
 
     /// The status that was written last.

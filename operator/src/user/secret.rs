@@ -172,7 +172,7 @@ fn jaas(user: &str, password: &str) -> String {
 
 /// The Secret's password and nonce, unless the password is invalid.
 #[must_use]
-pub(super) fn kept_password(found: &Secret) -> Option<(sasl::Secret, sasl::Secret)> {
+pub(super) fn stored_password(found: &Secret) -> Option<(sasl::Secret, sasl::Secret)> {
     let password = password::chosen(text(found, PASSWORD)?.as_bytes()).ok()?;
     Some((password, sasl::Secret::new(text(found, NONCE)?)))
 }
@@ -180,18 +180,19 @@ pub(super) fn kept_password(found: &Secret) -> Option<(sasl::Secret, sasl::Secre
 /// Whether the password of a Secret came from `passwordFrom`.
 #[must_use]
 pub(super) fn is_chosen(found: &Secret) -> bool {
-    kept_password(found).is_some() && found.annotations().get(CHOSEN).is_some_and(|it| it == "true")
+    stored_password(found).is_some()
+        && found.annotations().get(CHOSEN).is_some_and(|it| it == "true")
 }
 
 /// Whether the Secret specifies this SCRAM mechanism.
 #[must_use]
-pub(super) fn is_for(found: &Secret, mechanism: ScramMechanism) -> bool {
+pub(super) fn uses_mechanism(found: &Secret, mechanism: ScramMechanism) -> bool {
     text(found, MECHANISMS) == Some(mechanism.name())
 }
 
 /// The certificate that a Secret has.
 #[must_use]
-pub(super) fn kept_certificate(found: &Secret) -> Option<Identity> {
+pub(super) fn stored_certificate(found: &Secret) -> Option<Identity> {
     let certificate = text(found, CERTIFICATE)?.to_owned();
     Some(Identity { certificate, key: sasl::Secret::new(text(found, KEY)?) })
 }
@@ -215,14 +216,14 @@ pub(super) fn is_up_to_date(found: &Secret, desired: &Secret) -> bool {
 }
 
 /// Whether the operator created the Secret for a user rather than a cluster.
-fn is_of_a_user(found: &Secret) -> bool {
+fn is_user_secret(found: &Secret) -> bool {
     let is_ours = found.labels().get(MANAGED_BY.0).is_some_and(|by| by == MANAGED_BY.1);
     is_ours && text(found, PROTOCOL).is_some()
 }
 
 /// Waits or stalls if an existing Secret with the user's name has another owner.
 #[must_use]
-pub(super) fn taken(user: &KafkaUser, found: &Secret) -> Option<UserStep> {
+pub(super) fn ownership_conflict(user: &KafkaUser, found: &Secret) -> Option<UserStep> {
     let owners = found.metadata.owner_references.as_deref().unwrap_or_default();
     if owners.iter().any(|owner| Some(&owner.uid) == user.metadata.uid.as_ref()) {
         return None;
@@ -234,7 +235,7 @@ pub(super) fn taken(user: &KafkaUser, found: &Secret) -> Option<UserStep> {
             Some(UserStep::Wait { reason: TRYING_AGAIN, message })
         }
         // Restored from a backup without its owner reference.
-        None if is_of_a_user(found) => None,
+        None if is_user_secret(found) => None,
         _ => {
             let message = format!(
                 "Secret {name} {}: create the KafkaUser with another name, and set userName to \
@@ -298,13 +299,13 @@ mod tests {
         let java = data(&secret, "client.properties");
         assert!(java.contains("\nssl.truststore.certificates=BEGIN\\nabc\\nEND\n"), "{java}");
         assert!(java.contains(r#"password="a\\"b\\\\c";"#), "{java}");
-        let (text, nonce) = kept_password(&secret).unwrap();
+        let (text, nonce) = stored_password(&secret).unwrap();
         assert!(text.is(r#"a"b\c"#) && nonce.is("n"));
         assert!(
             is_up_to_date(&secret, &secret)
                 && !is_up_to_date(&secret, &desired(&password("other")))
         );
-        assert!(kept_password(&desired(&password("with a line break\n"))).is_none());
+        assert!(stored_password(&desired(&password("with a line break\n"))).is_none());
     }
 
     #[test]
@@ -329,8 +330,8 @@ mod tests {
         let secret = desired(&Credential::Certificate(identity));
         assert_eq!([data(&secret, "user.crt"), data(&secret, "ssl.key.pem")], ["C\n", "K\n"]);
         assert!(data(&secret, "client.properties").contains("ssl.keystore.key=K\n"));
-        assert_eq!(kept_certificate(&secret).unwrap().certificate, "C\n");
-        assert!(kept_password(&secret).is_none());
+        assert_eq!(stored_certificate(&secret).unwrap().certificate, "C\n");
+        assert!(stored_password(&secret).is_none());
     }
 
     #[test]
@@ -366,7 +367,7 @@ mod tests {
             (json!({}), "was not created by the operator"),
         ] {
             let found: Secret = serde_json::from_value(json!({"metadata": metadata})).unwrap();
-            let Some(UserStep::Stall { message, .. }) = taken(&user, &found) else {
+            let Some(UserStep::Stall { message, .. }) = ownership_conflict(&user, &found) else {
                 panic!("expected an ownership conflict")
             };
             assert!(message.contains(expected) && !message.contains("delete"), "{message}");
@@ -379,7 +380,7 @@ mod tests {
         let found = |metadata: &Value| -> Secret {
             serde_json::from_value(json!({"metadata": metadata})).unwrap()
         };
-        let reason = |metadata: &Value| match taken(&user, &found(metadata)) {
+        let reason = |metadata: &Value| match ownership_conflict(&user, &found(metadata)) {
             Some(UserStep::Stall { reason, .. }) => reason,
             Some(UserStep::Wait { reason, .. }) => reason.to_owned(),
             _ => String::new(),
@@ -396,6 +397,6 @@ mod tests {
         let restored = json!({"labels": {MANAGED_BY.0: MANAGED_BY.1}});
         assert_eq!(reason(&restored), "SecretTaken", "it may hold a cluster's CAs");
         let restored = Secret { data: desired(&Credential::Unknown).data, ..found(&restored) };
-        assert_eq!(taken(&user, &restored), None);
+        assert_eq!(ownership_conflict(&user, &restored), None);
     }
 }

@@ -250,10 +250,11 @@ pub(super) async fn valid_passwords(client: &Client, user: &User) -> Option<Vec<
     let api: Api<Secret> =
         Api::namespaced(client.clone(), &resource.namespace().unwrap_or_default());
     let found = api.get_opt(&resource.name_any()).await.ok()?;
-    let Some(found) = found.filter(|found| secret::taken(resource, found).is_none()) else {
+    let Some(found) = found.filter(|found| secret::ownership_conflict(resource, found).is_none())
+    else {
         return Some(Vec::new());
     };
-    let current = secret::kept_password(&found)
+    let current = secret::stored_password(&found)
         .map(|(text, nonce)| Password { text, nonce, is_chosen: false }.expected().iterations);
     let (rotation, now) = (resource.spec.authentication.rotation.as_ref(), Timestamp::now());
     let last = RotationState::stored(&found)
@@ -283,7 +284,8 @@ async fn prepare(
         Err(error) => return rejected(&name, error).map(Err),
         Ok(found) => found,
     };
-    if let Some(step) = found.as_ref().and_then(|found| secret::taken(resource, found)) {
+    if let Some(step) = found.as_ref().and_then(|found| secret::ownership_conflict(resource, found))
+    {
         return Ok(Err(step));
     }
     let now = Timestamp::now().as_second();
@@ -341,7 +343,7 @@ async fn resolve_credential(
     }
     let is_reusable =
         |existing: &Identity| trust.clients.is_current(existing, &user.name, &[], now);
-    let existing = found.and_then(secret::kept_certificate).filter(is_reusable);
+    let existing = found.and_then(secret::stored_certificate).filter(is_reusable);
     if existing.is_none() && !trust.clients.is_signer_trusted(now) {
         let message = "waiting two minutes for the brokers to trust the new CA";
         return Ok(Err(UserStep::Wait {
@@ -357,7 +359,7 @@ async fn resolve_credential(
 
 /// Gives a new password an iteration count that is not in `in_kafka`, so that it gets set in Kafka.
 fn make_distinct(credential: Credential, found: Option<&Secret>, in_kafka: &[i32]) -> Credential {
-    let existing = found.and_then(secret::kept_password);
+    let existing = found.and_then(secret::stored_password);
     let is_existing = |it: &Password| {
         let is_same = |(text, nonce): &(sasl::Secret, sasl::Secret)| {
             it.text.is(text.reveal()) && it.nonce.is(nonce.reveal())
@@ -375,7 +377,7 @@ fn make_distinct(credential: Credential, found: Option<&Secret>, in_kafka: &[i32
 /// Whether the password uses a different mechanism than the Secret, so that Kafka can hold both.
 fn is_added(credential: &Credential, found: Option<&Secret>) -> bool {
     let Credential::Password(mechanism, _) = credential else { return false };
-    found.is_some_and(|found| secret::is_for(found, plan::other(*mechanism)))
+    found.is_some_and(|found| secret::uses_mechanism(found, plan::other(*mechanism)))
 }
 
 /// The Secret's password, or `new` if a rotation is due.
@@ -387,7 +389,7 @@ fn reuse_or_rotate(
 ) -> (Credential, Option<RotationState>) {
     let stored = found.and_then(RotationState::stored);
     let existing = found.and_then(|found| {
-        let (text, nonce) = secret::kept_password(found)?;
+        let (text, nonce) = secret::stored_password(found)?;
         let is_chosen = new.is_chosen || secret::is_chosen(found);
         let password = Password { text, nonce, is_chosen };
         Some((password, stored.unwrap_or_else(|| RotationState::inferred(found, now))))

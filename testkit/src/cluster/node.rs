@@ -176,7 +176,7 @@ impl Node {
     /// # Errors
     ///
     /// Fails if the process keeps running.
-    pub fn stop(&mut self) -> Result<()> {
+    pub fn suspend(&mut self) -> Result<()> {
         self.is_suspended = true;
         self.pid().map_or(Ok(()), process::stop_process)
     }
@@ -209,12 +209,12 @@ impl Node {
                 if status.success() || (!self.system.is_barnabas() && status.code() == Some(143)) {
                     return Ok(started_at.elapsed());
                 }
-                return Err(Failure::new(format!("{status} after SIGTERM{}", self.tail())));
+                return Err(Failure::new(format!("{status} after SIGTERM{}", self.log_tail())));
             }
             if started_at.elapsed() > STOP_TIMEOUT {
                 child.kill()?;
                 child.wait()?;
-                return Err(Failure::new(format!("SIGTERM was ignored{}", self.tail())));
+                return Err(Failure::new(format!("SIGTERM was ignored{}", self.log_tail())));
             }
             std::thread::sleep(Duration::from_millis(5));
         }
@@ -225,12 +225,12 @@ impl Node {
     /// # Errors
     ///
     /// Fails if the process has exited. The error includes the log tail.
-    pub fn must_be_alive(&mut self) -> Result<()> {
+    pub fn ensure_alive(&mut self) -> Result<()> {
         let exit_status = self.process.as_mut().map(Child::try_wait).transpose()?.flatten();
         match exit_status {
             Some(status) => {
                 self.process = None;
-                Err(Failure::new(format!("node {} exited: {status}{}", self.id, self.tail())))
+                Err(Failure::new(format!("node {} exited: {status}{}", self.id, self.log_tail())))
             }
             None => Ok(()),
         }
@@ -241,7 +241,7 @@ impl Node {
     /// # Errors
     ///
     /// Fails if `server.properties` cannot be written.
-    pub fn set(&self, settings: &[String]) -> Result<()> {
+    pub fn append_configs(&self, settings: &[String]) -> Result<()> {
         // As in Java, the last occurrence of a key wins.
         let mut file = File::options().append(true).open(self.properties())?;
         Ok(file.write_all((settings.join("\n") + "\n").as_bytes())?)
@@ -258,7 +258,7 @@ impl Node {
     }
 
     /// The last lines of the log.
-    pub fn tail(&self) -> String {
+    pub fn log_tail(&self) -> String {
         format!("\nnode {}:{}", self.id, tail_of(&self.log_path()))
     }
 

@@ -70,17 +70,22 @@ impl Cluster {
     /// # Errors
     ///
     /// Fails if either step takes more than 30 s.
-    pub fn create(&self, name: &str, partitions: i32, configs: &[(&str, &str)]) -> Result<()> {
+    pub fn create_topic(
+        &self,
+        name: &str,
+        partitions: i32,
+        configs: &[(&str, &str)],
+    ) -> Result<()> {
         let factor = i16::try_from(self.brokers().len().min(3))?;
-        self.create_with(name, partitions, factor, configs)
+        self.create_topic_with_replicas(name, partitions, factor, configs)
     }
 
-    /// Like [`Cluster::create`], with an explicit replication factor.
+    /// Like [`Cluster::create_topic`], with an explicit replication factor.
     ///
     /// # Errors
     ///
-    /// See [`Cluster::create`].
-    pub fn create_with(
+    /// See [`Cluster::create_topic`].
+    pub fn create_topic_with_replicas(
         &self,
         name: &str,
         partitions: i32,

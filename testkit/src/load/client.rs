@@ -129,7 +129,7 @@ impl Client {
             {
                 return (response.producer_id, response.producer_epoch);
             }
-            tokio::time::sleep(self.timeouts.retry.after(0)).await;
+            tokio::time::sleep(self.timeouts.retry.delay(0)).await;
         }
     }
 
@@ -141,7 +141,7 @@ impl Client {
             // Both a request and expiry trigger a refresh.
             let _ignored =
                 timeout(self.timeouts.metadata_age, self.refresh_requested.notified()).await;
-            sleep_until(last + self.timeouts.retry.after(unchanged)).await;
+            sleep_until(last + self.timeouts.retry.delay(unchanged)).await;
             last = Instant::now();
             let response = self.fetch_metadata().await;
             let changed = response.is_some_and(|response| self.replace(response));

@@ -109,7 +109,7 @@ impl ConnectionPool {
             if !link.state.is_connected.load(Ordering::Relaxed) {
                 failures = link.failures + 1;
             }
-            if now < link.opened + self.timeouts.reconnect.after(failures) {
+            if now < link.opened + self.timeouts.reconnect.delay(failures) {
                 return Err(NoResponse);
             }
         }

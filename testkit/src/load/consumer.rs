@@ -72,7 +72,7 @@ impl Reader {
                 }
                 Err(ReadError::Retry) => {
                     failures += 1;
-                    sleep(self.client.timeouts().retry.after(failures - 1)).await;
+                    sleep(self.client.timeouts().retry.delay(failures - 1)).await;
                 }
                 Err(ReadError::Violation(what)) => {
                     history.lock().unpoisoned().record_violation(what);
@@ -185,7 +185,7 @@ fn records(bytes: Bytes, from: i64) -> Result<Vec<(i64, Id)>> {
             if record.offset < from {
                 continue;
             }
-            let id = Id::of(record.value.unwrap_or_default());
+            let id = Id::parse(record.value.unwrap_or_default());
             let id = id.ok_or_else(|| Failure::new("unexpected record"))?;
             found.push((record.offset, id));
         }

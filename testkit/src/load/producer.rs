@@ -253,7 +253,7 @@ impl PartitionProducer {
     }
 
     fn pause(&mut self, attempts: u32, leader: Option<Leader>) {
-        let until = Instant::now() + self.client.timeouts().retry.after(attempts);
+        let until = Instant::now() + self.client.timeouts().retry.delay(attempts);
         self.hold = Some(SendPause { until, leader });
     }
 

@@ -25,7 +25,7 @@ impl Id {
     }
 
     /// Parses a value. Returns `None` if it is foreign or corrupt.
-    pub fn of(value: &[u8]) -> Option<Self> {
+    pub fn parse(value: &[u8]) -> Option<Self> {
         let (key, rest) = value.split_first_chunk::<4>()?;
         let (number, padding) = rest.split_first_chunk::<4>()?;
         let id = Self { key: u32::from_be_bytes(*key), number: u32::from_be_bytes(*number) };
@@ -44,15 +44,15 @@ mod tests {
     #[test]
     fn id_round_trips() {
         let id = Id { key: 7, number: 90_000 };
-        assert_eq!(Id::of(&id.value(100)), Some(id));
-        assert_eq!(Id::of(&id.value(0)), Some(id));
+        assert_eq!(Id::parse(&id.value(100)), Some(id));
+        assert_eq!(Id::parse(&id.value(0)), Some(id));
     }
 
     #[test]
     fn rejects_corrupt_value() {
         let mut value = Id { key: 7, number: 9 }.value(100);
         value[50] ^= 1;
-        assert_eq!(Id::of(&value), None);
-        assert_eq!(Id::of(&value[..5]), None);
+        assert_eq!(Id::parse(&value), None);
+        assert_eq!(Id::parse(&value[..5]), None);
     }
 }

@@ -10,7 +10,7 @@ use crate::error::Result;
 use crate::image::append;
 
 /// A compressed tar archive of files, each with its path, mode and content.
-pub(super) fn of(files: &[(&str, u32, &[u8])]) -> Result<Vec<u8>> {
+pub(super) fn tar_gz(files: &[(&str, u32, &[u8])]) -> Result<Vec<u8>> {
     let mut builder = Builder::new(Vec::new());
     for (path, mode, content) in files {
         append(&mut builder, path, *mode, content)?;

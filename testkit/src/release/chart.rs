@@ -22,7 +22,7 @@ pub(super) fn package(registry: &str) -> Result<Vec<u8>> {
         files.push((packed, read(&path, registry)?));
     }
     let entries = files.iter().map(|(path, text)| (path.as_str(), 0o644, text.as_bytes()));
-    archive::of(&entries.collect::<Vec<_>>())
+    archive::tar_gz(&entries.collect::<Vec<_>>())
 }
 
 /// The manifest for `kubectl apply`: the CRDs, then the operator.

@@ -155,7 +155,7 @@ mod tests {
     #[test]
     fn resolves_blobs_by_digest() {
         let program = tempfile::NamedTempFile::new().expect("temp file should be created");
-        let image = || Image::of_broker("registry/broker:1", program.path());
+        let image = || Image::for_broker("registry/broker:1", program.path());
         let commit = Commit { hash: "abc".to_owned(), time: "2026-01-01T00:00:00Z".to_owned() };
         let images = [(Architecture::Amd64, image()), (Architecture::Arm64, image())];
         let packed = pack(&commit, &images).expect("images should pack");
@@ -205,7 +205,7 @@ mod tests {
         for architecture in both {
             let program = dir.path().join(architecture.name());
             fs::write(&program, architecture.name())?;
-            images.push((architecture, Image::of_broker("registry/broker:1", &program)));
+            images.push((architecture, Image::for_broker("registry/broker:1", &program)));
         }
         let archive = dir.path().join("image.tar");
         fs::write(&archive, pack(&commit, &images)?)?;

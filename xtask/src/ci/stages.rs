@@ -272,7 +272,7 @@ fn many_partitions() -> Result<Tally> {
     let broker = artifacts::released_broker()?;
     let mut tally = Tally::default();
     for (name, is_replicated) in [("one broker", false), ("three brokers", true)] {
-        let options = partitions::Options::tenth(broker.clone(), is_replicated);
+        let options = partitions::Options::scaled_down(broker.clone(), is_replicated);
         tally.check(name, || partitions::run(&options));
     }
     Ok(tally)

@@ -65,7 +65,7 @@ impl<'a> Writer<'a> {
 impl Sink for Writer<'_> {
     type Error = Error;
 
-    fn take(
+    fn on_record(
         &mut self,
         _: &str,
         partition: i32,

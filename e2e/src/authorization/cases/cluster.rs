@@ -21,7 +21,7 @@ use barnabas_wire::api::update_features::{FeatureUpdateKey, UpdateFeaturesReques
 
 use crate::authorization::case::{Row, row};
 use crate::authorization::permission::{Operation, ResourceType};
-use crate::authorization::resources::{TOPIC, both};
+use crate::authorization::resources::{TOPIC, existing_and_absent};
 
 /// A broker that does not exist.
 const BROKER: i32 = 77;
@@ -47,7 +47,7 @@ pub(super) fn rows() -> Vec<Row> {
         row(&[(Alter, Cluster)], |_| AlterReplicaLogDirsRequest {
             dirs: vec![AlterReplicaLogDir {
                 path: "/nowhere".to_owned(),
-                topics: both()
+                topics: existing_and_absent()
                     .map(|name| AlterReplicaLogDirTopic { name, partitions: vec![0] })
                     .into(),
             }],

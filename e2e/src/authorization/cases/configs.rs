@@ -34,13 +34,13 @@ pub(super) fn rows() -> Vec<Row> {
     const LABELS: [&str; 3] = ["of topics", "of the cluster", "of groups"];
     let mut rows = Vec::new();
     for ((describe_acls, alter), label) in DESCRIBE.into_iter().zip(ALTER).zip(LABELS) {
-        rows.push(row(describe_acls, |_| describe()).called(label));
-        rows.push(row(alter, |_| replace()).called(label));
-        rows.push(row(alter, |_| change()).called(label));
+        rows.push(row(describe_acls, |_| describe()).with_label(label));
+        rows.push(row(alter, |_| replace()).with_label(label));
+        rows.push(row(alter, |_| change()).with_label(label));
     }
     rows.extend([
         row(DESCRIBE[1], |_| ListConfigResourcesRequest::default()),
-        row(DESCRIBE[1], |_| ListConfigResourcesRequest::default()).at(0),
+        row(DESCRIBE[1], |_| ListConfigResourcesRequest::default()).with_version(0),
         row(DESCRIBE[1], |_| DescribeClientQuotasRequest::default()),
         row(ALTER[1], |_| quota()),
     ]);

@@ -20,39 +20,41 @@ use barnabas_wire::api::write_txn_markers::{
 
 use crate::authorization::case::{Row, row};
 use crate::authorization::permission::{Operation, ResourceType};
-use crate::authorization::resources::{ABSENT, ResourceIds, both};
+use crate::authorization::resources::{ABSENT, ResourceIds, existing_and_absent};
 
 pub(super) fn rows() -> Vec<Row> {
     use Operation::{Alter, ClusterAction, Delete, Describe, IdempotentWrite, Read, Write};
     use ResourceType::{Cluster, Topic};
     vec![
-        row(&[(Write, Topic)], produce).at(PRODUCE_VERSION),
+        row(&[(Write, Topic)], produce).with_version(PRODUCE_VERSION),
         row(&[(Write, Topic)], produce),
         row(&[(Write, Topic)], |ids| ProduceRequest {
             transactional_id: Some("unused".to_owned()),
             ..produce(ids)
         })
-        .called("with a transactional id, outside of transactions"),
-        row(&[(Read, Topic)], fetch).at(FETCH_VERSION),
+        .with_label("with a transactional id, outside of transactions"),
+        row(&[(Read, Topic)], fetch).with_version(FETCH_VERSION),
         row(&[(Read, Topic)], fetch),
         row(&[(Describe, Topic)], |_| ListOffsetsRequest {
             replica_id: -1,
-            topics: both().map(offsets_of).into(),
+            topics: existing_and_absent().map(offsets_of).into(),
             ..ListOffsetsRequest::default()
         }),
         row(&[(Delete, Topic)], |_| DeleteRecordsRequest {
-            topics: both().map(deletion).into(),
+            topics: existing_and_absent().map(deletion).into(),
             timeout_ms: 1_000,
         }),
         row(&[(Describe, Topic)], |_| epochs()),
-        row(&[(ClusterAction, Cluster)], |_| epochs()).called("of a broker"),
+        row(&[(ClusterAction, Cluster)], |_| epochs()).with_label("of a broker"),
         row(&[(Read, Topic)], |_| DescribeProducersRequest {
-            topics: both().map(|name| TopicRequest { name, partition_indexes: vec![0] }).into(),
+            topics: existing_and_absent()
+                .map(|name| TopicRequest { name, partition_indexes: vec![0] })
+                .into(),
         }),
         row(&[(IdempotentWrite, Cluster)], |_| producer()),
-        row(&[(Write, Topic)], |_| producer()).called("for a topic"),
+        row(&[(Write, Topic)], |_| producer()).with_label("for a topic"),
         row(&[(ClusterAction, Cluster)], |_| markers()),
-        row(&[(Alter, Cluster)], |_| markers()).called("of an administrator"),
+        row(&[(Alter, Cluster)], |_| markers()).with_label("of an administrator"),
     ]
 }
 
@@ -68,7 +70,7 @@ fn produce(ids: &ResourceIds) -> ProduceRequest {
     ProduceRequest {
         acks: -1,
         timeout_ms: 10_000,
-        topic_data: both().map(topic).into(),
+        topic_data: existing_and_absent().map(topic).into(),
         ..ProduceRequest::default()
     }
 }
@@ -79,7 +81,11 @@ fn fetch(ids: &ResourceIds) -> FetchRequest {
         topic: name,
         partitions: vec![FetchPartition { partition_max_bytes: 1_024, ..Default::default() }],
     };
-    FetchRequest { max_bytes: 1_024, topics: both().map(topic).into(), ..FetchRequest::default() }
+    FetchRequest {
+        max_bytes: 1_024,
+        topics: existing_and_absent().map(topic).into(),
+        ..FetchRequest::default()
+    }
 }
 
 fn offsets_of(name: String) -> ListOffsetsTopic {
@@ -96,7 +102,10 @@ fn epochs() -> OffsetForLeaderEpochRequest {
         topic,
         partitions: vec![OffsetForLeaderPartition::default()],
     };
-    OffsetForLeaderEpochRequest { topics: both().map(topic).into(), ..Default::default() }
+    OffsetForLeaderEpochRequest {
+        topics: existing_and_absent().map(topic).into(),
+        ..Default::default()
+    }
 }
 
 fn producer() -> InitProducerIdRequest {

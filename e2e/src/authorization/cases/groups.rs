@@ -37,7 +37,9 @@ use barnabas_wire::api::sync_group::SyncGroupRequest;
 
 use crate::authorization::case::{Row, row};
 use crate::authorization::permission::{Operation, ResourceType};
-use crate::authorization::resources::{ABSENT, DOOMED_GROUP, GROUP, ResourceIds, both};
+use crate::authorization::resources::{
+    ABSENT, DOOMED_GROUP, GROUP, ResourceIds, existing_and_absent,
+};
 
 /// An unknown member id.
 const MEMBER: &str = "nobody";
@@ -62,7 +64,7 @@ pub(super) fn rows() -> Vec<Row> {
             key: GROUP.to_owned(),
             ..FindCoordinatorRequest::default()
         })
-        .at(SINGLE_KEY_VERSION),
+        .with_version(SINGLE_KEY_VERSION),
         row(&[(Read, Group)], |_| join()),
         row(&[(Read, Group)], |_| HeartbeatRequest {
             group_id: GROUP.to_owned(),
@@ -106,8 +108,8 @@ pub(super) fn rows() -> Vec<Row> {
             include_authorized_operations: true,
         }),
         row(&[(Describe, Group)], |_| ListGroupsRequest::default()),
-        row(&[(Describe, Cluster)], |_| ListGroupsRequest::default()).called("of the cluster"),
-        row(&[(Delete, Group)], |_| offset_delete()).called("without the topic"),
+        row(&[(Describe, Cluster)], |_| ListGroupsRequest::default()).with_label("of the cluster"),
+        row(&[(Delete, Group)], |_| offset_delete()).with_label("without the topic"),
         row(&[(Delete, Group), (Read, Topic)], |_| offset_delete()),
         row(&[(Delete, Group)], |_| DeleteGroupsRequest {
             groups_names: vec![DOOMED_GROUP.to_owned(), "other".to_owned()],
@@ -120,28 +122,30 @@ fn offsets() -> Vec<Row> {
     use Operation::{Describe, Read};
     use ResourceType::{Group, Topic};
     vec![
-        row(&[(Read, Group)], commit).at(TOPIC_NAME_VERSION).called("without the topic"),
-        row(&[(Read, Group), (Read, Topic)], commit).at(TOPIC_NAME_VERSION),
+        row(&[(Read, Group)], commit)
+            .with_version(TOPIC_NAME_VERSION)
+            .with_label("without the topic"),
+        row(&[(Read, Group), (Read, Topic)], commit).with_version(TOPIC_NAME_VERSION),
         row(&[(Read, Group), (Read, Topic)], commit),
-        row(&[(Describe, Group)], |_| fetch(Some(both())))
-            .at(TOPIC_NAME_VERSION)
-            .called("without the topic"),
-        row(&[(Describe, Group), (Describe, Topic)], |_| fetch(Some(both())))
-            .at(TOPIC_NAME_VERSION),
+        row(&[(Describe, Group)], |_| fetch(Some(existing_and_absent())))
+            .with_version(TOPIC_NAME_VERSION)
+            .with_label("without the topic"),
+        row(&[(Describe, Group), (Describe, Topic)], |_| fetch(Some(existing_and_absent())))
+            .with_version(TOPIC_NAME_VERSION),
         row(&[(Describe, Group)], |_| fetch(None))
-            .at(TOPIC_NAME_VERSION)
-            .called("all without the topic"),
-        row(&[(Describe, Group), (Describe, Topic)], |_| fetch(None)).called("all"),
+            .with_version(TOPIC_NAME_VERSION)
+            .with_label("all without the topic"),
+        row(&[(Describe, Group), (Describe, Topic)], |_| fetch(None)).with_label("all"),
         row(&[(Describe, Group), (Describe, Topic)], |_| OffsetFetchRequest {
             group_id: GROUP.to_owned(),
             topics: Some(
-                both()
+                existing_and_absent()
                     .map(|name| OffsetFetchRequestTopic { name, partition_indexes: vec![0] })
                     .into(),
             ),
             ..OffsetFetchRequest::default()
         })
-        .at(SINGLE_GROUP_VERSION),
+        .with_version(SINGLE_GROUP_VERSION),
     ]
 }
 
@@ -160,14 +164,14 @@ fn share() -> Vec<Row> {
             group_ids: vec![GROUP.to_owned(), "other".to_owned()],
             include_authorized_operations: true,
         }),
-        row(&[(Describe, Group)], |_| share_offsets(None)).called("all"),
-        row(&[(Describe, Group)], |_| share_offsets(Some(ABSENT))).called("without the topic"),
+        row(&[(Describe, Group)], |_| share_offsets(None)).with_label("all"),
+        row(&[(Describe, Group)], |_| share_offsets(Some(ABSENT))).with_label("without the topic"),
         row(&[(Describe, Group), (Describe, Topic)], |_| share_offsets(Some(ABSENT))),
-        row(&[(Read, Group)], |_| alter_share_offsets()).called("without the topic"),
+        row(&[(Read, Group)], |_| alter_share_offsets()).with_label("without the topic"),
         row(&[(Read, Group), (Read, Topic)], |_| alter_share_offsets()),
         row(&[(Delete, Group)], |_| DeleteShareGroupOffsetsRequest {
             group_id: GROUP.to_owned(),
-            topics: both()
+            topics: existing_and_absent()
                 .map(|name| DeleteShareGroupOffsetsRequestTopic { topic_name: name })
                 .into(),
         }),
@@ -204,7 +208,7 @@ fn commit(ids: &ResourceIds) -> OffsetCommitRequest {
     };
     OffsetCommitRequest {
         group_id: GROUP.to_owned(),
-        topics: both().map(topic).into(),
+        topics: existing_and_absent().map(topic).into(),
         ..OffsetCommitRequest::default()
     }
 }
@@ -242,5 +246,8 @@ fn offset_delete() -> OffsetDeleteRequest {
         name,
         partitions: vec![OffsetDeleteRequestPartition::default()],
     };
-    OffsetDeleteRequest { group_id: GROUP.to_owned(), topics: both().map(topic).into() }
+    OffsetDeleteRequest {
+        group_id: GROUP.to_owned(),
+        topics: existing_and_absent().map(topic).into(),
+    }
 }

@@ -14,8 +14,8 @@ use barnabas_wire::{ErrorCode, Request};
 
 use crate::authorization::case::{Row, row};
 use crate::authorization::permission::{Operation, Permission, ResourceType};
-use crate::authorization::resources::{GROUP, TOPIC, both};
-use crate::authorization::server::{ADMIN, Server, Side};
+use crate::authorization::resources::{GROUP, TOPIC, existing_and_absent};
+use crate::authorization::server::{ADMIN, ListenerType, Server};
 
 /// An unknown member id.
 const MEMBER: &str = "nobody";
@@ -38,18 +38,18 @@ pub(super) fn rows() -> Vec<Row> {
                 group_id: GROUP.to_owned(),
                 member_id: MEMBER.to_owned(),
                 member_epoch: 1,
-                subscribed_topic_names: Some(both().into()),
+                subscribed_topic_names: Some(existing_and_absent().into()),
                 ..ConsumerGroupHeartbeatRequest::default()
             })
-            .called(what),
+            .with_label(what),
             row(permissions, |_| ShareGroupHeartbeatRequest {
                 group_id: GROUP.to_owned(),
                 member_id: MEMBER.to_owned(),
                 member_epoch: 1,
-                subscribed_topic_names: Some(both().into()),
+                subscribed_topic_names: Some(existing_and_absent().into()),
                 ..ShareGroupHeartbeatRequest::default()
             })
-            .called(what),
+            .with_label(what),
             row(permissions, |_| StreamsGroupHeartbeatRequest {
                 group_id: GROUP.to_owned(),
                 member_id: MEMBER.to_owned(),
@@ -57,14 +57,14 @@ pub(super) fn rows() -> Vec<Row> {
                 topology: Some(topology()),
                 ..StreamsGroupHeartbeatRequest::default()
             })
-            .called(what),
+            .with_label(what),
         ]);
     }
     rows.extend([
         row(&[(Describe, Group)], |_| describe())
-            .called("with a member, without its topic")
-            .after(read),
-        row(&[(Describe, Group), (Describe, Topic)], |_| describe()).called("with a member"),
+            .with_label("with a member, without its topic")
+            .with_setup(read),
+        row(&[(Describe, Group), (Describe, Topic)], |_| describe()).with_label("with a member"),
     ]);
     rows
 }
@@ -73,7 +73,7 @@ pub(super) fn rows() -> Vec<Row> {
 fn topology() -> Topology {
     let reads = Subtopology {
         subtopology_id: "0".to_owned(),
-        source_topics: both().into(),
+        source_topics: existing_and_absent().into(),
         ..Subtopology::default()
     };
     Topology { subtopologies: vec![reads], ..Topology::default() }
@@ -88,7 +88,7 @@ fn describe() -> ConsumerGroupDescribeRequest {
 
 /// Joins [`READING`] with a member that subscribes to [`TOPIC`].
 fn read(server: &Server) -> Result<()> {
-    let mut admin = server.connect(Side::Broker, Some(ADMIN))?;
+    let mut admin = server.connect(ListenerType::Broker, Some(ADMIN))?;
     let version = ConsumerGroupHeartbeatRequest::KEY.latest_stable_version();
     // The response to a full heartbeat contains the whole assignment.
     let mut heartbeat = ConsumerGroupHeartbeatRequest {

@@ -80,7 +80,7 @@ fn tokens() -> Vec<Row> {
     use ResourceType::{DelegationToken, User};
     vec![
         row(&[(DescribeTokens, User)], |_| DescribeDelegationTokenRequest { owners: None })
-            .called("of users"),
+            .with_label("of users"),
         row(&[(Describe, DelegationToken)], |_| DescribeDelegationTokenRequest { owners: None }),
         row(&[], |_| CreateDelegationTokenRequest::default()),
         row(&[(CreateTokens, User)], |_| CreateDelegationTokenRequest {
@@ -88,11 +88,11 @@ fn tokens() -> Vec<Row> {
             owner_principal_name: Some(TOKEN_OWNER.to_owned()),
             ..CreateDelegationTokenRequest::default()
         })
-        .called("for another user"),
+        .with_label("for another user"),
         row(&[], |_| renewal(unknown_hmac())),
-        row(&[], |ids| renewal(ids.token.clone())).called("of another user"),
+        row(&[], |ids| renewal(ids.token.clone())).with_label("of another user"),
         row(&[], |_| expiry(unknown_hmac())),
-        row(&[], |ids| expiry(ids.token.clone())).called("of another user"),
+        row(&[], |ids| expiry(ids.token.clone())).with_label("of another user"),
     ]
 }
 

@@ -22,8 +22,8 @@ use barnabas_wire::{ErrorCode, Request};
 
 use crate::authorization::case::{Row, row};
 use crate::authorization::permission::{Operation, ResourceType};
-use crate::authorization::resources::{GROUP, ResourceIds, TOPIC, both};
-use crate::authorization::server::{ADMIN, Server, Side};
+use crate::authorization::resources::{GROUP, ResourceIds, TOPIC, existing_and_absent};
+use crate::authorization::server::{ADMIN, ListenerType, Server};
 
 /// An unknown member id.
 const MEMBER: &str = "nobody";
@@ -38,7 +38,7 @@ pub(super) fn rows() -> Vec<Row> {
     use Operation::{ClusterAction, Delete, Read};
     use ResourceType::{Cluster, Group, Topic};
     vec![
-        row(&[(Read, Group)], fetch).called("without the topic"),
+        row(&[(Read, Group)], fetch).with_label("without the topic"),
         row(&[(Read, Group), (Read, Topic)], fetch),
         row(&[(Read, Group)], |_| ShareAcknowledgeRequest {
             group_id: Some(GROUP.to_owned()),
@@ -76,9 +76,10 @@ pub(super) fn rows() -> Vec<Row> {
             ReadShareGroupStateSummaryRequest { group_id: GROUP.to_owned(), topics }
         }),
         row(&[(Delete, Group), (Read, Topic)], |_| delete_offsets())
-            .called("of a share group")
-            .after(init_share_offsets),
-        row(&[(Delete, Group)], |_| delete_offsets()).called("of a share group, without the topic"),
+            .with_label("of a share group")
+            .with_setup(init_share_offsets),
+        row(&[(Delete, Group)], |_| delete_offsets())
+            .with_label("of a share group, without the topic"),
     ]
 }
 
@@ -86,13 +87,13 @@ fn delete_offsets() -> DeleteShareGroupOffsetsRequest {
     let topic = |topic_name| DeleteShareGroupOffsetsRequestTopic { topic_name };
     DeleteShareGroupOffsetsRequest {
         group_id: SHARING.to_owned(),
-        topics: both().map(topic).into(),
+        topics: existing_and_absent().map(topic).into(),
     }
 }
 
 /// Creates [`SHARING`]. Apache Kafka would need three brokers to auto-create the state topic.
 fn init_share_offsets(server: &Server) -> Result<()> {
-    let mut admin = server.connect(Side::Broker, Some(ADMIN))?;
+    let mut admin = server.connect(ListenerType::Broker, Some(ADMIN))?;
     admin.create_topic(STATE.0, STATE.1, &[])?;
     let topic = AlterShareGroupOffsetsRequestTopic {
         topic_name: TOPIC.to_owned(),

@@ -13,7 +13,7 @@ use barnabas_wire::api::metadata::{MetadataRequest, MetadataRequestTopic};
 
 use crate::authorization::case::{Row, row};
 use crate::authorization::permission::{Operation, ResourceType};
-use crate::authorization::resources::{ABSENT, DOOMED, both};
+use crate::authorization::resources::{ABSENT, DOOMED, existing_and_absent};
 
 /// The last version that returns the operations allowed on the cluster.
 const METADATA_OF_CLUSTER: i16 = 10;
@@ -25,12 +25,12 @@ pub(super) fn rows() -> Vec<Row> {
     use ResourceType::{Cluster, Topic};
     let mut rows = metadata();
     rows.extend([
-        row(&[(Describe, Topic)], |_| pages(&both())),
-        row(&[(Describe, Topic)], |_| pages(&[])).called("all"),
+        row(&[(Describe, Topic)], |_| pages(&existing_and_absent())),
+        row(&[(Describe, Topic)], |_| pages(&[])).with_label("all"),
         row(&[(Create, Topic)], |_| creation()),
-        row(&[(Create, Cluster)], |_| creation()).called("of the cluster"),
+        row(&[(Create, Cluster)], |_| creation()).with_label("of the cluster"),
         row(&[(Alter, Topic)], |_| CreatePartitionsRequest {
-            topics: both()
+            topics: existing_and_absent()
                 .map(|name| CreatePartitionsTopic { name, count: 2, assignments: None })
                 .into(),
             timeout_ms: 10_000,
@@ -38,13 +38,15 @@ pub(super) fn rows() -> Vec<Row> {
         }),
         row(&[(Alter, Cluster)], |_| ElectLeadersRequest {
             topic_partitions: Some(
-                both().map(|topic| TopicPartitions { topic, partitions: vec![0] }).into(),
+                existing_and_absent()
+                    .map(|topic| TopicPartitions { topic, partitions: vec![0] })
+                    .into(),
             ),
             timeout_ms: 10_000,
             ..ElectLeadersRequest::default()
         }),
         row(&[(Alter, Cluster)], |_| AlterPartitionReassignmentsRequest {
-            topics: both().map(cancellation).into(),
+            topics: existing_and_absent().map(cancellation).into(),
             timeout_ms: 10_000,
             ..AlterPartitionReassignmentsRequest::default()
         }),
@@ -57,13 +59,13 @@ pub(super) fn rows() -> Vec<Row> {
             timeout_ms: 10_000,
             ..DeleteTopicsRequest::default()
         })
-        .at(DELETE_BY_NAME),
+        .with_version(DELETE_BY_NAME),
         row(&[(Delete, Topic)], |ids| DeleteTopicsRequest {
             topics: vec![DeleteTopicState { name: None, topic_id: ids.doomed }],
             timeout_ms: 10_000,
             ..DeleteTopicsRequest::default()
         })
-        .called("by id"),
+        .with_label("by id"),
     ]);
     rows.extend(auto_create_rows());
     rows
@@ -74,19 +76,19 @@ fn metadata() -> Vec<Row> {
     use ResourceType::{Cluster, Topic};
     vec![
         row(&[(Describe, Topic)], |_| {
-            metadata_request(Some(both().map(|name| topic_by_name(&name)).into()))
+            metadata_request(Some(existing_and_absent().map(|name| topic_by_name(&name)).into()))
         }),
-        row(&[(Describe, Topic)], |_| metadata_request(None)).called("all"),
+        row(&[(Describe, Topic)], |_| metadata_request(None)).with_label("all"),
         row(&[(Describe, Cluster)], |_| MetadataRequest {
             include_cluster_authorized_operations: true,
             ..metadata_request(Some(Vec::new()))
         })
-        .at(METADATA_OF_CLUSTER),
+        .with_version(METADATA_OF_CLUSTER),
         row(&[(Describe, Topic)], |ids| {
             let topic_by_id = MetadataRequestTopic { topic_id: ids.topic, name: None };
             metadata_request(Some(vec![topic_by_id]))
         })
-        .called("by id"),
+        .with_label("by id"),
     ]
 }
 
@@ -95,9 +97,9 @@ fn auto_create_rows() -> Vec<Row> {
     use Operation::{Create, Describe};
     use ResourceType::{Cluster, Topic};
     vec![
-        row(&[(Describe, Topic), (Create, Topic)], |_| create("made-2")).called("that creates"),
+        row(&[(Describe, Topic), (Create, Topic)], |_| create("made-2")).with_label("that creates"),
         row(&[(Describe, Topic), (Create, Cluster)], |_| create("made-3"))
-            .called("that creates in the cluster"),
+            .with_label("that creates in the cluster"),
     ]
 }
 
@@ -137,7 +139,7 @@ fn creation() -> CreateTopicsRequest {
         ..CreatableTopic::default()
     };
     CreateTopicsRequest {
-        topics: both().map(topic).into(),
+        topics: existing_and_absent().map(topic).into(),
         timeout_ms: 10_000,
         validate_only: true,
     }

@@ -22,8 +22,8 @@ use barnabas_wire::{ErrorCode, Request};
 
 use crate::authorization::case::{Row, row};
 use crate::authorization::permission::{Operation, ResourceType};
-use crate::authorization::resources::{GROUP, ResourceIds, TOPIC, both};
-use crate::authorization::server::{ADMIN, Server, Side};
+use crate::authorization::resources::{GROUP, ResourceIds, TOPIC, existing_and_absent};
+use crate::authorization::server::{ADMIN, ListenerType, Server};
 use crate::authorization::transactional;
 
 const ID: &str = "payments";
@@ -51,13 +51,13 @@ fn records() -> Vec<Row> {
     use ResourceType::{Topic, TransactionalId};
     vec![
         row(&[(Write, TransactionalId)], |ids| produce(ids, Some(ID)))
-            .called("in a transaction, without the topic"),
+            .with_label("in a transaction, without the topic"),
         row(&[(Write, TransactionalId), (Write, Topic)], |ids| produce(ids, Some(ID)))
-            .called("in a transaction"),
+            .with_label("in a transaction"),
         row(&[(Write, TransactionalId), (Write, Topic)], |ids| produce(ids, Some(ID)))
-            .at(PRODUCE_VERSION)
-            .called("in a transaction"),
-        row(&[], |ids| produce(ids, None)).called("in a transaction, without an id"),
+            .with_version(PRODUCE_VERSION)
+            .with_label("in a transaction"),
+        row(&[], |ids| produce(ids, None)).with_label("in a transaction, without an id"),
     ]
 }
 
@@ -71,27 +71,30 @@ fn producer_rows() -> Vec<Row> {
             transaction_timeout_ms: 1_000,
             ..InitProducerIdRequest::default()
         })
-        .called("of a transactional producer"),
+        .with_label("of a transactional producer"),
         row(&[(Write, TransactionalId)], |_| partitions())
-            .at(CLIENT_VERSION)
-            .called("without the topic"),
-        row(&[(Write, TransactionalId), (Write, Topic)], |_| partitions()).at(CLIENT_VERSION),
+            .with_version(CLIENT_VERSION)
+            .with_label("without the topic"),
+        row(&[(Write, TransactionalId), (Write, Topic)], |_| partitions())
+            .with_version(CLIENT_VERSION),
         row(&[(ClusterAction, Cluster)], |_| AddPartitionsToTxnRequest {
             transactions: vec![AddPartitionsToTxnTransaction {
                 transactional_id: ID.to_owned(),
-                topics: both().map(partition).into(),
+                topics: existing_and_absent().map(partition).into(),
                 ..AddPartitionsToTxnTransaction::default()
             }],
             ..AddPartitionsToTxnRequest::default()
         }),
-        row(&[(Write, TransactionalId)], |_| offsets()).called("without the group"),
+        row(&[(Write, TransactionalId)], |_| offsets()).with_label("without the group"),
         row(&[(Write, TransactionalId), (Read, Group)], |_| offsets()),
         row(&[(Write, TransactionalId)], |_| EndTxnRequest {
             transactional_id: ID.to_owned(),
             ..EndTxnRequest::default()
         }),
-        row(&[(Write, TransactionalId), (Read, Topic)], |_| commit()).called("without the group"),
-        row(&[(Write, TransactionalId), (Read, Group)], |_| commit()).called("without the topic"),
+        row(&[(Write, TransactionalId), (Read, Topic)], |_| commit())
+            .with_label("without the group"),
+        row(&[(Write, TransactionalId), (Read, Group)], |_| commit())
+            .with_label("without the topic"),
         row(&[(Write, TransactionalId), (Read, Group), (Read, Topic)], |_| commit()),
         row(&[(Describe, TransactionalId)], |_| DescribeTransactionsRequest {
             transactional_ids: vec![ID.to_owned()],
@@ -105,19 +108,19 @@ fn coordinated() -> Vec<Row> {
     use ResourceType::{Topic, TransactionalId};
     vec![
         row(&[(Describe, TransactionalId)], |_| coordinators())
-            .called("of transactions")
-            .after(await_coordinator),
+            .with_label("of transactions")
+            .with_setup(await_coordinator),
         row(&[(Describe, TransactionalId)], |_| describe())
-            .called("that is open, without its topic")
-            .after(begin),
+            .with_label("that is open, without its topic")
+            .with_setup(begin),
         row(&[(Describe, TransactionalId), (Describe, Topic)], |_| describe())
-            .called("that is open"),
+            .with_label("that is open"),
         row(&[(Describe, TransactionalId)], |_| ListTransactionsRequest::default()),
     ]
 }
 
 fn produce(ids: &ResourceIds, transactional_id: Option<&str>) -> ProduceRequest {
-    let topics = both().map(|name| {
+    let topics = existing_and_absent().map(|name| {
         let id = ids.id(&name);
         (name, id)
     });
@@ -138,7 +141,7 @@ fn coordinators() -> FindCoordinatorRequest {
 
 /// Waits until [`COORDINATED`] has a coordinator. FindCoordinator creates the state topic.
 fn await_coordinator(server: &Server) -> Result<()> {
-    let mut admin = server.connect(Side::Broker, Some(ADMIN))?;
+    let mut admin = server.connect(ListenerType::Broker, Some(ADMIN))?;
     until(&format!("{COORDINATED} has a coordinator"), COORDINATOR_TIMEOUT, || {
         admin.request(&coordinators(), FindCoordinatorRequest::KEY.latest_stable_version())?;
         let code = admin.request(&producer(), INIT_VERSION)?.error_code;
@@ -149,7 +152,7 @@ fn await_coordinator(server: &Server) -> Result<()> {
 
 /// Opens a transaction of [`COORDINATED`] in [`TOPIC`].
 fn begin(server: &Server) -> Result<()> {
-    let mut admin = server.connect(Side::Broker, Some(ADMIN))?;
+    let mut admin = server.connect(ListenerType::Broker, Some(ADMIN))?;
     until(&format!("{COORDINATED} has a transaction"), COORDINATOR_TIMEOUT, || {
         let result = admin.begin_transaction(COORDINATED, TOPIC, 60_000);
         Ok(result.err().map(|error| error.to_string()))
@@ -172,7 +175,7 @@ fn partition(name: String) -> AddPartitionsToTxnTopic {
 fn partitions() -> AddPartitionsToTxnRequest {
     AddPartitionsToTxnRequest {
         v3_and_below_transactional_id: ID.to_owned(),
-        v3_and_below_topics: both().map(partition).into(),
+        v3_and_below_topics: existing_and_absent().map(partition).into(),
         ..AddPartitionsToTxnRequest::default()
     }
 }
@@ -193,7 +196,7 @@ fn commit() -> TxnOffsetCommitRequest {
     TxnOffsetCommitRequest {
         transactional_id: ID.to_owned(),
         group_id: GROUP.to_owned(),
-        topics: both().map(topic).into(),
+        topics: existing_and_absent().map(topic).into(),
         ..TxnOffsetCommitRequest::default()
     }
 }

@@ -46,7 +46,7 @@ impl Access {
             password: Secret::new(user.password),
         };
         let credentials = Credentials::Fixed(login);
-        let to_brokers = SaslDialer::over(Arc::clone(&to_controllers), Some(&credentials));
+        let to_brokers = SaslDialer::wrap(Arc::clone(&to_controllers), Some(&credentials));
         Ok(Self { connector, to_brokers, to_controllers })
     }
 }

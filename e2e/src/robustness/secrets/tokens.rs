@@ -56,7 +56,11 @@ impl Tokens {
 
     /// Authenticates with each token, then creates and renews a delegation token. Returns the
     /// authentication errors and the HMAC.
-    pub(super) fn show(&self, secured: &SecurityConfig, address: &str) -> Result<(String, Bytes)> {
+    pub(super) fn exercise(
+        &self,
+        secured: &SecurityConfig,
+        address: &str,
+    ) -> Result<(String, Bytes)> {
         let with_token = |token: &str| secured.access(PROTOCOL, Mechanism::OauthBearer, "", token);
         Connection::open_with(address, &with_token(&self.valid))?.brokers()?;
         let mut errors = rejection(address, &with_token(&self.foreign))?;

@@ -26,7 +26,7 @@ const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// Backdates the certificates in a PEM text by `days`. `keys` holds the issuers' private keys in
 /// the same order.
-pub(super) fn older(text: &str, keys: &str, days: u32) -> Result<String> {
+pub(super) fn backdate_pem(text: &str, keys: &str, days: u32) -> Result<String> {
     let mut certificates = text.split(BEGIN);
     let mut aged = certificates.next().unwrap_or_default().to_owned();
     let mut keys = PrivateKeyDer::pem_slice_iter(keys.as_bytes());
@@ -107,7 +107,7 @@ mod tests {
         let verifier = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), provider);
         let verifier = verifier.build().unwrap();
         let is_valid = |days: u32| {
-            let aged = older(&text("app.pem"), &text("ca.key"), days).unwrap();
+            let aged = backdate_pem(&text("app.pem"), &text("ca.key"), days).unwrap();
             assert!(aged.starts_with(&text("app.key")), "the private key should be unchanged");
             let certificate = CertificateDer::from_pem_slice(aged.as_bytes()).unwrap();
             verifier.verify_client_cert(&certificate, &[], UnixTime::now()).is_ok()

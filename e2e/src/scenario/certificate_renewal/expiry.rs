@@ -6,7 +6,7 @@ use base64::engine::general_purpose::STANDARD;
 use serde_json::{Map, Value, json};
 
 use super::CA_SECRET;
-use super::backdate::older;
+use super::backdate::backdate_pem;
 use crate::scenario::context::Fixture;
 
 /// For the node CA and the client CA: the Secret keys of the certificates and private keys, then
@@ -22,7 +22,7 @@ pub(super) fn age_by(fixture: &Fixture<'_>, days: u32, with_signed: bool) -> Res
     let mut texts = Map::new();
     for [certificates, keys, ..] in PURPOSES {
         let keys = text(&ca_secret, keys)?;
-        let aged = older(&text(&ca_secret, certificates)?, &keys, days)?;
+        let aged = backdate_pem(&text(&ca_secret, certificates)?, &keys, days)?;
         texts.insert(certificates.to_owned(), Value::from(aged));
     }
     // Write the CAs first: the operator must not see expiring certificates before it sees the CA
@@ -30,7 +30,7 @@ pub(super) fn age_by(fixture: &Fixture<'_>, days: u32, with_signed: bool) -> Res
     write(fixture, CA_SECRET, &Value::Object(texts))?;
     for [_, keys, secret, key] in PURPOSES.into_iter().filter(|_| with_signed) {
         let signed = text(&read(fixture, secret)?, key)?;
-        let aged = older(&signed, &text(&ca_secret, keys)?, days)?;
+        let aged = backdate_pem(&signed, &text(&ca_secret, keys)?, days)?;
         write(fixture, secret, &json!({ key: aged }))?;
     }
     Ok(())

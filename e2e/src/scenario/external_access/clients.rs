@@ -75,7 +75,7 @@ impl<'a> Pod<'a> {
     /// Loads an image with the CLI and a shell in place of the Kafka tools image, which needs
     /// internet access.
     pub(super) fn load_image(fixture: &Fixture<'_>) -> Result<()> {
-        let mut image = Image::of_binary(IMAGE, &artifacts::cli()?, "bin/barnabas");
+        let mut image = Image::for_binary(IMAGE, &artifacts::cli()?, "bin/barnabas");
         for path in ["bin/sh", "bin/sleep"] {
             image.entries.push(Entry { path: path.to_owned(), from: "/bin/busybox".into() });
         }
@@ -95,7 +95,7 @@ impl<'a> Pod<'a> {
         pod["spec"]["hostAliases"] = json!([{"ip": router, "hostnames": names()}]);
         pod["spec"]["containers"][0]["image"] = json!(IMAGE);
         fixture.apply(&pod.to_string())?;
-        fixture.ready("pod/client")?;
+        fixture.await_ready("pod/client")?;
         Ok(Self(fixture))
     }
 

@@ -51,7 +51,7 @@ const ALERTS: &[(&str, Cause)] = &[
 ];
 
 /// Returns the alerts that any of `causes` triggers.
-pub(super) fn of(causes: &[Cause]) -> Vec<&'static str> {
+pub(super) fn triggered_by(causes: &[Cause]) -> Vec<&'static str> {
     let rows = ALERTS.iter().filter(|(_, cause)| causes.contains(cause));
     rows.map(|(alert, _)| *alert).collect()
 }

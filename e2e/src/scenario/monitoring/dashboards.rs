@@ -28,9 +28,11 @@ pub(super) fn check_external(fixture: &Fixture<'_>, prometheus: &Prometheus) -> 
     for file in files {
         let text = fs::read_to_string(&file).context(file.display())?;
         let dashboard: Value = serde_json::from_str(&text).context(file.display())?;
-        let all = queries::of_dashboard(&dashboard);
+        let all = queries::from_dashboard(&dashboard);
         let count = all.len();
-        let filled = all.iter().map(|query| queries::fill(query, &fixture.namespace, CLUSTER));
+        let filled = all
+            .iter()
+            .map(|query| queries::substitute_variables(query, &fixture.namespace, CLUSTER));
         let (excepted, mut pending): (Vec<_>, Vec<_>) =
             filled.partition(|query| exception(query).is_some());
         // Rates need two scrapes.

@@ -18,7 +18,7 @@ use super::alerts::{self, Cause};
 use super::{CLUSTER, VISIBLE_TIMEOUT};
 use crate::scenario::brokers::{Broker, Brokers};
 use crate::scenario::certificate;
-use crate::scenario::context::{Fixture, READY_TIMEOUT, topic_of};
+use crate::scenario::context::{Fixture, READY_TIMEOUT, topic_manifest};
 
 /// The topic that takes records only while all brokers are in sync.
 const STRICT: &str = "strict";
@@ -49,7 +49,7 @@ pub(super) fn raise_alerts(fixture: &Fixture<'_>, prometheus: &Prometheus) -> Re
     await_no_alerts(fixture, prometheus, &all)?;
     await_alerts(fixture, prometheus, &[Cause::Certificate], || Ok(()))?;
     stall_consumer(fixture, prometheus)?;
-    fixture.apply(&topic_of(CLUSTER, "impossible", "  partitions: 1\n  replicas: 9\n"))?;
+    fixture.apply(&topic_manifest(CLUSTER, "impossible", "  partitions: 1\n  replicas: 9\n"))?;
     fixture.kubernetes.wait(
         &fixture.namespace,
         "kafkatopic/impossible",
@@ -104,7 +104,7 @@ fn await_alerts(
     causes: &[Cause],
     mut meanwhile: impl FnMut() -> Result<()>,
 ) -> Result<()> {
-    let expected = alerts::of(causes);
+    let expected = alerts::triggered_by(causes);
     let taken =
         fixture.kubernetes.until("the faults raise their alerts", VISIBLE_TIMEOUT, || {
             meanwhile()?;
@@ -122,7 +122,7 @@ fn await_alerts(
 
 fn await_no_alerts(fixture: &Fixture<'_>, prometheus: &Prometheus, causes: &[Cause]) -> Result<()> {
     let none = || {
-        let raised = prometheus.raised(&alerts::of(causes))?;
+        let raised = prometheus.raised(&alerts::triggered_by(causes))?;
         ensure!(raised.is_empty(), "{raised}");
         Ok(true)
     };

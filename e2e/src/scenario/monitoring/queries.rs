@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 /// The queries of all panels and variables. Without values for its variables, a dashboard is empty.
-pub(super) fn of_dashboard(dashboard: &Value) -> Vec<String> {
+pub(super) fn from_dashboard(dashboard: &Value) -> Vec<String> {
     let mut found = Vec::new();
     expressions(dashboard, &mut found);
     let variables = dashboard["templating"]["list"].as_array().into_iter().flatten();
@@ -17,7 +17,7 @@ pub(super) fn of_dashboard(dashboard: &Value) -> Vec<String> {
 }
 
 /// A query with values for its variables, which are `$name` or `${name}`.
-pub(super) fn fill(query: &str, namespace: &str, cluster: &str) -> String {
+pub(super) fn substitute_variables(query: &str, namespace: &str, cluster: &str) -> String {
     let mut filled = String::new();
     let mut rest = query;
     while let Some((before, after)) = rest.split_once('$') {
@@ -78,7 +78,7 @@ mod tests {
                 {"type": "query", "query": "label_values(namespace)"},
             ]},
         });
-        assert_eq!(of_dashboard(&dashboard), ["sum(a)", "b{c=\"$d\"}", "e{f=\"g\",h=\"i\"}"]);
+        assert_eq!(from_dashboard(&dashboard), ["sum(a)", "b{c=\"$d\"}", "e{f=\"g\",h=\"i\"}"]);
     }
 
     #[test]
@@ -86,6 +86,6 @@ mod tests {
         let query =
             r#"rate(a{namespace="$x_namespace",pod=~"$y_cluster_name-$n",b=~"${b}$"}[$__range])"#;
         let expected = r#"rate(a{namespace="ns",pod=~"events-.+",b=~".+$"}[1m])"#;
-        assert_eq!(fill(query, "ns", "events"), expected);
+        assert_eq!(substitute_variables(query, "ns", "events"), expected);
     }
 }

@@ -56,7 +56,7 @@ fn panels(
         let mut shown = Vec::new();
         for target in render::list(&panel["targets"]) {
             let query = target["expr"].as_str().context("a panel has no query")?;
-            let query = queries::fill(query, &fixture.namespace, CLUSTER);
+            let query = queries::substitute_variables(query, &fixture.namespace, CLUSTER);
             let legend = target["legendFormat"].as_str().unwrap_or_default();
             let found = prometheus.query_range(&query, period)?;
             shown.extend(found.into_iter().map(|series| (legend, series)));

@@ -33,9 +33,11 @@ pub(super) fn run(fixture: &Fixture<'_>, shop: &Fixture<'_>, topic: &str) -> Res
 
     // Inside the pod network, the address in the Secret is enough.
     grant(shop, shop, IN_OWN_NAMESPACE, "secrets/app")?;
-    let listed = as_tenant(fixture.local_cluster.inside(&cli), "topic list --output name")?;
+    let listed =
+        as_tenant(fixture.local_cluster.command_in_namespace(&cli), "topic list --output name")?;
     ensure!(listed.trim() == topic, "the tenant's CLI lists {listed:?}");
-    let mismatch = as_tenant(fixture.local_cluster.inside(&cli), "-c other topic list");
+    let mismatch =
+        as_tenant(fixture.local_cluster.command_in_namespace(&cli), "-c other topic list");
     let error = mismatch.err().context("-c with another cluster was accepted")?.to_string();
     ensure!(error.contains("omit -c"), "with another cluster: {error}");
 

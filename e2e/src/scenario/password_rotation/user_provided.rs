@@ -55,7 +55,7 @@ spec:
   quotas: {{producerByteRate: {rate}}}
 "
     ))?;
-    let user = User::of(fixture, USER)?;
+    let user = User::load(fixture, USER)?;
     let login = [user.files.text("sasl.mechanisms")?, user.files.text("sasl.password")?];
     ensure!(login == ["SCRAM-SHA-256", password], "the Secret has the login {login:?}");
     let all_accept =

@@ -70,7 +70,7 @@ http: {{addr: '{address}'}}
     fs::write(&file, configuration).context(file.display())?;
     let log = dir.join(format!("{address}.log"));
     let output = File::create(&log).context(log.display())?;
-    let mut server = local_cluster.inside(&find()?.display().to_string());
+    let mut server = local_cluster.command_in_namespace(&find()?.display().to_string());
     server.arg("serve").arg(&file);
     server.stdin(Stdio::null()).stdout(output.try_clone()?).stderr(output);
     let server = ChildGuard(server.spawn().context(PACKAGE)?);

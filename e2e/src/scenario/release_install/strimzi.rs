@@ -33,7 +33,7 @@ pub(super) fn import(shell: &Shell, examples: &mut Page) -> Result<()> {
     written.and(deleted)?;
     page.run(shell, "get secret app")?;
     page.run(shell, "kubectl apply")?;
-    page.end()?;
+    page.finish()?;
     shell.run(READY)?;
     let password = shell.run(GET_PASSWORD)?;
     ensure!(password == PASSWORD, "the user has another password: {password}");

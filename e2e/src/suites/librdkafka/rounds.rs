@@ -275,7 +275,8 @@ fn three_brokers(
         return Ok(());
     }
     let system = System::Barnabas(binary.to_owned());
-    let cluster = Cluster::start(&ClusterOptions::three(&system).with(properties))?;
+    let cluster =
+        Cluster::start(&ClusterOptions::three_nodes(&system).with_properties(properties))?;
     let bootstrap = cluster.bootstrap();
     prepare(&bootstrap)?;
     for list in tests(&bootstrap.join(",")) {

@@ -82,7 +82,7 @@ struct CertificateCheck {
     uid: String,
     progress: MigrationState,
     listeners: Vec<Listener>,
-    authority: Option<String>,
+    parent_ca_secret: Option<String>,
     /// Hosts that external clients connect to.
     external: BTreeSet<String>,
     at: Instant,
@@ -113,7 +113,7 @@ impl Certificates {
             // No nodes will start in a terminating namespace.
             Err(Error::Kube(error)) if is_namespace_terminating(&error) => Ok(Ok(None)),
             Err(Error::Kube(kube::Error::Api(response))) if is_final(response.code) => {
-                Ok(Err(Conflict::Refused { why: response.message.clone() }))
+                Ok(Err(Conflict::SecretRejected { why: response.message.clone() }))
             }
             other => other,
         }
@@ -127,13 +127,13 @@ impl Certificates {
     ) -> Result<Result<Option<Conflict>, Conflict>, Error> {
         let key =
             ClusterKey { namespace: cluster.namespace.clone(), cluster: cluster.name.clone() };
-        if progress == MigrationState::OPEN {
+        if progress == MigrationState::PLAINTEXT {
             self.remove(&key);
             connections.set_tls(&key, None);
             connections.set_trust(&key, Some(Arc::default()));
             return Ok(Ok(None));
         }
-        if let Some(checked) = self.fresh(&key, cluster, progress, &external) {
+        if let Some(checked) = self.cached_check(&key, cluster, progress, &external) {
             return Ok(Ok(checked.unusable));
         }
         let parent = parent(client, cluster).await?;
@@ -164,7 +164,7 @@ impl Certificates {
             uid: cluster.owner.uid.clone(),
             progress,
             listeners: cluster.listeners.clone(),
-            authority: cluster.parent_ca_secret.clone(),
+            parent_ca_secret: cluster.parent_ca_secret.clone(),
             external,
             at: Instant::now(),
             expires,
@@ -198,7 +198,7 @@ impl Certificates {
     }
 
     /// Returns the last check if it is still valid.
-    fn fresh(
+    fn cached_check(
         &self,
         key: &ClusterKey,
         cluster: &Cluster,
@@ -210,7 +210,7 @@ impl Certificates {
             it.uid == cluster.owner.uid
                 && it.progress == progress
                 && it.listeners == cluster.listeners
-                && it.authority == cluster.parent_ca_secret
+                && it.parent_ca_secret == cluster.parent_ca_secret
                 && it.external == *external
         };
         let last_check = checked.get(key).filter(is_same);

@@ -101,7 +101,9 @@ fn can_apply_without(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cluster::fixtures::{cluster, pod, running, separate, three};
+    use crate::cluster::fixtures::{
+        cluster, dedicated_controller_cluster, pod, running, three_node_cluster,
+    };
     use crate::cluster::resources::{REMOVING, build};
 
     /// Returns the objects still applied when the object with this kind and name is rejected.
@@ -139,7 +141,7 @@ mod tests {
 
     #[test]
     fn creates_no_node_without_its_dependencies() {
-        let (one, three) = (cluster(|_| {}), three());
+        let (one, three) = (cluster(|_| {}), three_node_cluster());
         let set = "StatefulSet events-brokers".to_owned();
         for rejected in USED {
             assert!(!applied(&one, &Observed::default(), rejected).contains(&set), "{rejected}");
@@ -157,7 +159,11 @@ mod tests {
 
     #[test]
     fn applies_pools_independently() {
-        let applied = applied(&separate(), &Observed::default(), "ConfigMap events-control");
+        let applied = applied(
+            &dedicated_controller_cluster(),
+            &Observed::default(),
+            "ConfigMap events-control",
+        );
         assert!(applied.contains(&"StatefulSet events-brokers".to_owned()));
         assert!(!applied.contains(&"StatefulSet events-control".to_owned()));
     }

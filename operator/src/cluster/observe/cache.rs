@@ -99,7 +99,7 @@ fn waits_for_events(observed: &Observed) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cluster::fixtures::{resource, running, three};
+    use crate::cluster::fixtures::{resource, running, three_node_cluster};
 
     #[tokio::test(start_paused = true)]
     async fn entry_expires_on_change_new_spec_or_age() {
@@ -130,7 +130,7 @@ mod tests {
     fn does_not_cache_state_that_depends_on_events() {
         let (entries, cluster) = (ObservedCache::default(), resource());
         let key = ClusterKey { namespace: "kafka".to_owned(), cluster: "events".to_owned() };
-        let mut observed = running(&three());
+        let mut observed = running(&three_node_cluster());
         let mut is_cached = |pods: i32| {
             let set = observed.stateful_sets.get_mut("events-brokers").unwrap();
             set.status.as_mut().unwrap().replicas = pods;

@@ -58,19 +58,19 @@ fn external_address(
         }
         ListenerType::LoadBalancer => {
             let pod = observed.pods.get(&pool.pod(id));
-            Some((balancer(listener, service?, pod)?, listener.port.into()))
+            Some((load_balancer_host(listener, service?, pod)?, listener.port.into()))
         }
     }
 }
 
 /// Returns a load balancer's host. Some have several that change with the Kubernetes nodes. Prefers
 /// the advertised host to avoid a restart.
-fn balancer(listener: &Listener, service: &Value, pod: Option<&Pod>) -> Option<String> {
+fn load_balancer_host(listener: &Listener, service: &Value, pod: Option<&Pod>) -> Option<String> {
     let annotation = pod.and_then(|pod| pod.annotations().get(ADVERTISED));
     let name = listeners::name_of(listener);
     let is_advertised = |host: &&str| {
-        let address = format!("{name}://{}", joined(host, listener.port.into()));
-        annotation.is_some_and(|annotation| has(annotation, &address))
+        let address = format!("{name}://{}", join_host_port(host, listener.port.into()));
+        annotation.is_some_and(|annotation| contains_address(annotation, &address))
     };
     let ingress = service["status"]["loadBalancer"]["ingress"].as_array()?.iter();
     let hosts = ingress.filter_map(|it| it["hostname"].as_str().or_else(|| it["ip"].as_str()));
@@ -117,17 +117,17 @@ fn advertised(cluster: &Cluster, (id, pool): (i32, &Pool), observed: &Observed) 
             let (host, port) = listeners::address(cluster, (&name, port), (&node_id, &pod));
             (host, port.into())
         });
-        all.push(format!("{name}://{}", joined(&host, port)));
+        all.push(format!("{name}://{}", join_host_port(&host, port)));
     }
     (all.join(","), is_complete)
 }
 
 /// Whether the comma-separated list contains `address`.
-fn has(all: &str, address: &str) -> bool {
+fn contains_address(all: &str, address: &str) -> bool {
     all.split(',').any(|it| it == address)
 }
 
-fn joined(host: &str, port: i64) -> String {
+fn join_host_port(host: &str, port: i64) -> String {
     if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
 }
 
@@ -138,7 +138,7 @@ fn dynamic_brokers(cluster: &Cluster) -> impl Iterator<Item = (i32, &Pool)> {
 
 /// Returns the actions that annotate waiting pods with their addresses.
 #[must_use]
-pub(crate) fn missing(cluster: &Cluster, observed: &Observed) -> Vec<KubeAction> {
+pub(crate) fn address_actions(cluster: &Cluster, observed: &Observed) -> Vec<KubeAction> {
     let action = |(id, pool): (i32, &Pool)| {
         let pod = observed.pods.get(&pool.pod(id))?;
         let has_addresses = pod.annotations().contains_key(ADVERTISED);
@@ -198,11 +198,11 @@ pub(crate) fn bootstrap(
     let all: Vec<_> =
         brokers.map(|broker| external_address(cluster, listener, broker, observed)).collect();
     let mut resolved: Vec<String> =
-        all.iter().flatten().map(|(host, port)| joined(host, *port)).collect();
+        all.iter().flatten().map(|(host, port)| join_host_port(host, *port)).collect();
     let is_incomplete =
         listener.effective_type() == ListenerType::NodePort && resolved.len() < all.len();
     let is_usable = |previous: &&String| {
-        resolved.is_empty() || resolved.iter().any(|address| has(previous, address))
+        resolved.is_empty() || resolved.iter().any(|address| contains_address(previous, address))
     };
     let previous = cluster.known_addresses.get(&listener.name).filter(|_| is_incomplete);
     if let Some(previous) = previous.filter(is_usable) {

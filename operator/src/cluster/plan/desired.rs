@@ -30,7 +30,7 @@ pub(crate) struct DesiredState {
     pub objects: Vec<Rendered>,
     /// Condition reason and message if user action is needed to move replicas off leaving or
     /// drained brokers.
-    pub held: Option<(&'static str, String)>,
+    pub blocked: Option<(&'static str, String)>,
     /// Pending changes that need no user action.
     pub waits: Vec<String>,
     /// The conflict that excludes a pool or listener.
@@ -61,7 +61,7 @@ pub(crate) fn desired_state(
     // Brokers retained for their replicas do not also wait for the cordon.
     let held = scale::hold(&mut cluster, observed, live);
     waits.extend(cordon::hold(&mut cluster, observed, live));
-    let Drain { moves, waits: drains, held: stuck } =
+    let Drain { moves, waits: drains, blocked: stuck } =
         drain::next(&cluster, live, &cluster_state.placements);
     waits.extend(drains);
     // Until the quorum first forms, keep the initial controllers regardless of the steps above.
@@ -70,7 +70,7 @@ pub(crate) fn desired_state(
     let objects = build(&cluster);
     let held = held.map(|why| ("BrokersHoldReplicas", why));
     let held = held.or(stuck.map(|why| ("DrainImpossible", why)));
-    Ok(DesiredState { cluster, objects, held, waits, excluded, moves })
+    Ok(DesiredState { cluster, objects, blocked: held, waits, excluded, moves })
 }
 
 /// Returns the steps to run before querying the brokers. Some brokers cannot start without them,
@@ -81,8 +81,8 @@ pub(crate) fn desired_state(
 /// See [`desired_state`].
 pub(crate) fn early_steps(spec: &Spec, observed: &Observed) -> Result<Vec<PlanStep>, Conflict> {
     let FeasibleSpec { cluster, abandoned, .. } = feasible(spec, observed, None)?;
-    let racks = racks::missing(&cluster, observed);
-    let addresses = addresses::missing(&cluster, observed);
+    let racks = racks::rack_actions(&cluster, observed);
+    let addresses = addresses::address_actions(&cluster, observed);
     Ok(abandoned.into_iter().chain(racks).chain(addresses).map(PlanStep::Kubernetes).collect())
 }
 
@@ -145,11 +145,11 @@ fn disruptions(cluster: &Cluster, observed: &Observed, live: Option<&KafkaState>
 mod tests {
     use super::super::roll::tests::healthy;
     use super::*;
-    use crate::cluster::fixtures::{running, three};
+    use crate::cluster::fixtures::{running, three_node_cluster};
 
     #[test]
     fn allows_no_eviction_while_replica_or_voter_is_missing() {
-        let cluster = three();
+        let cluster = three_node_cluster();
         let observed = running(&cluster);
         let allowed = |live: &KafkaState| disruptions(&cluster, &observed, Some(live));
         let in_sync = healthy();

@@ -23,7 +23,7 @@ pub(crate) struct Drain {
     /// Progress message while the drain is incomplete.
     pub waits: Option<String>,
     /// The reason the drain is blocked, and the remedy.
-    pub held: Option<String>,
+    pub blocked: Option<String>,
 }
 
 /// Whether partitions can leave drained brokers now.
@@ -93,7 +93,7 @@ pub(crate) fn next(cluster: &Cluster, live: Option<&KafkaState>, placements: &Pl
         )
     });
     let waits = format!("draining brokers {ids}: {left} partitions are left");
-    Drain { moves, waits: Some(waits), held }
+    Drain { moves, waits: Some(waits), blocked: held }
 }
 
 /// Returns the number of additional reassignments that may start.
@@ -136,7 +136,7 @@ fn is_on_drained(partition: &Partition, cluster: &Cluster) -> bool {
 fn can_move(partition: &Partition, cluster: &Cluster) -> bool {
     partition.leader.is_some()
         && partition.adding.is_empty()
-        && partition.missing().all(|id| cluster.drained.contains(&id))
+        && partition.out_of_sync_replicas().all(|id| cluster.drained.contains(&id))
 }
 
 /// The brokers that may take replicas of a topic.
@@ -202,7 +202,7 @@ mod tests {
         let expected = [(0, vec![0, 3, 2]), (1, vec![3, 2, 0]), (2, vec![2, 0, 3])];
         assert_eq!(drain.moves, BTreeMap::from([("t".to_owned(), Assignment::from(expected))]));
         assert!(drain.waits.unwrap().contains("3 partitions are left"));
-        assert_eq!(drain.held, None);
+        assert_eq!(drain.blocked, None);
     }
 
     #[test]
@@ -251,14 +251,14 @@ mod tests {
     fn replicas_stay_while_no_other_broker_may_have_them() {
         let both = drain(&[1, 3], |_| {});
         assert!(both.moves.is_empty());
-        let held = both.held.unwrap();
+        let held = both.blocked.unwrap();
         assert!(held.contains("such as t"), "{held}");
         let (cluster, live) = four(&[1]);
         let racks = Vec::from(["zone-0", "zone-1", "zone-2"].map(str::to_owned));
         let placement = Placement { pools: Vec::new(), racks };
         let placements = Placements::from([("t".to_owned(), placement)]);
         let placed = next(&cluster, Some(&live), &placements);
-        assert!(placed.moves.is_empty() && placed.held.is_some());
+        assert!(placed.moves.is_empty() && placed.blocked.is_some());
     }
 
     #[test]

@@ -42,7 +42,7 @@ mod tests {
     use std::collections::BTreeMap;
 
     use super::*;
-    use crate::cluster::fixtures::{cluster, three};
+    use crate::cluster::fixtures::{cluster, three_node_cluster};
     use crate::cluster::plan::roll::tests::healthy;
 
     fn with(min_isr: &str) -> KafkaState {
@@ -64,11 +64,11 @@ mod tests {
 
     #[test]
     fn min_isr_follows_broker_count() {
-        assert_eq!(change(&three(), Some(&with("1"))), set("2"));
-        assert_eq!(change(&three(), Some(&with("2"))), ConfigChange::new());
+        assert_eq!(change(&three_node_cluster(), Some(&with("1"))), set("2"));
+        assert_eq!(change(&three_node_cluster(), Some(&with("2"))), ConfigChange::new());
         assert_eq!(change(&cluster(|_| {}), Some(&with("2"))), set("1"));
         // The config has never been set.
-        assert_eq!(change(&three(), Some(&healthy())), set("2"));
+        assert_eq!(change(&three_node_cluster(), Some(&healthy())), set("2"));
     }
 
     #[test]
@@ -82,17 +82,17 @@ mod tests {
     fn raises_min_isr_once_all_isrs_are_large_enough() {
         let mut live = with("1");
         live.partitions[1].isr = vec![1];
-        assert_eq!(change(&three(), Some(&live)), ConfigChange::new());
+        assert_eq!(change(&three_node_cluster(), Some(&live)), ConfigChange::new());
         live.partitions[1].isr = vec![1, 0];
-        assert_eq!(change(&three(), Some(&live)), set("2"));
+        assert_eq!(change(&three_node_cluster(), Some(&live)), set("2"));
         // A partition with a single replica does not block the change.
         live.partitions[1].replicas = vec![1];
         live.partitions[1].isr = vec![1];
-        assert_eq!(change(&three(), Some(&live)), set("2"));
+        assert_eq!(change(&three_node_cluster(), Some(&live)), set("2"));
         for id in [0, 1] {
             live.brokers.get_mut(&id).unwrap().fenced = true;
         }
-        assert_eq!(change(&three(), Some(&live)), ConfigChange::new());
+        assert_eq!(change(&three_node_cluster(), Some(&live)), ConfigChange::new());
     }
 
     #[test]
@@ -112,7 +112,7 @@ mod tests {
     fn sets_nothing_without_active_controller() {
         let mut live = with("1");
         live.quorum.leader = None;
-        assert_eq!(change(&three(), Some(&live)), ConfigChange::new());
-        assert_eq!(change(&three(), None), ConfigChange::new());
+        assert_eq!(change(&three_node_cluster(), Some(&live)), ConfigChange::new());
+        assert_eq!(change(&three_node_cluster(), None), ConfigChange::new());
     }
 }

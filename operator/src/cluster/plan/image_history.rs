@@ -1,7 +1,7 @@
 //! The history of default images recorded on StatefulSets. No I/O.
 
 use crate::cluster::spec::Cluster;
-use crate::cluster::spec::image::{ARCHITECTURE, defaults, of, own_architecture};
+use crate::cluster::spec::image::{ARCHITECTURE, defaults, from_pod_spec, own_architecture};
 use crate::cluster::state::observed::Observed;
 
 /// Number of images recorded, since another upgrade may start during a rolling update.
@@ -14,7 +14,7 @@ pub(crate) fn carry_over(cluster: &mut Cluster, observed: &Observed) {
         let Some(pod) = set.spec.as_ref().and_then(|set| set.template.spec.as_ref()) else {
             continue;
         };
-        let image = of(pod);
+        let image = from_pod_spec(pod);
         if image == Some(&cluster.image) {
             let architecture = pod.node_selector.as_ref().and_then(|nodes| nodes.get(ARCHITECTURE));
             pool.own_architecture =

@@ -62,7 +62,7 @@ fn expand_topic(
 mod tests {
     use super::super::roll::tests::healthy;
     use super::*;
-    use crate::cluster::fixtures::{cluster, three};
+    use crate::cluster::fixtures::{cluster, three_node_cluster};
 
     /// A cluster whose internal topics have one partition each, with these replicas.
     fn with_internal(replicas: &[i32], isr: &[i32]) -> KafkaState {
@@ -98,10 +98,13 @@ mod tests {
     fn internal_topics_get_as_many_replicas_as_new_ones() {
         let live = with_internal(&[0], &[0]);
         let all = |factor: usize| TOPICS.map(|(topic, _)| (topic.to_owned(), factor));
-        assert_eq!(replicas(&three(), &live), all(3));
-        assert_eq!(expansions(&three(), Some(&live))["__transaction_state"][&0], [0, 1, 2]);
+        assert_eq!(replicas(&three_node_cluster(), &live), all(3));
+        assert_eq!(
+            expansions(&three_node_cluster(), Some(&live))["__transaction_state"][&0],
+            [0, 1, 2]
+        );
         assert!(replicas(&cluster(|_| {}), &live).is_empty());
-        assert!(replicas(&three(), &with_internal(&[0, 1, 2], &[0, 1, 2])).is_empty());
+        assert!(replicas(&three_node_cluster(), &with_internal(&[0, 1, 2], &[0, 1, 2])).is_empty());
         assert_eq!(replicas(&with_factors(&[(OFFSETS_REPLICAS, 2)]), &live), all(2));
         let own = with_factors(&[(OFFSETS_REPLICAS, 1), (TRANSACTIONS_REPLICAS, 3)]);
         assert_eq!(replicas(&own, &live), [("__transaction_state".to_owned(), 3)]);
@@ -109,13 +112,13 @@ mod tests {
 
     #[test]
     fn adds_no_replicas_while_cluster_is_unhealthy() {
-        assert!(replicas(&three(), &with_internal(&[0, 1], &[0])).is_empty());
+        assert!(replicas(&three_node_cluster(), &with_internal(&[0, 1], &[0])).is_empty());
         let mut live = with_internal(&[0], &[0]);
         live.brokers.get_mut(&2).unwrap().fenced = true;
-        assert!(replicas(&three(), &live).is_empty());
+        assert!(replicas(&three_node_cluster(), &live).is_empty());
         live = with_internal(&[0], &[0]);
         live.quorum.leader = None;
-        assert!(replicas(&three(), &live).is_empty());
-        assert!(expansions(&three(), None).is_empty());
+        assert!(replicas(&three_node_cluster(), &live).is_empty());
+        assert!(expansions(&three_node_cluster(), None).is_empty());
     }
 }

@@ -5,7 +5,7 @@ use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt;
 
 use super::drain::partitions_left;
-use super::objects::{current_revision, restart_reason, runs};
+use super::objects::{current_revision, restart_reason, runs_revision};
 use super::roll::{Node, NodePod};
 use crate::cluster::resources::RESTART;
 use crate::cluster::resources::pod::BROKER_CONTAINER;
@@ -22,7 +22,7 @@ pub(crate) fn nodes(cluster: &Cluster, observed: &Observed) -> Vec<Node> {
         let set = observed.stateful_sets.get(&pool.full_name);
         let pod = observed.pods.get(&pool.pod(id)).map(|pod| {
             let revision = set.and_then(current_revision);
-            let outdated = set.zip(revision).filter(|(_, revision)| !runs(pod, revision));
+            let outdated = set.zip(revision).filter(|(_, revision)| !runs_revision(pod, revision));
             NodePod {
                 name: pod.name_any(),
                 uid: pod.uid().unwrap_or_default(),
@@ -75,7 +75,8 @@ pub(crate) fn statuses(
 
 fn state(node: &Node, pod: Option<&Pod>, live: Option<&KafkaState>) -> NodeState {
     let lacks = |live: &KafkaState| {
-        live.under_replicated().any(|partition| partition.missing().any(|id| id == node.id))
+        live.under_replicated()
+            .any(|partition| partition.out_of_sync_replicas().any(|id| id == node.id))
     };
     match node.pod.as_ref().map(|pod| pod.phase) {
         None => NodeState::Missing,
@@ -99,11 +100,11 @@ pub(crate) fn is_fenced(node: &Node, pod: Option<&Pod>, live: Option<&KafkaState
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cluster::fixtures::{running, three};
+    use crate::cluster::fixtures::{running, three_node_cluster};
 
     #[test]
     fn restart_annotation_marks_node_outdated() {
-        let cluster = three();
+        let cluster = three_node_cluster();
         let mut observed = running(&cluster);
         let mut restarts = |value: &str| {
             let pod = observed.pods.get_mut("events-brokers-1").unwrap();

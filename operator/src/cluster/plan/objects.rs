@@ -112,7 +112,7 @@ fn delete_external_objects(
 pub(crate) fn blocking_leftover<'a>(pool: &Pool, observed: &'a Observed) -> Option<&'a str> {
     let lacks_pod = |id: &i32| !observed.pods.contains_key(&pool.pod(*id));
     let names = pool.node_ids().filter(lacks_pod).flat_map(|id| [pool.pod(id), pool.claim(id)]);
-    names.into_iter().find_map(|name| observed.leaving.get(&name)).map(String::as_str)
+    names.into_iter().find_map(|name| observed.terminating.get(&name)).map(String::as_str)
 }
 
 fn keep_restarted(pool: &Pool, observed: &Observed) -> Option<KubeAction> {
@@ -160,7 +160,7 @@ pub(crate) fn current_revision(set: &StatefulSet) -> Option<&str> {
 
 /// Whether a pod is at this StatefulSet revision.
 #[must_use]
-pub(crate) fn runs(pod: &Pod, revision: &str) -> bool {
+pub(crate) fn runs_revision(pod: &Pod, revision: &str) -> bool {
     pod.labels().get("controller-revision-hash").is_some_and(|running| running == revision)
 }
 
@@ -173,8 +173,8 @@ pub(crate) fn restart_reason(cluster: &Cluster, set: &StatefulSet, pod: &Pod) ->
         annotations.get(name)
     };
     let differs = |name: &str| desired(name) != pod.annotations().get(name);
-    let desired_image = template.and_then(|template| image::of(template.spec.as_ref()?));
-    let runs = pod.spec.as_ref().and_then(image::of);
+    let desired_image = template.and_then(|template| image::from_pod_spec(template.spec.as_ref()?));
+    let runs = pod.spec.as_ref().and_then(image::from_pod_spec);
     let was_default = runs.is_some_and(|image| image::defaults(set).contains(image));
     // The user's part of the spec is unchanged, so the operator caused the difference.
     let upgraded = !differs(SETTINGS_FINGERPRINT);
@@ -200,7 +200,7 @@ pub(crate) fn restart_reason(cluster: &Cluster, set: &StatefulSet, pod: &Pod) ->
 /// Whether an object must be applied, because it has drifted or the desired fields have changed.
 fn differs(rendered: &Rendered, live: &Value, observed: &Observed) -> bool {
     !is_last_applied(rendered, live)
-        || has_drifted(rendered, live) && !observed.is_settled(rendered)
+        || has_drifted(rendered, live) && !observed.is_converged(rendered)
 }
 
 /// Whether the object has drifted since the last apply, through a manual edit or mutating
@@ -219,26 +219,27 @@ fn is_last_applied(rendered: &Rendered, live: &Value) -> bool {
 /// within the items of lists.
 fn is_superset(live: &Value, desired: &Value) -> bool {
     match (live, desired) {
-        (Value::Null, desired) => empty(desired),
+        (Value::Null, desired) => is_omitted_value(desired),
         (Value::Object(live), Value::Object(desired)) => desired.iter().all(|(name, desired)| {
-            live.get(name).map_or_else(|| empty(desired), |live| is_superset(live, desired))
+            live.get(name)
+                .map_or_else(|| is_omitted_value(desired), |live| is_superset(live, desired))
         }),
         (Value::Array(live), Value::Array(desired)) => {
             live.len() == desired.len() && live.iter().zip(desired).all(|(l, w)| is_superset(l, w))
         }
         (Value::String(live), Value::String(desired)) => {
-            live == desired || quantity::same(live, desired)
+            live == desired || quantity::is_equal(live, desired)
         }
         _ => live == desired,
     }
 }
 
 /// Whether the API server omits this value.
-fn empty(desired: &Value) -> bool {
+fn is_omitted_value(desired: &Value) -> bool {
     match desired {
         Value::Null => true,
         Value::String(text) => text.is_empty(),
-        Value::Object(fields) => fields.values().all(empty),
+        Value::Object(fields) => fields.values().all(is_omitted_value),
         Value::Array(items) => items.is_empty(),
         _ => false,
     }
@@ -254,7 +255,7 @@ fn claim_templates_differ(set: &StatefulSet, desired: &Rendered) -> bool {
     };
     let templates = desired.ok().as_ref().and_then(template).zip(template(set));
     templates.is_some_and(|((desired, size), (live, live_size))| {
-        desired != live || !quantity::same(&size.0, &live_size.0)
+        desired != live || !quantity::is_equal(&size.0, &live_size.0)
     })
 }
 

@@ -78,14 +78,14 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::cluster::fixtures::{cluster, running, three};
+    use crate::cluster::fixtures::{cluster, running, three_node_cluster};
     use crate::cluster::resources::{LEAVING, QUORUM_FORMED, VOTES_IN};
     use crate::cluster::state::volumes::tests::disks;
 
     #[test]
     fn rejects_pool_whose_ids_do_not_match_its_pvcs() {
         let with_first_id = |first: i32, marks: &[&[&str]]| {
-            let mut cluster = three();
+            let mut cluster = three_node_cluster();
             let claims = disks(&cluster.pools[0], marks);
             cluster.pools[0].first_node_id = first;
             exclude_conflicting(&mut cluster, &Observed { claims, ..Observed::default() })
@@ -97,7 +97,7 @@ mod tests {
         assert!(lower.to_string().contains("with firstNodeId: 0"), "{lower}");
         assert_eq!(with_first_id(3, &[removed; 3]), Ok(None), "the nodes had been removed");
         // IDs start at 0, but the PVCs belong to nodes 100 to 102.
-        let mut cluster = three();
+        let mut cluster = three_node_cluster();
         cluster.pools[0].first_node_id = 100;
         let old =
             (100..103).map(|id| (cluster.pools[0].claim(id), PersistentVolumeClaim::default()));

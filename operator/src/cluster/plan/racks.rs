@@ -18,7 +18,7 @@ const LATE: &str = "it started before its rack was known";
 
 /// Returns the actions that annotate waiting pods with their racks.
 #[must_use]
-pub(crate) fn missing(cluster: &Cluster, observed: &Observed) -> Vec<KubeAction> {
+pub(crate) fn rack_actions(cluster: &Cluster, observed: &Observed) -> Vec<KubeAction> {
     let waiting = cluster.nodes().filter(|(_, pool)| pool.broker && pool.rack.is_none());
     let rack = |pod: &k8s_openapi::api::core::v1::Pod| {
         if pod.annotations().contains_key(RACK) || pod.metadata.deletion_timestamp.is_some() {
@@ -39,7 +39,7 @@ pub(crate) fn missing(cluster: &Cluster, observed: &Observed) -> Vec<KubeAction>
 
 /// Returns a message listing the brokers without a rack if `spec.rack` is set.
 #[must_use]
-pub(crate) fn absent(cluster: &Cluster, observed: &Observed) -> Option<String> {
+pub(crate) fn missing_label_message(cluster: &Cluster, observed: &Observed) -> Option<String> {
     let has_no_rack = |pod: &str| {
         let rack = observed.pods.get(pod).and_then(|pod| pod.annotations().get(RACK));
         rack.is_some_and(|rack| rack.is_empty() || rack == NO_RACK)
@@ -91,7 +91,7 @@ mod tests {
     use super::super::nodes::nodes;
     use super::super::roll::tests::healthy;
     use super::*;
-    use crate::cluster::fixtures::{cluster, running, three};
+    use crate::cluster::fixtures::{cluster, running, three_node_cluster};
 
     /// Returns the brokers marked for restart after all registered without a rack.
     fn restarted(cluster: &Cluster, written: &str, edit: impl FnOnce(&mut KafkaState)) -> Vec<i32> {
@@ -116,7 +116,7 @@ mod tests {
             live.brokers.get_mut(&0).unwrap().rack = Some("zone-a".to_owned());
             live.brokers.get_mut(&1).unwrap().fenced = true;
         };
-        assert_eq!(restarted(&three(), "zone-a", edit), [2]);
+        assert_eq!(restarted(&three_node_cluster(), "zone-a", edit), [2]);
     }
 
     #[test]
@@ -132,7 +132,7 @@ mod tests {
             pods.for_each(|pod| {
                 pod.annotations_mut().insert(RACK.to_owned(), written.to_owned());
             });
-            absent(&cluster, &observed)
+            missing_label_message(&cluster, &observed)
         };
         let message = reported(Some("example.com/rakc"), NO_RACK).unwrap();
         assert!(message.starts_with("brokers 0, 1 have no rack"), "{message}");
@@ -143,7 +143,7 @@ mod tests {
 
     #[test]
     fn does_not_restart_if_rack_would_not_change() {
-        assert!(restarted(&three(), NO_RACK, |_| {}).is_empty());
+        assert!(restarted(&three_node_cluster(), NO_RACK, |_| {}).is_empty());
         assert!(restarted(&cluster(|_| {}), "zone-a", |_| {}).is_empty());
         let fixed = cluster(|raw| {
             raw.spec.node_pools[0].replicas = 3;

@@ -61,22 +61,27 @@ pub(crate) enum Expansion {
 /// Returns the first incomplete expansion, preferring failed ones.
 #[must_use]
 pub(crate) fn expansion(cluster: &Cluster, observed: &Observed) -> Option<Expansion> {
-    let of_pool =
-        |pool| claims(pool, observed).filter_map(move |claim| grows(pool, claim, observed));
+    let of_pool = |pool| {
+        claims(pool, observed).filter_map(move |claim| claim_expansion(pool, claim, observed))
+    };
     let mut growing: Vec<Expansion> = cluster.pools.iter().flat_map(of_pool).collect();
     growing.sort_by_key(|growth| matches!(growth, Expansion::Pending(_)));
     growing.into_iter().next()
 }
 
-fn grows(pool: &Pool, claim: &PersistentVolumeClaim, observed: &Observed) -> Option<Expansion> {
+fn claim_expansion(
+    pool: &Pool,
+    claim: &PersistentVolumeClaim,
+    observed: &Observed,
+) -> Option<Expansion> {
     let (current, request) = capacity(claim).zip(requested(claim))?;
     if !less(current, request) {
         return None;
     }
     let name = claim.name_any();
     let why = resize_message(claim).map(|why| format!(": {why}")).unwrap_or_default();
-    let timed_out =
-        since(claim).is_some_and(|since| observed.at.duration_since(since) > EXPANSION_TIMEOUT);
+    let timed_out = last_resize_time(claim)
+        .is_some_and(|since| observed.at.duration_since(since) > EXPANSION_TIMEOUT);
     if !timed_out && !is_infeasible(claim) {
         return Some(Expansion::Pending(format!("waiting for PVC {name} to expand{why}")));
     }
@@ -144,7 +149,7 @@ fn capacity(claim: &PersistentVolumeClaim) -> Option<&Quantity> {
 }
 
 /// Returns when the PVC's requested size last changed.
-fn since(claim: &PersistentVolumeClaim) -> Option<Timestamp> {
+fn last_resize_time(claim: &PersistentVolumeClaim) -> Option<Timestamp> {
     let size = "/f:spec/f:resources/f:requests/f:storage";
     let fields = claim.metadata.managed_fields.iter().flatten();
     let sizes = fields.filter(|entry| {

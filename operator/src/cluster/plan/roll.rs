@@ -207,7 +207,7 @@ fn unready(nodes: &[Node]) -> Option<Result<String, String>> {
 /// Completes an update after the last restart: waits for full ISRs, then restores the preferred
 /// leaders.
 fn finish(nodes: &[Node], live: &KafkaState) -> Result<RollAction, Blocker> {
-    if let Some(wait) = behind(nodes, live, None) {
+    if let Some(wait) = describe_lagging_node(nodes, live, None) {
         return Err(Blocker::Transient(wait));
     }
     let moved = live.not_led_by_preferred();
@@ -239,7 +239,7 @@ fn blocked(node: &Node, nodes: &[Node], live: &KafkaState) -> Option<Blocker> {
     if live.quorum.leader.is_none() {
         return Some(Blocker::Unsafe("no controller is active".to_owned()));
     }
-    if let Some(wait) = behind(nodes, live, Some(node.id)) {
+    if let Some(wait) = describe_lagging_node(nodes, live, Some(node.id)) {
         return Some(Blocker::Transient(wait));
     }
     let voters = &live.quorum.voters;
@@ -265,7 +265,7 @@ fn blocked(node: &Node, nodes: &[Node], live: &KafkaState) -> Option<Blocker> {
 }
 
 /// Describes a lagging node, ignoring the excepted one.
-fn behind(nodes: &[Node], live: &KafkaState, except: Option<i32>) -> Option<String> {
+fn describe_lagging_node(nodes: &[Node], live: &KafkaState, except: Option<i32>) -> Option<String> {
     let others = || nodes.iter().filter(|node| Some(node.id) != except);
     let fenced = others()
         .find(|node| node.broker && live.brokers.get(&node.id).is_none_or(|broker| broker.fenced));
@@ -281,7 +281,8 @@ fn behind(nodes: &[Node], live: &KafkaState, except: Option<i32>) -> Option<Stri
 /// Whether a node is fenced or lags in metadata or replication.
 fn is_lagging(node: &Node, live: &KafkaState) -> bool {
     let fenced = || live.brokers.get(&node.id).is_none_or(|broker| broker.fenced);
-    let is_out_of_sync = |partition: &Partition| partition.missing().any(|id| id == node.id);
+    let is_out_of_sync =
+        |partition: &Partition| partition.out_of_sync_replicas().any(|id| id == node.id);
     !live.quorum.is_current(node.id)
         || node.broker && (fenced() || live.under_replicated().any(is_out_of_sync))
 }
@@ -291,7 +292,8 @@ fn catching_up(live: &KafkaState, except: Option<i32>) -> Option<String> {
     let mut brokers = BTreeSet::new();
     let mut partitions = 0;
     for partition in live.under_replicated() {
-        let missing: Vec<i32> = partition.missing().filter(|id| Some(*id) != except).collect();
+        let missing: Vec<i32> =
+            partition.out_of_sync_replicas().filter(|id| Some(*id) != except).collect();
         partitions += usize::from(!missing.is_empty());
         brokers.extend(missing);
     }

@@ -31,7 +31,7 @@ pub(crate) fn wait_for_ids(cluster: &mut Cluster, observed: &Observed) -> Option
     let mut reasons = Vec::new();
     let all = cluster.pools.clone();
     cluster.pools.retain(|new| {
-        let Some((id, pool)) = taken(new, &all, observed) else { return true };
+        let Some((id, pool)) = find_node_id_conflict(new, &all, observed) else { return true };
         reasons.push(format!(
             "pool {} is waiting for node ID {id}, which pool {} still uses",
             new.name, pool.name
@@ -43,7 +43,11 @@ pub(crate) fn wait_for_ids(cluster: &mut Cluster, observed: &Observed) -> Option
 }
 
 /// Returns the first node ID of a new pool that an existing or earlier pool uses.
-fn taken<'a>(new: &Pool, pools: &'a [Pool], observed: &Observed) -> Option<(i32, &'a Pool)> {
+fn find_node_id_conflict<'a>(
+    new: &Pool,
+    pools: &'a [Pool],
+    observed: &Observed,
+) -> Option<(i32, &'a Pool)> {
     if observed.has_nodes(new) {
         return None;
     }
@@ -78,7 +82,7 @@ pub(crate) fn hold(
         let leaving: BTreeSet<i32> = surplus.clone().collect();
         let reason = match live {
             None => Some("their replicas are unknown. Wait until the brokers respond".to_owned()),
-            Some(live) => held(&leaving, live),
+            Some(live) => describe_remaining_replicas(&leaving, live),
         };
         if let Some(reason) = reason {
             let ids: Vec<String> = leaving.iter().map(i32::to_string).collect();
@@ -116,7 +120,9 @@ pub(crate) fn to_unregister(
     let removed = |live: &KafkaState| {
         let fenced = live.brokers.iter().filter(|(_, broker)| broker.fenced).map(|(id, _)| *id);
         let removed = fenced.filter(|id| {
-            !desired.contains(id) && !has_pod(*id) && held(&BTreeSet::from([*id]), live).is_none()
+            !desired.contains(id)
+                && !has_pod(*id)
+                && describe_remaining_replicas(&BTreeSet::from([*id]), live).is_none()
         });
         removed.collect()
     };
@@ -124,7 +130,7 @@ pub(crate) fn to_unregister(
 }
 
 /// Describes the replicas on these brokers, if any.
-fn held(brokers: &BTreeSet<i32>, live: &KafkaState) -> Option<String> {
+fn describe_remaining_replicas(brokers: &BTreeSet<i32>, live: &KafkaState) -> Option<String> {
     let partitions: Vec<_> = live
         .partitions
         .iter()

@@ -35,7 +35,7 @@ pub(crate) struct MigrationState {
 
 impl MigrationState {
     /// Plaintext only, with no certificates.
-    pub(crate) const OPEN: Self = Self { stage: TlsStage::Plaintext, uses_tls: false };
+    pub(crate) const PLAINTEXT: Self = Self { stage: TlsStage::Plaintext, uses_tls: false };
 }
 
 /// Returns the state of the migration.
@@ -90,10 +90,12 @@ fn may_have_tls(cluster: &Cluster, observed: &Observed, live: Option<&KafkaState
         // Nodes that connect with TLS could not reach a plaintext-only node.
         stage > TlsStage::AcceptsTls || stage == TlsStage::AcceptsTls && runs_image(image)
     };
-    if seen(observed).any(has_started) {
+    if observed_stages(observed).any(has_started) {
         return true;
     }
-    if seen(observed).next().is_some() && seen(observed).all(|(image, _)| runs_image(image)) {
+    if observed_stages(observed).next().is_some()
+        && observed_stages(observed).all(|(image, _)| runs_image(image))
+    {
         return live.is_some_and(|live| !live.lacks_tls);
     }
     image::tag_supports_tls(&cluster.image)
@@ -119,7 +121,8 @@ pub(crate) fn exclude_conflicting(
     observed: &Observed,
     live: Option<&KafkaState>,
 ) -> Result<Option<Conflict>, Conflict> {
-    let runs_image = |pod: &Pod| pod.spec.as_ref().and_then(image::of) == Some(&cluster.image);
+    let runs_image =
+        |pod: &Pod| pod.spec.as_ref().and_then(image::from_pod_spec) == Some(&cluster.image);
     let keeps_image = cluster.image_given && observed.pods.values().all(runs_image);
     let lacks_tls = live.is_some_and(|live| live.lacks_tls);
     if cluster.stage == TlsStage::Plaintext || !keeps_image || !lacks_tls {
@@ -172,21 +175,21 @@ fn stages(observed: &Observed) -> impl Iterator<Item = TlsStage> {
 }
 
 /// The images and stages of all pods and templates.
-fn seen(observed: &Observed) -> impl Iterator<Item = (Option<&String>, TlsStage)> {
+fn observed_stages(observed: &Observed) -> impl Iterator<Item = (Option<&String>, TlsStage)> {
     pod_stages(observed).chain(template_stages(observed))
 }
 
 fn pod_stages(observed: &Observed) -> impl Iterator<Item = (Option<&String>, TlsStage)> {
     observed.pods.values().filter_map(|pod| {
         let config = pod.annotations().get(CONFIG)?;
-        Some((pod.spec.as_ref().and_then(image::of), stage_of(config)))
+        Some((pod.spec.as_ref().and_then(image::from_pod_spec), stage_of(config)))
     })
 }
 
 fn template_stages(observed: &Observed) -> impl Iterator<Item = (Option<&String>, TlsStage)> {
     observed.stateful_sets.values().filter_map(|set| {
         let template = &set.spec.as_ref()?.template;
-        Some((template.spec.as_ref().and_then(image::of), stage_of(config_of(set)?)))
+        Some((template.spec.as_ref().and_then(image::from_pod_spec), stage_of(config_of(set)?)))
     })
 }
 
@@ -215,7 +218,7 @@ pub(crate) mod tests {
 
     use super::super::roll::tests::healthy;
     use super::*;
-    use crate::cluster::fixtures::{cluster, running, three};
+    use crate::cluster::fixtures::{cluster, running, three_node_cluster};
 
     #[test]
     fn only_adjacent_stages_run_together() {
@@ -303,7 +306,7 @@ pub(crate) mod tests {
             raw.spec.listeners[0].tls = Some(true);
             raw.spec.node_pools[0].replicas = 3;
         });
-        let mut observed = running(&three());
+        let mut observed = running(&three_node_cluster());
         for expected in
             [TlsStage::AcceptsTls, TlsStage::PrefersTls, TlsStage::TlsOnly, TlsStage::TlsOnly]
         {
@@ -329,23 +332,23 @@ pub(crate) mod tests {
             (TlsStage::AcceptsTls, TlsStage::PrefersTls),
             (TlsStage::PrefersTls, TlsStage::TlsOnly),
         ] {
-            let mut observed = rolled(&Cluster { stage: now, ..three() });
-            assert_eq!(stage(&three(), &observed, None), after);
+            let mut observed = rolled(&Cluster { stage: now, ..three_node_cluster() });
+            assert_eq!(stage(&three_node_cluster(), &observed, None), after);
             observed.pods.values_mut().next_back().unwrap().status = None;
-            assert_eq!(stage(&three(), &observed, None), now);
+            assert_eq!(stage(&three_node_cluster(), &observed, None), now);
         }
     }
 
     #[test]
     fn older_operator_template_does_not_revert_to_plaintext() {
-        let mut observed = rolled(&Cluster { stage: TlsStage::TlsOnly, ..three() });
-        observed.stateful_sets = running(&three()).stateful_sets;
-        assert_eq!(stage(&three(), &observed, None), TlsStage::TlsOnly);
+        let mut observed = rolled(&Cluster { stage: TlsStage::TlsOnly, ..three_node_cluster() });
+        observed.stateful_sets = running(&three_node_cluster()).stateful_sets;
+        assert_eq!(stage(&three_node_cluster(), &observed, None), TlsStage::TlsOnly);
     }
 
     #[test]
     fn migrates_once_image_is_known_to_support_tls() {
-        let of = |image: &str| Cluster { image: image.to_owned(), ..three() };
+        let of = |image: &str| Cluster { image: image.to_owned(), ..three_node_cluster() };
         let (ours, other) = (of(crate::BROKER_IMAGE), of("example.com:5000/broker:mine"));
         let new = |cluster: &Cluster| stage(cluster, &Observed::default(), None);
         assert_eq!((new(&ours), new(&other)), (TlsStage::TlsOnly, TlsStage::Plaintext));
@@ -386,8 +389,8 @@ pub(crate) mod tests {
             raw.spec.node_pools[0].replicas = 3;
             raw.annotations_mut().insert(PLAINTEXT_NODES.to_owned(), "true".to_owned());
         };
-        let tls_only = running(&Cluster { stage: TlsStage::TlsOnly, ..three() });
-        assert_eq!(stage(&three(), &tls_only, None), TlsStage::TlsOnly);
+        let tls_only = running(&Cluster { stage: TlsStage::TlsOnly, ..three_node_cluster() });
+        assert_eq!(stage(&three_node_cluster(), &tls_only, None), TlsStage::TlsOnly);
         assert_eq!(stage(&cluster(downgrade), &tls_only, None), TlsStage::PrefersTls);
         let secure = cluster(|raw| {
             downgrade(raw);

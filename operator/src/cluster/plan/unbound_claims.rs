@@ -42,7 +42,7 @@ pub(crate) fn disks(pool: &Pool, observed: &Observed) -> i32 {
 /// Returns a StatefulSet's PVCs that are or may be bound. A scheduled pod implies a bound PVC.
 fn bound_claims(set: &str, observed: &Observed) -> BTreeSet<String> {
     let claims = observed.claims.iter().filter(|(_, claim)| !never_bound(claim));
-    let claims = claims.map(|(name, _)| name.clone()).chain(observed.leaving.iter().cloned());
+    let claims = claims.map(|(name, _)| name.clone()).chain(observed.terminating.iter().cloned());
     let is_scheduled = |pod: &Pod| pod.spec.as_ref().is_some_and(|spec| spec.node_name.is_some());
     let pods = observed.pods.iter().filter(|(_, pod)| is_scheduled(pod));
     let names = claims.chain(pods.map(|(name, _)| format!("data-{name}")));
@@ -63,7 +63,7 @@ pub(crate) fn delete_mismatched(
         let class = claim.spec.as_ref().and_then(|spec| spec.storage_class_name.as_ref());
         let other_class = pool.class.is_some() && class != pool.class.as_ref();
         let other_size = requested(claim)
-            .is_some_and(|request| !quantity::same(&request.0, &pool.volume_size.0));
+            .is_some_and(|request| !quantity::is_equal(&request.0, &pool.volume_size.0));
         let is_newer = created(&claim.metadata) > created(&set.metadata);
         never_bound(claim) && !is_newer && (other_class || other_size)
     };

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use warp::Filter;
 use warp::http::{Method, StatusCode};
 
-use super::super::fixtures::{ID, cluster, resource, running, three};
+use super::super::fixtures::{ID, cluster, resource, running, three_node_cluster};
 use super::super::status::{StatusInputs, health};
 use super::super::{AdminClients, Certificates, Defaults, Failures, ObservedCache};
 use super::*;
@@ -30,7 +30,7 @@ use crate::pki::{CaSet, Identity};
 fn requeues_soon_while_reconciling() {
     let starts = Health::reconciling("Starting", "broker 0 is starting");
     assert_eq!(requeue_interval(&cluster(|_| {}), &starts), REQUEUE_WAITING);
-    assert_eq!(requeue_interval(&three(), &starts), REQUEUE_WAITING);
+    assert_eq!(requeue_interval(&three_node_cluster(), &starts), REQUEUE_WAITING);
 }
 
 #[test]
@@ -319,7 +319,7 @@ async fn writes_certificates_before_pods_and_keys_only_to_secrets() {
         status.certificate_expires = Some("2026-11-21T00:00:00Z".to_owned());
     });
     reconcile(raw, Arc::clone(&context)).await.unwrap();
-    assert!(context.admins.reach().trust(&key_of(&resource())).is_some());
+    assert!(context.admins.connections().trust(&key_of(&resource())).is_some());
     let requests = requests.lock().unwrap();
     let patches: Vec<_> = requests.iter().filter(|(method, ..)| method == Method::PATCH).collect();
     let first = |kind: &str| patches.iter().position(|(_, _, body)| body["kind"] == kind);
@@ -368,7 +368,7 @@ async fn foreign_stateful_set_does_not_revert_tls() {
     let name = "statefulsets/events-more";
     let mut theirs = objects(&cluster(more)).remove(name).unwrap();
     theirs["metadata"]["ownerReferences"][0]["uid"] = json!("another");
-    let mut objects = objects(&Cluster { stage: TlsStage::TlsOnly, ..three() });
+    let mut objects = objects(&Cluster { stage: TlsStage::TlsOnly, ..three_node_cluster() });
     objects.insert(name.to_owned(), theirs);
     let (context, requests) = serve_objects(objects, written).await;
     reconcile(with_cluster_id(more), context).await.unwrap();
@@ -392,7 +392,10 @@ async fn nodes_stay_on_plaintext_without_certificates() {
         status.contains("Secret events-tls exists and is not managed by the operator"),
         "{status}"
     );
-    assert!(context.admins.reach().trust(&key_of(&resource())).is_some(), "topics still reconcile");
+    assert!(
+        context.admins.connections().trust(&key_of(&resource())).is_some(),
+        "topics still reconcile"
+    );
 }
 
 #[tokio::test]

@@ -2,7 +2,7 @@
 //! code, not the expected value.
 
 use super::pod::{SETTINGS_FINGERPRINT, template};
-use crate::cluster::fixtures::{cluster, separate, three};
+use crate::cluster::fixtures::{cluster, dedicated_controller_cluster, three_node_cluster};
 use crate::cluster::spec::{Cluster, TlsStage};
 
 /// Sets every field that is hashed.
@@ -48,7 +48,8 @@ fn fingerprint(cluster: &Cluster) -> String {
 
 #[test]
 fn fingerprints_of_plain_clusters_are_stable() {
-    let actual = [cluster(|_| {}), three(), separate()].map(|cluster| fingerprint(&cluster));
+    let actual = [cluster(|_| {}), three_node_cluster(), dedicated_controller_cluster()]
+        .map(|cluster| fingerprint(&cluster));
     assert_eq!(actual, ["76c613a9ef74ed1e", "9a4225644fe33a4e", "9a4225644fe33a4e"]);
 }
 

@@ -85,7 +85,7 @@ fn settings_fingerprint(cluster: &Cluster, pool: &Pool) -> String {
     let spreads = template.topology_spread_constraints.is_empty()
         || !template.affinity.as_ref().is_some_and(has_anti_affinity);
     let topology_key = (has_dynamic_rack(pool) || spreads).then_some(cluster.topology_key.as_str());
-    pod_fingerprint::of(cluster, pool, topology_key)
+    pod_fingerprint::compute(cluster, pool, topology_key)
 }
 
 fn spec(cluster: &Cluster, pool: &Pool) -> PodSpec {

@@ -14,7 +14,7 @@ use crate::fingerprint;
 
 /// Hashes the settings that affect the pods, except for the image, which is compared directly.
 /// `topology_key` is `None` if the pods do not use it.
-pub(super) fn of(cluster: &Cluster, pool: &Pool, topology_key: Option<&str>) -> String {
+pub(super) fn compute(cluster: &Cluster, pool: &Pool, topology_key: Option<&str>) -> String {
     let listeners: Vec<Value> = cluster.listeners.iter().map(listener).collect();
     let cluster_settings = (
         cluster.image_pull_policy,
@@ -37,7 +37,7 @@ pub(super) fn of(cluster: &Cluster, pool: &Pool, topology_key: Option<&str>) -> 
             TlsStage::TlsOnly => "Closed",
         });
     }
-    fingerprint::of(&text)
+    fingerprint::compute(&text)
 }
 
 /// Routing, network policies and the names of Secrets do not affect the pods.

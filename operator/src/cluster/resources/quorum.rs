@@ -58,7 +58,7 @@ fn hash(text: &str) -> u64 {
 mod tests {
     use std::collections::BTreeSet;
 
-    use super::super::super::fixtures::{ID, separate, three};
+    use super::super::super::fixtures::{ID, dedicated_controller_cluster, three_node_cluster};
     use super::*;
 
     #[test]
@@ -73,12 +73,12 @@ mod tests {
 
     #[test]
     fn initial_voters_are_exactly_the_controllers() {
-        let voters = initial_controllers(&separate());
+        let voters = initial_controllers(&dedicated_controller_cluster());
         let ids: Vec<&str> = voters.split(',').filter_map(|v| Some(v.split_once('@')?.0)).collect();
         assert_eq!(ids, ["0", "1", "2"]);
         let first = "0@events-control-0.events-brokers.kafka.svc:9090:";
         assert!(voters.starts_with(first), "{voters}");
-        let servers = bootstrap_servers(&three());
+        let servers = bootstrap_servers(&three_node_cluster());
         assert!(
             servers.starts_with("events-brokers-0.events-brokers.kafka.svc:9090,"),
             "{servers}"
@@ -87,7 +87,7 @@ mod tests {
 
     #[test]
     fn forms_quorum_once() {
-        let mut cluster = three();
+        let mut cluster = three_node_cluster();
         cluster.quorum_formed = true;
         assert_eq!(initial_controllers(&cluster), "");
     }

@@ -221,7 +221,7 @@ fn listener_config(listener: &str, config: &str) -> String {
 mod tests {
     use serde_json::json;
 
-    use super::super::super::fixtures::{cluster, separate};
+    use super::super::super::fixtures::{cluster, dedicated_controller_cluster};
     use super::super::properties::text;
     use super::*;
 
@@ -252,7 +252,9 @@ mod tests {
         for stage in
             [TlsStage::Plaintext, TlsStage::AcceptsTls, TlsStage::PrefersTls, TlsStage::TlsOnly]
         {
-            for cluster in [secured(stage, true), Cluster { stage, ..separate() }] {
+            for cluster in
+                [secured(stage, true), Cluster { stage, ..dedicated_controller_cluster() }]
+            {
                 for pool in &cluster.pools {
                     assert_eq!(stage_of(&text(&cluster, pool)), stage);
                 }
@@ -360,7 +362,7 @@ mod tests {
 
     #[test]
     fn omits_client_listener_configs_on_controllers() {
-        let mut cluster = Cluster { stage: TlsStage::TlsOnly, ..separate() };
+        let mut cluster = Cluster { stage: TlsStage::TlsOnly, ..dedicated_controller_cluster() };
         cluster.listeners = secured(TlsStage::TlsOnly, false).listeners;
         let text = text(&cluster, &cluster.pools[0]);
         assert!(

@@ -7,7 +7,7 @@ use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt;
 use serde_json::{Value, json};
 
-use super::super::fixtures::{cluster, separate, three};
+use super::super::fixtures::{cluster, dedicated_controller_cluster, three_node_cluster};
 use super::pod::waits_for_rack;
 use super::{RACK, build, names, properties};
 use crate::cluster::spec::Cluster;
@@ -29,7 +29,7 @@ fn sample_matches_snapshot() {
 
 #[test]
 fn every_built_object_is_observed() {
-    for cluster in [cluster(|_| {}), separate()] {
+    for cluster in [cluster(|_| {}), dedicated_controller_cluster()] {
         let objects = build(&cluster).into_iter().map(|object| (object.api, object.name));
         assert_eq!(objects.collect::<Vec<_>>(), names(&cluster));
     }
@@ -117,7 +117,7 @@ fn escapes_java_properties() {
 
 #[test]
 fn roles_determine_listeners() {
-    let cluster = separate();
+    let cluster = dedicated_controller_cluster();
     let (control, brokers) = (&cluster.pools[0], &cluster.pools[1]);
     let text = properties::text(&cluster, control);
     assert!(text.contains("\nlisteners=CONTROLLER://:9090\n"), "{text}");
@@ -148,7 +148,7 @@ fn roles_determine_listeners() {
 #[test]
 fn three_node_defaults_tolerate_one_broker_failure() {
     let has = |text: &str, line: &str| text.lines().any(|found| found == line);
-    let cluster = three();
+    let cluster = three_node_cluster();
     let text = properties::text(&cluster, &cluster.pools[0]);
     assert!(has(&text, "default.replication.factor=3"), "{text}");
     assert!(has(&text, "min.insync.replicas=2"), "{text}");
@@ -187,8 +187,14 @@ fn rack_spreading_spans_pools() {
     });
     assert!(counts(&pools, 0, 1) && counts(&pools, 1, 2) && counts(&pools, 2, 2));
     let (control, brokers) = (0, 1);
-    assert!(counts(&separate(), control, control) && counts(&separate(), brokers, brokers));
-    assert!(!counts(&separate(), control, brokers) && !counts(&separate(), brokers, control));
+    assert!(
+        counts(&dedicated_controller_cluster(), control, control)
+            && counts(&dedicated_controller_cluster(), brokers, brokers)
+    );
+    assert!(
+        !counts(&dedicated_controller_cluster(), control, brokers)
+            && !counts(&dedicated_controller_cluster(), brokers, control)
+    );
 }
 
 #[test]
@@ -206,7 +212,7 @@ fn supports_hostname_as_rack() {
 
 #[test]
 fn drains_stop_while_replicas_are_missing() {
-    let mut cluster = three();
+    let mut cluster = three_node_cluster();
     cluster.disruptions = 0;
     let rendered = build(&cluster);
     let budget = rendered.iter().find(|object| object.api.kind == "PodDisruptionBudget").unwrap();
@@ -226,8 +232,8 @@ fn waits_for_rack_unless_set_by_pool() {
         pod.annotations_mut().insert(RACK.to_owned(), "zone-a".to_owned());
         (waits, waits_for_rack(&pod))
     };
-    assert_eq!(waits(&build(&three())), (true, false));
-    let (args, volumes) = arguments(&build(&three()));
+    assert_eq!(waits(&build(&three_node_cluster())), (true, false));
+    let (args, volumes) = arguments(&build(&three_node_cluster()));
     assert!(args.contains("--rack-file=/etc/barnabas-place/rack"), "{args}");
     assert!(volumes.contains("metadata.annotations['kafka.barnabas.dev/rack']"), "{volumes}");
     assert!(volumes.contains("metadata.labels['topology.kubernetes.io/zone']"), "{volumes}");
@@ -241,7 +247,7 @@ fn waits_for_rack_unless_set_by_pool() {
 
 #[test]
 fn forming_the_quorum_changes_no_pod() {
-    let mut cluster = three();
+    let mut cluster = three_node_cluster();
     let before = build(&cluster);
     cluster.quorum_formed = true;
     let after = build(&cluster);
@@ -305,7 +311,7 @@ fn listener_admits_only_listed_peers() {
 
 #[test]
 fn denies_internal_ports_to_other_namespaces() {
-    let rendered = build(&three());
+    let rendered = build(&three_node_cluster());
     let policy = rendered.iter().find(|object| object.api.kind == "NetworkPolicy").unwrap();
     let rules = policy.value["spec"]["ingress"].as_array().unwrap().iter();
     let internal = rules.filter(|it| matches!(it["ports"][0]["port"].as_i64(), Some(9090 | 9091)));
@@ -317,7 +323,7 @@ fn denies_internal_ports_to_other_namespaces() {
 
 #[test]
 fn admits_operator_by_label_if_namespace_is_unknown() {
-    let mut cluster = three();
+    let mut cluster = three_node_cluster();
     cluster.operator_namespace = None;
     let rendered = build(&cluster);
     let policy = rendered.iter().find(|object| object.api.kind == "NetworkPolicy").unwrap();

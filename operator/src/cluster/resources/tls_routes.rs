@@ -40,7 +40,7 @@ pub(super) fn build(
             "rules": [{"backendRefs": [{"name": name, "port": listener.port}]}],
         },
     });
-    let applied = fingerprint::of(&value.to_string());
+    let applied = fingerprint::compute(&value.to_string());
     value["metadata"]["annotations"][APPLIED] = applied.into();
     Some(Rendered { api, name, value })
 }

@@ -33,7 +33,7 @@ pub(crate) fn own_architecture() -> &'static str {
 
 /// The image of the broker's container.
 #[must_use]
-pub(crate) fn of(pod: &PodSpec) -> Option<&String> {
+pub(crate) fn from_pod_spec(pod: &PodSpec) -> Option<&String> {
     let is_broker = |container: &&Container| container.name == CONTAINER;
     pod.containers.iter().find(is_broker)?.image.as_ref()
 }

@@ -33,13 +33,13 @@ pub(crate) struct Observed {
     /// PVCs by name.
     pub claims: BTreeMap<String, PersistentVolumeClaim>,
     /// Pods and PVCs being deleted, including those of an earlier cluster of the same name.
-    pub leaving: BTreeSet<String>,
+    pub terminating: BTreeSet<String>,
     /// Racks of the Kubernetes nodes whose pods await a rack, if readable.
     pub racks: BTreeMap<String, Option<String>>,
     /// Addresses of the brokers' Kubernetes nodes, if needed and readable.
     pub hosts: BTreeMap<String, String>,
     /// Objects that admission mutates on every apply, by kind and name. Reapplying has no effect.
-    pub settled: BTreeSet<(String, String)>,
+    pub converged: BTreeSet<(String, String)>,
     /// Pod creation errors by pod name.
     pub rejected_pods: BTreeMap<String, String>,
     /// Provisioning errors by PVC name.
@@ -84,8 +84,8 @@ impl Observed {
 
     /// Whether reapplying the object has no effect because admission mutates it.
     #[must_use]
-    pub(crate) fn is_settled(&self, rendered: &Rendered) -> bool {
-        self.settled.contains(&(rendered.api.kind.clone(), rendered.name.clone()))
+    pub(crate) fn is_converged(&self, rendered: &Rendered) -> bool {
+        self.converged.contains(&(rendered.api.kind.clone(), rendered.name.clone()))
     }
 
     /// Whether a broker and a controller are ready, so that the cluster can be queried.

@@ -48,7 +48,7 @@ pub(crate) mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::cluster::fixtures::{separate, three};
+    use crate::cluster::fixtures::{dedicated_controller_cluster, three_node_cluster};
 
     /// PVCs of a pool's nodes from ID 0, with the given annotations.
     pub(crate) fn disks(pool: &Pool, marks: &[&[&str]]) -> BTreeMap<String, PersistentVolumeClaim> {
@@ -62,7 +62,7 @@ pub(crate) mod tests {
 
     #[test]
     fn current_and_initial_voters_are_members() {
-        let pool = &separate().pools[0];
+        let pool = &dedicated_controller_cluster().pools[0];
         let last = |marks: &[&[&str]]| last_node(pool, &disks(pool, marks));
         let (votes, left): (&[&str], &[&str]) = (&[QUORUM_FORMED, VOTES_IN], &[QUORUM_FORMED]);
         assert_eq!(last(&[votes, votes, votes]), Some(2));
@@ -73,7 +73,7 @@ pub(crate) mod tests {
 
     #[test]
     fn brokers_not_marked_for_removal_are_members() {
-        let pool = &three().pools[0];
+        let pool = &three_node_cluster().pools[0];
         let formed: &[&str] = &[QUORUM_FORMED];
         let removed: &[&str] = &[QUORUM_FORMED, LEAVING];
         assert_eq!(last_node(pool, &disks(pool, &[formed, formed, removed])), Some(1));

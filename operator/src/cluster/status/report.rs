@@ -49,7 +49,7 @@ fn explain(health: Health, target: &DesiredState, inputs: &StatusInputs<'_>) -> 
         return Health::stalled("MetadataLost", why);
     }
     let absent = [
-        racks::absent(cluster, inputs.observed),
+        racks::missing_label_message(cluster, inputs.observed),
         addresses::pending_load_balancer(cluster, inputs.observed),
     ];
     for note in absent.into_iter().flatten().chain(drain::status_note(cluster)) {
@@ -65,7 +65,7 @@ fn add_blocked_changes(
     target: &DesiredState,
     cluster_state: &ClusterState,
 ) -> Health {
-    if let Some((reason, why)) = &target.held {
+    if let Some((reason, why)) = &target.blocked {
         let waits = [slice::from_ref(why), target.waits.as_slice()].concat();
         health = health.or_stalled(reason, waits.join("; "));
     } else if !target.waits.is_empty() {
@@ -86,7 +86,7 @@ mod tests {
     use barnabas_crds::cluster::{DRAIN, PLAINTEXT_NODES};
 
     use super::*;
-    use crate::cluster::fixtures::{running, spec, three};
+    use crate::cluster::fixtures::{running, spec, three_node_cluster};
     use crate::cluster::plan::desired::desired_state;
     use crate::cluster::plan::plan;
     use crate::cluster::plan::roll::tests::healthy;
@@ -96,7 +96,7 @@ mod tests {
     /// Returns the `Stalled` reason of three fully replicated brokers after a spec change.
     fn stalled(edit: impl FnOnce(&mut KafkaCluster)) -> Option<String> {
         let cluster_state = ClusterState {
-            observed: running(&three()),
+            observed: running(&three_node_cluster()),
             live: Some(healthy()),
             ..ClusterState::default()
         };
@@ -124,8 +124,11 @@ mod tests {
                 let annotation = annotation.map(|name| (name.to_owned(), "true".to_owned()));
                 raw.metadata.annotations = Some(annotation.into_iter().collect());
             });
-            let cluster_state =
-                ClusterState { observed: rolled(&three()), live, ..ClusterState::default() };
+            let cluster_state = ClusterState {
+                observed: rolled(&three_node_cluster()),
+                live,
+                ..ClusterState::default()
+            };
             let target = desired_state(&spec, &cluster_state).unwrap();
             report(&target, &cluster_state, &plan(&target, &cluster_state), None).1.message
         };

@@ -4,7 +4,7 @@ use barnabas_crds::cluster::NodeState;
 use jiff::{SignedDuration, Timestamp};
 use serde_json::json;
 
-use super::super::fixtures::{cluster, running, three};
+use super::super::fixtures::{cluster, running, three_node_cluster};
 use super::{StatusInputs, health, status};
 use crate::cluster::observe::events::rejected;
 use crate::cluster::plan::nodes::nodes;
@@ -180,7 +180,7 @@ fn waits_for_volume_expansion() {
 
 #[test]
 fn replicated_cluster_stays_ready_without_one_broker() {
-    let mut cluster = three();
+    let mut cluster = three_node_cluster();
     cluster.quorum_formed = true;
     let mut observed = running(&cluster);
     observed.pods.remove("events-brokers-1");
@@ -209,7 +209,7 @@ fn replicated_cluster_stays_ready_without_one_broker() {
 
 #[test]
 fn fenced_broker_is_not_ready() {
-    let mut cluster = three();
+    let mut cluster = three_node_cluster();
     cluster.quorum_formed = true;
     let mut observed = running(&cluster);
     let mut live = healthy();
@@ -240,7 +240,7 @@ fn fenced_broker_is_not_ready() {
 
 #[test]
 fn unavailable_partitions_make_cluster_unready() {
-    let mut cluster = three();
+    let mut cluster = three_node_cluster();
     cluster.quorum_formed = true;
     let observed = running(&cluster);
     let health_of =
@@ -276,7 +276,7 @@ fn unavailable_partitions_make_cluster_unready() {
 
 #[test]
 fn quorum_forms_with_ready_nodes_and_leader() {
-    let cluster = three();
+    let cluster = three_node_cluster();
     let mut observed = running(&cluster);
     let formed = |observed: &Observed, live: Option<&KafkaState>| {
         let nodes = nodes(&cluster, observed);
@@ -290,7 +290,7 @@ fn quorum_forms_with_ready_nodes_and_leader() {
 
 #[test]
 fn reports_stalled_roll_with_reason() {
-    let mut cluster = three();
+    let mut cluster = three_node_cluster();
     cluster.quorum_formed = true;
     let mut observed = running(&cluster);
     let mut pod = serde_json::to_value(&observed.pods["events-brokers-1"]).unwrap();
@@ -337,7 +337,7 @@ fn reports_rejected_pod() {
 fn reports_blocking_leftover() {
     let cluster = cluster(|_| {});
     let mut observed = Observed::default();
-    observed.leaving.insert("data-events-brokers-0".to_owned());
+    observed.terminating.insert("data-events-brokers-0".to_owned());
     let health = health_of(&cluster, &observed, None, &RollAction::Done);
     assert_eq!(health.reconciling, Some("Starting"));
     let message = "waiting for data-events-brokers-0 of an earlier cluster to be deleted";
@@ -346,7 +346,7 @@ fn reports_blocking_leftover() {
 
 #[test]
 fn roll_reports_problem_of_awaited_node() {
-    let mut cluster = three();
+    let mut cluster = three_node_cluster();
     cluster.quorum_formed = true;
     let mut observed = running(&cluster);
     let waits = RollAction::Wait("1 of 3 nodes updated, waiting for the pod of node 0".to_owned());
@@ -377,7 +377,7 @@ fn roll_reports_problem_of_awaited_node() {
 
 #[test]
 fn roll_reports_lost_kubernetes_node() {
-    let mut cluster = three();
+    let mut cluster = three_node_cluster();
     cluster.quorum_formed = true;
     let mut observed = running(&cluster);
     let terminating = json!({
@@ -399,7 +399,7 @@ fn roll_reports_lost_kubernetes_node() {
 
 #[test]
 fn reports_pvc_rejected_by_quota() {
-    let mut cluster = three();
+    let mut cluster = three_node_cluster();
     cluster.quorum_formed = true;
     let mut observed = running(&cluster);
     observed.pods.remove("events-brokers-2");
@@ -423,7 +423,7 @@ fn reports_pvc_rejected_by_quota() {
 
 #[test]
 fn roll_continues_despite_unschedulable_new_node() {
-    let mut cluster = three();
+    let mut cluster = three_node_cluster();
     cluster.quorum_formed = true;
     let mut observed = running(&cluster);
     let unschedulable = json!({"metadata": {}, "status": {"conditions": [{

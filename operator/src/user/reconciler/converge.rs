@@ -21,7 +21,7 @@ use super::super::secrets::{
 use super::super::step::{TRYING_AGAIN, UserChange, UserStep, applies_spec};
 use super::super::validate::User;
 use super::records::{has_finalizer, is_deleted};
-use super::report::{UserReport, taken};
+use super::report::{UserReport, conflict_health};
 use super::{UserReconciler, WRITES};
 use crate::condition::Health;
 use crate::failure::ReconcileError;
@@ -96,7 +96,7 @@ impl UserReconciler {
             || tenancy::never_admitted(user, self.had_access(&user.resource), admissions);
         unknown
             .or_else(never_admitted)
-            .or_else(|| user.owner.as_ref().map(|owner| taken(user, owner)))
+            .or_else(|| user.owner.as_ref().map(|owner| conflict_health(user, owner)))
     }
 
     /// Plans the steps and makes the Kubernetes writes that must precede changes in Kafka. Returns
@@ -306,7 +306,7 @@ impl UserReconciler {
                 entities.insert(Entity::User(user.name.clone()));
             }
             if grants_access {
-                let ids = groups::held(&user.groups, &observed.groups);
+                let ids = groups::claimed_groups(&user.groups, &observed.groups);
                 entities.extend(ids.map(|id| Entity::Group(id.clone())));
             }
         }

@@ -116,7 +116,7 @@ fn is_leaving(resource: &KafkaUser) -> bool {
 }
 
 /// The health of a resource whose user is managed by another resource.
-pub(super) fn taken(user: &User, owner: &Owner) -> Health {
+pub(super) fn conflict_health(user: &User, owner: &Owner) -> Health {
     let (name, Owner { name: owner, is_releasing }) = (&user.name, owner);
     if *is_releasing {
         let message = format!("waiting for KafkaUser {owner} to release user {name}");
@@ -136,7 +136,7 @@ pub(super) fn taken(user: &User, owner: &Owner) -> Health {
 }
 
 /// Whether two statuses are equal, ignoring transition times.
-pub(super) fn same(a: &KafkaUserStatus, b: &KafkaUserStatus) -> bool {
+pub(super) fn is_same_status(a: &KafkaUserStatus, b: &KafkaUserStatus) -> bool {
     let timeless = |status: &KafkaUserStatus| {
         let conditions = condition::without_transition_times(&status.conditions);
         KafkaUserStatus { conditions, ..status.clone() }

@@ -44,7 +44,7 @@ impl Controller {
     ) -> Vec<MetadataRecord> {
         let record =
             BrokerRegistrationChangeRecord { fenced: 1, ..registration_change(broker, epoch) };
-        let mut records = self.departure(image, broker, Departure::Clean);
+        let mut records = self.departure_records(image, broker, Departure::Clean);
         records.push(record.into());
         records
     }

@@ -5,7 +5,7 @@ use barnabas_metadata::record::MetadataRecord;
 use rand::SeedableRng;
 use rand::rngs::StdRng;
 
-use crate::error::Fault;
+use crate::error::FatalControllerError;
 use crate::schedule::Schedule;
 use crate::session::Sessions;
 use crate::space::SpaceReports;
@@ -101,7 +101,7 @@ impl Controller {
         partition.is_some_and(|partition| partition.elr.contains(&change.leader))
     }
 
-    pub(crate) fn apply(&mut self, records: &[MetadataRecord]) -> Result<(), Fault> {
+    pub(crate) fn apply(&mut self, records: &[MetadataRecord]) -> Result<(), FatalControllerError> {
         if records.is_empty() {
             return Ok(());
         }
@@ -118,7 +118,10 @@ impl Controller {
     }
 
     /// Returns the state that would result from applying `records`.
-    pub(crate) fn preview(&self, records: &[MetadataRecord]) -> Result<Image, Fault> {
+    pub(crate) fn preview(
+        &self,
+        records: &[MetadataRecord],
+    ) -> Result<Image, FatalControllerError> {
         let mut delta = Delta::new(&self.state);
         for record in records {
             delta.replay(record)?;

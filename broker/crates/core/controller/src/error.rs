@@ -33,4 +33,4 @@ impl ApiError {
 /// The controller generated a record that it cannot replay, and must resign.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the controller failed to replay its own record: {0}")]
-pub struct Fault(#[from] pub ReplayError);
+pub struct FatalControllerError(#[from] pub ReplayError);

@@ -3,7 +3,7 @@
 use barnabas_metadata::record::MetadataRecord;
 
 use crate::configs::UNCLEAN;
-use crate::error::Fault;
+use crate::error::FatalControllerError;
 use crate::{Controller, ControllerResult, Request, Response};
 
 impl Controller {
@@ -13,7 +13,7 @@ impl Controller {
     /// # Errors
     ///
     /// Fails if the bootstrap records are inconsistent.
-    pub fn activate(&mut self) -> Result<Vec<MetadataRecord>, Fault> {
+    pub fn activate(&mut self) -> Result<Vec<MetadataRecord>, FatalControllerError> {
         let mut records = self.activation_records();
         if records.is_empty() {
             records = self.repair();
@@ -31,17 +31,17 @@ impl Controller {
         &mut self,
         now_ms: u64,
         request: &Request,
-    ) -> Result<ControllerResult<Response>, Fault> {
+    ) -> Result<ControllerResult<Response>, FatalControllerError> {
         let outcome = self.dispatch(now_ms, request)?;
         self.apply(&outcome.records)?;
         match request {
-            Request::BrokerHeartbeat(request) => self.note_space(now_ms, request),
+            Request::BrokerHeartbeat(request) => self.record_free_space(now_ms, request),
             Request::BrokerRegistration(_) | Request::UnregisterBroker(_) => {
                 self.space.retain_registered(&self.state.cluster);
             }
             _ => {}
         }
-        self.schedule.wrote(now_ms, !outcome.records.is_empty());
+        self.schedule.record_write(now_ms, !outcome.records.is_empty());
         if outcome.records.iter().any(allows_unclean) {
             self.schedule.elect_unclean_soon(now_ms);
         }
@@ -52,7 +52,7 @@ impl Controller {
         &mut self,
         now_ms: u64,
         request: &Request,
-    ) -> Result<ControllerResult<Response>, Fault> {
+    ) -> Result<ControllerResult<Response>, FatalControllerError> {
         Ok(match request {
             Request::AllocateProducerIds(request) => {
                 self.allocate_producer_ids(request).map(Response::AllocateProducerIds)

@@ -44,7 +44,7 @@ pub use bootstrap::bootstrap_records;
 pub use config::{ControllerConfig, Quorum, TokenConfig};
 pub use controller::Controller;
 pub use deferred::DeferredResponses;
-pub use error::{ApiError, Fault};
+pub use error::{ApiError, FatalControllerError};
 pub use failure_detector::{BrokerProbe, FailureDetector, ProbeAction, ProbeEvent};
 pub use outcome::ControllerResult;
 pub use request::{Request, Response, TypedRequest, WithPrincipal};

@@ -3,7 +3,7 @@
 use barnabas_metadata::record::{MetadataRecord, NoOpRecord};
 
 use crate::Controller;
-use crate::error::Fault;
+use crate::error::FatalControllerError;
 use crate::partition::Election;
 
 /// Maximum elections or token removals per run.
@@ -27,7 +27,7 @@ impl Controller {
     /// # Errors
     ///
     /// Fails if the records cannot be replayed. The controller must then resign.
-    pub fn tick(&mut self, now_ms: u64) -> Result<Vec<Vec<MetadataRecord>>, Fault> {
+    pub fn tick(&mut self, now_ms: u64) -> Result<Vec<Vec<MetadataRecord>>, FatalControllerError> {
         let mut batches = Vec::new();
         let due = |at: Option<u64>| at.is_some_and(|at| at <= now_ms);
         if self.schedule.fence_ms <= now_ms
@@ -71,9 +71,9 @@ impl Controller {
         batches: &mut Vec<Vec<MetadataRecord>>,
         now_ms: u64,
         records: Vec<MetadataRecord>,
-    ) -> Result<(), Fault> {
+    ) -> Result<(), FatalControllerError> {
         self.apply(&records)?;
-        self.schedule.wrote(now_ms, !records.is_empty());
+        self.schedule.record_write(now_ms, !records.is_empty());
         if !records.is_empty() {
             batches.push(records);
         }

@@ -31,7 +31,7 @@ impl Schedule {
     }
 
     /// Postpones the next NoOp record after a write: any record shows that the controller is alive.
-    pub(crate) fn wrote(&mut self, now_ms: u64, any: bool) {
+    pub(crate) fn record_write(&mut self, now_ms: u64, any: bool) {
         if any && self.no_op_ms.is_some() {
             self.no_op_ms = Some(now_ms + self.idle_interval_ms);
         }

@@ -29,7 +29,7 @@ struct Report {
 
 impl SpaceReports {
     /// Stores the report from a registered broker's heartbeat.
-    pub(crate) fn note(&mut self, now_ms: u64, request: &BrokerHeartbeatRequest) {
+    pub(crate) fn record(&mut self, now_ms: u64, request: &BrokerHeartbeatRequest) {
         let earlier = self.brokers.remove(&request.broker_id);
         let earlier = earlier.filter(|report| report.broker_epoch == request.broker_epoch);
         let since = |dir: &Uuid| {

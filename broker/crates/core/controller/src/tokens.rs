@@ -68,7 +68,7 @@ impl Controller {
         &mut self,
         call: &WithPrincipal<RenewDelegationTokenRequest>,
     ) -> ControllerResult<RenewDelegationTokenResponse> {
-        let (records, error_code, expiry_timestamp_ms) = unpack(self.renewed(call));
+        let (records, error_code, expiry_timestamp_ms) = unpack(self.renewal_update(call));
         let throttle_time_ms = 0;
         let response =
             RenewDelegationTokenResponse { error_code, expiry_timestamp_ms, throttle_time_ms };
@@ -79,7 +79,7 @@ impl Controller {
         &mut self,
         call: &WithPrincipal<ExpireDelegationTokenRequest>,
     ) -> ControllerResult<ExpireDelegationTokenResponse> {
-        let (records, error_code, expiry_timestamp_ms) = unpack(self.expired(call));
+        let (records, error_code, expiry_timestamp_ms) = unpack(self.expiry_update(call));
         let throttle_time_ms = 0;
         let response =
             ExpireDelegationTokenResponse { error_code, expiry_timestamp_ms, throttle_time_ms };
@@ -129,7 +129,7 @@ impl Controller {
         Ok((token, hmac))
     }
 
-    fn renewed(
+    fn renewal_update(
         &mut self,
         call: &WithPrincipal<RenewDelegationTokenRequest>,
     ) -> Result<TokenUpdate, ErrorCode> {
@@ -143,7 +143,7 @@ impl Controller {
         Ok(self.expire_after(token, lifetime_ms))
     }
 
-    fn expired(
+    fn expiry_update(
         &mut self,
         call: &WithPrincipal<ExpireDelegationTokenRequest>,
     ) -> Result<TokenUpdate, ErrorCode> {

@@ -41,7 +41,7 @@ pub struct CurrentAssignment {
 
 impl CurrentAssignment {
     /// Whether the member is fully reconciled to the target assignment of `epoch`.
-    pub(crate) fn has_reached(&self, epoch: i32) -> bool {
+    pub(crate) fn is_reconciled_to(&self, epoch: i32) -> bool {
         self.state == MemberState::Stable && self.epoch == epoch
     }
 
@@ -59,7 +59,7 @@ impl CurrentAssignment {
 }
 
 /// Tags every partition with the assignment epoch `epoch`.
-pub(crate) fn owned_since(partitions: &Partitions, epoch: i32) -> OwnedPartitions {
+pub(crate) fn with_assignment_epoch(partitions: &Partitions, epoch: i32) -> OwnedPartitions {
     let with_epoch = |(topic, indexes): (&Uuid, &BTreeSet<i32>)| {
         (*topic, indexes.iter().map(|index| (*index, epoch)).collect())
     };

@@ -19,7 +19,7 @@ pub struct Topic {
 /// A snapshot of cluster metadata. The caller supplies a new snapshot after each change.
 pub trait Cluster: Debug + Send + Sync {
     /// Looks up a topic by name.
-    fn topic_named(&self, name: &str) -> Option<Topic>;
+    fn topic_by_name(&self, name: &str) -> Option<Topic>;
 
     /// Looks up a topic by id.
     fn topic(&self, id: Uuid) -> Option<Topic>;
@@ -36,7 +36,7 @@ pub trait Cluster: Debug + Send + Sync {
 pub(crate) struct NoCluster;
 
 impl Cluster for NoCluster {
-    fn topic_named(&self, _: &str) -> Option<Topic> {
+    fn topic_by_name(&self, _: &str) -> Option<Topic> {
         None
     }
 

@@ -70,7 +70,7 @@ impl Coordinator {
         self.schedule_expiry(now_ms);
         for name in self.group_names() {
             if let Ok((group, mut context)) = self.classic_and_context(&name, now_ms, output) {
-                group.loaded(&mut context);
+                group.on_loaded(&mut context);
             }
             self.start_consumer_timers(&name, now_ms);
             self.start_share_timers(&name, now_ms);

@@ -27,7 +27,7 @@ impl Counts {
     }
 
     /// The reference count of `name`.
-    pub(crate) fn of(&self, name: &str) -> usize {
+    pub(crate) fn count(&self, name: &str) -> usize {
         self.0.get(name).copied().unwrap_or_default()
     }
 

@@ -35,7 +35,7 @@ pub(crate) fn owned_partitions(
 ) -> Partitions {
     let mut owned = Partitions::new();
     for topic in &subscription.owned_partitions {
-        if let Some(topic_info) = cluster.topic_named(&topic.topic) {
+        if let Some(topic_info) = cluster.topic_by_name(&topic.topic) {
             let partitions = topic.partitions.iter().copied();
             owned.entry(topic_info.id).or_default().extend(partitions);
         }
@@ -56,7 +56,7 @@ pub(crate) fn read_assignment(bytes: &Bytes, cluster: &dyn Cluster) -> Option<Pa
         return None;
     }
     let topics = assignment.assigned_partitions.into_iter().filter_map(|topic| {
-        let topic_info = cluster.topic_named(&topic.topic)?;
+        let topic_info = cluster.topic_by_name(&topic.topic)?;
         let partitions: BTreeSet<i32> = topic.partitions.into_iter().collect();
         (!partitions.is_empty()).then_some((topic_info.id, partitions))
     });

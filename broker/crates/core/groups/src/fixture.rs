@@ -36,10 +36,10 @@ pub(crate) struct Fixture {
 
 impl Fixture {
     pub(crate) fn new() -> Self {
-        Self::with(Config::default())
+        Self::with_config(Config::default())
     }
 
-    pub(crate) fn with(config: Config) -> Self {
+    pub(crate) fn with_config(config: Config) -> Self {
         let mut coordinator = Coordinator::new(config);
         let mut output = GroupOutput::default();
         coordinator.loaded(0, &mut output);
@@ -52,20 +52,20 @@ impl Fixture {
     }
 
     /// Collects records and replies, asserting that no ticket gets two replies.
-    pub(crate) fn take(&mut self, output: GroupOutput) {
+    pub(crate) fn collect_output(&mut self, output: GroupOutput) {
         self.log.extend(output.records);
         for (ticket, reply) in output.replies {
             assert!(self.replies.insert(ticket, reply).is_none(), "duplicate reply for {ticket:?}");
         }
     }
 
-    pub(crate) fn wait(&mut self, ms: i64) {
+    pub(crate) fn advance(&mut self, ms: i64) {
         let until = self.now_ms + ms;
         while let Some(deadline) = self.coordinator.next_deadline().filter(|d| *d <= until) {
             self.now_ms = self.now_ms.max(deadline);
             let mut output = GroupOutput::default();
             self.coordinator.expire(self.now_ms, &mut output);
-            self.take(output);
+            self.collect_output(output);
         }
         self.now_ms = until;
     }
@@ -78,7 +78,7 @@ impl Fixture {
         let mut output = GroupOutput::default();
         let now_ms = self.now_ms;
         self.coordinator.join(request, &client, ticket, Randomness(random), now_ms, &mut output);
-        self.take(output);
+        self.collect_output(output);
         ticket
     }
 
@@ -98,7 +98,7 @@ impl Fixture {
         let ticket = self.ticket();
         let mut output = GroupOutput::default();
         self.coordinator.sync(request, ticket, self.now_ms, &mut output);
-        self.take(output);
+        self.collect_output(output);
         ticket
     }
 
@@ -137,19 +137,19 @@ impl Fixture {
         };
         let mut output = GroupOutput::default();
         let response = self.coordinator.leave(&request, 5, self.now_ms, &mut output);
-        self.take(output);
+        self.collect_output(output);
         response
     }
 
     pub(crate) fn commit(&mut self, member: &str, generation: i32, offset: i64) -> ErrorCode {
-        self.commit_in(&commit(member, generation, offset), 8)
+        self.send_commit(&commit(member, generation, offset), 8)
     }
 
-    pub(crate) fn commit_in(&mut self, request: &OffsetCommitRequest, version: i16) -> ErrorCode {
+    pub(crate) fn send_commit(&mut self, request: &OffsetCommitRequest, version: i16) -> ErrorCode {
         let mut output = GroupOutput::default();
         let client = Client { version, ..Client::default() };
         let response = self.coordinator.commit_offsets(request, &client, self.now_ms, &mut output);
-        self.take(output);
+        self.collect_output(output);
         response.topics[0].partitions[0].error_code
     }
 
@@ -163,9 +163,9 @@ impl Fixture {
     }
 
     /// Creates a stable group of `count` dynamic members. The first is the leader.
-    pub(crate) fn stable(&mut self, count: usize) -> Vec<String> {
+    pub(crate) fn stable_group(&mut self, count: usize) -> Vec<String> {
         let started: Vec<_> = (0..count).map(|_| self.start_member()).collect();
-        self.wait(10_000);
+        self.advance(10_000);
         let joined: Vec<_> = started
             .iter()
             .map(|(_, ticket)| self.joined(*ticket).expect("JoinGroup should complete"))
@@ -299,7 +299,7 @@ impl Topics {
 }
 
 impl Cluster for Topics {
-    fn topic_named(&self, name: &str) -> Option<Topic> {
+    fn topic_by_name(&self, name: &str) -> Option<Topic> {
         self.find(|candidate| candidate == name)
     }
 

@@ -75,7 +75,7 @@ impl Offsets {
 
     /// The partitions for which the group has pending transactional offsets.
     pub(crate) fn pending(&self, group: &str) -> Vec<(String, i32)> {
-        self.pending.of_group(group).collect()
+        self.pending.partitions(group).collect()
     }
 
     fn insert(&mut self, group: &str, topic: &str, partition: i32, committed: CommittedOffset) {
@@ -111,12 +111,12 @@ impl Offsets {
     }
 
     /// The values at `high_watermark` of the offsets that have changed since.
-    pub(crate) fn before(
+    pub(crate) fn values_at(
         &self,
         group: &str,
         high_watermark: i64,
     ) -> Option<BTreeMap<(&str, i32), Option<&CommittedOffset>>> {
-        self.uncommitted.before(group, high_watermark)
+        self.uncommitted.values_at(group, high_watermark)
     }
 
     /// Marks the end of log replay.
@@ -153,7 +153,7 @@ impl Offsets {
     }
 
     /// The groups with committed or pending offsets.
-    pub(crate) fn groups_with_any(&self) -> BTreeSet<String> {
+    pub(crate) fn groups_with_offsets(&self) -> BTreeSet<String> {
         self.groups.keys().chain(self.pending.groups()).cloned().collect()
     }
 }

@@ -56,7 +56,7 @@ impl TopicPattern {
     /// # Errors
     ///
     /// Fails if the pattern is invalid or too large.
-    pub fn sized(text: &str, program_max: usize) -> Result<Self, PatternError> {
+    pub fn with_size_limit(text: &str, program_max: usize) -> Result<Self, PatternError> {
         compile_pattern(text, program_max / PROGRAM_PER_TEXT, program_max, false, Alphabet::Any)
     }
 
@@ -64,7 +64,7 @@ impl TopicPattern {
     ///
     /// # Errors
     ///
-    /// Fails if the pattern is invalid or too large. [`Self::sized`] may still accept it.
+    /// Fails if the pattern is invalid or too large. [`Self::with_size_limit`] may still accept it.
     pub fn unicode(text: &str, program_max: usize) -> Result<Self, PatternError> {
         compile_pattern(text, UNICODE_TEXT_MAX_BYTES, program_max, true, Alphabet::Any)
     }

@@ -22,13 +22,13 @@ impl Placement {
     /// The partition of a group.
     #[must_use]
     pub fn partition_of(self, group_id: &str, partitions: i32) -> i32 {
-        self.place(hash(group_id), partitions)
+        self.partition_for_hash(hash(group_id), partitions)
     }
 
     /// Derives the cluster-wide scheme from the level that each broker registered. `None` is a
     /// broker that predates the feature.
     #[must_use]
-    pub fn agreed(levels: impl IntoIterator<Item = Option<i16>>) -> Self {
+    pub fn from_broker_levels(levels: impl IntoIterator<Item = Option<i16>>) -> Self {
         let (mut is_known, mut is_mixed) = (false, false);
         for level in levels {
             match level.map(Self::from_level) {
@@ -55,7 +55,7 @@ impl Placement {
         [Self::Masked, Self::Absolute].into_iter().find(|placement| placement.level() == level)
     }
 
-    fn place(self, hash: i32, partitions: i32) -> i32 {
+    fn partition_for_hash(self, hash: i32, partitions: i32) -> i32 {
         let positive = match self {
             Self::Absolute => hash.checked_abs().unwrap_or(0),
             Self::Masked => hash & i32::MAX,
@@ -72,9 +72,10 @@ pub struct PlacementEvidence(Option<(i64, Placement)>);
 impl PlacementEvidence {
     /// Infers the scheme from the key and timestamp of a record found in `partition` of
     /// `partitions`.
-    pub fn note(&mut self, key: &[u8], written_ms: i64, partition: i32, partitions: i32) {
+    pub fn observe(&mut self, key: &[u8], written_ms: i64, partition: i32, partitions: i32) {
         let Some(hash) = group_of(key).map(hash) else { return };
-        let fits = |placement: Placement| placement.place(hash, partitions) == partition;
+        let fits =
+            |placement: Placement| placement.partition_for_hash(hash, partitions) == partition;
         let inferred = match (fits(Placement::Absolute), fits(Placement::Masked)) {
             (true, false) => Placement::Absolute,
             (false, true) => Placement::Masked,
@@ -135,7 +136,7 @@ mod tests {
             assert_eq!(Placement::Absolute.partition_of(group, 50), expected, "{group}");
         }
         assert_eq!(hash("größe-€-😀"), -188_871_584);
-        assert_eq!(Placement::Absolute.place(i32::MIN, 50), 0);
+        assert_eq!(Placement::Absolute.partition_for_hash(i32::MIN, 50), 0);
     }
 
     #[test]
@@ -143,10 +144,10 @@ mod tests {
         let mut evidence = PlacementEvidence::default();
         let group = "simple";
         let note = |evidence: &mut PlacementEvidence, by: Placement, written_ms| {
-            evidence.note(&key(group), written_ms, by.partition_of(group, 50), 50);
+            evidence.observe(&key(group), written_ms, by.partition_of(group, 50), 50);
         };
-        evidence.note(&key("console-consumer-1"), 9, 24, 50);
-        evidence.note(b"no key", 9, 24, 50);
+        evidence.observe(&key("console-consumer-1"), 9, 24, 50);
+        evidence.observe(b"no key", 9, 24, 50);
         assert!(evidence.is_empty() && evidence.level() == 0);
         note(&mut evidence, Placement::Masked, 5);
         note(&mut evidence, Placement::Absolute, 4);
@@ -168,7 +169,11 @@ mod tests {
             (&[absolute, None, None], Placement::Absolute),
         ];
         for (levels, placement) in cases {
-            assert_eq!(Placement::agreed(levels.iter().copied()), *placement, "{levels:?}");
+            assert_eq!(
+                Placement::from_broker_levels(levels.iter().copied()),
+                *placement,
+                "{levels:?}"
+            );
         }
     }
 }

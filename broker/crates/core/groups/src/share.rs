@@ -37,7 +37,7 @@ pub(crate) struct GroupUpdate {
 
 impl GroupUpdate {
     /// An update that changes only the state partition metadata.
-    pub(crate) fn of_states(states: ShareStates) -> Self {
+    pub(crate) fn from_states(states: ShareStates) -> Self {
         Self { records: vec![ShareRecord::States(Some(states))], ..Self::default() }
     }
 }
@@ -59,7 +59,7 @@ pub(crate) struct Group {
     /// When state initialization was last requested. `None` right after loading.
     initializing_since_ms: Option<i64>,
     /// The topics version at which the group was last found up to date. Cleared by any record.
-    settled_with: Option<i64>,
+    checked_topics_version: Option<i64>,
 }
 
 impl Group {
@@ -77,7 +77,7 @@ impl Group {
             topics: Counts::default(),
             states: ShareStates::default(),
             initializing_since_ms: None,
-            settled_with: None,
+            checked_topics_version: None,
         }
     }
 
@@ -107,13 +107,13 @@ impl Group {
             self.apply(record);
         }
         if is_unchanged {
-            self.settled_with = Some(context.cluster.topics_version());
+            self.checked_topics_version = Some(context.cluster.topics_version());
         }
     }
 
     /// Applies a new or replayed record.
     pub(crate) fn apply(&mut self, record: ShareRecord) {
-        self.settled_with = None;
+        self.checked_topics_version = None;
         match record {
             ShareRecord::Member(id, None) => {
                 if let Some(member) = self.members.remove(&id) {
@@ -177,7 +177,7 @@ impl Group {
 
     /// The initialized partitions of `topics`.
     fn assignable(&self, topics: &Counts, cluster: &dyn Cluster) -> Partitions {
-        let topics = topics.names().filter_map(|name| cluster.topic_named(name));
+        let topics = topics.names().filter_map(|name| cluster.topic_by_name(name));
         let assignable = topics
             .filter_map(|topic| Some((topic.id, self.states.initialized.get(&topic.id)?.clone())));
         assignable.collect()
@@ -189,7 +189,7 @@ impl Group {
         let is_waiting = self
             .initializing_since_ms
             .is_some_and(|since_ms| context.now_ms.saturating_sub(since_ms) < retry_ms);
-        let topics = topics.names().filter_map(|name| context.cluster.topic_named(name));
+        let topics = topics.names().filter_map(|name| context.cluster.topic_by_name(name));
         let all = topics.map(|topic| (topic.id, (0..topic.partitions).collect()));
         let mut uninitialized: Partitions = all.collect();
         subtract(&mut uninitialized, &self.states.initialized);

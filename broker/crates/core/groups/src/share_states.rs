@@ -24,7 +24,12 @@ pub struct ShareStates {
 
 impl ShareStates {
     /// Marks partitions as initializing.
-    pub(crate) fn begin(&mut self, topic: Uuid, name: &str, partitions: &BTreeSet<i32>) {
+    pub(crate) fn begin_initialization(
+        &mut self,
+        topic: Uuid,
+        name: &str,
+        partitions: &BTreeSet<i32>,
+    ) {
         if partitions.is_empty() {
             return;
         }
@@ -34,7 +39,7 @@ impl ShareStates {
     }
 
     /// Marks partitions as initialized, unless they were deleted in the meantime.
-    pub(crate) fn finish(&mut self, partitions: &Partitions) {
+    pub(crate) fn finish_initialization(&mut self, partitions: &Partitions) {
         for (topic, indexes) in partitions {
             let Some(requested) = self.initializing.get(topic) else { continue };
             let finished: BTreeSet<i32> = requested.intersection(indexes).copied().collect();
@@ -42,11 +47,11 @@ impl ShareStates {
                 self.initialized.entry(*topic).or_default().extend(finished);
             }
         }
-        self.abandon(partitions);
+        self.cancel_initialization(partitions);
     }
 
     /// Clears the initializing mark, so that initialization can be retried.
-    pub(crate) fn abandon(&mut self, partitions: &Partitions) {
+    pub(crate) fn cancel_initialization(&mut self, partitions: &Partitions) {
         subtract(&mut self.initializing, partitions);
         self.prune_names();
     }
@@ -110,14 +115,14 @@ mod tests {
     #[test]
     fn ignores_initialization_completed_after_deletion() {
         let mut states = ShareStates::default();
-        states.begin(TOPIC, "t", &[0, 1].into());
-        states.finish(&partitions(&[0]));
+        states.begin_initialization(TOPIC, "t", &[0, 1].into());
+        states.finish_initialization(&partitions(&[0]));
         assert_eq!(
             (&states.initialized, &states.initializing),
             (&partitions(&[0]), &partitions(&[1]))
         );
         assert_eq!(states.begin_deletion(|_| true), partitions(&[0, 1]));
-        states.finish(&partitions(&[1]));
+        states.finish_initialization(&partitions(&[1]));
         assert!(states.initialized.is_empty());
         states.finish_deletion(&[TOPIC].into());
         assert_eq!(states, ShareStates::default());
@@ -126,18 +131,18 @@ mod tests {
     #[test]
     fn initialization_cancels_deletion() {
         let mut states = ShareStates::default();
-        states.begin(TOPIC, "t", &[0].into());
+        states.begin_initialization(TOPIC, "t", &[0].into());
         states.begin_deletion(|_| true);
-        states.begin(TOPIC, "t", &[0].into());
+        states.begin_initialization(TOPIC, "t", &[0].into());
         assert!(states.deleting.is_empty());
-        states.abandon(&partitions(&[0]));
+        states.cancel_initialization(&partitions(&[0]));
         assert_eq!(states, ShareStates::default());
     }
 
     #[test]
     fn removes_deleted_topics() {
         let mut states = ShareStates::default();
-        states.begin(TOPIC, "t", &[0].into());
+        states.begin_initialization(TOPIC, "t", &[0].into());
         states.remove_topics(|topic| *topic != TOPIC);
         assert_eq!(states.initializing, partitions(&[0]));
         states.remove_topics(|topic| *topic == TOPIC);

@@ -138,7 +138,7 @@ impl Group {
                 self.assignment_configs = value.last_assignment_configs.unwrap_or_default();
             }
             StreamsRecord::Topology(topology) => {
-                let topology = topology.map(|topology| Arc::new(in_order(topology)));
+                let topology = topology.map(|topology| Arc::new(sort_subtopologies(topology)));
                 (self.topology, self.topics) = (topology, None);
             }
             StreamsRecord::Member(id, None) => drop(self.members.remove(&id)),
@@ -252,7 +252,7 @@ impl Group {
 }
 
 /// Sorts the subtopologies: their order in a request makes no difference.
-fn in_order(mut topology: StreamsTopology) -> StreamsTopology {
+fn sort_subtopologies(mut topology: StreamsTopology) -> StreamsTopology {
     topology.subtopologies.sort_unstable_by(|a, b| a.subtopology_id.cmp(&b.subtopology_id));
     topology
 }

@@ -61,20 +61,20 @@ impl<T> Roles<T> {
     }
 
     /// The active, standby and warm-up values.
-    pub(crate) fn each(&self) -> [&T; 3] {
+    pub(crate) fn values(&self) -> [&T; 3] {
         [&self.active, &self.standby, &self.warmup]
     }
 }
 
 impl<T> Roles<BTreeMap<String, T>> {
     pub(crate) fn is_empty(&self) -> bool {
-        self.each().into_iter().all(BTreeMap::is_empty)
+        self.values().into_iter().all(BTreeMap::is_empty)
     }
 }
 
 impl CurrentTasks {
     /// Whether the member is fully reconciled to the target assignment of `epoch`.
-    pub(crate) fn has_reached(&self, epoch: i32) -> bool {
+    pub(crate) fn is_reconciled_to(&self, epoch: i32) -> bool {
         self.state == MemberState::Stable && self.epoch == epoch
     }
 

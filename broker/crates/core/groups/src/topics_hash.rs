@@ -9,7 +9,7 @@ use crate::counts::Counts;
 /// migrated from Kafka gets a new epoch but keeps its assignment.
 pub(crate) fn topics_hash(topics: &Counts, cluster: &dyn Cluster) -> i64 {
     let mut bytes = Vec::new();
-    for topic in topics.names().filter_map(|name| cluster.topic_named(name)) {
+    for topic in topics.names().filter_map(|name| cluster.topic_by_name(name)) {
         bytes.extend(topic.id.0);
         bytes.extend(topic.partitions.to_be_bytes());
     }

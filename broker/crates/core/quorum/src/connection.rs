@@ -89,7 +89,7 @@ impl Connections {
         i32::try_from((configured >> self.halvings).max(1)).unwrap_or(i32::MAX)
     }
 
-    pub(crate) fn sent(
+    pub(crate) fn record_request(
         &mut self,
         peer: Peer,
         now_ms: u64,
@@ -108,7 +108,7 @@ impl Connections {
     }
 
     /// Like [`Connections::finish`], for a request that got a response.
-    pub(crate) fn responded(&mut self, id: RequestId) -> Option<Peer> {
+    pub(crate) fn record_response(&mut self, id: RequestId) -> Option<Peer> {
         let (peer, request) = self.take(id)?;
         self.peers.entry(peer).or_default().failures = 0;
         if request.fetch_from.is_some() && !request.is_slow {

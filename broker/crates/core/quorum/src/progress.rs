@@ -50,7 +50,7 @@ impl ReplicaTracker {
     }
 
     /// The voter's progress. A voter without a directory id is matched by node id.
-    pub(crate) fn of(&self, voter: &ReplicaKey) -> Replica {
+    pub(crate) fn voter_progress(&self, voter: &ReplicaKey) -> Replica {
         if voter.directory.is_some() {
             return self.replicas.get(voter).copied().unwrap_or_default();
         }
@@ -63,7 +63,7 @@ impl ReplicaTracker {
     }
 
     /// The key of the replica that most recently fetched with this node id.
-    pub(crate) fn latest(&self, id: NodeId) -> Option<ReplicaKey> {
+    pub(crate) fn latest_key(&self, id: NodeId) -> Option<ReplicaKey> {
         let any = |id| ReplicaKey { id, directory: None };
         let candidates = self.replicas.range(any(id)..any(NodeId(id.0.saturating_add(1))));
         candidates.max_by_key(|(_, replica)| replica.last_fetch_ms).map(|(key, _)| *key)
@@ -95,7 +95,7 @@ impl ReplicaTracker {
                 if voter.key.id == leader {
                     leader_end
                 } else {
-                    self.of(&voter.key).end_offset.unwrap_or(0)
+                    self.voter_progress(&voter.key).end_offset.unwrap_or(0)
                 }
             })
             .collect();
@@ -107,7 +107,7 @@ impl ReplicaTracker {
     pub(crate) fn successors(&self, voters: &VoterSet, leader: NodeId) -> Vec<ReplicaKey> {
         let mut others: Vec<ReplicaKey> =
             voters.iter().map(|voter| voter.key).filter(|key| key.id != leader).collect();
-        others.sort_by_key(|key| (std::cmp::Reverse(self.of(key).end_offset), key.id));
+        others.sort_by_key(|key| (std::cmp::Reverse(self.voter_progress(key).end_offset), key.id));
         others
     }
 }

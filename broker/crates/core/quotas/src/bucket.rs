@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::Window;
-use crate::window::wait;
+use crate::window::throttle_duration;
 
 /// A token bucket that holds one window's worth of quota. A burst may overdraw it; the client is
 /// then throttled until it refills to zero.
@@ -24,7 +24,7 @@ impl TokenBucket {
     #[must_use]
     pub fn excess(&self, window: Window, limit: f64, now_ms: i64) -> Duration {
         let tokens = self.tokens(window, limit, now_ms);
-        if tokens >= 0.0 { Duration::ZERO } else { wait(-tokens / limit * 1e3) }
+        if tokens >= 0.0 { Duration::ZERO } else { throttle_duration(-tokens / limit * 1e3) }
     }
 
     fn tokens(&self, window: Window, limit: f64, now_ms: i64) -> f64 {

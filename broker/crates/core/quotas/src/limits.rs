@@ -17,7 +17,7 @@ pub enum Name<'a> {
     /// The default, which applies to all names without an override.
     Default,
     /// A specific name.
-    Of(&'a str),
+    Exact(&'a str),
 }
 
 /// A quota entity: a user, a client id, or both.
@@ -56,7 +56,7 @@ impl Limits {
         let user = match entity.user {
             None => None,
             Some(Name::Default) => Some(&mut self.default_user),
-            Some(Name::Of(user)) => Some(self.users.entry(user.into()).or_default()),
+            Some(Name::Exact(user)) => Some(self.users.entry(user.into()).or_default()),
         };
         match (user, entity.client_id) {
             (Some(user), None) => user.user_limit = Some(limit),
@@ -98,7 +98,7 @@ impl ClientIdLimits {
     fn set(&mut self, client_id: Name<'_>, limit: f64) {
         match client_id {
             Name::Default => self.default = Some(limit),
-            Name::Of(client_id) => {
+            Name::Exact(client_id) => {
                 self.by_id.insert(client_id.into(), limit);
             }
         }
@@ -124,13 +124,13 @@ mod tests {
     /// Kafka's precedence, lowest first, with the user and client id that share each limit.
     const ORDER: [(Option<Name<'_>>, Option<Name<'_>>, &str, &str); 8] = [
         (None, Some(Name::Default), "", "app"),
-        (None, Some(Name::Of("app")), "", "app"),
+        (None, Some(Name::Exact("app")), "", "app"),
         (Some(Name::Default), None, "ann", ""),
         (Some(Name::Default), Some(Name::Default), "ann", "app"),
-        (Some(Name::Default), Some(Name::Of("app")), "ann", "app"),
-        (Some(Name::Of("ann")), None, "ann", ""),
-        (Some(Name::Of("ann")), Some(Name::Default), "ann", "app"),
-        (Some(Name::Of("ann")), Some(Name::Of("app")), "ann", "app"),
+        (Some(Name::Default), Some(Name::Exact("app")), "ann", "app"),
+        (Some(Name::Exact("ann")), None, "ann", ""),
+        (Some(Name::Exact("ann")), Some(Name::Default), "ann", "app"),
+        (Some(Name::Exact("ann")), Some(Name::Exact("app")), "ann", "app"),
     ];
 
     #[test]
@@ -149,7 +149,7 @@ mod tests {
     #[test]
     fn ignores_limits_of_other_entities() {
         let mut limits = Limits::default();
-        let (bob, job) = (Some(Name::Of("bob")), Some(Name::Of("job")));
+        let (bob, job) = (Some(Name::Exact("bob")), Some(Name::Exact("job")));
         for (user, client_id) in [(bob, None), (bob, job), (None, job), (Some(Name::Default), job)]
         {
             limits.set(Entity { user, client_id }, 1.0);

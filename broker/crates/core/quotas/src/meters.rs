@@ -28,7 +28,7 @@ pub trait Meter {
 
 impl Meter for NamedRate {
     fn new(entity: Client<'_>) -> Self {
-        Self::of(entity)
+        Self::for_entity(entity)
     }
 
     fn ttl_ms(window: Window) -> i64 {
@@ -119,9 +119,9 @@ impl<M: Meter> Meters<M> {
 
 impl Meters<NamedRate> {
     /// Records that this quota throttled one of the client's requests for `wait`.
-    pub fn throttled(&mut self, client: Client<'_>, wait: Duration, now_ms: i64) {
+    pub fn record_throttle(&mut self, client: Client<'_>, wait: Duration, now_ms: i64) {
         if let Some((rate, _)) = self.find(client, now_ms) {
-            rate.waited(wait, now_ms);
+            rate.record_throttle(wait, now_ms);
         }
     }
 
@@ -162,7 +162,7 @@ mod tests {
 
     #[test]
     fn max_burst_is_not_throttled() {
-        let entity = Entity { user: None, client_id: Some(Name::Of("app")) };
+        let entity = Entity { user: None, client_id: Some(Name::Exact("app")) };
         let mut meters: Meters<NamedRate> = meters(entity, 100.0);
         let app = Client { user: "ann", client_id: "app" };
         let max = meters.max_burst(app).unwrap();
@@ -213,7 +213,7 @@ mod tests {
         for (user, bytes) in [("ann", 10.0), ("bob", 400.0), ("eve", 300.0), ("joe", 200.0)] {
             assert!(meters.record(client(user), bytes, 0).is_zero());
         }
-        meters.throttled(client("ann"), Duration::from_millis(70), 0);
+        meters.record_throttle(client("ann"), Duration::from_millis(70), 0);
         let [ann, bob] = [("ann", 1.0, 70.0), ("bob", 40.0, 0.0)];
         assert_eq!(snapshot(&mut meters, 2, 0), [("", 50.0, 0.0), ann, bob]);
         assert_eq!(snapshot(&mut meters, 4, 0), [ann, bob, ("eve", 30.0, 0.0), ("joe", 20.0, 0.0)]);

@@ -33,7 +33,7 @@ pub struct Reading<'a> {
 }
 
 impl NamedRate {
-    pub(crate) fn of(entity: Client<'_>) -> Self {
+    pub(crate) fn for_entity(entity: Client<'_>) -> Self {
         let fits = entity.user.len() + entity.client_id.len() <= NAMES_BYTES_MAX;
         let Client { user, client_id } = if fits { entity } else { OTHERS };
         Self {
@@ -44,7 +44,7 @@ impl NamedRate {
         }
     }
 
-    pub(crate) fn waited(&mut self, wait: Duration, now_ms: i64) {
+    pub(crate) fn record_throttle(&mut self, wait: Duration, now_ms: i64) {
         self.waits.add(wait, now_ms);
     }
 

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use crate::Window;
-use crate::window::wait;
+use crate::window::throttle_duration;
 
 /// Usage samples within the quota window.
 #[derive(Clone, Debug, Default)]
@@ -41,7 +41,7 @@ impl Rate {
         if average <= limit {
             return Duration::ZERO;
         }
-        wait((average - limit) / limit * self.period_ms(window, now_ms) as f64)
+        throttle_duration((average - limit) / limit * self.period_ms(window, now_ms) as f64)
     }
 
     /// Average usage per second.

@@ -28,6 +28,6 @@ impl Window {
 }
 
 /// Converts milliseconds to a throttle time, clamped to the range of the response field.
-pub(crate) fn wait(ms: f64) -> Duration {
+pub(crate) fn throttle_duration(ms: f64) -> Duration {
     Duration::from_millis(ms.round().clamp(0.0, f64::from(i32::MAX)) as u64)
 }

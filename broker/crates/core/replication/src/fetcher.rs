@@ -212,7 +212,7 @@ impl<K: Copy + Ord> Fetcher<K> {
 
     /// The partition's cleaned offset changed: the next request reports it. Must not be called
     /// while a request is in flight, whose response would no longer match the position.
-    pub fn cleaned(&mut self, key: K, cleaned_offset: i64) {
+    pub fn set_cleaned_offset(&mut self, key: K, cleaned_offset: i64) {
         if let Some(followed) = self.partitions.get_mut(&key) {
             followed.position.cleaned_offset = cleaned_offset;
             self.dirty.insert(key);
@@ -227,7 +227,7 @@ impl<K: Copy + Ord> Fetcher<K> {
     }
 
     /// Pauses fetching a partition because the follower throttle is exceeded.
-    pub fn hold(&mut self, key: K, leader_epoch: LeaderEpoch) {
+    pub fn throttle(&mut self, key: K, leader_epoch: LeaderEpoch) {
         if let Some(mut followed) = self.current(&key, leader_epoch)
             && followed.is_ready()
         {

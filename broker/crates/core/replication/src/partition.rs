@@ -233,7 +233,7 @@ impl Partition {
             leading.apply_metadata(metadata, changed);
             RoleChange::Unchanged
         } else {
-            let led_since = self.leading.as_ref().filter(|_| is_next).map(Leader::since);
+            let led_since = self.leading.as_ref().filter(|_| is_next).map(Leader::first_epoch);
             let since = led_since.unwrap_or(metadata.leader_epoch);
             let end_offset = self.tail.end_offset();
             self.leading = Some(Leader::new(self.config, metadata, since, end_offset, now_ms));
@@ -261,7 +261,7 @@ impl Partition {
     /// Sets whether the high watermark is limited to synced records, so that records a power
     /// failure could lose are neither read nor acknowledged with acks=all. Assumes that the log is
     /// currently synced. Returns whether the high watermark moved.
-    pub fn count_synced_only(&mut self, required: bool, now_ms: i64) -> bool {
+    pub fn set_require_flush(&mut self, required: bool, now_ms: i64) -> bool {
         let end_offset = self.tail.end_offset();
         self.synced = required.then(|| self.synced.unwrap_or(end_offset));
         self.raise_high_watermark(now_ms)
@@ -312,7 +312,7 @@ impl Partition {
     }
 
     /// Applies the leader's high watermark on a follower. Returns whether it moved.
-    pub fn leader_high_watermark(&mut self, offset: i64) -> bool {
+    pub fn update_high_watermark_from_leader(&mut self, offset: i64) -> bool {
         self.leading.is_none() && self.tail.raise(offset)
     }
 
@@ -375,7 +375,7 @@ impl Partition {
         let shrink = ShrinkCriteria {
             now_ms,
             silence_cutoff_ms: if recently_paused { i64::MIN } else { now_ms - silence_max_ms },
-            keep: half.max(self.effective_min_isr()),
+            min_remaining: half.max(self.effective_min_isr()),
         };
         let Some(leading) = &mut self.leading else { return PartitionEffects::default() };
         let alter_partition = leading.maybe_shrink(end_offset, epochs, brokers, shrink);
@@ -444,7 +444,7 @@ impl Partition {
     /// are intact.
     #[must_use]
     pub fn leads_since(&self, epoch: LeaderEpoch) -> bool {
-        let since = self.leading.as_ref().map(Leader::since);
+        let since = self.leading.as_ref().map(Leader::first_epoch);
         since.is_some_and(|since| since <= epoch) && epoch <= self.leader_epoch
     }
 
@@ -493,10 +493,12 @@ impl Partition {
     /// Whether a follower at `fetch_offset` is in sync or about to be. Appends wait for such a
     /// follower, so it must not be throttled (KIP-73).
     #[must_use]
-    pub fn is_awaited(&self, follower: NodeId, fetch_offset: i64) -> bool {
+    pub fn is_in_sync_or_joining(&self, follower: NodeId, fetch_offset: i64) -> bool {
         let end_offset = self.tail.end_offset();
         let leading = self.leading.as_ref();
-        leading.is_some_and(|leading| leading.is_awaited(follower, fetch_offset, end_offset))
+        leading.is_some_and(|leading| {
+            leading.is_in_sync_or_joining(follower, fetch_offset, end_offset)
+        })
     }
 
     /// First offset that consumers must not see yet.
@@ -540,7 +542,7 @@ impl Partition {
         if leading.committed_len() < min {
             return false;
         }
-        let reached = leading.reached_by_all(self.tail.end_offset(), now_ms);
+        let reached = leading.min_isr_end_offset(self.tail.end_offset(), now_ms);
         let synced = self.synced.filter(|_| !is_seeded(Bug::SkipSyncBeforeAck));
         self.tail.raise(synced.map_or(reached, |synced| reached.min(synced)))
     }

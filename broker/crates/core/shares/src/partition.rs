@@ -30,14 +30,14 @@ pub struct Limits {
     /// `share.delivery.count.limit`.
     pub delivery_count: i16,
     /// `share.partition.max.record.locks`.
-    pub locks: i32,
+    pub max_locks: i32,
     /// `share.renew.acknowledge.enable`.
-    pub renews: bool,
+    pub allows_renewal: bool,
 }
 
 impl Default for Limits {
     fn default() -> Self {
-        Self { lock_ms: 30_000, delivery_count: 5, locks: 2_000, renews: true }
+        Self { lock_ms: 30_000, delivery_count: 5, max_locks: 2_000, allows_renewal: true }
     }
 }
 
@@ -140,9 +140,9 @@ impl SharePartition {
         {
             let Some((_, run)) = self.runs.within(first, first).next() else { break };
             let (last, count) = (run.last, run.count);
-            let record_state = released(count, limits);
+            let record_state = state_after_release(count, limits);
             self.runs.change(first, last, |run| run.delivery = Delivery::Settled(record_state));
-            self.unwritten.add_applied(state(first, last, count, record_state));
+            self.unwritten.add_applied(state_batch(first, last, count, record_state));
             expired += last.abs_diff(first) + 1;
         }
         self.advance();
@@ -150,7 +150,7 @@ impl SharePartition {
     }
 
     /// Advances the start offset to a new log start offset.
-    pub fn log_started_at(&mut self, offset: i64) {
+    pub fn update_log_start_offset(&mut self, offset: i64) {
         if offset > self.start {
             self.runs.remove_below(offset);
             self.start = offset;
@@ -161,7 +161,7 @@ impl SharePartition {
 
     /// The number of additional records that may be in flight.
     fn free_locks(&self, limits: &Limits) -> i64 {
-        (i64::from(limits.locks) - (self.end - self.start)).max(0)
+        (i64::from(limits.max_locks) - (self.end - self.start)).max(0)
     }
 
     /// Adds the records up to `last`, if there are any.
@@ -189,12 +189,12 @@ impl SharePartition {
 }
 
 /// The state of a released record: archived at the delivery limit, otherwise available.
-fn released(count: i16, limits: &Limits) -> RecordState {
+fn state_after_release(count: i16, limits: &Limits) -> RecordState {
     let is_last = count >= limits.delivery_count || is_seeded(Bug::ArchiveReleased);
     if is_last { RecordState::Archived } else { RecordState::Available }
 }
 
-fn state(
+fn state_batch(
     first_offset: i64,
     last_offset: i64,
     delivery_count: i16,

@@ -95,7 +95,7 @@ impl Instances {
         // push is not throttled.
         (instance.last_ms, instance.awaits_first_push) = (Some(now_ms), true);
         instance.last_error = ErrorCode::NONE;
-        Ok(self.subscriptions.of(client))
+        Ok(self.subscriptions.for_client(client))
     }
 
     /// Validates a PushTelemetry request.
@@ -121,7 +121,7 @@ impl Instances {
         if entry.as_ref().is_some_and(|instance| instance.version != version) {
             *entry = None;
         }
-        entry.get_or_insert_with(|| Instance::new(version, &subscriptions.of(client)))
+        entry.get_or_insert_with(|| Instance::new(version, &subscriptions.for_client(client)))
     }
 }
 

@@ -51,7 +51,7 @@ pub fn labelled(metrics: &[u8], labels: &[(&str, String)]) -> Result<Vec<u8>, La
     let mut out = Vec::with_capacity(metrics.len() + 2 * resource.len());
     for part in Fields(metrics) {
         let part = part?;
-        if !part.is(RESOURCE_METRICS) {
+        if !part.has_number(RESOURCE_METRICS) {
             return Err(LabelError::NotMetrics);
         }
         remaining = remaining.checked_sub(resource.len()).ok_or(LabelError::TooLarge)?;
@@ -67,15 +67,15 @@ fn strip_labels(labels: &[(&str, String)], metrics: &[u8]) -> Result<Vec<u8>, Ma
     let mut out = Vec::with_capacity(metrics.len());
     for part in Fields(metrics) {
         let part = part?;
-        if !part.is(RESOURCE) {
-            out.extend_from_slice(part.whole);
+        if !part.has_number(RESOURCE) {
+            out.extend_from_slice(part.raw);
             continue;
         }
         let mut retained = Vec::with_capacity(part.content.len());
         for part in Fields(part.content) {
             let part = part?;
-            if !part.is(ATTRIBUTES) || !has_label_name(labels, part.content)? {
-                retained.extend_from_slice(part.whole);
+            if !part.has_number(ATTRIBUTES) || !has_label_name(labels, part.content)? {
+                retained.extend_from_slice(part.raw);
             }
         }
         out.extend(field(RESOURCE, &retained));
@@ -87,7 +87,7 @@ fn strip_labels(labels: &[(&str, String)], metrics: &[u8]) -> Result<Vec<u8>, Ma
 fn has_label_name(labels: &[(&str, String)], attribute: &[u8]) -> Result<bool, Malformed> {
     for part in Fields(attribute) {
         let part = part?;
-        if part.is(KEY) && labels.iter().any(|(key, _)| key.as_bytes() == part.content) {
+        if part.has_number(KEY) && labels.iter().any(|(key, _)| key.as_bytes() == part.content) {
             return Ok(true);
         }
     }

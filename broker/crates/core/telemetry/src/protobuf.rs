@@ -20,12 +20,12 @@ pub(crate) struct Field<'a> {
     tag: u32,
     pub(crate) content: &'a [u8],
     /// The raw field, including its tag.
-    pub(crate) whole: &'a [u8],
+    pub(crate) raw: &'a [u8],
 }
 
 impl Field<'_> {
     /// Whether this is a length-delimited field with the given number.
-    pub(crate) fn is(&self, number: u8) -> bool {
+    pub(crate) fn has_number(&self, number: u8) -> bool {
         self.tag == tag(number)
     }
 }
@@ -62,7 +62,7 @@ fn read(message: &[u8]) -> Result<(Field<'_>, &[u8]), Malformed> {
     };
     let (content, after) = after.split_at_checked(len).ok_or(Malformed)?;
     let whole = &message[..message.len() - after.len()];
-    Ok((Field { tag, content, whole }, after))
+    Ok((Field { tag, content, raw: whole }, after))
 }
 
 /// Reads a varint and returns it with the remaining input.

@@ -36,7 +36,7 @@ impl Subscriptions {
 
     /// Computes the effective subscription of a client.
     #[must_use]
-    pub fn of(&self, client: &Client<'_>) -> Subscription {
+    pub fn for_client(&self, client: &Client<'_>) -> Subscription {
         let matching: Vec<_> = self.0.iter().filter(|config| client.matches(config)).collect();
         let interval_ms = matching.iter().map(|config| config.interval_ms).min();
         let interval_ms = interval_ms.unwrap_or(IDLE_INTERVAL_MS);
@@ -87,13 +87,17 @@ mod tests {
             config(&[("metrics", "a,c"), ("interval.ms", "1000"), ("match", "client_id=app-.*")]),
             config(&[("metrics", "*"), ("match", "client_id=all,client_source_port=4711")]),
         ]);
-        let other = subscriptions.of(&client("other"));
+        let other = subscriptions.for_client(&client("other"));
         assert_eq!((other.interval_ms, other.metrics.join(",").as_str()), (60_000, "a,b"));
-        let app = subscriptions.of(&client("app-1"));
+        let app = subscriptions.for_client(&client("app-1"));
         assert_eq!((app.interval_ms, app.metrics.join(",").as_str()), (1000, "a,b,c"));
-        assert_eq!(subscriptions.of(&client("all")).metrics, ["*"]);
+        assert_eq!(subscriptions.for_client(&client("all")).metrics, ["*"]);
         assert_ne!(other.id, app.id);
-        assert_eq!(other, subscriptions.of(&client("another")), "the client id is not hashed");
+        assert_eq!(
+            other,
+            subscriptions.for_client(&client("another")),
+            "the client id is not hashed"
+        );
     }
 
     #[test]
@@ -101,9 +105,9 @@ mod tests {
         let config = config(&[("metrics", "*"), ("match", "client_software_name=.*")]);
         let subscriptions = Subscriptions::new(vec![config]);
         let unnamed = client("app");
-        let subscription = subscriptions.of(&unnamed);
+        let subscription = subscriptions.for_client(&unnamed);
         assert_eq!((subscription.interval_ms, subscription.metrics.len()), (IDLE_INTERVAL_MS, 0));
         let named = Client { software_name: Some("librdkafka"), ..unnamed };
-        assert_eq!(subscriptions.of(&named).metrics, ["*"]);
+        assert_eq!(subscriptions.for_client(&named).metrics, ["*"]);
     }
 }

@@ -161,7 +161,7 @@ impl Coordinator {
         records: &mut Vec<Record>,
     ) -> bool {
         self.change(&marker.transactional_id, now_ms, records, |transaction, wall_ms| {
-            transaction.marked(marker, wall_ms)
+            transaction.marker_written(marker, wall_ms)
         });
         !self.decided.contains(marker.transactional_id.as_str())
     }

@@ -84,7 +84,7 @@ impl Transaction {
     }
 
     /// Whether both have the same persisted fields.
-    pub(crate) fn is_recorded_as(&self, other: &Self) -> bool {
+    pub(crate) fn has_same_record(&self, other: &Self) -> bool {
         self.value == other.value
     }
 
@@ -164,12 +164,12 @@ impl Transaction {
         // The client uses the current producer id, so the previous id is no longer valid.
         self.value.previous_producer_id = self.value.producer_id;
         self.set_client_version(version);
-        self.enter(State::Ongoing, wall_ms);
+        self.transition_to(State::Ongoing, wall_ms);
         Ok(())
     }
 
     /// Returns the `partitions` that are not in the producer's open transaction (KIP-890).
-    pub(crate) fn missing(
+    pub(crate) fn missing_partitions(
         &self,
         producer: Producer,
         partitions: &[TopicPartition],
@@ -212,7 +212,7 @@ impl Transaction {
 
     /// Records that `marker` was written to its partitions. Returns whether that completed the
     /// transaction.
-    pub(crate) fn marked(&mut self, marker: &Marker, wall_ms: i64) -> bool {
+    pub(crate) fn marker_written(&mut self, marker: &Marker, wall_ms: i64) -> bool {
         let is_same_decision = self.value.last_update_ms == marker.decided_ms
             && (self.state == State::PrepareCommit) == marker.is_committed;
         let is_same = self.state.is_decided()
@@ -251,7 +251,7 @@ impl Transaction {
         value.partitions = Some(Vec::new());
         let is_committed = self.state == State::PrepareCommit;
         let state = if is_committed { State::CompleteCommit } else { State::CompleteAbort };
-        self.enter(state, wall_ms);
+        self.transition_to(state, wall_ms);
     }
 
     fn decide(&mut self, is_committed: bool, wall_ms: i64) {
@@ -260,10 +260,10 @@ impl Transaction {
         self.value.partitions.get_or_insert_default();
         self.value.previous_producer_id = self.value.producer_id;
         let state = if is_committed { State::PrepareCommit } else { State::PrepareAbort };
-        self.enter(state, wall_ms);
+        self.transition_to(state, wall_ms);
     }
 
-    fn enter(&mut self, state: State, wall_ms: i64) {
+    fn transition_to(&mut self, state: State, wall_ms: i64) {
         self.state = state;
         self.value.status = state.id();
         self.value.last_update_ms = wall_ms;

@@ -73,7 +73,7 @@ impl SaslError {
 impl SaslDialer {
     /// Adds SASL authentication to `inner`. Returns `inner` unchanged without credentials.
     #[must_use]
-    pub fn over(inner: Arc<dyn Dialer>, credentials: Option<&Credentials>) -> Arc<dyn Dialer> {
+    pub fn wrap(inner: Arc<dyn Dialer>, credentials: Option<&Credentials>) -> Arc<dyn Dialer> {
         match credentials {
             Some(credentials) => Arc::new(Self { inner, credentials: credentials.clone() }),
             None => inner,

@@ -37,7 +37,7 @@ struct Outage {
 impl LoggingDialer {
     /// Wraps `inner`.
     #[must_use]
-    pub fn over(inner: Arc<dyn Dialer>) -> Arc<dyn Dialer> {
+    pub fn wrap(inner: Arc<dyn Dialer>) -> Arc<dyn Dialer> {
         Arc::new(Self { inner, outages: Mutex::default() })
     }
 
@@ -140,7 +140,7 @@ mod tests {
         let _guard = tracing::subscriber::set_default(subscriber);
         let count = |text: &str| std::fs::read_to_string(log.path()).unwrap().matches(text).count();
         let network = Arc::new(MockNetwork::default());
-        let dialer = LoggingDialer::over(Arc::clone(&network) as _);
+        let dialer = LoggingDialer::wrap(Arc::clone(&network) as _);
         let dial = async |is_up: bool| {
             network.is_up.store(is_up, Ordering::Relaxed);
             for _ in 0..3 {

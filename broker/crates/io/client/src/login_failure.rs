@@ -27,7 +27,7 @@ struct ClassifiedError {
 impl SaslFailure {
     /// Extracts the cause from an authentication error of a [`SaslDialer`](crate::SaslDialer).
     #[must_use]
-    pub fn of(error: &io::Error) -> Option<Self> {
+    pub fn from_io_error(error: &io::Error) -> Option<Self> {
         Some(error.get_ref()?.downcast_ref::<ClassifiedError>()?.failure)
     }
 

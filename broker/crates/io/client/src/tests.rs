@@ -324,9 +324,9 @@ async fn configured_timeouts_replace_the_defaults() {
     let properties =
         [("socket.connection.setup.timeout.ms", "45000"), ("request.timeout.ms", "90000")];
     let properties = properties.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
-    let dialer = ConfiguredDialer::over(dialer, &properties);
+    let dialer = ConfiguredDialer::wrap(dialer, &properties);
     let token = Credentials::TokenFile("unread".into());
-    assert_eq!(SaslDialer::over(Arc::clone(&dialer), Some(&token)).timeouts(), dialer.timeouts());
+    assert_eq!(SaslDialer::wrap(Arc::clone(&dialer), Some(&token)).timeouts(), dialer.timeouts());
     let peers = Peers::new(dialer, "test".to_owned());
     let limit = peers.request_timeout_or(LIMIT);
     assert_eq!(limit, Duration::from_secs(90));
@@ -379,7 +379,7 @@ async fn reauthenticates_before_session_expiry() {
     dialer.0.lock().unwrap().push_back(near);
     let password = Secret::new("pencil");
     let login = SaslCredentials { mechanism: Mechanism::Plain, user: "node".to_owned(), password };
-    let dialer = SaslDialer::over(dialer, Some(&Credentials::Fixed(login)));
+    let dialer = SaslDialer::wrap(dialer, Some(&Credentials::Fixed(login)));
     let (peers, to) = (Peers::new(dialer, "test".to_owned()), address());
     let serve = async {
         mock.authenticate(10_000).await;
@@ -409,7 +409,7 @@ async fn probe_reauthenticates_before_session_expiry() {
     dialer.0.lock().unwrap().push_back(near);
     let password = Secret::new("pencil");
     let login = SaslCredentials { mechanism: Mechanism::Plain, user: "node".to_owned(), password };
-    let dialer = SaslDialer::over(dialer, Some(&Credentials::Fixed(login)));
+    let dialer = SaslDialer::wrap(dialer, Some(&Credentials::Fixed(login)));
     let serve = async move {
         for lifetime_ms in [10_000, 10_000, 0] {
             let started = tokio::time::Instant::now();
@@ -434,7 +434,7 @@ async fn sends_tokenauth_and_classifies_rejection() {
     dialer.0.lock().unwrap().push_back(near);
     let mechanism = Mechanism::from_name("SCRAM-SHA-256").unwrap();
     let login = SaslCredentials { mechanism, user: "id".to_owned(), password: Secret::new("hmac") };
-    let dialer = SaslDialer::over(dialer, Some(&Credentials::DelegationToken(login)));
+    let dialer = SaslDialer::wrap(dialer, Some(&Credentials::DelegationToken(login)));
     let serve = async {
         let (header, _) = mock.request().await;
         mock.reply(&header, header.api_version, &SaslHandshakeResponse::default()).await;
@@ -449,7 +449,7 @@ async fn sends_tokenauth_and_classifies_rejection() {
     };
     let (dialed, ()) = tokio::join!(dialer.dial("peer", 9), serve);
     let error = dialed.err().unwrap();
-    assert_eq!(SaslFailure::of(&error), Some(SaslFailure::Rejected));
+    assert_eq!(SaslFailure::from_io_error(&error), Some(SaslFailure::Rejected));
     assert_eq!(error.kind(), io::ErrorKind::PermissionDenied);
 }
 
@@ -458,7 +458,7 @@ async fn does_not_dial_without_a_token() {
     let inner = Arc::new(MockDialer::default());
     let peers: Arc<dyn Dialer> = Arc::clone(&inner) as _;
     let token = Arc::new(IssuedToken::new("http://issuer/token".to_owned()));
-    let dialer = SaslDialer::over(peers, Some(&Credentials::Issued(Arc::clone(&token))));
+    let dialer = SaslDialer::wrap(peers, Some(&Credentials::Issued(Arc::clone(&token))));
     for dialed in [0, 1] {
         // With a token, the mock dialer fails instead.
         assert!(dialer.dial("localhost", 1).await.is_err());
@@ -474,7 +474,7 @@ async fn reauthentication_rereads_the_token_file() {
     let (near, far) = tokio::io::duplex(1 << 16);
     let (dialer, mut mock) = (Arc::new(MockDialer::default()), MockPeer(far));
     dialer.0.lock().unwrap().push_back(near);
-    let dialer = SaslDialer::over(dialer, Some(&Credentials::TokenFile(path.clone())));
+    let dialer = SaslDialer::wrap(dialer, Some(&Credentials::TokenFile(path.clone())));
     let (peers, to) = (Peers::new(dialer, "test".to_owned()), address());
     let serve = async {
         let presented = mock.authenticate(10_000).await;

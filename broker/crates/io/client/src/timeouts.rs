@@ -19,7 +19,7 @@ pub struct ConfiguredDialer {
 impl ConfiguredDialer {
     /// `properties` are the node's validated configs. Timeouts that are not positive are ignored.
     #[must_use]
-    pub fn over(inner: Arc<dyn Dialer>, properties: &BTreeMap<String, String>) -> Arc<dyn Dialer> {
+    pub fn wrap(inner: Arc<dyn Dialer>, properties: &BTreeMap<String, String>) -> Arc<dyn Dialer> {
         let timeout = |name: &str| {
             let ms = properties.get(name)?.trim().parse::<u64>().ok().filter(|ms| *ms > 0)?;
             // Capped so that computing a deadline cannot overflow.

@@ -88,7 +88,7 @@ impl Proxies {
     ///
     /// # Errors
     /// [`ProxyError::Unsupported`].
-    pub fn of(&self, url: &Url) -> Result<Option<&Proxy>, ProxyError> {
+    pub fn for_url(&self, url: &Url) -> Result<Option<&Proxy>, ProxyError> {
         let rules = self.0.as_ref().filter(|_| url.is_encrypted && !url.is_local());
         let Some(rules) = rules else { return Ok(None) };
         let target = format!("https://{}", host_and_port(url)).parse::<Uri>();
@@ -158,7 +158,7 @@ mod tests {
     const PROXY: &str = "http://ann:hunter%32@proxy.test:3128";
 
     fn proxy_of(proxies: &Proxies, url: &str) -> Option<String> {
-        proxies.of(&Url::parse(url).unwrap()).unwrap().map(|proxy| host_and_port(&proxy.url))
+        proxies.for_url(&Url::parse(url).unwrap()).unwrap().map(|proxy| host_and_port(&proxy.url))
     }
 
     #[test]
@@ -190,7 +190,7 @@ mod tests {
     fn rejects_unsupported_proxy_only_when_used() {
         for text in ["socks5://proxy.test:1080", "https://proxy.test", "ftp://proxy.test", "a b"] {
             let proxies = Proxies::new(text, "corp.test");
-            let found = proxies.of(&Url::parse("https://issuer.test").unwrap());
+            let found = proxies.for_url(&Url::parse("https://issuer.test").unwrap());
             assert!(matches!(found, Err(ProxyError::Unsupported)), "{text}");
             assert_eq!(proxy_of(&proxies, "https://corp.test"), None);
         }

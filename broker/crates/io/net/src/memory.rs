@@ -35,7 +35,7 @@ pub struct RequestMemory {
 #[derive(Debug)]
 struct Pool {
     free: Arc<Semaphore>,
-    all: u32,
+    capacity: u32,
 }
 
 impl RequestMemory {
@@ -77,11 +77,11 @@ impl RequestMemory {
 impl Pool {
     fn new(max: Option<usize>) -> Self {
         let units = max.map_or(u32::MAX, units);
-        Self { free: Arc::new(Semaphore::new(units as usize)), all: units }
+        Self { free: Arc::new(Semaphore::new(units as usize)), capacity: units }
     }
 
     fn used(&self) -> usize {
-        (self.all as usize).saturating_sub(self.free.available_permits()) * UNIT
+        (self.capacity as usize).saturating_sub(self.free.available_permits()) * UNIT
     }
 }
 
@@ -122,7 +122,7 @@ impl MemoryGrant {
         if !self.is_waiting() {
             let pool = self.memory.pool(size);
             let free = Arc::clone(&pool.free);
-            let permits = units(size).min(pool.all);
+            let permits = units(size).min(pool.capacity);
             self.state = Reservation::Waiting(Box::pin(free.acquire_many_owned(permits)));
         }
         if let Reservation::Waiting(acquire) = &mut self.state {

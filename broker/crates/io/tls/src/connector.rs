@@ -86,7 +86,7 @@ impl TlsConnector {
         let name = ServerName::try_from(host.to_owned())
             .map_err(|error| io::Error::new(io::ErrorKind::InvalidInput, error))?;
         let connector = tokio_rustls::TlsConnector::from(self.reloadable.get());
-        let stream = connector.connect(name, stream).await.map_err(verifier::readable)?;
+        let stream = connector.connect(name, stream).await.map_err(verifier::simplify_error)?;
         Ok(Box::new(AutoFlushStream { stream, is_flushed: true }))
     }
 }

@@ -24,7 +24,7 @@ pub(crate) fn decrypt(der: &[u8], password: &str) -> Result<Vec<u8>, String> {
         return Ok(key.as_bytes().to_vec());
     }
     // Fall back to the PKCS#12 encryption schemes, which some Java versions require.
-    let archive = pkcs12::of_key(der).map_err(Error::from);
+    let archive = pkcs12::wrap_key(der).map_err(Error::from);
     let opened = archive.and_then(|archive| Pkcs12Archive::from_pkcs12(&archive, password));
     match opened.map(|archive| archive.keys.into_iter().next()) {
         Ok(Some(bag)) => Ok(bag.key.as_der().to_vec()),

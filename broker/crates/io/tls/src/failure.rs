@@ -50,7 +50,7 @@ impl CertificateFailure {
     /// Classifies an error of [`TlsConnector::connect`](crate::TlsConnector::connect) or of the
     /// stream that it returns. With TLS 1.3, the server's alert arrives with the first read.
     #[must_use]
-    pub fn of(error: &io::Error) -> Option<Self> {
+    pub fn from_io_error(error: &io::Error) -> Option<Self> {
         let cause = error.get_ref()?;
         if cause.is::<Unsupported>() {
             return Some(Self::ServerInvalid);

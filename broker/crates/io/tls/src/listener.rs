@@ -110,7 +110,7 @@ impl TlsListener {
                 if error.kind() == io::ErrorKind::InvalidData {
                     lingering_close(limited.into_inner()).await;
                 }
-                return Err(verifier::readable(error).into());
+                return Err(verifier::simplify_error(error).into());
             }
         };
         stream.get_mut().0.remove_limit();

@@ -18,13 +18,13 @@ pub(crate) fn is_other_der(bytes: &[u8]) -> bool {
 }
 
 /// An archive that holds only this `EncryptedPrivateKeyInfo`.
-pub(crate) fn of_key(key: &[u8]) -> der::Result<Vec<u8>> {
+pub(crate) fn wrap_key(key: &[u8]) -> der::Result<Vec<u8>> {
     archive(&sequence(&[SHROUDED_KEY_BAG.to_der()?, explicit(key)?].concat())?)
 }
 
 /// An archive that holds only the certificates of `store`. Returns `None` if they are encrypted, or
 /// if the store is malformed.
-pub(crate) fn of_plain_certificates(store: &[u8]) -> Option<Vec<u8>> {
+pub(crate) fn extract_plain_certificates(store: &[u8]) -> Option<Vec<u8>> {
     let fields = Vec::<AnyRef<'_>>::from_der(store).ok()?;
     let mut bags = Vec::new();
     for safe in data(*fields.get(1)?)? {

@@ -232,7 +232,8 @@ fn pkcs12_trusted(
     password: Option<&Secret>,
 ) -> Result<Vec<CertificateDer<'static>>, TlsError> {
     // As in Apache Kafka, the MAC is not verified without a password.
-    let unverified = password.is_none().then(|| pkcs12::of_plain_certificates(store)).flatten();
+    let unverified =
+        password.is_none().then(|| pkcs12::extract_plain_certificates(store)).flatten();
     let password = password.map_or("", Secret::expose);
     let archive = Pkcs12Archive::from_pkcs12(unverified.as_deref().unwrap_or(store), password)
         .map_err(|error| open_error(origin, "truststore", &error))?;

@@ -52,7 +52,7 @@ pub(crate) fn server_verifier(
 }
 
 /// Rewrites a handshake error whose cause is known, without the type names that rustls adds.
-pub(crate) fn readable(error: io::Error) -> io::Error {
+pub(crate) fn simplify_error(error: io::Error) -> io::Error {
     let kind = error.kind();
     let rewritten = match error.get_ref().and_then(|cause| cause.downcast_ref::<Error>()) {
         Some(Error::InvalidCertificate(CertificateError::Other(OtherError(reason)))) => {

@@ -145,7 +145,10 @@ fn replay<C: Core>(
         let Some(key) = record.key.filter(|_| record.offset >= start) else { continue };
         let key = Bytes::copy_from_slice(key);
         let value = record.value.map(Bytes::copy_from_slice);
-        core.replay(LogRecord { offset: record.offset, transaction_of, key, value }, stats);
+        core.replay(
+            LogRecord { offset: record.offset, txn_producer_id: transaction_of, key, value },
+            stats,
+        );
     }
     Ok(())
 }

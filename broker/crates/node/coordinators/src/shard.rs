@@ -114,14 +114,14 @@ impl<C: Core> Shard<C> {
     ///
     /// Fails if the shard is not writable, or if the append or commit fails, in which case the
     /// outcome is unknown.
-    pub async fn change<T>(
+    pub async fn write<T>(
         self: &Arc<Self>,
-        run: impl FnOnce(&mut C, i64, &mut C::Step) -> T,
+        run: impl FnOnce(&mut C, i64, &mut C::Output) -> T,
     ) -> Result<T, ErrorCode> {
         let (result, end_offset) = {
             let mut state = self.state();
             let active = self.writable(&mut state)?;
-            let mut output = C::Step::default();
+            let mut output = C::Output::default();
             let result = run(&mut active.core, self.parts.time.now_ms(), &mut output);
             (result, self.append_and_reply(&mut state, output)?)
         };
@@ -136,17 +136,17 @@ impl<C: Core> Shard<C> {
     ///
     /// Fails if nothing could be appended, or if the commit fails, in which case the outcome is
     /// unknown.
-    pub async fn append_to<T>(
+    pub async fn write_transactional<T>(
         self: &Arc<Self>,
         transaction: ProducerTransaction,
-        run: impl FnOnce(&C, i64, &mut C::Step) -> T,
+        run: impl FnOnce(&C, i64, &mut C::Output) -> T,
     ) -> Result<T, ErrorCode> {
         let (result, end_offset) = {
             let mut state = self.state();
             let active = self.writable(&mut state)?;
-            let mut output = C::Step::default();
+            let mut output = C::Output::default();
             let result = run(&active.core, self.parts.time.now_ms(), &mut output);
-            let records = C::outcome(output).records;
+            let records = C::into_result(output).records;
             let appended = self.append(&records, Some(transaction));
             if let Some(end_offset) = appended.map_err(|error| client_error(&error))? {
                 active.end_offset = end_offset;
@@ -154,7 +154,7 @@ impl<C: Core> Shard<C> {
                     (Some(transaction.producer.id), C::ReplayStats::default());
                 let first = end_offset - i64::try_from(records.len()).unwrap_or(0);
                 for (offset, (key, value)) in (first..).zip(records) {
-                    let record = LogRecord { offset, transaction_of, key, value };
+                    let record = LogRecord { offset, txn_producer_id: transaction_of, key, value };
                     active.core.replay(record, &mut stats);
                 }
                 active.core.appended(end_offset, self.parts.replica.high_watermark());
@@ -186,9 +186,9 @@ impl<C: Core> Shard<C> {
     /// # Errors
     ///
     /// Fails if the shard is not writable, or if the coordinator moves before replying.
-    pub async fn change_deferred(
+    pub async fn write_deferred(
         self: &Arc<Self>,
-        run: impl FnOnce(&mut C, u64, i64, &mut C::Step),
+        run: impl FnOnce(&mut C, u64, i64, &mut C::Output),
     ) -> Result<C::Reply, ErrorCode> {
         let receiver = {
             let mut state = self.state();
@@ -197,7 +197,7 @@ impl<C: Core> Shard<C> {
             active.next_request += 1;
             let (sender, receiver) = oneshot::channel();
             active.waiting.insert(request, sender);
-            let mut output = C::Step::default();
+            let mut output = C::Output::default();
             run(&mut active.core, request, self.parts.time.now_ms(), &mut output);
             self.append_and_reply(&mut state, output)?;
             receiver
@@ -219,7 +219,7 @@ impl<C: Core> Shard<C> {
         Ok(result)
     }
 
-    /// Like [`Self::query`], but returns `None` without waiting. A [`Self::change`] that follows
+    /// Like [`Self::query`], but returns `None` without waiting. A [`Self::write`] that follows
     /// then takes effect in the same poll, before the next request of the connection.
     ///
     /// # Errors
@@ -359,12 +359,12 @@ impl<C: Core> Shard<C> {
     }
 
     /// Runs an operation that no client waits for.
-    pub(super) fn run_internal(self: &Arc<Self>, run: impl FnOnce(&mut C, i64, &mut C::Step)) {
+    pub(super) fn run_internal(self: &Arc<Self>, run: impl FnOnce(&mut C, i64, &mut C::Output)) {
         let mut state = self.state();
         let Ok(active) = active(&mut state) else { return };
         active.core.refresh(&self.parts.config);
         active.core.set_bounds(self.bounds());
-        let mut output = C::Step::default();
+        let mut output = C::Output::default();
         run(&mut active.core, self.parts.time.now_ms(), &mut output);
         // A failure triggers a reload, which reverts the change and restores the timers.
         let _ = self.append_and_reply(&mut state, output);
@@ -411,7 +411,7 @@ impl<C: Core> Shard<C> {
         }
         let Loaded { core, stats, end_offset } = loaded;
         let mut active = Active { core, waiting: BTreeMap::new(), next_request: 0, end_offset };
-        let mut output = C::Step::default();
+        let mut output = C::Output::default();
         active.core.loaded(stats, self.parts.time.now_ms(), &mut output);
         *state = ShardState::Active(Box::new(active));
         let _ = self.append_and_reply(&mut state, output);
@@ -485,10 +485,10 @@ impl<C: Core> Shard<C> {
     fn append_and_reply(
         self: &Arc<Self>,
         state: &mut ShardState<C>,
-        output: C::Step,
+        output: C::Output,
     ) -> Result<i64, ErrorCode> {
         let Ok(active) = active(state) else { return Err(ErrorCode::NOT_COORDINATOR) };
-        let CoordinatorResult { records, replies } = C::outcome(output);
+        let CoordinatorResult { records, replies } = C::into_result(output);
         match self.append(&records, None) {
             Ok(None) => {}
             Ok(Some(end_offset)) => {
@@ -619,7 +619,7 @@ impl<C: Core> Shard<C> {
 impl<C: Core> Active<C> {
     /// Fails all pending requests because the coordinator is moving.
     fn fail_pending(mut self) {
-        let replies = C::outcome(self.core.unload()).replies.into_iter();
+        let replies = C::into_result(self.core.unload()).replies.into_iter();
         let waiting = &mut self.waiting;
         send_replies(
             replies.filter_map(|(request, reply)| Some((waiting.remove(&request)?, reply))),

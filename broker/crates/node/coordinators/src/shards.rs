@@ -93,7 +93,7 @@ impl<C: Core> Shards<C> {
     /// # Errors
     ///
     /// Fails with COORDINATOR_LOAD_IN_PROGRESS while a log is being opened.
-    pub(crate) fn led(&self, image: &Image) -> Result<Vec<Arc<Shard<C>>>, ErrorCode> {
+    pub(crate) fn leader_shards(&self, image: &Image) -> Result<Vec<Arc<Shard<C>>>, ErrorCode> {
         let topic = image.topics.by_name(self.topic);
         let partitions = topic.into_iter().flat_map(|topic| topic.partitions.iter());
         let led = partitions.filter(|(_, partition)| partition.leader == self.node_id);

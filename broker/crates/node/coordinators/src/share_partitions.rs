@@ -38,7 +38,7 @@ const LOAD_BACKOFF: Duration = Duration::from_secs(1);
 pub type Connection = (Arc<str>, SocketAddr);
 
 /// A led share partition, or the error to return for it.
-type Led = Result<Arc<LedSharePartition>, ErrorCode>;
+type LookupResult = Result<Arc<LedSharePartition>, ErrorCode>;
 
 /// All share partitions that this broker leads.
 #[derive(Debug)]
@@ -157,7 +157,7 @@ impl SharePartitions {
     /// The effective configs of a group.
     #[must_use]
     pub fn rules(&self, group_id: &str) -> GroupRules {
-        self.defaults.of(&self.image(), group_id)
+        self.defaults.for_group(&self.image(), group_id)
     }
 
     /// Applies a member's acknowledgements and waits until they are persisted.
@@ -213,7 +213,7 @@ impl SharePartitions {
     }
 
     /// Returns the share partition, starting a load if needed.
-    fn get_or_load(self: &Arc<Self>, group_id: &str, partition: TopicPartition) -> Led {
+    fn get_or_load(self: &Arc<Self>, group_id: &str, partition: TopicPartition) -> LookupResult {
         let (replica, epoch) = self.leader(partition).ok_or(ErrorCode::NOT_LEADER_OR_FOLLOWER)?;
         let key = key(group_id, partition);
         let mut led = self.led();
@@ -267,7 +267,7 @@ impl SharePartitions {
             };
             let outcome = self.write(&leading, &update).await;
             let now_ms = self.partitions.clock().monotonic_ms();
-            leading.written(outcome, &self.rules(group_id).limits, now_ms);
+            leading.complete_write(outcome, &self.rules(group_id).limits, now_ms);
             if let Err(error) = outcome {
                 tracing::warn!(share_partition = %leading.key, %error, "state write failed");
                 if error != ErrorCode::COORDINATOR_NOT_AVAILABLE {

@@ -21,7 +21,7 @@ pub trait Core: Debug + Send + Sized + 'static {
     type Config: Debug + Send + Sync + 'static;
 
     /// The output of one operation.
-    type Step: Default;
+    type Output: Default;
 
     /// The response to a request that may be deferred.
     type Reply: Debug + Send + 'static;
@@ -40,7 +40,7 @@ pub trait Core: Debug + Send + Sized + 'static {
     fn end_transaction(&mut self, _producer_id: i64, _is_committed: bool) {}
 
     /// Called when log replay is complete.
-    fn loaded(&mut self, stats: Self::ReplayStats, now_ms: i64, output: &mut Self::Step);
+    fn loaded(&mut self, stats: Self::ReplayStats, now_ms: i64, output: &mut Self::Output);
 
     /// Sets the size limit and clock offset for subsequent records.
     fn set_bounds(&mut self, bounds: Bounds);
@@ -52,17 +52,17 @@ pub trait Core: Debug + Send + Sized + 'static {
     fn next_deadline(&self) -> Option<i64>;
 
     /// Runs the timers that are due.
-    fn expire(&mut self, now_ms: i64, output: &mut Self::Step);
+    fn expire(&mut self, now_ms: i64, output: &mut Self::Output);
 
     /// Notes that all records so far have been appended. The log ends at `end_offset` and is
     /// committed below `high_watermark`.
     fn appended(&mut self, _end_offset: i64, _high_watermark: i64) {}
 
     /// Resigns as coordinator and returns the replies to pending requests.
-    fn unload(self) -> Self::Step;
+    fn unload(self) -> Self::Output;
 
     /// Extracts the records and replies of an operation.
-    fn outcome(output: Self::Step) -> CoordinatorResult<Self::Reply>;
+    fn into_result(output: Self::Output) -> CoordinatorResult<Self::Reply>;
 }
 
 /// A record of a partition's log.
@@ -71,7 +71,7 @@ pub struct LogRecord {
     /// The record's offset.
     pub offset: i64,
     /// The producer, if the record is part of a transaction.
-    pub transaction_of: Option<i64>,
+    pub txn_producer_id: Option<i64>,
     /// The encoded key, which the state machine decodes.
     pub key: Bytes,
     /// The value; `None` is a tombstone.

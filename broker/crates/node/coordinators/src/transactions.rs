@@ -127,7 +127,7 @@ impl TransactionCoordinator {
     }
 
     /// Sets whether leaders verify the transactions of clients that add partitions themselves.
-    pub fn set_verifies(&self, verifies: bool) {
+    pub fn set_verification_enabled(&self, verifies: bool) {
         self.verifies.store(verifies, Ordering::Relaxed);
     }
 
@@ -178,7 +178,7 @@ impl TransactionCoordinator {
     ) -> Result<ListTransactionsResponse, ErrorCode> {
         let mut listed = ListTransactionsResponse::default();
         let topic = image.topics.by_name(TRANSACTIONS_TOPIC);
-        for shard in self.shards.led(image)? {
+        for shard in self.shards.leader_shards(image)? {
             let (states, is_partial) =
                 shard.peek(|core| (core.list(request, self.shards.now_ms()), core.is_partial()))?;
             if is_partial && !request.producer_id_filters.is_empty() {
@@ -199,7 +199,12 @@ impl TransactionCoordinator {
     /// Waits until a broker that was unfenced in `before` is fenced, unregistered or re-registered.
     /// Lets requests fail before their timeout, since a crashed host does not close its
     /// connections.
-    async fn fenced(&self, broker: i32, before: &Image, images: &(dyn Fn() -> Arc<Image> + Sync)) {
+    async fn wait_until_fenced(
+        &self,
+        broker: i32,
+        before: &Image,
+        images: &(dyn Fn() -> Arc<Image> + Sync),
+    ) {
         let Some(epoch) = live_epoch(before, broker) else { return std::future::pending().await };
         loop {
             let mut applied = pin!(self.applied.notified());

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use barnabas_controller::Fault as ControllerFault;
+use barnabas_controller::FatalControllerError as ControllerFault;
 use barnabas_metadata::image::LoadError;
 use barnabas_metadata::record::RecordError;
 use barnabas_quorum::{ControlError, RaftFault as QuorumFault};

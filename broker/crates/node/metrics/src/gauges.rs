@@ -240,7 +240,7 @@ impl LocalStatus {
             in_sync: count(partition.isr.len()),
             is_preferred: partition.replicas.first() == Some(&partition.leader),
             is_under_replicated: partition.isr.len() < partition.original_replica_count(),
-            of_topic: (number == 0).then(|| count(topic.partitions.len())),
+            partition_count: (number == 0).then(|| count(topic.partitions.len())),
         };
         PartitionState {
             topic: topic.name.to_string(),

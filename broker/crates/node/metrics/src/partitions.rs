@@ -73,7 +73,7 @@ pub(super) struct LedPartition {
     pub(super) is_preferred: bool,
     pub(super) is_under_replicated: bool,
     /// The topic's partition count, reported by the leader of partition 0.
-    pub(super) of_topic: Option<i64>,
+    pub(super) partition_count: Option<i64>,
 }
 
 const LABELS: [&str; 2] = ["partition", "topic"];
@@ -219,7 +219,7 @@ impl Collector for PartitionGauges {
             gauges(family.name, family.help, LABELS, series)
         });
         let per_topic = states.iter().filter_map(|state| {
-            let count = state.led.and_then(|led| led.of_topic)?;
+            let count = state.led.and_then(|led| led.partition_count)?;
             Some(([state.topic.as_str()], count as f64))
         });
         let per_topic = gauges(TOPIC_GAUGE.0, TOPIC_GAUGE.1, ["topic"], per_topic);

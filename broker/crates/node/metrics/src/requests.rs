@@ -121,7 +121,7 @@ impl RequestMetrics {
 
 impl WaitMetrics {
     /// Records a wait that started at `since`.
-    pub fn ended(&self, since: Instant) {
+    pub fn observe_since(&self, since: Instant) {
         self.0.observe(ms(since.elapsed()));
     }
 }

@@ -167,7 +167,7 @@ impl IssuerClient {
     /// Connects through the proxy, or else directly: `HTTPS_PROXY` is often set for a whole host or
     /// cluster, without the internal issuer in `NO_PROXY`. TLS verifies the issuer either way.
     async fn connect(&self, url: &Url) -> Result<Box<dyn PeerStream>, IssuerError> {
-        let proxied = match self.proxies.of(url) {
+        let proxied = match self.proxies.for_url(url) {
             Ok(None) => return Ok(self.connect_directly(url).await?),
             Ok(Some(proxy)) => match timeout(PROXY_TIMEOUT, self.connect_through(proxy, url)).await
             {

@@ -100,7 +100,7 @@ impl Checkpoints {
         self.write(OffsetCheckpoint::RecoveryPoint, &mut self.state().recovery_points)
     }
 
-    pub(super) fn of(&self, partition: &TopicPartition) -> Checkpointed {
+    pub(super) fn offsets_for(&self, partition: &TopicPartition) -> Checkpointed {
         let state = self.state();
         let offset_in =
             |content: &CheckpointFile| content.offsets.get(partition).copied().unwrap_or(0);
@@ -113,7 +113,7 @@ impl Checkpoints {
     }
 
     /// Whether any checkpoint has an offset of the partition.
-    pub(super) fn lists(&self, partition: &TopicPartition) -> bool {
+    pub(super) fn contains(&self, partition: &TopicPartition) -> bool {
         let mut state = self.state();
         KINDS.into_iter().any(|kind| state.file_mut(kind).offsets.contains_key(partition))
     }
@@ -148,7 +148,7 @@ impl Checkpoints {
     }
 
     /// Records the digest of the offsets passed to [`Checkpoints::store`].
-    pub(super) fn stored(&self, revision: Revision, kind: OffsetCheckpoint, digest: u64) {
+    pub(super) fn record_digest(&self, revision: Revision, kind: OffsetCheckpoint, digest: u64) {
         let mut state = self.state();
         if state.revision == revision.0 {
             state.file_mut(kind).digest = Some((revision.0, digest));
@@ -270,14 +270,18 @@ impl Checkpoints {
     }
 
     /// Durably sets a partition's recovery point.
-    pub(super) fn synced(&self, partition: &TopicPartition, offset: i64) -> Result<(), DiskError> {
+    pub(super) fn set_recovery_point(
+        &self,
+        partition: &TopicPartition,
+        offset: i64,
+    ) -> Result<(), DiskError> {
         let mut state = self.state();
         state.recovery_points.offsets.insert(partition.clone(), offset);
         self.write(OffsetCheckpoint::RecoveryPoint, &mut state.recovery_points)
     }
 
     /// Sets a partition's cleaner offset, unless its log was deleted or replaced meanwhile.
-    pub(super) fn cleaned(
+    pub(super) fn set_cleaner_offset(
         &self,
         partition: &TopicPartition,
         offset: i64,
@@ -355,8 +359,8 @@ mod tests {
         store(&files, OffsetCheckpoint::LogStart, &[("a", None)]);
         let files = checkpoints(&disk);
         let expected = Checkpointed { recovery_point: 7, ..Checkpointed::default() };
-        assert_eq!(files.of(&TopicPartition::new("a", 0)), expected);
-        let untouched = files.of(&TopicPartition::new("b", 0));
+        assert_eq!(files.offsets_for(&TopicPartition::new("a", 0)), expected);
+        let untouched = files.offsets_for(&TopicPartition::new("b", 0));
         assert_eq!(untouched.log_start, 2, "a partition that was not mentioned keeps its offsets");
     }
 
@@ -377,8 +381,8 @@ mod tests {
             // Collected while the old log was still there.
             store_at(&files, before, OffsetCheckpoint::RecoveryPoint, &[("a", Some(9))]);
             let files = checkpoints(&disk);
-            assert_eq!(files.of(&partition), Checkpointed::default());
-            assert_eq!(files.of(&TopicPartition::new("b", 0)).log_start, 8);
+            assert_eq!(files.offsets_for(&partition), Checkpointed::default());
+            assert_eq!(files.offsets_for(&TopicPartition::new("b", 0)).log_start, 8);
         }
     }
 
@@ -407,8 +411,8 @@ mod tests {
         files.lower(OffsetCheckpoint::RecoveryPoint, &TopicPartition::new("b", 0), 5).unwrap();
         let after = disk.restart(barnabas_storage::disk::CrashKind::Power, 1);
         let files = checkpoints(&after);
-        assert_eq!(files.of(&TopicPartition::new("a", 0)).recovery_point, 3);
-        assert_eq!(files.of(&TopicPartition::new("b", 0)).recovery_point, 5);
+        assert_eq!(files.offsets_for(&TopicPartition::new("a", 0)).recovery_point, 3);
+        assert_eq!(files.offsets_for(&TopicPartition::new("b", 0)).recovery_point, 5);
     }
 
     #[test]
@@ -416,9 +420,9 @@ mod tests {
         let disk = SimDisk::new(0);
         let files = checkpoints(&disk);
         let (a, b) = (TopicPartition::new("a", 0), TopicPartition::new("b", 0));
-        files.cleaned(&a, 70, || false).unwrap();
-        files.cleaned(&b, 80, || true).unwrap();
-        let cleaned = |partition| checkpoints(&disk).of(partition).cleaned;
+        files.set_cleaner_offset(&a, 70, || false).unwrap();
+        files.set_cleaner_offset(&b, 80, || true).unwrap();
+        let cleaned = |partition| checkpoints(&disk).offsets_for(partition).cleaned;
         assert_eq!((cleaned(&a), cleaned(&b)), (70, 0));
         files.lower(OffsetCheckpoint::Cleaner, &a, 75).unwrap();
         assert_eq!(cleaned(&a), 70);
@@ -435,7 +439,7 @@ mod tests {
         store(&files, OffsetCheckpoint::LogStart, &[("a", Some(7)), ("b", Some(8))]);
         files.remove(&TopicPartition::new("a", 0));
         store(&files, OffsetCheckpoint::LogStart, &[("b", Some(8))]);
-        let at = checkpoints(&disk).of(&TopicPartition::new("a", 0));
+        let at = checkpoints(&disk).offsets_for(&TopicPartition::new("a", 0));
         assert_eq!(at, Checkpointed::default());
     }
 }

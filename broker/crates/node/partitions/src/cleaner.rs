@@ -38,7 +38,7 @@ pub(super) struct CleanerState {
     /// Partitions excluded from cleaning until restart.
     pub(super) uncleanable: BTreeSet<PartitionKey>,
     /// Offset of the first expired tombstone or marker that the last cleaning retained.
-    pub(super) held: BTreeMap<PartitionKey, i64>,
+    pub(super) first_deferred_offsets: BTreeMap<PartitionKey, i64>,
     /// Partitions whose new cleaned offset no fetcher has picked up.
     pub(super) unreported: BTreeSet<PartitionKey>,
     /// The last cleaning ran out of space, which was already logged.

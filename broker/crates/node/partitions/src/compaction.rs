@@ -106,12 +106,15 @@ impl Partitions {
 
     fn record_cleaned(&self, replica: &Replica, dir: &LogDir, done: &Cleaned, seconds: i64) {
         let (topic, partition) = (replica.topic(), replica.key.partition);
-        let Cleaned { upto, truncations, bytes_before, bytes_after, held } = *done;
+        let Cleaned { upto, truncations, bytes_before, bytes_after, first_deferred_offset: held } =
+            *done;
         tracing::info!(topic, partition, upto, bytes_before, bytes_after, "compacted a log");
         self.metrics.cleaner.cleaned(seconds, bytes_before, bytes_after);
         self.cleaner.logs().is_out_of_space = false;
         let is_gone = || replica.log.is_deleted() || replica.log.truncations() != truncations;
-        if let Err(error) = dir.checkpoints.cleaned(replica.log.partition(), upto, is_gone) {
+        if let Err(error) =
+            dir.checkpoints.set_cleaner_offset(replica.log.partition(), upto, is_gone)
+        {
             tracing::error!(dir = %dir.path.display(), %error, "failed to write checkpoints");
             dir.handle_disk_error(&error);
         }

@@ -149,7 +149,7 @@ impl LogDir {
     }
 
     /// Whether an unopened directory exists for the partition.
-    pub(super) fn has(&self, partition: &TopicPartition) -> bool {
+    pub(super) fn has_unopened(&self, partition: &TopicPartition) -> bool {
         let discovered = self.discovered();
         discovered.partitions.contains_key(partition) || discovered.claimed.contains_key(partition)
     }

@@ -68,7 +68,7 @@ impl Partitions {
     }
 
     /// Waits until more than `count` log directories have failed.
-    pub async fn more_offline(&self, count: usize) {
+    pub async fn wait_for_dir_failure(&self, count: usize) {
         let online: Vec<_> = self.dirs().iter().filter(|dir| !dir.is_offline()).collect();
         if self.dirs().len() - online.len() > count {
             return;

@@ -71,7 +71,7 @@ impl Replica {
         let mut core = self.core();
         core.synced(self.log.recovery_point(), clock.monotonic_ms());
         core.set_leader_removal_bound(sent.removal_bound);
-        let advanced = core.leader_high_watermark(sent.high_watermark);
+        let advanced = core.update_high_watermark_from_leader(sent.high_watermark);
         if advanced {
             self.log.set_high_watermark(core.high_watermark());
         }
@@ -179,7 +179,7 @@ impl Replica {
     /// have removed values that are now the latest, so the whole log is refetched. An ISR member
     /// keeps its records, because it could be elected before catching up.
     fn truncation_point(&self, offset: i64) -> i64 {
-        let cleaned = self.dir().checkpoints.of(self.log.partition()).cleaned;
+        let cleaned = self.dir().checkpoints.offsets_for(self.log.partition()).cleaned;
         if offset < cleaned.min(self.log.end_offset()) && !self.core().is_in_isr() {
             offset.min(self.log.start_offset())
         } else {
@@ -193,7 +193,7 @@ impl Replica {
         let result = self.truncate(self.truncation_point(offset), clock);
         // Update even on failure: the truncation may have succeeded and only the checkpoint failed.
         let end = self.log.end_offset();
-        let mut core = self.core_to_change();
+        let mut core = self.lock_and_notify();
         core.truncated(end);
         self.log.set_high_watermark(core.high_watermark());
         drop(core);
@@ -216,7 +216,7 @@ impl Replica {
         let started = self.truncate_fully(offset, clock);
         // Update even on failure, as in `truncate_to`.
         let end = self.log.end_offset();
-        let mut core = self.core_to_change();
+        let mut core = self.lock_and_notify();
         core.truncated(end);
         core.log_start_moved(self.log.start_offset());
         drop(core);
@@ -312,7 +312,11 @@ mod tests {
         let (replica, clock) = (partitions.get(&KEY).unwrap(), partitions.clock().as_ref());
         let records = Bytes::from((0..5).flat_map(batch).collect::<Vec<u8>>());
         replica.store(&records, 0, clock).unwrap();
-        replica.dir().checkpoints.cleaned(replica.log.partition(), cleaned, || false).unwrap();
+        replica
+            .dir()
+            .checkpoints
+            .set_cleaner_offset(replica.log.partition(), cleaned, || false)
+            .unwrap();
         let (_, requested) = replica.following().unwrap();
         assert_eq!(requested.offset, 5);
         replica.handle_out_of_range(requested, OutOfRangeAction::Truncate(3), clock).unwrap().offset

@@ -270,7 +270,7 @@ pub(super) fn checkpoint(
         let replicas = replicas_of(partitions, dir);
         let offsets = replicas.iter().map(|r| (r.log.partition().clone(), offset(r)));
         dir.checkpoints.store(revision, kind, offsets)?;
-        dir.checkpoints.stored(revision, kind, digest);
+        dir.checkpoints.record_digest(revision, kind, digest);
         Ok(())
     };
     store(tasks.log_start, OffsetCheckpoint::LogStart, |replica| {

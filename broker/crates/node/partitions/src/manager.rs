@@ -117,7 +117,7 @@ impl Partitions {
 
     /// Looks up a local replica by topic name.
     #[must_use]
-    pub fn named(&self, image: &Image, topic: &str, partition: i32) -> Option<Arc<Replica>> {
+    pub fn by_name(&self, image: &Image, topic: &str, partition: i32) -> Option<Arc<Replica>> {
         let topic = image.topics.by_name(topic)?.id;
         self.get(&PartitionKey { topic, partition })
     }

@@ -69,7 +69,7 @@ impl Replica {
         counters: Arc<TopicCounters>,
     ) -> Self {
         let mut core = core;
-        core.count_synced_only(settings.syncs_every_append(), 0);
+        core.set_require_flush(settings.syncs_every_append(), 0);
         Self {
             key,
             dir: ArcSwap::new(dir),
@@ -223,7 +223,7 @@ impl Replica {
 
     pub(super) fn step_down(&self) {
         let _appending = self.appending.lock().unpoisoned();
-        self.core_to_change().step_down();
+        self.lock_and_notify().step_down();
     }
 
     /// Applies the partition's metadata.
@@ -232,7 +232,7 @@ impl Replica {
             // A truncation holds the lock until it is synced.
             machine::wait_for_disk(|| self.appending.lock().unpoisoned())
         });
-        let mut core = self.core_to_change();
+        let mut core = self.lock_and_notify();
         let change = core.apply_metadata(metadata, now_ms);
         if matches!(change, RoleChange::Leader | RoleChange::Follower) {
             // Another leader may have ended the transactions meanwhile.
@@ -266,7 +266,7 @@ impl Replica {
         self.settings.store(settings);
         let mut core = self.core();
         let moved = core.min_insync_replicas_changed(min, now_ms)
-            | core.count_synced_only(synced_only, now_ms);
+            | core.set_require_flush(synced_only, now_ms);
         if moved {
             self.log.set_high_watermark(core.high_watermark());
         }
@@ -321,7 +321,7 @@ impl Replica {
         let outcome = change(&self.log);
         if self.log.start_offset() != before {
             // Read under the lock, because the log may be truncated concurrently.
-            self.core_to_change().log_start_moved(self.log.start_offset());
+            self.lock_and_notify().log_start_moved(self.log.start_offset());
         }
         outcome
     }

@@ -37,7 +37,7 @@ impl Replica {
     }
 
     /// Locks the replication state and notifies watchers, for a change that idle readers must see.
-    pub(super) fn core_to_change(&self) -> MutexGuard<'_, Partition> {
+    pub(super) fn lock_and_notify(&self) -> MutexGuard<'_, Partition> {
         let mut core = self.core();
         self.end_watches(&mut core);
         core

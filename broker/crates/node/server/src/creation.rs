@@ -90,7 +90,7 @@ impl AutoTopicCreator {
     fn end(&self, names: &[String], rejected: &[NotCreated], pause: Duration) {
         if !pause.is_zero() {
             let now_ms = self.clock.monotonic_ms();
-            self.rejections.lock().unpoisoned().note(rejected, now_ms, pause);
+            self.rejections.lock().unpoisoned().record(rejected, now_ms, pause);
         }
         let mut in_flight = self.names();
         for name in names {

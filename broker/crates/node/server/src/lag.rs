@@ -56,7 +56,7 @@ pub async fn measure(node: &Arc<Node>, meter: &mut LagMeter) {
     let mut groups = collect_groups(node, usize::MAX).await;
     let ends = ends(node, &groups).await;
     let now_ms = node.clock.monotonic_ms();
-    meter.note(&ends, now_ms);
+    meter.record(&ends, now_ms);
     for chunk in groups.chunks_mut(GROUPS_PER_YIELD) {
         meter.measure(chunk, &ends, now_ms);
         yield_now().await;

@@ -104,7 +104,7 @@ impl Node {
             &replication,
         );
         let verifies = live.get(&key::TRANSACTION_PARTITION_VERIFICATION_ENABLE);
-        coordinators.transactions.set_verifies(verifies);
+        coordinators.transactions.set_verification_enabled(verifies);
         let cluster = ClusterState::new(identity, properties, parts.dialer, Arc::clone(&clock));
         let slots = parts.fetch_session_slots;
         Self {
@@ -169,7 +169,7 @@ impl Node {
         self.security.tls.configure(&live);
         self.coordinators
             .transactions
-            .set_verifies(live.get(&key::TRANSACTION_PARTITION_VERIFICATION_ENABLE));
+            .set_verification_enabled(live.get(&key::TRANSACTION_PARTITION_VERIFICATION_ENABLE));
     }
 
     /// Applies the client quotas and connection rate limits of an image.

@@ -47,7 +47,7 @@ impl Cluster {
     /// Bootstrap addresses for clients.
     #[must_use]
     pub fn bootstrap(&self) -> Vec<SocketAddr> {
-        self.hosts.iter().filter_map(Host::clients).collect()
+        self.hosts.iter().filter_map(Host::client_address).collect()
     }
 
     /// Starts every host that does not run.

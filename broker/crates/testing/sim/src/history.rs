@@ -196,7 +196,7 @@ impl History {
     pub fn sequence_lost(&self, partition: &Partition, code: ErrorCode, guarantee: Guarantee) {
         let mut state = self.state();
         self.trace.event(|| format!("{partition} lost a sequence: {code:?}"));
-        if self.guarantees.keeps(guarantee) {
+        if self.guarantees.is_durable_for(guarantee) {
             let text = format!("{partition}: {code:?} for the next batch in sequence");
             state.report(ViolationKind::SequenceLost, text);
         }
@@ -279,7 +279,7 @@ impl History {
     }
 
     /// Checks the final full read of a partition, after all faults have ended.
-    pub fn read_finally(&self, partition: &Partition, reads: &[Read]) {
+    pub fn check_final_read(&self, partition: &Partition, reads: &[Read]) {
         let mut state = self.state();
         let guarantees = self.guarantees;
         state.check(partition, |log| log.finish(reads, guarantees));
@@ -309,7 +309,13 @@ impl History {
     }
 
     /// Records that a member was assigned a partition in a generation.
-    pub fn owned(&self, group: &str, generation: i32, partition: &Partition, member: &str) {
+    pub fn record_assignment(
+        &self,
+        group: &str,
+        generation: i32,
+        partition: &Partition,
+        member: &str,
+    ) {
         if !self.guarantees.durable {
             // Generations restart if the coordinator loses the group.
             return;
@@ -327,7 +333,7 @@ impl History {
     }
 
     /// Compares the access that an up-to-date broker granted with the expected access.
-    pub fn accessed(&self, user: &str, broker: SocketAddr, expected: Access, found: Access) {
+    pub fn check_access(&self, user: &str, broker: SocketAddr, expected: Access, found: Access) {
         let mut state = self.state();
         self.trace.event(|| format!("{user} is {found:?} at {broker}"));
         state.counts.accesses += 1;

@@ -121,7 +121,7 @@ impl Host {
 
     /// The client listener address; `None` for a controller-only node.
     #[must_use]
-    pub fn clients(&self) -> Option<SocketAddr> {
+    pub fn client_address(&self) -> Option<SocketAddr> {
         self.config.roles.broker.then(|| SocketAddr::new(self.address, CLIENT_PORT))
     }
 
@@ -210,7 +210,7 @@ impl Host {
         self.world.network.reset_host(self.address);
         let (cause, message) = match process.task.await {
             Ok(Ok(())) => (ExitCause::Stopped, String::new()),
-            Ok(Err(error)) => (ExitCause::of(&error), error.to_string()),
+            Ok(Err(error)) => (ExitCause::from_start_error(&error), error.to_string()),
             Err(error) => (ExitCause::Defect, error.to_string()),
         };
         Some(Exit { cause, message, had_disk_failure })

@@ -83,7 +83,7 @@ impl Nemesis {
         let mut members = scenario.members.iter();
         let victim = members.position(|member| member.id == scenario.victim).unwrap_or(0);
         Self {
-            actions: FaultAction::all_of(scenario, &random),
+            actions: FaultAction::weighted_actions(scenario, &random),
             due: BTreeMap::new(),
             next_id: 0,
             next_action: Instant::now() + random.millis(500..3_000),
@@ -223,11 +223,11 @@ impl Nemesis {
                 self.awaits_coordinator = true;
             }
             FaultAction::Restart if self.may_stop(host) => host.terminate(),
-            FaultAction::Absence if self.may_stop(host) => {
+            FaultAction::LongOutage if self.may_stop(host) => {
                 host.terminate();
                 self.schedule(10_000..40_000, Recovery::Start(index));
             }
-            FaultAction::PowerInAWrite => {
+            FaultAction::PowerLossDuringIo => {
                 let at = host.disk.operations() + self.random.within(1..CRASH_WITHIN);
                 host.disk.crash_at(at);
             }
@@ -247,7 +247,7 @@ impl Nemesis {
             }
             FaultAction::Kill
             | FaultAction::Restart
-            | FaultAction::Absence
+            | FaultAction::LongOutage
             | FaultAction::Power => {}
             FaultAction::Partition => {
                 links::partition(cluster, index, &self.random);
@@ -348,7 +348,7 @@ impl Nemesis {
     /// Whether a host may be asked to stop. A broker that is still starting may have a registration
     /// in flight. If that commits, the stop counts as unclean: see [`Self::target`].
     fn may_stop(&self, host: &Host) -> bool {
-        let is_starting_broker = host.clients().is_some() && host.node().is_none();
+        let is_starting_broker = host.client_address().is_some() && host.node().is_none();
         let must_stay_clean = self.has_lossy_victim() && host.id != self.scenario.victim;
         host.is_running() && !(is_starting_broker && must_stay_clean)
     }
@@ -443,11 +443,11 @@ impl Nemesis {
     fn inject_file_fault(&mut self, host: &mut Host, index: usize) {
         let targets_metadata = self.scenario.may_lose_metadata() && self.random.chance(0.6);
         let candidates: &[FileFault] = if self.scenario.faults.segment_loss {
-            &FileFault::OF_SEGMENTS
+            &FileFault::SEGMENT_FAULTS
         } else if targets_metadata {
-            &FileFault::OF_METADATA
+            &FileFault::METADATA_FAULTS
         } else {
-            &FileFault::OF_PARTITIONS
+            &FileFault::PARTITION_FAULTS
         };
         let file_fault = self.random.pick(candidates);
         // A broker cannot know that a segment is gone after a clean shutdown.

@@ -149,7 +149,7 @@ impl Observer {
         let Some(state) = topic.and_then(|topic| topic.partition(partition.number)) else { return };
         for (id, node) in running(cluster).into_iter().filter(|(id, _)| state.isr.contains(id)) {
             let replica =
-                node.replicas.partitions.named(&self.newest, compaction::TOPIC, partition.number);
+                node.replicas.partitions.by_name(&self.newest, compaction::TOPIC, partition.number);
             if let Some(replica) = replica {
                 history.check_keys(&partition, id, &contents::view(&replica));
             }

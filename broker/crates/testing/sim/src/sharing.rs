@@ -103,7 +103,7 @@ pub fn check(group: &ShareGroup, history: &History) {
 
 /// All partitions that the group needs, those of its share coordinators included.
 #[must_use]
-pub fn involved(group: &ShareGroup) -> Vec<Partition> {
+pub fn required_partitions(group: &ShareGroup) -> Vec<Partition> {
     let coordinators = (0..2).map(|number| Partition::new("__share_group_state", number));
     group.partitions.iter().cloned().chain(coordinators).collect()
 }

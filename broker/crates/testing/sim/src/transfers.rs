@@ -128,7 +128,7 @@ pub async fn check(topic: &TopicSpec, history: &History, router: &mut Router, ma
 
 /// All partitions that transactions need, those of their coordinators included.
 #[must_use]
-pub fn involved(topic: &TopicSpec) -> Vec<Partition> {
+pub fn required_partitions(topic: &TopicSpec) -> Vec<Partition> {
     let coordinators = (0..2).map(|number| Partition::new(STATE_TOPIC, number));
     partitions(topic).into_iter().chain(coordinators).collect()
 }

@@ -47,7 +47,7 @@ fn waiting(cluster: &Cluster, age: i64, service: &Value) -> Observed {
 
 /// Returns the broker's external listener address, if any.
 fn new_address(cluster: &Cluster, observed: &Observed) -> Option<String> {
-    let actions = missing(cluster, observed);
+    let actions = address_actions(cluster, observed);
     let [KubeAction::SetAddresses { addresses, .. }] = actions.as_slice() else {
         assert_eq!(actions, []);
         return None;

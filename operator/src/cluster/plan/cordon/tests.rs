@@ -3,7 +3,7 @@ use serde_json::json;
 use super::super::roll::tests::healthy;
 use super::super::scale;
 use super::*;
-use crate::cluster::fixtures::{running, three};
+use crate::cluster::fixtures::{running, three_node_cluster};
 
 /// Three running brokers, of which `marked` are marked for removal.
 fn with_disks(marked: &[i32]) -> Observed {
@@ -11,7 +11,7 @@ fn with_disks(marked: &[i32]) -> Observed {
 }
 
 fn with_marks(marked: &[i32], mark: &str) -> Observed {
-    let mut observed = running(&three());
+    let mut observed = running(&three_node_cluster());
     let claim = |id: i32| {
         let name = format!("data-events-brokers-{id}");
         let mark = if marked.contains(&id) { json!({LEAVING: mark}) } else { json!({}) };
@@ -24,7 +24,7 @@ fn with_marks(marked: &[i32], mark: &str) -> Observed {
 
 /// A cluster with this desired broker count.
 fn cluster_with_brokers(brokers: i32, observed: &Observed) -> Cluster {
-    let mut cluster = three();
+    let mut cluster = three_node_cluster();
     cluster.pools[0].replicas = brokers;
     cluster.leaving = scale::leaving(&cluster, observed);
     cluster

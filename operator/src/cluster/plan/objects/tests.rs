@@ -7,7 +7,7 @@ use serde_json::json;
 use super::super::nodes::nodes;
 use super::super::step::PlanStep;
 use super::{Conflict, KubeAction, RESTARTED, changes};
-use crate::cluster::fixtures::{cluster, pod, running, separate};
+use crate::cluster::fixtures::{cluster, dedicated_controller_cluster, pod, running};
 use crate::cluster::plan::decide;
 use crate::cluster::resources::{RACK, build};
 use crate::cluster::spec::image;
@@ -43,7 +43,7 @@ fn creates_all_objects_with_stateful_set_last() {
 
 #[test]
 fn creates_pools_in_name_order() {
-    let cluster = separate();
+    let cluster = dedicated_controller_cluster();
     let actions = changes(&cluster, &build(&cluster), &Observed::default()).unwrap();
     let titles = applied(&actions);
     let pool_objects = [
@@ -63,7 +63,7 @@ fn new_stateful_set_waits_for_deletion_of_leftovers() {
     };
     for left in ["events-brokers-0", "data-events-brokers-0"] {
         let mut observed = Observed::default();
-        observed.leaving.insert(left.to_owned());
+        observed.terminating.insert(left.to_owned());
         assert!(!creates(&observed), "{left}");
         // A PVC in use is deleted after its pod, which waits for the StatefulSet.
         observed.pods.insert("events-brokers-0".to_owned(), pod("events-brokers-0", "one"));
@@ -75,7 +75,7 @@ fn new_stateful_set_waits_for_deletion_of_leftovers() {
 fn converged_cluster_needs_no_steps() {
     let cluster = cluster(|_| {});
     assert_eq!(steps(&cluster, &running(&cluster)), []);
-    let cluster = separate();
+    let cluster = dedicated_controller_cluster();
     assert_eq!(steps(&cluster, &running(&cluster)), []);
 }
 
@@ -121,7 +121,7 @@ fn ignores_drift_caused_by_admission() {
     let container = "/spec/template/spec/containers/0/image";
     *observed.objects.get_mut(&key).unwrap().pointer_mut(container).unwrap() = json!("mirror/b");
     assert_eq!(applied(&steps(&cluster, &observed)), ["StatefulSet events-brokers"]);
-    observed.settled.insert(key);
+    observed.converged.insert(key);
     assert_eq!(steps(&cluster, &observed), []);
 }
 
@@ -422,7 +422,7 @@ fn adopts_objects_restored_from_backup() {
 
 #[test]
 fn restarts_broken_node_while_another_pool_is_blocked() {
-    let cluster = separate();
+    let cluster = dedicated_controller_cluster();
     let mut observed = running(&cluster);
     let broken = |name: &str| {
         let mut pod = pod(name, "older");

@@ -4,7 +4,7 @@ use serde_json::json;
 use super::super::nodes::nodes;
 use super::super::roll::tests::healthy;
 use super::{KubeAction, Observed, check_not_moved, formed_before, marks, metadata_loss};
-use crate::cluster::fixtures::{running, three};
+use crate::cluster::fixtures::{running, three_node_cluster};
 use crate::cluster::spec::Cluster;
 
 fn claim(id: i32, marked: bool) -> (String, PersistentVolumeClaim) {
@@ -19,7 +19,7 @@ fn claim(id: i32, marked: bool) -> (String, PersistentVolumeClaim) {
 }
 
 fn formed(marked: &[i32]) -> (Cluster, Observed) {
-    let mut cluster = three();
+    let mut cluster = three_node_cluster();
     cluster.quorum_formed = true;
     let mut observed = running(&cluster);
     observed.claims = (0..3).map(|id| claim(id, marked.contains(&id))).collect();

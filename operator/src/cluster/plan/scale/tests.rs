@@ -2,7 +2,7 @@ use barnabas_crds::cluster::Role;
 
 use super::super::roll::tests::healthy;
 use super::{hold, to_unregister, wait_for_ids};
-use crate::cluster::fixtures::{cluster, running, separate};
+use crate::cluster::fixtures::{cluster, dedicated_controller_cluster, running};
 use crate::cluster::spec::Cluster;
 use crate::cluster::state::live::KafkaState;
 use crate::kafka::{Broker, Partition};
@@ -97,9 +97,9 @@ fn unregisters_empty_broker_after_pod_is_gone() {
 
 #[test]
 fn scale_up_is_never_blocked() {
-    let mut desired = separate();
+    let mut desired = dedicated_controller_cluster();
     assert_eq!(hold(&mut desired, &running(&with_brokers(1)), None), None);
-    assert_eq!(desired, separate());
+    assert_eq!(desired, dedicated_controller_cluster());
 }
 
 /// Like [`with_brokers`], plus a pool that starts at ID 12.

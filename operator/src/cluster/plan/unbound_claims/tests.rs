@@ -2,7 +2,7 @@ use serde_json::{Value, json};
 
 use super::super::objects::changes;
 use super::*;
-use crate::cluster::fixtures::{cluster, running, three};
+use crate::cluster::fixtures::{cluster, running, three_node_cluster};
 use crate::cluster::resources::build;
 
 const OLDEST: &str = "2026-11-21T11:59:59Z";
@@ -96,7 +96,7 @@ fn storage_class_change_replaces_stateful_set_first() {
 
 #[test]
 fn deletes_removed_pool_without_volumes() {
-    let cluster = three();
+    let cluster = three_node_cluster();
     let mut observed = running(&cluster);
     observed.sets.insert("one".to_owned(), "events-brokers".to_owned());
     assert_eq!(abandoned(&cluster, &observed), Ok((Vec::new(), None)));

@@ -8,7 +8,7 @@ use barnabas_metadata::record::{BrokerRegistrationChangeRecord, MetadataRecord};
 use barnabas_wire::api::broker_heartbeat::{BrokerHeartbeatRequest, BrokerHeartbeatResponse};
 
 use super::registration_change;
-use crate::error::Fault;
+use crate::error::FatalControllerError;
 use crate::partition::Departure;
 use crate::{Controller, ControllerResult};
 
@@ -26,7 +26,7 @@ impl Controller {
         &mut self,
         now_ms: u64,
         request: &BrokerHeartbeatRequest,
-    ) -> Result<ControllerResult<BrokerHeartbeatResponse>, Fault> {
+    ) -> Result<ControllerResult<BrokerHeartbeatResponse>, FatalControllerError> {
         let id = request.broker_id;
         if let Err(error) = self.check_broker_epoch(id, request.broker_epoch) {
             let response = BrokerHeartbeatResponse { error_code: error.code, ..Default::default() };
@@ -103,7 +103,7 @@ impl Controller {
         broker: &BrokerImage,
         next: BrokerState,
         before: &[MetadataRecord],
-    ) -> Result<Vec<MetadataRecord>, Fault> {
+    ) -> Result<Vec<MetadataRecord>, FatalControllerError> {
         let change = registration_change(broker.id, broker.epoch);
         match next {
             BrokerState::Unfenced if broker.fenced => {
@@ -111,7 +111,7 @@ impl Controller {
                 let mut all = before.to_vec();
                 all.push(record.clone().into());
                 let mut records = vec![record.into()];
-                records.extend(self.arrival(&self.preview(&all)?, broker.id));
+                records.extend(self.arrival_records(&self.preview(&all)?, broker.id));
                 Ok(records)
             }
             BrokerState::Fenced | BrokerState::ShutdownNow if !broker.fenced => {
@@ -119,7 +119,7 @@ impl Controller {
             }
             BrokerState::ControlledShutdown => {
                 let image = self.preview(before)?;
-                let mut records = self.departure(&image, broker.id, Departure::Clean);
+                let mut records = self.departure_records(&image, broker.id, Departure::Clean);
                 if !broker.in_controlled_shutdown {
                     let record =
                         BrokerRegistrationChangeRecord { in_controlled_shutdown: 1, ..change };
@@ -136,7 +136,7 @@ impl Controller {
         &self,
         broker: &BrokerImage,
         request: &BrokerHeartbeatRequest,
-    ) -> Result<Vec<MetadataRecord>, Fault> {
+    ) -> Result<Vec<MetadataRecord>, FatalControllerError> {
         let version = self.metadata_version();
         let mut change = registration_change(broker.id, broker.epoch);
         let offline: BTreeSet<_> = request

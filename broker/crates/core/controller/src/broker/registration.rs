@@ -13,7 +13,7 @@ use barnabas_wire::api::controller_registration::{
     ControllerRegistrationRequest, ControllerRegistrationResponse,
 };
 
-use crate::error::Fault;
+use crate::error::FatalControllerError;
 use crate::partition::Departure;
 use crate::{ApiError, Controller, ControllerResult};
 
@@ -22,7 +22,7 @@ impl Controller {
         &mut self,
         now_ms: u64,
         request: &BrokerRegistrationRequest,
-    ) -> Result<ControllerResult<BrokerRegistrationResponse>, Fault> {
+    ) -> Result<ControllerResult<BrokerRegistrationResponse>, FatalControllerError> {
         if let Err(error) = self.check_registration(now_ms, request) {
             let response =
                 BrokerRegistrationResponse { error_code: error.code, ..Default::default() };
@@ -39,7 +39,7 @@ impl Controller {
             let clean = complete && request.previous_broker_epoch == old.epoch;
             let departure =
                 if clean { Departure::Restart(&request.log_dirs) } else { Departure::Unclean };
-            records = self.departure(&self.state, id, departure);
+            records = self.departure_records(&self.state, id, departure);
         }
         let epoch = same.map_or(self.next_offset + records.len() as i64, |old| old.epoch);
         let record = RegisterBrokerRecord {

@@ -23,7 +23,7 @@ impl Controller {
             return ControllerResult::new(Vec::new(), response);
         };
         let record = UnregisterBrokerRecord { broker_id, broker_epoch: broker.epoch };
-        let mut records = self.departure(&self.state, broker_id, Departure::Unclean);
+        let mut records = self.departure_records(&self.state, broker_id, Departure::Unclean);
         records.push(record.into());
         self.sessions.remove(broker_id);
         ControllerResult::new(records, UnregisterBrokerResponse::default())

@@ -70,8 +70,10 @@ impl Controller {
             rules,
         );
         let ids = isr.iter().map(|member| member.broker_id).collect();
-        let change =
-            change.isr(ids).recovery(recovery).election(self.election_of(&self.state, &topic.name));
+        let change = change
+            .isr(ids)
+            .recovery(recovery)
+            .election(self.election_type(&self.state, &topic.name));
         let mut after = PartitionImage::clone(partition);
         if let Some(record) = change.build() {
             after = partition.changed(&record).map_err(|_| ErrorCode::UNKNOWN_SERVER_ERROR)?;

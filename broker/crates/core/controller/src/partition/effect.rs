@@ -38,7 +38,7 @@ impl Departure<'_> {
 
 impl Controller {
     /// The changes that take a broker out of all ISRs and leaderships.
-    pub(crate) fn departure(
+    pub(crate) fn departure_records(
         &self,
         image: &Image,
         broker: i32,
@@ -57,7 +57,7 @@ impl Controller {
                 change
                     .isr(isr)
                     .incomplete(departure.may_lose_records(partition, broker).then_some(broker))
-                    .election(controller.election_of(image, topic))
+                    .election(controller.election_type(image, topic))
                     .build()
             },
             Some(broker),
@@ -65,12 +65,12 @@ impl Controller {
     }
 
     /// The elections for leaderless partitions after a broker becomes active.
-    pub(crate) fn arrival(&self, image: &Image, broker: i32) -> Vec<MetadataRecord> {
+    pub(crate) fn arrival_records(&self, image: &Image, broker: i32) -> Vec<MetadataRecord> {
         self.changes(
             image,
             |partition| !partition.has_leader() && partition.replicas.contains(&broker),
             |controller, topic, change, _| {
-                change.election(controller.election_of(image, topic)).build()
+                change.election(controller.election_type(image, topic)).build()
             },
             None,
         )
@@ -91,7 +91,7 @@ impl Controller {
             },
             |controller, topic, change, partition| {
                 let isr = partition.isr.iter().copied().filter(|id| *id != broker).collect();
-                change.isr(isr).election(controller.election_of(image, topic)).build()
+                change.isr(isr).election(controller.election_type(image, topic)).build()
             },
             Some(broker),
         )
@@ -109,7 +109,10 @@ impl Controller {
             image,
             |partition| !partition.has_leader() || usable(partition) != partition.isr,
             |controller, topic, change, partition| {
-                change.isr(usable(partition)).election(controller.election_of(image, topic)).build()
+                change
+                    .isr(usable(partition))
+                    .election(controller.election_type(image, topic))
+                    .build()
             },
             None,
         )
@@ -162,7 +165,7 @@ impl Controller {
         ElectionRules { version: self.metadata_version(), elr_enabled: self.elr_enabled(), min_isr }
     }
 
-    pub(crate) fn election_of(&self, image: &Image, topic: &str) -> Election {
+    pub(crate) fn election_type(&self, image: &Image, topic: &str) -> Election {
         if self.unclean_election(image, topic) { Election::Unclean } else { Election::Online }
     }
 }

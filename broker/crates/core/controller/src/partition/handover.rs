@@ -13,12 +13,12 @@ use crate::Controller;
 
 impl Controller {
     /// Records the free space reported in a heartbeat and schedules a handover if needed.
-    pub(crate) fn note_space(&mut self, now_ms: u64, request: &BrokerHeartbeatRequest) {
+    pub(crate) fn record_free_space(&mut self, now_ms: u64, request: &BrokerHeartbeatRequest) {
         let is_stale = self.check_broker_epoch(request.broker_id, request.broker_epoch).is_err();
         if is_stale || is_seeded(Bug::RejectMarkersWhenFull) {
             return;
         }
-        self.space.note(now_ms, request);
+        self.space.record(now_ms, request);
         if !request.full_log_dirs.is_empty() {
             self.schedule.handover_ms = Some(now_ms);
         }

@@ -162,8 +162,8 @@ impl Group {
             self.rebalance_or_complete_join(context);
         } else {
             let response = match self.state {
-                ClassicState::CompletingRebalance => self.joined(member_id),
-                _ => self.joined_as_follower(member_id),
+                ClassicState::CompletingRebalance => self.join_response(member_id),
+                _ => self.follower_join_response(member_id),
             };
             context.output.replies.push((joining.ticket, Reply::Join(response)));
         }

@@ -150,7 +150,7 @@ impl Group {
     fn respond_to_joins(&mut self, context: &mut Context<'_>) {
         let ids: Vec<String> = self.members.keys().cloned().collect();
         for id in &ids {
-            let response = self.joined(id);
+            let response = self.join_response(id);
             if let Some(member) = self.members.get_mut(id) {
                 member.is_new = false;
                 if let Some(ticket) = member.joining.take() {

@@ -72,11 +72,11 @@ impl Group {
         context: &mut Context<'_>,
     ) -> Result<(), GroupError> {
         let response = if joining.client.version >= SKIP_ASSIGNMENT_SINCE {
-            let mut response = self.joined(member_id);
+            let mut response = self.join_response(member_id);
             response.skip_assignment = self.is_leader(member_id);
             response
         } else {
-            let mut response = self.joined_as_follower(member_id);
+            let mut response = self.follower_join_response(member_id);
             response.leader = leader_before;
             response
         };

@@ -22,13 +22,13 @@ pub(crate) fn sync_error(error: GroupError) -> SyncGroupResponse {
 impl Group {
     /// The JoinGroup response for the current generation. Only the leader's response lists the
     /// members.
-    pub(super) fn joined(&self, member_id: &str) -> JoinGroupResponse {
+    pub(super) fn join_response(&self, member_id: &str) -> JoinGroupResponse {
         let members = if self.is_leader(member_id) { self.subscriptions() } else { Vec::new() };
-        JoinGroupResponse { members, ..self.joined_as_follower(member_id) }
+        JoinGroupResponse { members, ..self.follower_join_response(member_id) }
     }
 
     /// The JoinGroup response for the current generation, without the member list.
-    pub(super) fn joined_as_follower(&self, member_id: &str) -> JoinGroupResponse {
+    pub(super) fn follower_join_response(&self, member_id: &str) -> JoinGroupResponse {
         JoinGroupResponse {
             error_code: ErrorCode::NONE,
             generation_id: self.generation,
@@ -40,7 +40,7 @@ impl Group {
         }
     }
 
-    pub(super) fn synced(&self, member: &Member) -> SyncGroupResponse {
+    pub(super) fn sync_response(&self, member: &Member) -> SyncGroupResponse {
         SyncGroupResponse {
             error_code: ErrorCode::NONE,
             protocol_type: self.protocol_type.clone(),

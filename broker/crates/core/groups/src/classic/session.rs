@@ -43,7 +43,7 @@ impl Group {
     }
 
     /// Restarts all session timers after the coordinator has loaded the group.
-    pub(crate) fn loaded(&mut self, context: &mut Context<'_>) {
+    pub(crate) fn on_loaded(&mut self, context: &mut Context<'_>) {
         for member_id in self.members.keys() {
             self.renew_session(member_id, context.now_ms, context.timers);
         }
@@ -54,8 +54,8 @@ impl Group {
 
     /// Completes a downgrade from a consumer group. Rebalances if the members lack the latest
     /// assignment.
-    pub(crate) fn converted(&mut self, needs_rebalance: bool, context: &mut Context<'_>) {
-        self.loaded(context);
+    pub(crate) fn on_downgraded(&mut self, needs_rebalance: bool, context: &mut Context<'_>) {
+        self.on_loaded(context);
         if needs_rebalance && self.state == ClassicState::Stable {
             self.prepare_rebalance(context);
         }

@@ -38,7 +38,7 @@ impl Group {
                 self.mark_synced(&request.member_id, context);
                 let member =
                     self.members.get(&request.member_id).ok_or(GroupError::UnknownMemberId)?;
-                context.output.replies.push((ticket, Reply::Sync(self.synced(member))));
+                context.output.replies.push((ticket, Reply::Sync(self.sync_response(member))));
                 Ok(())
             }
         }
@@ -113,7 +113,7 @@ impl Group {
         for member_id in waiting {
             let Some(member) = self.members.get_mut(&member_id) else { continue };
             if let Some(ticket) = member.syncing.take() {
-                let response = self.synced(&self.members[&member_id]);
+                let response = self.sync_response(&self.members[&member_id]);
                 context.output.replies.push((ticket, Reply::Sync(response)));
             }
             self.renew_session(&member_id, context.now_ms, context.timers);

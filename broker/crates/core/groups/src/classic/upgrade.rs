@@ -3,7 +3,7 @@
 
 use super::member::Member;
 use super::{ClassicState, Group};
-use crate::assignment::{CurrentAssignment, MemberState, OwnedPartitions, owned_since};
+use crate::assignment::{CurrentAssignment, MemberState, OwnedPartitions, with_assignment_epoch};
 use crate::cluster::Cluster;
 use crate::config::Config;
 use crate::embedded::{read_assignment, read_subscription};
@@ -48,7 +48,7 @@ impl Group {
                 epoch,
                 previous_epoch: epoch,
                 state: MemberState::Stable,
-                assigned: owned_since(&target, epoch),
+                assigned: with_assignment_epoch(&target, epoch),
                 revoking: OwnedPartitions::new(),
             };
             records.extend([

@@ -30,13 +30,13 @@ impl Group {
         self.write_subscription(change, changes);
         let names_changed = before.subscribed_topic_names != after.subscribed_topic_names;
         let pattern = self.change_pattern(&change.before, &change.after, changes)?;
-        changes.unmatched = self.unmatched(&change.before, &change.after, context);
+        changes.unmatched = self.patterns_to_resolve(&change.before, &change.after, context);
         let must_bump = names_changed || pattern == PatternChange::Matched;
         let epoch = self.next_epoch(change, must_bump, context, changes);
         let target = self.target(change, epoch, context, changes);
         let mut member = change.after.clone();
         let subscription_changed = names_changed || pattern != PatternChange::None;
-        if subscription_changed || !member.current.has_reached(target.epoch) {
+        if subscription_changed || !member.current.is_reconciled_to(target.epoch) {
             let cluster = context.cluster;
             let current = self.reconcile(&member, &target, owned, subscription_changed, cluster)?;
             if current != member.current {
@@ -88,7 +88,7 @@ impl Group {
         }
         if let Some(pattern) = before.pattern()
             && after.pattern() != Some(pattern)
-            && self.patterns.of(pattern) == 1
+            && self.patterns.count(pattern) == 1
         {
             let matched = self.matched.get(pattern);
             matched.into_iter().flat_map(|it| &it.topics).for_each(|topic| topics.remove(topic));

@@ -51,7 +51,7 @@ impl Group {
             "Empty"
         } else if self.epoch > self.target_epoch {
             "Assigning"
-        } else if self.members.values().all(|it| it.current.has_reached(self.target_epoch)) {
+        } else if self.members.values().all(|it| it.current.is_reconciled_to(self.target_epoch)) {
             "Stable"
         } else {
             "Reconciling"

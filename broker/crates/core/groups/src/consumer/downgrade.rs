@@ -35,7 +35,10 @@ impl Group {
     /// rebalance can deliver its remaining partitions.
     pub(crate) fn needs_rebalance(&self) -> bool {
         self.target_epoch < self.epoch
-            || self.members.values().any(|member| !member.current.has_reached(self.target_epoch))
+            || self
+                .members
+                .values()
+                .any(|member| !member.current.is_reconciled_to(self.target_epoch))
     }
 
     fn to_classic_member(

@@ -96,7 +96,7 @@ impl Group {
 
     /// Fast path for when neither the member nor the group has changed. The cost is independent of
     /// the group size.
-    pub(crate) fn quiet_heartbeat(
+    pub(crate) fn try_fast_heartbeat(
         &self,
         heartbeat: HeartbeatInput<'_>,
         context: GroupContext<'_>,
@@ -114,7 +114,7 @@ impl Group {
             && client.host == subscription.client_host
             && !member.is_classic();
         let is_reconciled = request.member_epoch == member.current.epoch
-            && member.current.has_reached(self.target_epoch)
+            && member.current.is_reconciled_to(self.target_epoch)
             && self.target_epoch >= self.epoch
             && self.topics_version == Some(context.cluster.topics_version())
             && !self.has_matching_due(context);

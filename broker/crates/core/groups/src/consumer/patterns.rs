@@ -35,7 +35,7 @@ impl Group {
         if old == new {
             return Ok(PatternChange::None);
         }
-        if let Some(new) = new.filter(|new| self.patterns.of(new) == 0) {
+        if let Some(new) = new.filter(|new| self.patterns.count(new) == 0) {
             TopicPattern::new(new).map_err(|_| GroupError::InvalidRegularExpression)?;
         }
         if let Some(old) = old {
@@ -53,7 +53,7 @@ impl Group {
         members: usize,
         changes: &mut GroupUpdate,
     ) -> bool {
-        let is_last = self.patterns.of(pattern) <= members && self.matched.contains_key(pattern);
+        let is_last = self.patterns.count(pattern) <= members && self.matched.contains_key(pattern);
         if is_last {
             changes.records.push(ConsumerRecord::Pattern(pattern.to_owned(), None));
         }
@@ -61,20 +61,20 @@ impl Group {
     }
 
     /// The patterns to resolve now: new patterns, or all of them if the results are stale.
-    pub(super) fn unmatched(
+    pub(super) fn patterns_to_resolve(
         &self,
         before: &Member,
         after: &Member,
         context: GroupContext<'_>,
     ) -> Vec<String> {
-        let is_new = after.pattern().is_some_and(|pattern| self.patterns.of(pattern) == 0);
+        let is_new = after.pattern().is_some_and(|pattern| self.patterns.count(pattern) == 0);
         if !self.may_match(context) || !(is_new || self.has_unmatched(context)) {
             return Vec::new();
         }
         let is_dropped = |pattern: &&str| {
             before.pattern() == Some(*pattern)
                 && after.pattern() != Some(*pattern)
-                && self.patterns.of(pattern) == 1
+                && self.patterns.count(pattern) == 1
         };
         let is_stale = self.is_stale(context);
         let is_due = |pattern: &&str| is_stale || !self.matched.contains_key(*pattern);
@@ -108,7 +108,7 @@ impl Group {
 
     /// Records the topics that match each pattern as of topics version `version`. Members receive
     /// the changes with their next heartbeat.
-    pub(crate) fn take_matches(
+    pub(crate) fn record_matches(
         &self,
         matches: BTreeMap<String, Vec<String>>,
         version: i64,
@@ -122,7 +122,7 @@ impl Group {
         for (pattern, names) in matches {
             let existing = self.matched.get(&pattern).map(|existing| &existing.topics);
             // All members may have unsubscribed in the meantime.
-            if self.patterns.of(&pattern) == 0 || existing == Some(&names) {
+            if self.patterns.count(&pattern) == 0 || existing == Some(&names) {
                 continue;
             }
             has_changed |= existing.is_some()

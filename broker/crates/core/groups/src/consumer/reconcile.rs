@@ -49,7 +49,7 @@ impl Group {
         let matched = member.pattern().and_then(|pattern| self.matched.get(pattern));
         let names = member.subscription.subscribed_topic_names.iter();
         let names = names.chain(matched.into_iter().flat_map(|matched| &matched.topics));
-        names.filter_map(|name| cluster.topic_named(name)).collect()
+        names.filter_map(|name| cluster.topic_by_name(name)).collect()
     }
 
     fn next_assignment(

@@ -23,7 +23,7 @@ const REBALANCE_MS: i32 = 60_000;
 /// Creates a coordinator with no assignment interval and a topic `t` of four partitions.
 fn start() -> Fixture {
     let consumer = ConsumerConfig { assignment_interval_ms: 0, ..ConsumerConfig::default() };
-    let mut fixture = Fixture::with(Config { consumer, ..Config::default() });
+    let mut fixture = Fixture::with_config(Config { consumer, ..Config::default() });
     set_topics(&mut fixture, 1, &[("t", 4)]);
     fixture
 }
@@ -31,13 +31,13 @@ fn start() -> Fixture {
 fn send(fixture: &mut Fixture, request: &ConsumerGroupHeartbeatRequest) -> MemberHeartbeat {
     let client = Client { id: "app".into(), host: "/127.0.0.1".into(), version: 1 };
     let now_ms = fixture.now_ms;
-    if let Some(response) = fixture.coordinator.quiet_heartbeat(request, &client, now_ms) {
+    if let Some(response) = fixture.coordinator.try_fast_heartbeat(request, &client, now_ms) {
         return MemberHeartbeat { response, unmatched: Vec::new() };
     }
     let (random, mut output) = (Randomness([7; 16]), GroupOutput::default());
     let result =
         fixture.coordinator.member_heartbeat(request, &client, random, now_ms, &mut output);
-    fixture.take(output);
+    fixture.collect_output(output);
     result
 }
 
@@ -46,7 +46,7 @@ fn describe(fixture: &Fixture) -> DescribedGroup {
 }
 
 /// Asserts that replaying the log reproduces the in-memory state.
-fn check_log(fixture: &Fixture) {
+fn assert_replay_matches(fixture: &Fixture) {
     let mut replayed = fixture.replayed();
     replayed.set_cluster(Arc::new(Topics { version: 1, topics: vec![("t", 4), ("u", 2)] }));
     let replayed =
@@ -80,16 +80,16 @@ impl Consumer {
     }
 
     /// A heartbeat with all fields set, as sent when joining or after a change.
-    fn complete(&self) -> ConsumerGroupHeartbeatRequest {
+    fn full_heartbeat(&self) -> ConsumerGroupHeartbeatRequest {
         ConsumerGroupHeartbeatRequest {
             rebalance_timeout_ms: REBALANCE_MS,
             subscribed_topic_names: Some(self.topics.clone()),
             subscribed_topic_regex: self.pattern.clone(),
-            ..self.short()
+            ..self.minimal_heartbeat()
         }
     }
 
-    fn short(&self) -> ConsumerGroupHeartbeatRequest {
+    fn minimal_heartbeat(&self) -> ConsumerGroupHeartbeatRequest {
         ConsumerGroupHeartbeatRequest {
             group_id: GROUP.into(),
             member_id: self.id.into(),
@@ -103,23 +103,24 @@ impl Consumer {
     fn join(&mut self, fixture: &mut Fixture) -> ConsumerGroupHeartbeatResponse {
         self.epoch = 0;
         self.owned.clear();
-        let result = send(fixture, &self.complete());
-        self.take(&result.response);
+        let result = send(fixture, &self.full_heartbeat());
+        self.apply_response(&result.response);
         result.response
     }
 
     fn heartbeat(&mut self, fixture: &mut Fixture) -> ErrorCode {
-        let result = send(fixture, &self.short());
-        self.take(&result.response);
+        let result = send(fixture, &self.minimal_heartbeat());
+        self.apply_response(&result.response);
         result.response.error_code
     }
 
     fn leave(&self, fixture: &mut Fixture, epoch: i32) -> ErrorCode {
-        let request = ConsumerGroupHeartbeatRequest { member_epoch: epoch, ..self.short() };
+        let request =
+            ConsumerGroupHeartbeatRequest { member_epoch: epoch, ..self.minimal_heartbeat() };
         send(fixture, &request).response.error_code
     }
 
-    fn take(&mut self, response: &ConsumerGroupHeartbeatResponse) {
+    fn apply_response(&mut self, response: &ConsumerGroupHeartbeatResponse) {
         if response.error_code != ErrorCode::NONE {
             return;
         }
@@ -136,7 +137,7 @@ impl Consumer {
 }
 
 /// Sends heartbeats until the group is stable, asserting that no partition ever has two owners.
-fn settle(fixture: &mut Fixture, consumers: &mut [&mut Consumer]) {
+fn run_until_stable(fixture: &mut Fixture, consumers: &mut [&mut Consumer]) {
     for _ in 0..5 {
         for index in 0..consumers.len() {
             assert_eq!(consumers[index].heartbeat(fixture), ErrorCode::NONE);

@@ -38,7 +38,7 @@ struct Conversion {
 
 impl Coordinator {
     /// Fast path for a heartbeat that changes nothing. Returns `None` if full handling is needed.
-    pub fn quiet_heartbeat(
+    pub fn try_fast_heartbeat(
         &mut self,
         request: &ConsumerGroupHeartbeatRequest,
         client: &Client,
@@ -47,7 +47,7 @@ impl Coordinator {
         let context = GroupContext { config: &self.config, cluster: &*self.cluster, now_ms };
         let group = find(&self.groups, &request.group_id).ok()?;
         let heartbeat = HeartbeatInput { request, client, member_id: &request.member_id };
-        let response = group.quiet_heartbeat(heartbeat, context)?;
+        let response = group.try_fast_heartbeat(heartbeat, context)?;
         group.renew_session(group.member(&request.member_id)?, context, &mut self.timers);
         Some(response)
     }
@@ -91,7 +91,7 @@ impl Coordinator {
         output: &mut GroupOutput,
     ) -> Result<(), GroupError> {
         let context = GroupContext { config: &self.config, cluster: &*self.cluster, now_ms };
-        let changes = find(&self.groups, name)?.take_matches(matches, version, context);
+        let changes = find(&self.groups, name)?.record_matches(matches, version, context);
         let records = self.encode(name, &changes.records);
         output.records.extend(records.map_err(|_| GroupError::InvalidRegularExpression)?);
         self.execute(name, changes, None, now_ms);
@@ -371,7 +371,7 @@ impl Coordinator {
         let classic = classic::Group::from_metadata(name, &metadata);
         self.groups.insert(name.to_owned(), Group::Classic(classic));
         if let Ok((classic, mut context)) = self.classic_and_context(name, now_ms, output) {
-            classic.converted(needs_rebalance, &mut context);
+            classic.on_downgraded(needs_rebalance, &mut context);
         }
     }
 

@@ -42,7 +42,7 @@ pub struct InitialStates {
 
 impl Coordinator {
     /// Fast path for a heartbeat that changes nothing. Returns `None` if full handling is needed.
-    pub fn quiet_share_heartbeat(
+    pub fn try_fast_share_heartbeat(
         &mut self,
         request: &ShareGroupHeartbeatRequest,
         client: &Client,
@@ -50,7 +50,7 @@ impl Coordinator {
     ) -> Option<ShareGroupHeartbeatResponse> {
         let context = GroupContext { config: &self.config, cluster: &*self.cluster, now_ms };
         let group = find(&self.groups, &request.group_id).ok()?;
-        let response = group.quiet_heartbeat(request, client, context)?;
+        let response = group.try_fast_heartbeat(request, client, context)?;
         group.renew_session(&request.member_id, context, &mut self.timers);
         Some(response)
     }
@@ -92,9 +92,9 @@ impl Coordinator {
         output: &mut GroupOutput,
     ) -> Result<(), GroupError> {
         let mut states = find(&self.groups, name)?.states().clone();
-        states.finish(initialized);
-        states.abandon(rejected);
-        self.execute_share(name, GroupUpdate::of_states(states), now_ms, output)
+        states.finish_initialization(initialized);
+        states.cancel_initialization(rejected);
+        self.execute_share(name, GroupUpdate::from_states(states), now_ms, output)
     }
 
     pub(super) fn is_share_group(&self, name: &str) -> bool {

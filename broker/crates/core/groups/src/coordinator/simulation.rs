@@ -92,7 +92,7 @@ impl Simulation {
                 let (id, generation) = (id.clone(), *generation);
                 self.fixture.commit(&id, generation, i64::from(generation));
             }
-            Event::Wait(ms) => self.fixture.wait(ms),
+            Event::Wait(ms) => self.fixture.advance(ms),
             Event::Restart => self.restart(),
         }
     }
@@ -197,19 +197,19 @@ impl Simulation {
         let before = std::mem::replace(&mut self.fixture.coordinator, next);
         let output = before.unload();
         assert!(output.records.is_empty());
-        self.fixture.take(output);
+        self.fixture.collect_output(output);
         let mut output = crate::GroupOutput::default();
         let now_ms = self.fixture.now_ms;
         self.fixture.coordinator.loaded(now_ms, &mut output);
-        self.fixture.take(output);
+        self.fixture.collect_output(output);
     }
 
     fn check_log(&self) {
         let replayed = self.fixture.replayed();
         let live = &self.fixture.coordinator;
         assert_eq!(
-            replayed.offsets_now(GROUP).all(|_| Uuid::ZERO),
-            live.offsets_now(GROUP).all(|_| Uuid::ZERO)
+            replayed.latest_offsets(GROUP).fetch_all(|_| Uuid::ZERO),
+            live.latest_offsets(GROUP).fetch_all(|_| Uuid::ZERO)
         );
         let state = self.fixture.state();
         if state == "Stable" || state == "Empty" {
@@ -233,7 +233,7 @@ impl Simulation {
             for index in 0..CLIENTS {
                 self.run(index);
             }
-            self.fixture.wait(1_000);
+            self.fixture.advance(1_000);
         }
         let generations: Vec<_> = self.members.iter().map(|m| (m.stable, m.generation)).collect();
         assert!(

@@ -34,7 +34,7 @@ impl StreamsHeartbeat {
 
 impl Coordinator {
     /// Fast path for a heartbeat that writes no records. Returns `None` if full handling is needed.
-    pub fn quiet_streams_heartbeat(
+    pub fn try_fast_streams_heartbeat(
         &mut self,
         request: &StreamsGroupHeartbeatRequest,
         client: &Client,

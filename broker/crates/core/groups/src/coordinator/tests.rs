@@ -15,7 +15,7 @@ fn listed(fixture: &Fixture, states: &[&str], types: &[&str]) -> usize {
 #[test]
 fn groups_are_listed_by_state_and_type() {
     let mut fixture = Fixture::new();
-    fixture.stable(1);
+    fixture.stable_group(1);
     let all = fixture.coordinator.list_groups(&ListGroupsRequest::default());
     assert_eq!((all[0].group_id.as_str(), all[0].group_state.as_str()), (GROUP, "Stable"));
     assert_eq!(
@@ -31,7 +31,7 @@ fn groups_are_listed_by_state_and_type() {
 #[test]
 fn groups_offsets_and_rebalances_are_counted() {
     let mut fixture = Fixture::new();
-    let members = fixture.stable(2);
+    let members = fixture.stable_group(2);
     fixture.commit(&members[0], 1, 5);
     let stats = fixture.coordinator.stats();
     assert_eq!(stats.groups.into_iter().collect::<Vec<_>>(), [(("classic", "Stable"), 1)]);
@@ -65,13 +65,13 @@ fn deletes_only_empty_group_with_offsets() {
     let mut output = GroupOutput::default();
     let gone = fixture.coordinator.delete_group(GROUP, &mut output);
     assert_eq!(gone, Err(GroupError::GroupIdNotFound));
-    let members = fixture.stable(1);
+    let members = fixture.stable_group(1);
     fixture.commit(&members[0], 1, 5);
     let alive = fixture.coordinator.delete_group(GROUP, &mut output);
     assert_eq!(alive, Err(GroupError::NonEmptyGroup));
     fixture.leave(&[(&members[0], None)]);
     assert_eq!(fixture.coordinator.delete_group(GROUP, &mut output), Ok(()));
-    fixture.take(output);
+    fixture.collect_output(output);
     assert_eq!((fixture.coordinator.groups_len(), fixture.coordinator.offsets_len()), (0, 0));
     let replayed = fixture.replayed();
     assert_eq!((replayed.groups_len(), replayed.offsets_len()), (0, 0));
@@ -80,16 +80,16 @@ fn deletes_only_empty_group_with_offsets() {
 #[test]
 fn restart_keeps_live_members_and_expires_others() {
     let mut fixture = Fixture::new();
-    let members = fixture.stable(2);
+    let members = fixture.stable_group(2);
     fixture.coordinator = fixture.replayed();
     let mut output = GroupOutput::default();
     fixture.coordinator.loaded(fixture.now_ms, &mut output);
-    fixture.take(output);
+    fixture.collect_output(output);
     assert_eq!(fixture.state(), "Stable");
-    fixture.wait(i64::from(SESSION_MS) - 1);
+    fixture.advance(i64::from(SESSION_MS) - 1);
     assert_eq!(fixture.heartbeat(&members[0], 1), ErrorCode::NONE);
     assert_eq!(fixture.commit(&members[0], 1, 7), ErrorCode::NONE);
-    fixture.wait(1);
+    fixture.advance(1);
     assert_eq!(fixture.heartbeat(&members[0], 1), ErrorCode::REBALANCE_IN_PROGRESS);
     let ticket = fixture.send_join(&join(&members[0]), 9);
     assert_eq!(fixture.joined(ticket).unwrap().generation_id, 2);

@@ -67,7 +67,7 @@ impl PendingOffsets {
     }
 
     /// Topics and partitions for which a transaction may still commit an offset of the group.
-    pub(crate) fn of_group(&self, group: &str) -> impl Iterator<Item = (String, i32)> {
+    pub(crate) fn partitions(&self, group: &str) -> impl Iterator<Item = (String, i32)> {
         let first = (group.to_owned(), String::new(), i32::MIN);
         let entries = self.by_key.range(first..).take_while(move |((id, ..), _)| id == group);
         entries.map(|((_, topic, partition), _)| (topic.clone(), *partition))

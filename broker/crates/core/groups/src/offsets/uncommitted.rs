@@ -79,7 +79,7 @@ impl Uncommitted {
 
     /// The values at `high_watermark` of the group's offsets that have changed since, or `None` if
     /// the history does not reach that far.
-    pub(super) fn before(
+    pub(super) fn values_at(
         &self,
         group: &str,
         high_watermark: i64,

@@ -12,7 +12,7 @@ pub(crate) use member::{ClassicMember, ClassicProtocol, MemberSubscription};
 use barnabas_wire::Decoder;
 use bytes::Bytes;
 
-use super::parts::{group_of, of_group, of_part, part_of};
+use super::parts::{decode_group_key, decode_part_key, encode_group_record, encode_part_record};
 use super::target::{TargetAssignmentValue, TargetEpoch};
 use super::{Decoded, Record, RecordError, decode_value};
 use crate::assignment::{CurrentAssignment, Partitions};
@@ -66,8 +66,8 @@ pub(super) fn decode(
     value: Option<Bytes>,
 ) -> Result<Decoded, RecordError> {
     let (group, part) = match record_type {
-        GROUP | TOPIC_METADATA | TARGET_EPOCH => (group_of(key)?, String::new()),
-        _ => part_of(key)?,
+        GROUP | TOPIC_METADATA | TARGET_EPOCH => (decode_group_key(key)?, String::new()),
+        _ => decode_part_key(key)?,
     };
     let record = match record_type {
         GROUP => decode_value(value)?.map(ConsumerRecord::Group),
@@ -89,20 +89,26 @@ pub(super) fn decode(
 /// Encodes a consumer group record.
 pub(crate) fn consumer(group: &str, record: &ConsumerRecord) -> Result<Record, RecordError> {
     match record {
-        ConsumerRecord::Group(value) => of_group(GROUP, group, value.as_ref()),
-        ConsumerRecord::TopicMetadata(_) => of_group::<GroupEpoch>(TOPIC_METADATA, group, None),
-        ConsumerRecord::Member(member, value) => of_part(MEMBER, (group, member), value.as_ref()),
-        ConsumerRecord::TargetEpoch(value) => of_group(TARGET_EPOCH, group, value.as_ref()),
+        ConsumerRecord::Group(value) => encode_group_record(GROUP, group, value.as_ref()),
+        ConsumerRecord::TopicMetadata(_) => {
+            encode_group_record::<GroupEpoch>(TOPIC_METADATA, group, None)
+        }
+        ConsumerRecord::Member(member, value) => {
+            encode_part_record(MEMBER, (group, member), value.as_ref())
+        }
+        ConsumerRecord::TargetEpoch(value) => {
+            encode_group_record(TARGET_EPOCH, group, value.as_ref())
+        }
         ConsumerRecord::Target(member, value) => {
             let value = value.as_ref().map(TargetAssignmentValue::from);
-            of_part(TARGET, (group, member), value.as_ref())
+            encode_part_record(TARGET, (group, member), value.as_ref())
         }
         ConsumerRecord::Current(member, value) => {
             let value = value.as_ref().map(CurrentAssignmentValue::from);
-            of_part(CURRENT, (group, member), value.as_ref())
+            encode_part_record(CURRENT, (group, member), value.as_ref())
         }
         ConsumerRecord::Pattern(pattern, value) => {
-            of_part(PATTERN, (group, pattern), value.as_ref())
+            encode_part_record(PATTERN, (group, pattern), value.as_ref())
         }
     }
 }

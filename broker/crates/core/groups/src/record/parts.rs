@@ -20,18 +20,18 @@ struct PartKey {
 }
 
 /// Decodes the group id that follows the record type.
-pub(super) fn group_of(key: &mut Decoder) -> Result<String, DecodeError> {
+pub(super) fn decode_group_key(key: &mut Decoder) -> Result<String, DecodeError> {
     Ok(GroupKey::decode(key, 0)?.group)
 }
 
 /// Decodes the group id and part that follow the record type.
-pub(super) fn part_of(key: &mut Decoder) -> Result<(String, String), DecodeError> {
+pub(super) fn decode_part_key(key: &mut Decoder) -> Result<(String, String), DecodeError> {
     let PartKey { group, part } = PartKey::decode(key, 0)?;
     Ok((group, part))
 }
 
 /// Encodes a group-level record.
-pub(super) fn of_group<V: Message>(
+pub(super) fn encode_group_record<V: Message>(
     record_type: i16,
     group: &str,
     value: Option<&V>,
@@ -41,7 +41,7 @@ pub(super) fn of_group<V: Message>(
 }
 
 /// Encodes a per-member or per-pattern record.
-pub(super) fn of_part<V: Message>(
+pub(super) fn encode_part_record<V: Message>(
     record_type: i16,
     (group, part): (&str, &str),
     value: Option<&V>,

@@ -12,7 +12,7 @@ pub(crate) use group::{ShareGroupEpoch, ShareSubscription};
 use barnabas_wire::Decoder;
 use bytes::Bytes;
 
-use super::parts::{group_of, of_group, of_part, part_of};
+use super::parts::{decode_group_key, decode_part_key, encode_group_record, encode_part_record};
 use super::target::{TargetAssignmentValue, TargetEpoch};
 use super::{Decoded, Record, RecordError, decode_value};
 use crate::assignment::Partitions;
@@ -63,8 +63,8 @@ pub(super) fn decode(
     value: Option<Bytes>,
 ) -> Result<Decoded, RecordError> {
     let (group, member) = match record_type {
-        GROUP | TARGET_EPOCH | STATES => (group_of(key)?, String::new()),
-        _ => part_of(key)?,
+        GROUP | TARGET_EPOCH | STATES => (decode_group_key(key)?, String::new()),
+        _ => decode_part_key(key)?,
     };
     let record = match record_type {
         MEMBER => decode_value(value)?.map(|value| ShareRecord::Member(member, value)),
@@ -86,20 +86,22 @@ pub(super) fn decode(
 /// Encodes a share group record.
 pub(crate) fn share(group: &str, record: &ShareRecord) -> Result<Record, RecordError> {
     match record {
-        ShareRecord::Member(member, value) => of_part(MEMBER, (group, member), value.as_ref()),
-        ShareRecord::Group(value) => of_group(GROUP, group, value.as_ref()),
-        ShareRecord::TargetEpoch(value) => of_group(TARGET_EPOCH, group, value.as_ref()),
+        ShareRecord::Member(member, value) => {
+            encode_part_record(MEMBER, (group, member), value.as_ref())
+        }
+        ShareRecord::Group(value) => encode_group_record(GROUP, group, value.as_ref()),
+        ShareRecord::TargetEpoch(value) => encode_group_record(TARGET_EPOCH, group, value.as_ref()),
         ShareRecord::Target(member, value) => {
             let value = value.as_ref().map(TargetAssignmentValue::from);
-            of_part(TARGET, (group, member), value.as_ref())
+            encode_part_record(TARGET, (group, member), value.as_ref())
         }
         ShareRecord::Current(member, value) => {
             let value = value.as_ref().map(CurrentAssignmentValue::from);
-            of_part(CURRENT, (group, member), value.as_ref())
+            encode_part_record(CURRENT, (group, member), value.as_ref())
         }
         ShareRecord::States(value) => {
             let value = value.as_ref().map(StatesValue::from);
-            of_group(STATES, group, value.as_ref())
+            encode_group_record(STATES, group, value.as_ref())
         }
     }
 }

@@ -13,7 +13,7 @@ pub(crate) use member::StreamsMember;
 use barnabas_wire::Decoder;
 use bytes::Bytes;
 
-use super::parts::{group_of, of_group, of_part, part_of};
+use super::parts::{decode_group_key, decode_part_key, encode_group_record, encode_part_record};
 use super::target::TargetEpoch;
 use super::{Decoded, Record, RecordError, decode_value};
 use crate::tasks::{CurrentTasks, Roles, Tasks};
@@ -63,8 +63,8 @@ pub(super) fn decode(
     value: Option<Bytes>,
 ) -> Result<Decoded, RecordError> {
     let (group, member) = match record_type {
-        GROUP | TARGET_EPOCH | TOPOLOGY => (group_of(key)?, String::new()),
-        _ => part_of(key)?,
+        GROUP | TARGET_EPOCH | TOPOLOGY => (decode_group_key(key)?, String::new()),
+        _ => decode_part_key(key)?,
     };
     let record = match record_type {
         GROUP => decode_value(value)?.map(StreamsRecord::Group),
@@ -85,17 +85,21 @@ pub(super) fn decode(
 /// Encodes a streams group record.
 pub(crate) fn streams(group: &str, record: &StreamsRecord) -> Result<Record, RecordError> {
     match record {
-        StreamsRecord::Group(value) => of_group(GROUP, group, value.as_ref()),
-        StreamsRecord::Topology(value) => of_group(TOPOLOGY, group, value.as_ref()),
-        StreamsRecord::Member(member, value) => of_part(MEMBER, (group, member), value.as_ref()),
-        StreamsRecord::TargetEpoch(value) => of_group(TARGET_EPOCH, group, value.as_ref()),
+        StreamsRecord::Group(value) => encode_group_record(GROUP, group, value.as_ref()),
+        StreamsRecord::Topology(value) => encode_group_record(TOPOLOGY, group, value.as_ref()),
+        StreamsRecord::Member(member, value) => {
+            encode_part_record(MEMBER, (group, member), value.as_ref())
+        }
+        StreamsRecord::TargetEpoch(value) => {
+            encode_group_record(TARGET_EPOCH, group, value.as_ref())
+        }
         StreamsRecord::Target(member, value) => {
             let value = value.as_ref().map(TargetTasksValue::from);
-            of_part(TARGET, (group, member), value.as_ref())
+            encode_part_record(TARGET, (group, member), value.as_ref())
         }
         StreamsRecord::Current(member, value) => {
             let value = value.as_ref().map(CurrentTasksValue::from);
-            of_part(CURRENT, (group, member), value.as_ref())
+            encode_part_record(CURRENT, (group, member), value.as_ref())
         }
     }
 }

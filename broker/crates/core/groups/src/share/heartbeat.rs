@@ -88,7 +88,7 @@ impl Group {
 
     /// Fast path for when neither the member nor the group has changed. The cost is independent of
     /// the group size.
-    pub(crate) fn quiet_heartbeat(
+    pub(crate) fn try_fast_heartbeat(
         &self,
         request: &ShareGroupHeartbeatRequest,
         client: &Client,
@@ -103,7 +103,7 @@ impl Group {
             && member.current.epoch == self.target_epoch
             && self.target_epoch >= self.epoch
             && self.states.initializing.is_empty()
-            && self.settled_with == Some(context.cluster.topics_version());
+            && self.checked_topics_version == Some(context.cluster.topics_version());
         (is_unchanged && is_reconciled).then(|| self.response(member, context))
     }
 
@@ -179,7 +179,11 @@ impl Group {
         let mut states = self.states.clone();
         for (topic, partitions) in &uninitialized {
             let metadata = context.cluster.topic(*topic);
-            states.begin(*topic, metadata.as_ref().map_or("", |topic| &*topic.name), partitions);
+            states.begin_initialization(
+                *topic,
+                metadata.as_ref().map_or("", |topic| &*topic.name),
+                partitions,
+            );
         }
         changes.records.push(ShareRecord::States(Some(states)));
         changes.uninitialized = uninitialized;
@@ -214,7 +218,7 @@ fn updated(member: &Member, request: &ShareGroupHeartbeatRequest, client: &Clien
 
 /// Restricts a target assignment to the member's subscription, which may be newer.
 fn subscribed(mut target: Partitions, member: &Member, cluster: &dyn Cluster) -> Partitions {
-    let topics = member.topics().iter().filter_map(|name| cluster.topic_named(name));
+    let topics = member.topics().iter().filter_map(|name| cluster.topic_by_name(name));
     let topics: BTreeSet<Uuid> = topics.map(|topic| topic.id).collect();
     target.retain(|topic, _| topics.contains(topic));
     target

@@ -67,7 +67,7 @@ impl Group {
         for (id, member) in members {
             let set = *set_indexes.entry(member.topics()).or_insert_with(|| {
                 let names = member.topics().iter();
-                let topics = names.filter_map(|name| context.cluster.topic_named(name));
+                let topics = names.filter_map(|name| context.cluster.topic_by_name(name));
                 sets.push(topics.map(|topic| topic.id).collect());
                 sets.len() - 1
             });

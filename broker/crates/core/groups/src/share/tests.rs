@@ -15,7 +15,7 @@ use crate::{Client, Config, GroupOutput, InitialStates, ShareConfig, ShareHeartb
 /// Creates a coordinator with no assignment interval and a topic `t` of two partitions.
 fn start() -> Fixture {
     let share = ShareConfig { assignment_interval_ms: 0, max_size: 3, ..ShareConfig::default() };
-    let mut fixture = Fixture::with(Config { share, ..Config::default() });
+    let mut fixture = Fixture::with_config(Config { share, ..Config::default() });
     set_topics(&mut fixture, 1, &[("t", 2)]);
     fixture
 }
@@ -32,12 +32,12 @@ fn request(member: &str, epoch: i32) -> ShareGroupHeartbeatRequest {
 fn send(fixture: &mut Fixture, request: &ShareGroupHeartbeatRequest) -> ShareHeartbeat {
     let client = Client { id: "app".into(), host: "/127.0.0.1".into(), version: 1 };
     let now_ms = fixture.now_ms;
-    if let Some(response) = fixture.coordinator.quiet_share_heartbeat(request, &client, now_ms) {
+    if let Some(response) = fixture.coordinator.try_fast_share_heartbeat(request, &client, now_ms) {
         return ShareHeartbeat { response, ..ShareHeartbeat::default() };
     }
     let mut output = GroupOutput::default();
     let result = fixture.coordinator.share_heartbeat(request, &client, now_ms, &mut output);
-    fixture.take(output);
+    fixture.collect_output(output);
     result
 }
 
@@ -69,7 +69,7 @@ fn initialize(fixture: &mut Fixture, requested: &InitialStates, is_granted: bool
         &mut output,
     );
     assert_eq!(result, Ok(()));
-    fixture.take(output);
+    fixture.collect_output(output);
 }
 
 /// A group with a member `a`, which has both partitions; returns its epoch.
@@ -131,19 +131,19 @@ fn shares_and_reassigns_partitions() {
     assert_eq!(heartbeat(&mut fixture, "b", -1).error_code, ErrorCode::NONE);
     assert_eq!(heartbeat(&mut fixture, "b", 1).error_code, ErrorCode::UNKNOWN_MEMBER_ID);
     // The members stop sending heartbeats and expire in turn.
-    fixture.wait(44_999);
+    fixture.advance(44_999);
     let response = heartbeat(&mut fixture, "a", epoch);
     assert_eq!(response.error_code, ErrorCode::NONE);
-    fixture.wait(1);
+    fixture.advance(1);
     let response = heartbeat(&mut fixture, "a", response.member_epoch);
     assert_eq!(response.error_code, ErrorCode::NONE);
     let described = describe(&fixture);
     assert_eq!((described.group_state.as_str(), described.members.len()), ("Stable", 1));
     let partitions = &described.members[0].assignment.topic_partitions[0].partitions;
     assert_eq!(*partitions, [0, 1]);
-    fixture.wait(45_000);
+    fixture.advance(45_000);
     assert_eq!(describe(&fixture).group_state, "Empty");
-    fixture.wait(30 * 24 * 60 * 60 * 1_000);
+    fixture.advance(30 * 24 * 60 * 60 * 1_000);
     assert_eq!(describe(&fixture).group_state, "Empty", "share groups do not expire");
 }
 
@@ -201,9 +201,9 @@ fn retries_initialization_after_rejection_or_timeout() {
     assert!(!retries(&mut fixture), "the request may still be in flight");
     initialize(&mut fixture, &joined.uninitialized, false);
     assert!(retries(&mut fixture));
-    fixture.wait(29_999);
+    fixture.advance(29_999);
     assert!(!retries(&mut fixture));
-    fixture.wait(1);
+    fixture.advance(1);
     assert!(retries(&mut fixture));
 }
 
@@ -228,11 +228,11 @@ fn state_survives_failover() {
     set_topics(&mut fixture, 1, &[("t", 2)]);
     let mut output = GroupOutput::default();
     fixture.coordinator.loaded(fixture.now_ms, &mut output);
-    fixture.take(output);
+    fixture.collect_output(output);
     assert_eq!(describe(&fixture), before);
     let response = heartbeat(&mut fixture, "a", epoch);
     assert_eq!((response.member_epoch, response.assignment), (epoch, None));
-    fixture.wait(45_000);
+    fixture.advance(45_000);
     assert_eq!(describe(&fixture).group_state, "Empty");
 }
 
@@ -245,7 +245,7 @@ fn rejects_other_protocols() {
     assert_eq!(fixture.commit("a", epoch, 5), ErrorCode::GROUP_ID_NOT_FOUND);
     assert_eq!(fixture.state(), "Dead", "DescribeGroups covers classic groups only");
     let mut others = Fixture::new();
-    others.stable(1);
+    others.stable_group(1);
     let rejected = join_group(&mut others, "a").response.error_code;
     assert_eq!(rejected, ErrorCode::GROUP_ID_NOT_FOUND);
 }

@@ -75,8 +75,10 @@ impl<'a> PreviousOwners<'a> {
     fn new(members: &[Candidate<'a>]) -> Self {
         let mut previous = Self::default();
         for (member, candidate) in members.iter().enumerate() {
-            previous.active.extend(each(&candidate.previous.active).map(|task| (task, member)));
-            for task in each(&candidate.previous.standby) {
+            previous
+                .active
+                .extend(iter_tasks(&candidate.previous.active).map(|task| (task, member)));
+            for task in iter_tasks(&candidate.previous.standby) {
                 previous.standby.entry(task).or_default().push(member);
             }
         }
@@ -108,7 +110,7 @@ impl<'a> Assignment<'a> {
 
     /// Assigns an active task to a previous owner that is below quota. Returns whether it did.
     fn keep_active(&mut self, member: Option<usize>, task: Task<'a>, quota: &mut Quota) -> bool {
-        let member = member.filter(|member| quota.has_capacity(self.loads.of(*member)));
+        let member = member.filter(|member| quota.has_capacity(self.loads.task_count(*member)));
         if let Some(member) = member {
             self.assign_active(member, task, quota);
         }
@@ -122,8 +124,8 @@ impl<'a> Assignment<'a> {
         quota: &mut Quota,
     ) {
         let load = self.loads.add(member, (subtopology, partition));
-        quota.note(load);
-        self.total.note(load);
+        quota.update(load);
+        self.total.update(load);
         let tasks = &mut self.targets[member].active;
         tasks.entry(subtopology.to_owned()).or_default().insert(partition);
     }
@@ -148,7 +150,7 @@ impl<'a> Assignment<'a> {
     fn keep_standby(&mut self, task: Task<'a>) -> bool {
         let may_take = |member: &usize| {
             !self.loads.process_has(*member, task)
-                && self.total.has_capacity(self.loads.of(*member))
+                && self.total.has_capacity(self.loads.task_count(*member))
         };
         let active = self.previous.active.get(&task).copied().filter(may_take);
         let standby = self.previous.standby.get(&task).into_iter().flatten().copied();
@@ -161,13 +163,13 @@ impl<'a> Assignment<'a> {
 
     fn assign_standby(&mut self, member: usize, (subtopology, partition): Task<'a>) {
         let load = self.loads.add(member, (subtopology, partition));
-        self.total.note(load);
+        self.total.update(load);
         let tasks = &mut self.targets[member].standby;
         tasks.entry(subtopology.to_owned()).or_default().insert(partition);
     }
 }
 
-fn each(tasks: &Tasks) -> impl Iterator<Item = Task<'_>> {
+fn iter_tasks(tasks: &Tasks) -> impl Iterator<Item = Task<'_>> {
     tasks.iter().flat_map(|(subtopology, partitions)| {
         partitions.iter().map(move |partition| (subtopology.as_str(), *partition))
     })

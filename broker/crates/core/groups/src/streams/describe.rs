@@ -62,7 +62,7 @@ impl Group {
             "NotReady"
         } else if self.epoch > self.target_epoch {
             "Assigning"
-        } else if self.members.values().all(|it| it.current.has_reached(self.target_epoch)) {
+        } else if self.members.values().all(|it| it.current.is_reconciled_to(self.target_epoch)) {
             "Stable"
         } else {
             "Reconciling"

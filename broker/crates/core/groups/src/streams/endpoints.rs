@@ -71,7 +71,7 @@ fn partitions(
     let mut inputs = Vec::new();
     for subtopology in &topology.subtopologies {
         let Some(tasks) = tasks.get(&subtopology.subtopology_id) else { continue };
-        for topic in topics::sources(subtopology).filter_map(|name| cluster.topic_named(name)) {
+        for topic in topics::sources(subtopology).filter_map(|name| cluster.topic_by_name(name)) {
             let partitions: Vec<i32> = tasks.range(..topic.partitions).copied().collect();
             if !partitions.is_empty() {
                 inputs.push(TopicPartition { topic: topic.name.to_string(), partitions });

@@ -10,7 +10,7 @@ use super::request::JOIN_EPOCH;
 use super::status::Code;
 use super::target::Delay;
 use super::topics::Topics;
-use super::{Group, GroupUpdate, Member, NOT_VALIDATED, in_order};
+use super::{Group, GroupUpdate, Member, NOT_VALIDATED, sort_subtopologies};
 use crate::config::Config;
 use crate::context::GroupContext;
 use crate::error::GroupError;
@@ -60,7 +60,7 @@ impl Group {
             }
             _ => self.last_target(&member.id, heartbeat.is_waiting),
         };
-        if !member.current.has_reached(target.epoch) {
+        if !member.current.is_reconciled_to(target.epoch) {
             let current = self.reconcile(&member, &target, owned.as_ref())?;
             if current != member.current {
                 let record = StreamsRecord::Current(member.id.clone(), Some(current.clone()));
@@ -108,7 +108,7 @@ impl Group {
     ) -> Result<Arc<StreamsTopology>, GroupError> {
         let sent = sent.map(|topology| {
             let Topology { epoch, subtopologies } = topology.clone();
-            in_order(StreamsTopology { epoch, subtopologies })
+            sort_subtopologies(StreamsTopology { epoch, subtopologies })
         });
         match (&self.topology, sent) {
             (Some(current), Some(sent)) if current.epoch <= sent.epoch && **current != sent => {
@@ -201,17 +201,17 @@ impl Group {
     ) -> Vec<Status> {
         let (member_epoch, group_epoch) = (member.description.topology_epoch, topology.epoch);
         let stale = (member_epoch < group_epoch).then(|| {
-            Code::StaleTopology.with(format!(
+            Code::StaleTopology.with_detail(format!(
                 "The member's topology epoch {member_epoch} is behind the group's topology epoch \
                  {group_epoch}."
             ))
         });
         // A client that receives this status stops processing, even the tasks that it keeps.
         let delay = delay.filter(|_| member.current.assigned.is_empty());
-        let delayed = delay.map(|delay| Code::AssignmentDelayed.with(delay.reason()));
+        let delayed = delay.map(|delay| Code::AssignmentDelayed.with_detail(delay.reason()));
         let requested_by = self.shutdown_requested_by.as_ref();
         let shutdown = requested_by.or(changes.shutdown_requested_by.as_ref()).map(|id| {
-            Code::ShutdownApplication.with(format!(
+            Code::ShutdownApplication.with_detail(format!(
                 "Streams group member {id} encountered a fatal error and requested a shutdown for \
                  the entire application."
             ))
@@ -234,7 +234,7 @@ fn check_epoch(
                 assigned.is_some_and(|it| partitions.iter().all(|number| it.contains_key(number)))
             })
         });
-        within.each().into_iter().all(|is_within| *is_within)
+        within.values().into_iter().all(|is_within| *is_within)
     };
     let missed_response =
         epoch < current.epoch && epoch == current.previous_epoch && owned.is_some_and(is_assigned);
@@ -249,7 +249,7 @@ fn check_tasks(owned: Option<&Roles<Tasks>>, topics: &Topics) -> Result<(), Grou
     if !topics.is_ready() {
         return Ok(());
     }
-    let mut owned = owned.into_iter().flat_map(Roles::each).flatten();
+    let mut owned = owned.into_iter().flat_map(Roles::values).flatten();
     let all_exist = owned.all(|(subtopology, partitions)| {
         let count = topics.tasks.get(subtopology).map_or(0, |tasks| tasks.count);
         partitions.iter().all(|partition| (0..count).contains(partition))

@@ -67,7 +67,7 @@ impl Group {
         }
         let missing = assigned.zip_with(&target.tasks, missing);
         let mut state = MemberState::Stable;
-        if missing.each().into_iter().any(|tasks| !tasks.is_empty()) {
+        if missing.values().into_iter().any(|tasks| !tasks.is_empty()) {
             let taken = self.owned_by_others(member);
             let is_free = |task: &(&str, i32)| !taken.same_process.contains(task);
             let may_process = |task: &(&str, i32)| is_free(task) && !taken.active.contains(task);
@@ -92,7 +92,7 @@ impl Group {
             for owned in [&other.current.assigned, &other.current.revoking] {
                 taken.active.extend(tasks_of(&owned.active));
                 if is_same_process {
-                    taken.same_process.extend(owned.each().into_iter().flat_map(tasks_of));
+                    taken.same_process.extend(owned.values().into_iter().flat_map(tasks_of));
                 }
             }
         }
@@ -156,7 +156,7 @@ fn assign_free(
 /// Whether the member still owns any of `tasks`. Assumed if it reported nothing.
 fn owns_any(owned: Option<&Roles<Tasks>>, tasks: &Roles<OwnedTasks>) -> bool {
     let Some(owned) = owned else {
-        return tasks.each().into_iter().any(|tasks| !tasks.is_empty());
+        return tasks.values().into_iter().any(|tasks| !tasks.is_empty());
     };
     let has = owned.zip_with(tasks, |owned, tasks| {
         tasks.iter().any(|(subtopology, partitions)| {
@@ -164,5 +164,5 @@ fn owns_any(owned: Option<&Roles<Tasks>>, tasks: &Roles<OwnedTasks>) -> bool {
             owned.is_some_and(|owned| partitions.keys().any(|number| owned.contains(number)))
         })
     });
-    has.each().into_iter().any(|has| *has)
+    has.values().into_iter().any(|has| *has)
 }

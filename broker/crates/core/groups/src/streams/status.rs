@@ -15,7 +15,7 @@ pub(crate) enum Code {
 }
 
 impl Code {
-    pub(crate) fn with(self, status_detail: impl Into<String>) -> Status {
+    pub(crate) fn with_detail(self, status_detail: impl Into<String>) -> Status {
         Status { status_code: self as i8, status_detail: status_detail.into() }
     }
 }

@@ -27,7 +27,7 @@ fn start_with_standbys(num_standby_replicas: i32) -> Fixture {
         num_standby_replicas,
         ..StreamsConfig::default()
     };
-    let mut fixture = Fixture::with(Config { streams, ..Config::default() });
+    let mut fixture = Fixture::with_config(Config { streams, ..Config::default() });
     set_topics(&mut fixture, 1, &[("words", 4), (CHANGELOG, 4)]);
     fixture
 }
@@ -46,7 +46,7 @@ fn topology() -> Topology {
     Topology { epoch: 0, subtopologies: vec![subtopology] }
 }
 
-fn joining(member: &str) -> StreamsGroupHeartbeatRequest {
+fn join_request(member: &str) -> StreamsGroupHeartbeatRequest {
     StreamsGroupHeartbeatRequest {
         group_id: GROUP.into(),
         member_id: member.into(),
@@ -72,12 +72,12 @@ fn heartbeat_request(member: &str, member_epoch: i32) -> StreamsGroupHeartbeatRe
 fn send(fixture: &mut Fixture, request: &StreamsGroupHeartbeatRequest) -> StreamsHeartbeat {
     let client = Client { id: "app".into(), host: "/127.0.0.1".into(), version: 0 };
     let now_ms = fixture.now_ms;
-    if let Some(result) = fixture.coordinator.quiet_streams_heartbeat(request, &client, now_ms) {
+    if let Some(result) = fixture.coordinator.try_fast_streams_heartbeat(request, &client, now_ms) {
         return result;
     }
     let mut output = GroupOutput::default();
     let result = fixture.coordinator.streams_heartbeat(request, &client, now_ms, &mut output);
-    fixture.take(output);
+    fixture.collect_output(output);
     result
 }
 
@@ -100,7 +100,7 @@ fn fail_over(fixture: &mut Fixture) {
     set_topics(fixture, 9, &[("words", 4), (CHANGELOG, 4)]);
     let mut output = GroupOutput::default();
     fixture.coordinator.loaded(fixture.now_ms, &mut output);
-    fixture.take(output);
+    fixture.collect_output(output);
 }
 
 /// A thread of the application that follows the coordinator's instructions.
@@ -114,7 +114,7 @@ struct Thread {
 impl Thread {
     fn join(fixture: &mut Fixture, id: &'static str) -> Self {
         let mut thread = Self { id, epoch: 0, active: Vec::new(), standby: Vec::new() };
-        thread.take(&send(fixture, &joining(id)));
+        thread.apply_response(&send(fixture, &join_request(id)));
         thread
     }
 
@@ -126,11 +126,11 @@ impl Thread {
             ..heartbeat_request(self.id, self.epoch)
         };
         let result = send(fixture, &request);
-        self.take(&result);
+        self.apply_response(&result);
         result
     }
 
-    fn take(&mut self, result: &StreamsHeartbeat) {
+    fn apply_response(&mut self, result: &StreamsHeartbeat) {
         let response = &result.response;
         assert_eq!(response.error_code, ErrorCode::NONE, "{:?}", response.error_message);
         self.epoch = response.member_epoch;
@@ -146,7 +146,7 @@ impl Thread {
 }
 
 /// Sends heartbeats until the group is stable.
-fn settle(fixture: &mut Fixture, threads: &mut [Thread]) {
+fn run_until_stable(fixture: &mut Fixture, threads: &mut [Thread]) {
     for _ in 0..6 {
         for thread in &mut *threads {
             thread.heartbeat(fixture);

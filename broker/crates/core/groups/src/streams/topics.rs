@@ -52,7 +52,7 @@ pub(super) struct SubtopologyTasks {
 /// Partition counts: actual for existing topics, derived for the rest.
 struct PartitionCounts<'a> {
     cluster: &'a dyn Cluster,
-    decided: BTreeMap<&'a str, i32>,
+    derived: BTreeMap<&'a str, i32>,
 }
 
 /// The reason that an application's tasks cannot be determined.
@@ -70,9 +70,9 @@ impl From<GroupError> for ResolveError {
 }
 
 impl PartitionCounts<'_> {
-    fn of(&self, topic: &str) -> Option<i32> {
-        let existing = self.cluster.topic_named(topic).map(|topic| topic.partitions);
-        existing.or_else(|| self.decided.get(topic).copied())
+    fn get(&self, topic: &str) -> Option<i32> {
+        let existing = self.cluster.topic_by_name(topic).map(|topic| topic.partitions);
+        existing.or_else(|| self.derived.get(topic).copied())
     }
 }
 
@@ -118,25 +118,25 @@ impl Topics {
     ) -> Result<(), ResolveError> {
         let subtopologies = &topology.subtopologies;
         check_sources(subtopologies, cluster)?;
-        let mut counts = PartitionCounts { cluster, decided: BTreeMap::new() };
-        counts.decided = repartition::partitions(subtopologies, &counts)?;
+        let mut counts = PartitionCounts { cluster, derived: BTreeMap::new() };
+        counts.derived = repartition::partitions(subtopologies, &counts)?;
         copartition::enforce(subtopologies, &mut counts)?;
         for subtopology in subtopologies {
-            let max = sources(subtopology).filter_map(|topic| counts.of(topic)).max();
+            let max = sources(subtopology).filter_map(|topic| counts.get(topic)).max();
             let max = max.filter(|max| *max > 0);
             let max = max.ok_or(GroupError::InvalidTopology("a subtopology reads no topic"))?;
             let is_stateful = !subtopology.state_changelog_topics.is_empty();
             let tasks = SubtopologyTasks { count: max, is_stateful };
             self.tasks.insert(subtopology.subtopology_id.clone(), tasks);
             for changelog in &subtopology.state_changelog_topics {
-                counts.decided.insert(&changelog.name, max);
+                counts.derived.insert(&changelog.name, max);
             }
         }
         if self.tasks.values().map(|tasks| i64::from(tasks.count)).sum::<i64>() > TASKS_MAX {
             return Err(GroupError::InvalidTopology("more than 100000 tasks").into());
         }
         self.find_missing(subtopologies, &counts)?;
-        let decided = counts.decided.iter().map(|(topic, count)| ((*topic).to_owned(), *count));
+        let decided = counts.derived.iter().map(|(topic, count)| ((*topic).to_owned(), *count));
         self.partitions = decided.collect();
         Ok(())
     }
@@ -149,8 +149,8 @@ impl Topics {
         let mut missing = BTreeMap::new();
         for topic in subtopologies.iter().flat_map(internal) {
             let name = topic.name.as_str();
-            let expected = counts.decided.get(name).copied().unwrap_or(topic.partitions);
-            match counts.cluster.topic_named(name) {
+            let expected = counts.derived.get(name).copied().unwrap_or(topic.partitions);
+            match counts.cluster.topic_by_name(name) {
                 Some(existing) if existing.partitions != expected => {
                     let found = existing.partitions;
                     let detail = format!(
@@ -158,7 +158,7 @@ impl Topics {
                          {expected}, found {found}"
                     );
                     return Err(ResolveError::Topics(
-                        Code::IncorrectlyPartitionedTopics.with(detail),
+                        Code::IncorrectlyPartitionedTopics.with_detail(detail),
                     ));
                 }
                 Some(_) => {}
@@ -168,7 +168,7 @@ impl Topics {
         if !missing.is_empty() {
             let names: Vec<&str> = missing.keys().copied().collect();
             let detail = format!("Internal topics are missing: {}", summarize(&names));
-            self.problem = Some(Code::MissingInternalTopics.with(detail));
+            self.problem = Some(Code::MissingInternalTopics.with_detail(detail));
             self.missing = missing.into_values().collect();
         }
         Ok(())
@@ -194,7 +194,7 @@ fn required_topics(subtopology: &Subtopology) -> impl Iterator<Item = &str> {
 
 fn check_sources(subtopologies: &[Subtopology], cluster: &dyn Cluster) -> Result<(), ResolveError> {
     let sources = subtopologies.iter().flat_map(|it| &it.source_topics);
-    let missing = sources.filter(|topic| cluster.topic_named(topic).is_none());
+    let missing = sources.filter(|topic| cluster.topic_by_name(topic).is_none());
     let mut missing: Vec<&str> = missing.map(String::as_str).collect();
     missing.sort_unstable();
     missing.dedup();
@@ -202,7 +202,7 @@ fn check_sources(subtopologies: &[Subtopology], cluster: &dyn Cluster) -> Result
         return Ok(());
     }
     let detail = format!("Source topics {} are missing.", summarize(&missing));
-    Err(ResolveError::Topics(Code::MissingSourceTopics.with(detail)))
+    Err(ResolveError::Topics(Code::MissingSourceTopics.with_detail(detail)))
 }
 
 fn creatable(topic: &TopicInfo, num_partitions: i32) -> CreatableTopic {

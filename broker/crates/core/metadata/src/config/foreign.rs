@@ -40,7 +40,7 @@ const PREFIXES: &[(&str, &str)] = &[
 /// Returns the reason that an undefined broker config can be safely ignored, or `None` if the name
 /// is not recognized, for example a typo.
 #[must_use]
-pub fn foreign(name: &str) -> Option<&'static str> {
+pub fn foreign_config_reason(name: &str) -> Option<&'static str> {
     if name == "cluster.id" {
         return Some("the cluster id is taken from the log directories or from --cluster-id");
     }

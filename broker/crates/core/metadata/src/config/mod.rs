@@ -38,7 +38,7 @@ pub use describe::{ConfigSource, DescribedConfig, Layers, Synonym, topic_synonym
 pub use describe::{describe_broker, describe_default_broker};
 pub use describe::{describe_client_metrics, describe_group, describe_topic};
 pub use error::ConfigError;
-pub use foreign::foreign;
+pub use foreign::foreign_config_reason;
 pub use group_config::check_group;
 pub use listener::{ListenerPrefix, split_listener_prefix};
 pub use names::broker_synonyms;

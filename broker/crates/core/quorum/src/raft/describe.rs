@@ -51,7 +51,7 @@ impl Raft {
                     last_caught_up_ms: Some(now_ms),
                 };
             }
-            view(voter.key, &leader.progress.of(&voter.key))
+            view(voter.key, &leader.progress.voter_progress(&voter.key))
         };
         let observers = leader.progress.observers(voters).map(|(key, replica)| view(*key, replica));
         Some(QuorumView {

@@ -100,7 +100,7 @@ impl Raft {
         let mut due = Vec::new();
         for voter in self.history.voters().iter().filter(|v| v.key.id != self.config.node) {
             let at = leader.begin_at_ms.entry(voter.key.id).or_insert(now_ms);
-            let fetched = leader.progress.of(&voter.key).last_fetch_ms;
+            let fetched = leader.progress.voter_progress(&voter.key).last_fetch_ms;
             *at = (*at).max(fetched.map_or(0, |fetched| fetched + resend_ms));
             if *at <= now_ms {
                 due.push(voter.key);

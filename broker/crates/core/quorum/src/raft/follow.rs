@@ -148,7 +148,7 @@ impl Raft {
             Some(fetch) => self.snapshot_request(fetch),
             None => self.fetch_request(log),
         };
-        let id = self.connections.sent(leader, now_ms, Some(log.end()));
+        let id = self.connections.record_request(leader, now_ms, Some(log.end()));
         self.out.push(Action::Send { id, to: leader, endpoint, request });
     }
 
@@ -197,7 +197,7 @@ impl Raft {
         let pick = self.random.below(ready.len() as u64) as usize;
         if let Some((peer, endpoint)) = ready.into_iter().nth(pick) {
             let request = self.fetch_request(log);
-            let id = self.connections.sent(peer, now_ms, Some(log.end()));
+            let id = self.connections.record_request(peer, now_ms, Some(log.end()));
             self.out.push(Action::Send { id, to: peer, endpoint, request });
         }
     }

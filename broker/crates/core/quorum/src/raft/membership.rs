@@ -108,7 +108,7 @@ impl Raft {
         let Role::Leader(leader) = &self.role else {
             return Err(ErrorCode::NOT_LEADER_OR_FOLLOWER);
         };
-        let replica = leader.progress.of(&voter.key);
+        let replica = leader.progress.voter_progress(&voter.key);
         let recent = replica.last_fetch_ms.is_some_and(|at| now_ms < at + RECENT_MS);
         if !recent || replica.last_caught_up_ms.is_none() {
             return Err(ErrorCode::REQUEST_TIMED_OUT);

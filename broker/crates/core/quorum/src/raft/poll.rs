@@ -120,7 +120,7 @@ impl Raft {
     }
 
     pub(super) fn send(&mut self, now_ms: u64, to: Peer, endpoint: Endpoint, request: Request) {
-        let id = self.connections.sent(to, now_ms, None);
+        let id = self.connections.record_request(to, now_ms, None);
         self.out.push(Action::Send { id, to, endpoint, request });
     }
 

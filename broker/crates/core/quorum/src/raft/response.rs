@@ -34,7 +34,7 @@ impl Raft {
         response: Response,
     ) {
         let fetch_from = self.connections.fetch_from(id);
-        let Some(peer) = self.connections.responded(id) else { return };
+        let Some(peer) = self.connections.record_response(id) else { return };
         let is_for_this_log =
             fetch_from.is_none_or(|end| end == log.end()) || is_seeded(Bug::FetchMetadataTwice);
         if !invariant!(is_for_this_log, "the log changed while a Fetch was in flight") {

@@ -161,7 +161,7 @@ impl Fixture {
 
     /// The request id of the Fetch that the follower has in flight.
     fn in_flight(&mut self) -> RequestId {
-        self.raft.connections.sent(Peer::Node(NodeId(2)), self.now, Some(self.log.end()))
+        self.raft.connections.record_request(Peer::Node(NodeId(2)), self.now, Some(self.log.end()))
     }
 
     fn fetched(&mut self, high_watermark: i64, body: FetchBody) -> Vec<Action> {

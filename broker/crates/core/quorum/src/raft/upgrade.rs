@@ -126,7 +126,7 @@ impl Raft {
         }
         let Role::Leader(leader) = &self.role else { return None };
         let voter = leader.reported.get(&id)?;
-        let fetches_as = leader.progress.latest(id);
+        let fetches_as = leader.progress.latest_key(id);
         fetches_as.is_none_or(|key| key == voter.key).then(|| voter.clone())
     }
 

@@ -224,13 +224,13 @@ fn out_of_range_follower_resets_to_leader_bounds() {
 #[test]
 fn queues_throttled_partitions_in_order() {
     let mut fetcher = in_session();
-    fetcher.hold(2, LeaderEpoch(5));
-    fetcher.hold(1, LeaderEpoch(5));
+    fetcher.throttle(2, LeaderEpoch(5));
+    fetcher.throttle(1, LeaderEpoch(5));
     assert_eq!(fetcher.held().collect::<Vec<_>>(), [2, 1]);
     assert_eq!(fetcher.request(i64::MAX), None);
     fetcher.release(2);
     assert_eq!(fetcher.request(1).unwrap().partitions, [(2, at(5, 20))]);
-    fetcher.hold(2, LeaderEpoch(5));
+    fetcher.throttle(2, LeaderEpoch(5));
     assert_eq!(fetcher.held().collect::<Vec<_>>(), [1, 2]);
     fetcher.follow(1, at(6, 10));
     fetcher.unfollow(&2);

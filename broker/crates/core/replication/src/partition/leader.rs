@@ -17,7 +17,7 @@ use super::{
 pub(super) struct Leader {
     config: Config,
     /// The first epoch of this replica's uninterrupted leadership.
-    since: LeaderEpoch,
+    first_epoch: LeaderEpoch,
     epoch_start: i64,
     followers: BTreeMap<NodeId, Follower>,
     committed: BTreeSet<NodeId>,
@@ -41,7 +41,7 @@ pub(super) struct ShrinkCriteria {
     /// Members that delay appends and have not fetched since this time are removed early.
     pub(super) silence_cutoff_ms: i64,
     /// Minimum ISR size, including the leader, after an early removal.
-    pub(super) keep: usize,
+    pub(super) min_remaining: usize,
 }
 
 impl Leader {
@@ -60,7 +60,7 @@ impl Leader {
             .collect();
         Self {
             config,
-            since,
+            first_epoch: since,
             epoch_start: end_offset,
             followers,
             committed: metadata.isr.iter().copied().collect(),
@@ -85,8 +85,8 @@ impl Leader {
         }
     }
 
-    pub(super) fn since(&self) -> LeaderEpoch {
-        self.since
+    pub(super) fn first_epoch(&self) -> LeaderEpoch {
+        self.first_epoch
     }
 
     pub(super) fn epoch_start(&self) -> i64 {
@@ -164,7 +164,7 @@ impl Leader {
     /// Includes replicas that are about to join, so that they can reach the high watermark. Apache
     /// Kafka includes every replica that was caught up within `replica.lag.time.max.ms`, which
     /// stalls appends while a restarted follower catches up.
-    pub(super) fn reached_by_all(&self, end_offset: i64, now_ms: i64) -> i64 {
+    pub(super) fn min_isr_end_offset(&self, end_offset: i64, now_ms: i64) -> i64 {
         let silence_cutoff_ms = now_ms - self.config.replica_silence_max_ms;
         let mut reached = end_offset;
         if is_seeded(Bug::HighWatermarkAlone) {
@@ -183,7 +183,12 @@ impl Leader {
     }
 
     /// Whether the follower is in the ISR or is nearly caught up at `fetch_offset`.
-    pub(super) fn is_awaited(&self, node: NodeId, fetch_offset: i64, end_offset: i64) -> bool {
+    pub(super) fn is_in_sync_or_joining(
+        &self,
+        node: NodeId,
+        fetch_offset: i64,
+        end_offset: i64,
+    ) -> bool {
         let follower = self.followers.get(&node);
         self.committed.contains(&node)
             || follower.is_some_and(|follower| follower.keeps_up(fetch_offset, end_offset))
@@ -226,7 +231,7 @@ impl Leader {
         let silent =
             self.members(|follower| follower.is_silent(end_offset, shrink.silence_cutoff_ms));
         let left = self.committed.len() - behind.union(&silent).count();
-        if left >= shrink.keep {
+        if left >= shrink.min_remaining {
             behind.extend(silent);
         }
         if behind.is_empty() {

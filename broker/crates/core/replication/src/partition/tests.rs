@@ -91,7 +91,7 @@ fn committed(isr: &[i32], partition_epoch: i32) -> AlterPartitionOutcome {
 #[test]
 fn high_watermark_waits_for_sync_when_required() {
     let mut alone = leader(&[1], 1);
-    assert!(!alone.count_synced_only(true, 0));
+    assert!(!alone.set_require_flush(true, 0));
     assert!(!alone.appended(10, 100, 0));
     assert_eq!((alone.end_offset(), alone.high_watermark()), (10, 0));
     assert!(alone.synced(7, 0));
@@ -101,14 +101,14 @@ fn high_watermark_waits_for_sync_when_required() {
     assert_eq!((alone.high_watermark(), alone.ack(alone.leader_epoch(), 10)), (10, Ack::Done));
 
     assert!(!alone.appended(20, 100, 0));
-    assert!(alone.count_synced_only(false, 0), "the config was reverted");
+    assert!(alone.set_require_flush(false, 0), "the config was reverted");
     assert_eq!(alone.high_watermark(), 20);
 }
 
 #[test]
 fn truncation_lowers_synced_offset() {
     let mut replica = partition(1, 10);
-    replica.count_synced_only(true, 0);
+    replica.set_require_flush(true, 0);
     replica.truncated(4);
     replica.appended(9, 100, 0);
     replica.apply_metadata(&metadata(&[1], 1), 0);
@@ -364,9 +364,9 @@ fn applies_role_changes_and_ignores_stale_metadata() {
     assert!(!replica.is_leader());
     assert_eq!(replica.apply_metadata(&moved, 3), RoleChange::Unchanged);
     assert!(!replica.appended(5, 10, 4), "only the leader moves the high watermark");
-    assert!(replica.leader_high_watermark(3));
+    assert!(replica.update_high_watermark_from_leader(3));
     assert_eq!(replica.high_watermark(), 3);
-    assert!(replica.leader_high_watermark(100));
+    assert!(replica.update_high_watermark_from_leader(100));
     assert_eq!(replica.high_watermark(), 5, "capped at the local log end offset");
 }
 
@@ -376,7 +376,7 @@ fn truncation_lowers_high_watermark() {
     let mut moved = metadata(&[1, 2], 2);
     moved.leader = Some(NodeId(2));
     replica.apply_metadata(&moved, 1);
-    replica.leader_high_watermark(9);
+    replica.update_high_watermark_from_leader(9);
     replica.truncated(4);
     assert_eq!((replica.high_watermark(), replica.end_offset()), (4, 4));
 }
@@ -453,14 +453,17 @@ fn exempts_in_sync_and_joining_followers_from_throttle() {
     let mut leader = leader(&[1, 3], 1);
     let brokers = brokers(&[1, 2, 3]);
     leader.appended(10, 100, 1);
-    assert!(leader.is_awaited(NodeId(3), 0), "in sync");
-    assert!(!leader.is_awaited(NodeId(2), 0), "never seen");
+    assert!(leader.is_in_sync_or_joining(NodeId(3), 0), "in sync");
+    assert!(!leader.is_in_sync_or_joining(NodeId(2), 0), "never seen");
     leader.follower_fetched(&fetch(2, 0, 10), &brokers, 2).unwrap();
     leader.appended(20, 100, 3);
-    assert!(!leader.is_awaited(NodeId(2), 9), "behind where the log ended at its last fetch");
-    assert!(leader.is_awaited(NodeId(2), 10), "keeps up");
+    assert!(
+        !leader.is_in_sync_or_joining(NodeId(2), 9),
+        "behind where the log ended at its last fetch"
+    );
+    assert!(leader.is_in_sync_or_joining(NodeId(2), 10), "keeps up");
     leader.apply_metadata(&Metadata { leader: Some(NodeId(3)), ..metadata(&[1, 3], 2) }, 4);
-    assert!(!leader.is_awaited(NodeId(3), 20), "this is not the leader any more");
+    assert!(!leader.is_in_sync_or_joining(NodeId(3), 20), "this is not the leader any more");
 }
 
 #[test]

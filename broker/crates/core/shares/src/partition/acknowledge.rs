@@ -6,7 +6,7 @@ use barnabas_bugs::{Bug, is_seeded};
 use barnabas_wire::ErrorCode;
 
 use super::runs::{Delivery, Lock, RecordState};
-use super::{Limits, SharePartition, WriteNumber, lock, released, state};
+use super::{Limits, SharePartition, WriteNumber, lock, state_after_release, state_batch};
 
 /// The type of an acknowledgement (`AcknowledgeType`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -175,7 +175,7 @@ impl SharePartition {
         if run.last < self.start {
             return Ok(());
         }
-        if run.kind == AckType::Renew && !limits.renews {
+        if run.kind == AckType::Renew && !limits.allows_renewal {
             return Err(AckError::NotRenewable);
         }
         if run.last >= self.end {
@@ -201,12 +201,12 @@ impl SharePartition {
         let mut from = first;
         self.runs.change(first, last, |run| {
             let record_state = match record_state {
-                RecordState::Available => released(run.count, limits),
+                RecordState::Available => state_after_release(run.count, limits),
                 record_state => record_state,
             };
             if let Delivery::Acquired(lock) = &run.delivery {
                 run.delivery = Delivery::Settling(lock.clone(), record_state);
-                settling.push(state(from, run.last, run.count, record_state));
+                settling.push(state_batch(from, run.last, run.count, record_state));
             }
             from = run.last + 1;
         });

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::runs::{Delivery, RecordState};
-use super::{Limits, SharePartition, lock, state};
+use super::{Limits, SharePartition, lock, state_batch};
 
 /// The lowest delivery count at which a record is treated as a possible poison record.
 const SUSPECT_AFTER_MIN: i16 = 2;
@@ -126,7 +126,7 @@ impl SharePartition {
         if acquired.is_empty() && self.completed() > completed {
             // No acknowledgement will trigger a write, so persist the archived records explicitly.
             for batch in read.iter().filter(|batch| batch.is_hidden) {
-                self.unwritten.add_applied(state(
+                self.unwritten.add_applied(state_batch(
                     batch.first,
                     batch.last,
                     0,

@@ -2,7 +2,7 @@
 //! confirmation sent to a member.
 
 use super::runs::Delivery;
-use super::{Limits, SharePartition, released};
+use super::{Limits, SharePartition, state_after_release};
 use crate::batch::{StateBatch, combine};
 
 /// The sequence number of a share partition's write.
@@ -59,7 +59,7 @@ impl Unwritten {
 
 impl SharePartition {
     /// Starts the next write, unless a write is in flight or nothing is pending. Report the result
-    /// with [`Self::written`].
+    /// with [`Self::complete_write`].
     pub fn next_write(&mut self) -> Option<Write> {
         if self.unwritten.in_flight.is_some() || self.unwritten.is_empty() {
             return None;
@@ -78,7 +78,12 @@ impl SharePartition {
 
     /// Completes the in-flight write and returns its number, which resolves all acknowledgements up
     /// to it. After a failure, the acknowledged records stay acquired.
-    pub fn written(&mut self, has_succeeded: bool, limits: &Limits, now_ms: i64) -> WriteNumber {
+    pub fn complete_write(
+        &mut self,
+        has_succeeded: bool,
+        limits: &Limits,
+        now_ms: i64,
+    ) -> WriteNumber {
         let Changes { mut applied, settling } = self.unwritten.in_flight.take().unwrap_or_default();
         if !has_succeeded {
             applied.append(&mut self.unwritten.waiting.applied);
@@ -94,7 +99,9 @@ impl SharePartition {
                 let Delivery::Settling(lock, record_state) = &run.delivery else { return };
                 run.delivery = match record_state {
                     record_state if has_succeeded => Delivery::Settled(*record_state),
-                    _ if lock.until_ms <= now_ms => Delivery::Settled(released(run.count, limits)),
+                    _ if lock.until_ms <= now_ms => {
+                        Delivery::Settled(state_after_release(run.count, limits))
+                    }
                     _ => Delivery::Acquired(lock.clone()),
                 };
             });

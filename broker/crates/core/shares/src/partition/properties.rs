@@ -10,7 +10,8 @@ use super::*;
 const RECORDS: i64 = 60;
 const BATCH: i64 = 6;
 const MEMBERS: [&str; 3] = ["a", "b", "c"];
-const LIMITS: Limits = Limits { lock_ms: 100, delivery_count: 4, locks: 20, renews: true };
+const LIMITS: Limits =
+    Limits { lock_ms: 100, delivery_count: 4, max_locks: 20, allows_renewal: true };
 
 #[derive(Clone, Copy, Debug)]
 enum Event {
@@ -155,7 +156,7 @@ impl Model {
 
     fn written(&mut self, succeeds: bool) {
         let Some(offsets) = self.in_flight.take() else { return };
-        self.partition.written(succeeds, &LIMITS, self.now_ms);
+        self.partition.complete_write(succeeds, &LIMITS, self.now_ms);
         for offset in offsets {
             let Some(is_final) = self.held[&offset].acked else { continue };
             if succeeds {

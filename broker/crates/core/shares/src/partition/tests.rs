@@ -60,7 +60,7 @@ impl Fixture {
 
     fn write(&mut self, succeeds: bool) -> Option<Write> {
         let write = self.partition.next_write()?;
-        self.partition.written(succeeds, &self.limits, self.now_ms);
+        self.partition.complete_write(succeeds, &self.limits, self.now_ms);
         Some(write)
     }
 }
@@ -115,7 +115,7 @@ fn failed_write_keeps_records_acquired() {
     // The lock expires while the write is in flight.
     fixture.partition.next_write().unwrap();
     fixture.now_ms = 30_000;
-    fixture.partition.written(false, &fixture.limits, fixture.now_ms);
+    fixture.partition.complete_write(false, &fixture.limits, fixture.now_ms);
     assert_eq!(fixture.fetch("b", 10, &read(1)), [(0, 9, 2)]);
 }
 
@@ -143,7 +143,7 @@ fn locks_expire_unless_renewed() {
     assert_eq!(fixture.partition.next_deadline(), Some(50_000));
     assert_eq!(fixture.acknowledge("a", 0, 9, 1), Err(AckError::NotAcquired));
     fixture.acknowledge("a", 0, 4, 1).unwrap();
-    fixture.limits.renews = false;
+    fixture.limits.allows_renewal = false;
     assert_eq!(fixture.acknowledge("b", 5, 9, 4), Err(AckError::NotRenewable));
 }
 
@@ -167,7 +167,7 @@ fn isolates_and_archives_poison_records() {
 
 #[test]
 fn enforces_record_lock_limit() {
-    let mut fixture = Fixture::new(Limits { locks: 25, ..Limits::default() });
+    let mut fixture = Fixture::new(Limits { max_locks: 25, ..Limits::default() });
     let log = read(5);
     assert_eq!(fixture.fetch("a", 100, &log), [(0, 29, 1)]);
     assert!(!fixture.partition.can_acquire(&fixture.limits));
@@ -189,7 +189,7 @@ fn skips_hidden_and_compacted_records() {
     log.remove(3);
     assert_eq!(fixture.fetch("a", 100, &log), [(10, 19, 1), (40, 49, 1)]);
     assert_eq!(fixture.partition.start_offset(), 10);
-    fixture.partition.log_started_at(45);
+    fixture.partition.update_log_start_offset(45);
     assert_eq!(fixture.acknowledge("a", 10, 19, 1), Ok(()), "offsets below the start are ignored");
     fixture.acknowledge("a", 40, 49, 1).unwrap();
     fixture.write(true);
@@ -206,7 +206,7 @@ fn persists_hidden_records_as_complete() {
     // The hidden records are read while the previous write is in flight.
     fixture.partition.next_write().unwrap();
     assert_eq!(fixture.fetch("a", 10, &log), []);
-    fixture.partition.written(true, &fixture.limits, fixture.now_ms);
+    fixture.partition.complete_write(true, &fixture.limits, fixture.now_ms);
     let write = fixture.write(true).unwrap();
     assert_eq!((write.start_offset, write.delivery_complete_count), (20, 0));
     assert_eq!(fixture.write(true), None);

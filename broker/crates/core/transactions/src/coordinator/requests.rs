@@ -75,7 +75,7 @@ impl Coordinator {
                 return Err(TransactionError::CoordinatorNotAvailable);
             }
             None => match init.fresh_id {
-                Some(fresh_id) => Transaction::created(fresh_id),
+                Some(fresh_id) => Transaction::new(fresh_id),
                 None => return Ok(NextProducer::NeedsId),
             },
         };
@@ -124,7 +124,7 @@ impl Coordinator {
         }
         let transaction = self.transaction(transactional_id);
         let transaction = transaction.ok_or(TransactionError::InvalidProducerIdMapping)?;
-        transaction.missing(producer, partitions)
+        transaction.missing_partitions(producer, partitions)
     }
 
     /// Handles EndTxn. Markers are written afterwards; see [`Self::decided`].
@@ -177,7 +177,7 @@ impl Coordinator {
         records: &mut Vec<Record>,
     ) -> Result<(), TransactionError> {
         let existing = self.transaction(transactional_id);
-        if existing.is_some_and(|existing| existing.is_recorded_as(&transaction)) {
+        if existing.is_some_and(|existing| existing.has_same_record(&transaction)) {
             return Ok(());
         }
         let record = transaction.to_record(transactional_id);

@@ -96,7 +96,7 @@ impl Transaction {
         if self.value.producer_epoch > EPOCH_EXHAUSTED {
             let Some(fresh_id) = fresh_id else { return NextProducer::NeedsId };
             self.replace_id(fresh_id);
-            self.enter(self.state, wall_ms);
+            self.transition_to(self.state, wall_ms);
         }
         NextProducer::Producer(self.producer())
     }

@@ -12,7 +12,7 @@ use crate::state::State;
 
 impl Transaction {
     /// Creates the state of a new transactional id.
-    pub(crate) fn created(producer_id: i64) -> Self {
+    pub(crate) fn new(producer_id: i64) -> Self {
         let value = TransactionValue {
             producer_id,
             producer_epoch: NO_EPOCH,
@@ -73,7 +73,7 @@ impl Transaction {
         self.value.timeout_ms = timeout_ms;
         self.value.partitions = None;
         self.value.started_ms = NO_TIME;
-        self.enter(State::Empty, wall_ms);
+        self.transition_to(State::Empty, wall_ms);
         Ok(NextProducer::Producer(self.producer()))
     }
 

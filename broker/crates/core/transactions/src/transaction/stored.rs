@@ -46,7 +46,7 @@ impl StoredTransaction {
             state: transaction.state,
         };
         let is_lossless =
-            transaction.unmarked.is_empty() && idle.transaction().is_recorded_as(&transaction);
+            transaction.unmarked.is_empty() && idle.transaction().has_same_record(&transaction);
         if is_lossless { Self::Idle(idle) } else { Self::Full(Box::new(transaction)) }
     }
 

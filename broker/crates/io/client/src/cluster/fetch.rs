@@ -48,7 +48,7 @@ pub trait Sink {
     type Error: From<ClientError> + From<io::Error>;
 
     /// Handles a record from a batch compressed with `codec`. Returns `Break` to stop fetching.
-    fn take(
+    fn on_record(
         &mut self,
         topic: &str,
         partition: i32,
@@ -175,7 +175,7 @@ impl<'a> Fetcher<'a> {
             }
         }
         while let Some((leader, response)) = in_flight.next().await {
-            let should_stop = self.take(response?, sink)?.is_break();
+            let should_stop = self.handle_response(response?, sink)?.is_break();
             sink.flush().await.map_err(FetchError::Sink)?;
             // Time spent in the sink is excluded from the retry timeout.
             self.last_response = Instant::now();
@@ -221,7 +221,7 @@ impl<'a> Fetcher<'a> {
         })
     }
 
-    fn take<S: Sink>(
+    fn handle_response<S: Sink>(
         &mut self,
         response: FetchResponse,
         sink: &mut S,
@@ -229,14 +229,14 @@ impl<'a> Fetcher<'a> {
         Rejection::check(self.topic, response.error_code, None)?;
         self.last_response = Instant::now();
         for partition in response.responses.into_iter().flat_map(|topic| topic.partitions) {
-            if self.take_partition(partition, sink)?.is_break() {
+            if self.handle_partition(partition, sink)?.is_break() {
                 return Ok(ControlFlow::Break(()));
             }
         }
         Ok(ControlFlow::Continue(()))
     }
 
-    fn take_partition<S: Sink>(
+    fn handle_partition<S: Sink>(
         &mut self,
         data: PartitionData,
         sink: &mut S,
@@ -262,7 +262,7 @@ impl<'a> Fetcher<'a> {
                     if record.offset < position.next || is_past {
                         continue;
                     }
-                    let flow = sink.take(topic, index, codec, &record);
+                    let flow = sink.on_record(topic, index, codec, &record);
                     if flow.map_err(|error| FetchError::Sink(S::Error::from(error)))?.is_break() {
                         return Ok(ControlFlow::Break(()));
                     }
@@ -319,7 +319,7 @@ mod tests {
     impl Sink for String {
         type Error = Box<dyn std::error::Error>;
 
-        fn take(
+        fn on_record(
             &mut self,
             _: &str,
             _: i32,

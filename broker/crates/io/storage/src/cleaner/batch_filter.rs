@@ -16,9 +16,9 @@ use crate::producer::ProducerEntry;
 #[derive(Clone, Debug)]
 pub(crate) struct BatchFilter {
     /// Newest offsets of the keys below `covered`.
-    pub(crate) newest: Arc<OffsetMap>,
+    pub(crate) offset_map: Arc<OffsetMap>,
     /// End of the offset map's range. Later records are retained.
-    pub(crate) covered: i64,
+    pub(crate) map_end_offset: i64,
     pub(crate) transactions: Transactions,
     pub(crate) producer_batches: Arc<ProducerBatches>,
     pub(crate) now_ms: i64,
@@ -27,7 +27,7 @@ pub(crate) struct BatchFilter {
     /// Tombstones and markers at and above this offset stay, even after their delete horizon.
     pub(crate) removal_bound: i64,
     /// Offset of the first record retained only because of `removal_bound`.
-    pub(crate) held: Option<i64>,
+    pub(crate) first_deferred_offset: Option<i64>,
     /// Leader epoch of the last batch.
     pub(crate) epoch: i32,
 }
@@ -92,7 +92,7 @@ impl BatchFilter {
         self.epoch = self.epoch.max(header.partition_leader_epoch);
         let (filtered, aborted) = if header.is_control() {
             self.filter_marker(batch)?
-        } else if self.transactions.is_aborted(header) && header.base_offset < self.covered {
+        } else if self.transactions.is_aborted(header) && header.base_offset < self.map_end_offset {
             (Filtered::Nothing, None)
         } else {
             (self.filter_records(batch)?, None)
@@ -112,19 +112,19 @@ impl BatchFilter {
 
     fn filter_records(&mut self, batch: &RecordBatch) -> Result<Filtered, BatchError> {
         let header = &batch.header;
-        if header.base_offset >= self.covered {
+        if header.base_offset >= self.map_end_offset {
             return Ok(Filtered::Unchanged);
         }
         let horizon = header.delete_horizon_ms();
         let horizon_passed = horizon.is_some_and(|horizon| self.now_ms >= horizon);
         let plain = batch.decompress(MAX_COMPACTED_BYTES)?;
         filter(header, &plain, self.horizon(false), |record: &Record<'_>| {
-            if record.offset >= self.covered {
+            if record.offset >= self.map_end_offset {
                 return true;
             }
             // Records without a key are discarded.
             let Some(key) = record.key else { return false };
-            let is_newest = self.newest.get(key).is_none_or(|newest| record.offset >= newest);
+            let is_newest = self.offset_map.get(key).is_none_or(|newest| record.offset >= newest);
             is_newest
                 && (record.value.is_some() || !horizon_passed || self.defer_removal(record.offset))
         })
@@ -156,7 +156,7 @@ impl BatchFilter {
     fn defer_removal(&mut self, offset: i64) -> bool {
         let is_deferred = offset >= self.removal_bound;
         if is_deferred {
-            self.held.get_or_insert(offset);
+            self.first_deferred_offset.get_or_insert(offset);
         }
         is_deferred
     }

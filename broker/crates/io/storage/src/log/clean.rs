@@ -65,7 +65,7 @@ pub struct Cleaned {
     /// Size of the segments after cleaning, bytes.
     pub bytes_after: u64,
     /// Offset of the first expired tombstone or marker that [`CleanOptions::removal_bound`] kept.
-    pub held: Option<i64>,
+    pub first_deferred_offset: Option<i64>,
 }
 
 impl Log {

@@ -51,7 +51,7 @@ impl ProducerAppend {
         if self.origin == Origin::Client && !unchecked {
             self.check_sequence(header)?;
         }
-        self.updated.add_batch(header.producer_epoch, BatchMeta::of(header));
+        self.updated.add_batch(header.producer_epoch, BatchMeta::from_header(header));
         match self.updated.txn_first_offset {
             Some(_) if !header.is_transactional() => {
                 return Err(ProducerError::InvalidTxnState { producer_id: header.producer_id });

@@ -22,7 +22,7 @@ pub struct BatchMeta {
 }
 
 impl BatchMeta {
-    pub(crate) fn of(header: &BatchHeader) -> Self {
+    pub(crate) fn from_header(header: &BatchHeader) -> Self {
         Self {
             last_sequence: header.last_sequence(),
             last_offset: header.last_offset(),

@@ -100,7 +100,7 @@ async fn client_error_identifies_failed_certificate() {
             Ok(mut stream) => stream.read_u8().await.unwrap_err(),
             Err(error) => error,
         };
-        assert_eq!(CertificateFailure::of(&error), Some(expected), "{error}");
+        assert_eq!(CertificateFailure::from_io_error(&error), Some(expected), "{error}");
     }
-    assert_eq!(CertificateFailure::of(&std::io::Error::other("unrelated")), None);
+    assert_eq!(CertificateFailure::from_io_error(&std::io::Error::other("unrelated")), None);
 }

@@ -117,7 +117,7 @@ impl CurrentCluster {
 }
 
 impl Cluster for View {
-    fn topic_named(&self, name: &str) -> Option<Topic> {
+    fn topic_by_name(&self, name: &str) -> Option<Topic> {
         self.image.topics.by_name(name).map(|topic| group_topic(topic))
     }
 
@@ -197,7 +197,7 @@ mod tests {
         let (current, mut image) = start();
         let topic = TopicRecord { name: "t".to_owned(), topic_id: TOPIC };
         let created = publish(&current, &mut image, vec![topic.into(), partition(0)]);
-        assert_eq!(created.topic_named("t").unwrap(), created.topic(TOPIC).unwrap());
+        assert_eq!(created.topic_by_name("t").unwrap(), created.topic(TOPIC).unwrap());
         assert_eq!(created.topic(TOPIC).unwrap().partitions, 1);
         let election = PartitionChangeRecord {
             partition_id: 0,

@@ -7,7 +7,7 @@ use barnabas_groups::{Placement, PlacementEvidence};
 use barnabas_metadata::Image;
 use barnabas_partitions::Replica;
 
-use super::topic::agreed;
+use super::topic::cluster_placement;
 use super::{GroupCoordinator, OFFSETS_TOPIC};
 use crate::load::{BATCH_MAX_BYTES, LoadError, for_each_batch};
 
@@ -23,7 +23,7 @@ impl GroupCoordinator {
         let partitions = i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX);
         let mut evidence = PlacementEvidence::default();
         for number in topic.partitions.keys() {
-            let Some(replica) = self.partitions.named(image, OFFSETS_TOPIC, *number) else {
+            let Some(replica) = self.partitions.by_name(image, OFFSETS_TOPIC, *number) else {
                 continue;
             };
             let (dir, buffer_bytes) = (replica.dir(), self.settings.log.load_buffer_bytes);
@@ -38,7 +38,7 @@ impl GroupCoordinator {
                 }
             }
         }
-        let agreed = agreed(image);
+        let agreed = cluster_placement(image);
         if evidence.is_empty() && agreed == Placement::Masked {
             return agreed.level();
         }
@@ -80,7 +80,7 @@ fn scan_range(
             // Skip tombstones: a coordinator writes them wherever it finds a group, regardless of
             // its own scheme.
             if let (Some(key), Some(_)) = (record.key, record.value) {
-                evidence.note(key, record.timestamp, replica.key.partition, partitions);
+                evidence.observe(key, record.timestamp, replica.key.partition, partitions);
             }
         }
         Ok(())

@@ -25,7 +25,7 @@ impl Core for Coordinator {
     const CONTENT: &'static str = "groups";
 
     type Config = ShardConfig;
-    type Step = GroupOutput;
+    type Output = GroupOutput;
     type Reply = Reply;
     type ReplayStats = ReplayStats;
 
@@ -36,7 +36,7 @@ impl Core for Coordinator {
     }
 
     fn replay(&mut self, record: LogRecord, stats: &mut ReplayStats) {
-        let LogRecord { transaction_of, key, value, .. } = record;
+        let LogRecord { txn_producer_id: transaction_of, key, value, .. } = record;
         let decoded = match transaction_of {
             Some(producer_id) => self.replay_transactional(producer_id, key, value),
             None => self.replay(key, value),
@@ -86,7 +86,7 @@ impl Core for Coordinator {
         self.unload()
     }
 
-    fn outcome(output: GroupOutput) -> CoordinatorResult<Reply> {
+    fn into_result(output: GroupOutput) -> CoordinatorResult<Reply> {
         let records = output.records.into_iter().map(|record| (record.key, record.value));
         let replies = output.replies.into_iter().map(|(ticket, reply)| (ticket.0, reply));
         CoordinatorResult { records: records.collect(), replies: replies.collect() }

@@ -35,13 +35,13 @@ pub(super) fn definition(settings: &GroupSettings) -> CreatableTopic {
 pub fn partition_for(image: &Image, group: &str) -> Option<i32> {
     let topic = image.topics.by_name(OFFSETS_TOPIC)?;
     let count = i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX);
-    Some(agreed(image).partition_of(group, count))
+    Some(cluster_placement(image).partition_of(group, count))
 }
 
 /// The placement scheme of the registered brokers. Offline brokers are included until unregistered:
 /// they may return with groups in their logs, and the first releases support only one scheme.
-pub(super) fn agreed(image: &Image) -> Placement {
-    Placement::agreed(image.cluster.brokers().map(|broker| registered_level(broker)))
+pub(super) fn cluster_placement(image: &Image) -> Placement {
+    Placement::from_broker_levels(image.cluster.brokers().map(|broker| registered_level(broker)))
 }
 
 /// The broker's placement level, or `None` for a Barnabas release that predates the feature. Apache

@@ -15,7 +15,7 @@ use tokio::sync::futures::Notified;
 use super::leading::LedSharePartition;
 use super::read_batches::ReadBatches;
 use super::rules::GroupRules;
-use super::{Led, SharePartitions, key};
+use super::{LookupResult, SharePartitions, key};
 
 /// Maximum record bytes buffered per response. A single larger batch is still sent.
 const BYTES_MAX: usize = 1 << 20;
@@ -101,7 +101,7 @@ impl SharePartitions {
             .map(|partition| self.is_loaded(request.group_id, *partition))
             .collect();
         loop {
-            let led: Vec<Led> = partitions
+            let led: Vec<LookupResult> = partitions
                 .iter()
                 .map(|partition| self.get_or_load(request.group_id, *partition))
                 .collect();
@@ -138,7 +138,7 @@ impl SharePartitions {
         self: &Arc<Self>,
         request: &ShareFetch<'_>,
         rules: &GroupRules,
-        led: &[Led],
+        led: &[LookupResult],
     ) -> Vec<PartitionRead> {
         let now_ms = self.partitions.clock().monotonic_ms();
         let mut remaining = request.max_bytes.min(BYTES_MAX);
@@ -193,7 +193,7 @@ impl SharePartitions {
         &self,
         request: &ShareFetch<'_>,
         rules: &GroupRules,
-        led: &[Led],
+        led: &[LookupResult],
         results: Vec<PartitionRead>,
     ) -> Vec<Result<Fetched, ErrorCode>> {
         let mut remaining = request.records;
@@ -239,7 +239,7 @@ impl SharePartitions {
             AcquireRequest { member, mode: *mode, records: max_records, batch_size: *batch_size };
         let now_ms = self.partitions.clock().monotonic_ms();
         let acquired = leading.acquire(&params, (offset, &parsed.batches), &rules.limits, now_ms);
-        let records = parsed.holding(&acquired);
+        let records = parsed.slice_for(&acquired);
         leading.replica.counters.fetched(records.len() as u64);
         Ok(Fetched { records, acquired })
     }
@@ -248,7 +248,7 @@ impl SharePartitions {
     async fn wait(
         &self,
         request: &ShareFetch<'_>,
-        led: &[Led],
+        led: &[LookupResult],
         results: &[PartitionRead],
         changes: Vec<Pin<Box<Notified<'_>>>>,
     ) {

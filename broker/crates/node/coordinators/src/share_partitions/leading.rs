@@ -109,7 +109,7 @@ impl LedSharePartition {
             LeaderState::Lost(error) => Err(*error),
             LeaderState::Active(active) => {
                 let core = &mut active.core;
-                core.log_started_at(log_start);
+                core.update_log_start_offset(log_start);
                 Ok(core.can_acquire(limits).then(|| core.next_fetch_offset()))
             }
         }
@@ -175,11 +175,16 @@ impl LedSharePartition {
     }
 
     /// Completes the in-flight write and resolves its acknowledgements.
-    pub(super) fn written(&self, outcome: Result<(), ErrorCode>, limits: &Limits, now_ms: i64) {
+    pub(super) fn complete_write(
+        &self,
+        outcome: Result<(), ErrorCode>,
+        limits: &Limits,
+        now_ms: i64,
+    ) {
         let mut state = self.state();
         let LeaderState::Active(active) = &mut *state else { return };
         let was_full = !active.core.can_acquire(limits);
-        let number = active.core.written(outcome.is_ok(), limits, now_ms);
+        let number = active.core.complete_write(outcome.is_ok(), limits, now_ms);
         let has_capacity = was_full && active.core.can_acquire(limits);
         let should_wake = has_capacity || active.core.has_released();
         let mut done = BTreeMap::new();

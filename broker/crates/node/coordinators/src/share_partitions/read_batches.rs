@@ -46,7 +46,7 @@ impl ReadBatches {
     }
 
     /// The batches that contain the acquired records.
-    pub(super) fn holding(&self, acquired: &[Acquired]) -> Bytes {
+    pub(super) fn slice_for(&self, acquired: &[Acquired]) -> Bytes {
         let (Some(begin), Some(end)) = (acquired.first(), acquired.last()) else {
             return Bytes::new();
         };
@@ -89,9 +89,9 @@ mod tests {
         let hidden: Vec<bool> = parsed.batches.iter().map(|batch| batch.is_hidden).collect();
         assert_eq!(hidden, [true, false, false, false]);
         let acquired = |first, last| Acquired { first, last, count: 1 };
-        assert_eq!(parsed.holding(&[acquired(2, 2)]), batches[1]);
-        let two = parsed.holding(&[acquired(2, 2), acquired(3, 3)]);
+        assert_eq!(parsed.slice_for(&[acquired(2, 2)]), batches[1]);
+        let two = parsed.slice_for(&[acquired(2, 2), acquired(3, 3)]);
         assert_eq!(two, batches[1..3].concat());
-        assert!(parsed.holding(&[]).is_empty());
+        assert!(parsed.slice_for(&[]).is_empty());
     }
 }

@@ -41,8 +41,8 @@ impl Defaults {
             limits: Limits {
                 lock_ms: file.int("group.share.record.lock.duration.ms"),
                 delivery_count: file.short("group.share.delivery.count.limit"),
-                locks: file.int("group.share.partition.max.record.locks"),
-                renews: true,
+                max_locks: file.int("group.share.partition.max.record.locks"),
+                allows_renewal: true,
             },
             lock_ms: bounds("record.lock.duration.ms"),
             delivery_count: bounds("delivery.count.limit"),
@@ -50,7 +50,7 @@ impl Defaults {
         }
     }
 
-    pub(super) fn of(&self, image: &Image, group_id: &str) -> GroupRules {
+    pub(super) fn for_group(&self, image: &Image, group_id: &str) -> GroupRules {
         let group = ConfigResource::group(group_id);
         let text = |name: &str| image.configs.value(&group, name);
         let number = |name: &str, (min, max): (i32, i32)| {
@@ -68,8 +68,8 @@ impl Defaults {
                 delivery_count: delivery_count
                     .and_then(|count| i16::try_from(count).ok())
                     .unwrap_or(limits.delivery_count),
-                locks: locks.unwrap_or(limits.locks),
-                renews: text("share.renew.acknowledge.enable")
+                max_locks: locks.unwrap_or(limits.max_locks),
+                allows_renewal: text("share.renew.acknowledge.enable")
                     .is_none_or(|text| !text.eq_ignore_ascii_case("false")),
             },
             kind: if is_committed { ReadKind::Committed } else { ReadKind::Uncommitted },
@@ -91,7 +91,7 @@ mod tests {
     fn clamps_group_overrides() {
         let defaults = Defaults::new(&BTreeMap::new());
         let mut image = Image::default();
-        let rules = defaults.of(&image, "g");
+        let rules = defaults.for_group(&image, "g");
         assert_eq!(rules.limits, Limits::default());
         assert_eq!((rules.kind, rules.reset), (ReadKind::Uncommitted, OffsetReset::Latest));
         for (name, value) in [
@@ -112,10 +112,11 @@ mod tests {
             delta.replay(&record.into()).unwrap();
             image = delta.finish(Provenance::default()).0;
         }
-        let rules = defaults.of(&image, "g");
-        let expected = Limits { lock_ms: 15_000, delivery_count: 3, locks: 4_000, renews: false };
+        let rules = defaults.for_group(&image, "g");
+        let expected =
+            Limits { lock_ms: 15_000, delivery_count: 3, max_locks: 4_000, allows_renewal: false };
         assert_eq!(rules.limits, expected);
         assert_eq!((rules.kind, rules.reset), (ReadKind::Committed, OffsetReset::Earliest));
-        assert_eq!(defaults.of(&image, "other").limits, Limits::default());
+        assert_eq!(defaults.for_group(&image, "other").limits, Limits::default());
     }
 }

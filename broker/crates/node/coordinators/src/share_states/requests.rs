@@ -185,7 +185,7 @@ impl ShareCoordinator {
         if topic.and_then(|topic| topic.partition(key.partition)).is_none() {
             return Err((ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, None));
         }
-        let result = shard.change(run).await.map_err(|code| (code, None))?;
+        let result = shard.write(run).await.map_err(|code| (code, None))?;
         result.map_err(|error| (error.code(), Some(error.to_string())))
     }
 }

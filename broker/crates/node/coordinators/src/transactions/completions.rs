@@ -28,7 +28,7 @@ pub(super) struct Completion<'a> {
 impl Completions {
     /// Registers for the next completion. The transaction may already be complete, so check again
     /// before waiting.
-    pub(super) fn next<'a>(&'a self, transactional_id: &'a str) -> Completion<'a> {
+    pub(super) fn subscribe<'a>(&'a self, transactional_id: &'a str) -> Completion<'a> {
         let (sender, receiver) = oneshot::channel();
         self.waiting().entry(transactional_id.to_owned()).or_default().push(sender);
         Completion { completions: self, transactional_id, receiver }
@@ -50,7 +50,7 @@ impl Completions {
 
 impl Completion<'_> {
     /// Waits for the completion for at most `limit`.
-    pub(super) async fn within(&mut self, limit: Duration) {
+    pub(super) async fn wait(&mut self, limit: Duration) {
         let _ = timeout(limit, &mut self.receiver).await;
     }
 }
@@ -79,18 +79,18 @@ mod tests {
     #[tokio::test]
     async fn completion_wakes_all_waiters() {
         let completions = Completions::default();
-        let (mut first, mut second) = (completions.next("a"), completions.next("a"));
-        let mut other = completions.next("b");
+        let (mut first, mut second) = (completions.subscribe("a"), completions.subscribe("a"));
+        let mut other = completions.subscribe("b");
         completions.complete("a");
-        tokio::join!(first.within(LONG), second.within(LONG));
-        assert!(other.within(LONG).now_or_never().is_none());
+        tokio::join!(first.wait(LONG), second.wait(LONG));
+        assert!(other.wait(LONG).now_or_never().is_none());
     }
 
     #[test]
     fn dropped_waiter_is_removed() {
         let completions = Completions::default();
-        let remaining = completions.next("a");
-        drop(completions.next("a"));
+        let remaining = completions.subscribe("a");
+        drop(completions.subscribe("a"));
         assert_eq!(completions.waiting()["a"].len(), 1);
         drop(remaining);
         assert!(completions.waiting().is_empty());

@@ -58,7 +58,7 @@ impl TransactionCoordinator {
         let mut deliveries = Vec::new();
         // Returns when the decisions are committed. Fails while the shard could not record a
         // completion, so that markers are not written again and again.
-        let scanned = shard.change(|core, _, _| {
+        let scanned = shard.write(|core, _, _| {
             // A partition is added to a transaction only if it is in the coordinator's metadata. So
             // a partition missing from an image read after the decision was deleted.
             let image = images();
@@ -105,7 +105,7 @@ impl TransactionCoordinator {
                 let response = tokio::select! {
                     biased;
                     response = self.send(leader, &delivery) => response,
-                    () = self.fenced(leader, &delivery.image, &*images), if ends_early => {
+                    () = self.wait_until_fenced(leader, &delivery.image, &*images), if ends_early => {
                         needs_backoff = false;
                         Err(NoResponse::Fenced)
                     }
@@ -140,7 +140,7 @@ impl TransactionCoordinator {
     /// shard is not writable.
     async fn record(&self, shard: &Arc<TransactionShard>, done: &[Marker]) -> bool {
         let mut is_recorded = false;
-        let recorded = shard.change(|core, now_ms, records| {
+        let recorded = shard.write(|core, now_ms, records| {
             for marker in done {
                 if core.marker_written(marker, now_ms, records) {
                     self.completions.complete(&marker.transactional_id);

@@ -98,7 +98,7 @@ impl TransactionCoordinator {
     ) -> Result<(), ErrorCode> {
         let metadata = image.topics.by_name(topic).and_then(|topic| topic.partition(partition));
         metadata.ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)?;
-        let replica = self.partitions.named(image, topic, partition);
+        let replica = self.partitions.by_name(image, topic, partition);
         let replica = replica.ok_or(ErrorCode::NOT_LEADER_OR_FOLLOWER)?;
         let spec = MarkerSpec {
             producer_id: marker.producer_id,

@@ -34,13 +34,13 @@ pub enum TxnOperation {
 impl TxnOperation {
     /// The operation for a Produce version.
     #[must_use]
-    pub fn of_produce(version: i16) -> Self {
+    pub fn for_produce(version: i16) -> Self {
         Self::for_version(version, 11, 12)
     }
 
     /// The operation for a TxnOffsetCommit version.
     #[must_use]
-    pub fn of_offset_commit(version: i16) -> Self {
+    pub fn for_offset_commit(version: i16) -> Self {
         Self::for_version(version, 4, 5)
     }
 
@@ -107,7 +107,7 @@ impl TransactionCoordinator {
         transaction: AddPartitionsToTxnTransaction,
         version: TransactionVersion,
     ) -> AddPartitionsToTxnResult {
-        let missing = self.missing(image, &transaction, version).await;
+        let missing = self.add_or_find_missing(image, &transaction, version).await;
         let AddPartitionsToTxnTransaction { transactional_id, topics, .. } = transaction;
         let topics = topics.into_iter().map(|topic| {
             let results = topic.partitions.iter().map(|index| {
@@ -126,7 +126,7 @@ impl TransactionCoordinator {
     }
 
     /// Adds partitions, or finds those that are not in the transaction.
-    async fn missing(
+    async fn add_or_find_missing(
         &self,
         image: &Image,
         transaction: &AddPartitionsToTxnTransaction,
@@ -151,11 +151,11 @@ impl TransactionCoordinator {
         let add = || add(&shard, (transactional_id.as_str(), producer), &partitions, version);
         let mut added = add().await;
         if added == Err(ErrorCode::CONCURRENT_TRANSACTIONS) {
-            let mut completion = self.completions.next(transactional_id);
+            let mut completion = self.completions.subscribe(transactional_id);
             added = add().await;
             if added == Err(ErrorCode::CONCURRENT_TRANSACTIONS) {
                 // Wait only briefly, because other requests are queued behind this one.
-                completion.within(self.settings.retry_backoff).await;
+                completion.wait(self.settings.retry_backoff).await;
                 added = add().await;
             }
         }
@@ -185,7 +185,7 @@ impl TransactionCoordinator {
             AddPartitionsToTxnRequest { transactions: vec![transaction], ..Default::default() };
         let response = tokio::select! {
             biased;
-            () = self.fenced(leader, image, images) => None,
+            () = self.wait_until_fenced(leader, image, images) => None,
             response = self.coordinators.send(image, leader, request) => response,
         };
         let Some(mut response) = response else {
@@ -209,7 +209,7 @@ async fn add(
     partitions: &[TopicPartition],
     version: TransactionVersion,
 ) -> Result<(), ErrorCode> {
-    let added = shard.change(|core, now_ms, records| {
+    let added = shard.write(|core, now_ms, records| {
         core.add_partitions(transactional_id, producer, partitions, version, now_ms, records)
     });
     added.await?.map_err(TransactionError::code)
@@ -273,9 +273,9 @@ mod tests {
     #[test]
     fn operation_and_errors_depend_on_client_version() {
         use TxnOperation::{Add, Verify, VerifyOrAbort};
-        let produce = [3, 10, 11, 12, 13].map(TxnOperation::of_produce);
+        let produce = [3, 10, 11, 12, 13].map(TxnOperation::for_produce);
         assert_eq!(produce, [Verify, Verify, VerifyOrAbort, Add, Add]);
-        let commit = [0, 3, 4, 5].map(TxnOperation::of_offset_commit);
+        let commit = [0, 3, 4, 5].map(TxnOperation::for_offset_commit);
         assert_eq!(commit, [Verify, Verify, VerifyOrAbort, Add]);
         let abortable = ErrorCode::TRANSACTION_ABORTABLE;
         assert_eq!(client_error(abortable, Verify), ErrorCode::INVALID_TXN_STATE);

@@ -14,7 +14,7 @@ impl Core for Coordinator {
     const TIMERS_WAIT: bool = true;
 
     type Config = Config;
-    type Step = Vec<Record>;
+    type Output = Vec<Record>;
     type Reply = Infallible;
     /// The number of unreadable records.
     type ReplayStats = u64;
@@ -61,7 +61,7 @@ impl Core for Coordinator {
         Vec::new()
     }
 
-    fn outcome(records: Vec<Record>) -> CoordinatorResult<Infallible> {
+    fn into_result(records: Vec<Record>) -> CoordinatorResult<Infallible> {
         let records = records.into_iter().map(|record| (record.key, record.value));
         CoordinatorResult { records: records.collect(), replies: Vec::new() }
     }

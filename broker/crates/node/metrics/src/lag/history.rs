@@ -22,7 +22,7 @@ impl History {
     }
 
     /// Records the current end offset.
-    pub(super) fn note(&mut self, now_ms: i64, end: i64) {
+    pub(super) fn record(&mut self, now_ms: i64, end: i64) {
         // Drop higher samples after a truncation or topic recreation.
         self.0.retain(|sample| sample.end <= end);
         match self.0.last_mut() {
@@ -75,7 +75,7 @@ mod tests {
     fn interpolates_record_age() {
         let mut history = History::new(0, 100);
         for (now_ms, end) in [(10, 200), (20, 200), (30, 200), (40, 300)] {
-            history.note(now_ms, end);
+            history.record(now_ms, end);
         }
         assert_eq!(history.age_ms(300, 50), 0, "unwritten offset should have age 0");
         assert_eq!(history.age_ms(250, 50), 15);
@@ -92,7 +92,7 @@ mod tests {
             // The rate triples every other half hour.
             let records = if step / 225 % 2 == 0 { 1 } else { 3 };
             ends.push(ends.last().unwrap() + records);
-            history.note(step * step_ms, *ends.last().unwrap());
+            history.record(step * step_ms, *ends.last().unwrap());
         }
         assert!(history.0.len() <= SAMPLES_MAX);
         for ago in [10, 100, 1_000, 10_000] {
@@ -106,9 +106,9 @@ mod tests {
     #[test]
     fn truncation_drops_higher_samples() {
         let mut history = History::new(0, 100);
-        history.note(10, 200);
-        history.note(20, 50);
-        history.note(30, 60);
+        history.record(10, 200);
+        history.record(20, 50);
+        history.record(30, 60);
         assert_eq!((history.0.len(), history.age_ms(50, 40)), (2, 20));
         assert_eq!(history.sampled_ms(), 30);
     }

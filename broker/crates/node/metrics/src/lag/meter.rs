@@ -23,7 +23,7 @@ pub struct LagMeter {
 
 impl LagMeter {
     /// Records the current high watermarks.
-    pub fn note(&mut self, ends: &HighWatermarks, now_ms: i64) {
+    pub fn record(&mut self, ends: &HighWatermarks, now_ms: i64) {
         self.histories.retain(|_, partitions| {
             partitions.retain(|_, history| now_ms - history.sampled_ms() <= HISTORY_TTL_MS);
             !partitions.is_empty()
@@ -34,7 +34,7 @@ impl LagMeter {
             let histories = self.histories.entry(Arc::clone(topic)).or_default();
             for (partition, end) in partitions {
                 if let Some(history) = histories.get_mut(partition) {
-                    history.note(now_ms, *end);
+                    history.record(now_ms, *end);
                 } else if remaining > 0 {
                     remaining -= 1;
                     histories.insert(*partition, History::new(now_ms, *end));
@@ -43,8 +43,8 @@ impl LagMeter {
         }
     }
 
-    /// Fills in the lag of `groups`. Call [`Self::note`] first, with high watermarks read after the
-    /// offsets so that a caught-up group does not appear ahead.
+    /// Fills in the lag of `groups`. Call [`Self::record`] first, with high watermarks read after
+    /// the offsets so that a caught-up group does not appear ahead.
     pub fn measure(&self, groups: &mut [GroupLag], ends: &HighWatermarks, now_ms: i64) {
         for topic in groups.iter_mut().flat_map(|group| &mut group.topics) {
             let Some(ends) = ends.get(topic.topic.as_str()) else { continue };
@@ -90,7 +90,7 @@ mod tests {
     fn measured(meter: &mut LagMeter, offsets: &[i64], at: &[i64], now_ms: i64) -> TopicLag {
         let mut groups = [group(offsets)];
         let ends = ends(at);
-        meter.note(&ends, now_ms);
+        meter.record(&ends, now_ms);
         meter.measure(&mut groups, &ends, now_ms);
         groups[0].topics.remove(0)
     }
@@ -115,10 +115,10 @@ mod tests {
     #[test]
     fn evicts_idle_histories() {
         let mut meter = LagMeter::default();
-        meter.note(&ends(&[1, 2]), 0);
-        meter.note(&HighWatermarks::default(), HISTORY_TTL_MS);
+        meter.record(&ends(&[1, 2]), 0);
+        meter.record(&HighWatermarks::default(), HISTORY_TTL_MS);
         assert_eq!(meter.histories.len(), 1);
-        meter.note(&HighWatermarks::default(), HISTORY_TTL_MS + 1);
+        meter.record(&HighWatermarks::default(), HISTORY_TTL_MS + 1);
         assert!(meter.histories.is_empty());
     }
 }

@@ -29,7 +29,7 @@ impl Partitions {
         for replica in self.all().into_iter().filter(|replica| self.is_candidate(replica)) {
             self.publish_cleaned_offset(&replica);
             let truncations = replica.log.truncations();
-            let cleaned = replica.dir().checkpoints.of(replica.log.partition()).cleaned;
+            let cleaned = replica.dir().checkpoints.offsets_for(replica.log.partition()).cleaned;
             let cleanable = match replica.log.cleanable(Some(cleaned), now_ms) {
                 Ok(cleanable) => cleanable,
                 Err(error) => {
@@ -58,7 +58,7 @@ impl Partitions {
         logs.last_run_ms = self.clock().monotonic_ms();
         // Drop the state of removed partitions.
         logs.uncleanable.retain(|key| self.get(key).is_some());
-        logs.held.retain(|key, _| self.get(key).is_some());
+        logs.first_deferred_offsets.retain(|key, _| self.get(key).is_some());
         // A replica that begins to follow reports its cleaned offset with its first fetch.
         let follows = |replica: Arc<Replica>| replica.following().is_some();
         logs.unreported.retain(|key| self.get(key).is_some_and(follows));

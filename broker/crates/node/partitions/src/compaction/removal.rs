@@ -16,7 +16,7 @@ impl Partitions {
         // A truncation holds this lock until it has lowered the checkpoint.
         let appending = replica.appending.lock().unpoisoned();
         let offset = self.cleaned_offset(replica);
-        replica.core_to_change().set_cleaned_offset(offset);
+        replica.lock_and_notify().set_cleaned_offset(offset);
         drop(appending);
         // Every fetch scans this set, and no fetcher would take a leader's entry out of it.
         if replica.following().is_some() {
@@ -27,10 +27,10 @@ impl Partitions {
     /// Remembers which expired tombstones and markers a cleaning had to keep, and logs why.
     pub(super) fn record_retained(&self, replica: &Replica, held: Option<i64>) {
         let Some(offset) = held else {
-            self.cleaner.logs().held.remove(&replica.key);
+            self.cleaner.logs().first_deferred_offsets.remove(&replica.key);
             return;
         };
-        self.cleaner.logs().held.insert(replica.key, offset);
+        self.cleaner.logs().first_deferred_offsets.insert(replica.key, offset);
         let (topic, partition) = (replica.topic(), replica.key.partition);
         let (behind, isr) =
             replica.inspect(|core| (core.followers_not_cleaned_past(offset), core.isr()));
@@ -58,13 +58,13 @@ impl Partitions {
 
     /// Whether the removal bound has passed a tombstone or marker that the last cleaning retained.
     pub(super) fn can_remove_retained(&self, replica: &Replica) -> bool {
-        let held = self.cleaner.logs().held.get(&replica.key).copied();
+        let held = self.cleaner.logs().first_deferred_offsets.get(&replica.key).copied();
         held.is_some_and(|offset| offset < removal_bound(replica))
     }
 
     fn cleaned_offset(&self, replica: &Replica) -> i64 {
         let log = &replica.log;
-        let checkpoint = replica.dir().checkpoints.of(log.partition()).cleaned;
+        let checkpoint = replica.dir().checkpoints.offsets_for(log.partition()).cleaned;
         // A copy in another log directory may hold records that the log has lost to compaction.
         if self.moves.active().contains_key(&replica.key) {
             return UNKNOWN_OFFSET;

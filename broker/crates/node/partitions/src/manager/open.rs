@@ -128,7 +128,7 @@ impl Partitions {
         let bounds = LogBounds {
             start_offset: log.start_offset(),
             end_offset: log.end_offset(),
-            high_watermark: dir.checkpoints.of(&job.partition).high_watermark,
+            high_watermark: dir.checkpoints.offsets_for(&job.partition).high_watermark,
         };
         let core = Partition::new(self.replication, bounds, settings.min_insync_replicas);
         let chosen_dir = Arc::clone(&dir);
@@ -140,7 +140,7 @@ impl Partitions {
         self.unopened.take_pending(&key);
         // A crash after a move leaves entries in the source directory's checkpoints.
         for other in self.dirs.iter().filter(|other| !Arc::ptr_eq(other, &chosen_dir)) {
-            if !other.has(&job.partition) && other.checkpoints.lists(&job.partition) {
+            if !other.has_unopened(&job.partition) && other.checkpoints.contains(&job.partition) {
                 other.checkpoints.remove(&job.partition);
             }
         }
@@ -252,7 +252,7 @@ impl Partitions {
     fn had_log(&self, opening: &Opening, dir: &LogDir) -> bool {
         let partition = opening.partition();
         let has_records = |dir: &Arc<LogDir>| {
-            let checkpointed = dir.checkpoints.of(&partition);
+            let checkpointed = dir.checkpoints.offsets_for(&partition);
             checkpointed.recovery_point > 0 || checkpointed.high_watermark > 0
         };
         // A wiped directory that kept its id has no checkpoints as evidence.
@@ -292,7 +292,7 @@ impl Partitions {
         let online = self.dirs.iter().zip(load).filter(|(dir, _)| !dir.is_offline());
         let mut online: Vec<_> = online.collect();
         let candidate = |(dir, load): &(&Arc<LogDir>, &mut usize)| DirectoryCandidate {
-            has_partition: dir.has(&partition),
+            has_partition: dir.has_unopened(&partition),
             has_copy: dir.has_future(&partition),
             is_cordoned: dir.is_cordoned(),
             load: **load,
@@ -383,7 +383,7 @@ fn open_log(job: &OpenJob) -> Result<Log, OpenError> {
     if found.is_none() {
         checkpoints.remove_durably(&job.partition)?;
     }
-    let checkpointed = checkpoints.of(&job.partition);
+    let checkpointed = checkpoints.offsets_for(&job.partition);
     let was_closed = found.as_ref().is_some_and(|claim| !claim.is_copy);
     let options = OpenOptions {
         dir,
@@ -416,7 +416,7 @@ fn open_log(job: &OpenJob) -> Result<Log, OpenError> {
         checkpoints.lower(OffsetCheckpoint::RecoveryPoint, &job.partition, end)?;
     }
     if is_recovered && log.recovery_point() > checkpointed.durable() {
-        checkpoints.synced(&job.partition, log.recovery_point())?;
+        checkpoints.set_recovery_point(&job.partition, log.recovery_point())?;
     }
     checkpoints.lower(OffsetCheckpoint::Cleaner, &job.partition, log.end_offset())?;
     if job.settings.syncs_every_append() {

@@ -71,7 +71,7 @@ impl Quotas for ClientQuotas {
             } else {
                 &self.fetched
             };
-            exceeded.when_limited(|rates| rates.throttled(client, wait, now_ms));
+            exceeded.when_limited(|rates| rates.record_throttle(client, wait, now_ms));
         }
         wait
     }
@@ -193,5 +193,5 @@ fn limits(image: &QuotasImage, key: &str) -> Limits {
 }
 
 fn part<'a>(entity: &'a QuotaEntity, entity_type: &str) -> Option<Name<'a>> {
-    entity.get(entity_type).map(|name| name.as_deref().map_or(Name::Default, Name::Of))
+    entity.get(entity_type).map(|name| name.as_deref().map_or(Name::Default, Name::Exact))
 }

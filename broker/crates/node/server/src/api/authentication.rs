@@ -104,7 +104,7 @@ impl Authentication {
         }
         let exchange = Exchange { authentication: self, node, connection, now_ms };
         if authenticator.expects_token() && !state.are_wrapped {
-            return Ok(SaslAction::Respond(exchange.raw(&mut state, frame)?));
+            return Ok(SaslAction::Respond(exchange.handle_raw_token(&mut state, frame)?));
         }
         let mut call = dispatch::open(node, connection, &Principal::anonymous(), frame.clone())?;
         call.context.is_sasl_exchange = true;
@@ -145,7 +145,7 @@ impl Exchange<'_> {
             ApiKey::SaslAuthenticate => {
                 let SecretBytes(token) = call.decode::<SaslAuthenticateRequest>()?.auth_bytes;
                 let outcome = self.token(state, &token)?;
-                self.authenticated(&call, outcome)
+                self.authenticate_response(&call, outcome)
             }
             _ => Err(UnexpectedRequest.into()),
         }
@@ -173,7 +173,7 @@ impl Exchange<'_> {
             _ => return Err(UnexpectedRequest.into()),
         };
         state.authenticator.abort();
-        self.failed("unexpected request during the SASL exchange");
+        self.record_failure("unexpected request during the SASL exchange");
         Ok(self.delay_failure(completed))
     }
 
@@ -194,11 +194,15 @@ impl Exchange<'_> {
             return Ok(now(call.encode::<SaslHandshakeRequest, _>(response)?));
         }
         response.error_code = ErrorCode::UNSUPPORTED_SASL_MECHANISM;
-        self.failed("the client requested a mechanism that is not enabled");
+        self.record_failure("the client requested a mechanism that is not enabled");
         Ok(self.delay_failure(call.encode::<SaslHandshakeRequest, _>(last(response))?))
     }
 
-    fn authenticated(&self, call: &Call, outcome: SaslOutcome) -> Result<Pending, BadRequest> {
+    fn authenticate_response(
+        &self,
+        call: &Call,
+        outcome: SaslOutcome,
+    ) -> Result<Pending, BadRequest> {
         let mut response = SaslAuthenticateResponse::default();
         match outcome {
             SaslOutcome::Continue(message) => response.auth_bytes = SecretBytes(message.into()),
@@ -218,7 +222,7 @@ impl Exchange<'_> {
     }
 
     /// Handles a raw token after SaslHandshake v0. Failures get no response.
-    fn raw(&self, state: &mut SaslState, token: &[u8]) -> Result<Pending, BadRequest> {
+    fn handle_raw_token(&self, state: &mut SaslState, token: &[u8]) -> Result<Pending, BadRequest> {
         let completed = |outgoing, hang_up| CompletedRequest {
             outgoing,
             throttle: Duration::ZERO,
@@ -245,13 +249,13 @@ impl Exchange<'_> {
         match &outcome {
             SaslOutcome::Continue(_) => {}
             SaslOutcome::Accepted { .. } => self.count(true),
-            SaslOutcome::Denied(error) => self.failed(error),
+            SaslOutcome::Denied(error) => self.record_failure(error),
         }
         Ok(outcome)
     }
 
     /// Logs and counts a failed authentication.
-    fn failed(&self, error: impl std::fmt::Display) {
+    fn record_failure(&self, error: impl std::fmt::Display) {
         let audit = &self.node.security.audit;
         audit.connection_rejected(self.connection, "authentication failed", &error, self.now_ms);
         self.count(false);

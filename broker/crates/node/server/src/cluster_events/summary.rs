@@ -58,7 +58,8 @@ impl ChangeSummary {
     pub(super) fn between(before: &Image, after: &Image, changes: &ImageChanges) -> Self {
         let mut summary = Self::default();
         for &id in &changes.brokers {
-            let (old, status) = (BrokerStatus::of(before, id), BrokerStatus::of(after, id));
+            let (old, status) =
+                (BrokerStatus::from_image(before, id), BrokerStatus::from_image(after, id));
             if old != status {
                 // Every new registration starts fenced.
                 let fenced = status == BrokerStatus::Fenced && old != BrokerStatus::Unregistered;
@@ -157,7 +158,7 @@ fn without(brokers: &[i32], excluded: &[i32]) -> Vec<i32> {
 }
 
 impl BrokerStatus {
-    fn of(image: &Image, id: i32) -> Self {
+    fn from_image(image: &Image, id: i32) -> Self {
         match image.cluster.broker(id) {
             None => Self::Unregistered,
             Some(broker) if broker.fenced => Self::Fenced,

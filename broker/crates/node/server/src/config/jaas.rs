@@ -48,7 +48,7 @@ impl ServerJaas {
     }
 
     /// Describes the listener's section and file, for error messages.
-    pub(super) fn place(&self, listener: &str) -> String {
+    pub(super) fn location(&self, listener: &str) -> String {
         let section = self.file.as_ref().ok().map(|file| section_name(file, listener));
         format!("section {} of {}", section.as_deref().unwrap_or(SERVER_SECTION), self.path)
     }

@@ -163,7 +163,7 @@ fn check_among_controllers(settings: &Settings, name: &'static str) -> Result<()
 }
 
 fn listener(settings: &Settings, listener: &str) -> Result<SaslListener, SettingsError> {
-    let names = match of_listener(settings, listener, None, ENABLED) {
+    let names = match listener_setting(settings, listener, None, ENABLED) {
         Some(names) => names.split(',').map(|name| name.trim().to_owned()).collect(),
         None => settings.list(ENABLED)?,
     };
@@ -211,8 +211,8 @@ fn session_lifetime_ms(
     listener: &str,
     mechanism: Mechanism,
 ) -> Result<Option<i64>, SettingsError> {
-    let override_value = of_listener(settings, listener, Some(mechanism), REAUTHENTICATION)
-        .or_else(|| of_listener(settings, listener, None, REAUTHENTICATION));
+    let override_value = listener_setting(settings, listener, Some(mechanism), REAUTHENTICATION)
+        .or_else(|| listener_setting(settings, listener, None, REAUTHENTICATION));
     let ms = match override_value {
         // Already validated by `Settings::set`.
         Some(text) => text.parse().unwrap_or(0),
@@ -260,7 +260,7 @@ fn login(
         _ => {
             let is_inline = inline_module(settings, to, mechanism).is_some();
             let name = match settings.jaas() {
-                Some(file) if !is_inline => file.place(to),
+                Some(file) if !is_inline => file.location(to),
                 _ => setting(to, Some(mechanism), JAAS),
             };
             let reason = format!("{name} has no username and password for this node: add both");
@@ -295,7 +295,7 @@ fn inline_module<'a>(
     listener: &str,
     mechanism: Mechanism,
 ) -> Option<&'a str> {
-    of_listener(settings, listener, Some(mechanism), JAAS).filter(|text| !text.is_empty())
+    listener_setting(settings, listener, Some(mechanism), JAAS).filter(|text| !text.is_empty())
 }
 
 fn module_in_file(
@@ -332,7 +332,7 @@ fn missing(
     let name = setting(listener, Some(mechanism), JAAS);
     let place = settings.jaas().map_or_else(
         || "a JAAS file named by -Djava.security.auth.login.config in KAFKA_OPTS".to_owned(),
-        |file| file.place(listener),
+        |file| file.location(listener),
     );
     let reason = format!(
         "{name} is missing: set it to {} required {options}; or add that module to {place}",
@@ -341,7 +341,7 @@ fn missing(
     SettingsError::invalid(JAAS, reason)
 }
 
-fn of_listener<'a>(
+fn listener_setting<'a>(
     settings: &'a Settings,
     listener: &str,
     mechanism: Option<Mechanism>,

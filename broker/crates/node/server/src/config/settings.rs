@@ -5,8 +5,8 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 
 use barnabas_metadata::config::{
-    ConfigError, ConfigType, Scope, Support, Value, canonical, check, definition, find, foreign,
-    lookup, repeated_items,
+    ConfigError, ConfigType, Scope, Support, Value, canonical, check, definition, find,
+    foreign_config_reason, lookup, repeated_items,
 };
 use barnabas_properties::{JavaOptions, broken_continuation, decode, decode_as_java};
 
@@ -180,7 +180,7 @@ impl Settings {
     fn ignorable(&self, error: &ConfigError) -> Option<&'static str> {
         let ConfigError::Unknown { name, .. } = error else { return None };
         let is_ignored = self.unknown == UnknownConfigPolicy::Ignore;
-        foreign(name).or_else(|| is_ignored.then_some("no config has this name"))
+        foreign_config_reason(name).or_else(|| is_ignored.then_some("no config has this name"))
     }
 
     /// Everything that is set, by name.

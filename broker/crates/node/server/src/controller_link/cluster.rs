@@ -78,11 +78,11 @@ impl ClusterController {
 
     async fn send_local(&self, request: Request) -> Result<Response, ControllerUnavailable> {
         let reply = self.link.submit(request).await.map_err(|_| ControllerUnavailable)?;
-        self.visible(reply.end_offset).await;
+        self.wait_applied(reply.end_offset).await;
         Ok(reply.response)
     }
 
-    async fn visible(&self, end_offset: i64) {
+    async fn wait_applied(&self, end_offset: i64) {
         let mut applied = self.applied.clone();
         let visible = applied.wait_for(|applied| *applied >= end_offset);
         if timeout(APPLY_TIMEOUT, visible).await.is_err() {
@@ -159,7 +159,7 @@ impl ClusterController {
     /// Waits until this node has applied the metadata up to the controller's high watermark.
     async fn catch_up(&self, to: &PeerAddress, limit: Duration) {
         if let Some(view) = self.remote.describe_quorum(to, limit.min(self.short_timeout)).await {
-            self.visible(view.high_watermark.unwrap_or(-1)).await;
+            self.wait_applied(view.high_watermark.unwrap_or(-1)).await;
         }
     }
 

@@ -37,7 +37,7 @@ pub struct VoterChanged {
 }
 
 impl VoterChanged {
-    fn of(code: ErrorCode, message: &str) -> Self {
+    fn new(code: ErrorCode, message: &str) -> Self {
         let message = (code != ErrorCode::NONE).then(|| message.to_owned());
         Self { code, message }
     }
@@ -64,7 +64,7 @@ pub(super) async fn change_local(
 ) -> VoterChanged {
     let not_leader = "this node does not lead the metadata quorum";
     let requested = match change {
-        VoterChange::Add(request) => match addition(dialer, request, probe_limit).await {
+        VoterChange::Add(request) => match prepare_add_voter(dialer, request, probe_limit).await {
             Ok(requested) => requested,
             Err(rejected) => return rejected,
         },
@@ -75,21 +75,21 @@ pub(super) async fn change_local(
     };
     match link.peer(requested).await {
         Ok(Response::AddVoter(response) | Response::RemoveVoter(response)) => {
-            VoterChanged::of(response.error, explanation(response.error))
+            VoterChanged::new(response.error, explanation(response.error))
         }
-        Ok(_) => VoterChanged::of(ErrorCode::UNKNOWN_SERVER_ERROR, "unexpected response type"),
-        Err(_) => VoterChanged::of(ErrorCode::NOT_LEADER_OR_FOLLOWER, not_leader),
+        Ok(_) => VoterChanged::new(ErrorCode::UNKNOWN_SERVER_ERROR, "unexpected response type"),
+        Err(_) => VoterChanged::new(ErrorCode::NOT_LEADER_OR_FOLLOWER, not_leader),
     }
 }
 
 /// Probes the new voter for its supported versions. The address is user-supplied, so the probe must
 /// not send this node's credentials.
-async fn addition(
+async fn prepare_add_voter(
     dialer: &dyn Dialer,
     request: AddRaftVoterRequest,
     probe_limit: Duration,
 ) -> Result<Request, VoterChanged> {
-    let reject = |code, message: &str| Err(VoterChanged::of(code, message));
+    let reject = |code, message: &str| Err(VoterChanged::new(code, message));
     if request.voter_id < 0 || request.voter_directory_id.is_zero() {
         return reject(ErrorCode::INVALID_REQUEST, "a voter must have an id and a directory id");
     }

@@ -23,7 +23,7 @@ struct Rejection {
 
 impl RejectionCache {
     /// Caches rejections for the duration `pause`.
-    pub(super) fn note(&mut self, rejected: &[NotCreated], now_ms: i64, pause: Duration) {
+    pub(super) fn record(&mut self, rejected: &[NotCreated], now_ms: i64, pause: Duration) {
         self.0.retain(|_, rejection| rejection.until_ms > now_ms);
         let pause_ms = i64::try_from(pause.as_millis()).unwrap_or(i64::MAX);
         let until_ms = now_ms.saturating_add(pause_ms);
@@ -69,7 +69,7 @@ mod tests {
     #[test]
     fn rejected_topic_backs_off() {
         let mut rejections = RejectionCache::default();
-        rejections.note(&[rejected("a")], 100, PAUSE);
+        rejections.record(&[rejected("a")], 100, PAUSE);
         let mut topics = creatable_topics(&["a", "b"]);
         assert_eq!(rejections.take_paused(&mut topics, 109), [rejected("a")]);
         assert_eq!(topics, creatable_topics(&["b"]));
@@ -82,10 +82,10 @@ mod tests {
     fn cache_size_is_bounded() {
         let mut rejections = RejectionCache::default();
         let many: Vec<NotCreated> = (0..=MAX).map(|number| rejected(&number.to_string())).collect();
-        rejections.note(&many, 0, PAUSE);
-        rejections.note(&[rejected("a")], 9, PAUSE);
+        rejections.record(&many, 0, PAUSE);
+        rejections.record(&[rejected("a")], 9, PAUSE);
         assert_eq!(rejections.0.len(), MAX);
-        rejections.note(&[rejected("a")], 10, PAUSE);
+        rejections.record(&[rejected("a")], 10, PAUSE);
         assert_eq!(rejections.take_paused(&mut creatable_topics(&["a"]), 10), [rejected("a")]);
     }
 }

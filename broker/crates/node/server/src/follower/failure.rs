@@ -8,7 +8,7 @@ use barnabas_storage::AppendError;
 use crate::node::Node;
 
 /// Stops, suspends or delays fetching a partition after a log error.
-pub(super) fn failed(
+pub(super) fn handle_log_error(
     node: &Node,
     source: &FetchSource,
     replica: &Replica,

@@ -17,7 +17,7 @@ use barnabas_wire::api::fetch::{
 };
 use barnabas_wire::{ErrorCode, Records, VersionRange};
 
-use super::failure::failed;
+use super::failure::handle_log_error;
 use super::reset;
 use super::stall::Stall;
 use super::throttle::{Holds, is_throttled};
@@ -122,7 +122,7 @@ fn report_cleaned(node: &Node, source: &FetchSource) {
     for key in node.replicas.partitions.cleaner.take_unreported(|key| source.core().follows(key)) {
         if let Some(replica) = node.replicas.partitions.get(&key) {
             let cleaned_offset = replica.inspect(Partition::cleaned_offset);
-            source.core().cleaned(key, cleaned_offset);
+            source.core().set_cleaned_offset(key, cleaned_offset);
         }
     }
 }
@@ -331,7 +331,7 @@ fn store(
                 && node.replicas.throttles.record_fetched(bytes)
                 && position.offset < sent.high_watermark
             {
-                core.hold(replica.key, leader_epoch);
+                core.throttle(replica.key, leader_epoch);
             }
         }
         Err(PartitionError::Append(AppendError::OffsetOutOfOrder { end, .. }))
@@ -342,7 +342,7 @@ fn store(
                 source.core().update_position(replica.key, position);
             }
         }
-        Err(error) => failed(node, source, replica, leader_epoch, &error),
+        Err(error) => handle_log_error(node, source, replica, leader_epoch, &error),
     }
 }
 

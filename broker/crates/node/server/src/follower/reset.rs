@@ -14,7 +14,7 @@ use barnabas_wire::api::list_offsets::{
     ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic,
 };
 
-use super::failure::failed;
+use super::failure::handle_log_error;
 use crate::node::Node;
 
 /// `ListOffsetsRequest.LATEST_TIMESTAMP`.
@@ -78,7 +78,7 @@ async fn change<F>(
     let changing = Arc::clone(&replica);
     match threads.run(move || change(&changing)).await {
         Ok(Ok(position)) => source.core().update_position(replica.key, position),
-        Ok(Err(error)) => failed(node, source, &replica, leader_epoch, &error),
+        Ok(Err(error)) => handle_log_error(node, source, &replica, leader_epoch, &error),
         Err(_) => source.core().delay(replica.key, leader_epoch, node.clock.monotonic_ms()),
     }
     source.changed.notify_one();

@@ -29,7 +29,7 @@ pub(super) async fn run(node: &Arc<Node>) {
 async fn unfollow_offline(node: Arc<Node>) {
     let mut offline_count = 0;
     loop {
-        node.replicas.partitions.more_offline(offline_count).await;
+        node.replicas.partitions.wait_for_dir_failure(offline_count).await;
         offline_count = node.replicas.partitions.offline_dirs().count();
         node.replicas.fetchers.unfollow_offline(&node.replicas.partitions);
     }

@@ -206,7 +206,7 @@ impl HeartbeatSender {
     async fn due(&self, reported: LastReported) {
         tokio::select! {
             biased;
-            () = self.node.replicas.partitions.more_offline(reported.offline) => {}
+            () = self.node.replicas.partitions.wait_for_dir_failure(reported.offline) => {}
             () = self.wait_for_stopping_broker(reported.applied) => {}
             () = tokio::time::sleep(self.interval) => {}
         }

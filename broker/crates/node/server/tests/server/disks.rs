@@ -249,7 +249,7 @@ async fn follower_stores_committed_offsets_on_full_volume() {
     broker.disk.limit_capacity(400_000);
     let replica_of = |topic: &str| {
         let image = broker.node.cluster.image.load();
-        broker.node.replicas.partitions.named(&image, topic, 0).unwrap()
+        broker.node.replicas.partitions.by_name(&image, topic, 0).unwrap()
     };
     let (records, offsets) = (replica_of("t"), replica_of("__consumer_offsets"));
     while broker.produce(&records).is_ok() {}

@@ -35,7 +35,7 @@ async fn start_with_snapshots_after(dir: &Path, snapshot_bytes: u64) -> Standalo
 /// Whether the broker leads the first partition of a topic.
 fn leads(broker: &StandaloneBroker, topic: &str) -> bool {
     let replica =
-        broker.node.replicas.partitions.named(&broker.node.cluster.image.load(), topic, 0);
+        broker.node.replicas.partitions.by_name(&broker.node.cluster.image.load(), topic, 0);
     replica.is_some_and(|replica| replica.inspect(Partition::is_leader))
 }
 
@@ -88,7 +88,7 @@ async fn recreated_topic_survives_restart() {
             .node
             .replicas
             .partitions
-            .named(&broker.node.cluster.image.load(), "t", 0)
+            .by_name(&broker.node.cluster.image.load(), "t", 0)
             .expect("replica should exist")
     };
     let mut records = BatchBuilder::new(BatchOptions::default());

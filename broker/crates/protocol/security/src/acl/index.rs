@@ -139,7 +139,7 @@ fn change<T: Clone + Default>(
     is_unused: impl FnOnce(&T) -> bool,
 ) {
     let names = patterns.entry(acl.resource_type).or_default();
-    let by_name = names.of_mut(acl.pattern_type);
+    let by_name = names.by_type_mut(acl.pattern_type);
     let value = by_name.entry(acl.resource_name.into()).or_default();
     change(value);
     if is_unused(value) {

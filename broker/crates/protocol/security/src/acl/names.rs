@@ -24,7 +24,7 @@ impl<T: Clone> Default for PatternMap<T> {
 }
 
 impl<T: Clone> PatternMap<T> {
-    pub(super) fn of_mut(&mut self, pattern_type: PatternType) -> &mut OrdMap<Arc<str>, T> {
+    pub(super) fn by_type_mut(&mut self, pattern_type: PatternType) -> &mut OrdMap<Arc<str>, T> {
         match pattern_type {
             PatternType::Literal => &mut self.literal,
             PatternType::Prefixed => &mut self.prefixed,

@@ -44,7 +44,7 @@ pub(super) fn message(token: &Secret) -> Vec<u8> {
 }
 
 /// Returns the client's acknowledgement if the server sent an error.
-pub(super) fn after(response: &[u8]) -> Option<Vec<u8>> {
+pub(super) fn error_ack(response: &[u8]) -> Option<Vec<u8>> {
     (!response.is_empty()).then(|| ERROR_ACK.to_vec())
 }
 

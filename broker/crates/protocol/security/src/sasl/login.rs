@@ -79,7 +79,7 @@ impl ClientExchange {
     pub fn next(&mut self, response: &[u8]) -> Result<Option<Vec<u8>>, LoginError> {
         match std::mem::replace(&mut self.next, ExchangeState::Done) {
             ExchangeState::Done => Ok(None),
-            ExchangeState::BearerResult => Ok(bearer::after(response)),
+            ExchangeState::BearerResult => Ok(bearer::error_ack(response)),
             ExchangeState::ServerFirst(first) => {
                 let (message, expected) = first.prove(response, &self.password)?;
                 self.next = ExchangeState::ServerFinal(expected);

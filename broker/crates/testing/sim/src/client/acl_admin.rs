@@ -87,7 +87,7 @@ impl AclAdmin {
     /// # Errors
     ///
     /// Names the broker that did not catch up in time.
-    pub async fn settle(&mut self, max_wait: Duration) -> Result<(), String> {
+    pub async fn await_convergence(&mut self, max_wait: Duration) -> Result<(), String> {
         let deadline = Instant::now() + max_wait;
         let users = self.users.clone();
         for broker in self.router.bootstrap().to_vec() {
@@ -115,13 +115,15 @@ impl AclAdmin {
             UserChange::CreateAcl(permission) => {
                 let creations = vec![user.acl(&self.topic, permission)];
                 let request = CreateAclsRequest { creations };
-                let response = self.router.any(ACLS_VERSION, &request, REQUEST_TIMEOUT).await?;
+                let response =
+                    self.router.send_to_any(ACLS_VERSION, &request, REQUEST_TIMEOUT).await?;
                 check_codes(response.results.iter().map(|result| result.error_code))
             }
             UserChange::DeleteAcl(permission) => {
                 let filters = vec![user.acl_filter(&self.topic, permission)];
                 let request = DeleteAclsRequest { filters };
-                let response = self.router.any(ACLS_VERSION, &request, REQUEST_TIMEOUT).await?;
+                let response =
+                    self.router.send_to_any(ACLS_VERSION, &request, REQUEST_TIMEOUT).await?;
                 check_codes(response.filter_results.iter().map(|result| result.error_code))
             }
         }
@@ -133,7 +135,7 @@ impl AclAdmin {
         upsertions: Vec<ScramCredentialUpsertion>,
     ) -> Result<(), NoResponse> {
         let request = AlterUserScramCredentialsRequest { deletions, upsertions };
-        let response = self.router.any(ALTER_VERSION, &request, REQUEST_TIMEOUT).await?;
+        let response = self.router.send_to_any(ALTER_VERSION, &request, REQUEST_TIMEOUT).await?;
         check_codes(response.results.iter().map(|result| result.error_code))
     }
 
@@ -147,7 +149,12 @@ impl AclAdmin {
             // Also try the previous password, which must be rejected.
             for password in user.passwords.saturating_sub(1).max(1)..=user.passwords {
                 let actual = self.access(broker, user, password).await?;
-                self.history.accessed(&user.name, broker, user.expected_access(password), actual);
+                self.history.check_access(
+                    &user.name,
+                    broker,
+                    user.expected_access(password),
+                    actual,
+                );
             }
         }
         Ok(true)
@@ -175,7 +182,8 @@ impl AclAdmin {
     ) -> Result<bool, NoResponse> {
         let users = Some(vec![UserName { name: SENTINEL.to_owned() }]);
         let request = DescribeUserScramCredentialsRequest { users };
-        let response = self.router.at(broker, DESCRIBE_VERSION, &request, REQUEST_TIMEOUT).await?;
+        let response =
+            self.router.send_to(broker, DESCRIBE_VERSION, &request, REQUEST_TIMEOUT).await?;
         let credential =
             response.results.first().and_then(|result| result.credential_infos.first());
         Ok(credential.is_some_and(|credential| credential.iterations == sentinel))

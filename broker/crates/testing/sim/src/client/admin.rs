@@ -52,7 +52,7 @@ pub async fn create_topics(router: &mut Router, topics: &[TopicSpec]) -> bool {
             timeout_ms: 5_000,
             validate_only: false,
         };
-        if let Ok(response) = router.any(VERSION, &request, REQUEST_TIMEOUT).await {
+        if let Ok(response) = router.send_to_any(VERSION, &request, REQUEST_TIMEOUT).await {
             let exists = |name: &str| {
                 response.topics.iter().any(|topic| {
                     topic.name == name
@@ -100,7 +100,8 @@ pub(super) async fn alter_configs(
     };
     let request =
         IncrementalAlterConfigsRequest { resources: vec![resource], validate_only: false };
-    let response = router.at(broker, CONFIGS_VERSION, &request, SINGLE_ATTEMPT_TIMEOUT).await?;
+    let response =
+        router.send_to(broker, CONFIGS_VERSION, &request, SINGLE_ATTEMPT_TIMEOUT).await?;
     Ok(response.responses.first().ok_or(NoResponse)?.error_code)
 }
 
@@ -112,7 +113,12 @@ pub(super) async fn create_topic(
 ) -> Result<CreatableTopicResult, NoResponse> {
     let topics = vec![creatable(spec)];
     let request = CreateTopicsRequest { topics, timeout_ms: 2_000, validate_only };
-    router.any(VERSION, &request, SINGLE_ATTEMPT_TIMEOUT).await?.topics.pop().ok_or(NoResponse)
+    router
+        .send_to_any(VERSION, &request, SINGLE_ATTEMPT_TIMEOUT)
+        .await?
+        .topics
+        .pop()
+        .ok_or(NoResponse)
 }
 
 /// Requests the preferred leaders of some partitions of a topic, or of all partitions.
@@ -124,7 +130,7 @@ pub(super) async fn elect_preferred(
         .map(|(topic, partitions)| vec![TopicPartitions { topic: topic.to_owned(), partitions }]);
     let request =
         ElectLeadersRequest { election_type: PREFERRED, topic_partitions, timeout_ms: 2_000 };
-    router.any(ELECT_VERSION, &request, SINGLE_ATTEMPT_TIMEOUT).await.map(drop)
+    router.send_to_any(ELECT_VERSION, &request, SINGLE_ATTEMPT_TIMEOUT).await.map(drop)
 }
 
 fn creatable(spec: &TopicSpec) -> CreatableTopic {

@@ -113,7 +113,8 @@ impl Administrator {
             timeout_ms: 3_000,
             validate_only: false,
         };
-        let response = self.router.any(PARTITIONS_VERSION, &request, REQUEST_TIMEOUT).await?;
+        let response =
+            self.router.send_to_any(PARTITIONS_VERSION, &request, REQUEST_TIMEOUT).await?;
         if response.results.first().ok_or(NoResponse)?.error_code == ErrorCode::NONE {
             self.history.metadata_acknowledged(topic.fact());
         }

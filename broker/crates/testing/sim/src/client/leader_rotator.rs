@@ -57,7 +57,7 @@ impl LeaderRotator {
             topics: vec![ReassignableTopic { name: topic.to_owned(), partitions }],
             ..AlterPartitionReassignmentsRequest::default()
         };
-        self.router.any(VERSION, &request, REQUEST_TIMEOUT).await?;
+        self.router.send_to_any(VERSION, &request, REQUEST_TIMEOUT).await?;
         elect_preferred(&mut self.router, Some((topic, numbers))).await
     }
 }

@@ -43,7 +43,7 @@ impl MarkerReplayer {
             // must not send duplicates. TCP does not create any.
             request.markers.retain(|marker| !self.history.keeps_epoch(marker.producer_id));
             // Ignore the response; the coordinator already got the original one.
-            let _ = self.router.at(leader, VERSION, &request, REQUEST_TIMEOUT).await;
+            let _ = self.router.send_to(leader, VERSION, &request, REQUEST_TIMEOUT).await;
         }
     }
 }

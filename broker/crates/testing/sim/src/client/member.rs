@@ -116,7 +116,7 @@ impl Member {
         for number in &synced.assignment {
             let partition = self.partitions.get(usize::from(*number))?.clone();
             let CommitIdentity { member, generation, .. } = &current.identity;
-            self.history.owned(&self.group, *generation, &partition, member);
+            self.history.record_assignment(&self.group, *generation, &partition, member);
             let result = committed(&mut self.router, &self.group, &partition).await;
             let Ok(Ok(offset)) = result else {
                 self.router.invalidate_coordinator(&self.group);

@@ -146,7 +146,7 @@ impl Producer {
             producer_epoch: -1,
             ..InitProducerIdRequest::default()
         };
-        let response = self.router.any(INIT_VERSION, &request, REQUEST_TIMEOUT).await?;
+        let response = self.router.send_to_any(INIT_VERSION, &request, REQUEST_TIMEOUT).await?;
         if response.error_code != ErrorCode::NONE {
             self.history.rejected("a producer id", response.error_code);
             return Err(NoResponse);

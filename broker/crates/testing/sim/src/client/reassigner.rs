@@ -31,14 +31,14 @@ pub struct Reassigner {
     /// The ids of the candidate brokers.
     pub brokers: Vec<i32>,
     /// Minimum replication factor.
-    pub least: usize,
+    pub min_replicas: usize,
     /// Becomes true when the client has to stop.
     pub stop: watch::Receiver<bool>,
     /// Expected final replicas, where known. A request without a response may take effect at any
     /// time.
     pub targets: BTreeMap<Partition, Vec<i32>>,
     /// Partitions with a request that got no response.
-    pub lost: BTreeSet<Partition>,
+    pub uncertain: BTreeSet<Partition>,
 }
 
 impl Reassigner {
@@ -60,7 +60,7 @@ impl Reassigner {
     /// # Errors
     ///
     /// Describes an incomplete reassignment on timeout.
-    pub async fn settle(&mut self, max_wait: Duration) -> Result<(), String> {
+    pub async fn await_completion(&mut self, max_wait: Duration) -> Result<(), String> {
         let deadline = tokio::time::Instant::now() + max_wait;
         loop {
             let Err(missing) = self.check_complete().await else { return Ok(()) };
@@ -75,8 +75,8 @@ impl Reassigner {
     fn target(&self) -> Vec<i32> {
         let random = self.router.random();
         let mut candidates = self.brokers.clone();
-        let max_replicas = candidates.len().min(self.least + 2);
-        let count = random.within(self.least as u64..max_replicas as u64 + 1);
+        let max_replicas = candidates.len().min(self.min_replicas + 2);
+        let count = random.within(self.min_replicas as u64..max_replicas as u64 + 1);
         (0..count).map(|_| candidates.swap_remove(random.index(candidates.len()))).collect()
     }
 
@@ -95,7 +95,7 @@ impl Reassigner {
             }],
             ..AlterPartitionReassignmentsRequest::default()
         };
-        let response = self.router.any(VERSION, &request, REQUEST_TIMEOUT).await;
+        let response = self.router.send_to_any(VERSION, &request, REQUEST_TIMEOUT).await;
         let code = response.map(|response| {
             let first_error = |topic: &barnabas_wire::api::alter_partition_reassignments::
                 ReassignableTopicResponse| Some(topic.partitions.first()?.error_code);
@@ -103,12 +103,12 @@ impl Reassigner {
         });
         self.trace.event(|| format!("{partition} moves to {target:?}: {code:?}"));
         match code {
-            Ok(ErrorCode::NONE) if !self.lost.contains(partition) => {
+            Ok(ErrorCode::NONE) if !self.uncertain.contains(partition) => {
                 self.targets.extend(target.map(|target| (partition.clone(), target)));
             }
             Ok(_) => {}
             Err(NoResponse) => {
-                self.lost.insert(partition.clone());
+                self.uncertain.insert(partition.clone());
             }
         }
     }
@@ -117,7 +117,7 @@ impl Reassigner {
         let request = ListPartitionReassignmentsRequest { timeout_ms: 5_000, topics: None };
         let lost = |NoResponse| "the brokers are unreachable".to_owned();
         let ongoing =
-            self.router.any(LIST_VERSION, &request, REQUEST_TIMEOUT).await.map_err(lost)?;
+            self.router.send_to_any(LIST_VERSION, &request, REQUEST_TIMEOUT).await.map_err(lost)?;
         if ongoing.error_code != ErrorCode::NONE {
             return Err(format!("the controller returned {:?}", ongoing.error_code));
         }

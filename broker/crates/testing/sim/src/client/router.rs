@@ -124,7 +124,7 @@ impl Router {
                 coordinator_keys: vec![key.to_owned()],
                 ..FindCoordinatorRequest::default()
             };
-            let response = self.any(COORDINATOR_VERSION, &request, REQUEST_TIMEOUT).await?;
+            let response = self.send_to_any(COORDINATOR_VERSION, &request, REQUEST_TIMEOUT).await?;
             let found = response.coordinators.first().ok_or(NoResponse)?;
             if found.error_code != ErrorCode::NONE {
                 return Err(NoResponse);
@@ -150,18 +150,18 @@ impl Router {
     }
 
     /// Sends a request to a random broker.
-    pub(super) async fn any<R: Request>(
+    pub(super) async fn send_to_any<R: Request>(
         &mut self,
         version: i16,
         request: &R,
         timeout: Duration,
     ) -> Result<R::Response, NoResponse> {
         let address = self.random.pick(&self.bootstrap);
-        self.at(address, version, request, timeout).await
+        self.send_to(address, version, request, timeout).await
     }
 
     /// Sends a request to the broker at `address`.
-    pub(super) async fn at<R: Request>(
+    pub(super) async fn send_to<R: Request>(
         &mut self,
         address: SocketAddr,
         version: i16,
@@ -178,7 +178,7 @@ impl Router {
     ///
     /// Fails if no response arrives.
     pub async fn metadata(&mut self, topics: Option<&str>) -> Result<MetadataResponse, NoResponse> {
-        self.any(METADATA_VERSION, &metadata_request(topics), REQUEST_TIMEOUT).await
+        self.send_to_any(METADATA_VERSION, &metadata_request(topics), REQUEST_TIMEOUT).await
     }
 
     async fn refresh(&mut self, topic: &str) -> Result<(), NoResponse> {

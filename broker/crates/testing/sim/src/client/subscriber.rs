@@ -124,7 +124,7 @@ impl Subscriber {
         let Subscription { partitions, members, .. } = &self.subscription;
         self.membership.is_stable()
             && self.membership.partition_ids().len() >= partitions.len() / members
-            && self.history.are_held(self.group(), partitions)
+            && self.history.are_all_owned(self.group(), partitions)
     }
 
     /// Returns whether the coordinator accepted the heartbeat.
@@ -159,7 +159,12 @@ impl Subscriber {
         }
         for number in self.membership.partition_ids() {
             let (partition, member) = (self.partition(number), &self.membership.id);
-            self.history.holds(self.group(), &partition, member, since + OWNERSHIP_LEASE);
+            self.history.record_ownership(
+                self.group(),
+                &partition,
+                member,
+                since + OWNERSHIP_LEASE,
+            );
         }
         true
     }
@@ -208,7 +213,7 @@ impl Subscriber {
     fn release_revoked(&mut self) {
         for number in self.membership.release_revoked() {
             let (partition, member) = (self.partition(number), &self.membership.id);
-            self.history.releases(self.group(), &partition, member);
+            self.history.record_release(self.group(), &partition, member);
         }
     }
 
@@ -216,7 +221,7 @@ impl Subscriber {
     fn abandon(&mut self) {
         for number in self.membership.partition_ids() {
             let (partition, member) = (self.partition(number), &self.membership.id);
-            self.history.releases(self.group(), &partition, member);
+            self.history.record_release(self.group(), &partition, member);
         }
         self.membership = Membership::default();
     }

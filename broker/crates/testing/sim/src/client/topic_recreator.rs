@@ -152,7 +152,7 @@ impl TopicRecreator {
         let request = DeleteTopicsRequest { topics, timeout_ms: 5_000, ..Default::default() };
         let gone = [ErrorCode::NONE, ErrorCode::UNKNOWN_TOPIC_ID];
         loop {
-            let response = self.router.any(DELETE_VERSION, &request, REQUEST_TIMEOUT).await;
+            let response = self.router.send_to_any(DELETE_VERSION, &request, REQUEST_TIMEOUT).await;
             let code =
                 response.ok().and_then(|response| Some(response.responses.first()?.error_code));
             if let Some(code) = code.filter(|code| gone.contains(code)) {

@@ -35,7 +35,7 @@ impl Upgrader {
         };
         tokio::time::sleep(self.router.random().millis(0..self.pause_ms * 2 + 1)).await;
         loop {
-            let response = self.router.any(VERSION, &request, REQUEST_TIMEOUT).await;
+            let response = self.router.send_to_any(VERSION, &request, REQUEST_TIMEOUT).await;
             if response.is_ok_and(|response| response.error_code == ErrorCode::NONE) {
                 return;
             }

@@ -43,9 +43,9 @@ pub struct VoterAdmin {
     /// Becomes true when the client has to stop.
     pub stop: watch::Receiver<bool>,
     /// Acknowledged membership by node id: `true` for a voter.
-    pub known: BTreeMap<i32, bool>,
+    pub acknowledged: BTreeMap<i32, bool>,
     /// Nodes whose membership is unknown because a request may still take effect.
-    pub lost: BTreeSet<i32>,
+    pub uncertain: BTreeSet<i32>,
 }
 
 impl VoterAdmin {
@@ -71,7 +71,7 @@ impl VoterAdmin {
     /// # Errors
     ///
     /// Names the missing voter on timeout.
-    pub async fn settle(&mut self, max_wait: Duration) -> Result<(), String> {
+    pub async fn restore_voters(&mut self, max_wait: Duration) -> Result<(), String> {
         self.check_acknowledged(max_wait).await;
         let deadline = Instant::now() + max_wait;
         loop {
@@ -95,13 +95,15 @@ impl VoterAdmin {
         loop {
             let now = self.current_voters().await;
             let differs = |now: &BTreeSet<i32>| {
-                self.known.iter().any(|(id, is_voter)| now.contains(id) != *is_voter)
+                self.acknowledged.iter().any(|(id, is_voter)| now.contains(id) != *is_voter)
             };
             match now {
                 Ok(now) if !differs(&now) => return,
                 Ok(now) if Instant::now() > deadline => {
-                    let text =
-                        format!("{:?} was acknowledged, but the voters are {now:?}", self.known);
+                    let text = format!(
+                        "{:?} was acknowledged, but the voters are {now:?}",
+                        self.acknowledged
+                    );
                     return self.history.violation(ViolationKind::VoterLost, text);
                 }
                 // Availability is checked elsewhere.
@@ -118,7 +120,7 @@ impl VoterAdmin {
                 partitions: vec![RequestPartitionData { partition_index: 0 }],
             }],
         };
-        let response = self.router.any(DESCRIBE_VERSION, &request, REQUEST_TIMEOUT).await?;
+        let response = self.router.send_to_any(DESCRIBE_VERSION, &request, REQUEST_TIMEOUT).await?;
         let partition = response.topics.first().and_then(|topic| topic.partitions.first());
         let partition =
             partition.filter(|found| found.error_code == ErrorCode::NONE).ok_or(NoResponse)?;
@@ -140,7 +142,7 @@ impl VoterAdmin {
             ..AddRaftVoterRequest::default()
         };
         let start = Instant::now();
-        let response = self.router.any(ADD_VERSION, &request, REQUEST_TIMEOUT).await;
+        let response = self.router.send_to_any(ADD_VERSION, &request, REQUEST_TIMEOUT).await;
         self.record_result(voter, true, start, response.map(|response| response.error_code));
     }
 
@@ -152,7 +154,7 @@ impl VoterAdmin {
             voter_directory_id: voter.key.directory.unwrap_or_default(),
         };
         let start = Instant::now();
-        let response = self.router.any(REMOVE_VERSION, &request, REQUEST_TIMEOUT).await;
+        let response = self.router.send_to_any(REMOVE_VERSION, &request, REQUEST_TIMEOUT).await;
         self.record_result(voter, false, start, response.map(|response| response.error_code));
     }
 
@@ -171,11 +173,11 @@ impl VoterAdmin {
             Ok(ErrorCode::REQUEST_TIMED_OUT) => start.elapsed() < FAST_REJECTION,
             _ => false,
         };
-        self.known.remove(&id);
-        if code == Ok(ErrorCode::NONE) && !self.lost.contains(&id) {
-            self.known.insert(id, is_voter);
+        self.acknowledged.remove(&id);
+        if code == Ok(ErrorCode::NONE) && !self.uncertain.contains(&id) {
+            self.acknowledged.insert(id, is_voter);
         } else if !rejected {
-            self.lost.insert(id);
+            self.uncertain.insert(id);
         }
     }
 }

@@ -16,7 +16,13 @@ pub(super) struct Holders(BTreeMap<(String, Partition), BTreeMap<String, Instant
 
 impl History {
     /// Records that a member owns a partition exclusively until `until`.
-    pub fn holds(&self, group: &str, partition: &Partition, member: &str, until: Instant) {
+    pub fn record_ownership(
+        &self,
+        group: &str,
+        partition: &Partition,
+        member: &str,
+        until: Instant,
+    ) {
         let now = Instant::now();
         if until <= now {
             // The response arrived too late to guarantee anything.
@@ -35,7 +41,7 @@ impl History {
     }
 
     /// Records that a member releases a partition, before it notifies the coordinator.
-    pub fn releases(&self, group: &str, partition: &Partition, member: &str) {
+    pub fn record_release(&self, group: &str, partition: &Partition, member: &str) {
         let key = (group.to_owned(), partition.clone());
         if let Some(holders) = self.state().holders.0.get_mut(&key) {
             holders.remove(member);
@@ -44,7 +50,7 @@ impl History {
 
     /// Whether every partition has an owner.
     #[must_use]
-    pub fn are_held(&self, group: &str, partitions: &[Partition]) -> bool {
+    pub fn are_all_owned(&self, group: &str, partitions: &[Partition]) -> bool {
         let (state, now) = (self.state(), Instant::now());
         partitions.iter().all(|partition| {
             let holders = state.holders.0.get(&(group.to_owned(), partition.clone()));
@@ -75,13 +81,14 @@ mod tests {
     async fn ownership_is_exclusive_until_release_or_timeout() {
         let history = History::new(Trace::new(false), ClusterGuarantees { durable: true });
         let partition = Partition::new("t", 0);
-        let holds =
-            |member: &str| history.holds("group", &partition, member, Instant::now() + LONG);
-        let is_held = || history.are_held("group", std::slice::from_ref(&partition));
+        let holds = |member: &str| {
+            history.record_ownership("group", &partition, member, Instant::now() + LONG)
+        };
+        let is_held = || history.are_all_owned("group", std::slice::from_ref(&partition));
         assert!(!is_held());
         holds("a");
         holds("a");
-        history.releases("group", &partition, "a");
+        history.record_release("group", &partition, "a");
         assert!(!is_held());
         holds("b");
         assert!(is_held());

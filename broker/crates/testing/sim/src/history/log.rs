@@ -52,7 +52,7 @@ impl PartitionHistory {
             sent.offset = base.filter(|base| *base >= 0).map(|base| base + index as i64);
             let seen = sent.offset.and_then(|offset| self.seen.get(&offset));
             if let Some(seen) = seen.filter(|seen| **seen != Some(*value))
-                && guarantees.keeps(sent.guarantee)
+                && guarantees.is_durable_for(sent.guarantee)
             {
                 let offset = sent.offset;
                 let text = format!("{value} was acknowledged at {offset:?}, which has {seen:?}");
@@ -115,7 +115,7 @@ impl PartitionHistory {
         }
         if sent.outcome == SendOutcome::Acked
             && sent.offset.is_some_and(|acked| acked != offset)
-            && guarantees.keeps(sent.guarantee)
+            && guarantees.is_durable_for(sent.guarantee)
             && sent.guarantee.idempotent
         {
             let text = format!("{value:?} is at {offset}, was acknowledged at {:?}", sent.offset);
@@ -184,7 +184,7 @@ impl PartitionHistory {
                 None => self.start > 0 || !self.corrupt_batches.is_empty(),
             };
             let must_survive =
-                sent.outcome == SendOutcome::Acked && guarantees.keeps(sent.guarantee);
+                sent.outcome == SendOutcome::Acked && guarantees.is_durable_for(sent.guarantee);
             if found == 0 && must_survive && !exempt {
                 let text = format!("{value}, acknowledged at {:?}", sent.offset);
                 findings.push((ViolationKind::AckedLost, text));

@@ -19,7 +19,7 @@ pub struct ClusterGuarantees {
 impl ClusterGuarantees {
     /// Whether records acknowledged with these settings must survive.
     #[must_use]
-    pub fn keeps(self, guarantee: Guarantee) -> bool {
+    pub fn is_durable_for(self, guarantee: Guarantee) -> bool {
         self.durable && guarantee.acks == -1
     }
 }

@@ -59,7 +59,7 @@ impl Fixture {
     }
 
     fn final_read(self, found: &[Read]) -> Self {
-        self.history.read_finally(&self.partition, found);
+        self.history.check_final_read(&self.partition, found);
         self
     }
 
@@ -277,7 +277,7 @@ fn detects_fetch_of_uncommitted_offset() {
 fn owned(durable: bool, owners: &[(&str, i32)]) -> Fixture {
     let fixture = Fixture::new(durable);
     for (member, generation) in owners {
-        fixture.history.owned("group", *generation, &fixture.partition, member);
+        fixture.history.record_assignment("group", *generation, &fixture.partition, member);
     }
     fixture
 }
@@ -292,8 +292,8 @@ fn detects_two_owners_in_one_generation() {
 #[test]
 fn tracks_owners_per_group_and_partition() {
     let fixture = owned(true, &[("a", 1)]);
-    fixture.history.owned("other", 1, &fixture.partition, "b");
-    fixture.history.owned("group", 1, &Partition::new("topic", 1), "b");
+    fixture.history.record_assignment("other", 1, &fixture.partition, "b");
+    fixture.history.record_assignment("group", 1, &Partition::new("topic", 1), "b");
     fixture.assert_valid();
 }
 
@@ -365,7 +365,7 @@ fn detects_wrong_access_level() {
         levels.iter().flat_map(|expected| levels.map(|found| (*expected, found)))
     {
         let fixture = Fixture::durable();
-        fixture.history.accessed("ann", ([10, 0, 0, 1], 9092).into(), expected, found);
+        fixture.history.check_access("ann", ([10, 0, 0, 1], 9092).into(), expected, found);
         match found.cmp(&expected) {
             Ordering::Equal => fixture.assert_valid(),
             Ordering::Greater => fixture.assert_violation(ViolationKind::AccessKept),

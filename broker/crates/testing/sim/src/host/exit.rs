@@ -31,7 +31,7 @@ pub enum ExitCause {
 }
 
 impl ExitCause {
-    pub(super) fn of(error: &StartError) -> Self {
+    pub(super) fn from_start_error(error: &StartError) -> Self {
         match error {
             StartError::Metadata(error) => Self::from_metadata_error(error),
             StartError::Lifecycle(LifecycleError::Metadata(error)) => {

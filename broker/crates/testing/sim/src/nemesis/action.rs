@@ -9,9 +9,9 @@ pub(super) enum FaultAction {
     Kill,
     KillCoordinator,
     Restart,
-    Absence,
+    LongOutage,
     Power,
-    PowerInAWrite,
+    PowerLossDuringIo,
     Blackout,
     Partition,
     Delay,
@@ -36,15 +36,15 @@ pub(super) enum FaultAction {
 
 impl FaultAction {
     /// The faults enabled in a scenario, repeated according to their weight.
-    pub(super) fn all_of(scenario: &Scenario, random: &Random) -> Vec<Self> {
+    pub(super) fn weighted_actions(scenario: &Scenario, random: &Random) -> Vec<Self> {
         let faults = scenario.faults;
         let actions = [
             (faults.kill, Self::Kill),
             (faults.coordinators, Self::KillCoordinator),
             (faults.restart, Self::Restart),
-            (faults.absence, Self::Absence),
+            (faults.absence, Self::LongOutage),
             (faults.power, Self::Power),
-            (faults.power, Self::PowerInAWrite),
+            (faults.power, Self::PowerLossDuringIo),
             (faults.blackout, Self::Blackout),
             (faults.partition, Self::Partition),
             (faults.delay, Self::Delay),
@@ -95,7 +95,7 @@ impl FaultAction {
             self,
             Self::Kill
                 | Self::Power
-                | Self::PowerInAWrite
+                | Self::PowerLossDuringIo
                 | Self::DiskError
                 | Self::DiskFull
                 | Self::FullVolume

@@ -40,11 +40,11 @@ pub(super) enum FileFault {
 }
 
 impl FileFault {
-    pub(super) const OF_PARTITIONS: [Self; 3] =
+    pub(super) const PARTITION_FAULTS: [Self; 3] =
         [Self::DerivedFiles, Self::Checkpoint, Self::ActiveSegment];
     /// Not combined with [`Self::DerivedFiles`], which could remove the evidence.
-    pub(super) const OF_SEGMENTS: [Self; 2] = [Self::InnerSegment, Self::TransactionIndex];
-    pub(super) const OF_METADATA: [Self; 3] =
+    pub(super) const SEGMENT_FAULTS: [Self; 2] = [Self::InnerSegment, Self::TransactionIndex];
+    pub(super) const METADATA_FAULTS: [Self; 3] =
         [Self::MetadataSnapshots, Self::MetadataSnapshotBit, Self::MetadataLogBit];
 
     /// Applies the fault and returns the affected paths.

@@ -28,7 +28,7 @@ impl PendingMarkers {
         for topic in request.markers.iter().flat_map(|marker| &marker.topics) {
             let indexes = topic.partition_indexes.iter();
             let named =
-                indexes.filter_map(|it| node.replicas.partitions.named(&image, &topic.name, *it));
+                indexes.filter_map(|it| node.replicas.partitions.by_name(&image, &topic.name, *it));
             ends.extend(named.filter_map(|replica| {
                 Some((replica.key, replica.leading_epoch()?.0, replica.log.end_offset()))
             }));
@@ -52,7 +52,7 @@ impl PendingMarkers {
     }
 
     fn marked(&self, node: &Node, topic: &str, index: i32) -> Option<WireEvent> {
-        let replica = node.replicas.partitions.named(&node.cluster.image.load(), topic, index)?;
+        let replica = node.replicas.partitions.by_name(&node.cluster.image.load(), topic, index)?;
         // After a leader change the log may have been truncated.
         let led = (replica.key, replica.leading_epoch()?.0);
         let (partition, _, end) =

@@ -33,7 +33,7 @@ impl StrayChecker {
             return None;
         }
         let replica =
-            node.replicas.partitions.named(&node.cluster.image.load(), RECREATED_TOPIC, 0)?;
+            node.replicas.partitions.by_name(&node.cluster.image.load(), RECREATED_TOPIC, 0)?;
         let is_stray = has_stray(&host.disk, &replica.dir().path, replica.key.topic);
         is_stray.then(|| {
             let text = format!("{} marked its log of existing {} as stray", host.id, replica.key);

@@ -208,8 +208,11 @@ impl Run<'_> {
     fn moved_partitions(&self) -> Vec<Partition> {
         let mut partitions = self.partitions();
         partitions.extend((0..2).map(|number| Partition::new("__consumer_offsets", number)));
-        partitions.extend(transfers::topic(self.scenario).iter().flat_map(transfers::involved));
-        partitions.extend(sharing::group(self.scenario).iter().flat_map(sharing::involved));
+        partitions.extend(
+            transfers::topic(self.scenario).iter().flat_map(transfers::required_partitions),
+        );
+        partitions
+            .extend(sharing::group(self.scenario).iter().flat_map(sharing::required_partitions));
         partitions.extend(self.scenario.workload.compaction.then(compaction::partition));
         let rotated = self.rotated_topics();
         partitions.retain(|partition| rotated.iter().all(|(topic, _)| **topic != *partition.topic));
@@ -290,10 +293,10 @@ impl Run<'_> {
                 trace: self.world.trace.clone(),
                 partitions: self.moved_partitions(),
                 brokers: self.scenario.brokers(),
-                least: self.scenario.min_isr,
+                min_replicas: self.scenario.min_isr,
                 stop: stop.clone(),
                 targets: BTreeMap::new(),
-                lost: BTreeSet::new(),
+                uncertain: BTreeSet::new(),
             };
             clients.reassigners.spawn(reassigner.run());
         }
@@ -304,8 +307,8 @@ impl Run<'_> {
                 voters: self.scenario.voters(),
                 history: Arc::clone(self.history),
                 stop: stop.clone(),
-                known: BTreeMap::new(),
-                lost: BTreeSet::new(),
+                acknowledged: BTreeMap::new(),
+                uncertain: BTreeSet::new(),
             };
             clients.voter_admins.spawn(voter_admin.run());
         }

@@ -29,23 +29,23 @@ impl Run<'_> {
         }
         workers.abort_all();
         while let Some(Ok(mut voter_admin)) = clients.voter_admins.join_next().await {
-            if let Err(missing) = voter_admin.settle(RECOVERY_TIMEOUT).await {
+            if let Err(missing) = voter_admin.restore_voters(RECOVERY_TIMEOUT).await {
                 self.history.unavailable(&missing);
             }
         }
         while let Some(Ok(mut reassigner)) = clients.reassigners.join_next().await {
-            if let Err(missing) = reassigner.settle(RECOVERY_TIMEOUT).await {
+            if let Err(missing) = reassigner.await_completion(RECOVERY_TIMEOUT).await {
                 self.history.unavailable(&missing);
             }
         }
         while let Some(Ok(mut acl_admin)) = clients.acl_admins.join_next().await {
-            if let Err(missing) = acl_admin.settle(RECOVERY_TIMEOUT).await {
+            if let Err(missing) = acl_admin.await_convergence(RECOVERY_TIMEOUT).await {
                 self.history.unavailable(&missing);
             }
         }
         for partition in &self.partitions() {
             match read_all(&mut router, partition, self.history, RECOVERY_TIMEOUT).await {
-                Ok(reads) => self.history.read_finally(partition, &reads),
+                Ok(reads) => self.history.check_final_read(partition, &reads),
                 Err(code) => {
                     self.history.unavailable(&format!("reading {partition} ({code:?})"));
                 }

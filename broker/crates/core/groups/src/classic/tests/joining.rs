@@ -11,7 +11,7 @@ fn requires_member_id_to_join() {
     assert_eq!(first.error_code, ErrorCode::MEMBER_ID_REQUIRED);
     assert!(first.member_id.starts_with("app-"));
     let ticket = fixture.send_join(&join(&first.member_id), 9);
-    fixture.wait(3_000);
+    fixture.advance(3_000);
     let joined = fixture.joined(ticket).unwrap();
     assert_eq!(joined.error_code, ErrorCode::NONE);
     assert_eq!((joined.generation_id, joined.leader), (1, first.member_id.clone()));
@@ -23,7 +23,7 @@ fn requires_member_id_to_join() {
 fn old_client_joins_without_member_id() {
     let mut fixture = Fixture::new();
     let ticket = fixture.send_join(&join(""), 3);
-    fixture.wait(3_000);
+    fixture.advance(3_000);
     assert_eq!(fixture.joined(ticket).unwrap().error_code, ErrorCode::NONE);
 }
 
@@ -31,7 +31,7 @@ fn old_client_joins_without_member_id() {
 fn pending_member_expires() {
     let mut fixture = Fixture::new();
     let first = fixture.join_now(&join(""));
-    fixture.wait(i64::from(SESSION_MS));
+    fixture.advance(i64::from(SESSION_MS));
     let late = fixture.join_now(&join(&first.member_id));
     assert_eq!(late.error_code, ErrorCode::UNKNOWN_MEMBER_ID);
 }
@@ -55,11 +55,11 @@ fn rejects_unknown_members_and_invalid_values() {
 fn new_members_extend_initial_delay() {
     let mut fixture = Fixture::new();
     let (_, first) = fixture.start_member();
-    fixture.wait(2_000);
+    fixture.advance(2_000);
     let (_, second) = fixture.start_member();
-    fixture.wait(1_000);
+    fixture.advance(1_000);
     assert!(fixture.joined(first).is_none(), "second member should extend the delay");
-    fixture.wait(3_000);
+    fixture.advance(3_000);
     assert_eq!(fixture.joined(first).unwrap().generation_id, 1);
     assert_eq!(fixture.joined(second).unwrap().generation_id, 1);
 }
@@ -73,7 +73,7 @@ fn caps_initial_delay_at_rebalance_timeout() {
     for _ in 0..4 {
         let member = fixture.join_now(&short_timeout_join("")).member_id;
         tickets.push(fixture.send_join(&short_timeout_join(&member), 9));
-        fixture.wait(2_000);
+        fixture.advance(2_000);
     }
     for ticket in tickets {
         assert!(fixture.joined(ticket).is_some(), "join should complete after 3 + 3 + 1 s");
@@ -83,7 +83,7 @@ fn caps_initial_delay_at_rebalance_timeout() {
 #[test]
 fn new_member_triggers_rebalance() {
     let mut fixture = Fixture::new();
-    let members = fixture.stable(2);
+    let members = fixture.stable_group(2);
     let (third, waiting) = fixture.start_member();
     assert_eq!(fixture.heartbeat(&members[0], 1), ErrorCode::REBALANCE_IN_PROGRESS);
     let first = fixture.send_join(&join(&members[0]), 9);
@@ -102,11 +102,11 @@ fn new_member_triggers_rebalance() {
 #[test]
 fn removes_members_that_do_not_rejoin_in_time() {
     let mut fixture = Fixture::new();
-    let members = fixture.stable(2);
+    let members = fixture.stable_group(2);
     let (third, waiting) = fixture.start_member();
     // Both existing members keep sending heartbeats but do not rejoin.
     for _ in 0..(REBALANCE_MS / 5_000) {
-        fixture.wait(5_000);
+        fixture.advance(5_000);
         fixture.heartbeat(&members[0], 1);
         fixture.heartbeat(&members[1], 1);
     }
@@ -119,7 +119,7 @@ fn removes_members_that_do_not_rejoin_in_time() {
 #[test]
 fn unchanged_follower_gets_current_generation() {
     let mut fixture = Fixture::new();
-    let members = fixture.stable(2);
+    let members = fixture.stable_group(2);
     let response = fixture.join_now(&join(&members[1]));
     assert_eq!((response.generation_id, response.leader), (1, members[0].clone()));
     assert_eq!(fixture.state(), "Stable");
@@ -128,11 +128,11 @@ fn unchanged_follower_gets_current_generation() {
 #[test]
 fn rebalances_on_leader_rejoin_or_subscription_change() {
     let mut fixture = Fixture::new();
-    let members = fixture.stable(2);
+    let members = fixture.stable_group(2);
     fixture.send_join(&join_with(&members[1], &[("range", &["t", "u"])]), 9);
     assert_eq!(fixture.state(), "PreparingRebalance");
     let mut fixture = Fixture::new();
-    let members = fixture.stable(2);
+    let members = fixture.stable_group(2);
     fixture.send_join(&join(&members[0]), 9);
     assert_eq!(fixture.state(), "PreparingRebalance");
 }
@@ -141,7 +141,7 @@ fn rebalances_on_leader_rejoin_or_subscription_change() {
 fn retried_join_gets_same_response() {
     let mut fixture = Fixture::new();
     let (member, ticket) = fixture.start_member();
-    fixture.wait(3_000);
+    fixture.advance(3_000);
     let first = fixture.joined(ticket).unwrap();
     assert_eq!(fixture.state(), "CompletingRebalance");
     assert_eq!(fixture.join_now(&join(&member)), first);
@@ -160,7 +160,7 @@ fn selects_protocol_by_majority() {
         let member = fixture.join_now(&join_with("", protocols)).member_id;
         tickets.push(fixture.send_join(&join_with(&member, protocols), 9));
     }
-    fixture.wait(10_000);
+    fixture.advance(10_000);
     for ticket in tickets {
         assert_eq!(fixture.joined(ticket).unwrap().protocol_name.as_deref(), Some("b"));
     }
@@ -172,8 +172,8 @@ fn selects_protocol_by_majority() {
 
 #[test]
 fn full_group_rejects_new_members() {
-    let mut fixture = Fixture::with(Config { max_size: 2, ..Config::default() });
-    let members = fixture.stable(2);
+    let mut fixture = Fixture::with_config(Config { max_size: 2, ..Config::default() });
+    let members = fixture.stable_group(2);
     let rejected = fixture.join_now(&join(""));
     assert_eq!(rejected.error_code, ErrorCode::GROUP_MAX_SIZE_REACHED);
     assert_eq!(rejected.member_id, "");
@@ -189,17 +189,17 @@ fn repeated_join_fails_earlier_request() {
     let (member, first) = fixture.start_member();
     let second = fixture.send_join(&join(&member), 9);
     assert_eq!(fixture.joined(first).unwrap().error_code, ErrorCode::REBALANCE_IN_PROGRESS);
-    fixture.wait(3_000);
+    fixture.advance(3_000);
     assert_eq!(fixture.joined(second).unwrap().error_code, ErrorCode::NONE);
 }
 
 #[test]
 fn session_does_not_expire_during_pending_join() {
     let mut fixture = Fixture::new();
-    let members = fixture.stable(2);
+    let members = fixture.stable_group(2);
     let waiting = fixture.send_join(&join(&members[0]), 9);
     for _ in 0..4 {
-        fixture.wait(i64::from(SESSION_MS) / 2);
+        fixture.advance(i64::from(SESSION_MS) / 2);
         fixture.heartbeat(&members[1], 1);
     }
     assert!(fixture.joined(waiting).is_none());

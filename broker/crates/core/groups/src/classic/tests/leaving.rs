@@ -7,7 +7,7 @@ use crate::fixture::{Fixture, GROUP, join};
 #[test]
 fn leave_triggers_immediate_rebalance() {
     let mut fixture = Fixture::new();
-    let members = fixture.stable(2);
+    let members = fixture.stable_group(2);
     let response = fixture.leave(&[(&members[0], None)]);
     assert_eq!(response.error_code, ErrorCode::NONE);
     assert_eq!(response.members[0].error_code, ErrorCode::NONE);
@@ -20,7 +20,7 @@ fn leave_triggers_immediate_rebalance() {
 #[test]
 fn group_is_empty_after_last_member_leaves() {
     let mut fixture = Fixture::new();
-    let members = fixture.stable(1);
+    let members = fixture.stable_group(1);
     fixture.leave(&[(&members[0], None)]);
     assert_eq!(fixture.state(), "Empty");
     let described = fixture.replayed().describe_group(GROUP, 5);
@@ -31,7 +31,7 @@ fn group_is_empty_after_last_member_leaves() {
 #[test]
 fn batch_leave_returns_result_per_member() {
     let mut fixture = Fixture::new();
-    let members = fixture.stable(1);
+    let members = fixture.stable_group(1);
     let pending = fixture.join_now(&join("")).member_id;
     let response = fixture.leave(&[
         ("ghost", None),
@@ -48,7 +48,7 @@ fn batch_leave_returns_result_per_member() {
 #[test]
 fn handles_single_member_leave_in_old_versions() {
     let mut fixture = Fixture::new();
-    let members = fixture.stable(1);
+    let members = fixture.stable_group(1);
     let mut leave = |member: &str| {
         let request = LeaveGroupRequest {
             group_id: GROUP.into(),
@@ -77,6 +77,6 @@ fn leaving_fails_pending_join() {
     let (member, waiting) = fixture.start_member();
     fixture.leave(&[(&member, None)]);
     assert_eq!(fixture.joined(waiting).unwrap().error_code, ErrorCode::UNKNOWN_MEMBER_ID);
-    fixture.wait(3_000);
+    fixture.advance(3_000);
     assert_eq!(fixture.state(), "Empty");
 }

@@ -8,7 +8,7 @@ use crate::fixture::{Fixture, GROUP, SESSION_MS, join, join_static, join_with, s
 fn stable_group(fixture: &mut Fixture) -> Vec<(String, String)> {
     let tickets =
         ["a", "b"].map(|instance| (instance, fixture.send_join(&join_static("", instance), 9)));
-    fixture.wait(10_000);
+    fixture.advance(10_000);
     let joined = tickets.map(|(instance, ticket)| (instance, fixture.joined(ticket).unwrap()));
     let leader = joined[0].1.leader.clone();
     let mut members: Vec<_> = joined
@@ -27,7 +27,7 @@ fn stable_group(fixture: &mut Fixture) -> Vec<(String, String)> {
 fn static_member_joins_without_member_id() {
     let mut fixture = Fixture::new();
     let ticket = fixture.send_join(&join_static("", "a"), 9);
-    fixture.wait(3_000);
+    fixture.advance(3_000);
     let joined = fixture.joined(ticket).unwrap();
     assert_eq!(joined.error_code, ErrorCode::NONE);
     assert!(joined.member_id.starts_with("a-"));
@@ -99,7 +99,7 @@ fn rebalances_when_rejoin_changes_protocol() {
         request
     };
     let ticket = fixture.send_join(&first(""), 9);
-    fixture.wait(3_000);
+    fixture.advance(3_000);
     let member = fixture.joined(ticket).unwrap().member_id;
     fixture.sync_now(&sync(&member, 1, std::slice::from_ref(&member)));
     let mut changed = join_with("", &[("sticky", &["t"])]);
@@ -116,7 +116,7 @@ fn duplicate_instance_id_fences_pending_join() {
     let first = fixture.send_join(&join_static("", "a"), 9);
     let second = fixture.send_join(&join_static("", "a"), 9);
     assert_eq!(fixture.joined(first).unwrap().error_code, ErrorCode::FENCED_INSTANCE_ID);
-    fixture.wait(10_000);
+    fixture.advance(10_000);
     let joined = fixture.joined(second).unwrap();
     assert_eq!((joined.error_code, joined.members.len()), (ErrorCode::NONE, 1));
 }
@@ -126,9 +126,9 @@ fn keeps_static_member_until_session_expires() {
     let mut fixture = Fixture::new();
     let members = stable_group(&mut fixture);
     let ticket = fixture.send_join(&join_static(&members[0].1, &members[0].0), 9);
-    fixture.wait(i64::from(SESSION_MS) - 1);
+    fixture.advance(i64::from(SESSION_MS) - 1);
     assert!(fixture.joined(ticket).is_none());
-    fixture.wait(1);
+    fixture.advance(1);
     let joined = fixture.joined(ticket).unwrap();
     assert_eq!((joined.generation_id, joined.members.len()), (2, 1));
 }
@@ -148,7 +148,7 @@ fn static_and_dynamic_members_share_a_group() {
     let mut fixture = Fixture::new();
     let static_ticket = fixture.send_join(&join_static("", "a"), 9);
     let (dynamic, ticket) = fixture.start_member();
-    fixture.wait(10_000);
+    fixture.advance(10_000);
     assert_eq!(fixture.joined(static_ticket).unwrap().generation_id, 1);
     assert_eq!(fixture.joined(ticket).unwrap().member_id, dynamic);
     let claimed = fixture.join_now(&join(""));
@@ -162,7 +162,7 @@ fn zero_rebalance_timeout_does_not_spin() {
     let mut fixture = Fixture::new();
     let zero_timeout = JoinGroupRequest { rebalance_timeout_ms: 0, ..join_static("", "b") };
     let joins = [join_static("", "a"), zero_timeout].map(|request| fixture.send_join(&request, 9));
-    fixture.wait(10_000);
+    fixture.advance(10_000);
     let members = joins.map(|ticket| fixture.joined(ticket).unwrap().member_id);
     let syncs = members.each_ref().map(|member| fixture.send_sync(&sync(member, 1, &members)));
     for ticket in syncs {
@@ -171,8 +171,8 @@ fn zero_rebalance_timeout_does_not_spin() {
     assert_eq!(fixture.heartbeat(&members[1], 1), ErrorCode::NONE);
     fixture.leave(&[(&members[0], Some("a"))]);
     // The other member sends no heartbeats and remains until its session expires.
-    fixture.wait(i64::from(SESSION_MS) - 1);
+    fixture.advance(i64::from(SESSION_MS) - 1);
     assert_eq!(fixture.state(), "PreparingRebalance");
-    fixture.wait(1);
+    fixture.advance(1);
     assert_eq!(fixture.state(), "Empty");
 }

@@ -1,7 +1,7 @@
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::offset_commit::OffsetCommitRequest;
 
-use super::{Consumer, id, settle, start};
+use super::{Consumer, id, run_until_stable, start};
 use crate::GroupOutput;
 use crate::error::GroupError;
 use crate::fixture::{Fixture, GROUP, commit};
@@ -14,7 +14,7 @@ fn request(member: &str, epoch: i32) -> OffsetCommitRequest {
 }
 
 fn commit_in(fixture: &mut Fixture, member: &str, epoch: i32, version: i16) -> ErrorCode {
-    fixture.commit_in(&request(member, epoch), version)
+    fixture.send_commit(&request(member, epoch), version)
 }
 
 #[test]
@@ -24,7 +24,7 @@ fn commit_accepts_member_epoch_or_assignment_epoch() {
     a.join(&mut fixture);
     let first = a.epoch;
     b.join(&mut fixture);
-    settle(&mut fixture, &mut [&mut a, &mut b]);
+    run_until_stable(&mut fixture, &mut [&mut a, &mut b]);
     assert!(a.epoch > first && a.partitions().contains(&0));
     assert_eq!(commit_in(&mut fixture, "a", a.epoch, 9), ErrorCode::NONE);
     assert_eq!(commit_in(&mut fixture, "a", first, 9), ErrorCode::NONE);
@@ -58,7 +58,7 @@ fn deletes_empty_group_with_offsets() {
     assert_eq!(early, Err(GroupError::NonEmptyGroup));
     a.leave(&mut fixture, -1);
     assert_eq!(fixture.coordinator.delete_group(GROUP, &mut output), Ok(()));
-    fixture.take(output);
+    fixture.collect_output(output);
     let replayed = fixture.replayed();
     assert_eq!((replayed.groups_len(), replayed.offsets_len()), (0, 0));
 }

@@ -8,7 +8,7 @@ use barnabas_wire::api::consumer_group_heartbeat::ConsumerGroupHeartbeatResponse
 use proptest::collection::vec;
 use proptest::prelude::*;
 
-use super::{Consumer, Topics, check_log, describe, send};
+use super::{Consumer, Topics, assert_replay_matches, describe, send};
 use crate::GroupOutput;
 use crate::fixture::Fixture;
 
@@ -76,16 +76,16 @@ impl Simulation {
                 self.publish();
                 let mut output = GroupOutput::default();
                 self.fixture.coordinator.loaded(self.fixture.now_ms, &mut output);
-                self.fixture.take(output);
+                self.fixture.collect_output(output);
             }
         }
-        self.fixture.wait(100);
+        self.fixture.advance(100);
     }
 
     fn send(&mut self, index: usize) -> ConsumerGroupHeartbeatResponse {
         let member = &self.members[index];
         let is_full = member.epoch == 0 || self.missed[index];
-        let request = if is_full { member.complete() } else { member.short() };
+        let request = if is_full { member.full_heartbeat() } else { member.minimal_heartbeat() };
         send(&mut self.fixture, &request).response
     }
 
@@ -93,7 +93,7 @@ impl Simulation {
         let response = self.send(index);
         self.missed[index] = false;
         if response.error_code == ErrorCode::NONE {
-            self.members[index].take(&response);
+            self.members[index].apply_response(&response);
         } else {
             self.members[index].abandon();
         }
@@ -134,10 +134,10 @@ proptest! {
         for _ in 0..10 {
             (0..MEMBERS.len()).for_each(|index| simulation.heartbeat(index));
             simulation.owned();
-            simulation.fixture.wait(1_000);
+            simulation.fixture.advance(1_000);
         }
         prop_assert_eq!(simulation.owned(), usize::try_from(simulation.partitions).unwrap());
         prop_assert_eq!(describe(&simulation.fixture).group_state, "Stable");
-        check_log(&simulation.fixture);
+        assert_replay_matches(&simulation.fixture);
     }
 }

@@ -2,7 +2,7 @@ use barnabas_wire::ErrorCode;
 use barnabas_wire::api::consumer_group_heartbeat::ConsumerGroupHeartbeatRequest;
 use barnabas_wire::api::list_groups::ListGroupsRequest;
 
-use super::{Consumer, check_log, describe, send, settle, start};
+use super::{Consumer, assert_replay_matches, describe, run_until_stable, send, start};
 use crate::fixture::{Fixture, GROUP};
 use crate::{Config, ConsumerConfig};
 
@@ -24,7 +24,7 @@ fn assigns_all_partitions_to_first_member() {
     let stats = fixture.coordinator.stats();
     assert_eq!(stats.groups.into_iter().collect::<Vec<_>>(), [(("consumer", "Stable"), 1)]);
     assert_eq!(stats.events.consumer_rebalances, 1);
-    check_log(&fixture);
+    assert_replay_matches(&fixture);
 }
 
 #[test]
@@ -34,7 +34,7 @@ fn unchanged_heartbeat_writes_no_records() {
     a.join(&mut fixture);
     let written = fixture.log.len();
     for _ in 0..3 {
-        fixture.wait(5_000);
+        fixture.advance(5_000);
         assert_eq!(a.heartbeat(&mut fixture), ErrorCode::NONE);
     }
     assert_eq!(fixture.log.len(), written);
@@ -51,26 +51,26 @@ fn second_member_gets_partitions_after_revocation() {
     a.heartbeat(&mut fixture);
     b.heartbeat(&mut fixture);
     assert!(b.partitions().is_empty());
-    settle(&mut fixture, &mut [&mut a, &mut b]);
+    run_until_stable(&mut fixture, &mut [&mut a, &mut b]);
     assert_eq!((a.partitions().len(), b.partitions().len()), (2, 2));
     assert_eq!(a.epoch, b.epoch);
-    check_log(&fixture);
+    assert_replay_matches(&fixture);
 }
 
 #[test]
 fn assignment_interval_batches_joins() {
     let mut fixture = Fixture::new();
     super::set_topics(&mut fixture, 1, &[("t", 4)]);
-    fixture.wait(10_000);
+    fixture.advance(10_000);
     let mut members = ["a", "b", "c", "d"].map(Consumer::new);
     for member in &mut members {
         member.join(&mut fixture);
     }
     assert_eq!(members[0].partitions().len(), 4, "the first member was alone when assigned");
     assert_eq!(describe(&fixture).group_state, "Assigning");
-    fixture.wait(1_000);
+    fixture.advance(1_000);
     let [a, b, c, d] = &mut members;
-    settle(&mut fixture, &mut [a, b, c, d]);
+    run_until_stable(&mut fixture, &mut [a, b, c, d]);
     assert!(members.iter().all(|member| member.partitions().len() == 1));
 }
 
@@ -95,7 +95,7 @@ fn accepts_previous_epoch_after_lost_response() {
     a.join(&mut fixture);
     b.join(&mut fixture);
     a.heartbeat(&mut fixture);
-    let retry = a.short();
+    let retry = a.minimal_heartbeat();
     a.heartbeat(&mut fixture);
     let before = retry.member_epoch;
     assert!(a.epoch > before, "the revocation should be complete");
@@ -115,7 +115,7 @@ fn unknown_members_and_groups_are_distinguished() {
 #[test]
 fn rejects_incomplete_requests() {
     let mut fixture = start();
-    let complete = Consumer::new("a").complete();
+    let complete = Consumer::new("a").full_heartbeat();
     let rejected: [(ConsumerGroupHeartbeatRequest, ErrorCode); 5] = [
         (
             ConsumerGroupHeartbeatRequest { member_id: String::new(), ..complete.clone() },
@@ -149,7 +149,7 @@ fn rejects_incomplete_requests() {
 #[test]
 fn full_group_rejects_new_members() {
     let consumer = ConsumerConfig { max_size: 1, ..ConsumerConfig::default() };
-    let mut fixture = Fixture::with(Config { consumer, ..Config::default() });
+    let mut fixture = Fixture::with_config(Config { consumer, ..Config::default() });
     let (mut a, mut b) = (Consumer::new("a"), Consumer::new("b"));
     a.join(&mut fixture);
     assert_eq!(b.join(&mut fixture).error_code, ErrorCode::GROUP_MAX_SIZE_REACHED);
@@ -162,7 +162,7 @@ fn assignor_is_chosen_by_majority() {
     for (id, assignor) in [("a", "range"), ("b", "uniform"), ("c", "range")] {
         let request = ConsumerGroupHeartbeatRequest {
             server_assignor: Some(assignor.into()),
-            ..Consumer::new(id).complete()
+            ..Consumer::new(id).full_heartbeat()
         };
         assert_eq!(send(&mut fixture, &request).response.error_code, ErrorCode::NONE);
     }

@@ -2,7 +2,7 @@ use barnabas_wire::consumer_protocol::ConsumerProtocolAssignment;
 use barnabas_wire::{Decoder, ErrorCode, Message};
 use bytes::Bytes;
 
-use super::{Consumer, describe, set_topics, settle, start};
+use super::{Consumer, describe, run_until_stable, set_topics, start};
 use crate::fixture::{Fixture, GROUP, join, join_static, sync};
 use crate::{Config, ConsumerConfig, Migration};
 
@@ -16,7 +16,7 @@ fn assigned(assignment: &Bytes) -> usize {
 /// A classic group of one member, whose leader has assigned nothing.
 fn classic(fixture: &mut Fixture) -> String {
     let (member, ticket) = fixture.start_member();
-    fixture.wait(10_000);
+    fixture.advance(10_000);
     assert_eq!(fixture.joined(ticket).unwrap().generation_id, 1);
     assert_eq!(fixture.sync_now(&sync(&member, 1, &[])).error_code, ErrorCode::NONE);
     member
@@ -58,7 +58,7 @@ fn upgrades_and_downgrades_with_mixed_members() {
 fn static_member_keeps_partitions_across_migration() {
     let mut fixture = start();
     let ticket = fixture.send_join(&join_static("", "one"), 9);
-    fixture.wait(10_000);
+    fixture.advance(10_000);
     let old = fixture.joined(ticket).unwrap();
     fixture.sync_now(&sync(&old.member_id, old.generation_id, &[]));
     let mut a = Consumer::new_static("a", "one");
@@ -94,7 +94,7 @@ fn reassigns_partitions_of_last_classic_member() {
     let mut a = Consumer::new("a");
     a.join(&mut fixture);
     assert_eq!(fixture.leave(&[(&member, None)]).members[0].error_code, ErrorCode::NONE);
-    settle(&mut fixture, &mut [&mut a]);
+    run_until_stable(&mut fixture, &mut [&mut a]);
     assert_eq!(a.partitions().len(), 4);
 }
 
@@ -108,7 +108,7 @@ fn removes_classic_member_after_rejoin_timeout() {
         let heartbeat = fixture.heartbeat(&member, 1);
         assert_eq!(heartbeat, ErrorCode::REBALANCE_IN_PROGRESS);
         a.heartbeat(&mut fixture);
-        fixture.wait(5_000);
+        fixture.advance(5_000);
     }
     assert_eq!(fixture.heartbeat(&member, 1), ErrorCode::UNKNOWN_MEMBER_ID);
 }
@@ -117,7 +117,7 @@ fn removes_classic_member_after_rejoin_timeout() {
 fn enforces_migration_policy() {
     let migration = Migration { upgrades: false, downgrades: false };
     let consumer = ConsumerConfig { migration, ..ConsumerConfig::default() };
-    let mut fixture = Fixture::with(Config { consumer, ..Config::default() });
+    let mut fixture = Fixture::with_config(Config { consumer, ..Config::default() });
     let member = classic(&mut fixture);
     let rejected = Consumer::new("a").join(&mut fixture);
     assert_eq!(rejected.error_code, ErrorCode::GROUP_ID_NOT_FOUND);
@@ -133,7 +133,7 @@ fn enforces_migration_policy() {
 fn classic_members_rebalance_when_downgrade_is_disabled() {
     let migration = Migration { upgrades: true, downgrades: false };
     let consumer = ConsumerConfig { migration, ..ConsumerConfig::default() };
-    let mut fixture = Fixture::with(Config { consumer, ..Config::default() });
+    let mut fixture = Fixture::with_config(Config { consumer, ..Config::default() });
     set_topics(&mut fixture, 1, &[("t", 4)]);
     let member = classic(&mut fixture);
     let mut a = Consumer::new("a");
@@ -142,7 +142,7 @@ fn classic_members_rebalance_when_downgrade_is_disabled() {
     assert_eq!(partitions, 2);
     assert_eq!(a.leave(&mut fixture, -1), ErrorCode::NONE);
     assert_eq!(fixture.heartbeat(&member, generation), ErrorCode::NONE, "too early to assign");
-    fixture.wait(1_000);
+    fixture.advance(1_000);
     assert_eq!(fixture.heartbeat(&member, generation), ErrorCode::REBALANCE_IN_PROGRESS);
     let (generation, partitions) = rejoin(&mut fixture, &member);
     assert_eq!(partitions, 4);
@@ -155,7 +155,7 @@ fn converts_empty_consumer_group_to_classic() {
     let mut a = Consumer::new("a");
     a.join(&mut fixture);
     a.leave(&mut fixture, -1);
-    let members = fixture.stable(1);
+    let members = fixture.stable_group(1);
     assert_eq!(members.len(), 1);
     assert_eq!(fixture.state(), "Stable");
     assert_eq!(fixture.replayed().describe_group(GROUP, 5).group_state, "Stable");

@@ -2,7 +2,7 @@ use std::collections::BTreeMap;
 
 use barnabas_wire::ErrorCode;
 
-use super::{Consumer, send, set_topics, settle, start};
+use super::{Consumer, run_until_stable, send, set_topics, start};
 use crate::fixture::{Fixture, GROUP};
 use crate::{GroupOutput, TopicPattern};
 
@@ -22,7 +22,7 @@ fn match_with(fixture: &mut Fixture, patterns: &[String], topics: &[&str], versi
     let mut output = GroupOutput::default();
     let now_ms = fixture.now_ms;
     fixture.coordinator.apply_matches(GROUP, matches, version, now_ms, &mut output).unwrap();
-    fixture.take(output);
+    fixture.collect_output(output);
 }
 
 #[test]
@@ -30,12 +30,12 @@ fn assigns_topics_matching_pattern() {
     let mut fixture = start();
     set_topics(&mut fixture, 1, &[("t", 4), ("u", 2)]);
     let mut a = with_pattern("a", "u.*");
-    let result = send(&mut fixture, &a.complete());
-    a.take(&result.response);
+    let result = send(&mut fixture, &a.full_heartbeat());
+    a.apply_response(&result.response);
     assert_eq!(result.unmatched, ["u.*"]);
     assert!(a.partitions().is_empty());
     match_with(&mut fixture, &result.unmatched, &["t", "u"], 1);
-    settle(&mut fixture, &mut [&mut a]);
+    run_until_stable(&mut fixture, &mut [&mut a]);
     assert_eq!(a.partitions(), [0, 1]);
     assert!(fixture.replayed().describe_consumer_group(GROUP).is_ok());
 }
@@ -43,11 +43,11 @@ fn assigns_topics_matching_pattern() {
 #[test]
 fn assigns_first_pattern_matches_immediately() {
     let mut fixture = Fixture::new();
-    fixture.wait(10_000);
+    fixture.advance(10_000);
     set_topics(&mut fixture, 1, &[("u", 2)]);
     let mut a = with_pattern("a", "u.*");
-    let result = send(&mut fixture, &a.complete());
-    a.take(&result.response);
+    let result = send(&mut fixture, &a.full_heartbeat());
+    a.apply_response(&result.response);
     match_with(&mut fixture, &result.unmatched, &["u"], 1);
     a.heartbeat(&mut fixture);
     assert_eq!(
@@ -61,20 +61,23 @@ fn assigns_first_pattern_matches_immediately() {
 fn new_topics_trigger_pattern_resolution() {
     let mut fixture = start();
     let mut a = with_pattern("a", "u.*");
-    let result = send(&mut fixture, &a.complete());
-    a.take(&result.response);
+    let result = send(&mut fixture, &a.full_heartbeat());
+    a.apply_response(&result.response);
     match_with(&mut fixture, &result.unmatched, &["t"], 1);
     let epoch = a.epoch;
-    settle(&mut fixture, &mut [&mut a]);
+    run_until_stable(&mut fixture, &mut [&mut a]);
     assert_eq!(a.epoch, epoch, "an empty match must not bump the epoch");
-    fixture.wait(10_000);
-    assert!(send(&mut fixture, &a.short()).unmatched.is_empty());
+    fixture.advance(10_000);
+    assert!(send(&mut fixture, &a.minimal_heartbeat()).unmatched.is_empty());
     set_topics(&mut fixture, 2, &[("t", 4), ("u", 2)]);
-    let patterns = send(&mut fixture, &a.short()).unmatched;
+    let patterns = send(&mut fixture, &a.minimal_heartbeat()).unmatched;
     assert_eq!(patterns, ["u.*"]);
-    assert!(send(&mut fixture, &a.short()).unmatched.is_empty(), "only one resolution at a time");
+    assert!(
+        send(&mut fixture, &a.minimal_heartbeat()).unmatched.is_empty(),
+        "only one resolution at a time"
+    );
     match_with(&mut fixture, &patterns, &["t", "u"], 2);
-    settle(&mut fixture, &mut [&mut a]);
+    run_until_stable(&mut fixture, &mut [&mut a]);
     assert_eq!(a.partitions(), [0, 1]);
 }
 
@@ -82,26 +85,26 @@ fn new_topics_trigger_pattern_resolution() {
 fn reassigns_partitions_when_new_pattern_matches_nothing() {
     let mut fixture = start();
     let (mut a, mut b) = (with_pattern("a", "t.*"), Consumer::new("b"));
-    let result = send(&mut fixture, &a.complete());
-    a.take(&result.response);
+    let result = send(&mut fixture, &a.full_heartbeat());
+    a.apply_response(&result.response);
     match_with(&mut fixture, &result.unmatched, &["t"], 1);
     b.join(&mut fixture);
-    settle(&mut fixture, &mut [&mut a, &mut b]);
+    run_until_stable(&mut fixture, &mut [&mut a, &mut b]);
     assert_eq!(b.partitions().len(), 2);
-    fixture.wait(10_000);
+    fixture.advance(10_000);
     a.pattern = Some("u.*".into());
-    let result = send(&mut fixture, &a.complete());
-    a.take(&result.response);
+    let result = send(&mut fixture, &a.full_heartbeat());
+    a.apply_response(&result.response);
     assert_eq!(result.unmatched, ["u.*"]);
     match_with(&mut fixture, &result.unmatched, &["t"], 1);
-    settle(&mut fixture, &mut [&mut a, &mut b]);
+    run_until_stable(&mut fixture, &mut [&mut a, &mut b]);
     assert_eq!(b.partitions().len(), 4);
 }
 
 #[test]
 fn rejects_invalid_pattern() {
     let mut fixture = start();
-    let response = send(&mut fixture, &with_pattern("a", "(").complete()).response;
+    let response = send(&mut fixture, &with_pattern("a", "(").full_heartbeat()).response;
     assert_eq!(response.error_code, ErrorCode::INVALID_REGULAR_EXPRESSION);
     assert_eq!(fixture.coordinator.groups_len(), 0);
 }

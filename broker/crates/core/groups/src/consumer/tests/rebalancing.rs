@@ -1,6 +1,9 @@
 use barnabas_wire::ErrorCode;
 
-use super::{Consumer, REBALANCE_MS, check_log, describe, send, set_topics, settle, start};
+use super::{
+    Consumer, REBALANCE_MS, assert_replay_matches, describe, run_until_stable, send, set_topics,
+    start,
+};
 
 #[test]
 fn reassigns_partitions_of_leaving_member() {
@@ -8,14 +11,14 @@ fn reassigns_partitions_of_leaving_member() {
     let (mut a, mut b) = (Consumer::new("a"), Consumer::new("b"));
     a.join(&mut fixture);
     b.join(&mut fixture);
-    settle(&mut fixture, &mut [&mut a, &mut b]);
+    run_until_stable(&mut fixture, &mut [&mut a, &mut b]);
     assert_eq!(b.leave(&mut fixture, -1), ErrorCode::NONE);
-    settle(&mut fixture, &mut [&mut a]);
+    run_until_stable(&mut fixture, &mut [&mut a]);
     assert_eq!(a.partitions().len(), 4);
     assert_eq!(a.leave(&mut fixture, -1), ErrorCode::NONE);
     assert_eq!(describe(&fixture).group_state, "Empty");
     assert_eq!(fixture.coordinator.next_deadline(), Some(600_000), "only offsets can expire");
-    check_log(&fixture);
+    assert_replay_matches(&fixture);
 }
 
 #[test]
@@ -24,13 +27,13 @@ fn removes_member_after_session_timeout() {
     let (mut a, mut b) = (Consumer::new("a"), Consumer::new("b"));
     a.join(&mut fixture);
     b.join(&mut fixture);
-    settle(&mut fixture, &mut [&mut a, &mut b]);
-    fixture.wait(44_999);
+    run_until_stable(&mut fixture, &mut [&mut a, &mut b]);
+    fixture.advance(44_999);
     a.heartbeat(&mut fixture);
     assert_eq!(describe(&fixture).members.len(), 2);
-    fixture.wait(1);
+    fixture.advance(1);
     assert_eq!(describe(&fixture).members.len(), 1);
-    settle(&mut fixture, &mut [&mut a]);
+    run_until_stable(&mut fixture, &mut [&mut a]);
     assert_eq!(a.partitions().len(), 4);
     assert_eq!(b.heartbeat(&mut fixture), ErrorCode::UNKNOWN_MEMBER_ID);
 }
@@ -38,15 +41,15 @@ fn removes_member_after_session_timeout() {
 #[test]
 fn group_config_overrides_session_timeout() {
     let mut fixture = start();
-    let mut request = Consumer::new("a").complete();
+    let mut request = Consumer::new("a").full_heartbeat();
     request.group_id = "custom".into();
     send(&mut fixture, &request);
-    fixture.wait(59_999);
+    fixture.advance(59_999);
     let members = |fixture: &crate::fixture::Fixture| {
         fixture.coordinator.describe_consumer_group("custom").unwrap().members.len()
     };
     assert_eq!(members(&fixture), 1);
-    fixture.wait(1);
+    fixture.advance(1);
     assert_eq!(members(&fixture), 0);
 }
 
@@ -56,15 +59,15 @@ fn removes_member_that_does_not_revoke_in_time() {
     let (mut a, mut b) = (Consumer::new("a"), Consumer::new("b"));
     a.join(&mut fixture);
     b.join(&mut fixture);
-    let unrevoked = a.short();
+    let unrevoked = a.minimal_heartbeat();
     for _ in 0..REBALANCE_MS / 10_000 {
         assert_eq!(send(&mut fixture, &unrevoked).response.error_code, ErrorCode::NONE);
         b.heartbeat(&mut fixture);
         assert!(b.partitions().is_empty());
-        fixture.wait(10_000);
+        fixture.advance(10_000);
     }
     assert_eq!(send(&mut fixture, &unrevoked).response.error_code, ErrorCode::UNKNOWN_MEMBER_ID);
-    settle(&mut fixture, &mut [&mut b]);
+    run_until_stable(&mut fixture, &mut [&mut b]);
     assert_eq!(b.partitions().len(), 4);
 }
 
@@ -96,7 +99,7 @@ fn revokes_partitions_of_deleted_topic() {
     a.join(&mut fixture);
     assert_eq!(a.partitions().len(), 6);
     set_topics(&mut fixture, 2, &[("t", 4)]);
-    settle(&mut fixture, &mut [&mut a]);
+    run_until_stable(&mut fixture, &mut [&mut a]);
     assert_eq!(a.partitions(), [0, 1, 2, 3]);
 }
 
@@ -107,10 +110,10 @@ fn subscription_change_revokes_old_topics() {
     let mut a = Consumer::new("a");
     a.join(&mut fixture);
     a.topics = vec!["u".into()];
-    let changed = send(&mut fixture, &a.complete()).response;
-    a.take(&changed);
+    let changed = send(&mut fixture, &a.full_heartbeat()).response;
+    a.apply_response(&changed);
     assert!(a.partitions().is_empty(), "the old partitions must be revoked first");
-    settle(&mut fixture, &mut [&mut a]);
+    run_until_stable(&mut fixture, &mut [&mut a]);
     assert_eq!(a.partitions(), [0, 1]);
-    check_log(&fixture);
+    assert_replay_matches(&fixture);
 }

@@ -1,7 +1,7 @@
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::consumer_group_heartbeat::ConsumerGroupHeartbeatRequest;
 
-use super::{Consumer, check_log, describe, send, set_topics, settle, start};
+use super::{Consumer, assert_replay_matches, describe, run_until_stable, send, set_topics, start};
 
 #[test]
 fn rejoining_static_member_keeps_partitions() {
@@ -9,17 +9,17 @@ fn rejoining_static_member_keeps_partitions() {
     let (mut a, mut b) = (Consumer::new_static("a", "one"), Consumer::new_static("b", "two"));
     a.join(&mut fixture);
     b.join(&mut fixture);
-    settle(&mut fixture, &mut [&mut a, &mut b]);
+    run_until_stable(&mut fixture, &mut [&mut a, &mut b]);
     let (before, epoch) = (a.partitions(), describe(&fixture).group_epoch);
     assert_eq!(a.leave(&mut fixture, -2), ErrorCode::NONE);
-    fixture.wait(10_000);
+    fixture.advance(10_000);
     b.heartbeat(&mut fixture);
     assert_eq!(b.partitions().len(), 2, "the partitions of `a` stay reserved");
     let mut rejoined = Consumer::new_static("c", "one");
     assert_eq!(rejoined.join(&mut fixture).error_code, ErrorCode::NONE);
     assert_eq!((rejoined.partitions(), rejoined.epoch), (before, epoch));
     assert_eq!(a.heartbeat(&mut fixture), ErrorCode::FENCED_INSTANCE_ID);
-    check_log(&fixture);
+    assert_replay_matches(&fixture);
 }
 
 #[test]
@@ -40,12 +40,12 @@ fn departed_static_member_expires_after_session_timeout() {
     let (mut a, mut b) = (Consumer::new_static("a", "one"), Consumer::new("b"));
     a.join(&mut fixture);
     b.join(&mut fixture);
-    settle(&mut fixture, &mut [&mut a, &mut b]);
+    run_until_stable(&mut fixture, &mut [&mut a, &mut b]);
     a.leave(&mut fixture, -2);
-    fixture.wait(30_000);
+    fixture.advance(30_000);
     b.heartbeat(&mut fixture);
-    fixture.wait(15_000);
-    settle(&mut fixture, &mut [&mut b]);
+    fixture.advance(15_000);
+    run_until_stable(&mut fixture, &mut [&mut b]);
     assert_eq!(b.partitions().len(), 4);
 }
 
@@ -53,12 +53,13 @@ fn departed_static_member_expires_after_session_timeout() {
 fn static_leave_cancels_rebalance_timeout() {
     let mut fixture = start();
     let (mut a, mut b) = (Consumer::new_static("a", "one"), Consumer::new("b"));
-    let request = ConsumerGroupHeartbeatRequest { rebalance_timeout_ms: 10_000, ..a.complete() };
-    a.take(&send(&mut fixture, &request).response);
+    let request =
+        ConsumerGroupHeartbeatRequest { rebalance_timeout_ms: 10_000, ..a.full_heartbeat() };
+    a.apply_response(&send(&mut fixture, &request).response);
     b.join(&mut fixture);
     a.heartbeat(&mut fixture);
     assert_eq!(a.leave(&mut fixture, -2), ErrorCode::NONE);
-    fixture.wait(20_000);
+    fixture.advance(20_000);
     b.heartbeat(&mut fixture);
     assert_eq!(describe(&fixture).members.len(), 2);
     assert_eq!(b.partitions().len(), 2, "the partitions that `a` was revoking are released");
@@ -72,7 +73,7 @@ fn deduplicates_members_in_leave_request() {
     b.join(&mut fixture);
     let response = fixture.leave(&[("a", None), ("", Some("one"))]);
     assert!(response.members.iter().all(|member| member.error_code == ErrorCode::NONE));
-    settle(&mut fixture, &mut [&mut b]);
+    run_until_stable(&mut fixture, &mut [&mut b]);
     let epoch = b.epoch;
     set_topics(&mut fixture, 2, &[("t", 4), ("other", 1)]);
     b.heartbeat(&mut fixture);

@@ -52,7 +52,7 @@ impl Coordinator {
             }
             topics.contains_key(&committed.topic_id)
         };
-        for group in self.offsets().groups_with_any() {
+        for group in self.offsets().groups_with_offsets() {
             let tombstones = self.offsets_mut().remove_where(&group, is_deleted);
             output.records.extend(tombstones.unwrap_or_default());
         }

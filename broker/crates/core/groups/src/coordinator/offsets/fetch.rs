@@ -46,7 +46,7 @@ impl Coordinator {
 
     /// The latest offsets of a group, including changes above the high watermark.
     #[must_use]
-    pub fn offsets_now<'a>(&'a self, group: &'a str) -> GroupOffsets<'a> {
+    pub fn latest_offsets<'a>(&'a self, group: &'a str) -> GroupOffsets<'a> {
         GroupOffsets { group, latest: self.offsets(), before: BTreeMap::new() }
     }
 
@@ -57,7 +57,7 @@ impl Coordinator {
         group: &'a str,
         high_watermark: i64,
     ) -> Option<GroupOffsets<'a>> {
-        let before = self.offsets().before(group, high_watermark)?;
+        let before = self.offsets().values_at(group, high_watermark)?;
         Some(GroupOffsets { group, latest: self.offsets(), before })
     }
 }
@@ -66,7 +66,7 @@ impl GroupOffsets<'_> {
     /// Returns the offsets of the given partitions, -1 where there is none. Topics must have a
     /// name. If they also have an id, offsets committed under another id are ignored.
     #[must_use]
-    pub fn of(&self, topics: &[OffsetFetchRequestTopics]) -> Vec<OffsetFetchResponseTopics> {
+    pub fn fetch(&self, topics: &[OffsetFetchRequestTopics]) -> Vec<OffsetFetchResponseTopics> {
         let topic_response = |topic: &OffsetFetchRequestTopics| {
             let partitions = topic.partition_indexes.iter().map(|partition| {
                 let committed = self.get(&topic.name, *partition);
@@ -85,7 +85,7 @@ impl GroupOffsets<'_> {
     /// Returns all offsets, except those of an earlier topic with the same name. `id_of` returns
     /// the id of a topic, or zero if it does not exist.
     #[must_use]
-    pub fn all(&self, id_of: impl Fn(&str) -> Uuid) -> Vec<OffsetFetchResponseTopics> {
+    pub fn fetch_all(&self, id_of: impl Fn(&str) -> Uuid) -> Vec<OffsetFetchResponseTopics> {
         let mut topics: BTreeMap<&str, BTreeMap<i32, &CommittedOffset>> = BTreeMap::new();
         for (topic, partitions) in self.latest.topics(self.group) {
             topics.insert(topic, partitions.iter().map(|(index, entry)| (*index, entry)).collect());

@@ -21,7 +21,7 @@ fn offset_of(coordinator: &Coordinator, topic: &str) -> i64 {
 fn offset_by_id(coordinator: &Coordinator, topic: &str, topic_id: Uuid) -> i64 {
     let requested =
         OffsetFetchRequestTopics { name: topic.into(), topic_id, partition_indexes: vec![0] };
-    let topics = coordinator.offsets_now(GROUP).of(&[requested]);
+    let topics = coordinator.latest_offsets(GROUP).fetch(&[requested]);
     assert_eq!(topics[0].partitions[0].error_code, ErrorCode::NONE);
     topics[0].partitions[0].committed_offset
 }
@@ -34,14 +34,14 @@ fn commits_and_fetches_without_membership() {
     assert_eq!(offset_of(&fixture.coordinator, "t"), 42);
     assert_eq!(offset_of(&fixture.coordinator, "other"), -1);
     assert_eq!(offset_of(&fixture.replayed(), "t"), 42);
-    assert_eq!(fixture.coordinator.offsets_now(GROUP).all(|_| Uuid::ZERO).len(), 1);
+    assert_eq!(fixture.coordinator.latest_offsets(GROUP).fetch_all(|_| Uuid::ZERO).len(), 1);
     assert_eq!(fixture.state(), "Empty");
 }
 
 #[test]
 fn rejects_non_member_commit_to_active_group() {
     let mut fixture = Fixture::new();
-    let members = fixture.stable(1);
+    let members = fixture.stable_group(1);
     assert_eq!(fixture.commit("", -1, 1), ErrorCode::UNKNOWN_MEMBER_ID);
     assert_eq!(fixture.commit("ghost", 1, 1), ErrorCode::UNKNOWN_MEMBER_ID);
     assert_eq!(fixture.commit(&members[0], 0, 1), ErrorCode::ILLEGAL_GENERATION);
@@ -53,14 +53,14 @@ fn rejects_generation_for_unknown_group() {
     let mut fixture = Fixture::new();
     assert_eq!(fixture.commit("ghost", 1, 1), ErrorCode::ILLEGAL_GENERATION);
     let request = commit("ghost", 1, 1);
-    assert_eq!(fixture.commit_in(&request, 9), ErrorCode::GROUP_ID_NOT_FOUND);
+    assert_eq!(fixture.send_commit(&request, 9), ErrorCode::GROUP_ID_NOT_FOUND);
 }
 
 #[test]
 fn rejects_commit_while_completing_rebalance() {
     let mut fixture = Fixture::new();
     let (member, _) = fixture.start_member();
-    fixture.wait(3_000);
+    fixture.advance(3_000);
     assert_eq!(fixture.commit(&member, 1, 1), ErrorCode::REBALANCE_IN_PROGRESS);
     fixture.sync_now(&sync(&member, 1, &[]));
     assert_eq!(fixture.commit(&member, 1, 1), ErrorCode::NONE);
@@ -69,9 +69,9 @@ fn rejects_commit_while_completing_rebalance() {
 #[test]
 fn commits_keep_the_session_alive() {
     let mut fixture = Fixture::new();
-    let members = fixture.stable(1);
+    let members = fixture.stable_group(1);
     for offset in 0..5 {
-        fixture.wait(9_000);
+        fixture.advance(9_000);
         assert_eq!(fixture.commit(&members[0], 1, offset), ErrorCode::NONE);
     }
     assert_eq!(fixture.heartbeat(&members[0], 1), ErrorCode::NONE);
@@ -82,10 +82,10 @@ fn rejects_oversized_metadata() {
     let mut fixture = Fixture::new();
     let mut request = commit("", -1, 1);
     request.topics[0].partitions[0].committed_metadata = Some("x".repeat(4_096));
-    assert_eq!(fixture.commit_in(&request, 8), ErrorCode::NONE);
+    assert_eq!(fixture.send_commit(&request, 8), ErrorCode::NONE);
     request.topics[0].partitions[0].committed_metadata = Some("x".repeat(4_097));
-    assert_eq!(fixture.commit_in(&request, 8), ErrorCode::OFFSET_METADATA_TOO_LARGE);
-    let fetched = fixture.coordinator.offsets_now(GROUP).all(|_| Uuid::ZERO);
+    assert_eq!(fixture.send_commit(&request, 8), ErrorCode::OFFSET_METADATA_TOO_LARGE);
+    let fetched = fixture.coordinator.latest_offsets(GROUP).fetch_all(|_| Uuid::ZERO);
     assert_eq!(fetched[0].partitions[0].metadata.as_ref().unwrap().len(), 4_096);
 }
 
@@ -94,21 +94,21 @@ fn ignores_offsets_of_recreated_topic() {
     let mut fixture = Fixture::new();
     let mut request = commit("", -1, 5);
     request.topics[0].topic_id = Uuid([1; 16]);
-    fixture.commit_in(&request, 10);
+    fixture.send_commit(&request, 10);
     assert_eq!(offset_by_id(&fixture.coordinator, "t", Uuid([1; 16])), 5);
     assert_eq!(offset_by_id(&fixture.coordinator, "t", Uuid([2; 16])), -1);
     assert_eq!(offset_by_id(&fixture.replayed(), "t", Uuid([1; 16])), 5);
-    assert_eq!(fixture.coordinator.offsets_now(GROUP).all(|_| Uuid([1; 16])).len(), 1);
-    assert_eq!(fixture.coordinator.offsets_now(GROUP).all(|_| Uuid([2; 16])), []);
+    assert_eq!(fixture.coordinator.latest_offsets(GROUP).fetch_all(|_| Uuid([1; 16])).len(), 1);
+    assert_eq!(fixture.coordinator.latest_offsets(GROUP).fetch_all(|_| Uuid([2; 16])), []);
 }
 
 #[test]
 fn expires_standalone_offsets_from_commit_time() {
     let mut fixture = Fixture::new();
     fixture.commit("", -1, 5);
-    fixture.wait(7 * DAY_MS - CHECK_MS);
+    fixture.advance(7 * DAY_MS - CHECK_MS);
     assert_eq!(offset_of(&fixture.coordinator, "t"), 5);
-    fixture.wait(2 * CHECK_MS);
+    fixture.advance(2 * CHECK_MS);
     assert_eq!(offset_of(&fixture.coordinator, "t"), -1);
     assert_eq!(fixture.coordinator.groups_len(), 0, "the group is deleted with its offsets");
     let replayed = fixture.replayed();
@@ -118,29 +118,29 @@ fn expires_standalone_offsets_from_commit_time() {
 #[test]
 fn expires_offsets_after_group_becomes_empty() {
     let mut fixture = Fixture::new();
-    let members = fixture.stable(1);
+    let members = fixture.stable_group(1);
     fixture.commit(&members[0], 1, 5);
     for _ in 0..(8 * DAY_MS / 9_000) {
-        fixture.wait(9_000);
+        fixture.advance(9_000);
         fixture.heartbeat(&members[0], 1);
     }
     fixture.leave(&[(&members[0], None)]);
-    fixture.wait(7 * DAY_MS - CHECK_MS);
+    fixture.advance(7 * DAY_MS - CHECK_MS);
     assert_eq!(offset_of(&fixture.coordinator, "t"), 5);
-    fixture.wait(2 * CHECK_MS);
+    fixture.advance(2 * CHECK_MS);
     assert_eq!(offset_of(&fixture.coordinator, "t"), -1);
 }
 
 #[test]
 fn expires_only_unsubscribed_topics_of_active_group() {
     let mut fixture = Fixture::new();
-    let members = fixture.stable(1);
+    let members = fixture.stable_group(1);
     fixture.commit(&members[0], 1, 5);
     let mut other = commit(&members[0], 1, 6);
     other.topics[0].name = "unsubscribed".into();
-    fixture.commit_in(&other, 8);
+    fixture.send_commit(&other, 8);
     for _ in 0..(8 * DAY_MS / 9_000) {
-        fixture.wait(9_000);
+        fixture.advance(9_000);
         fixture.heartbeat(&members[0], 1);
     }
     assert_eq!(offset_of(&fixture.coordinator, "t"), 5);
@@ -151,11 +151,11 @@ fn expires_only_unsubscribed_topics_of_active_group() {
 fn explicit_retention_survives_restart() {
     let mut fixture = Fixture::new();
     let request = OffsetCommitRequest { retention_time_ms: DAY_MS, ..commit("", -1, 5) };
-    fixture.commit_in(&request, 4);
+    fixture.send_commit(&request, 4);
     assert_eq!(fixture.log[0].value.as_ref().unwrap()[..2], [0, 1], "written as version 1");
     fixture.coordinator = fixture.replayed();
     fixture.coordinator.loaded(0, &mut GroupOutput::default());
-    fixture.wait(DAY_MS + CHECK_MS);
+    fixture.advance(DAY_MS + CHECK_MS);
     assert_eq!(offset_of(&fixture.coordinator, "t"), -1);
 }
 
@@ -169,7 +169,7 @@ fn delete(fixture: &mut Fixture, topic: &str) -> (ErrorCode, Option<ErrorCode>) 
     };
     let mut output = GroupOutput::default();
     let response = fixture.coordinator.delete_offsets(&request, &mut output);
-    fixture.take(output);
+    fixture.collect_output(output);
     let partition = response.topics.first().map(|topic| topic.partitions[0].error_code);
     (response.error_code, partition)
 }
@@ -178,7 +178,7 @@ fn delete(fixture: &mut Fixture, topic: &str) -> (ErrorCode, Option<ErrorCode>) 
 fn offsets_are_deleted_unless_in_use() {
     let mut fixture = Fixture::new();
     assert_eq!(delete(&mut fixture, "t"), (ErrorCode::GROUP_ID_NOT_FOUND, None));
-    let members = fixture.stable(1);
+    let members = fixture.stable_group(1);
     fixture.commit(&members[0], 1, 5);
     let subscribed = (ErrorCode::NONE, Some(ErrorCode::GROUP_SUBSCRIBED_TO_TOPIC));
     assert_eq!(delete(&mut fixture, "t"), subscribed);
@@ -198,7 +198,7 @@ fn rejects_offset_delete_for_active_non_consumer_group() {
     };
     let member = fixture.join_now(&connect("")).member_id;
     fixture.send_join(&connect(&member), 9);
-    fixture.wait(3_000);
+    fixture.advance(3_000);
     assert_eq!(delete(&mut fixture, "t"), (ErrorCode::NON_EMPTY_GROUP, None));
 }
 
@@ -209,17 +209,17 @@ fn topic_deletion_removes_offsets() {
     let mut output = GroupOutput::default();
     let deleted = |id: u8| BTreeMap::from([(Uuid([id; 16]), "t".to_owned())]);
     fixture.coordinator.topics_deleted(&deleted(1), &mut output);
-    fixture.take(output);
+    fixture.collect_output(output);
     assert_eq!(offset_of(&fixture.coordinator, "t"), -1);
     assert_eq!(offset_of(&fixture.replayed(), "t"), -1);
     // The topic is recreated and gets a commit before the coordinator sees the deletion.
     let mut request = commit("", -1, 7);
     request.topics[0].topic_id = Uuid([2; 16]);
-    assert_eq!(fixture.commit_in(&request, 9), ErrorCode::NONE);
+    assert_eq!(fixture.send_commit(&request, 9), ErrorCode::NONE);
     for (id, expected) in [(1, 7), (2, -1)] {
         let mut output = GroupOutput::default();
         fixture.coordinator.topics_deleted(&deleted(id), &mut output);
-        fixture.take(output);
+        fixture.collect_output(output);
         assert_eq!(offset_of(&fixture.coordinator, "t"), expected);
     }
 }
@@ -247,8 +247,8 @@ fn reads_offsets_as_of_high_watermark() {
         let requested =
             OffsetFetchRequestTopics { name, partition_indexes: vec![0], ..Default::default() };
         let offsets = fixture.coordinator.offsets_at(GROUP, high_watermark)?;
-        let committed = offsets.of(&[requested])[0].partitions[0].committed_offset;
-        let all = offsets.all(|_| Uuid::ZERO);
+        let committed = offsets.fetch(&[requested])[0].partitions[0].committed_offset;
+        let all = offsets.fetch_all(|_| Uuid::ZERO);
         assert_eq!(all.first().map_or(-1, |topic| topic.partitions[0].committed_offset), committed);
         Some(committed)
     };

@@ -56,7 +56,7 @@ impl Coordinator {
         let mut requested = Partitions::new();
         let mut responses = Vec::with_capacity(request.topics.len());
         for topic in &request.topics {
-            let metadata = self.cluster.topic_named(&topic.topic_name);
+            let metadata = self.cluster.topic_by_name(&topic.topic_name);
             let is_known = |index: i32| {
                 metadata.as_ref().is_some_and(|metadata| (0..metadata.partitions).contains(&index))
             };
@@ -74,14 +74,14 @@ impl Coordinator {
             });
             if let Some(metadata) = metadata.filter(|_| !altered.is_empty()) {
                 let indexes: BTreeSet<i32> = altered.keys().copied().collect();
-                states.begin(metadata.id, &metadata.name, &indexes);
+                states.begin_initialization(metadata.id, &metadata.name, &indexes);
                 requested.entry(metadata.id).or_default().extend(indexes);
                 initial.start_offsets.entry(metadata.id).or_default().extend(altered);
             }
         }
         if !requested.is_empty() {
             let changes =
-                GroupUpdate { uninitialized: requested, ..GroupUpdate::of_states(states) };
+                GroupUpdate { uninitialized: requested, ..GroupUpdate::from_states(states) };
             self.execute_share(name, changes, now_ms, output)?;
         }
         Ok((responses, initial))
@@ -106,7 +106,7 @@ impl Coordinator {
         let mut partitions = states.begin_deletion(|_| true);
         add_unfinished(&mut partitions, &states.deleting, &*self.cluster);
         if states != *group.states() {
-            self.execute_share(name, GroupUpdate::of_states(states), now_ms, output)?;
+            self.execute_share(name, GroupUpdate::from_states(states), now_ms, output)?;
         }
         Ok(partitions)
     }
@@ -129,7 +129,7 @@ impl Coordinator {
         let mut states = group.states().clone();
         let (mut chosen, mut rejections) = (BTreeSet::new(), Vec::new());
         for topic in &request.topics {
-            let metadata = self.cluster.topic_named(&topic.topic_name);
+            let metadata = self.cluster.topic_by_name(&topic.topic_name);
             let message = match metadata {
                 Some(metadata) if states.names.contains_key(&metadata.id) => {
                     chosen.insert(metadata.id);
@@ -148,7 +148,7 @@ impl Coordinator {
         let mut partitions = states.begin_deletion(|topic| chosen.contains(topic));
         add_unfinished(&mut partitions, &chosen, &*self.cluster);
         if states != *group.states() {
-            self.execute_share(name, GroupUpdate::of_states(states), now_ms, output)?;
+            self.execute_share(name, GroupUpdate::from_states(states), now_ms, output)?;
         }
         Ok((rejections, partitions))
     }
@@ -167,7 +167,7 @@ impl Coordinator {
     ) -> Result<(), GroupError> {
         let mut states = find(&self.groups, name)?.states().clone();
         states.finish_deletion(topics);
-        self.execute_share(name, GroupUpdate::of_states(states), now_ms, output)
+        self.execute_share(name, GroupUpdate::from_states(states), now_ms, output)
     }
 
     /// Removes deleted topics from all share groups. The share coordinator deletes their state
@@ -189,7 +189,7 @@ impl Coordinator {
             let mut states = group.states().clone();
             states.remove_topics(|topic| topics.contains_key(topic));
             // Cannot fail: the record is smaller than its predecessor.
-            let _ = self.execute_share(&name, GroupUpdate::of_states(states), now_ms, output);
+            let _ = self.execute_share(&name, GroupUpdate::from_states(states), now_ms, output);
         }
     }
 }

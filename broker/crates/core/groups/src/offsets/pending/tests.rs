@@ -30,8 +30,8 @@ fn fetch_stable(coordinator: &Coordinator) -> (i64, ErrorCode) {
         topic_id: Uuid::ZERO,
         partition_indexes: vec![0],
     };
-    let offsets = coordinator.offsets_now(GROUP);
-    let mut fetched = offsets.of(&[requested]);
+    let offsets = coordinator.latest_offsets(GROUP);
+    let mut fetched = offsets.fetch(&[requested]);
     offsets.withhold_unstable(&mut fetched);
     (fetched[0].partitions[0].committed_offset, fetched[0].partitions[0].error_code)
 }

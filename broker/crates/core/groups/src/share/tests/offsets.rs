@@ -33,7 +33,7 @@ fn alter(
     let (now_ms, mut output) = (fixture.now_ms, GroupOutput::default());
     let (responses, initial) =
         fixture.coordinator.alter_share_offsets(&request, now_ms, &mut output)?;
-    fixture.take(output);
+    fixture.collect_output(output);
     Ok((responses[0].partitions.iter().map(|it| it.error_code).collect(), initial))
 }
 
@@ -46,7 +46,7 @@ fn delete(fixture: &mut Fixture, topics: &[&str]) -> Result<(usize, Partitions),
     let (now_ms, mut output) = (fixture.now_ms, GroupOutput::default());
     let (rejections, partitions) =
         fixture.coordinator.begin_share_offset_deletion(&request, now_ms, &mut output)?;
-    fixture.take(output);
+    fixture.collect_output(output);
     Ok((rejections.len(), partitions))
 }
 
@@ -109,7 +109,7 @@ fn deletes_state_before_group() {
     let result = fixture.coordinator.begin_share_deletion(GROUP, now_ms, &mut output);
     assert_eq!(result, Ok(all_partitions()));
     assert_eq!(fixture.coordinator.delete_group(GROUP, &mut output), Ok(()));
-    fixture.take(output);
+    fixture.collect_output(output);
     assert_eq!((fixture.coordinator.groups_len(), fixture.replayed().groups_len()), (0, 0));
     let none = fixture.coordinator.begin_share_deletion(GROUP, now_ms, &mut GroupOutput::default());
     assert_eq!(none, Ok(Partitions::new()), "groups of other kinds have no state");
@@ -123,6 +123,6 @@ fn removes_deleted_topics() {
     let topics = [(id("t"), "t".to_owned())].into();
     fixture.coordinator.share_topics_deleted(&topics, now_ms, &mut output);
     assert_eq!(output.records.len(), 1);
-    fixture.take(output);
+    fixture.collect_output(output);
     assert_eq!(fixture.coordinator.share_partitions(GROUP), Partitions::new());
 }

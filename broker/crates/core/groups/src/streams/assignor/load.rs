@@ -74,7 +74,7 @@ impl<'a> Loads<'a> {
     }
 
     /// How many tasks a member has.
-    pub(super) fn of(&self, member: usize) -> usize {
+    pub(super) fn task_count(&self, member: usize) -> usize {
         self.members[member].tasks
     }
 
@@ -137,7 +137,7 @@ impl Quota {
     }
 
     /// Updates the quota after a member's task count rose to `load`.
-    pub(super) fn note(&mut self, load: usize) {
+    pub(super) fn update(&mut self, load: usize) {
         if load == self.per_member() {
             self.members -= 1;
             self.tasks = self.tasks.saturating_sub(load);

@@ -97,11 +97,11 @@ proptest! {
         let mut active = BTreeSet::new();
         let mut placed = BTreeSet::new();
         for (target, process) in after.iter().zip(&processes) {
-            for task in each(&target.active) {
+            for task in iter_tasks(&target.active) {
                 prop_assert!(active.insert(task));
                 prop_assert!(placed.insert((*process, task)));
             }
-            for task in each(&target.standby) {
+            for task in iter_tasks(&target.standby) {
                 prop_assert!(placed.insert((*process, task)));
             }
         }

@@ -6,7 +6,7 @@ use super::*;
 fn internal_topics_get_source_partition_count() {
     let mut fixture = start();
     set_topics(&mut fixture, 2, &[("words", 3)]);
-    let result = send(&mut fixture, &joining("a"));
+    let result = send(&mut fixture, &join_request("a"));
     assert_eq!(status(&result), [3]);
     let topic = &result.missing_topics[0];
     assert_eq!((topic.name.as_str(), topic.num_partitions), (CHANGELOG, 3));
@@ -27,7 +27,7 @@ fn internal_topics_get_source_partition_count() {
 fn reports_missing_and_mispartitioned_topics() {
     let mut fixture = start();
     set_topics(&mut fixture, 2, &[]);
-    let result = send(&mut fixture, &joining("a"));
+    let result = send(&mut fixture, &join_request("a"));
     assert_eq!(status(&result), [1]);
     let detail = &result.response.status.as_ref().unwrap()[0].status_detail;
     assert!(detail.contains("words"), "{detail}");
@@ -63,12 +63,14 @@ fn join_topology(partitions: i32) -> Topology {
 fn repartition_topic_is_copartitioned() {
     let mut fixture = start();
     set_topics(&mut fixture, 2, &[("words", 4), ("lines", 7)]);
-    let request = StreamsGroupHeartbeatRequest { topology: Some(join_topology(0)), ..joining("a") };
+    let request =
+        StreamsGroupHeartbeatRequest { topology: Some(join_topology(0)), ..join_request("a") };
     let result = send(&mut fixture, &request);
     assert_eq!(result.missing_topics[0].num_partitions, 4);
     let mut fixture = start();
     set_topics(&mut fixture, 2, &[("words", 4), ("lines", 7)]);
-    let request = StreamsGroupHeartbeatRequest { topology: Some(join_topology(5)), ..joining("a") };
+    let request =
+        StreamsGroupHeartbeatRequest { topology: Some(join_topology(5)), ..join_request("a") };
     assert_eq!(status(&send(&mut fixture, &request)), [2]);
 }
 
@@ -98,7 +100,8 @@ fn derives_repartition_count_from_largest_source() {
     let mut fixture = start();
     set_topics(&mut fixture, 2, &[("words", 4), ("lines", 7)]);
     let topology = Some(Topology { epoch: 0, subtopologies: subtopologies.into() });
-    let result = send(&mut fixture, &StreamsGroupHeartbeatRequest { topology, ..joining("a") });
+    let result =
+        send(&mut fixture, &StreamsGroupHeartbeatRequest { topology, ..join_request("a") });
     let topics = result.missing_topics.iter().map(|it| (it.name.as_str(), it.num_partitions));
     assert_eq!(topics.collect::<Vec<_>>(), [("few", 4), ("many", 7), ("result", 7)]);
 }
@@ -109,7 +112,7 @@ fn rejects_repartition_topic_without_writer() {
     let mut topology = join_topology(0);
     topology.subtopologies[0].repartition_sink_topics.clear();
     set_topics(&mut fixture, 2, &[("words", 4), ("lines", 7)]);
-    let request = StreamsGroupHeartbeatRequest { topology: Some(topology), ..joining("a") };
+    let request = StreamsGroupHeartbeatRequest { topology: Some(topology), ..join_request("a") };
     assert_eq!(error(&mut fixture, &request), ErrorCode::STREAMS_INVALID_TOPOLOGY);
     assert_eq!(fixture.coordinator.groups_len(), 0);
     assert!(fixture.log.is_empty());
@@ -121,7 +124,7 @@ fn rejects_topology_change() {
     Thread::join(&mut fixture, "a");
     let mut other = topology();
     other.subtopologies[0].source_topics = vec!["lines".into()];
-    let request = StreamsGroupHeartbeatRequest { topology: Some(other), ..joining("b") };
+    let request = StreamsGroupHeartbeatRequest { topology: Some(other), ..join_request("b") };
     assert_eq!(error(&mut fixture, &request), ErrorCode::INVALID_REQUEST);
 }
 
@@ -129,9 +132,9 @@ fn rejects_topology_change() {
 fn reports_stale_topology() {
     let mut fixture = start();
     let newer = Some(Topology { epoch: 1, ..topology() });
-    let request = StreamsGroupHeartbeatRequest { topology: newer, ..joining("a") };
+    let request = StreamsGroupHeartbeatRequest { topology: newer, ..join_request("a") };
     assert!(status(&send(&mut fixture, &request)).is_empty());
-    let late = send(&mut fixture, &joining("b"));
+    let late = send(&mut fixture, &join_request("b"));
     assert_eq!((late.response.error_code, status(&late)), (ErrorCode::NONE, vec![0]));
     let next = send(&mut fixture, &heartbeat_request("b", late.response.member_epoch));
     assert_eq!(status(&next), [0], "status should persist");
@@ -141,11 +144,11 @@ fn reports_stale_topology() {
 fn propagates_shutdown_request() {
     let mut fixture = start();
     let mut threads = [Thread::join(&mut fixture, "a"), Thread::join(&mut fixture, "b")];
-    settle(&mut fixture, &mut threads);
+    run_until_stable(&mut fixture, &mut threads);
     let request =
         StreamsGroupHeartbeatRequest { shutdown_application: true, ..heartbeat_request("a", -1) };
     assert_eq!(error(&mut fixture, &request), ErrorCode::NONE);
     assert_eq!(status(&threads[1].heartbeat(&mut fixture)), [4]);
     assert_eq!(error(&mut fixture, &heartbeat_request("b", -1)), ErrorCode::NONE);
-    assert!(status(&send(&mut fixture, &joining("c"))).is_empty());
+    assert!(status(&send(&mut fixture, &join_request("c"))).is_empty());
 }

@@ -29,12 +29,12 @@ fn rejects_invalid_and_unsupported_requests() {
     let mut fixture = start();
     let task = TaskIds { subtopology_id: "0".into(), partitions: vec![0] };
     let cases = [
-        StreamsGroupHeartbeatRequest { instance_id: Some("i".into()), ..joining("a") },
-        StreamsGroupHeartbeatRequest { warmup_tasks: Some(vec![task]), ..joining("a") },
-        StreamsGroupHeartbeatRequest { task_offsets: Some(Vec::new()), ..joining("a") },
-        StreamsGroupHeartbeatRequest { topology: None, ..joining("a") },
-        StreamsGroupHeartbeatRequest { standby_tasks: None, ..joining("a") },
-        StreamsGroupHeartbeatRequest { rebalance_timeout_ms: -1, ..joining("a") },
+        StreamsGroupHeartbeatRequest { instance_id: Some("i".into()), ..join_request("a") },
+        StreamsGroupHeartbeatRequest { warmup_tasks: Some(vec![task]), ..join_request("a") },
+        StreamsGroupHeartbeatRequest { task_offsets: Some(Vec::new()), ..join_request("a") },
+        StreamsGroupHeartbeatRequest { topology: None, ..join_request("a") },
+        StreamsGroupHeartbeatRequest { standby_tasks: None, ..join_request("a") },
+        StreamsGroupHeartbeatRequest { rebalance_timeout_ms: -1, ..join_request("a") },
         heartbeat_request("", 1),
         heartbeat_request("a", -2),
     ];
@@ -51,7 +51,7 @@ fn removes_member_after_revocation_timeout() {
     let second = Thread::join(&mut fixture, "b");
     first.heartbeat(&mut fixture);
     for _ in 0..3 {
-        fixture.wait(i64::from(REBALANCE_MS) / 3);
+        fixture.advance(i64::from(REBALANCE_MS) / 3);
         assert_eq!(error(&mut fixture, &heartbeat_request("b", second.epoch)), ErrorCode::NONE);
         // The member keeps sending heartbeats but never acknowledges the revocation.
         error(&mut fixture, &heartbeat_request("a", first.epoch));
@@ -66,8 +66,8 @@ fn removes_member_after_revocation_timeout() {
 #[test]
 fn rejects_other_protocols_while_non_empty() {
     let mut fixture = start();
-    let members = fixture.stable(1);
-    assert_eq!(error(&mut fixture, &joining("a")), ErrorCode::GROUP_ID_NOT_FOUND);
+    let members = fixture.stable_group(1);
+    assert_eq!(error(&mut fixture, &join_request("a")), ErrorCode::GROUP_ID_NOT_FOUND);
     fixture.leave(&[(&members[0], None)]);
     Thread::join(&mut fixture, "a");
     assert_eq!(fixture.join_now(&join("")).error_code, ErrorCode::INCONSISTENT_GROUP_PROTOCOL);
@@ -76,6 +76,6 @@ fn rejects_other_protocols_while_non_empty() {
     assert_eq!(replayed.describe_streams_group(GROUP).unwrap().group_state, "Empty");
     let mut output = GroupOutput::default();
     assert_eq!(fixture.coordinator.delete_group(GROUP, &mut output), Ok(()));
-    fixture.take(output);
+    fixture.collect_output(output);
     assert_eq!((fixture.coordinator.groups_len(), fixture.replayed().groups_len()), (0, 0));
 }

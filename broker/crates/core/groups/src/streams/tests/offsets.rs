@@ -24,7 +24,7 @@ fn commit(fixture: &mut Fixture, member: &str, epoch: i32, partition_index: i32)
     let client = Client { id: "app".into(), host: "/127.0.0.1".into(), version: 9 };
     let (now_ms, mut output) = (fixture.now_ms, GroupOutput::default());
     let response = fixture.coordinator.commit_offsets(&request, &client, now_ms, &mut output);
-    fixture.take(output);
+    fixture.collect_output(output);
     response.topics[0].partitions[0].error_code
 }
 
@@ -33,7 +33,7 @@ fn commit_accepts_assignment_epoch() {
     let mut fixture = start();
     let mut threads = [Thread::join(&mut fixture, "a"), Thread::join(&mut fixture, "b")];
     let join_epoch = threads[0].epoch;
-    settle(&mut fixture, &mut threads);
+    run_until_stable(&mut fixture, &mut threads);
     let (retained, moved) = (threads[0].partitions()[0], threads[1].partitions()[0]);
     assert_eq!(commit(&mut fixture, "a", join_epoch, retained), ErrorCode::NONE);
     assert_eq!(commit(&mut fixture, "a", threads[0].epoch, retained), ErrorCode::NONE);

@@ -16,7 +16,7 @@ fn task_moves_after_revocation() {
     second.heartbeat(&mut fixture);
     assert!(second.partitions().is_empty(), "the revocation is not acknowledged yet");
     let mut threads = [first, second];
-    settle(&mut fixture, &mut threads);
+    run_until_stable(&mut fixture, &mut threads);
     let mut all = [threads[0].partitions(), threads[1].partitions()].concat();
     all.sort_unstable();
     assert_eq!(all, [0, 1, 2, 3]);
@@ -49,19 +49,19 @@ fn initial_delay_batches_first_members() {
     set_topics(&mut fixture, 1, &[("words", 4), (CHANGELOG, 4)]);
     let mut threads = [Thread::join(&mut fixture, "a"), Thread::join(&mut fixture, "b")];
     assert_eq!(status(&threads[0].heartbeat(&mut fixture)), [5]);
-    fixture.wait(3_000);
+    fixture.advance(3_000);
     for thread in &mut threads {
         assert!(status(&thread.heartbeat(&mut fixture)).is_empty());
         assert_eq!(thread.partitions().len(), 2);
     }
     // The next assignment waits for its interval.
-    let late = send(&mut fixture, &joining("c"));
+    let late = send(&mut fixture, &join_request("c"));
     assert_eq!(status(&late), [5]);
     assert!(
         status(&threads[0].heartbeat(&mut fixture)).is_empty(),
         "a member with tasks must get no delay status"
     );
-    fixture.wait(1_000);
+    fixture.advance(1_000);
     assert!(
         status(&send(&mut fixture, &heartbeat_request("c", late.response.member_epoch))).is_empty()
     );
@@ -71,13 +71,13 @@ fn initial_delay_batches_first_members() {
 fn standby_tasks_follow_the_config() {
     let mut fixture = start_with_standbys(1);
     let mut threads = [Thread::join(&mut fixture, "a"), Thread::join(&mut fixture, "b")];
-    settle(&mut fixture, &mut threads);
+    run_until_stable(&mut fixture, &mut threads);
     for thread in &threads {
         assert_eq!(thread.standby[0].partitions.len(), 2);
         assert!(thread.standby[0].partitions.iter().all(|it| !thread.partitions().contains(it)));
     }
     fail_over(&mut fixture);
-    settle(&mut fixture, &mut threads);
+    run_until_stable(&mut fixture, &mut threads);
     assert!(threads.iter().all(|thread| thread.standby.is_empty()));
 }
 
@@ -86,7 +86,7 @@ fn sends_endpoint_mapping_once() {
     let mut fixture = start();
     let endpoint = Endpoint { host: "h".into(), port: 8080 };
     let request =
-        StreamsGroupHeartbeatRequest { user_endpoint: Some(endpoint.clone()), ..joining("a") };
+        StreamsGroupHeartbeatRequest { user_endpoint: Some(endpoint.clone()), ..join_request("a") };
     let response = send(&mut fixture, &request).response;
     let endpoints =
         response.partitions_by_user_endpoint.expect("first response should include endpoints");
@@ -104,10 +104,10 @@ fn merges_tasks_by_endpoint() {
     let mut fixture = start();
     for member in ["a", "b"] {
         let user_endpoint = Some(Endpoint { host: "h".into(), port: 8080 });
-        send(&mut fixture, &StreamsGroupHeartbeatRequest { user_endpoint, ..joining(member) });
+        send(&mut fixture, &StreamsGroupHeartbeatRequest { user_endpoint, ..join_request(member) });
     }
     let mut threads = [Thread::join(&mut fixture, "a"), Thread::join(&mut fixture, "b")];
-    settle(&mut fixture, &mut threads);
+    run_until_stable(&mut fixture, &mut threads);
     let request = StreamsGroupHeartbeatRequest {
         endpoint_information_epoch: -1,
         ..heartbeat_request("a", threads[0].epoch)
@@ -124,14 +124,14 @@ fn merges_tasks_by_endpoint() {
 fn state_survives_failover() {
     let mut fixture = start();
     let mut threads = [Thread::join(&mut fixture, "a"), Thread::join(&mut fixture, "b")];
-    settle(&mut fixture, &mut threads);
+    run_until_stable(&mut fixture, &mut threads);
     let before = describe(&fixture);
     fail_over(&mut fixture);
     assert_eq!(describe(&fixture), before);
     let records = fixture.log.len();
     threads[0].heartbeat(&mut fixture);
     assert_eq!(fixture.log.len(), records, "unchanged heartbeat should write no records");
-    fixture.wait(45_000);
+    fixture.advance(45_000);
     assert_eq!(describe(&fixture).group_state, "Empty");
 }
 
@@ -139,7 +139,7 @@ fn state_survives_failover() {
 fn counts_epoch_bumps_as_rebalances() {
     let mut fixture = start();
     let mut threads = [Thread::join(&mut fixture, "a"), Thread::join(&mut fixture, "b")];
-    settle(&mut fixture, &mut threads);
+    run_until_stable(&mut fixture, &mut threads);
     let stats = fixture.coordinator.stats();
     assert_eq!(stats.groups.into_iter().collect::<Vec<_>>(), [(("streams", "Stable"), 1)]);
     // The first epoch is that of the empty group.

@@ -29,7 +29,7 @@ pub(super) fn enforce<'a>(
             let topics = copartitioned_topics(subtopology, group, counts)?;
             let Some(partitions) = common_partition_count(&topics)? else { continue };
             for topic in topics.iter().filter(|topic| topic.is_flexible) {
-                counts.decided.insert(topic.name, partitions);
+                counts.derived.insert(topic.name, partitions);
             }
         }
     }
@@ -52,7 +52,7 @@ fn copartitioned_topics<'a>(
     });
     let topics = external.chain(internal).map(|topic| {
         let (name, is_flexible) = topic?;
-        Some(CopartitionedTopic { name, partitions: counts.of(name)?, is_flexible })
+        Some(CopartitionedTopic { name, partitions: counts.get(name)?, is_flexible })
     });
     topics.collect::<Option<_>>().ok_or(UNKNOWN_TOPIC)
 }
@@ -76,5 +76,5 @@ fn common_partition_count(topics: &[CopartitionedTopic<'_>]) -> Result<Option<i3
         "Following topics do not have the same number of partitions: [{{{}}}]",
         entries.join(", ")
     );
-    Err(ResolveError::Topics(Code::IncorrectlyPartitionedTopics.with(detail)))
+    Err(ResolveError::Topics(Code::IncorrectlyPartitionedTopics.with_detail(detail)))
 }

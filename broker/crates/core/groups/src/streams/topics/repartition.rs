@@ -74,6 +74,6 @@ fn largest_source(
 ) -> Option<i32> {
     let internal = subtopology.repartition_source_topics.iter();
     let internal = internal.filter_map(|topic| derived.get(topic.name.as_str()).copied());
-    let external = subtopology.source_topics.iter().filter_map(|topic| counts.of(topic));
+    let external = subtopology.source_topics.iter().filter_map(|topic| counts.get(topic));
     internal.chain(external).max()
 }

@@ -351,9 +351,8 @@ fn rejects_invalid_and_oversized_requests() {
 fn full_coordinator_rejects_only_new_ids() {
     let mut fixture = Fixture::default();
     let first = fixture.init(None).unwrap();
-    let other = |id: usize| {
-        (Arc::<str>::from(id.to_string()), StoredTransaction::new(Transaction::created(1)))
-    };
+    let other =
+        |id: usize| (Arc::<str>::from(id.to_string()), StoredTransaction::new(Transaction::new(1)));
     let others = (1..IDS_MAX).map(other);
     fixture.coordinator.transactions.extend(others);
     let request = InitProducerIdRequest {

@@ -52,8 +52,8 @@ impl Cleaning<'_> {
         let segments = &self.view.segments[..=self.view.floor(covered - 1)];
         let start = segments[0].base();
         let mut batch_filter = BatchFilter {
-            newest: Arc::new(newest),
-            covered,
+            offset_map: Arc::new(newest),
+            map_end_offset: covered,
             transactions: Transactions::new(self.view.aborted(start, upto)?),
             producer_batches: Arc::new(ProducerBatches::new(
                 self.log.producers.lock().unpoisoned().entries(),
@@ -61,7 +61,7 @@ impl Cleaning<'_> {
             now_ms: self.options.now_ms,
             delete_retention_ms: self.config.delete_retention_ms,
             removal_bound: self.options.removal_bound,
-            held: None,
+            first_deferred_offset: None,
             epoch: -1,
         };
         let grouped = |(index, segment): (usize, &Arc<Segment>)| SegmentExtent {
@@ -79,7 +79,7 @@ impl Cleaning<'_> {
             result.bytes_before += before;
             result.bytes_after += after.unwrap_or(before);
         }
-        Ok(Cleaned { held: batch_filter.held, ..result })
+        Ok(Cleaned { first_deferred_offset: batch_filter.first_deferred_offset, ..result })
     }
 
     /// Builds the offset map for `from..upto`, stopping early when it is full. Also returns the

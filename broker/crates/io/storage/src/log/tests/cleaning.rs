@@ -364,8 +364,8 @@ fn removal_bound_defers_tombstone_and_marker_removal() {
         let revisit = CleanOptions { revisits: true, ..clean_options(40_000) };
         let done = bound.log.clean(cleaned, &CleanOptions { removal_bound, ..revisit }).unwrap();
         assert_eq!(Some(done.upto), cleaned, "seed {seed}");
-        assert!(done.held.is_none_or(|held| held >= removal_bound), "seed {seed}");
-        holds += usize::from(done.held.is_some());
+        assert!(done.first_deferred_offset.is_none_or(|held| held >= removal_bound), "seed {seed}");
+        holds += usize::from(done.first_deferred_offset.is_some());
         let above = |batches: &[RecordBatch]| {
             let above = batches.iter().filter(|batch| batch.header.base_offset >= removal_bound);
             let counts = above.map(|batch| (batch.header.base_offset, batch.header.records_count));
@@ -373,7 +373,11 @@ fn removal_bound_defers_tombstone_and_marker_removal() {
         };
         assert_eq!(above(&batches(&bound.log)), above(&before), "seed {seed}");
 
-        assert_eq!(bound.log.clean(cleaned, &revisit).unwrap().held, None, "seed {seed}");
+        assert_eq!(
+            bound.log.clean(cleaned, &revisit).unwrap().first_deferred_offset,
+            None,
+            "seed {seed}"
+        );
         free.log.clean(None, &clean_options(40_000)).unwrap();
         let (left, expected) = (batches(&bound.log), batches(&free.log));
         assert_eq!(records(&left), records(&expected), "seed {seed}");

@@ -78,7 +78,7 @@ async fn running() -> (SimDisk, Arc<Partitions>, Image) {
     let partitions = start(&disk);
     register(&partitions).await;
     let image = create(&partitions, OLD).await;
-    partitions.dirs()[0].checkpoints.synced(&TopicPartition::new("t", 0), 5).unwrap();
+    partitions.dirs()[0].checkpoints.set_recovery_point(&TopicPartition::new("t", 0), 5).unwrap();
     disk.sync_all();
     (disk, partitions, image)
 }
@@ -142,7 +142,7 @@ async fn crash_during_topic_recreation_reports_no_loss() {
 #[tokio::test]
 async fn topic_deletion_clears_all_checkpoints() {
     let (disk, partitions, image) = running().await;
-    partitions.dirs()[1].checkpoints.synced(&TopicPartition::new("t", 0), 5).unwrap();
+    partitions.dirs()[1].checkpoints.set_recovery_point(&TopicPartition::new("t", 0), 5).unwrap();
     delete(&partitions, &image).await;
     assert_new_log_opens(&disk, CrashKind::Power, 0).await;
 }

@@ -59,7 +59,7 @@ fn start(
     path: &Path,
 ) -> ErrorCode {
     let image = cluster.image.load();
-    let replica = replicas.partitions.named(&image, topic, partition);
+    let replica = replicas.partitions.by_name(&image, topic, partition);
     let partition = TopicPartition::new(topic, partition);
     match replicas.partitions.move_replica(&partition, replica, path) {
         Ok(()) => ErrorCode::NONE,

@@ -85,7 +85,8 @@ async fn delete(
     requested: &DeleteRecordsPartition,
     deadline: Instant,
 ) -> Result<i64, ErrorCode> {
-    let replica = lookup::known(replicas, image, (topic, requested.partition_index))?;
+    let replica =
+        lookup::replica_without_authorization(replicas, image, (topic, requested.partition_index))?;
     if is_internal(topic) {
         return Err(ErrorCode::INVALID_TOPIC_EXCEPTION);
     }

@@ -106,7 +106,7 @@ async fn wait(
         }
     }
     if let Some(since) = since {
-        monitoring.metrics.requests.fetch_waits.ended(since);
+        monitoring.metrics.requests.fetch_waits.observe_since(since);
     }
     Ok(round)
 }

@@ -7,7 +7,7 @@ use barnabas_wire::api::init_producer_id::{InitProducerIdRequest, InitProducerId
 
 use crate::access::{Operation, Resource, ResourceType};
 use crate::api::RequestContext;
-use crate::api::transactions::known_error;
+use crate::api::transactions::error_for_version;
 use crate::node::{ClusterState, Coordinators};
 
 /// Clients support PRODUCER_FENCED from this version on.
@@ -37,7 +37,7 @@ pub(crate) async fn handle(
             ..InitProducerIdResponse::default()
         },
         Err(error) => InitProducerIdResponse {
-            error_code: known_error(error, ctx.version, FENCED_SINCE),
+            error_code: error_for_version(error, ctx.version, FENCED_SINCE),
             producer_epoch: -1,
             ..InitProducerIdResponse::default()
         },
@@ -68,7 +68,7 @@ async fn transactional(
     loop {
         let init = InitParams { request, fresh_id, record_version };
         let initialized = shard
-            .change(|core, now_ms, records| core.init_producer_id(init, now_ms, records))
+            .write(|core, now_ms, records| core.init_producer_id(init, now_ms, records))
             .await?;
         match initialized.map_err(TransactionError::code)? {
             NextProducer::Producer(producer) => return Ok(producer),

@@ -87,7 +87,7 @@ struct OffsetLookup<'a> {
 impl OffsetLookup<'_> {
     async fn find(&self, requested: &ListOffsetsPartition) -> Result<FoundOffset, ErrorCode> {
         let key = (self.topic, requested.partition_index);
-        let replica = lookup::known(self.replicas, self.image, key)?;
+        let replica = lookup::replica_without_authorization(self.replicas, self.image, key)?;
         replica.check_leader(requested.current_leader_epoch).map_err(|error| error.code())?;
         let is = |(timestamp, since): (i64, i16)| {
             requested.timestamp == timestamp && self.ctx.version >= since

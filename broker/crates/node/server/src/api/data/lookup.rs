@@ -21,11 +21,11 @@ pub(super) fn replica(
     if !ctx.allows(operation, Resource::Topic(topic)) {
         return Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED);
     }
-    self::known(replicas, image, (topic, partition))
+    self::replica_without_authorization(replicas, image, (topic, partition))
 }
 
 /// Returns the replica without an authorization check.
-pub(super) fn known(
+pub(super) fn replica_without_authorization(
     replicas: &ReplicaManager,
     image: &Image,
     (topic, partition): (&str, i32),
@@ -34,6 +34,6 @@ pub(super) fn known(
     if !exists {
         return Err(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
     }
-    let replica = replicas.partitions.named(image, topic, partition);
+    let replica = replicas.partitions.by_name(image, topic, partition);
     replica.ok_or(ErrorCode::NOT_LEADER_OR_FOLLOWER)
 }

@@ -11,7 +11,7 @@ use crate::api::cluster::metadata::endpoint;
 use crate::node::{ClusterState, ReplicaManager};
 
 /// Returns the current leader and leader epoch if the error is a leadership error.
-pub(in crate::api) fn of(
+pub(in crate::api) fn leader_hint(
     cluster: &ClusterState,
     replicas: &ReplicaManager,
     key: &PartitionKey,

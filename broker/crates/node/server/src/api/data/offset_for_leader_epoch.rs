@@ -23,7 +23,7 @@ pub(crate) async fn handle(
         let partitions = requested.partitions.iter().map(|partition| {
             let topic_partition = (requested.topic.as_str(), partition.partition);
             let replica = if is_broker {
-                lookup::known(replicas, &image, topic_partition)
+                lookup::replica_without_authorization(replicas, &image, topic_partition)
             } else {
                 lookup::replica(replicas, ctx, &image, Operation::Describe, topic_partition)
             };

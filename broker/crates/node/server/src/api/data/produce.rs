@@ -41,7 +41,7 @@ pub(crate) async fn handle(
     request: ProduceRequest,
 ) -> Reply<ProduceResponse> {
     let (acks, timeout_ms) = (request.acks, request.timeout_ms);
-    let (transaction, mut rejected) = match Transaction::of(ctx, &request) {
+    let (transaction, mut rejected) = match Transaction::from_request(ctx, &request) {
         Ok(transaction) => (transaction, None),
         Err(error) => (None, Some(error)),
     };
@@ -130,7 +130,8 @@ impl PendingResponse {
     fn fill_current_leaders(&mut self, node: &Node, ctx: &RequestContext) -> Vec<NodeEndpoint> {
         let mut leaders = Vec::new();
         for (key, partition) in self.partitions() {
-            let leader = new_leader::of(&node.cluster, &node.replicas, &key, partition.error_code);
+            let leader =
+                new_leader::leader_hint(&node.cluster, &node.replicas, &key, partition.error_code);
             if let Some((leader_id, leader_epoch)) = leader {
                 partition.current_leader = LeaderIdAndEpoch { leader_id, leader_epoch };
                 leaders.push(leader_id);
@@ -307,7 +308,7 @@ async fn wait_for_replicas(
     let deadline_ms = node.clock.monotonic_ms() + i64::from(timeout_ms.max(0));
     let since = Instant::now();
     let outcomes = node.replicas.partitions.waiters.produce(wait, deadline_ms, &replicas).await;
-    node.monitoring.metrics.requests.produce_waits.ended(since);
+    node.monitoring.metrics.requests.produce_waits.observe_since(since);
     let outcomes: HashMap<PartitionKey, AckOutcome> = outcomes.into_iter().collect();
     response.override_errors(|key| outcomes.get(key).copied().map(outcome_code));
 }

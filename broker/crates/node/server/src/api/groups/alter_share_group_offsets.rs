@@ -42,7 +42,7 @@ async fn alter(
         .extract_if(.., |topic| !ctx.allows(Operation::Read, Resource::Topic(&topic.topic_name)));
     let rejections: Vec<AlterShareGroupOffsetsResponseTopic> = rejected.map(reject).collect();
     let altered = shard
-        .change(|core, now_ms, output| core.alter_share_offsets(&request, now_ms, output))
+        .write(|core, now_ms, output| core.alter_share_offsets(&request, now_ms, output))
         .await?;
     let (mut responses, initial) = altered.map_err(GroupError::code)?;
     let results = share_group::initialize(node, &shard, &request.group_id, &initial).await;

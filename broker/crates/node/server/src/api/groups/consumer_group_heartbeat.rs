@@ -40,13 +40,13 @@ async fn heartbeat(
     group::check_topics(ctx, request.subscribed_topic_names.iter().flatten())?;
     let client = group::client(ctx);
     // Most heartbeats write nothing, so they succeed even while the log is not writable.
-    let quiet = shard.try_query(|core, now_ms| core.quiet_heartbeat(request, &client, now_ms));
+    let quiet = shard.try_query(|core, now_ms| core.try_fast_heartbeat(request, &client, now_ms));
     if let Some(response) = quiet.await? {
         return Ok(response);
     }
     let random = group::randomness();
     let result = shard
-        .change(|core, now_ms, output| {
+        .write(|core, now_ms, output| {
             core.member_heartbeat(request, &client, random, now_ms, output)
         })
         .await?;
@@ -92,7 +92,7 @@ async fn match_patterns(
         matches.insert(text, matching);
     }
     let applied = shard
-        .change(|core, now_ms, output| core.apply_matches(group, matches, version, now_ms, output))
+        .write(|core, now_ms, output| core.apply_matches(group, matches, version, now_ms, output))
         .await?;
     applied.map_err(GroupError::code)
 }

@@ -31,13 +31,13 @@ pub(crate) async fn handle(
 async fn delete(node: &Arc<Node>, ctx: &RequestContext, name: &str) -> Result<(), ErrorCode> {
     let shard = group::shard(&node.cluster, &node.coordinators, ctx, Operation::Delete, name)?;
     let started =
-        shard.change(|core, now_ms, output| core.begin_share_deletion(name, now_ms, output));
+        shard.write(|core, now_ms, output| core.begin_share_deletion(name, now_ms, output));
     let partitions = started.await?.map_err(GroupError::code)?;
     if !partitions.is_empty() {
         let deleted = share_states::delete(node, name, &partitions).await;
         deleted.into_values().collect::<Result<(), ErrorCode>>()?;
     }
-    let deleted = shard.change(|core, _, output| core.delete_group(name, output)).await?;
+    let deleted = shard.write(|core, _, output| core.delete_group(name, output)).await?;
     deleted.map_err(GroupError::code)?;
     ctx.security().audit.deleted(ctx.audit_context(), name);
     Ok(())

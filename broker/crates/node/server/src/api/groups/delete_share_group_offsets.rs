@@ -50,7 +50,7 @@ async fn delete(
     });
     let mut responses: Vec<DeleteShareGroupOffsetsResponseTopic> = rejected.collect();
     let started = shard
-        .change(|core, now_ms, output| core.begin_share_offset_deletion(&request, now_ms, output))
+        .write(|core, now_ms, output| core.begin_share_offset_deletion(&request, now_ms, output))
         .await?;
     let (without_offsets, partitions) = started.map_err(GroupError::code)?;
     responses.extend(without_offsets);
@@ -64,7 +64,7 @@ async fn delete(
         let is_deleted =
             |(topic, error): (&Uuid, &ErrorCode)| (*error == ErrorCode::NONE).then_some(*topic);
         let deleted: BTreeSet<Uuid> = outcomes.iter().filter_map(is_deleted).collect();
-        let ended = shard.change(|core, now_ms, output| {
+        let ended = shard.write(|core, now_ms, output| {
             core.end_share_offset_deletion(name, &deleted, now_ms, output)
         });
         ended.await?.map_err(GroupError::code)?;

@@ -39,7 +39,7 @@ async fn join(
     let client = group::client(ctx);
     let random = group::randomness();
     let reply = shard
-        .change_deferred(|core, number, now_ms, output| {
+        .write_deferred(|core, number, now_ms, output| {
             core.join(request, &client, Ticket(number), random, now_ms, output);
         })
         .await?;

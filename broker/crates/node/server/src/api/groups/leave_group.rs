@@ -26,5 +26,5 @@ async fn leave(
     request: &LeaveGroupRequest,
 ) -> Result<LeaveGroupResponse, ErrorCode> {
     let shard = group::shard(cluster, coordinators, ctx, Operation::Read, &request.group_id)?;
-    shard.change(|core, now_ms, output| core.leave(request, ctx.version, now_ms, output)).await
+    shard.write(|core, now_ms, output| core.leave(request, ctx.version, now_ms, output)).await
 }

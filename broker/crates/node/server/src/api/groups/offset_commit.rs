@@ -43,7 +43,7 @@ pub(crate) async fn handle(
         OffsetCommitResponse::default()
     } else {
         shard
-            .change(|core, now_ms, output| core.commit_offsets(&request, &client, now_ms, output))
+            .write(|core, now_ms, output| core.commit_offsets(&request, &client, now_ms, output))
             .await
             .unwrap_or_else(|error| error_response(request.topics, error))
     };

@@ -44,8 +44,7 @@ async fn delete(
         rejections.push(reject(topic, error));
         false
     });
-    let mut response =
-        shard.change(|core, _, output| core.delete_offsets(&request, output)).await?;
+    let mut response = shard.write(|core, _, output| core.delete_offsets(&request, output)).await?;
     let deleted = response.topics.iter().flat_map(|topic| {
         let deleted = topic.partitions.iter().filter(|it| it.error_code == ErrorCode::NONE);
         deleted.map(move |it| format!("{}-{}", topic.name, it.partition_index))

@@ -83,7 +83,7 @@ async fn fetch_topics(
     shard.peek(|core| core.check_fetch(&group, member_id, epoch))?.map_err(GroupError::code)?;
     let image = cluster.image.load_full();
     let Some(topics) = requested.topics else {
-        let all = |offsets: &GroupOffsets<'_>| offsets.all(|name| id_of(&image, name));
+        let all = |offsets: &GroupOffsets<'_>| offsets.fetch_all(|name| id_of(&image, name));
         let mut all = read(&shard, &group, require_stable, all).await?;
         all.retain(|topic| is_visible(ctx, topic));
         return Ok(all);
@@ -101,7 +101,7 @@ async fn fetch_topics(
             Err(error) => rejections.push(reject(topic, error)),
         }
     }
-    let of = |offsets: &GroupOffsets<'_>| offsets.of(&accepted);
+    let of = |offsets: &GroupOffsets<'_>| offsets.fetch(&accepted);
     let mut found = read(&shard, &group, require_stable, of).await?;
     found.extend(rejections);
     Ok(found)
@@ -125,7 +125,7 @@ async fn read(
         }
     }
     let latest = |core: &mut Coordinator, _| {
-        let offsets = core.offsets_now(group);
+        let offsets = core.latest_offsets(group);
         let mut found = read(&offsets);
         if require_stable {
             offsets.withhold_unstable(&mut found);

@@ -35,7 +35,7 @@ pub(super) async fn initialize(
              heartbeat"
         );
     }
-    let recorded = shard.change(|core, now_ms, output| {
+    let recorded = shard.write(|core, now_ms, output| {
         core.complete_share_initialization(group, &initialized, &rejected, now_ms, output)
     });
     if let Err(error) = recorded.await.and_then(|recorded| recorded.map_err(GroupError::code)) {

@@ -36,12 +36,12 @@ async fn heartbeat(
     let client = group::client(ctx);
     // Most heartbeats write nothing, so they succeed even while the log is not writable.
     let quiet =
-        shard.try_query(|core, now_ms| core.quiet_share_heartbeat(&request, &client, now_ms));
+        shard.try_query(|core, now_ms| core.try_fast_share_heartbeat(&request, &client, now_ms));
     if let Some(response) = quiet.await? {
         return Ok(response);
     }
     let result = shard
-        .change(|core, now_ms, output| core.share_heartbeat(&request, &client, now_ms, output))
+        .write(|core, now_ms, output| core.share_heartbeat(&request, &client, now_ms, output))
         .await?;
     let initial = result.uninitialized;
     if !initial.start_offsets.is_empty() {

@@ -56,11 +56,11 @@ async fn heartbeat(
     let client = group::client(ctx);
     // Most heartbeats write nothing, so they succeed even while the log is not writable.
     let quiet =
-        shard.try_query(|core, now_ms| core.quiet_streams_heartbeat(request, &client, now_ms));
+        shard.try_query(|core, now_ms| core.try_fast_streams_heartbeat(request, &client, now_ms));
     let mut result = match quiet.await.map_err(without_message)? {
         Some(result) => result,
         None => {
-            let result = shard.change(|core, now_ms, output| {
+            let result = shard.write(|core, now_ms, output| {
                 core.streams_heartbeat(request, &client, now_ms, output)
             });
             result.await.map_err(without_message)?

@@ -39,7 +39,7 @@ async fn sync(
     }
     let shard = group::shard(cluster, coordinators, ctx, Operation::Read, &request.group_id)?;
     let reply = shard
-        .change_deferred(|core, number, now_ms, output| {
+        .write_deferred(|core, number, now_ms, output| {
             core.sync(request, Ticket(number), now_ms, output);
         })
         .await?;

@@ -65,7 +65,7 @@ async fn commit(
     request: &TxnOffsetCommitRequest,
 ) -> Result<TxnOffsetCommitResponse, ErrorCode> {
     let producer = Producer { id: request.producer_id, epoch: request.producer_epoch };
-    let operation = TxnOperation::of_offset_commit(ctx.version);
+    let operation = TxnOperation::for_offset_commit(ctx.version);
     let id_of = |name: &str| image.topics.by_name(name).map_or(Uuid::ZERO, |topic| topic.id);
     // Offsets have no sequence numbers. If a retry overtook a request that is being verified, the
     // older offsets could replace newer ones, even in the producer's next transaction.
@@ -87,7 +87,7 @@ async fn commit(
     };
     let transaction = ProducerTransaction { producer, guard };
     shard
-        .append_to(transaction, |core, now_ms, output| {
+        .write_transactional(transaction, |core, now_ms, output| {
             core.transactional_offsets(request, id_of, now_ms, output)
         })
         .await

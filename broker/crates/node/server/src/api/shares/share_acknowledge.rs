@@ -94,7 +94,7 @@ fn topics(
 ) -> Vec<ShareAcknowledgeTopicResponse> {
     let mut topics: Vec<ShareAcknowledgeTopicResponse> = Vec::new();
     for (TopicPartition { topic_id, partition }, error_code) in ack_results {
-        let leader = new_leader::of(
+        let leader = new_leader::leader_hint(
             cluster,
             replicas,
             &PartitionKey { topic: topic_id, partition },

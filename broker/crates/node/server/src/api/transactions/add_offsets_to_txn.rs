@@ -8,7 +8,7 @@ use barnabas_wire::api::add_partitions_to_txn::{
     AddPartitionsToTxnTopic, AddPartitionsToTxnTransaction,
 };
 
-use super::known_error;
+use super::error_for_version;
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::node::{ClusterState, Coordinators};
@@ -24,7 +24,7 @@ pub(crate) async fn handle(
 ) -> AddOffsetsToTxnResponse {
     let added = add(cluster, coordinators, ctx, request).await;
     let error = added.map_or_else(|error| error, |()| ErrorCode::NONE);
-    let error_code = known_error(error, ctx.version, FENCED_SINCE);
+    let error_code = error_for_version(error, ctx.version, FENCED_SINCE);
     AddOffsetsToTxnResponse { error_code, ..AddOffsetsToTxnResponse::default() }
 }
 

@@ -10,7 +10,7 @@ use barnabas_wire::api::add_partitions_to_txn::{
 };
 use futures::future::join_all;
 
-use super::known_error;
+use super::error_for_version;
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::node::{ClusterState, Coordinators};
@@ -75,7 +75,7 @@ async fn add_for_client(
     let mut topics = added.topic_results;
     for result in topics.iter_mut().flat_map(|topic| &mut topic.results_by_partition) {
         let error = result.partition_error_code;
-        result.partition_error_code = known_error(error, ctx.version, FENCED_SINCE);
+        result.partition_error_code = error_for_version(error, ctx.version, FENCED_SINCE);
     }
     topics
 }

@@ -6,7 +6,7 @@ use barnabas_transactions::{
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::end_txn::{EndTxnRequest, EndTxnResponse};
 
-use super::known_error;
+use super::error_for_version;
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::node::{ClusterState, Coordinators};
@@ -36,7 +36,7 @@ pub(crate) async fn handle(
             ..EndTxnResponse::default()
         },
         Err(error) => EndTxnResponse {
-            error_code: known_error(error, ctx.version, FENCED_SINCE),
+            error_code: error_for_version(error, ctx.version, FENCED_SINCE),
             ..EndTxnResponse::default()
         },
     }
@@ -65,9 +65,8 @@ async fn end(
             version,
             fresh_id,
         };
-        let ended = shard
-            .change(|core, now_ms, records| core.end_transaction(end, now_ms, records))
-            .await?;
+        let ended =
+            shard.write(|core, now_ms, records| core.end_transaction(end, now_ms, records)).await?;
         match ended.map_err(TransactionError::code)? {
             NextProducer::Producer(producer) => return Ok(producer),
             NextProducer::NeedsId => fresh_id = Some(cluster.next_producer_id().await?),

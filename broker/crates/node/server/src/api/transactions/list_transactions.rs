@@ -85,7 +85,7 @@ async fn visible(
 fn compile(text: &str) -> Result<TopicPattern, PatternError> {
     // Case-insensitive Unicode classes take milliseconds to compile.
     machine::wait_for_disk(|| TopicPattern::unicode(text, PROGRAM_MAX_BYTES))
-        .or_else(|_| TopicPattern::sized(text, PROGRAM_MAX_BYTES))
+        .or_else(|_| TopicPattern::with_size_limit(text, PROGRAM_MAX_BYTES))
 }
 
 #[cfg(test)]

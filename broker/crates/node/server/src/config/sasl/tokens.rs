@@ -15,7 +15,7 @@ use barnabas_security::sasl::{
 };
 use barnabas_tls::{TlsError, TlsSettings, TrustStore};
 
-use super::{JAAS, SettingsError, login_module, of_listener, setting};
+use super::{JAAS, SettingsError, listener_setting, login_module, setting};
 use crate::config::settings::Settings;
 
 const KEYS_URL: &str = "sasl.oauthbearer.jwks.endpoint.url";
@@ -110,7 +110,7 @@ struct Configs<'a> {
 impl<'a> Configs<'a> {
     /// The listener-specific value of a config.
     fn listener_override(&self, name: &str) -> Option<&'a str> {
-        let lookup = |mechanism| of_listener(self.settings, self.listener, mechanism, name);
+        let lookup = |mechanism| listener_setting(self.settings, self.listener, mechanism, name);
         lookup(Some(Mechanism::OauthBearer))
             .or_else(|| lookup(None))
             .filter(|text| !text.is_empty())

@@ -35,7 +35,7 @@ async fn probes_slow_new_voter_without_credentials() {
     let password = Secret::new("pencil");
     let login = SaslCredentials { mechanism: Mechanism::Plain, user: "node".to_owned(), password };
     let inner = Arc::new(OneShotDialer(Mutex::new(Some(near))));
-    let dialer = SaslDialer::over(inner, Some(&Credentials::Fixed(login)));
+    let dialer = SaslDialer::wrap(inner, Some(&Credentials::Fixed(login)));
     let listener =
         Listener { name: "CONTROLLER".to_owned(), host: "anywhere".to_owned(), port: 9093 };
     let request = AddRaftVoterRequest {
@@ -65,7 +65,7 @@ async fn probes_slow_new_voter_without_credentials() {
         assert!(rest.is_empty(), "nothing else is sent");
     };
     let (requested, ()) =
-        tokio::join!(addition(dialer.as_ref(), request, Duration::from_secs(10)), serve);
+        tokio::join!(prepare_add_voter(dialer.as_ref(), request, Duration::from_secs(10)), serve);
     let Ok(Request::AddVoter(requested)) = requested else { panic!("{requested:?}") };
     assert_eq!((requested.voter.kraft_version_min, requested.voter.kraft_version_max), (0, 1));
     assert!(

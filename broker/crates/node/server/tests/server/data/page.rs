@@ -26,7 +26,7 @@ fn offsets(response: &Value) -> Vec<i64> {
 #[tokio::test]
 async fn topics_and_their_newest_records_are_listed() {
     let server = Server::start(1, &[]).await;
-    let page = Page::of(&server.node).await;
+    let page = Page::for_node(&server.node).await;
     assert_eq!(page.json(RECORDS).await, json!({"records": [], "is_partial": false}));
     produce(&server, Codec::None, &[b"<b>first</b>", &[0xff, 0]]).await;
     let topics = page.json("/api/topics").await;
@@ -46,7 +46,7 @@ async fn topics_and_their_newest_records_are_listed() {
 #[tokio::test]
 async fn limits_record_count_and_size() {
     let server = Server::start(1, &[]).await;
-    let page = Page::of(&server.node).await;
+    let page = Page::for_node(&server.node).await;
     produce(&server, Codec::Zstd, &[b"a".as_slice(); 60]).await;
     let newest = page.json(RECORDS).await;
     assert_eq!(offsets(&newest), (10..60).rev().collect::<Vec<_>>());
@@ -66,7 +66,7 @@ async fn limits_record_count_and_size() {
 #[tokio::test]
 async fn serves_only_local_same_origin_requests() {
     let server = Server::start(1, &[]).await;
-    let page = Page::of(&server.node).await;
+    let page = Page::for_node(&server.node).await;
     assert!(page.address.ip().is_loopback());
     let host_header = format!("Host: {}", page.address);
     let host_header = host_header.as_str();

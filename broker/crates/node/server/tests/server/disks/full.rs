@@ -41,7 +41,7 @@ impl Broker {
             .node
             .replicas
             .partitions
-            .named(&self.node.cluster.image.load(), "filler", 0)
+            .by_name(&self.node.cluster.image.load(), "filler", 0)
             .unwrap();
         self.disk.limit_capacity(400_000);
         while self.produce(&filler).is_ok() {}

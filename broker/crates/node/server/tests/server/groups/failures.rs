@@ -282,8 +282,11 @@ async fn disk_error_during_load_takes_log_directory_offline() {
     let (operation, path, kind) = ("read", OFFSETS_TOPIC, FaultKind::Io);
     broker.disk.inject(Fault { operation, path, after: 0, times: u64::MAX, kind });
     broker.elect(NODE).await;
-    let replica =
-        broker.node.replicas.partitions.named(&broker.node.cluster.image.load(), OFFSETS_TOPIC, 0);
+    let replica = broker.node.replicas.partitions.by_name(
+        &broker.node.cluster.image.load(),
+        OFFSETS_TOPIC,
+        0,
+    );
     let dir = replica.unwrap().dir();
     let offline = tokio::time::timeout(Duration::from_secs(20), dir.offline());
     offline.await.expect("replica should be reported offline");

@@ -22,7 +22,7 @@ fn produce_two(broker: &Broker) {
         .node
         .replicas
         .partitions
-        .named(&image, TOPIC, 0)
+        .by_name(&image, TOPIC, 0)
         .expect("partition 0 should be open");
     let mut builder = BatchBuilder::new(BatchOptions::default());
     for value in [b"one", b"two"] {
@@ -53,7 +53,7 @@ async fn lag_follows_committed_offset() {
 async fn dev_page_shows_lag() {
     let broker = Broker::start().await;
     wait_until_loaded(&broker).await;
-    let page = Page::of(&broker.node).await;
+    let page = Page::for_node(&broker.node).await;
     assert_eq!(page.json("/api/groups").await, json!({"groups": [], "is_partial": false}));
     produce_two(&broker);
     assert_eq!(commit(&broker, "<i>reader</i>", TOPIC, 1).await, ErrorCode::NONE);

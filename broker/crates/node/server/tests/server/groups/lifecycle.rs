@@ -97,7 +97,8 @@ async fn offsets_after_kafka_compaction_gap_survive_crash() {
     assert_eq!(commit(&broker, GROUP, TOPIC, 5).await, ErrorCode::NONE);
     let image = broker.node.cluster.image.load_full();
     let partition = partition_for(&image, GROUP).unwrap();
-    let replica = broker.node.replicas.partitions.named(&image, OFFSETS_TOPIC, partition).unwrap();
+    let replica =
+        broker.node.replicas.partitions.by_name(&image, OFFSETS_TOPIC, partition).unwrap();
     let path = replica.log.dir().join("00000000000000000000.log");
     let size = broker.disk.metadata(&path).unwrap().unwrap().size;
     assert_eq!(commit(&broker, GROUP, TOPIC, 6).await, ErrorCode::NONE);

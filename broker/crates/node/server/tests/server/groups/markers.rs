@@ -133,8 +133,12 @@ async fn appends(broker: &Broker, sequence: i64, topic_id: Uuid, leader_epoch: i
         targets: vec![MarkerTarget { topic_id, partition_index: 0, leader_epoch }],
         ..WritableTxnMarker::default()
     };
-    let replica =
-        broker.node.replicas.partitions.named(&broker.node.cluster.image.load(), TOPIC, 0).unwrap();
+    let replica = broker
+        .node
+        .replicas
+        .partitions
+        .by_name(&broker.node.cluster.image.load(), TOPIC, 0)
+        .unwrap();
     let before = replica.log.end_offset();
     let response = broker.call(2, &WriteTxnMarkersRequest { markers: vec![marker] }).await;
     let is_appended = replica.log.end_offset() > before;

@@ -34,7 +34,7 @@ fn append(broker: &Broker, placement: Placement, value: Option<&[u8]>, written_m
     let partitions = &broker.node.replicas.partitions;
     let partition = placement.partition_of(GROUP, 4);
     let replica =
-        partitions.named(&broker.node.cluster.image.load(), OFFSETS_TOPIC, partition).unwrap();
+        partitions.by_name(&broker.node.cluster.image.load(), OFFSETS_TOPIC, partition).unwrap();
     let source = AppendSource { origin: Origin::Replication, acks_all: true, leader_epoch: None };
     let (clock, waiters) = (partitions.clock().as_ref(), &partitions.waiters);
     replica.append(&[builder.build()], source, clock, waiters).unwrap();

@@ -65,7 +65,7 @@ fn marker(kind: ControlType) -> EncodedBatch {
 fn replica(broker: &Broker) -> Arc<Replica> {
     let image = broker.node.cluster.image.load_full();
     let partition = Placement::default().partition_of(GROUP, 4);
-    broker.node.replicas.partitions.named(&image, OFFSETS_TOPIC, partition).unwrap()
+    broker.node.replicas.partitions.by_name(&image, OFFSETS_TOPIC, partition).unwrap()
 }
 
 fn append(broker: &Broker, batch: EncodedBatch) {
@@ -129,8 +129,12 @@ async fn migrated_with(
     append(&broker, offset(9));
     broker.apply(topic).await;
     let partition = replica(&broker).key.partition;
-    let state_replica =
-        broker.node.replicas.partitions.named(&broker.node.cluster.image.load(), STATE, 0).unwrap();
+    let state_replica = broker
+        .node
+        .replicas
+        .partitions
+        .by_name(&broker.node.cluster.image.load(), STATE, 0)
+        .unwrap();
     append_to(&broker, &state_replica, state(partition));
     let broker = broker.crash_and_restart().await;
     wait_until_loaded(&broker).await;
@@ -252,8 +256,12 @@ async fn writes_markers_once_after_min_isr_is_restored() {
     broker.apply(under_min_isr_topic()).await;
     broker.apply(min_in_sync("1")).await;
     listed(&broker).await;
-    let state_replica =
-        broker.node.replicas.partitions.named(&broker.node.cluster.image.load(), STATE, 0).unwrap();
+    let state_replica = broker
+        .node
+        .replicas
+        .partitions
+        .by_name(&broker.node.cluster.image.load(), STATE, 0)
+        .unwrap();
     append_to(&broker, &state_replica, state(PREPARE_COMMIT, 0, 0, offsets.key.partition));
     broker.apply(min_in_sync("2")).await;
     elect_again(&broker).await;

@@ -69,7 +69,7 @@ async fn call<R: Request>(
     request: &R,
 ) -> R::Response {
     let connection = broker.connect_as(principal.clone(), "SSL", ListenerRole::Broker);
-    Client::of(connection).call(version, request).await.expect("broker should respond").0
+    Client::from_session(connection).call(version, request).await.expect("broker should respond").0
 }
 
 fn token_for(owner: &str) -> CreateDelegationTokenRequest {

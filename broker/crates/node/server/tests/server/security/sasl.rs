@@ -183,7 +183,7 @@ impl Client {
         Ok(response.error_code)
     }
 
-    pub(super) fn of(connection: Box<dyn Session>) -> Self {
+    pub(super) fn from_session(connection: Box<dyn Session>) -> Self {
         Self(connection)
     }
 
@@ -262,10 +262,11 @@ async fn broker_authenticates_to_controller_with_scram() {
         panic!("expected fixed credentials: {login:?}")
     };
     let controller = SaslFixture::new(CONTROLLER).await;
-    let client = Client::of(controller.broker.connect("CONTROLLER", ListenerRole::Controller));
+    let client =
+        Client::from_session(controller.broker.connect("CONTROLLER", ListenerRole::Controller));
     let heartbeat = BrokerHeartbeatRequest::default();
     let unauthenticated =
-        Client::of(controller.broker.connect("CONTROLLER", ListenerRole::Controller));
+        Client::from_session(controller.broker.connect("CONTROLLER", ListenerRole::Controller));
     assert!(unauthenticated.call(0, &heartbeat).await.is_err());
     let (user, password) = (&login.user, login.password.reveal());
     let (response, _) =

@@ -15,7 +15,7 @@ pub(crate) struct Page {
 }
 
 impl Page {
-    pub(crate) async fn of(node: &Arc<Node>) -> Self {
+    pub(crate) async fn for_node(node: &Arc<Node>) -> Self {
         let stop = watch::Sender::new(false);
         let served =
             barnabas_dev_page::serve(Some(0), Arc::clone(node) as _, stop.subscribe()).await;

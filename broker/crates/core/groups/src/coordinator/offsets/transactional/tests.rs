@@ -46,8 +46,8 @@ fn fetch_stable(fixture: &Fixture) -> Result<i64, ErrorCode> {
         partition_indexes: vec![0],
         ..OffsetFetchRequestTopics::default()
     };
-    let offsets = fixture.coordinator.offsets_now(GROUP);
-    let mut fetched = offsets.of(&[requested]);
+    let offsets = fixture.coordinator.latest_offsets(GROUP);
+    let mut fetched = offsets.fetch(&[requested]);
     offsets.withhold_unstable(&mut fetched);
     let partition = &fetched[0].partitions[0];
     let is_stable = partition.error_code == ErrorCode::NONE;
@@ -80,7 +80,7 @@ fn state_is_unchanged_until_records_are_replayed() {
 fn rejects_wrong_generation_or_member() {
     let mut fixture = Fixture::new();
     assert_eq!(commit(&mut fixture, &request("gone", 1, 9)), ErrorCode::ILLEGAL_GENERATION);
-    let members = fixture.stable(1);
+    let members = fixture.stable_group(1);
     let member = members[0].as_str();
     let cases = [
         (member, 1, ErrorCode::NONE),

@@ -14,7 +14,7 @@ pub(super) struct FetchedPartition {
     pub(super) result: Result<ReadResult, ErrorCode>,
     pub(super) counters: Option<Arc<TopicCounters>>,
     /// Whether the replication throttle withholds the records.
-    pub(super) held_back: bool,
+    pub(super) is_throttled: bool,
     /// The follower's high watermark. The fetch completes when the leader's exceeds it.
     pub(super) known_high_watermark: i64,
     pub(super) is_for_follower: bool,

@@ -176,7 +176,7 @@ fn current_leader(
     error_code: ErrorCode,
 ) -> LeaderIdAndEpoch {
     let key = key.filter(|_| ctx.version >= LEADERS_SINCE);
-    let leader = key.and_then(|key| new_leader::of(cluster, replicas, &key, error_code));
+    let leader = key.and_then(|key| new_leader::leader_hint(cluster, replicas, &key, error_code));
     leader.map_or_else(LeaderIdAndEpoch::default, |(leader_id, leader_epoch)| LeaderIdAndEpoch {
         leader_id,
         leader_epoch,

@@ -169,7 +169,7 @@ impl<'a> Fetch<'a> {
             return None;
         }
         found
-            .filter(|outcome| !outcome.held_back)
+            .filter(|outcome| !outcome.is_throttled)
             .map(|outcome| {
                 let read = outcome.result.as_ref().ok()?;
                 let has_advanced = read.high_watermark > outcome.known_high_watermark;
@@ -249,7 +249,14 @@ impl<'a> Fetch<'a> {
             None => i64::MAX,
         };
         let (key, is_for_follower) = (found.ok(), self.follower.is_some());
-        FetchedPartition { key, result, counters, held_back, known_high_watermark, is_for_follower }
+        FetchedPartition {
+            key,
+            result,
+            counters,
+            is_throttled: held_back,
+            known_high_watermark,
+            is_for_follower,
+        }
     }
 
     /// Whether `leader.replication.throttled.rate` applies. Followers that appends wait for are
@@ -258,7 +265,7 @@ impl<'a> Fetch<'a> {
         let Some((node, _)) = self.follower else { return false };
         let local_id = self.node.cluster.identity.node_id;
         replica.settings().leader_throttled.contains(replica.key.partition, local_id)
-            && !replica.inspect(|core| core.is_awaited(node, fetch_offset))
+            && !replica.inspect(|core| core.is_in_sync_or_joining(node, fetch_offset))
     }
 
     /// Reports the follower's position to the leader. `read` gets the resulting high watermark.

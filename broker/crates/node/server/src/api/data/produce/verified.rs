@@ -40,7 +40,7 @@ pub(super) struct Deferred {
 impl Transaction {
     /// Returns the request's transaction, if it has transactional batches. Requires `Write` on the
     /// transactional id (CVE-2018-17196).
-    pub(super) fn of(
+    pub(super) fn from_request(
         ctx: &RequestContext,
         request: &ProduceRequest,
     ) -> Result<Option<Self>, ErrorCode> {
@@ -55,7 +55,7 @@ impl Transaction {
             return Err(ErrorCode::INVALID_PRODUCER_ID_MAPPING);
         }
         let producer = Producer { id: first.id, epoch: first.epoch };
-        Ok(Some(Self { id, producer, operation: TxnOperation::of_produce(ctx.version) }))
+        Ok(Some(Self { id, producer, operation: TxnOperation::for_produce(ctx.version) }))
     }
 }
 

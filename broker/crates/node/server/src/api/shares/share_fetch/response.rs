@@ -42,8 +42,8 @@ pub(super) fn build(
         };
         let TopicPartition { topic_id, partition } = partition;
         let key = PartitionKey { topic: topic_id, partition };
-        let leader = new_leader::of(cluster, replicas, &key, error_code)
-            .or_else(|| new_leader::of(cluster, replicas, &key, acknowledge_error_code));
+        let leader = new_leader::leader_hint(cluster, replicas, &key, error_code)
+            .or_else(|| new_leader::leader_hint(cluster, replicas, &key, acknowledge_error_code));
         let (leader_id, leader_epoch) = leader.unwrap_or((-1, -1));
         let data = PartitionData {
             partition_index: partition,
