@@ -136,7 +136,7 @@ impl Service {
         let clients = bound.iter().map(|(bound, _)| reachable(bound.address())).collect();
         let listening: Vec<Listening> =
             bound.into_iter().map(|(bound, _)| listen(bound)).collect::<Result<_, _>>()?;
-        let lifecycle = joining.enter().await?;
+        let lifecycle = joining.start_serving().await?;
         // Startup cannot fail after this point, so it is safe to accept records.
         let replication = machine::spawn(replicate(Arc::clone(node)));
         spawn_background_tasks(&mut tasks, node, intervals);
@@ -208,7 +208,7 @@ impl Service {
     /// Fails if a log cannot be closed. The next start then recovers it.
     pub async fn stop(mut self) -> Result<(), StartError> {
         tracing::info!("stopping");
-        self.lifecycle.leave().await;
+        self.lifecycle.controlled_shutdown().await;
         let epoch = self.lifecycle.broker_epoch();
         // Resign quorum leadership while the other voters can still reach this node.
         self.lifecycle.stop().await;

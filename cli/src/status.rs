@@ -77,7 +77,7 @@ pub(crate) async fn kafka_status(cluster: &Cluster, wait: u32) -> Result<Report>
             let (disks, quorum, groups) = tokio::join!(
                 disks(cluster, &metadata),
                 quorum(cluster),
-                detail("consumer lag", behind),
+                query_or_warn("consumer lag", behind),
             );
             let report = report(&metadata, &disks).with_table("quorum", quorum);
             return Ok(report.with_tables_or_warning(["groups"], groups.map(|groups| [groups])));
@@ -87,7 +87,7 @@ pub(crate) async fn kafka_status(cluster: &Cluster, wait: u32) -> Result<Report>
 }
 
 /// Runs an optional query with a timeout, and converts a failure to a warning.
-async fn detail<T>(
+async fn query_or_warn<T>(
     what: &str,
     query: impl Future<Output = Result<T>>,
 ) -> std::result::Result<T, String> {

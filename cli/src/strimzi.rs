@@ -74,8 +74,8 @@ pub(crate) async fn run(
     };
     let mut conversion = convert(all)?;
     if conversion.resources.is_empty() && conversion.failures.is_empty() {
-        let text = "no Strimzi Kafka, KafkaTopic or KafkaUser found: select a namespace with -n, \
-                    or files with -f";
+        let text = "no Strimzi Kafka, KafkaTopic or KafkaUser to convert: select a namespace with \
+                    -n, or files with -f";
         conversion.failures.push(Error::NotFound(text.to_owned()));
     }
     let texts: Vec<String> = conversion.resources.iter().map(yaml::text).collect();

@@ -33,7 +33,7 @@ pub struct ReleaseTopics {
     /// Comma-separated namespaces of the resources. Defaults to all namespaces.
     #[arg(long, env = "BARNABAS_NAMESPACES", value_delimiter = ',')]
     pub namespaces: Vec<String>,
-    /// Name of the uninstalled operator's lease. Nothing is released while the lease is held.
+    /// Name of the uninstalled operator's lease. No finalizers are removed while the lease is held.
     #[arg(long)]
     pub lease_name: Option<String>,
     /// Namespace of the lease. Defaults to the current namespace.
@@ -72,8 +72,8 @@ pub struct Run {
     /// Namespace of the lease. Defaults to the operator's namespace.
     #[arg(long, env = "POD_NAMESPACE")]
     pub lease_namespace: Option<String>,
-    /// Operator namespace, allowed by NetworkPolicies to reach the replication port. Defaults to
-    /// the ServiceAccount namespace, then `POD_NAMESPACE`.
+    /// Namespace the operator runs in. NetworkPolicies allow traffic from it to the replication
+    /// port. Defaults to the ServiceAccount namespace, then `POD_NAMESPACE`.
     #[arg(long, env = "BARNABAS_POD_NAMESPACE")]
     pub pod_namespace: Option<String>,
     /// Name of the lease. Operators that share a lease elect one leader.

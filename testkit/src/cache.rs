@@ -60,7 +60,7 @@ fn get_or_create_in(
     }
     let file = lock_file(root, name)?;
     if file.try_lock().is_err() {
-        println!("  wait for another run, which prepares {name}");
+        println!("  waiting for another process to prepare {name}");
         file.lock()?;
     }
     if complete.exists() {

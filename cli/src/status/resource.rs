@@ -5,7 +5,7 @@ use kube::ResourceExt;
 use kube::api::DynamicObject;
 use serde_json::{Value, json};
 
-use super::detail;
+use super::query_or_warn;
 use crate::error::Result;
 use crate::kubernetes::{KAFKA_CLUSTER, KubernetesArguments, condition, items};
 use crate::output::{Report, Table};
@@ -16,7 +16,7 @@ const WARNINGS_MAX: usize = 3;
 
 /// Adds the KafkaCluster's tables to `report`.
 pub(super) async fn add_to(report: Report, kubernetes: &KubernetesArguments) -> Report {
-    let tables = detail("the KafkaCluster status", Box::pin(collect(kubernetes)));
+    let tables = query_or_warn("the KafkaCluster status", Box::pin(collect(kubernetes)));
     report.with_tables_or_warning(["cluster", "certificates", "warnings"], tables.await)
 }
 

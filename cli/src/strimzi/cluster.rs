@@ -55,7 +55,7 @@ pub(super) fn spec(
         return Err("has no list of listeners: add spec.kafka.listeners to the input".to_owned());
     }
     let mut spec = json!({"nodePools": pools, "listeners": listeners});
-    if let Some(label) = kafka.text("/spec/kafka/rack/topologyKey") {
+    if let Some(label) = kafka.take_string("/spec/kafka/rack/topologyKey") {
         kafka.take_if("/spec/kafka/rack/type", "topology-label");
         spec["rack"] = json!({"topologyKey": label});
     }

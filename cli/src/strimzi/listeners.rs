@@ -20,7 +20,7 @@ pub(super) fn listeners(kafka: &mut Object, is_authorized: bool) -> Vec<Value> {
 
 fn listener(kafka: &mut Object, base: &str, is_authorized: bool) -> Value {
     let path = format!("{base}/name");
-    let mut name = kafka.text(&path).unwrap_or_default();
+    let mut name = kafka.take_string(&path).unwrap_or_default();
     if RESERVED.contains(&name.as_str()) || !name.starts_with(|it: char| it.is_ascii_lowercase()) {
         let given = json!(name);
         name = format!("l-{name}");
@@ -49,7 +49,7 @@ fn listener(kafka: &mut Object, base: &str, is_authorized: bool) -> Value {
 /// Strimzi cluster with authorization, so such a cluster always gets authentication.
 fn authentication(kafka: &mut Object, base: &str, is_authorized: bool) -> Option<&'static str> {
     let path = format!("{base}/authentication/type");
-    let given = kafka.text(&path);
+    let given = kafka.take_string(&path);
     match given.as_deref() {
         Some("tls") => return Some("tls"),
         Some("scram-sha-512") => {}
@@ -66,7 +66,7 @@ fn authentication(kafka: &mut Object, base: &str, is_authorized: bool) -> Option
 /// missing.
 fn set_type(kafka: &mut Object, base: &str, listener: &mut Value) {
     let path = format!("{base}/type");
-    let given = kafka.text(&path).unwrap_or_default();
+    let given = kafka.take_string(&path).unwrap_or_default();
     let kind = match given.as_str() {
         "" | "internal" | "cluster-ip" => return,
         "nodeport" => "nodePort",
@@ -80,7 +80,8 @@ fn set_type(kafka: &mut Object, base: &str, listener: &mut Value) {
     }
     if kind == "sni" {
         let configuration = format!("{base}/configuration");
-        let host = kafka.text(&format!("{configuration}/bootstrap/host")).unwrap_or_default();
+        let host =
+            kafka.take_string(&format!("{configuration}/bootstrap/host")).unwrap_or_default();
         let Some((_, domain)) = host.split_once('.') else {
             let text =
                 "becomes internal: set `type` to sni, and `host` to a domain for the brokers";

@@ -82,7 +82,7 @@ impl Object {
     }
 
     /// Takes a field as a string.
-    pub(super) fn text(&mut self, path: &str) -> Option<String> {
+    pub(super) fn take_string(&mut self, path: &str) -> Option<String> {
         match self.take(path) {
             Value::Null => None,
             Value::String(text) => Some(text),
@@ -91,7 +91,7 @@ impl Object {
     }
 
     /// Takes a number, rounds it up and clamps it to `min..=max`. Notes any change.
-    pub(super) fn number(&mut self, path: &str, min: i64, max: i64) -> Value {
+    pub(super) fn take_clamped_int(&mut self, path: &str, min: i64, max: i64) -> Value {
         let given = self.take(path);
         if given.is_null() {
             return given;
@@ -255,7 +255,8 @@ mod tests {
         let spec = json!({"a": 0, "b": 2.5, "c": 7});
         let mut object =
             Object::read(json!({"kind": "K", "metadata": {"name": "n"}, "spec": spec}));
-        let found = ["a", "b", "c", "d"].map(|it| object.number(&format!("/spec/{it}"), 1, 9));
+        let found =
+            ["a", "b", "c", "d"].map(|it| object.take_clamped_int(&format!("/spec/{it}"), 1, 9));
         assert_eq!(found, [json!(1), json!(3), json!(7), Value::Null]);
         assert_eq!(
             remaining_notes(object, &[]),

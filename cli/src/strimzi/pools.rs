@@ -80,7 +80,7 @@ fn has_role(pool: &Value, role: &str) -> bool {
 
 /// Converts the pool at path `at`. Returns `None` if it has no nodes.
 fn node_pool(object: &mut Object, at: &str, name: &str, common: &Value) -> Option<Value> {
-    let replicas = object.number(&format!("{at}/replicas"), 0, 1000).as_i64()?;
+    let replicas = object.take_clamped_int(&format!("{at}/replicas"), 0, 1000).as_i64()?;
     if replicas == 0 {
         object.note_resource("left out: it has no nodes");
         return None;
@@ -127,7 +127,7 @@ fn storage(object: &mut Object, at: &str) -> Value {
         }
         object.take_if(&format!("{path}/type"), "persistent-claim");
         let size = if is_ephemeral { "sizeLimit" } else { "size" };
-        sizes.extend(object.text(&format!("{path}/{size}")));
+        sizes.extend(object.take_string(&format!("{path}/{size}")));
     }
     classes.dedup();
     if classes.len() > 1 {
@@ -203,7 +203,7 @@ fn template(object: &mut Object, at: &str) -> Value {
         }
     }
     let grace = "terminationGracePeriodSeconds";
-    put(&mut template, grace, object.number(&format!("{at}/{grace}"), 10, 3600));
+    put(&mut template, grace, object.take_clamped_int(&format!("{at}/{grace}"), 10, 3600));
     let mut metadata = Value::Null;
     for part in ["labels", "annotations"] {
         let path = format!("{at}/metadata/{part}");

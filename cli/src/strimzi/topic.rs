@@ -14,14 +14,14 @@ pub(super) fn spec(topic: &mut Object) -> Result<Value, &'static str> {
     if topic.take_if("/metadata/annotations/strimzi.io~1managed", "false") {
         return Err("left out: not managed by Strimzi");
     }
-    let name = topic.text("/spec/topicName").filter(|name| *name != topic.name);
+    let name = topic.take_string("/spec/topicName").filter(|name| *name != topic.name);
     if name.as_ref().is_some_and(|name| name.starts_with("__")) {
         return Err("left out: internal topic");
     }
     let mut spec = json!({"clusterRef": {"name": cluster_name(&topic.cluster)}});
     put(&mut spec, "topicName", json!(name));
-    put(&mut spec, "partitions", topic.number("/spec/partitions", 1, 100_000));
-    let replicas = topic.number("/spec/replicas", 1, 1000);
+    put(&mut spec, "partitions", topic.take_clamped_int("/spec/partitions", 1, 100_000));
+    let replicas = topic.take_clamped_int("/spec/replicas", 1, 1000);
     let mut config = configs(topic, "/spec/config", CONFIGS);
     let in_sync = config.get(MIN_IN_SYNC).and_then(integer);
     if replicas.as_i64().is_some_and(|replicas| in_sync > Some(replicas)) {

@@ -77,19 +77,20 @@ pub(super) fn spec(user: &mut Object, has_full_access: bool) -> Result<Value, St
     }
     let mut quotas = Value::Null;
     for (name, max) in QUOTAS {
-        put(&mut quotas, name, user.number(&format!("/spec/quotas/{name}"), 1, max));
+        put(&mut quotas, name, user.take_clamped_int(&format!("/spec/quotas/{name}"), 1, max));
     }
     put(&mut spec, "quotas", quotas);
     Ok(spec)
 }
 
 fn authentication(user: &mut Object) -> Value {
-    let kind = user.text("/spec/authentication/type");
+    let kind = user.take_string("/spec/authentication/type");
     match kind.as_deref() {
         Some("scram-sha-512") => {
             let source = "/spec/authentication/password/valueFrom/secretKeyRef";
-            let key = user.text(&format!("{source}/key"));
-            let chosen = user.text(&format!("{source}/name")).filter(|name| *name != user.name);
+            let key = user.take_string(&format!("{source}/key"));
+            let chosen =
+                user.take_string(&format!("{source}/name")).filter(|name| *name != user.name);
             let text = if chosen.is_some() {
                 "copy the Secret with its password, which `passwordFrom` names, to the new \
                  namespace"
@@ -161,11 +162,12 @@ fn acls(user: &mut Object) -> Result<Value, String> {
 
 /// Converts one ACL. Returns `None` if it is invalid or has no effect.
 fn rule(user: &mut Object, at: &str) -> Option<AclItem> {
-    let kind = user.text(&format!("{at}/resource/type")).unwrap_or_default();
-    let name = user.text(&format!("{at}/resource/name"));
-    let is_prefix = user.text(&format!("{at}/resource/patternType")).as_deref() == Some("prefix");
-    let is_denied = user.text(&format!("{at}/type")).as_deref() == Some("deny");
-    let host = user.text(&format!("{at}/host")).filter(|host| host != "*");
+    let kind = user.take_string(&format!("{at}/resource/type")).unwrap_or_default();
+    let name = user.take_string(&format!("{at}/resource/name"));
+    let is_prefix =
+        user.take_string(&format!("{at}/resource/patternType")).as_deref() == Some("prefix");
+    let is_denied = user.take_string(&format!("{at}/type")).as_deref() == Some("deny");
+    let host = user.take_string(&format!("{at}/host")).filter(|host| host != "*");
     // Strimzi API versions before v1 also have the singular `operation`.
     let single = user.take(&format!("{at}/operation"));
     let given = match user.take(&format!("{at}/operations")) {

@@ -31,7 +31,7 @@ const REPLACE: &str = "kafka.barnabas.dev/replace";
 const SINCE: &str = " since ";
 const LONG_AGO: &str = "2000-01-01T00:00:00Z";
 /// Logged by a broker after a certificate reload.
-const IN_USE: &str = "new certificates or TLS settings are in use";
+const RELOAD_LOG_MESSAGE: &str = "new certificates or TLS settings are in use";
 /// Clients that stay connected.
 const CLIENTS: usize = 20;
 /// Pause between probe connections to a broker, to limit CPU load.
@@ -151,7 +151,7 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     fixture.log(&format!("all certificates replaced, longest wait {wait:.2} s"));
     brokers.verify(load)?;
     let after = brokers.list()?;
-    ensure!(after == before, "restarted: {before:?} became {after:?}");
+    ensure!(after == before, "brokers restarted unexpectedly: before {before:?}, after {after:?}");
     Ok(())
 }
 
@@ -215,7 +215,7 @@ fn await_certificates(fixture: &Fixture<'_>, user: &User<'_>) -> Result<()> {
 fn reloads(fixture: &Fixture<'_>) -> Result<Vec<usize>> {
     let count = |pod: &str| {
         let log = fixture.kubectl(&["logs", pod])?;
-        Ok(log.lines().filter(|line| line.contains(IN_USE)).count())
+        Ok(log.lines().filter(|line| line.contains(RELOAD_LOG_MESSAGE)).count())
     };
     Brokers::new(fixture, CLUSTER).list()?.iter().map(|broker| count(&broker.pod)).collect()
 }

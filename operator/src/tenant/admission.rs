@@ -16,9 +16,9 @@ use crate::condition::Health;
 #[derive(Clone, Debug)]
 pub(crate) enum GrantRequest {
     /// The resource names something that its namespace does not own.
-    Foreign(Violation),
+    NotOwned(Violation),
     /// The requested amounts, and a grant violation if there is one.
-    Own(Amounts, Option<Violation>),
+    Owned(Amounts, Option<Violation>),
 }
 
 /// Admission decisions for cross-namespace resources, by UID.
@@ -105,8 +105,8 @@ pub(crate) fn admit<K: Resource>(
             }
             Some(None) => Err(not_granted(&namespace)),
             Some(Some(grant)) => match request(&**resource, grant) {
-                GrantRequest::Foreign(violation) => Err(violation),
-                GrantRequest::Own(requested, violation) => Ok((grant, requested, violation)),
+                GrantRequest::NotOwned(violation) => Err(violation),
+                GrantRequest::Owned(requested, violation) => Ok((grant, requested, violation)),
             },
         };
         match checked {
@@ -172,12 +172,12 @@ mod tests {
         let grants = Grants::from([("shop".to_owned(), Some(shop)), ("stranger".to_owned(), None)]);
         let request = |topic: &KafkaTopic, _: &Grant| {
             if topic.name_any() == "taken" {
-                return GrantRequest::Foreign(Violation {
+                return GrantRequest::NotOwned(Violation {
                     rule: "TopicPrefix",
                     message: String::new(),
                 });
             }
-            GrantRequest::Own(Amounts { topics: 1, ..Amounts::default() }, None)
+            GrantRequest::Owned(Amounts { topics: 1, ..Amounts::default() }, None)
         };
         let admissions =
             admit(&topics, grants, request, |_| ClaimState::New, |_| Amounts::default());

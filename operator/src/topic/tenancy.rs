@@ -23,13 +23,13 @@ pub(super) fn grant_request(topic: &KafkaTopic, grant: &Grant, actual: &Amounts)
              different topicName",
             grant.topic_prefixes()
         );
-        return GrantRequest::Foreign(Violation { rule: "TopicPrefix", message });
+        return GrantRequest::NotOwned(Violation { rule: "TopicPrefix", message });
     }
     let partitions = i64::from(topic.spec.partitions.unwrap_or_default()).max(actual.partitions);
     let bytes = partitions.saturating_mul(retention_bytes(topic).unwrap_or_default());
     let storage_bytes = bytes.max(actual.storage_bytes);
     let amounts = Amounts { topics: 1, partitions, storage_bytes, ..Amounts::default() };
-    GrantRequest::Own(amounts, violation(topic, grant))
+    GrantRequest::Owned(amounts, violation(topic, grant))
 }
 
 /// The first violation that does not depend on other resources.
@@ -84,7 +84,8 @@ pub(super) fn state(
     ClaimState::new(true, is_current, &status.conditions)
 }
 
-/// Stalls the topics that break a rule, by name. A topic that is being deleted is not stalled.
+/// Returns a Stall step for each rejected topic, keyed by topic name. A topic that is being deleted
+/// is not stalled.
 #[must_use]
 pub(super) fn rejected(topics: &[&Topic], admissions: &Admissions) -> BTreeMap<String, TopicStep> {
     let steps = topics.iter().filter(|topic| topic.intent == Intent::Exist).filter_map(|topic| {
@@ -111,8 +112,8 @@ mod tests {
         json_patch::merge(&mut resource["spec"], topic);
         let topic: KafkaTopic = serde_json::from_value(resource).unwrap();
         match grant_request(&topic, &Grant::new(tenant("a", grant), "shop"), &Amounts::default()) {
-            GrantRequest::Foreign(violation) => (-1, violation.rule),
-            GrantRequest::Own(amounts, violation) => {
+            GrantRequest::NotOwned(violation) => (-1, violation.rule),
+            GrantRequest::Owned(amounts, violation) => {
                 (amounts.storage_bytes, violation.map_or("", |violation| violation.rule))
             }
         }
@@ -149,8 +150,8 @@ mod tests {
         let counted = |partitions: i64, storage_bytes: i64| {
             let actual = Amounts { partitions, storage_bytes, ..Amounts::default() };
             match grant_request(&topic, &grant, &actual) {
-                GrantRequest::Own(amounts, _) => (amounts.partitions, amounts.storage_bytes),
-                GrantRequest::Foreign(violation) => panic!("{violation:?}"),
+                GrantRequest::Owned(amounts, _) => (amounts.partitions, amounts.storage_bytes),
+                GrantRequest::NotOwned(violation) => panic!("{violation:?}"),
             }
         };
         assert_eq!([counted(0, 0), counted(1, 0), counted(9, 5)], [(2, 0), (2, 0), (9, 5)]);

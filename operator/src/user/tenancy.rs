@@ -56,7 +56,10 @@ pub(super) fn grant_request(user: &KafkaUser, grant: &Grant) -> GrantRequest {
     let acl_error =
         user.spec.acls.iter().flat_map(entries).find_map(|acl| acl_violation(grant, &acl));
     let group_error = || foreign_group(user, grant);
-    GrantRequest::Own(amounts, too_long(user).or(acl_error).or_else(group_error).or(missing_quota))
+    GrantRequest::Owned(
+        amounts,
+        too_long(user).or(acl_error).or_else(group_error).or(missing_quota),
+    )
 }
 
 /// Checks the length of the namespace-prefixed name. CRD validation rules cannot, because they have
@@ -291,8 +294,8 @@ mod tests {
 
     fn rule(grant: &Grant, spec: &Value) -> &'static str {
         match grant_request(&resource(&json!({"namespace": "shop"}), spec), grant) {
-            GrantRequest::Own(_, violation) => violation.map_or("", |violation| violation.rule),
-            GrantRequest::Foreign(violation) => panic!("{violation:?}"),
+            GrantRequest::Owned(_, violation) => violation.map_or("", |violation| violation.rule),
+            GrantRequest::NotOwned(violation) => panic!("{violation:?}"),
         }
     }
 
@@ -331,7 +334,7 @@ mod tests {
         let quotas = json!({"producerByteRate": 10, "requestPercentage": 5});
         let spec = json!({"authentication": authentication, "quotas": quotas});
         let user = resource(&json!({"namespace": "shop"}), &spec);
-        let GrantRequest::Own(amounts, None) = grant_request(&user, &grant(&json!({}))) else {
+        let GrantRequest::Owned(amounts, None) = grant_request(&user, &grant(&json!({}))) else {
             panic!("user should be admitted")
         };
         assert_eq!((amounts.producer_byte_rate, amounts.request_percentage), (20, 10));

@@ -16,8 +16,8 @@ use crate::authorization::permission::{Operation, ResourceType};
 use crate::authorization::resources::{ABSENT, DOOMED, existing_and_absent};
 
 /// The last version that returns the operations allowed on the cluster.
-const METADATA_OF_CLUSTER: i16 = 10;
-/// The last version that names topics only.
+const LAST_WITH_CLUSTER_OPERATIONS: i16 = 10;
+/// The last DeleteTopics version without topic IDs.
 const DELETE_BY_NAME: i16 = 5;
 
 pub(super) fn rows() -> Vec<Row> {
@@ -25,10 +25,10 @@ pub(super) fn rows() -> Vec<Row> {
     use ResourceType::{Cluster, Topic};
     let mut rows = metadata();
     rows.extend([
-        row(&[(Describe, Topic)], |_| pages(&existing_and_absent())),
-        row(&[(Describe, Topic)], |_| pages(&[])).with_label("all"),
-        row(&[(Create, Topic)], |_| creation()),
-        row(&[(Create, Cluster)], |_| creation()).with_label("of the cluster"),
+        row(&[(Describe, Topic)], |_| describe_request(&existing_and_absent())),
+        row(&[(Describe, Topic)], |_| describe_request(&[])).with_label("all"),
+        row(&[(Create, Topic)], |_| create_request()),
+        row(&[(Create, Cluster)], |_| create_request()).with_label("of the cluster"),
         row(&[(Alter, Topic)], |_| CreatePartitionsRequest {
             topics: existing_and_absent()
                 .map(|name| CreatePartitionsTopic { name, count: 2, assignments: None })
@@ -83,7 +83,7 @@ fn metadata() -> Vec<Row> {
             include_cluster_authorized_operations: true,
             ..metadata_request(Some(Vec::new()))
         })
-        .with_version(METADATA_OF_CLUSTER),
+        .with_version(LAST_WITH_CLUSTER_OPERATIONS),
         row(&[(Describe, Topic)], |ids| {
             let topic_by_id = MetadataRequestTopic { topic_id: ids.topic, name: None };
             metadata_request(Some(vec![topic_by_id]))
@@ -97,8 +97,9 @@ fn auto_create_rows() -> Vec<Row> {
     use Operation::{Create, Describe};
     use ResourceType::{Cluster, Topic};
     vec![
-        row(&[(Describe, Topic), (Create, Topic)], |_| create("made-2")).with_label("that creates"),
-        row(&[(Describe, Topic), (Create, Cluster)], |_| create("made-3"))
+        row(&[(Describe, Topic), (Create, Topic)], |_| auto_create_request("made-2"))
+            .with_label("that creates"),
+        row(&[(Describe, Topic), (Create, Cluster)], |_| auto_create_request("made-3"))
             .with_label("that creates in the cluster"),
     ]
 }
@@ -116,14 +117,14 @@ fn metadata_request(topics: Option<Vec<MetadataRequestTopic>>) -> MetadataReques
     }
 }
 
-fn create(name: &str) -> MetadataRequest {
+fn auto_create_request(name: &str) -> MetadataRequest {
     MetadataRequest {
         allow_auto_topic_creation: true,
         ..metadata_request(Some(vec![topic_by_name(name)]))
     }
 }
 
-fn pages(names: &[String]) -> DescribeTopicPartitionsRequest {
+fn describe_request(names: &[String]) -> DescribeTopicPartitionsRequest {
     DescribeTopicPartitionsRequest {
         topics: names.iter().map(|name| TopicRequest { name: name.clone() }).collect(),
         response_partition_limit: 1_000,
@@ -131,7 +132,7 @@ fn pages(names: &[String]) -> DescribeTopicPartitionsRequest {
     }
 }
 
-fn creation() -> CreateTopicsRequest {
+fn create_request() -> CreateTopicsRequest {
     let topic = |name| CreatableTopic {
         name,
         num_partitions: 1,

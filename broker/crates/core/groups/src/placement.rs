@@ -72,7 +72,7 @@ pub struct PlacementEvidence(Option<(i64, Placement)>);
 impl PlacementEvidence {
     /// Infers the scheme from the key and timestamp of a record found in `partition` of
     /// `partitions`.
-    pub fn observe(&mut self, key: &[u8], written_ms: i64, partition: i32, partitions: i32) {
+    pub fn observe(&mut self, key: &[u8], last_write_ms: i64, partition: i32, partitions: i32) {
         let Some(hash) = group_of(key).map(hash) else { return };
         let fits =
             |placement: Placement| placement.partition_for_hash(hash, partitions) == partition;
@@ -81,12 +81,12 @@ impl PlacementEvidence {
             (false, true) => Placement::Masked,
             _ => return,
         };
-        self.merge(Self(Some((written_ms, inferred))));
+        self.merge(Self(Some((last_write_ms, inferred))));
     }
 
     /// Keeps the newer of `self` and `other`.
     pub fn merge(&mut self, other: Self) {
-        let newest = |evidence: &Self| evidence.0.map(|(written_ms, _)| written_ms);
+        let newest = |evidence: &Self| evidence.0.map(|(last_write_ms, _)| last_write_ms);
         if newest(&other) > newest(self) {
             *self = other;
         }
@@ -143,8 +143,8 @@ mod tests {
     fn infers_placement_from_newest_record() {
         let mut evidence = PlacementEvidence::default();
         let group = "simple";
-        let note = |evidence: &mut PlacementEvidence, by: Placement, written_ms| {
-            evidence.observe(&key(group), written_ms, by.partition_of(group, 50), 50);
+        let note = |evidence: &mut PlacementEvidence, by: Placement, last_write_ms| {
+            evidence.observe(&key(group), last_write_ms, by.partition_of(group, 50), 50);
         };
         evidence.observe(&key("console-consumer-1"), 9, 24, 50);
         evidence.observe(b"no key", 9, 24, 50);

@@ -26,9 +26,9 @@ use session::Session;
 /// Exponential backoff after failures.
 #[derive(Clone, Copy, Debug)]
 pub struct Backoff {
-    /// Initial delay, ms.
+    /// Initial delay, in milliseconds.
     pub first_ms: i64,
-    /// Maximum delay, ms: `replica.fetch.backoff.ms`.
+    /// Maximum delay, in milliseconds: `replica.fetch.backoff.ms`.
     pub longest_ms: i64,
 }
 

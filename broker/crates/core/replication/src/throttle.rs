@@ -33,7 +33,7 @@ impl Throttle {
         }
     }
 
-    /// Time until the next transfer is allowed, ms.
+    /// Time until the next transfer is allowed, in milliseconds.
     pub fn wait_ms(&mut self, now_ms: i64) -> i64 {
         if self.rate == i64::MAX {
             return 0;

@@ -72,7 +72,7 @@ struct StoredPartition {
 impl StoredPartition {
     /// Whether the latest snapshot is a cold snapshot.
     fn is_cold(&self) -> bool {
-        self.latest.created_ms != self.latest.written_ms
+        self.latest.created_ms != self.latest.last_write_ms
     }
 }
 
@@ -165,13 +165,14 @@ impl Coordinator {
         let wall_ms = now_ms + self.wall_ahead_ms;
         let interval_ms = self.config.cold_snapshot_interval_ms;
         let is_due = |state: &StoredPartition| {
-            wall_ms.saturating_sub(state.latest.written_ms) >= interval_ms
+            wall_ms.saturating_sub(state.latest.last_write_ms) >= interval_ms
         };
         let due = self.states.iter().filter(|(_, state)| is_due(state)).take(SNAPSHOTS_PER_CALL);
         let snapshots: Vec<(ShareKey, Snapshot)> = due
             .map(|(key, StoredPartition { latest, .. })| {
                 let snapshot_epoch = latest.snapshot_epoch.wrapping_add(1);
-                let snapshot = Snapshot { snapshot_epoch, written_ms: wall_ms, ..latest.clone() };
+                let snapshot =
+                    Snapshot { snapshot_epoch, last_write_ms: wall_ms, ..latest.clone() };
                 (key.clone(), snapshot)
             })
             .collect();

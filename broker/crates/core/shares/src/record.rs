@@ -54,7 +54,7 @@ pub(crate) struct Snapshot {
     #[field(tag = 0, default = -1)]
     pub(crate) delivery_complete_count: i32,
     pub(crate) created_ms: i64,
-    pub(crate) written_ms: i64,
+    pub(crate) last_write_ms: i64,
     pub(crate) state_batches: Vec<StateBatch>,
 }
 

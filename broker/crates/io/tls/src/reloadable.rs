@@ -62,7 +62,7 @@ struct FileStamp {
 
 impl<T> Reloadable<T> {
     pub(crate) fn new(settings: TlsSettings, build: Build<T>) -> Result<Self, TlsError> {
-        // A file that changes from now on is read again.
+        // Stat the files before loading, so that a concurrent change triggers a reload.
         let files = stamps(&settings);
         let stores = Stores {
             key_pair: settings.key_store.as_ref().map(key_pair).transpose()?,
@@ -99,7 +99,8 @@ impl<T> Reloadable<T> {
             Ok(value) => value,
             Err(error) => {
                 errors.push(error);
-                // Use the active settings with the new stores. They may need a removed store.
+                // Use the active settings with the new stores. Keep any store that the new settings
+                // remove, since the active settings may require it.
                 let mut fallback = source.active.settings.clone();
                 fallback.key_store = next.settings.key_store.or(fallback.key_store);
                 fallback.trust_store = next.settings.trust_store.or(fallback.trust_store);

@@ -40,7 +40,7 @@ impl AccessMetrics {
             ),
             throttled: counter(
                 "request_throttle_time_ms",
-                "Total quota throttle time per user, ms.",
+                "Total quota throttle time per user in milliseconds.",
                 "user",
             ),
             users: Mutex::default(),

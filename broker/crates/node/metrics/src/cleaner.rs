@@ -29,7 +29,7 @@ impl CleanerMetrics {
             ),
             since_last_run_ms: gauge(
                 "logcleanermanager_time_since_last_run_ms",
-                "Time since the last check for logs to compact, ms.",
+                "Time since the last check for logs to compact in milliseconds.",
             ),
             uncleanable: gauge(
                 "logcleanermanager_uncleanable_partitions_count",
@@ -37,7 +37,7 @@ impl CleanerMetrics {
             ),
             clean_secs: gauge(
                 "logcleaner_max_clean_time_secs",
-                "Duration of the last cleaning, s.",
+                "Duration of the last cleaning in seconds.",
             ),
             recopy_percent: gauge(
                 "logcleaner_cleaner_recopy_percent",
@@ -47,7 +47,7 @@ impl CleanerMetrics {
     }
 
     /// Records a completed cleaning.
-    pub fn cleaned(&self, seconds: i64, bytes_before: u64, bytes_after: u64) {
+    pub fn record_cleaning(&self, seconds: i64, bytes_before: u64, bytes_after: u64) {
         self.clean_secs.set(seconds);
         let percent = u128::from(bytes_after) * 100 / u128::from(bytes_before.max(1));
         self.recopy_percent.set(i64::try_from(percent).unwrap_or(i64::MAX));

@@ -104,7 +104,7 @@ impl CoordinatorMetrics {
         let verification = "kafka_server_addpartitionstotxnmanager_verification";
         let times = HistogramOpts::new(
             format!("{verification}timems"),
-            "Time to verify a transaction with its coordinator, ms.",
+            "Time to verify a transaction with its coordinator in milliseconds.",
         );
         let failures = Opts::new(
             format!("{verification}failurerate_count"),

@@ -34,8 +34,8 @@ pub struct TopicLag {
     pub topic: String,
     /// The partitions in which the group has offsets.
     pub partitions: Vec<PartitionLag>,
-    /// Age of the oldest record that the group has not read, ms; 0 if there is none, absent if it
-    /// is not known.
+    /// Age of the oldest record that the group has not read, in milliseconds; 0 if there is none,
+    /// absent if it is not known.
     pub age_ms: Option<i64>,
 }
 

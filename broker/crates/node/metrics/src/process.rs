@@ -24,7 +24,7 @@ impl ProcessMetrics {
             let name = format!("kafka_server_kafkaserver_linux_disk_{name}_bytes");
             register(registry, IntGauge::with_opts(Opts::new(name, help)))
         };
-        let cpu = Opts::new("process_cpu_seconds_total", "CPU time used, s.");
+        let cpu = Opts::new("process_cpu_seconds_total", "CPU time used in seconds.");
         Self {
             resident: gauge("resident_memory_bytes", "Resident memory, bytes."),
             descriptors: gauge("open_fds", "Open file descriptors."),

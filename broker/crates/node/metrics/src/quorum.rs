@@ -99,7 +99,10 @@ impl QuorumMetrics {
                 "commit_latency_avg",
                 "Average commit latency on the leader, ms; 0 on other nodes.",
             ),
-            election_latency: measure("election_latency_avg", "Average recent election time, ms."),
+            election_latency: measure(
+                "election_latency_avg",
+                "Average recent election time in milliseconds.",
+            ),
             tracker: Arc::default(),
         }
     }

@@ -53,7 +53,7 @@ const FAMILIES: [Family; 6] = [
     },
     Family {
         name: "kafka_server_produce_throttle_time",
-        help: "Average throttle time due to the produce quota, ms.",
+        help: "Average throttle time due to the produce quota in milliseconds.",
         uses: |it| &it.produced,
         value: |it| it.throttle_ms,
     },
@@ -65,7 +65,7 @@ const FAMILIES: [Family; 6] = [
     },
     Family {
         name: "kafka_server_fetch_throttle_time",
-        help: "Average throttle time due to the fetch quota, ms.",
+        help: "Average throttle time due to the fetch quota in milliseconds.",
         uses: |it| &it.fetched,
         value: |it| it.throttle_ms,
     },
@@ -77,7 +77,7 @@ const FAMILIES: [Family; 6] = [
     },
     Family {
         name: "kafka_server_request_throttle_time",
-        help: "Average throttle time due to the request quota, ms.",
+        help: "Average throttle time due to the request quota in milliseconds.",
         uses: |it| &it.busy,
         value: |it| it.throttle_ms,
     },

@@ -44,7 +44,7 @@ impl ReplicaMetrics {
             failed_isr_updates: counter("replicamanager_failedisrupdates", "Failed ISR updates."),
             max_lag: gauge(
                 "replicafetchermanager_maxlag",
-                "Records that the slowest in-sync follower is behind.",
+                "Maximum lag of any in-sync follower, in records.",
             ),
             failed_partitions: gauge(
                 "replicafetchermanager_failedpartitionscount",

@@ -10,7 +10,7 @@ use prometheus::{
 
 use crate::register::register;
 
-/// Upper bounds of the time histogram, ms.
+/// Upper bounds of the time histogram, in milliseconds.
 pub(super) const BUCKETS_MS: &[f64] =
     &[0.25, 0.5, 1.0, 2.0, 5.0, 10.0, 25.0, 50.0, 100.0, 250.0, 500.0, 1000.0, 5000.0, 30_000.0];
 
@@ -60,14 +60,17 @@ impl RequestMetrics {
         let opts = |name: &str, help: &str| {
             Opts::new(format!("kafka_network_requestmetrics_{name}"), help)
         };
-        let times = HistogramOpts::from(opts("totaltimems", "Time from request to response, ms."));
+        let times = HistogramOpts::from(opts(
+            "totaltimems",
+            "Time from request to response in milliseconds.",
+        ));
         let waits = HistogramOpts::from(opts(
             "remotetimems",
-            "Time that a request waits for replicas or for records, ms.",
+            "Time that a request waits for replicas or for records in milliseconds.",
         ));
         let local = HistogramOpts::from(opts(
             "localtimems",
-            "Time until a request completes or starts waiting, ms.",
+            "Time until a request completes or starts waiting in milliseconds.",
         ));
         let waits = HistogramVec::new(waits.buckets(BUCKETS_MS.to_vec()), &["request"]);
         let waits = register(registry, waits);

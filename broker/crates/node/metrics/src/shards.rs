@@ -21,7 +21,7 @@ impl ShardGauges {
         );
         let load_time = Opts::new(
             format!("{metrics}_partition_load_time_max"),
-            "Maximum partition load time, ms.",
+            "Maximum partition load time in milliseconds.",
         );
         Self {
             partitions: register(registry, IntGaugeVec::new(partitions, &["state"])),

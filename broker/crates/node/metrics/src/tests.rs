@@ -35,7 +35,7 @@ fn counter_names_match_kafka_dashboards() {
     let [total, local] = [3, 1].map(Duration::from_millis);
     let times = RequestTimes { total, local: Some(local) };
     metrics.requests.completed(ApiKey::Produce, times, &ErrorCounts::default());
-    metrics.cleaner.cleaned(7, 1_000, 250);
+    metrics.cleaner.record_cleaning(7, 1_000, 250);
     for expected in [
         "kafka_server_brokertopicmetrics_messagesin_total{topic=\"orders\"} 3",
         "kafka_server_brokertopicmetrics_messagesin_total{topic=\"\"} 3",

@@ -76,7 +76,7 @@ impl Partitions {
         dir: &LogDir,
         is_out_of_space: &Cell<bool>,
     ) -> Result<Cleaned, CleanError> {
-        let LogToClean { replica, truncations, cleaned, revisits } = chosen;
+        let LogToClean { replica, truncations, cleaned, has_removable_tombstones } = chosen;
         let settings = self.cleaner.settings();
         let buffer_bytes = settings.buffer_bytes();
         let pace = |bytes| {
@@ -93,12 +93,12 @@ impl Partitions {
         };
         let options = CleanOptions {
             key_bytes: settings.key_bytes(),
-            key_load: settings.key_load,
+            load_factor: settings.load_factor,
             buffer_bytes,
             now_ms: self.clock().wall_ms(),
             truncations: Some(*truncations),
             removal_bound: removal::removal_bound(replica),
-            revisits: *revisits,
+            has_removable_tombstones: *has_removable_tombstones,
             pace: &pace,
         };
         replica.log.clean(Some(*cleaned), &options)
@@ -109,7 +109,7 @@ impl Partitions {
         let Cleaned { upto, truncations, bytes_before, bytes_after, first_deferred_offset: held } =
             *done;
         tracing::info!(topic, partition, upto, bytes_before, bytes_after, "compacted a log");
-        self.metrics.cleaner.cleaned(seconds, bytes_before, bytes_after);
+        self.metrics.cleaner.record_cleaning(seconds, bytes_before, bytes_after);
         self.cleaner.logs().is_out_of_space = false;
         let is_gone = || replica.log.is_deleted() || replica.log.truncations() != truncations;
         if let Err(error) =

@@ -10,7 +10,8 @@ use barnabas_records::ProducerFields;
 
 /// Maximum tracked producers per partition. The lowest id is evicted first.
 const PRODUCERS_MAX: usize = 1_000;
-/// How long a rejection holds back later batches, ms: the default request timeout of producers.
+/// How long a rejection holds back later batches, in milliseconds: the default request timeout of
+/// producers.
 const HOLD_MS: i64 = 30_000;
 
 /// The lowest rejected batch of each producer that the log does not know yet.

@@ -12,7 +12,7 @@ mod compaction;
 mod deletion;
 mod directory;
 mod directory_failure;
-mod fault;
+mod error;
 mod first_batches;
 #[cfg(test)]
 mod fixture;
@@ -45,7 +45,7 @@ pub use cleaner::{Cleaner, CleanerSettings};
 pub use compaction::clean_logs;
 pub use directory::{LogDir, OpenDirError};
 pub use directory_failure::DirectoryFailure;
-pub use fault::PartitionError;
+pub use error::PartitionError;
 pub use following::Replicated;
 pub use isr_changes::IsrChanges;
 pub use key::PartitionKey;

@@ -8,7 +8,7 @@ use crate::{PartitionError, ReadKind, Replica};
 /// The result of an offset lookup; all -1 if nothing matched.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FoundOffset {
-    /// The record's timestamp, ms; -1 for the earliest and latest offsets.
+    /// The record's timestamp, in milliseconds; -1 for the earliest and latest offsets.
     pub timestamp: i64,
     /// The matching offset; -1 if there is none.
     pub offset: i64,
@@ -59,8 +59,8 @@ impl Replica {
         Some(FoundOffset { timestamp: -1, offset, leader_epoch: bounds.leader_epoch.0 })
     }
 
-    /// The first record that a consumer sees with at least this timestamp, ms; `None` if that is
-    /// not known yet, as with [`Replica::latest`]. May read the log.
+    /// The first record that a consumer sees with at least this timestamp, in milliseconds; `None`
+    /// if that is not known yet, as with [`Replica::latest`]. May read the log.
     ///
     /// # Errors
     ///

@@ -41,7 +41,7 @@ pub(crate) struct Audit {
 pub(crate) struct AuditContext<'a> {
     pub requester: Requester<'a>,
     pub api: ApiKey,
-    /// Monotonic time, ms.
+    /// Monotonic time, in milliseconds.
     pub now_ms: i64,
 }
 

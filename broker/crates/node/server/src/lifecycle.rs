@@ -86,7 +86,7 @@ pub struct Lifecycle {
 }
 
 /// Timeout of a controlled shutdown.
-const LEAVE_TIMEOUT: Duration = Duration::from_secs(20);
+const CONTROLLED_SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(20);
 /// How long a stopping controller waits for brokers that are also stopping.
 const LINGER: Duration = Duration::from_secs(3);
 
@@ -180,7 +180,7 @@ impl Joining {
     /// # Errors
     ///
     /// [`LifecycleError`].
-    pub async fn enter(self) -> Result<Lifecycle, LifecycleError> {
+    pub async fn start_serving(self) -> Result<Lifecycle, LifecycleError> {
         let Self { mut lifecycle, heartbeats } = self;
         let Some(mut heartbeats) = heartbeats else {
             lifecycle.health.set(BrokerState::Running);
@@ -228,7 +228,7 @@ impl Lifecycle {
 
     /// Performs a controlled shutdown, which moves leadership away. Call this while requests are
     /// still served.
-    pub async fn leave(&mut self) {
+    pub async fn controlled_shutdown(&mut self) {
         if self.failure.borrow().is_some() {
             self.resign_leadership();
         }
@@ -238,7 +238,7 @@ impl Lifecycle {
         self.health.set(BrokerState::PendingControlledShutdown);
         let (reply, allowed) = oneshot::channel();
         let wait = self.controlled_shutdown && leave.send(reply).is_ok();
-        if wait && tokio::time::timeout(LEAVE_TIMEOUT, allowed).await.is_err() {
+        if wait && tokio::time::timeout(CONTROLLED_SHUTDOWN_TIMEOUT, allowed).await.is_err() {
             tracing::warn!("controlled shutdown timed out; stopping without controller approval");
         }
         self.health.set(BrokerState::ShuttingDown);
@@ -261,14 +261,16 @@ impl Lifecycle {
     /// A controller first waits briefly for brokers in controlled shutdown, which need it when the
     /// whole cluster stops.
     pub async fn stop(&self) {
-        if self.is_controller && tokio::time::timeout(LINGER, self.others_left()).await.is_err() {
+        if self.is_controller
+            && tokio::time::timeout(LINGER, self.wait_for_stopping_brokers()).await.is_err()
+        {
             tracing::info!("stopping the controller while other brokers are still shutting down");
         }
         self.link.shut_down().await;
         self.events.flush();
     }
 
-    async fn others_left(&self) {
+    async fn wait_for_stopping_brokers(&self) {
         let (me, mut applied) = (self.node.cluster.identity.node_id, self.applied.clone());
         let are_leaving = || {
             let image = self.node.cluster.image.load();

@@ -41,7 +41,7 @@ impl From<&BatchHeader> for ProducerFields {
 pub struct BatchOptions {
     /// Offset of the first record; appending to a log sets it again.
     pub base_offset: i64,
-    /// Leader epoch; -1 none.
+    /// Leader epoch, or -1 if there is none.
     pub partition_leader_epoch: i32,
     /// Compression of the records.
     pub codec: Codec,

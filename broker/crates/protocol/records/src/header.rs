@@ -47,7 +47,7 @@ pub struct BatchHeader {
     pub base_offset: i64,
     /// Bytes after the length field; at least 49.
     pub batch_length: i32,
-    /// Leader epoch under which it was appended; -1 none.
+    /// Leader epoch under which it was appended, or -1 if there is none.
     pub partition_leader_epoch: i32,
     /// CRC-32C of everything from the attributes on.
     pub crc: u32,
@@ -55,15 +55,16 @@ pub struct BatchHeader {
     pub attributes: i16,
     /// Offset of the last record minus the base offset.
     pub last_offset_delta: i32,
-    /// Timestamp that the records' deltas add to, ms; the delete horizon if that bit is set.
+    /// Timestamp that the records' deltas add to, in milliseconds; the delete horizon if that bit
+    /// is set.
     pub base_timestamp: i64,
-    /// Largest timestamp, ms; -1 none.
+    /// Largest timestamp, in milliseconds, or -1 if there is none.
     pub max_timestamp: i64,
-    /// Idempotent producer; -1 none.
+    /// Idempotent producer, or -1 if there is none.
     pub producer_id: i64,
-    /// Producer epoch; -1 none.
+    /// Producer epoch, or -1 if there is none.
     pub producer_epoch: i16,
-    /// Sequence number of the first record; -1 none.
+    /// Sequence number of the first record, or -1 if there is none.
     pub base_sequence: i32,
     /// Number of records; 0 only after compaction.
     pub records_count: i32,
@@ -180,8 +181,8 @@ impl BatchHeader {
         self.attributes & CONTROL_BIT != 0
     }
 
-    /// The time, ms, from which the batch's tombstones or marker may be removed. Set by the first
-    /// compaction (KIP-534).
+    /// The time, in milliseconds, from which the batch's tombstones or marker may be removed. Set
+    /// by the first compaction (KIP-534).
     #[must_use]
     pub fn delete_horizon_ms(&self) -> Option<i64> {
         (self.attributes & DELETE_HORIZON_BIT != 0).then_some(self.base_timestamp)
@@ -193,7 +194,7 @@ impl BatchHeader {
         self.producer_id >= 0
     }
 
-    /// The timestamp of a record with this delta, ms.
+    /// The timestamp of a record with this delta, in milliseconds.
     #[must_use]
     pub fn record_timestamp(&self, delta: i64) -> i64 {
         match self.timestamp_type() {

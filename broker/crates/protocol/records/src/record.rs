@@ -14,7 +14,7 @@ pub struct Record<'a> {
     pub key: Option<&'a [u8]>,
     /// Value; `None` is null, a tombstone in a compacted topic.
     pub value: Option<&'a [u8]>,
-    /// Timestamp minus the batch's base timestamp, ms.
+    /// Timestamp minus the batch's base timestamp, in milliseconds.
     pub(crate) timestamp_delta: i64,
     /// Everything after the deltas: key, value and headers, encoded.
     after_deltas: &'a [u8],

@@ -24,7 +24,7 @@ const WINDOW: usize = 16 << 10;
 pub struct RecordMeta {
     /// Offset minus the batch's base offset.
     pub offset_delta: i32,
-    /// Timestamp minus the batch's base timestamp, ms.
+    /// Timestamp minus the batch's base timestamp, in milliseconds.
     pub timestamp_delta: i64,
     /// Whether the key is not null.
     pub has_key: bool,

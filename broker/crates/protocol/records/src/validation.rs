@@ -61,7 +61,7 @@ impl Default for ValidationRules {
 pub struct Validated {
     /// The batch in the form in which it is stored, which may differ from what the producer sent.
     pub batch: EncodedBatch,
-    /// Largest timestamp, ms.
+    /// Largest timestamp, in milliseconds.
     pub max_timestamp: i64,
     /// The append time that the response reports; -1 with `CreateTime`.
     pub log_append_time: i64,
@@ -80,7 +80,7 @@ pub enum RecordFault {
     /// The timestamp is further from now than the topic allows.
     #[error("Timestamp {timestamp} of the message is not between {oldest} and {newest}.")]
     TimestampOutOfRange {
-        /// The record's timestamp, ms.
+        /// The record's timestamp, in milliseconds.
         timestamp: i64,
         /// The current time minus `message.timestamp.before.max.ms`.
         oldest: i64,

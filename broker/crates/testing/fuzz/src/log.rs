@@ -98,12 +98,12 @@ fn compact(log: &Log) {
     log.set_high_watermark(end);
     let options = CleanOptions {
         key_bytes: 4096,
-        key_load: 0.9,
+        load_factor: 0.9,
         buffer_bytes: 4096,
         now_ms: NOW_MS,
         truncations: None,
         removal_bound: i64::MAX,
-        revisits: false,
+        has_removable_tombstones: false,
         pace: &|_| Pace::Continue,
     };
     // Cleaning a corrupt log may fail.

@@ -14,7 +14,7 @@ use crate::scenario::Scenario;
 pub const TOPIC: &str = "changelog";
 /// The number of the first producer. Other producers have lower ones.
 const FIRST: u32 = 30_000;
-/// Mean pause of a producer, ms.
+/// Mean pause of a producer, in milliseconds.
 const PAUSE_MS: u64 = 150;
 
 /// The compacted topic, if the scenario enables it.

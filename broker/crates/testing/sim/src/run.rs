@@ -44,7 +44,7 @@ pub struct SimulationResult {
     pub trace: u64,
     /// Number of events.
     pub events: u64,
-    /// Simulated time, ms.
+    /// Simulated time, in milliseconds.
     pub simulated_ms: u64,
     /// Client operation counts.
     pub counts: Counts,

@@ -189,7 +189,7 @@ pub struct Scenario {
     pub streams_members: usize,
     /// Number of share group members. Their checks require durable logs.
     pub share_consumers: usize,
-    /// Mean pause of a client, ms.
+    /// Mean pause of a client, in milliseconds.
     pub pause_ms: u64,
     /// The optional clients.
     pub workload: Workload,
@@ -238,8 +238,7 @@ impl Scenario {
         if faults.removed_log_dirs {
             faults.keep_shutdowns_clean();
         }
-        // Faults that hit several replicas at once could destroy the intact copies of a corrupt
-        // batch.
+        // Simultaneous faults could destroy the intact copies of a corrupt batch.
         let copied = synced && min_isr > 1 && !faults.blackout && !faults.disk_error;
         faults.rot &= copied && !faults.moves;
         // The transaction timeout uses the wall clock.

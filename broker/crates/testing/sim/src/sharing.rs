@@ -22,7 +22,7 @@ const GROUP: &str = "sharers";
 const PARTITIONS: i32 = 2;
 /// The number of the first producer. Others have lower ones.
 const FIRST: u32 = 20_000;
-/// Mean pause of a producer, ms: members deliver some records again, and must keep up.
+/// Mean pause of a producer, in milliseconds: members deliver some records again, and must keep up.
 const PAUSE_MS: u64 = 500;
 
 /// The share group, if the scenario enables it.

@@ -25,7 +25,7 @@ const EPOCH_KEEPERS: usize = 4;
 const SLOW_PRODUCERS: usize = 3;
 /// The number of the first producer. Other producers have lower numbers.
 const FIRST: u32 = 10_000;
-/// Mean pause between two transactions, ms.
+/// Mean pause between two transactions, in milliseconds.
 const PAUSE_MS: u64 = 100;
 
 /// The workload's topic, if enabled. The transaction checks require durable logs.

@@ -12,11 +12,11 @@ pub struct DelegationTokenRecord {
     pub requester: String,
     /// Principals that may renew the token.
     pub renewers: Vec<String>,
-    /// Time of issue, ms.
+    /// Time of issue, in milliseconds.
     pub issue_timestamp: i64,
-    /// Time beyond which the token cannot be renewed, ms.
+    /// Time beyond which the token cannot be renewed, in milliseconds.
     pub max_timestamp: i64,
-    /// Expiry unless renewed, ms.
+    /// Expiry unless renewed, in milliseconds.
     pub expiration_timestamp: i64,
     /// Token id.
     pub token_id: String,

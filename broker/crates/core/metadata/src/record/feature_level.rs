@@ -8,6 +8,6 @@ use barnabas_wire::Message;
 pub struct FeatureLevelRecord {
     /// Feature name.
     pub name: String,
-    /// Finalized level; 0 removes.
+    /// The finalized level, or 0 to remove the feature.
     pub feature_level: i16,
 }

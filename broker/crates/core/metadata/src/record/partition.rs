@@ -19,7 +19,7 @@ pub struct PartitionRecord {
     pub removing_replicas: Vec<i32>,
     /// Replicas that a reassignment adds.
     pub adding_replicas: Vec<i32>,
-    /// Leader; -1 none.
+    /// Leader, or -1 if there is none.
     #[field(default = -1)]
     pub leader: i32,
     /// 0 recovered, 1 recovering from an unclean election (KIP-704).

@@ -2,10 +2,10 @@
 
 use barnabas_bugs::{Bug, is_seeded};
 
-/// The default initial timeout, ms. Short, because a dead host does not reset its connections and
-/// followers must reach the process that takes over its address.
+/// The default initial timeout, in milliseconds. Short, because a dead host does not reset its
+/// connections and followers must reach the process that takes over its address.
 const INITIAL_MS: i64 = 5_000;
-/// Maximum adaptive timeout, ms.
+/// Maximum adaptive timeout, in milliseconds.
 const MAX_MS: i64 = 320_000;
 
 /// Read timeout of a fetch, in addition to `replica.fetch.wait.max.ms`.
@@ -25,7 +25,7 @@ impl FetchTimeout {
         Self { configured_ms, adaptive_ms: INITIAL_MS }
     }
 
-    /// The timeout for the next fetch, ms.
+    /// The timeout for the next fetch, in milliseconds.
     #[must_use]
     pub fn ms(&self) -> i64 {
         if is_seeded(Bug::LimitWholeFetch) {

@@ -78,7 +78,7 @@ impl Coordinator {
             start_offset,
             delivery_complete_count: if start_offset < 0 { NONE } else { 0 },
             created_ms: wall_ms,
-            written_ms: wall_ms,
+            last_write_ms: wall_ms,
             state_batches: Vec::new(),
         };
         self.emit(key, StateRecord::Snapshot(snapshot), records)?;
@@ -127,7 +127,7 @@ impl Coordinator {
             start_offset,
             delivery_complete_count,
             created_ms: wall_ms,
-            written_ms: wall_ms,
+            last_write_ms: wall_ms,
             state_batches: merged,
         };
         self.emit(key, StateRecord::Snapshot(snapshot), records)?;

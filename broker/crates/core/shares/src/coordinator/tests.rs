@@ -143,7 +143,7 @@ fn cold_snapshots_allow_pruning() {
 fn minimum_timestamp_triggers_cold_snapshot() {
     let mut log = Log::started(Config::default());
     let latest = log.core.states[&key(0)].latest.clone();
-    let corrupt = Snapshot { created_ms: i64::MIN, written_ms: i64::MIN, ..latest };
+    let corrupt = Snapshot { created_ms: i64::MIN, last_write_ms: i64::MIN, ..latest };
     log.records.push(encode(&key(0), &StateRecord::Snapshot(corrupt)).unwrap());
     log.reload(0);
     let (due_ms, before) = (log.core.next_deadline().unwrap(), log.records.len());

@@ -30,7 +30,7 @@ fn records_match_kafka_bytes() {
         start_offset: 5,
         delivery_complete_count: 4,
         created_ms: 1_000,
-        written_ms: 2_000,
+        last_write_ms: 2_000,
         state_batches: vec![batch],
     };
     let snapshot_key = "0000000167decf684194c44b898f95ec553cba3f5c00000002";

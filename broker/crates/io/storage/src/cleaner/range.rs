@@ -6,9 +6,9 @@ pub(crate) struct ClosedSegment {
     pub(crate) end: i64,
     /// Bytes.
     pub(crate) size: u64,
-    /// Timestamp of the first batch, ms; `None` if absent or no maximum lag is set.
+    /// Timestamp of the first batch, in milliseconds; `None` if absent or no maximum lag is set.
     pub(crate) first_ms: Option<i64>,
-    /// Largest timestamp, ms; `None` if no minimum lag is set.
+    /// Largest timestamp, in milliseconds; `None` if no minimum lag is set.
     pub(crate) newest_ms: Option<i64>,
 }
 

@@ -5,7 +5,7 @@ use super::sorted::{Entry, SortedIndex};
 use crate::disk::PartitionDir;
 
 /// Bytes of an entry: relative offset, position.
-const ENTRY: usize = 8;
+const ENTRY_SIZE: usize = 8;
 
 /// The last offset of a batch and where that batch starts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -14,11 +14,11 @@ pub(crate) struct OffsetEntry {
     pub(crate) position: u32,
 }
 
-pub(crate) type OffsetIndex = SortedIndex<OffsetEntry, ENTRY>;
+pub(crate) type OffsetIndex = SortedIndex<OffsetEntry, ENTRY_SIZE>;
 
 impl OffsetIndex {
     pub(crate) fn is_full(&self, bytes_max: u32) -> bool {
-        self.entries.len() >= u64::from(bytes_max) / ENTRY as u64
+        self.entries.len() >= u64::from(bytes_max) / ENTRY_SIZE as u64
     }
 
     /// Where to start a scan for `offset`: at or before the batch that holds it.
@@ -32,8 +32,8 @@ impl OffsetIndex {
     }
 }
 
-impl Entry<ENTRY> for OffsetEntry {
-    fn decode(base: i64, bytes: &[u8; ENTRY]) -> Self {
+impl Entry<ENTRY_SIZE> for OffsetEntry {
+    fn decode(base: i64, bytes: &[u8; ENTRY_SIZE]) -> Self {
         let [a, b, c, d, e, f, g, h] = *bytes;
         Self {
             offset: base.saturating_add(i64::from(i32::from_be_bytes([a, b, c, d]))),
@@ -41,9 +41,9 @@ impl Entry<ENTRY> for OffsetEntry {
         }
     }
 
-    fn encode(self, base: i64) -> Option<[u8; ENTRY]> {
+    fn encode(self, base: i64) -> Option<[u8; ENTRY_SIZE]> {
         let relative = i32::try_from(self.offset - base).ok()?;
-        let mut bytes = [0; ENTRY];
+        let mut bytes = [0; ENTRY_SIZE];
         bytes[..4].copy_from_slice(&relative.to_be_bytes());
         bytes[4..].copy_from_slice(&self.position.to_be_bytes());
         Some(bytes)

@@ -5,7 +5,7 @@ use super::sorted::{Entry, SortedIndex};
 use crate::disk::PartitionDir;
 
 /// Bytes of an entry: timestamp, relative offset.
-const ENTRY: usize = 12;
+const ENTRY_SIZE: usize = 12;
 
 /// The largest timestamp so far and the last offset of the batch that holds it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -14,12 +14,12 @@ pub(crate) struct TimeEntry {
     pub(crate) offset: i64,
 }
 
-pub(crate) type TimeIndex = SortedIndex<TimeEntry, ENTRY>;
+pub(crate) type TimeIndex = SortedIndex<TimeEntry, ENTRY_SIZE>;
 
 impl TimeIndex {
     /// One slot is kept for the entry that a roll adds.
     pub(crate) fn is_full(&self, bytes_max: u32) -> bool {
-        self.entries.len() + 1 >= u64::from(bytes_max) / ENTRY as u64
+        self.entries.len() + 1 >= u64::from(bytes_max) / ENTRY_SIZE as u64
     }
 
     /// The last entry with a timestamp below `timestamp`: every record up to and including its
@@ -33,8 +33,8 @@ impl TimeIndex {
     }
 }
 
-impl Entry<ENTRY> for TimeEntry {
-    fn decode(base: i64, bytes: &[u8; ENTRY]) -> Self {
+impl Entry<ENTRY_SIZE> for TimeEntry {
+    fn decode(base: i64, bytes: &[u8; ENTRY_SIZE]) -> Self {
         let [t0, t1, t2, t3, t4, t5, t6, t7, o0, o1, o2, o3] = *bytes;
         Self {
             timestamp: i64::from_be_bytes([t0, t1, t2, t3, t4, t5, t6, t7]),
@@ -42,9 +42,9 @@ impl Entry<ENTRY> for TimeEntry {
         }
     }
 
-    fn encode(self, base: i64) -> Option<[u8; ENTRY]> {
+    fn encode(self, base: i64) -> Option<[u8; ENTRY_SIZE]> {
         let relative = i32::try_from(self.offset - base).ok().filter(|_| self.timestamp >= 0)?;
-        let mut bytes = [0; ENTRY];
+        let mut bytes = [0; ENTRY_SIZE];
         bytes[..8].copy_from_slice(&self.timestamp.to_be_bytes());
         bytes[8..].copy_from_slice(&relative.to_be_bytes());
         Some(bytes)

@@ -37,7 +37,7 @@ pub struct AppendInfo {
     pub first_offset: i64,
     /// Offset of the last record.
     pub last_offset: i64,
-    /// Largest timestamp, ms; -1 none.
+    /// Largest timestamp, in milliseconds, or -1 if there is none.
     pub max_timestamp: i64,
     /// Start of the log.
     pub log_start_offset: i64,

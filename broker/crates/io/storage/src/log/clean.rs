@@ -24,7 +24,7 @@ pub struct CleanOptions<'a> {
     /// the next cleaning.
     pub key_bytes: u64,
     /// Offset map load factor (`log.cleaner.io.buffer.load.factor`).
-    pub key_load: f64,
+    pub load_factor: f64,
     /// Bytes that are read, and written, at a time (`log.cleaner.io.buffer.size`).
     pub buffer_bytes: usize,
     /// The current time, milliseconds since the epoch.
@@ -37,7 +37,7 @@ pub struct CleanOptions<'a> {
     pub removal_bound: i64,
     /// Whether to clean even without dirty segments, to remove tombstones and markers that the
     /// removal bound previously retained.
-    pub revisits: bool,
+    pub has_removable_tombstones: bool,
     /// Throttling callback. Receives the bytes read and written since the last call.
     pub pace: &'a dyn Fn(u64) -> Pace,
 }

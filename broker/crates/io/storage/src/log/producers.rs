@@ -155,7 +155,7 @@ impl Log {
                 producer_epoch: producer.producer_epoch,
                 coordinator_epoch: producer.coordinator_epoch,
                 first_offset,
-                written_ms: view.segments[view.floor(last_offset)].created_ms(),
+                last_write_ms: view.segments[view.floor(last_offset)].created_ms(),
             })
         });
         transactions.collect()

@@ -7,7 +7,7 @@ use crate::segment::{Segment, TimestampMatch};
 /// A record found by its timestamp.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TimestampOffset {
-    /// The record's timestamp, ms.
+    /// The record's timestamp, in milliseconds.
     pub timestamp: i64,
     /// The record's offset.
     pub offset: i64,

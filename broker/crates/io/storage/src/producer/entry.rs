@@ -17,7 +17,7 @@ pub struct BatchMeta {
     pub last_offset: i64,
     /// Last offset minus the first.
     pub offset_delta: i32,
-    /// Largest timestamp, ms.
+    /// Largest timestamp, in milliseconds.
     pub timestamp: i64,
 }
 
@@ -55,9 +55,9 @@ pub struct ProducerEntry {
     pub producer_id: i64,
     /// The latest producer epoch; -1 if unknown.
     pub producer_epoch: i16,
-    /// Epoch of the coordinator that wrote its last marker; -1 none.
+    /// Epoch of the coordinator that wrote its last marker, or -1 if there is none.
     pub coordinator_epoch: i32,
-    /// Timestamp of the last batch or marker, ms. Used for expiration.
+    /// Timestamp of the last batch or marker, in milliseconds. Used for expiration.
     pub last_timestamp: i64,
     /// First offset of the open transaction.
     pub txn_first_offset: Option<i64>,

@@ -35,7 +35,7 @@ pub enum ProducerError {
         producer_id: i64,
         /// First sequence of the batch.
         sequence: i32,
-        /// Last sequence appended; -1 none.
+        /// Last sequence appended, or -1 if there is none.
         last: i32,
     },
 }

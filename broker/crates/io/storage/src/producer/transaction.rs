@@ -17,11 +17,11 @@ pub struct OpenTransaction {
     pub producer_id: i64,
     /// The producer's epoch.
     pub producer_epoch: i16,
-    /// Epoch of the coordinator that wrote the producer's last marker; -1 none.
+    /// Epoch of the coordinator that wrote the producer's last marker, or -1 if there is none.
     pub coordinator_epoch: i32,
     /// Offset of the first record.
     pub first_offset: i64,
-    /// Estimated time of the last append, ms. Taken from the segment file, because clients control
-    /// record timestamps.
-    pub written_ms: i64,
+    /// Estimated time of the last append, in milliseconds. Taken from the segment file, because
+    /// clients control record timestamps.
+    pub last_write_ms: i64,
 }

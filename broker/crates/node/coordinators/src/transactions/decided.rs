@@ -105,7 +105,9 @@ impl TransactionCoordinator {
                 let response = tokio::select! {
                     biased;
                     response = self.send(leader, &delivery) => response,
-                    () = self.wait_until_fenced(leader, &delivery.image, &*images), if ends_early => {
+                    () = self.wait_until_fenced(leader, &delivery.image, &*images),
+                        if ends_early =>
+                    {
                         needs_backoff = false;
                         Err(NoResponse::Fenced)
                     }

@@ -89,7 +89,7 @@ impl TransactionCoordinator {
                 let since_ms = before.get(&key).copied().unwrap_or(now_ms);
                 first_seen_ms.insert(key, since_ms);
                 let age_ms = if is_seeded(Bug::AbortOnEmptyList) {
-                    self.partitions.clock().wall_ms().saturating_sub(open.written_ms)
+                    self.partitions.clock().wall_ms().saturating_sub(open.last_write_ms)
                 } else {
                     now_ms.saturating_sub(since_ms)
                 };

@@ -1,4 +1,4 @@
-//! The driver of a broker, with the test as its leader.
+//! Tests a broker's Raft driver against a mock quorum leader.
 
 use barnabas_quorum::{
     Epoch, Event, FetchBody, FetchResponse, FetchSnapshotResponse, Leadership, LogView,
@@ -31,7 +31,7 @@ impl Follower {
         let (transport, sent) = mpsc::channel(8);
         let driver = Driver::start(&mut options, Some(transport)).unwrap();
         let mut follower = Self { disk, driver, sent };
-        follower.fetched(1, FetchBody::Records(bytes::Bytes::new())).unwrap();
+        follower.respond_to_fetch(1, FetchBody::Records(bytes::Bytes::new())).unwrap();
         follower
     }
 
@@ -40,7 +40,7 @@ impl Follower {
         self.driver.step(Event::Response { id, response })
     }
 
-    fn fetched(&mut self, epoch: i32, body: FetchBody) -> Result<(), MetadataError> {
+    fn respond_to_fetch(&mut self, epoch: i32, body: FetchBody) -> Result<(), MetadataError> {
         self.respond(QuorumResponse::Fetch(FetchResponse {
             error: ErrorCode::NONE,
             leadership: leadership(epoch),
@@ -51,7 +51,7 @@ impl Follower {
     }
 
     /// Responds with the first 10 bytes of a snapshot.
-    fn fetched_chunk(&mut self, epoch: i32) {
+    fn respond_with_snapshot_chunk(&mut self, epoch: i32) {
         let bytes = snapshot_bytes(at(20, 1));
         let response = FetchSnapshotResponse {
             error: ErrorCode::NONE,
@@ -74,7 +74,7 @@ fn fails_on_follower_append_error() {
     for kind in [FaultKind::Io, FaultKind::Full] {
         let mut follower = Follower::start();
         follower.disk.inject(Fault { operation: "write", path: ".log", after: 0, times: 1, kind });
-        let error = follower.fetched(1, FetchBody::Records(one_batch(0, 1))).unwrap_err();
+        let error = follower.respond_to_fetch(1, FetchBody::Records(one_batch(0, 1))).unwrap_err();
         assert!(error.to_string().contains("00000000000000000000.log"), "{error}");
     }
 }
@@ -85,19 +85,19 @@ fn refetches_invalid_batch() {
     let mut corrupt = one_batch(0, 1).to_vec();
     corrupt[30] ^= 1;
     for invalid in [corrupt.into(), one_batch(1, 1)] {
-        follower.fetched(1, FetchBody::Records(invalid)).unwrap();
+        follower.respond_to_fetch(1, FetchBody::Records(invalid)).unwrap();
         assert_eq!(follower.driver.log.end().offset, 0);
     }
-    follower.fetched(1, FetchBody::Records(one_batch(0, 1))).unwrap();
+    follower.respond_to_fetch(1, FetchBody::Records(one_batch(0, 1))).unwrap();
     assert_eq!(follower.driver.log.end().offset, 1);
 }
 
 #[test]
 fn deletes_abandoned_partial_snapshot() {
     let mut follower = Follower::start();
-    follower.fetched(1, FetchBody::Snapshot(at(20, 1))).unwrap();
-    follower.fetched_chunk(1);
+    follower.respond_to_fetch(1, FetchBody::Snapshot(at(20, 1))).unwrap();
+    follower.respond_with_snapshot_chunk(1);
     assert_eq!(files(&follower.disk, ".part").len(), 1);
-    follower.fetched_chunk(2);
+    follower.respond_with_snapshot_chunk(2);
     assert_eq!(files(&follower.disk, ".part").len(), 0);
 }

@@ -29,7 +29,7 @@ pub(super) fn write(text: &mut String, groups: &[GroupLag]) {
     by_topic(text, &summed, "current_offset_sum", "Sum over the partitions of a topic.", |it| {
         Some(it.partitions.iter().map(|partition| partition.offset).sum())
     });
-    by_topic(text, &summed, "lag_seconds", "Age of the oldest unread record, s.", |it| {
+    by_topic(text, &summed, "lag_seconds", "Age of the oldest unread record in seconds.", |it| {
         it.age_ms.map(|ms| ms / 1_000)
     });
     write_header(text, "members", "Members of a group.");

@@ -18,7 +18,7 @@ pub struct CleanerSettings {
     /// `log.cleaner.dedupe.buffer.size`, shared by all threads.
     pub key_bytes: u64,
     /// `log.cleaner.io.buffer.load.factor`.
-    pub key_load: f64,
+    pub load_factor: f64,
     /// `log.cleaner.io.buffer.size`, shared by all threads.
     pub io_bytes: usize,
     /// `log.cleaner.io.max.bytes.per.second`; `i64::MAX` no limit.
@@ -36,7 +36,7 @@ impl CleanerSettings {
             threads: if is_enabled { size(&key::LOG_CLEANER_THREADS) } else { 0 },
             backoff: Duration::from_millis(number(&key::LOG_CLEANER_BACKOFF_MS)),
             key_bytes: number(&key::LOG_CLEANER_DEDUPE_BUFFER_SIZE),
-            key_load: live.get(&key::LOG_CLEANER_IO_BUFFER_LOAD_FACTOR),
+            load_factor: live.get(&key::LOG_CLEANER_IO_BUFFER_LOAD_FACTOR),
             io_bytes: size(&key::LOG_CLEANER_IO_BUFFER_SIZE),
             max_bytes_per_second: live.get(&key::LOG_CLEANER_IO_MAX_BYTES_PER_SECOND) as i64,
         }

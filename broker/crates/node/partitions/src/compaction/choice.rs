@@ -13,7 +13,7 @@ pub(super) struct LogToClean {
     /// The cleaner checkpoint.
     pub(super) cleaned: i64,
     /// Tombstones or markers that an earlier cleaning had to keep can be removed now.
-    pub(super) revisits: bool,
+    pub(super) has_removable_tombstones: bool,
 }
 
 impl Partitions {
@@ -40,10 +40,14 @@ impl Partitions {
             let ratio = cleanable.dirty_ratio();
             dirtiest = dirtiest.max(ratio);
             let is_dirtier = chosen.as_ref().is_none_or(|(best, _)| ratio > *best);
-            let revisits = self.can_remove_retained(&replica);
-            let is_due = revisits || cleanable.is_due(replica.settings().min_cleanable_ratio);
+            let has_removable_tombstones = self.can_remove_retained(&replica);
+            let is_due = has_removable_tombstones
+                || cleanable.is_due(replica.settings().min_cleanable_ratio);
             if is_dirtier && is_due {
-                chosen = Some((ratio, LogToClean { replica, truncations, cleaned, revisits }));
+                chosen = Some((
+                    ratio,
+                    LogToClean { replica, truncations, cleaned, has_removable_tombstones },
+                ));
             }
         }
         self.metrics.cleaner.max_dirty_percent.set((dirtiest * 100.0) as i64);

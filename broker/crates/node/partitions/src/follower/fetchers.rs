@@ -13,8 +13,9 @@ use tokio::sync::Notify;
 use super::ReplicaSettings;
 use crate::{PartitionKey, Partitions};
 
-/// Initial backoff after a failed fetch, ms. Shorter than Kafka's fixed `replica.fetch.backoff.ms`,
-/// because a new leader is usually ready moments later and acks=all waits for its followers.
+/// Initial backoff after a failed fetch, in milliseconds. Shorter than Kafka's fixed
+/// `replica.fetch.backoff.ms`, because a new leader is usually ready moments later and acks=all
+/// waits for its followers.
 const BACKOFF_FIRST_MS: i64 = 20;
 
 /// One of the `num.replica.fetchers` fetchers for a source broker.

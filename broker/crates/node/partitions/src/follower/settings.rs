@@ -6,7 +6,8 @@ use barnabas_metadata::config::{Layers, Value};
 use barnabas_metadata::image::{BrokerImage, ResourceConfigs};
 use barnabas_metadata::record::BrokerEndpoint;
 
-/// Lower bound of the follower silence timeout, ms. See `barnabas_replication::Partition::tick`.
+/// Lower bound of the follower silence timeout, in milliseconds. See
+/// `barnabas_replication::Partition::tick`.
 const SILENCE_MIN_MS: i64 = 1_200;
 /// The only supported replica selector (KIP-392).
 const RACK_AWARE: &str = "org.apache.kafka.common.replica.RackAwareReplicaSelector";
@@ -59,8 +60,8 @@ impl ReplicaSettings {
         }
     }
 
-    /// Time without a fetch, ms, after which a follower is considered stopped. Exceeds two fetch
-    /// waits.
+    /// Time without a fetch, in milliseconds, after which a follower is considered stopped. Exceeds
+    /// two fetch waits.
     #[must_use]
     pub fn silence_max_ms(&self) -> i64 {
         (2 * i64::from(self.fetch_wait_max_ms) + 200).max(SILENCE_MIN_MS)

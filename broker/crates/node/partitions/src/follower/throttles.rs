@@ -50,7 +50,7 @@ impl Throttles {
         lock(&self.follower).available(self.clock.monotonic_ms())
     }
 
-    /// How long throttled followers have to wait at the current rate, ms.
+    /// How long throttled followers have to wait at the current rate, in milliseconds.
     #[must_use]
     pub fn follower_wait_ms(&self) -> i64 {
         lock(&self.follower).wait_ms(self.clock.monotonic_ms())

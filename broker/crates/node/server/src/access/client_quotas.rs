@@ -81,7 +81,7 @@ impl Quotas for ClientQuotas {
         max.flatten().map_or(usize::MAX, |max| max as usize)
     }
 
-    fn mutate(&self, requester: Requester<'_>, partitions: f64) {
+    fn record_mutations(&self, requester: Requester<'_>, partitions: f64) {
         self.mutated.record(client(requester), partitions, self.clock.monotonic_ms());
     }
 

@@ -30,7 +30,7 @@ pub trait Quotas: Debug + Send + Sync {
     }
 
     /// Charges created or deleted partitions. A negative number is a refund.
-    fn mutate(&self, _: Requester<'_>, _: f64) {}
+    fn record_mutations(&self, _: Requester<'_>, _: f64) {}
 
     /// How long a client has to wait until it may create and delete partitions again.
     fn mutation_wait(&self, _: Requester<'_>) -> Duration {

@@ -36,13 +36,13 @@ impl<'a> Mutations<'a> {
             self.wait = quotas.mutation_wait(requester);
             if !self.wait.is_zero() {
                 let message = format!(
-                    "the client exceeds its quota controller_mutation_rate: try again in {} ms",
+                    "controller_mutation_rate quota exceeded; retry in {} ms",
                     self.wait.as_millis()
                 );
                 return Err(ResourceError::new(ErrorCode::THROTTLING_QUOTA_EXCEEDED, message));
             }
         }
-        quotas.mutate(requester, partitions as f64);
+        quotas.record_mutations(requester, partitions as f64);
         *self.charged.entry(topic.to_owned()).or_default() += partitions;
         if !self.is_strict {
             self.wait = quotas.mutation_wait(requester);
@@ -54,16 +54,16 @@ impl<'a> Mutations<'a> {
     pub(super) fn refund_topics<'t>(&self, topics: impl Iterator<Item = &'t str>) {
         let partitions: usize = topics.filter_map(|topic| self.charged.get(topic)).sum();
         if partitions > 0 {
-            self.ctx.security().quotas.mutate(self.ctx.requester(), -(partitions as f64));
+            self.ctx.security().quotas.record_mutations(self.ctx.requester(), -(partitions as f64));
         }
     }
 
     /// Returns a callback that refunds a topic's charge, even after the response is sent.
-    pub(super) fn refund(self) -> impl Fn(&str) + Send + use<> {
+    pub(super) fn into_refund_callback(self) -> impl Fn(&str) + Send + use<> {
         let (ctx, charged) = (self.ctx.clone(), self.charged);
         move |topic| {
             if let Some(partitions) = charged.get(topic) {
-                ctx.security().quotas.mutate(ctx.requester(), -(*partitions as f64));
+                ctx.security().quotas.record_mutations(ctx.requester(), -(*partitions as f64));
             }
         }
     }

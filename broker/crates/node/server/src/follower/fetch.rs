@@ -20,7 +20,7 @@ use barnabas_wire::{ErrorCode, Records, VersionRange};
 use super::failure::handle_log_error;
 use super::reset;
 use super::stall::Stall;
-use super::throttle::{Holds, is_throttled};
+use super::throttle::{ThrottledPartitions, is_throttled};
 use crate::node::Node;
 
 /// Versions with topic ids, broker epochs and diverging epochs, which followers require.
@@ -50,7 +50,7 @@ enum FetchError {
     #[error("the leader has no registered inter-broker listener; check inter.broker.listener.name")]
     NoEndpoint,
     #[error("the leader sent nothing for {0:?}; check its disk and replica.socket.timeout.ms")]
-    Silent(Duration),
+    ReadTimeout(Duration),
     #[error(transparent)]
     Peer(PeerError),
     #[error("the leader rejected the fetch with {0}")]
@@ -61,7 +61,7 @@ enum FetchError {
 pub(super) async fn run(node: Arc<Node>, source: Arc<FetchSource>) {
     let mut leader = None;
     let mut timeout = FetchTimeout::new(node.replicas.replication.socket_timeout_ms);
-    let (mut holds, mut stall) = (Holds::default(), Stall::default());
+    let (mut holds, mut stall) = (ThrottledPartitions::default(), Stall::default());
     loop {
         report_cleaned(&node, &source);
         let sent_ms = node.clock.monotonic_ms();
@@ -99,7 +99,7 @@ pub(super) async fn run(node: Arc<Node>, source: Arc<FetchSource>) {
                 match error {
                     // A slow connection setup continues in the background.
                     FetchError::Peer(PeerError::Timeout(_)) | FetchError::Rejected(_) => {}
-                    FetchError::Silent(_) => timeout.expired(),
+                    FetchError::ReadTimeout(_) => timeout.expired(),
                     FetchError::NoEndpoint | FetchError::Peer(_) => leader = None,
                 }
             }
@@ -112,7 +112,7 @@ impl FetchError {
         match self {
             Self::Rejected(ErrorCode::FETCH_SESSION_ID_NOT_FOUND) => SessionFailure::NotFound,
             Self::Rejected(_) => SessionFailure::Rejected,
-            Self::NoEndpoint | Self::Silent(_) | Self::Peer(_) => SessionFailure::Unreachable,
+            Self::NoEndpoint | Self::ReadTimeout(_) | Self::Peer(_) => SessionFailure::Unreachable,
         }
     }
 }
@@ -158,7 +158,7 @@ async fn send(
                 }
                 Ok(response) => SendOutcome::Failed(FetchError::Rejected(response.error_code)),
                 Err(PeerError::Timeout(after)) if after == limit => {
-                    SendOutcome::Failed(FetchError::Silent(limit))
+                    SendOutcome::Failed(FetchError::ReadTimeout(limit))
                 }
                 Err(error) => SendOutcome::Failed(FetchError::Peer(error)),
             },
@@ -267,7 +267,7 @@ fn handle_response(
                 && stall.partition_failed(source.core().failures(&key), now_ms)
             {
                 let (broker, error) = (source.broker, data.error_code);
-                tracing::warn!(broker, partition = %key, %error, "a leader rejects fetches");
+                tracing::warn!(broker, partition = %key, %error, "leader keeps rejecting fetches");
             }
             if let Some((requested, task)) = decided
                 && let Some(replica) = node.replicas.partitions.get(&key)
@@ -325,8 +325,8 @@ fn store(
             }
             let mut core = source.core();
             core.update_position(replica.key, position);
-            // At the high watermark the replica is about to join the ISR, and appends would wait
-            // for it.
+            // Do not throttle a caught-up replica: it is about to join the ISR and would delay
+            // acks=all writes.
             if is_throttled(node, replica)
                 && node.replicas.throttles.record_fetched(bytes)
                 && position.offset < sent.high_watermark

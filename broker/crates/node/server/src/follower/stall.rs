@@ -1,8 +1,8 @@
 //! Rate limiting of warnings about stalled fetchers.
 
-/// Shorter interruptions are part of any fail-over and are not logged, ms.
+/// Shorter interruptions are part of any fail-over and are not logged, in milliseconds.
 const GRACE_MS: i64 = 5_000;
-/// The shortest time between two warnings of one kind, ms.
+/// The shortest time between two warnings of one kind, in milliseconds.
 const INTERVAL_MS: i64 = 30_000;
 /// Consecutive failures of one partition that take about as long as the grace period.
 const PARTITION_FAILURES: u32 = 10;

@@ -5,16 +5,16 @@ use barnabas_partitions::{PartitionKey, Replica};
 
 use crate::node::Node;
 
-/// How soon a change of the rate or of the throttled replicas takes effect, ms.
+/// How soon a change of the rate or of the throttled replicas takes effect, in milliseconds.
 const RECHECK_MS: i64 = 1_000;
 
 /// Releases the partitions that one fetcher holds for the throttle.
 #[derive(Debug, Default)]
-pub(super) struct Holds {
+pub(super) struct ThrottledPartitions {
     recheck_at_ms: i64,
 }
 
-impl Holds {
+impl ThrottledPartitions {
     /// Releases as many partitions as the quota allows, in order, and all that are no longer
     /// throttled. Returns when to call again, if any are still held.
     pub(super) fn release(

@@ -22,10 +22,10 @@ fn acl(principal: &'static str, operation: Operation, topic: &'static str) -> Ac
     }
 }
 
-fn rules(super_users: &str, open: bool, acls: &[Acl<'_>]) -> AccessRules {
+fn rules(super_users: &str, allow_if_no_acl: bool, acls: &[Acl<'_>]) -> AccessRules {
     let mut index = AclIndex::default();
     acls.iter().for_each(|acl| index.add(acl));
-    AccessRules::new(SuperUsers::parse(super_users).unwrap(), open).with_acls(index)
+    AccessRules::new(SuperUsers::parse(super_users).unwrap(), allow_if_no_acl).with_acls(index)
 }
 
 /// Whether the rules allow an anonymous client to perform `operation` on `topic`.
@@ -105,9 +105,9 @@ fn denies_until_all_equivalent_host_acls_are_removed() {
 #[test]
 fn allow_everyone_applies_only_to_resources_without_acls() {
     let others = [acl("User:bob", Operation::Read, "bobs")];
-    let (open, closed) = (rules("", true, &others), rules("", false, &others));
-    assert!(allow(&open, CLIENT_IP, Operation::Write, "t"));
-    assert!(!allow(&open, CLIENT_IP, Operation::Write, "bobs"));
+    let (allow_if_no_acl, closed) = (rules("", true, &others), rules("", false, &others));
+    assert!(allow(&allow_if_no_acl, CLIENT_IP, Operation::Write, "t"));
+    assert!(!allow(&allow_if_no_acl, CLIENT_IP, Operation::Write, "bobs"));
     assert!(!allow(&closed, CLIENT_IP, Operation::Write, "t"));
 }
 
@@ -121,7 +121,7 @@ fn matches(acl: &Acl<'_>, resource: Resource<'_>) -> bool {
         }
 }
 
-fn concerns(acl: &Acl<'_>, host: &str) -> bool {
+fn matches_principal_and_host(acl: &Acl<'_>, host: &str) -> bool {
     let is_host = |known: IpAddr| known.to_canonical().to_string() == host;
     ["User:ANONYMOUS", "User:*"].contains(&acl.principal)
         && (acl.host == "*" || acl.host.parse().is_ok_and(is_host))
@@ -138,21 +138,28 @@ fn covers(acl: &Acl<'_>, operation: Operation) -> bool {
     known == operation || (acl.permission == Permission::Allow && implied == Some(operation))
 }
 
-fn expected(acls: &[Acl<'_>], open: bool, host: &str, op: Operation, to: Resource<'_>) -> bool {
+fn expected(
+    acls: &[Acl<'_>],
+    allow_if_no_acl: bool,
+    host: &str,
+    op: Operation,
+    to: Resource<'_>,
+) -> bool {
     let mut found = acls.iter().filter(|acl| matches(acl, to)).peekable();
     if found.peek().is_none() {
-        return open;
+        return allow_if_no_acl;
     }
-    let applicable: Vec<_> = found.filter(|acl| concerns(acl, host) && covers(acl, op)).collect();
+    let applicable: Vec<_> =
+        found.filter(|acl| matches_principal_and_host(acl, host) && covers(acl, op)).collect();
     !applicable.is_empty() && applicable.iter().all(|acl| acl.permission == Permission::Allow)
 }
 
 /// Whether some allow ACL is not fully shadowed by a deny ACL.
-fn expected_any(acls: &[Acl<'_>], open: bool, host: &str, op: Operation) -> bool {
+fn expected_any(acls: &[Acl<'_>], allow_if_no_acl: bool, host: &str, op: Operation) -> bool {
     let applicable: Vec<_> = acls
         .iter()
         .filter(|acl| acl.resource_type == ResourceType::Topic)
-        .filter(|acl| concerns(acl, host) && covers(acl, op))
+        .filter(|acl| matches_principal_and_host(acl, host) && covers(acl, op))
         .collect();
     let hides = |deny: &Acl<'_>, allow: &Acl<'_>| match deny.pattern_type {
         PatternType::Prefixed => {
@@ -167,7 +174,7 @@ fn expected_any(acls: &[Acl<'_>], open: bool, host: &str, op: Operation) -> bool
     };
     let (allowing, denying): (Vec<&Acl<'_>>, Vec<_>) =
         applicable.into_iter().partition(|acl| acl.permission == Permission::Allow);
-    expected(acls, open, host, op, Resource::Topic("hardcode"))
+    expected(acls, allow_if_no_acl, host, op, Resource::Topic("hardcode"))
         || allowing.iter().any(|allow| !denying.iter().any(|deny| hides(deny, allow)))
 }
 
@@ -208,7 +215,7 @@ proptest! {
     fn index_matches_linear_scan(
         mut acls in prop::collection::vec(any_acl(), 0..12),
         removed in prop::collection::vec(any::<prop::sample::Index>(), 0..6),
-        open in any::<bool>(),
+        allow_if_no_acl in any::<bool>(),
     ) {
         acls.sort();
         acls.dedup();
@@ -219,7 +226,7 @@ proptest! {
                 index.remove(&acls.swap_remove(at.index(acls.len())));
             }
         }
-        let rules = AccessRules::new(SuperUsers::default(), open).with_acls(index);
+        let rules = AccessRules::new(SuperUsers::default(), allow_if_no_acl).with_acls(index);
         let principal = Principal::anonymous();
         let address: IpAddr = CLIENT_IP.parse().unwrap();
         let requester = Requester { principal: &principal, address, client_id: None };
@@ -228,18 +235,18 @@ proptest! {
                 let topic = Resource::Topic(name);
                 prop_assert_eq!(
                     rules.allow(requester, operation, topic),
-                    expected(&acls, open, CLIENT_IP, operation, topic),
+                    expected(&acls, allow_if_no_acl, CLIENT_IP, operation, topic),
                     "{:?} {}", operation, name
                 );
             }
             let cluster = Resource::Cluster;
             prop_assert_eq!(
                 rules.allow(requester, operation, cluster),
-                expected(&acls, open, CLIENT_IP, operation, cluster)
+                expected(&acls, allow_if_no_acl, CLIENT_IP, operation, cluster)
             );
             prop_assert_eq!(
                 rules.allow_any(requester, operation, ResourceType::Topic),
-                expected_any(&acls, open, CLIENT_IP, operation),
+                expected_any(&acls, allow_if_no_acl, CLIENT_IP, operation),
                 "any {:?}", operation
             );
         }

@@ -28,7 +28,7 @@ pub enum JaasError {
     #[error("the value must start with the class of a login module")]
     NoClass,
     /// The control flag is missing or invalid.
-    #[error("required is missing after the class of the login module")]
+    #[error("expected a control flag such as `required` after the login module class")]
     NoFlag,
     /// An option that has no name.
     #[error("an option has no name: expected name=\"value\"")]
@@ -40,10 +40,10 @@ pub enum JaasError {
     #[error(
         "the semicolon at the end is missing; a value with spaces or any of = ; / needs quotes"
     )]
-    NoEnd,
+    MissingSemicolon,
     /// Text follows the first module.
     #[error("there is more than one login module")]
-    More,
+    MultipleModules,
 }
 
 #[derive(Debug, PartialEq, Eq)]
@@ -72,18 +72,22 @@ impl LoginModule {
                 Some(Token::Text(name)) => name,
                 Some(Token::Equals) => return Err(JaasError::NoName),
                 Some(Token::Semicolon) => break,
-                None => return Err(JaasError::NoEnd),
+                None => return Err(JaasError::MissingSemicolon),
             };
             if tokens.next() != Some(Token::Equals) {
                 // Do not quote the token: it may be part of a password.
-                return Err(JaasError::NoEnd);
+                return Err(JaasError::MissingSemicolon);
             }
             let Some(Token::Text(value)) = tokens.next() else {
                 return Err(JaasError::NoValue(name));
             };
             options.insert(name, Secret::new(value));
         }
-        if tokens.next().is_some() { Err(JaasError::More) } else { Ok(Self { class, options }) }
+        if tokens.next().is_some() {
+            Err(JaasError::MultipleModules)
+        } else {
+            Ok(Self { class, options })
+        }
     }
 }
 
@@ -209,12 +213,12 @@ mod tests {
         assert_eq!(error(""), JaasError::NoClass);
         assert_eq!(error("a.B;"), JaasError::NoFlag);
         assert_eq!(error("a.B username=\"x\";"), JaasError::NoFlag);
-        assert_eq!(error("a.B required username=\"x\""), JaasError::NoEnd);
-        assert_eq!(error("a.B required password=hunter/2;"), JaasError::NoEnd);
-        assert_eq!(error("a.B required password=hunter 2;"), JaasError::NoEnd);
+        assert_eq!(error("a.B required username=\"x\""), JaasError::MissingSemicolon);
+        assert_eq!(error("a.B required password=hunter/2;"), JaasError::MissingSemicolon);
+        assert_eq!(error("a.B required password=hunter 2;"), JaasError::MissingSemicolon);
         assert_eq!(error("a.B required password=;"), JaasError::NoValue("password".to_owned()));
         assert_eq!(error("a.B required =x;"), JaasError::NoName);
-        assert_eq!(error("a.B required; a.C required;"), JaasError::More);
+        assert_eq!(error("a.B required; a.C required;"), JaasError::MultipleModules);
         let module = LoginModule::parse("a.B required password=\"hunter2\";").unwrap();
         assert!(!format!("{module:?}").contains("hunter2"));
     }

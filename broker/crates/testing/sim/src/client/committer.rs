@@ -23,7 +23,7 @@ pub struct Committer {
     pub group: String,
     /// The partition of the committed offsets.
     pub partition: Partition,
-    /// Mean pause between two commits, ms.
+    /// Mean pause between two commits, in milliseconds.
     pub pause_ms: u64,
     /// Becomes true when the client has to stop.
     pub stop: watch::Receiver<bool>,
@@ -54,7 +54,7 @@ impl Committer {
     }
 
     /// Checks the committed offset after the cluster has recovered.
-    pub async fn check_finally(mut self, max_wait: Duration) {
+    pub async fn final_check(mut self, max_wait: Duration) {
         let retries = async {
             while !self.check().await {
                 tokio::time::sleep(BACKOFF).await;

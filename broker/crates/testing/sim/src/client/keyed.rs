@@ -21,7 +21,7 @@ pub struct KeyedProducer {
     pub number: u32,
     /// The partition to produce to.
     pub partition: Partition,
-    /// Mean pause between two batches, ms.
+    /// Mean pause between two batches, in milliseconds.
     pub pause_ms: u64,
     /// Becomes true when the client has to stop.
     pub stop: watch::Receiver<bool>,

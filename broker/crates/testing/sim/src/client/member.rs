@@ -39,7 +39,7 @@ pub struct Member {
     pub group: String,
     /// The partitions that the group shares: all of one topic.
     pub partitions: Vec<Partition>,
-    /// Mean pause between two commits, ms.
+    /// Mean pause between two commits, in milliseconds.
     pub pause_ms: u64,
     /// Becomes true when the client has to stop.
     pub stop: watch::Receiver<bool>,

@@ -45,7 +45,7 @@ pub struct Producer {
     pub partition: Partition,
     /// Acks and idempotence settings.
     pub guarantee: Guarantee,
-    /// Mean pause between two rounds, ms.
+    /// Mean pause between two rounds, in milliseconds.
     pub pause_ms: u64,
     /// Size to which the values of a burst are padded; 0 for no bursts.
     pub burst_bytes: usize,

@@ -56,7 +56,7 @@ pub struct Subscriber {
     pub history: Arc<History>,
     /// The group and its subscribed partitions.
     pub subscription: Subscription,
-    /// Mean pause between two heartbeats, ms.
+    /// Mean pause between two heartbeats, in milliseconds.
     pub pause_ms: u64,
     /// Becomes true when the client has to stop.
     pub stop: watch::Receiver<bool>,

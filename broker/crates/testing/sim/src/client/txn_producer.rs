@@ -60,7 +60,7 @@ pub struct TxnProducer {
     pub late: Option<DelayedRequests>,
     /// Whether to crash in the first transaction and restart with another transactional id.
     pub dies: bool,
-    /// Mean pause between two transactions, ms.
+    /// Mean pause between two transactions, in milliseconds.
     pub pause_ms: u64,
     /// Becomes true when the client has to stop.
     pub stop: watch::Receiver<bool>,

@@ -82,7 +82,7 @@ mod tests {
         let history = History::new(Trace::new(false), ClusterGuarantees { durable: true });
         let partition = Partition::new("t", 0);
         let holds = |member: &str| {
-            history.record_ownership("group", &partition, member, Instant::now() + LONG)
+            history.record_ownership("group", &partition, member, Instant::now() + LONG);
         };
         let is_held = || history.are_all_owned("group", std::slice::from_ref(&partition));
         assert!(!is_held());

@@ -57,7 +57,7 @@ pub enum Effect {
     Flaky {
         /// The probability that a response is late. Requests are late a quarter as often.
         late: f64,
-        /// The delay of a late message, ms.
+        /// The delay of a late message, in milliseconds.
         delay_ms: Range<u64>,
         /// The probability that a request breaks its connection.
         reset: f64,

@@ -22,7 +22,7 @@ use crate::{compaction, hanging, sharing, transfers};
 const SUBSCRIBER_PAUSE_MS: u64 = 100;
 /// The number of the first producer of large records. Other producers have lower ones.
 const FIRST_BURSTER: u32 = 40_000;
-/// Mean pause of a producer of large records, ms.
+/// Mean pause of a producer of large records, in milliseconds.
 const BURST_PAUSE_MS: u64 = 500;
 /// The number of the producer of corrupt batches.
 const CORRUPTER: u32 = 50_000;

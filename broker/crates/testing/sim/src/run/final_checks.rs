@@ -58,7 +58,7 @@ impl Run<'_> {
             transfers::check(&topic, self.history, &mut router, RECOVERY_TIMEOUT).await;
         }
         while let Some(Ok(committer)) = clients.committers.join_next().await {
-            committer.check_finally(RECOVERY_TIMEOUT).await;
+            committer.final_check(RECOVERY_TIMEOUT).await;
         }
     }
 

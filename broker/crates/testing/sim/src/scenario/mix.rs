@@ -29,7 +29,7 @@ pub enum Traffic {
 pub struct FaultMix {
     /// The number of kinds of faults to pick from those that the scenario allows; `None` for all.
     pub kinds: Option<usize>,
-    /// The longest pause between two faults, ms.
+    /// The longest pause between two faults, in milliseconds.
     pub pause_max_ms: u64,
     /// The duration of faults, in percent of the usual one.
     pub duration_percent: u64,

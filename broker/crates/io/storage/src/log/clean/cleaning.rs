@@ -40,7 +40,7 @@ impl Cleaning<'_> {
             // Only whole closed segments can be rewritten.
             upto = self.view.segments[self.view.floor(from)].base();
             from = upto;
-            if !self.options.revisits || upto == self.view.segments[0].base() {
+            if !self.options.has_removable_tombstones || upto == self.view.segments[0].base() {
                 return Ok(result);
             }
         }
@@ -86,7 +86,7 @@ impl Cleaning<'_> {
     /// offset reached.
     fn newest_offsets(&self, from: i64, upto: i64) -> Result<(OffsetMap, i64), CleanError> {
         let keys = (upto - from).unsigned_abs();
-        let mut newest = OffsetMap::new(keys, self.options.key_bytes, self.options.key_load);
+        let mut newest = OffsetMap::new(keys, self.options.key_bytes, self.options.load_factor);
         let mut transactions = Transactions::new(self.view.aborted(from, upto)?);
         let dirty = &self.view.segments[self.view.floor(from)..self.view.floor(upto)];
         for segment in dirty {

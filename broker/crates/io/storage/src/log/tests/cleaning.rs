@@ -50,12 +50,12 @@ pub(super) fn clean_options(now_ms: i64) -> CleanOptions<'static> {
     let pace = &|_| Pace::Continue;
     CleanOptions {
         key_bytes: 1 << 20,
-        key_load: 0.9,
+        load_factor: 0.9,
         buffer_bytes: 700,
         now_ms,
         truncations: None,
         removal_bound: i64::MAX,
-        revisits: false,
+        has_removable_tombstones: false,
         pace,
     }
 }
@@ -361,7 +361,7 @@ fn removal_bound_defers_tombstone_and_marker_removal() {
             cleaned = Some(fixture.log.clean(None, &clean_options(20_000)).unwrap().upto);
         }
         let (removal_bound, before) = (bound.log.end_offset() / 2, batches(&bound.log));
-        let revisit = CleanOptions { revisits: true, ..clean_options(40_000) };
+        let revisit = CleanOptions { has_removable_tombstones: true, ..clean_options(40_000) };
         let done = bound.log.clean(cleaned, &CleanOptions { removal_bound, ..revisit }).unwrap();
         assert_eq!(Some(done.upto), cleaned, "seed {seed}");
         assert!(done.first_deferred_offset.is_none_or(|held| held >= removal_bound), "seed {seed}");
@@ -613,7 +613,7 @@ fn max_timestamp_ignores_compacted_records() {
     put(1_000, "a", Some(b"so is this"));
     log.roll(0).unwrap();
     log.set_high_watermark(log.end_offset());
-    let cleaned = CleanOptions { key_load: 0.9, ..clean_options(20_000) };
+    let cleaned = CleanOptions { load_factor: 0.9, ..clean_options(20_000) };
     log.clean(None, &cleaned).unwrap();
     let newest = log.max_timestamp().unwrap().unwrap();
     assert_eq!((newest.timestamp, newest.offset), (3_000, 1));

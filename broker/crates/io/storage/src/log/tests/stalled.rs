@@ -184,12 +184,12 @@ fn cleaning_does_not_start_during_truncation() {
         std::thread::spawn(move || {
             let options = CleanOptions {
                 key_bytes: 1 << 20,
-                key_load: 0.9,
+                load_factor: 0.9,
                 buffer_bytes: 100,
                 now_ms: 1_000,
                 truncations: None,
                 removal_bound: i64::MAX,
-                revisits: false,
+                has_removable_tombstones: false,
                 pace: &|_| {
                     // The receiver may be gone once the truncation completes.
                     let _ = sender.send(());

@@ -212,7 +212,7 @@ fn open_transaction_age_uses_segment_time() {
         producer_epoch: 0,
         coordinator_epoch: -1,
         first_offset: 1,
-        written_ms: created_ms,
+        last_write_ms: created_ms,
     };
     assert_eq!(log.open_transactions(), [expected]);
     end(&log, 2, false);

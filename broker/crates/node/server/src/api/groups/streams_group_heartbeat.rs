@@ -127,7 +127,7 @@ async fn create_missing(
     });
     let interval_ms = u64::try_from(result.response.heartbeat_interval_ms).unwrap_or_default();
     let pause = Duration::from_millis(2 * interval_ms);
-    let refund = mutations.refund();
+    let refund = mutations.into_refund_callback();
     let rejected =
         cluster.creations.create(&cluster.controller, topics, pause, ctx.received_ms, refund);
     failures.extend(rejected.await.into_iter().map(explain));

@@ -220,11 +220,11 @@ async fn offsets_are_loaded_from_compacted_log() {
         if offset % 10 == 7 {
             let options = CleanOptions {
                 key_bytes: 1 << 20,
-                key_load: 0.9,
+                load_factor: 0.9,
                 buffer_bytes: 4096,
                 truncations: None,
                 removal_bound: i64::MAX,
-                revisits: false,
+                has_removable_tombstones: false,
                 now_ms: 0,
                 pace: &|_| Pace::Continue,
             };

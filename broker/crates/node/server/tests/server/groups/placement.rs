@@ -27,10 +27,10 @@ async fn register(broker: &Broker, features: [&str; 3]) {
     broker.apply(vec![MetadataRecord::RegisterBroker(other)]).await;
 }
 
-fn append(broker: &Broker, placement: Placement, value: Option<&[u8]>, written_ms: i64) {
+fn append(broker: &Broker, placement: Placement, value: Option<&[u8]>, last_write_ms: i64) {
     let key = [&[0, 2, 0, GROUP.len() as u8][..], GROUP.as_bytes()].concat();
     let mut builder = BatchBuilder::new(BatchOptions::default());
-    builder.append(written_ms, Some(&key), value);
+    builder.append(last_write_ms, Some(&key), value);
     let partitions = &broker.node.replicas.partitions;
     let partition = placement.partition_of(GROUP, 4);
     let replica =

@@ -185,7 +185,7 @@ async fn internal_topics_use_mutation_quota() {
     assert!(exists(CHANGELOG), "the quota was unused");
     assert!(!exists(SECOND));
     let status = joined.status.expect("status should be present");
-    let rejection = format!("Creation failed: {SECOND} (the client exceeds its quota ");
+    let rejection = format!("Creation failed: {SECOND} (controller_mutation_rate quota exceeded");
     assert!(status[0].status_detail.contains(&rejection), "{status:?}");
     broker.apply(vec![creation_quota(false)]).await;
     heartbeat(&broker, &next(joined.member_epoch)).await;

@@ -58,7 +58,7 @@ impl StandaloneBroker {
         };
         let thread = barnabas_metadata_log::start(metadata).unwrap();
         let joining = lifecycle::start(Arc::clone(&node), thread, options).await.unwrap();
-        let lifecycle = joining.enter().await.unwrap();
+        let lifecycle = joining.start_serving().await.unwrap();
         Self { node, lifecycle, tasks }
     }
 
@@ -105,7 +105,7 @@ impl StandaloneBroker {
 
     /// Shuts down gracefully.
     pub(crate) async fn stop(mut self) {
-        self.lifecycle.leave().await;
+        self.lifecycle.controlled_shutdown().await;
         let epoch = self.lifecycle.broker_epoch();
         self.lifecycle.stop().await;
         self.node.replicas.partitions.close(epoch).await.unwrap();

@@ -17,7 +17,7 @@ pub struct TxnProfile {
     pub partition_probability: f64,
     /// Probability that it commits a transaction whose writes all succeeded.
     pub commit_probability: f64,
-    /// The longest time between the last write and EndTxn, ms.
+    /// The longest time between the last write and EndTxn, in milliseconds.
     pub open_max_ms: u64,
     /// `transaction.timeout.ms`.
     pub timeout_ms: i32,

@@ -57,7 +57,7 @@ pub(super) async fn create_missing(
         mutations.charge(&topic.name, partitions).is_ok()
     });
     topics.extend(offsets_topic);
-    let refund = mutations.refund();
+    let refund = mutations.into_refund_callback();
     cluster
         .creations
         .create(&cluster.controller, topics, Duration::ZERO, ctx.received_ms, refund)
