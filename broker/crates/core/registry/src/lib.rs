@@ -1,0 +1,1 @@
+//! Schema Registry state and rules, in Confluent's `_schemas` format.

@@ -1,0 +1,1 @@
+//! HTTP client for Confluent-compatible schema registries.

@@ -1,0 +1,1 @@
+//! The HTTP API listener: TLS, authentication, quotas and limits.

@@ -1,0 +1,1 @@
+//! The Schema Registry's log replay, writer and HTTP routes.

@@ -1,0 +1,1 @@
+//! Avro, Protobuf and JSON Schema: canonical text, compatibility and record encoding.
