@@ -1,1 +1,19 @@
 //! Avro, Protobuf and JSON Schema: canonical text, compatibility and record encoding.
+//!
+//! [`Schema`] is the entry point for all formats. Schemas and records are untrusted, so every
+//! operation is bounded by [`limits`].
+
+mod compatibility;
+mod error;
+mod format;
+pub mod framing;
+pub mod limits;
+mod parsed;
+mod schema;
+mod tree;
+
+pub use compatibility::{Incompatibility, Policy};
+pub use error::{DataError, SchemaError};
+pub use format::{Dependency, Format};
+pub use schema::Schema;
+pub use tree::{FloatStyle, Json, JsonError, Number, Object};

@@ -1,0 +1,53 @@
+//! Errors in schemas and in records.
+
+const EXCERPT_CHARS_MAX: usize = 100;
+
+/// Why a schema cannot be parsed or compared.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum SchemaError {
+    /// The schema breaks a rule of its format.
+    #[error("{0}")]
+    Invalid(String),
+    /// The schema or its references exceed a size limit.
+    #[error("{0}")]
+    TooLarge(String),
+    /// The operation exceeds a limit on depth or steps.
+    #[error("{0}")]
+    TooComplex(String),
+}
+
+/// Why a record does not match its schema.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{path}{}{message}", if path.is_empty() { "" } else { ": " })]
+pub struct DataError {
+    /// Field names joined by dots; empty for the record as a whole. Used as a metric label, so it
+    /// never contains record data such as map keys or array indexes.
+    pub path: String,
+    /// What is wrong with the field.
+    pub message: String,
+}
+
+impl DataError {
+    /// An error with an empty path.
+    pub fn new(message: impl Into<String>) -> Self {
+        Self { path: String::new(), message: message.into() }
+    }
+
+    /// Prepends the enclosing `field` to the path.
+    #[must_use]
+    pub fn within(mut self, field: &str) -> Self {
+        if !self.path.is_empty() {
+            self.path.insert(0, '.');
+        }
+        self.path.insert_str(0, field);
+        self
+    }
+}
+
+/// Quotes, escapes and shortens untrusted text for an error message.
+pub(crate) fn excerpt(text: &str) -> String {
+    match text.char_indices().nth(EXCERPT_CHARS_MAX) {
+        Some((end, _)) => format!("'{}...'", text[..end].escape_debug()),
+        None => format!("'{}'", text.escape_debug()),
+    }
+}

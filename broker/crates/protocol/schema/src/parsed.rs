@@ -1,0 +1,49 @@
+//! The interface that each format implements.
+
+use std::any::Any;
+
+use crate::compatibility::{Incompatibility, Policy};
+use crate::error::{DataError, SchemaError};
+use crate::tree::Json;
+
+type Comparison = Result<Vec<Incompatibility>, SchemaError>;
+
+/// A schema of one format. [`Schema`](crate::Schema) documents the methods.
+pub(crate) trait ParsedSchema: Any + Send + Sync {
+    fn canonical(&self) -> &str;
+
+    fn normalized(&self) -> String;
+
+    /// `None` selects the canonical text.
+    fn formatted(&self, _name: &str) -> Option<String> {
+        None
+    }
+
+    fn record_name(&self) -> Option<&str>;
+
+    fn record_name_of(&self, _payload: &[u8]) -> Option<String> {
+        self.record_name().map(str::to_owned)
+    }
+
+    fn incompatibilities(&self, writer: &Self, policy: Policy) -> Comparison
+    where
+        Self: Sized;
+
+    fn validate(&self, payload: &[u8]) -> Result<(), DataError>;
+
+    fn encode(&self, value: &Json, message: Option<&str>) -> Result<Vec<u8>, DataError>;
+
+    fn decode(&self, payload: &[u8]) -> Result<Json, DataError>;
+}
+
+/// Makes [`ParsedSchema::incompatibilities`] available on trait objects.
+pub(crate) trait AnySchema: ParsedSchema {
+    /// `None` if `writer` has another format.
+    fn compare(&self, writer: &dyn Any, policy: Policy) -> Option<Comparison>;
+}
+
+impl<T: ParsedSchema> AnySchema for T {
+    fn compare(&self, writer: &dyn Any, policy: Policy) -> Option<Comparison> {
+        Some(self.incompatibilities(writer.downcast_ref()?, policy))
+    }
+}
