@@ -29,6 +29,7 @@ const DEPENDS_ON: &[(&str, &[&str])] = &[
     ("barnabas-wire-derive", &[]),
     ("barnabas-wire", &["wire-derive"]),
     ("barnabas-records", &[]),
+    ("barnabas-schema", &[]),
     ("barnabas-disk", &["bugs"]),
     ("barnabas-storage", &["wire", "records", "bugs", "disk"]),
     ("barnabas-metadata", &["wire"]),
