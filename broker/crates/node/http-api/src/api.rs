@@ -1,0 +1,46 @@
+//! The interface between the listener and the API that it serves.
+
+use std::fmt::Debug;
+
+use futures::future::BoxFuture;
+
+use crate::{ApiRequest, ApiResponse, Caller};
+
+/// The routes of one HTTP API.
+pub trait Api: Debug + Send + Sync {
+    /// Handles an authenticated request on a network thread. The future runs to completion even if
+    /// the client disconnects, so it must apply its own timeouts.
+    fn handle(&self, caller: Caller, request: ApiRequest) -> BoxFuture<'_, ApiResponse>;
+
+    /// The OpenAPI document as JSON, served at `/openapi.json`.
+    fn openapi(&self) -> &'static str;
+
+    /// Called once when the broker starts to shut down, while it still serves Kafka requests. Ends
+    /// long polls and releases what the API holds in the cluster.
+    fn shut_down(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async {})
+    }
+}
+
+/// The HTTP APIs of a broker.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum ApiKind {
+    /// The Schema Registry.
+    SchemaRegistry,
+    /// The REST proxy.
+    RestProxy,
+}
+
+impl ApiKind {
+    /// Every API.
+    pub const ALL: [Self; 2] = [Self::SchemaRegistry, Self::RestProxy];
+
+    /// The name in logs and metrics, and the client id for quotas.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::SchemaRegistry => "schema-registry",
+            Self::RestProxy => "rest-proxy",
+        }
+    }
+}
