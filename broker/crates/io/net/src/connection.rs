@@ -54,7 +54,7 @@ enum CloseReason {
 ///
 /// As in Kafka, a disconnect does not cancel a running request. This returns once such requests
 /// have completed, so the connection limits also bound their number.
-pub(super) async fn serve<S: Stream>(
+pub async fn serve<S: Stream>(
     stream: S,
     context: ConnectionContext,
     connections: &Connections,
@@ -102,7 +102,7 @@ fn poll_orphans(orphans: &mut Vec<Pending>, cx: &mut Context<'_>) -> Poll<()> {
 }
 
 /// Returns when shutdown starts or the sender is dropped.
-pub(super) async fn stopped(stop: &mut watch::Receiver<bool>) {
+pub async fn stopped(stop: &mut watch::Receiver<bool>) {
     let _ = stop.wait_for(|stop| *stop).await;
 }
 
@@ -115,6 +115,8 @@ struct Connection<S> {
     grant: MemoryGrant,
     /// The pool to switch to after authentication. `None` once authenticated.
     authenticated_memory: Option<Arc<RequestMemory>>,
+    /// The pool to switch to on delegation: a throttled client must not hold the brokers' memory.
+    delegated_memory: Option<Arc<RequestMemory>>,
     /// Progress of the partial request while waiting for the peer.
     progress: Option<ReadProgress>,
     /// Requests in arrival order, which is also the response order.
@@ -191,6 +193,7 @@ impl<S: Stream> Connection<S> {
             input,
             grant: MemoryGrant::new(Arc::clone(memory)),
             authenticated_memory,
+            delegated_memory: Some(Arc::clone(&connections.client_memory)),
             progress: None,
             requests: VecDeque::new(),
             orphans: Vec::new(),
@@ -340,7 +343,8 @@ impl<S: Stream> Connection<S> {
             let max_frame = self.limits.max_frame_bytes.min(self.session.max_frame_bytes());
             self.input.set_max_frame(max_frame);
             let memory = self.authenticated_memory.take_if(|_| !self.session.is_unauthenticated());
-            if let Some(memory) = memory {
+            let delegated = self.delegated_memory.take_if(|_| self.session.is_delegated());
+            if let Some(memory) = delegated.or(memory) {
                 self.grant = MemoryGrant::new(memory);
             }
             let slot = if is_deferred {

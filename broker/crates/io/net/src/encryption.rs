@@ -1,5 +1,6 @@
 //! Listener encryption, including detection of optional TLS.
 
+use std::fmt::Display;
 use std::io::{self, IoSlice};
 use std::pin::Pin;
 use std::sync::Arc;
@@ -11,7 +12,7 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, ReadBuf};
 use tokio::time::timeout;
 
 use crate::handshake::handshake;
-use crate::{ConnectionContext, Connections, Service};
+use crate::{ConnectionContext, Connections};
 
 /// First byte of a TLS handshake. A Kafka request starting with it would exceed 350 MiB.
 const TLS_HANDSHAKE: u8 = 22;
@@ -30,21 +31,21 @@ pub(super) type Ready = (Box<dyn Stream>, ConnectionContext);
 
 impl Encryption {
     /// Performs the TLS handshake if TLS is required or the client starts one. Returns `None` on
-    /// failure. The service is notified of rejected clients.
-    pub(super) async fn apply(
+    /// failure. `on_rejection` receives the reason if the client is rejected.
+    pub async fn apply(
         &self,
         (stream, context): Ready,
         connections: &Connections,
-        service: &dyn Service,
+        on_rejection: impl FnOnce(&ConnectionContext, &dyn Display),
     ) -> Option<Ready> {
         if !self.is_optional {
-            return handshake(&self.tls, (stream, context), connections, service).await;
+            return handshake(&self.tls, (stream, context), connections, on_rejection).await;
         }
         let peeked = timeout(connections.limits.max_handshake, PeekedStream::read(stream)).await;
         let stream = peeked.ok()?.ok()?;
         if stream.first == Some(TLS_HANDSHAKE) {
             let ready: Ready = (Box::new(stream), context);
-            return handshake(&self.tls, ready, connections, service).await;
+            return handshake(&self.tls, ready, connections, on_rejection).await;
         }
         Some((Box::new(stream), context))
     }

@@ -1,12 +1,13 @@
 //! Server-side TLS handshake.
 
+use std::fmt::Display;
 use std::io;
 
 use barnabas_runtime::network::Stream;
 use barnabas_tls::{Accepted, HandshakeError, TlsListener};
 use tokio::time::timeout;
 
-use crate::{ConnectionContext, Connections, Service};
+use crate::{ConnectionContext, Connections};
 
 /// Performs the TLS handshake and adds the client's principal to the context. Returns `None` on
 /// failure or timeout.
@@ -14,7 +15,7 @@ pub(super) async fn handshake(
     tls: &TlsListener,
     (stream, mut context): (Box<dyn Stream>, ConnectionContext),
     connections: &Connections,
-    service: &dyn Service,
+    on_rejection: impl FnOnce(&ConnectionContext, &dyn Display),
 ) -> Option<(Box<dyn Stream>, ConnectionContext)> {
     let budget = connections.handshake_budget(context.is_internal);
     let accepted = timeout(connections.limits.max_handshake, budget.run(tls.accept(stream))).await;
@@ -31,8 +32,8 @@ pub(super) async fn handshake(
             let (peer, listener) = (context.peer, &context.listener);
             tracing::debug!(%peer, %listener, %error, "connection closed during TLS handshake");
         }
-        Ok(Err(error)) => service.handshake_failed(&context, &error),
-        Err(_) => service.handshake_failed(&context, &"TLS handshake timed out"),
+        Ok(Err(error)) => on_rejection(&context, &error),
+        Err(_) => on_rejection(&context, &"TLS handshake timed out"),
     }
     None
 }

@@ -21,6 +21,7 @@ mod service;
 pub use address_limits::AddressLimits;
 pub use arrivals::ConnectionRateLimiter;
 pub use busy_time::BusyTime;
+pub use connection::{serve, stopped};
 pub use connections::Connections;
 pub use context::{ClientSoftware, ConnectionContext, ListenerRole};
 pub use encryption::Encryption;

@@ -97,6 +97,41 @@ impl Listening {
         self,
         connections: Arc<Connections>,
         service: Arc<dyn Service>,
+        stop: watch::Receiver<bool>,
+    ) {
+        let handler = |stream, context| {
+            let (connections, service) = (Arc::clone(&connections), Arc::clone(&service));
+            let (encryption, mut stop) = (self.encryption.clone(), stop.clone());
+            async move {
+                let ready = match encryption {
+                    None => Some((stream, context)),
+                    Some(encryption) => tokio::select! {
+                        biased;
+                        ready = encryption.apply((stream, context), &connections, |peer, reason| {
+                            service.handshake_failed(peer, reason);
+                        }) => ready,
+                        () = stopped(&mut stop) => None,
+                    },
+                };
+                if let Some((stream, context)) = ready {
+                    serve(stream, context, &connections, service.as_ref(), stop).await;
+                }
+            }
+        };
+        self.accept(&connections, handler, stop.clone()).await;
+    }
+
+    /// The TLS configuration, which the handler of [`Listening::accept`] must apply.
+    #[must_use]
+    pub fn encryption(&self) -> Option<&Encryption> {
+        self.encryption.as_ref()
+    }
+
+    /// Spawns `handler` for each connection within the limits, until `stop` becomes true.
+    pub async fn accept<F: Future<Output = ()> + Send + 'static>(
+        &self,
+        connections: &Arc<Connections>,
+        handler: impl Fn(Box<dyn Stream>, ConnectionContext) -> F,
         mut stop: watch::Receiver<bool>,
     ) {
         loop {
@@ -111,13 +146,11 @@ impl Listening {
                         ConnectionDecision::Admitted(wait) if wait.is_zero() => {}
                         ConnectionDecision::Admitted(wait) => tokio::time::sleep(wait).await,
                         ConnectionDecision::Rejected(wait) => {
-                            self.close_after(&connections, (stream, peer), wait);
+                            self.close_after(connections, (stream, peer), wait);
                             continue;
                         }
                     }
-                    if let Err(rejection) =
-                        self.admit(&connections, &service, (stream, peer), &stop)
-                    {
+                    if let Err(rejection) = self.admit(connections, &handler, (stream, peer)) {
                         self.log_rejection(peer, rejection).await;
                     }
                 }
@@ -161,12 +194,11 @@ impl Listening {
         tokio::time::sleep(ACCEPT_PAUSE).await;
     }
 
-    fn admit(
+    fn admit<F: Future<Output = ()> + Send + 'static>(
         &self,
         connections: &Arc<Connections>,
-        service: &Arc<dyn Service>,
+        handler: impl Fn(Box<dyn Stream>, ConnectionContext) -> F,
         (stream, peer): (Box<dyn Stream>, SocketAddr),
-        stop: &watch::Receiver<bool>,
     ) -> Result<(), ConnectionRejection> {
         let permit = connections.admission.enter(&self.config.name, self.client(peer))?;
         let address_limits = if self.config.is_internal && self.config.role == ListenerRole::Broker
@@ -186,20 +218,10 @@ impl Listening {
             software: OnceLock::new(),
             busy: BusyTime::default(),
         };
-        let (connections, service) = (Arc::clone(connections), Arc::clone(service));
-        let (encryption, mut stop) = (self.encryption.clone(), stop.clone());
+        // Boxed, because the task would otherwise store the future twice.
+        let serving = Box::pin(handler(stream, context));
         machine::spawn(async move {
-            let ready = match encryption {
-                None => Some((stream, context)),
-                Some(encryption) => tokio::select! {
-                    biased;
-                    ready = encryption.apply((stream, context), &connections, &*service) => ready,
-                    () = stopped(&mut stop) => None,
-                },
-            };
-            if let Some((stream, context)) = ready {
-                serve(stream, context, &connections, service.as_ref(), stop).await;
-            }
+            serving.await;
             drop(permit);
         });
         Ok(())

@@ -43,6 +43,11 @@ pub trait Session: Debug + Send + Sync {
     fn is_unauthenticated(&self) -> bool {
         self.max_frame_bytes() != usize::MAX
     }
+
+    /// Whether a broker has dedicated the connection to one of its HTTP clients.
+    fn is_delegated(&self) -> bool {
+        false
+    }
 }
 
 /// A request error that has no response. The connection is closed, as in Kafka.
