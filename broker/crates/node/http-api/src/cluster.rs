@@ -31,7 +31,7 @@ pub trait ClusterAccess: Debug + Send + Sync {
     }
 
     /// Has `api` on another broker handle the request. Forwarded requests never wait for each
-    /// other.
+    /// other. Stops waiting if the request is abandoned.
     fn forward<'a>(
         &'a self,
         node_id: i32,
@@ -51,6 +51,9 @@ pub enum ForwardError {
     /// The cluster has no such broker.
     #[error("broker {0} is not registered")]
     UnknownBroker(i32),
+    /// The broker serves only the other HTTP API.
+    #[error("broker {0} does not serve this API: enable it on every broker")]
+    NotServed(i32),
     /// The request was not handled, so it is safe to retry.
     #[error("broker {0} is unavailable: {1}")]
     Unavailable(i32, String),

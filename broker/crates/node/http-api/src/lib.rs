@@ -20,5 +20,5 @@ pub use cluster::{ClusterAccess, ForwardError};
 pub use error::ApiError;
 pub use hyper::{HeaderMap, Method, StatusCode, header};
 pub use json::{check_json, parse_json};
-pub use request::{ApiRequest, Query, encode_segment};
+pub use request::{Abandonment, ApiRequest, Query, encode_segment};
 pub use response::ApiResponse;

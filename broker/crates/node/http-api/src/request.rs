@@ -9,6 +9,7 @@ use hyper::header::{AsHeaderName, CONTENT_TYPE, HOST};
 use hyper::{HeaderMap, Method};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 use serde::Deserialize;
+use tokio::sync::watch;
 
 use crate::{ApiError, parse_json};
 
@@ -16,7 +17,7 @@ use crate::{ApiError, parse_json};
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
 /// A complete request.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default)]
 pub struct ApiRequest {
     /// The HTTP method.
     pub method: Method,
@@ -32,6 +33,8 @@ pub struct ApiRequest {
     pub is_encrypted: bool,
     /// Whether another broker sent the request. An HTTP client cannot set this.
     pub is_forwarded: bool,
+    /// Set by the listener. See [`ApiRequest::is_abandoned`].
+    pub abandonment: Abandonment,
 }
 
 impl ApiRequest {
@@ -91,6 +94,20 @@ impl ApiRequest {
         format!("{scheme}://{}", self.header(HOST).unwrap_or("localhost"))
     }
 
+    /// Whether the client has disconnected, from this broker or from the one that forwarded.
+    #[must_use]
+    pub fn is_abandoned(&self) -> bool {
+        self.abandonment.0.as_ref().is_some_and(|client| client.has_changed().is_err())
+    }
+
+    /// Completes when the request [is abandoned](Self::is_abandoned).
+    pub async fn abandoned(&self) {
+        match self.abandonment.0.clone() {
+            Some(mut client) => while client.changed().await.is_ok() {},
+            None => std::future::pending().await,
+        }
+    }
+
     /// Parses the body.
     ///
     /// # Errors
@@ -98,6 +115,19 @@ impl ApiRequest {
     /// See [`parse_json`].
     pub fn json<'a, T: Deserialize<'a>>(&'a self) -> Result<T, ApiError> {
         parse_json(&self.body)
+    }
+}
+
+/// Signals that no client waits for the response. The default never does.
+#[derive(Clone, Debug, Default)]
+pub struct Abandonment(Option<watch::Receiver<()>>);
+
+impl Abandonment {
+    /// Returns a guard, and a signal that is raised when the guard is dropped.
+    #[must_use]
+    pub fn guarded() -> (watch::Sender<()>, Self) {
+        let (guard, receiver) = watch::channel(());
+        (guard, Self(Some(receiver)))
     }
 }
 

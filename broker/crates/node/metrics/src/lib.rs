@@ -12,6 +12,7 @@ mod clients;
 mod controller;
 mod coordinators;
 mod gauges;
+mod http_api;
 mod lag;
 mod partitions;
 mod process;
@@ -40,6 +41,7 @@ pub use controller::ControllerMetrics;
 pub use controller::unclean_elections;
 pub use coordinators::{CoordinatorMetrics, GroupTotals, ShardEpoch, TransactionTotals};
 pub use gauges::Gauges;
+pub use http_api::HttpApiMetrics;
 pub use lag::{GroupLag, HighWatermarks, LagMeter, LagMetrics, PartitionLag, TopicLag};
 pub use partitions::{LogState, MAX_PARTITIONS};
 pub use quorum::{ChannelMetrics, QuorumMetrics, QuorumState};
@@ -71,6 +73,8 @@ pub struct Metrics {
     pub cleaner: CleanerMetrics,
     /// Authentication and throttling metrics.
     pub access: AccessMetrics,
+    /// Requests to the Schema Registry and the REST proxy.
+    pub http_apis: HttpApiMetrics,
     /// Client quota usage.
     pub quotas: QuotaMetrics,
     /// Connections by client software.
@@ -109,6 +113,7 @@ impl Metrics {
             replicas: ReplicaMetrics::new(&registry),
             cleaner: CleanerMetrics::new(&registry),
             access: AccessMetrics::new(&registry),
+            http_apis: HttpApiMetrics::new(&registry),
             quotas: QuotaMetrics::new(&registry),
             software: SoftwareMetrics::new(&registry),
             clients: ClientMetrics::new(&registry),

@@ -2,6 +2,7 @@
 
 mod coordinator;
 mod general;
+mod http_api;
 mod log;
 mod network;
 mod quorum;
@@ -22,6 +23,7 @@ use super::ConfigDef;
 pub(super) const TABLES: &[&[ConfigDef]] = &[
     coordinator::DEFINITIONS,
     general::DEFINITIONS,
+    http_api::DEFINITIONS,
     log::DEFINITIONS,
     network::DEFINITIONS,
     quorum::DEFINITIONS,

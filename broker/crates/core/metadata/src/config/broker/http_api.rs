@@ -1,0 +1,81 @@
+//! The Schema Registry, the REST proxy and their HTTP listeners.
+
+use crate::config::define::{def, null};
+use crate::config::{ConfigDef, ConfigType};
+
+pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
+    def(
+        "http.api.allowed.hosts",
+        ConfigType::List,
+        "",
+        "Domain names that an HTTP API without TLS or SASL accepts in `Host`, such as \
+         `*.example.com`; empty = none on a loopback address, otherwise all. Not a config of \
+         Apache Kafka.",
+    )
+    .internal(),
+    def(
+        "http.api.idle.timeout.ms",
+        ConfigType::Int,
+        "120000",
+        "Time that an HTTP API waits for the headers of the next request, in ms. Not a config of \
+         Apache Kafka.",
+    )
+    .at_least(1)
+    .internal(),
+    def(
+        "http.api.max.buffered.bytes",
+        ConfigType::Long,
+        "67108864",
+        "Memory of each HTTP API for requests and unsent responses, in bytes; raised to four times \
+         `http.api.max.request.bytes`. Not a config of Apache Kafka.",
+    )
+    .at_least(1 << 20)
+    .internal(),
+    def(
+        "http.api.max.connections",
+        ConfigType::Int,
+        "2048",
+        "Maximum number of connections to each HTTP API. Not a config of Apache Kafka.",
+    )
+    .at_least(1)
+    .internal(),
+    def(
+        "http.api.max.request.bytes",
+        ConfigType::Int,
+        "8388608",
+        "Maximum size of an HTTP request body, in bytes. Not a config of Apache Kafka.",
+    )
+    .between(1024, 64 << 20)
+    .internal(),
+    def(
+        "http.api.transfer.timeout.ms",
+        ConfigType::Int,
+        "30000",
+        "Time that an HTTP client has to send a request body or to read a response, in ms. Not a \
+         config of Apache Kafka.",
+    )
+    .at_least(1)
+    .internal(),
+    null(
+        "rest.proxy.listener",
+        ConfigType::String,
+        "Enables the REST proxy on `NAME://host:port`, with the TLS and authentication of the \
+         Kafka listener `NAME`. Not a config of Apache Kafka.",
+    )
+    .internal(),
+    null(
+        "schema.registry.listener",
+        ConfigType::String,
+        "Enables the Schema Registry on `NAME://host:port`, with the TLS and authentication of the \
+         Kafka listener `NAME`. Not a config of Apache Kafka.",
+    )
+    .internal(),
+    def(
+        "schema.registry.takeover",
+        ConfigType::Boolean,
+        "false",
+        "Allows writes to a `_schemas` topic that another registry has written. Stop that registry \
+         first. Not a config of Apache Kafka.",
+    )
+    .internal(),
+];
