@@ -9,6 +9,7 @@ mod format;
 pub mod framing;
 pub mod limits;
 mod parsed;
+mod protobuf;
 mod schema;
 mod tree;
 

@@ -9,6 +9,7 @@ use crate::limits::{
     DEPENDENCIES_MAX, DEPENDENCY_BYTES_MAX, INCOMPATIBILITIES_MAX, SCHEMA_BYTES_MAX,
 };
 use crate::parsed::AnySchema;
+use crate::protobuf::ProtobufSchema;
 use crate::tree::Json;
 
 /// A parsed schema with its references resolved.
@@ -32,7 +33,7 @@ impl Schema {
         let parsed: Box<dyn AnySchema> = match format {
             Format::Avro => return Err(SchemaError::Invalid("unsupported format".into())),
 
-            Format::Protobuf => return Err(SchemaError::Invalid("unsupported format".into())),
+            Format::Protobuf => Box::new(ProtobufSchema::parse(text, dependencies)?),
 
             Format::Json => return Err(SchemaError::Invalid("unsupported format".into())),
         };

@@ -32,6 +32,7 @@ fn setting(input: &mut Scanner<'_>) -> Result<Setting, String> {
     let name = name_part(input)?;
     let mut path = Vec::new();
     while input.accept('.') {
+        input.count_element()?;
         path.push(name_part(input)?);
     }
     input.require('=')?;
@@ -49,6 +50,7 @@ fn name_part(input: &mut Scanner<'_>) -> Result<String, String> {
 }
 
 fn literal(input: &mut Scanner<'_>, depth: usize) -> Result<Literal, String> {
+    input.count_element()?;
     if depth > DEPTH_MAX {
         return Err(input.error(format_args!("an option is nested deeper than {DEPTH_MAX} levels")));
     }

@@ -7,8 +7,6 @@ use super::tree::{
     NUMBER_MAX, Range, Ranges, Service,
 };
 
-/// Statements in a schema and its references together.
-pub(super) const STATEMENTS_MAX: usize = 50_000;
 /// Nested blocks.
 pub(super) const DEPTH_MAX: usize = 32;
 /// Number ranges of one type. The linker compares each with every field.
@@ -18,14 +16,13 @@ const RANGES_WITH_OPTIONS_MAX: usize = 16;
 
 type Result<T> = std::result::Result<T, String>;
 
-/// Parses one file and adds its statements to the count.
-pub(super) fn parse(text: &str, statements: &mut usize) -> Result<File> {
-    Parser { input: Scanner::new(text), statements, depth: 0, scope_bytes: 0 }.file()
+/// Parses one file and adds its elements to the count.
+pub(super) fn parse(text: &str, elements: &mut usize) -> Result<File> {
+    Parser { input: Scanner::new(text, elements), depth: 0, scope_bytes: 0 }.file()
 }
 
 struct Parser<'a> {
     input: Scanner<'a>,
-    statements: &'a mut usize,
     depth: usize,
     scope_bytes: usize,
 }
@@ -34,8 +31,11 @@ impl Parser<'_> {
     fn file(&mut self) -> Result<File> {
         let mut file = File { syntax: self.syntax()?, ..File::default() };
         while self.input.peek().is_some() {
-            self.count_statement()?;
+            self.input.count_element()?;
             if file.package.is_empty() && self.input.keyword("package") {
+                if self.input.peek() == Some('.') {
+                    return Err(self.input.unexpected("a package name"));
+                }
                 file.package = self.input.type_name()?;
                 self.input.require(';')?;
             } else if self.input.keyword("import") {
@@ -186,7 +186,7 @@ impl Parser<'_> {
     fn ranges(&mut self) -> Result<Ranges> {
         let mut items = vec![self.range()?];
         while self.input.accept(',') {
-            self.count_statement()?;
+            self.input.count_element()?;
             items.push(self.range()?);
         }
         let options = options::list(&mut self.input)?;
@@ -258,7 +258,7 @@ impl Parser<'_> {
         self.depth += 1;
         while self.input.peek().is_some_and(|next| next != '}') {
             if !self.input.accept(';') {
-                self.count_statement()?;
+                self.input.count_element()?;
                 statement(self)?;
             }
         }
@@ -271,16 +271,6 @@ impl Parser<'_> {
             return Ok(());
         }
         Err(self.input.unexpected(format_args!("'{keyword}'")))
-    }
-
-    fn count_statement(&mut self) -> Result<()> {
-        *self.statements += 1;
-        if *self.statements > STATEMENTS_MAX {
-            return Err(format!(
-                "the schema and its references have more than {STATEMENTS_MAX} statements"
-            ));
-        }
-        Ok(())
     }
 }
 

@@ -4,19 +4,33 @@ use std::fmt::Display;
 
 /// Limits words and fully qualified names, which descriptors repeat for every member.
 pub(super) const NAME_BYTES_MAX: usize = 512;
+/// Statements, ranges and option values in a schema and its references together.
+pub(super) const ELEMENTS_MAX: usize = 50_000;
 
 /// A cursor that always rests on a token, past whitespace and comments.
 pub(super) struct Scanner<'a> {
     text: &'a str,
     rest: &'a str,
+    elements: &'a mut usize,
 }
 
 impl<'a> Scanner<'a> {
-    pub(super) fn new(text: &'a str) -> Self {
+    pub(super) fn new(text: &'a str, elements: &'a mut usize) -> Self {
         let text = text.trim_start_matches('\u{feff}');
-        let mut scanner = Self { text, rest: text };
+        let mut scanner = Self { text, rest: text, elements };
         scanner.advance(0);
         scanner
+    }
+
+    pub(super) fn count_element(&mut self) -> Result<(), String> {
+        *self.elements += 1;
+        if *self.elements > ELEMENTS_MAX {
+            return Err(format!(
+                "the schema and its references have more than {ELEMENTS_MAX} statements and \
+                 option values; remove unused types"
+            ));
+        }
+        Ok(())
     }
 
     pub(super) fn error(&self, message: impl Display) -> String {

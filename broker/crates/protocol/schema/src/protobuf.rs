@@ -1,0 +1,161 @@
+//! Protocol Buffers, in proto2 and proto3 syntax.
+//!
+//! All text forms are printed from a syntax [`tree`]. Compatibility checks and records use the
+//! descriptors that [`link`] builds from it.
+
+mod codec;
+mod compatibility;
+mod from_descriptor;
+mod link;
+mod normalize;
+mod options;
+mod parser;
+mod printer;
+mod scanner;
+#[cfg(test)]
+mod tests;
+mod to_descriptor;
+mod tree;
+mod validate;
+mod well_known;
+
+use std::collections::BTreeMap;
+
+use prost_reflect::{FileDescriptor, MessageDescriptor};
+
+use self::tree::{File, qualify};
+use self::validate::Layouts;
+use crate::compatibility::{Incompatibility, Policy};
+use crate::error::{DataError, SchemaError, excerpt};
+use crate::format::Dependency;
+use crate::parsed::ParsedSchema;
+use crate::tree::Json;
+
+pub(crate) struct ProtobufSchema {
+    tree: File,
+    canonical: String,
+    linked: FileDescriptor,
+    /// The file whose messages records hold: this one, or the one that it merely re-exports.
+    records: FileDescriptor,
+    record_name: Option<String>,
+    layouts: Layouts,
+}
+
+impl ProtobufSchema {
+    pub(crate) fn parse(text: &str, dependencies: &[Dependency]) -> Result<Self, SchemaError> {
+        let mut elements = 0;
+        let tree = read(text, &mut elements).map_err(SchemaError::Invalid)?;
+        let mut references = BTreeMap::new();
+        for Dependency { name, text } in dependencies {
+            // Some serializers register the standard files, in versions that protox cannot read.
+            if well_known::standard(name).is_none() {
+                let file = read(text, &mut elements)
+                    .map_err(|error| SchemaError::Invalid(link::in_file(name, &error)))?;
+                references.insert(name.as_str(), file);
+            }
+        }
+        let linked = link::link(&tree, references).map_err(SchemaError::Invalid)?;
+        let records = match (&tree.public_imports[..], first_type(&linked)) {
+            ([path], None) => linked.parent_pool().get_file_by_name(path),
+            _ => None,
+        };
+        let records = records.unwrap_or_else(|| linked.clone());
+        Ok(Self {
+            canonical: printer::print(&tree),
+            record_name: first_type(&records),
+            layouts: Layouts::new(&records),
+            tree,
+            linked,
+            records,
+        })
+    }
+
+    /// Finds a message by its name, with or without the package.
+    fn message(&self, name: Option<&str>) -> Result<MessageDescriptor, DataError> {
+        let file = &self.records;
+        let Some(name) = name else {
+            return file
+                .messages()
+                .next()
+                .ok_or_else(|| DataError::new("the schema has no message"));
+        };
+        [name, &qualify(file.package_name(), name)]
+            .iter()
+            .filter_map(|name| file.parent_pool().get_message_by_name(name))
+            .find(|message| message.parent_file() == *file)
+            .ok_or_else(|| DataError::new(format!("the schema has no message {}", excerpt(name))))
+    }
+}
+
+impl ParsedSchema for ProtobufSchema {
+    fn canonical(&self) -> &str {
+        &self.canonical
+    }
+
+    fn normalized(&self) -> String {
+        let mut tree = self.tree.clone();
+        normalize::normalize(&mut tree, self.linked.parent_pool());
+        printer::print(&tree)
+    }
+
+    fn formatted(&self, name: &str) -> Option<String> {
+        match name {
+            "serialized" => to_descriptor::serialize(self.tree.clone(), &self.linked),
+            "ignore_extensions" => {
+                let mut tree = self.tree.clone();
+                normalize::remove_extensions(&mut tree);
+                Some(printer::print(&tree))
+            }
+            _ => None,
+        }
+    }
+
+    fn record_name(&self) -> Option<&str> {
+        self.record_name.as_deref()
+    }
+
+    fn record_name_of(&self, payload: &[u8]) -> Option<String> {
+        let (layout, _) = self.layouts.select(payload).ok()?;
+        Some(layout.descriptor.full_name().to_owned())
+    }
+
+    fn incompatibilities(
+        &self,
+        writer: &Self,
+        _: Policy,
+    ) -> Result<Vec<Incompatibility>, SchemaError> {
+        compatibility::compare(&self.records, &writer.records)
+    }
+
+    fn validate(&self, payload: &[u8]) -> Result<(), DataError> {
+        let (layout, data) = self.layouts.select(payload)?;
+        self.layouts.check(layout, data, 0).map(drop)
+    }
+
+    fn encode(&self, value: &Json, message: Option<&str>) -> Result<Vec<u8>, DataError> {
+        let payload = codec::encode(&self.message(message)?, value)?;
+        // prost-reflect does not enforce required fields.
+        self.validate(&payload)?;
+        Ok(payload)
+    }
+
+    fn decode(&self, payload: &[u8]) -> Result<Json, DataError> {
+        codec::decode(&self.layouts, payload)
+    }
+}
+
+/// Parses text or a base64 descriptor. The latter is printed first, so both pass the same checks.
+fn read(text: &str, elements: &mut usize) -> Result<File, String> {
+    if text.trim().is_empty() {
+        return Err("the schema is empty".to_owned());
+    }
+    match from_descriptor::decode(text) {
+        Some(file) => parser::parse(&printer::print(&from_descriptor::convert(&file)?), elements),
+        None => parser::parse(text, elements),
+    }
+}
+
+fn first_type(file: &FileDescriptor) -> Option<String> {
+    let message = file.messages().next().map(|message| message.full_name().to_owned());
+    message.or_else(|| Some(file.enums().next()?.full_name().to_owned()))
+}

@@ -1,0 +1,100 @@
+use prost_reflect::prost::Message;
+use prost_reflect::prost_types::Any;
+
+use super::{parse, proto3};
+use crate::parsed::ParsedSchema;
+use crate::tree::Json;
+
+fn json(text: &str) -> Json {
+    Json::parse(text).unwrap()
+}
+
+#[test]
+fn round_trips_json() {
+    let schema = proto3(
+        "import 'google/protobuf/timestamp.proto'; import 'google/protobuf/any.proto';
+         message M {
+           uint64 big_id = 1; float ratio = 2; map<int32, bytes> parts = 3;
+           google.protobuf.Timestamp at = 4; google.protobuf.Any extra = 5; bool unset = 6;
+         }
+         message N { double x = 1; }",
+    );
+    let rest = r#""ratio": 0.1, "parts": {"-1": "AP8="}, "at": "2020-01-02T03:04:05Z",
+        "extra": {"@type": "type.googleapis.com/N", "x": 0.30000000000000004}"#;
+    let input = json(&format!(r#"{{"big_id": 18446744073709551615, {rest}}}"#));
+    let output = json(&format!(r#"{{"bigId": "18446744073709551615", "unset": false, {rest}}}"#));
+    assert_eq!(schema.decode(&schema.encode(&input, None).unwrap()), Ok(output));
+}
+
+#[test]
+fn indexes_declared_messages_only() {
+    let schema = proto3(
+        "package p; message A {}
+         message B { map<bool, bool> m = 1; message C { repeated int32 n = 1 [packed = false]; } }",
+    );
+    let payload = schema.encode(&json(r#"{"n": [7]}"#), Some("B.C")).unwrap();
+    assert_eq!(payload, [4, 2, 0, 8, 7]);
+    assert_eq!(schema.record_name_of(&payload).as_deref(), Some("p.B.C"));
+    assert_eq!(schema.encode(&json("{}"), Some("p.A")), Ok(vec![0]));
+    assert!(schema.encode(&json("{}"), Some("D")).is_err());
+    for indexes in [&[][..], &[1], &[2], &[2, 4], &[4, 0, 0]] {
+        assert!(schema.validate(indexes).unwrap_err().message.contains("indexes"));
+    }
+}
+
+#[test]
+fn names_invalid_fields() {
+    let schema = proto3("message M { M next = 1; string text = 2; repeated fixed32 list = 3; }");
+    for (payload, path) in [
+        (&b"\0\x1a\x04abcd\x1dabcd"[..], None),
+        (b"\0\x48\x01\x53\x08\x01\x54", None),
+        (b"\0\x0a\x03\x12\x01\xff", Some("next.text")),
+        (b"\0\x10\x01", Some("text")),
+        (b"\0\x12\x05a", Some("text")),
+        (b"\0\x1a\x03abc", Some("list")),
+        (b"\0\x53", Some("")),
+        (b"\0\x54", Some("")),
+        (b"\0\0", Some("")),
+    ] {
+        assert_eq!(
+            schema.validate(payload).err().map(|it| it.path).as_deref(),
+            path,
+            "{payload:?}"
+        );
+        assert_eq!(schema.decode(payload).is_ok(), path.is_none());
+    }
+    let error = schema.encode(&json(r#"{"next": {"list": [1, true]}}"#), None).unwrap_err();
+    assert!(error.message.starts_with("next.list[1]: "), "{error}");
+}
+
+#[test]
+fn enforces_required_fields_in_groups() {
+    let schema = parse("message M { optional group G = 1 { required bool a = 2; } }");
+    assert_eq!(schema.encode(&json(r#"{"g": {"a": true}}"#), None), Ok(vec![0, 11, 16, 1, 12]));
+    assert_eq!(schema.encode(&json(r#"{"g": {}}"#), None).unwrap_err().path, "g.a");
+}
+
+#[test]
+fn limits_depth() {
+    let schema = proto3("message M { M m = 1; }");
+    let nested = |depth| json(&format!("{}{{}}{}", r#"{"m":"#.repeat(depth), "}".repeat(depth)));
+    assert_eq!(schema.decode(&schema.encode(&nested(99), None).unwrap()), Ok(nested(99)));
+    assert!(schema.encode(&nested(126), None).unwrap_err().message.contains("deeper"));
+    let groups = [vec![0], vec![0x53; 100_000]].concat();
+    assert!(schema.validate(&groups).unwrap_err().message.contains("deeper"));
+
+    let schema = proto3("import public 'google/protobuf/any.proto';");
+    let type_url = "type.googleapis.com/google.protobuf.Any";
+    let wrap = |value, _| Any { type_url: type_url.to_owned(), value }.encode_to_vec();
+    let payload = [vec![0], (0..2000).fold(Vec::new(), wrap)].concat();
+    assert!(schema.decode(&payload).unwrap_err().message.contains("deeper"));
+}
+
+#[test]
+fn limits_expansion_by_defaults() {
+    let fields: String = (2..1000).map(|number| format!("bool f{number} = {number};")).collect();
+    let schema = proto3(&format!("message M {{ repeated M m = 1; {fields} }}"));
+    let payload = [vec![0], [10, 0].repeat(2000)].concat();
+    assert_eq!(schema.validate(&payload), Ok(()));
+    assert!(schema.decode(&payload).unwrap_err().message.contains("exceeds"));
+}
