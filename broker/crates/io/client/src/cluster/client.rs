@@ -4,13 +4,16 @@ use std::fmt;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use barnabas_runtime::Unpoisoned;
 use barnabas_runtime::network::Dialer;
-use barnabas_wire::{Request, VersionRange};
+use barnabas_wire::{Message, Request, VersionRange};
+use tokio::time::Instant;
 
 use super::config::{ClientConfig, ConnectionMode};
 use super::error::{ClientError, ConnectionError, Result};
 use super::metadata::LeaderCache;
 use super::recorder::ErrorRecorder;
+use super::sequences::Producers;
 use super::serial::SerialConnection;
 use crate::link::LinkOptions;
 use crate::peers::FRAME_MAX;
@@ -21,6 +24,8 @@ use crate::{PeerAddress, PeerError, Peers};
 pub struct Client {
     pub(super) config: ClientConfig,
     pub(super) leaders: Mutex<LeaderCache>,
+    pub(super) producers: Box<Producers>,
+    throttled_until: Mutex<Option<Instant>>,
     bootstrap: Vec<PeerAddress>,
     connections: Connections,
     errors: Arc<ErrorRecorder>,
@@ -53,7 +58,22 @@ impl Client {
             .zip(config.bootstrap.clone())
             .map(|(number, (host, port))| PeerAddress { id: -number, host, port })
             .collect();
-        Self { config, leaders: Mutex::default(), bootstrap, connections, errors }
+        Self {
+            config,
+            leaders: Mutex::default(),
+            producers: Box::default(),
+            throttled_until: Mutex::default(),
+            bootstrap,
+            connections,
+            errors,
+        }
+    }
+
+    /// The time at which the longest quota throttle reported so far ends (KIP-219). The client does
+    /// not wait for it: the broker delays requests that are sent earlier.
+    #[must_use]
+    pub fn throttled_until(&self) -> Option<Instant> {
+        *self.throttled_until.lock().unpoisoned()
     }
 
     /// Sends a request to a broker, using the highest common version.
@@ -86,15 +106,22 @@ impl Client {
         request: R,
         timeout: Duration,
     ) -> Result<R::Response> {
-        let response = match &self.connections {
-            Connections::PerBroker(peers) => peers.call_in(to, versions, request, timeout).await,
+        let (to, response) = match &self.connections {
+            Connections::PerBroker(peers) => {
+                (to, peers.call_in(to, versions, request, timeout).await)
+            }
             Connections::BootstrapOnly(connection) => {
                 let to = self.bootstrap.first().ok_or(ClientError::NoBootstrap)?;
-                let response = Box::pin(connection.call(to, versions, &request, timeout)).await;
-                return response.map_err(|error| self.classify(to, error, timeout));
+                (to, Box::pin(connection.call(to, versions, &request, timeout)).await)
             }
         };
-        response.map_err(|error| self.classify(to, error, timeout))
+        let response = response.map_err(|error| self.classify(to, error, timeout))?;
+        if let Some(throttle_ms @ 1..) = response.throttle_time_ms() {
+            let end = Instant::now() + Duration::from_millis(throttle_ms.unsigned_abs().into());
+            let mut until = self.throttled_until.lock().unpoisoned();
+            *until = (*until).max(Some(end));
+        }
+        Ok(response)
     }
 
     /// Sends a request to the first reachable bootstrap broker.

@@ -65,6 +65,32 @@ impl ClientError {
         matches!(self, Self::Rejected(rejection) if rejection.is_transient())
     }
 
+    /// Whether an idempotent request may succeed if it is repeated. Includes timeouts and
+    /// connection errors.
+    #[must_use]
+    pub fn is_retriable(&self) -> bool {
+        matches!(self, Self::Unreachable(_)) || self.is_transient() || self.may_be_appended()
+    }
+
+    /// Whether the leader may have appended a batch that failed with this error.
+    #[must_use]
+    pub fn may_be_appended(&self) -> bool {
+        match self {
+            Self::NoResponse(_) => true,
+            Self::Rejected(rejection) => rejection.may_be_appended(),
+            _ => false,
+        }
+    }
+
+    /// The Kafka error code, if a broker returned one.
+    #[must_use]
+    pub fn code(&self) -> Option<ErrorCode> {
+        match self {
+            Self::Rejected(rejection) => Some(rejection.code),
+            _ => None,
+        }
+    }
+
     /// Whether the requested resource does not exist.
     #[must_use]
     pub fn is_not_found(&self) -> bool {

@@ -5,16 +5,16 @@ use std::io;
 use std::ops::{ControlFlow, Range};
 use std::time::Duration;
 
-use barnabas_records::{BatchError, Batches, Codec, Record, RecordBatch};
+use barnabas_records::{BatchError, Codec, Record};
+use barnabas_wire::ErrorCode;
 use barnabas_wire::api::fetch::{FetchPartition, FetchTopic, PartitionData};
 use barnabas_wire::api::{FetchRequest, FetchResponse};
-use barnabas_wire::{ErrorCode, Records};
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use tokio::time::{Instant, sleep};
 
-use super::aborted::AbortedFilter;
 use super::error::{ClientError, Rejection, Result};
+use super::fetched::FetchedBatches;
 use super::{Client, EARLIEST, Isolation, Metadata};
 use crate::PeerAddress;
 
@@ -131,7 +131,7 @@ impl<'a> Fetcher<'a> {
                 Err(FetchError::Sink(error)) => return Err(error),
                 Ok(()) => return Ok(()),
             };
-            if !is_retriable(&error) || self.last_response.elapsed() > RETRY_TIMEOUT {
+            if !error.is_retriable() || self.last_response.elapsed() > RETRY_TIMEOUT {
                 return Err(error.into());
             }
             sleep(RETRY_BACKOFF).await;
@@ -246,44 +246,26 @@ impl<'a> Fetcher<'a> {
         let Some(position) = self.partitions.get_mut(&index) else {
             return Ok(ControlFlow::Continue(()));
         };
-        let mut aborted = AbortedFilter::new(data.aborted_transactions.unwrap_or_default());
-        let records = data.records.as_ref().and_then(Records::bytes).cloned();
-        for batch in Batches::new(records.unwrap_or_default()) {
+        for batch in FetchedBatches::new(data, BATCH_MAX) {
             let corrupt = |error: BatchError| {
                 ClientError::InvalidResponse(format!("invalid batch in {topic}-{index}: {error}"))
             };
             let batch = batch.map_err(corrupt)?;
-            if !aborted.hides(&batch.header) {
-                let codec = batch.header.codec().map_err(corrupt)?;
-                let records = decompress(&batch).map_err(corrupt)?;
-                for record in batch.records(&records) {
-                    let record = record.map_err(corrupt)?;
-                    let is_past = position.until.is_some_and(|until| record.offset >= until);
-                    if record.offset < position.next || is_past {
-                        continue;
-                    }
-                    let flow = sink.on_record(topic, index, codec, &record);
-                    if flow.map_err(|error| FetchError::Sink(S::Error::from(error)))?.is_break() {
-                        return Ok(ControlFlow::Break(()));
-                    }
+            for record in batch.records() {
+                let record = record.map_err(corrupt)?;
+                let is_past = position.until.is_some_and(|until| record.offset >= until);
+                if record.offset < position.next || is_past {
+                    continue;
+                }
+                let flow = sink.on_record(topic, index, batch.codec, &record);
+                if flow.map_err(|error| FetchError::Sink(S::Error::from(error)))?.is_break() {
+                    return Ok(ControlFlow::Break(()));
                 }
             }
-            position.next = position.next.max(batch.header.next_offset());
+            position.next = position.next.max(batch.next_offset());
         }
         Ok(ControlFlow::Continue(()))
     }
-}
-
-/// Verifies the checksum and decompresses the records.
-fn decompress(batch: &RecordBatch) -> Result<bytes::Bytes, BatchError> {
-    batch.verify()?;
-    batch.decompress(BATCH_MAX)
-}
-
-/// Fetches are idempotent, so connection errors are retriable too.
-fn is_retriable(error: &ClientError) -> bool {
-    let is_broken = matches!(error, ClientError::Unreachable(_) | ClientError::NoResponse(_));
-    is_broken || error.is_transient()
 }
 
 /// Uses versions up to 12, because later ones identify topics by ID.
@@ -309,7 +291,7 @@ mod tests {
     };
     use barnabas_wire::api::metadata::{MetadataResponsePartition, MetadataResponseTopic};
     use barnabas_wire::api::{ApiVersionsResponse, ListOffsetsResponse};
-    use barnabas_wire::{ApiKey, Decoder, Message, RequestHeader, encode_response};
+    use barnabas_wire::{ApiKey, Decoder, Message, Records, RequestHeader, encode_response};
     use futures::future::BoxFuture;
     use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex};
 

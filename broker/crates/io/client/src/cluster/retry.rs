@@ -7,7 +7,7 @@ use tokio::time::{Instant, sleep};
 
 /// The time that a cluster may need to recover, for example from a leader election.
 pub(super) const RETRY_TIMEOUT: Duration = Duration::from_secs(15);
-const RETRY_BACKOFF: Duration = Duration::from_millis(100);
+pub(super) const RETRY_BACKOFF: Duration = Duration::from_millis(100);
 
 /// Repeats `attempt` every 100 ms while it fails with a transient error, for up to 15 s. Returns
 /// the last result.

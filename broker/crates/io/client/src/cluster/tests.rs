@@ -1,5 +1,8 @@
 //! Routing, retries and the response budget, tested against an in-memory cluster.
 
+mod idempotence;
+mod membership;
+
 use std::collections::VecDeque;
 use std::io;
 use std::sync::{Arc, Mutex};
@@ -27,7 +30,7 @@ const RECEIVE_TIMEOUT: Duration = Duration::from_secs(5);
 const MODES: [ConnectionMode; 2] = [ConnectionMode::PerBroker, ConnectionMode::BootstrapOnly];
 
 /// Builds the bytes to send for a request. `None` closes the connection.
-type Reply = Box<dyn FnOnce(&RequestHeader) -> Option<Bytes> + Send>;
+type Reply = Box<dyn FnOnce(&RequestHeader, Decoder) -> Option<Bytes> + Send>;
 
 /// Replies from a script of hosts and responses. The host `down` is unreachable.
 #[derive(Clone, Default)]
@@ -58,31 +61,44 @@ impl MockCluster {
         loop {
             let mut frame = vec![0; stream.read_u32().await.ok()? as usize];
             stream.read_exact(&mut frame).await.unwrap();
-            let header = RequestHeader::decode(&mut Decoder::new(frame.into())).unwrap();
+            let mut body = Decoder::new(frame.into());
+            let header = RequestHeader::decode(&mut body).unwrap();
             let bytes = if header.api_key == ApiKey::ApiVersions {
                 let api = |api_key| ApiVersion { api_key, min_version: 0, max_version: 12 };
-                let api_keys = (0..50).map(api).collect();
+                let api_keys = (0..70).map(api).collect();
                 encode(&header, &api::ApiVersionsResponse { api_keys, ..Default::default() })
             } else {
                 let (expected, reply) = self.0.lock().unwrap().pop_front().unwrap();
                 assert_eq!(host, expected, "{:?}", header.api_key);
-                reply(&header)?
+                reply(&header, body)?
             };
             stream.write_all(&bytes).await.ok()?;
         }
     }
 
     fn reply(&self, host: &'static str, response: impl Message + Send + 'static) -> &Self {
-        self.push(host, Box::new(move |header| Some(encode(header, &response))))
+        self.push(host, Box::new(move |header, _| Some(encode(header, &response))))
+    }
+
+    /// Passes the next request to `reply`, which returns `None` to disconnect.
+    fn inspect<R: barnabas_wire::Request>(
+        &self,
+        host: &'static str,
+        reply: impl FnOnce(R) -> Option<R::Response> + Send + 'static,
+    ) -> &Self {
+        let reply = |header: &RequestHeader, mut body| {
+            Some(encode(header, &reply(R::decode(&mut body, header.api_version).unwrap())?))
+        };
+        self.push(host, Box::new(reply))
     }
 
     fn disconnect(&self, host: &'static str) -> &Self {
-        self.push(host, Box::new(|_| None))
+        self.push(host, Box::new(|_, _| None))
     }
 
     /// Sends only the size of a response.
     fn stall(&self, size: u32) -> &Self {
-        self.push("seed", Box::new(move |_| Some(size.to_be_bytes().to_vec().into())))
+        self.push("seed", Box::new(move |_, _| Some(size.to_be_bytes().to_vec().into())))
     }
 
     fn push(&self, host: &'static str, reply: Reply) -> &Self {
@@ -115,7 +131,7 @@ fn produced(error_code: ErrorCode) -> api::ProduceResponse {
 
 /// The `Send` bound checks that a multi-threaded server can produce.
 fn produce(client: &Client) -> impl Future<Output = Result<(), ClientError>> + Send {
-    client.produce("t", 0, Bytes::new(), -1)
+    client.produce("t", 0, Bytes::new(), 1)
 }
 
 fn metadata_of_size(kib: usize) -> api::MetadataResponse {
@@ -184,7 +200,7 @@ async fn produce_retries_an_unreachable_leader_until_the_timeout() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn produce_does_not_retry_ambiguous_failures() {
+async fn produce_without_idempotence_does_not_retry_ambiguous_failures() {
     let mock = MockCluster::default();
     let (client, started) = (mock.client(), Instant::now());
     for code in [ErrorCode::REQUEST_TIMED_OUT, ErrorCode::NOT_ENOUGH_REPLICAS_AFTER_APPEND] {
@@ -252,4 +268,15 @@ async fn cancelled_request_releases_its_connection_and_memory() {
     mock.stall(POOL_BYTES).reply("seed", metadata_of_size(1500));
     assert!(timeout(SECOND, client.metadata(None)).await.is_err());
     timeout(SECOND, client.metadata(None)).await.unwrap().unwrap();
+}
+
+#[tokio::test(start_paused = true)]
+async fn reports_the_longest_throttle() {
+    let mock = MockCluster::default();
+    let (client, end) = (mock.client(), Some(Instant::now() + SECOND));
+    for (throttle_time_ms, expected) in [(0, None), (1000, end), (10, end)] {
+        mock.reply("seed", api::MetadataResponse { throttle_time_ms, ..response(&[]) });
+        client.metadata(None).await.unwrap();
+        assert_eq!(client.throttled_until(), expected);
+    }
 }
