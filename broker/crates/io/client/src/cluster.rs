@@ -23,6 +23,7 @@ mod serial;
 #[cfg(test)]
 mod tests;
 
+pub use aborted::AbortedFilter;
 pub use admin::{AdminRequest, Route, config_operation};
 pub use client::Client;
 pub use config::{ClientConfig, ConnectionMode};

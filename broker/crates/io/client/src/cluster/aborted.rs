@@ -7,7 +7,7 @@ use barnabas_wire::api::fetch::AbortedTransaction;
 
 /// The aborted transactions among the batches of one partition in a response.
 #[derive(Debug, Default)]
-pub(super) struct AbortedFilter {
+pub struct AbortedFilter {
     /// Sorted by first offset.
     upcoming: VecDeque<AbortedTransaction>,
     /// Producers with an aborted transaction whose marker has not been reached yet.
@@ -15,13 +15,14 @@ pub(super) struct AbortedFilter {
 }
 
 impl AbortedFilter {
-    pub(super) fn new(mut transactions: Vec<AbortedTransaction>) -> Self {
+    /// Creates the filter for one response.
+    pub fn new(mut transactions: Vec<AbortedTransaction>) -> Self {
         transactions.sort_by_key(|transaction| transaction.first_offset);
         Self { upcoming: transactions.into(), open: BTreeSet::new() }
     }
 
     /// Whether the next batch is hidden: a marker, or part of an aborted transaction.
-    pub(super) fn hides(&mut self, batch: &BatchHeader) -> bool {
+    pub fn hides(&mut self, batch: &BatchHeader) -> bool {
         while let Some(next) = self.upcoming.front()
             && next.first_offset <= batch.last_offset()
         {
