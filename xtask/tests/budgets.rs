@@ -43,6 +43,7 @@ const DEPENDS_ON: &[(&str, &[&str])] = &[
     ("barnabas-transactions", &["bugs", "wire"]),
     ("barnabas-shares", &["bugs", "wire"]),
     ("barnabas-telemetry", &["metadata", "quotas", "wire"]),
+    ("barnabas-registry", &["schema"]),
     ("barnabas-controller", &["wire", "metadata", "bugs", "security"]),
     ("barnabas-runtime", &["bugs", "disk"]),
     ("barnabas-metrics", &["bugs", "metadata", "wire"]),
@@ -84,6 +85,10 @@ const DEPENDS_ON: &[(&str, &[&str])] = &[
             "storage",
             "wire",
         ],
+    ),
+    (
+        "barnabas-registry-api",
+        &["client", "http-api", "records", "registry", "runtime", "schema", "wire"],
     ),
     ("barnabas-oauth", &["client", "http", "runtime", "security", "tls"]),
     ("barnabas-ui", &["http", "records", "runtime", "security"]),

@@ -1,0 +1,125 @@
+//! Metadata and rule sets. The registry stores and merges them; clients evaluate the rules.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
+
+use crate::error::{Code, Error};
+
+/// The property that pins a schema to its version.
+pub(crate) const VERSION_PROPERTY: &str = "confluent:version";
+const RULE_LISTS: [&str; 3] = ["migrationRules", "domainRules", "encodingRules"];
+
+/// Tags and properties of a schema.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(from = "NullableMetadata")]
+pub struct Metadata {
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    tags: BTreeMap<String, BTreeSet<String>>,
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) properties: BTreeMap<String, String>,
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    sensitive: BTreeSet<String>,
+}
+
+#[derive(Deserialize)]
+struct NullableMetadata {
+    tags: Option<BTreeMap<String, BTreeSet<String>>>,
+    properties: Option<Map<String, Value>>,
+    sensitive: Option<BTreeSet<String>>,
+}
+
+impl From<NullableMetadata> for Metadata {
+    fn from(metadata: NullableMetadata) -> Self {
+        let text = |value: Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+        let properties = metadata.properties.into_iter().flatten();
+        Self {
+            tags: metadata.tags.unwrap_or_default(),
+            properties: properties.map(|(name, value)| (name, text(value))).collect(),
+            sensitive: metadata.sensitive.unwrap_or_default(),
+        }
+    }
+}
+
+impl Metadata {
+    /// Merges layers; later ones win. Returns `None` if the result is empty.
+    pub(crate) fn merge(layers: impl IntoIterator<Item = Option<Self>>) -> Option<Self> {
+        let mut merged = Self::default();
+        for layer in layers.into_iter().flatten() {
+            merged.tags.extend(layer.tags);
+            merged.properties.extend(layer.properties);
+            merged.sensitive.extend(layer.sensitive);
+        }
+        (merged != Self::default()).then_some(merged)
+    }
+
+    /// All strings, in the order in which Confluent hashes them.
+    pub(crate) fn strings(&self) -> impl Iterator<Item = &String> {
+        let tags = self.tags.iter().flat_map(|(path, tags)| std::iter::once(path).chain(tags));
+        let properties = self.properties.iter().flat_map(|(name, value)| [name, value]);
+        tags.chain(properties).chain(&self.sensitive)
+    }
+}
+
+/// Migration, domain and encoding rules.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
+pub struct RuleSet(Map<String, Value>);
+
+impl RuleSet {
+    /// Merges layers; a later rule replaces an earlier one of the same name. Fields that have their
+    /// default value are dropped, because clients and registries differ in whether they write them.
+    pub(crate) fn merge(layers: impl IntoIterator<Item = Option<Self>>) -> Option<Self> {
+        let mut merged = Map::new();
+        for (field, mut value) in layers.into_iter().flatten().flat_map(|layer| layer.0) {
+            for rule in value.as_array_mut().into_iter().flatten().filter_map(Value::as_object_mut)
+            {
+                rule.retain(|_, value| !is_default(value));
+            }
+            match (merged.get_mut(&field), value) {
+                (_, value) if is_default(&value) => {}
+                (Some(Value::Array(rules)), Value::Array(added)) => {
+                    let names: BTreeSet<_> = added.iter().map(name).collect();
+                    rules.retain(|rule| !names.contains(name(rule)));
+                    rules.extend(added);
+                }
+                (_, value) => drop(merged.insert(field, value)),
+            }
+        }
+        (!merged.is_empty()).then_some(Self(merged))
+    }
+
+    pub(crate) fn validate(&self) -> Result<(), Error> {
+        for list in RULE_LISTS {
+            let mut names = BTreeSet::from([""]);
+            match self.0.get(list) {
+                None | Some(Value::Null) => {}
+                Some(Value::Array(rules)) if rules.iter().all(|it| names.insert(name(it))) => {}
+                Some(_) => {
+                    let message = format!("{list} must be a list of rules with distinct names");
+                    return Err(Code::InvalidRuleSet.with(message));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Whether any rule has this `type`.
+    #[must_use]
+    pub fn has_rule_type(&self, rule_type: &str) -> bool {
+        self.0.values().filter_map(Value::as_array).flatten().any(|rule| rule["type"] == rule_type)
+    }
+}
+
+fn name(rule: &Value) -> &str {
+    rule["name"].as_str().unwrap_or_default()
+}
+
+fn is_default(value: &Value) -> bool {
+    match value {
+        Value::Null | Value::Bool(false) => true,
+        Value::Array(items) => items.is_empty(),
+        Value::Object(fields) => fields.is_empty(),
+        _ => false,
+    }
+}

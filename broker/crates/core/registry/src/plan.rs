@@ -1,0 +1,119 @@
+//! The records and the result of one change.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use serde_json::{Value, json};
+
+use crate::content::Entry;
+use crate::error::{Code, Error};
+use crate::image::Image;
+use crate::limits::CHANGE_BYTES;
+use crate::record::{Key, NewRecord, Provenance, encode_entry};
+use crate::subject::{self, DEFAULT_CONTEXT};
+
+/// A validated change. It is only valid directly after the image that it was computed from.
+#[derive(Debug)]
+pub struct Plan<T> {
+    result: T,
+    records: Vec<NewRecord>,
+    /// Whether the change adds data, and is therefore subject to the size limit.
+    pub(crate) grows: bool,
+}
+
+impl<T> Plan<T> {
+    pub(crate) fn new(result: T) -> Self {
+        Self { result, records: Vec::new(), grows: false }
+    }
+
+    /// What the change returns once it is committed.
+    pub fn result(&self) -> &T {
+        &self.result
+    }
+
+    /// Converts the result.
+    pub fn map<U>(self, convert: impl FnOnce(T) -> U) -> Plan<U> {
+        Plan { result: convert(self.result), records: self.records, grows: self.grows }
+    }
+
+    /// Returns the records to append as one batch, if any, and the result.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the topic is foreign and `takeover` is not set, or if a size limit is exceeded.
+    pub fn admit(
+        mut self,
+        image: &Image,
+        takeover: bool,
+        max_bytes: usize,
+    ) -> Result<(Vec<NewRecord>, T), Error> {
+        if self.records.is_empty() {
+            return Ok((self.records, self.result));
+        }
+        if image.is_foreign() && !takeover {
+            return Err(Code::NotPermitted.with(
+                "The registry is read-only because another registry wrote the topic _schemas. \
+                 Stop that registry, then set schema.registry.takeover=true on every broker.",
+            ));
+        }
+        if self.grows && image.bytes() + self.bytes() > max_bytes {
+            return Err(Code::TooLarge.with(format!(
+                "The registry is full. Permanently delete unused subjects, or raise \
+                 schema.registry.max.bytes from {max_bytes}."
+            )));
+        }
+        if self.bytes() > CHANGE_BYTES {
+            let message = "The change affects too many subjects; change them one at a time";
+            return Err(Code::TooLarge.with(message));
+        }
+        if !image.is_owned() {
+            // Preserves the ids that the previous registry deleted, and leaves a record of the
+            // takeover that compaction keeps.
+            let contexts = image.max_ids().map(|(context, _)| context);
+            self.reserve_ids(image, contexts.chain([DEFAULT_CONTEXT]).collect());
+        }
+        Ok((self.records, self.result))
+    }
+
+    pub(crate) fn bytes(&self) -> usize {
+        let size = |it: &NewRecord| it.key.len() + it.value.as_deref().unwrap_or_default().len();
+        self.records.iter().map(size).sum()
+    }
+
+    pub(crate) fn put(&mut self, key: &Key, value: &Value) {
+        self.put_as(key, value, Provenance::Native);
+    }
+
+    pub(crate) fn put_entry(&mut self, entry: &Entry) {
+        let key = Key::Schema(entry.subject.to_string(), entry.version);
+        let is_imported = entry.content.is_imported;
+        let provenance = if is_imported { Provenance::Imported } else { Provenance::Native };
+        self.put_as(&key, &encode_entry(entry), provenance);
+    }
+
+    /// Writes a tombstone for each encoding of the key, so that compaction leaves no old value.
+    pub(crate) fn remove(&mut self, image: &Image, key: &Key) {
+        let keys = image.spellings(key).iter().cloned().chain([key.encode().into()]);
+        let provenance = Provenance::Native;
+        self.records.extend(keys.map(|key| NewRecord { key, value: None, provenance }));
+    }
+
+    /// Permanently deletes versions without freeing their ids.
+    pub(crate) fn remove_entries(&mut self, image: &Image, entries: &[&Arc<Entry>]) {
+        self.reserve_ids(image, entries.iter().map(|it| subject::context(&it.subject)).collect());
+        for entry in entries.iter().rev() {
+            self.remove(image, &Key::Schema(entry.subject.to_string(), entry.version));
+        }
+    }
+
+    fn reserve_ids(&mut self, image: &Image, contexts: BTreeSet<&str>) {
+        for context in contexts {
+            self.put(&Key::MaxId(context.to_owned()), &json!({ "maxId": image.max_id(context) }));
+        }
+    }
+
+    fn put_as(&mut self, key: &Key, value: &Value, provenance: Provenance) {
+        let (key, value) = (key.encode().into(), Some(value.to_string().into()));
+        self.records.push(NewRecord { key, value, provenance });
+    }
+}

@@ -1,0 +1,346 @@
+//! Looks up, checks and registers a submitted schema.
+
+use std::cell::OnceCell;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use serde::Deserialize;
+use serde_json::{Map, json};
+
+use crate::compatibility::conflicts;
+use crate::content::{AVRO, Content, Entry, Reference, Version};
+use crate::contract::{Metadata, RuleSet, VERSION_PROPERTY};
+use crate::error::{Code, Error};
+use crate::image::Image;
+use crate::limits::{CONTEXTS, RECORD_BYTES, VERSIONS};
+use crate::matching::{Candidate, has_annotations};
+use crate::plan::Plan;
+use crate::record::Key;
+use crate::references::{Dependencies, Parser, target};
+use crate::settings::{Config, Mode};
+use crate::subject;
+
+/// The body of a registration, lookup or compatibility check.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct SchemaRequest {
+    /// May be omitted to change only the metadata or rules of the latest version.
+    pub schema: Option<String>,
+    /// Avro by default.
+    pub schema_type: Option<String>,
+    /// Direct references.
+    pub references: Option<Vec<Reference>>,
+    /// Inherited from the latest version if omitted.
+    pub metadata: Option<Metadata>,
+    /// Inherited from the latest version if omitted.
+    pub rule_set: Option<RuleSet>,
+    /// The id to import. A negative id counts as absent.
+    pub id: Option<i32>,
+    /// The expected version. -1 requests a new version unless the latest one matches.
+    pub version: Option<i32>,
+}
+
+impl SchemaRequest {
+    /// The id to import, if any.
+    #[must_use]
+    pub fn imported_id(&self) -> Option<i32> {
+        self.id.filter(|id| *id >= 0)
+    }
+}
+
+/// A schema submitted to a subject. It is parsed at most once, and only when necessary.
+pub struct Registration<'a> {
+    image: &'a Image,
+    parser: &'a dyn Parser,
+    subject: &'a str,
+    request: &'a SchemaRequest,
+    config: Config,
+    normalize: bool,
+    candidate: OnceCell<Result<Candidate, Error>>,
+}
+
+impl<'a> Registration<'a> {
+    /// The subject's config can enable normalization even if `normalize` is false.
+    pub fn new(
+        image: &'a Image,
+        parser: &'a dyn Parser,
+        subject: &'a str,
+        request: &'a SchemaRequest,
+        normalize: bool,
+    ) -> Self {
+        let config = image.config(subject);
+        let normalize = (normalize || config.field("normalize") == Some(true))
+            && request.imported_id().is_none();
+        Self { image, parser, subject, request, config, normalize, candidate: OnceCell::new() }
+    }
+
+    /// Finds the subject's highest version with this schema.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the schema is invalid.
+    pub fn look_up(&self, deleted: bool) -> Result<Option<&'a Arc<Entry>>, Error> {
+        self.find(true, |entry| deleted || !entry.is_deleted)
+    }
+
+    /// Finds the version that makes registration a no-op. This works in every mode.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the schema is invalid.
+    pub fn existing(&self) -> Result<Option<&'a Arc<Entry>>, Error> {
+        let id = self.request.imported_id();
+        let version = match self.request.version.unwrap_or(0) {
+            0 => None,
+            ..0 => self.latest().map(|entry| entry.version),
+            number => Some(number),
+        };
+        let is_layer = |field: &String| field.ends_with("Metadata") || field.ends_with("RuleSet");
+        self.find(id.is_some() || !self.config.0.keys().any(is_layer), |entry| {
+            !entry.is_deleted
+                && id.is_none_or(|id| id == entry.id)
+                && version.is_none_or(|version| version == entry.version)
+        })
+    }
+
+    /// Describes the conflicts with one version or, for `None`, those that registration would find.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a schema is invalid or a numbered version does not exist.
+    pub fn conflicts(&self, with: Option<Version>) -> Result<Vec<String>, Error> {
+        let earlier = match with {
+            None => self.image.versions(self.subject).as_slice(),
+            Some(Version::Latest) => self.latest().map(std::slice::from_ref).unwrap_or_default(),
+            Some(version) => {
+                let found = self.image.version(self.subject, version, false);
+                std::slice::from_ref(found.map_err(|it| Code::VersionNotFound.with(it.message))?)
+            }
+        };
+        let candidate = self.candidate()?;
+        let content = self.annotated(candidate.content.clone());
+        conflicts(self.image, self.parser, &self.config, (&candidate.schema, &content), earlier)
+    }
+
+    /// Plans the registration. `force` skips the compatibility check.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the schema is invalid or incompatible, or the mode or a limit forbids the change.
+    pub fn plan(&self, force: bool) -> Result<Plan<Arc<Entry>>, Error> {
+        let (image, subject) = (self.image, self.subject);
+        if let Some(existing) = self.existing()? {
+            return Ok(Plan::new(Arc::clone(existing)));
+        }
+        self.check_subject()?;
+        let entry = Arc::new(match self.request.imported_id() {
+            Some(id) => self.imported_entry(id)?,
+            None => self.new_entry(force)?,
+        });
+        let mut plan = Plan::new(Arc::clone(&entry));
+        plan.grows = true;
+        let context = subject::context(subject);
+        if !image.has_context(context) {
+            let value = json!({ "tenant": "default", "context": context });
+            plan.put(&Key::Context(context.to_owned()), &value);
+        }
+        plan.put_entry(&entry);
+        if plan.bytes() > RECORD_BYTES {
+            return Err(Code::TooLarge.with(format!(
+                "The stored schema would exceed {RECORD_BYTES} bytes; split it with references"
+            )));
+        }
+        let superseded = image.versions(subject).filter(|old| {
+            old.is_deleted
+                && old.id == entry.id
+                && old.version < entry.version
+                && image.referrers(old).next().is_none()
+        });
+        plan.remove_entries(image, &superseded.collect::<Vec<_>>());
+        Ok(plan)
+    }
+
+    fn check_subject(&self) -> Result<(), Error> {
+        let (image, subject) = (self.image, self.subject);
+        subject::validate(subject)?;
+        image.check_writable(subject)?;
+        let is_new_context = !image.has_context(subject::context(subject));
+        let problem = match (image.mode(subject) == Mode::Import, self.request.imported_id()) {
+            (true, None) => "is in import mode; supply an id, or set the mode READWRITE".into(),
+            (false, Some(_)) => "is not in import mode; omit the id, or set the mode IMPORT".into(),
+            _ if image.versions(subject).len() >= VERSIONS => {
+                format!("has {VERSIONS} versions; permanently delete unused ones")
+            }
+            _ if is_new_context && image.contexts().count() > CONTEXTS => {
+                format!("would exceed the limit of {CONTEXTS} contexts; delete unused ones")
+            }
+            _ => return Ok(()),
+        };
+        Err(Code::NotPermitted.with(format!("Subject '{subject}' {problem}")))
+    }
+
+    fn new_entry(&self, force: bool) -> Result<Entry, Error> {
+        let (image, subject, candidate) = (self.image, self.subject, self.candidate()?);
+        for reference in &candidate.content.references {
+            target(image, subject, reference, false)?;
+        }
+        let conflicts = if force { Vec::new() } else { self.conflicts(None)? };
+        if !conflicts.is_empty() {
+            return Err(Code::Incompatible.with(format!(
+                "Schema being registered is incompatible with an earlier schema for subject \
+                 \"{subject}\" under {}. {}.",
+                self.config.level().name(),
+                conflicts.join(". ")
+            )));
+        }
+        let (version, requested) = (self.next_version()?, self.request.version.unwrap_or(0));
+        if requested > 0 && requested != version {
+            let message = format!("The next version of '{subject}' is {version}, not {requested}");
+            return Err(Code::InvalidSchema.with(message));
+        }
+        let mut content = self.annotated(candidate.content.clone());
+        if requested != 0 || content.property(VERSION_PROPERTY).is_some() {
+            let properties = &mut content.metadata.get_or_insert_default().properties;
+            properties.insert(VERSION_PROPERTY.to_owned(), version.to_string());
+        }
+        let context = subject::context(subject);
+        if let Some(known) = candidate.find_in_context(image, self.parser, context, &content) {
+            return Ok(self.entry(version, known.id, Arc::clone(&known.content)));
+        }
+        let id = image.max_id(context).checked_add(1).ok_or_else(|| {
+            Code::NotPermitted.with(format!("Context '{context}' has no ids left; use another"))
+        })?;
+        Ok(self.entry(version, id, Arc::new(content)))
+    }
+
+    fn imported_entry(&self, id: i32) -> Result<Entry, Error> {
+        let (image, subject, candidate) = (self.image, self.subject, self.candidate()?);
+        let requested = self.request.version.filter(|version| *version > 0);
+        let version = requested.map_or_else(|| self.next_version(), Ok)?;
+        if let Some(other) = image.entry(subject, version).filter(|other| other.id != id) {
+            return Err(Code::NotPermitted.with(format!(
+                "Version {version} of '{subject}' has id {}; permanently delete it first",
+                other.id
+            )));
+        }
+        let Some(known) = image.by_id(subject::context(subject), id).first() else {
+            let content = Content { is_imported: true, ..candidate.content.clone() };
+            return Ok(self.entry(version, id, Arc::new(content)));
+        };
+        if candidate.matches(image, self.parser, known)
+            && has_annotations(known, &candidate.content)
+        {
+            return Ok(self.entry(version, id, Arc::clone(&known.content)));
+        }
+        let message = format!("Id {id} belongs to a different schema; import into another context");
+        Err(Code::NotPermitted.with(message))
+    }
+
+    fn entry(&self, version: i32, id: i32, content: Arc<Content>) -> Entry {
+        let subject = self.subject.into();
+        Entry { subject, version, id, is_deleted: false, content, unknown: Map::new() }
+    }
+
+    fn latest(&self) -> Option<&'a Arc<Entry>> {
+        self.image.versions(self.subject).rfind(|entry| !entry.is_deleted)
+    }
+
+    fn next_version(&self) -> Result<i32, Error> {
+        let last = self.image.versions(self.subject).next_back().map_or(0, |entry| entry.version);
+        let exhausted = || Code::InvalidVersion.with("The subject has no version numbers left");
+        last.checked_add(1).ok_or_else(exhausted)
+    }
+
+    /// Searches with the annotations as submitted, if `as_submitted`, then with inherited ones.
+    fn find(
+        &self,
+        as_submitted: bool,
+        is_eligible: impl Fn(&Entry) -> bool,
+    ) -> Result<Option<&'a Arc<Entry>>, Error> {
+        let submitted = self.submitted()?;
+        let mut inherited = self.annotated(submitted.clone());
+        if let (None, Some(metadata)) = (&submitted.metadata, &mut inherited.metadata) {
+            metadata.properties.remove(VERSION_PROPERTY);
+        }
+        for content in as_submitted.then_some(&submitted).into_iter().chain([&inherited]) {
+            let versions = self.image.versions(self.subject).rev();
+            let eligible: Vec<_> =
+                versions.filter(|it| is_eligible(it) && has_annotations(it, content)).collect();
+            if eligible.is_empty() {
+                continue;
+            }
+            // The closest match wins: an imported subject may have several printings of a schema.
+            // The stored text needs no parsing, so it is found even if our parser rejects it.
+            let verbatim = |wanted: &Content| {
+                eligible.iter().copied().find(|entry| {
+                    entry.content.text == wanted.text
+                        && entry.content.schema_type == wanted.schema_type
+                        && entry.content.references == wanted.references
+                })
+            };
+            if let (false, Some(found)) = (self.normalize, verbatim(content)) {
+                return Ok(Some(found));
+            }
+            let candidate = self.candidate()?;
+            let found = verbatim(&candidate.content).or_else(|| {
+                eligible.iter().copied().find(|it| candidate.matches(self.image, self.parser, it))
+            });
+            if found.is_some() {
+                return Ok(found);
+            }
+        }
+        Ok(None)
+    }
+
+    fn submitted(&self) -> Result<Content, Error> {
+        let SchemaRequest { schema, schema_type, references, metadata, rule_set, .. } =
+            self.request.clone();
+        rule_set.as_ref().map_or(Ok(()), RuleSet::validate)?;
+        let base = self.latest().filter(|_| metadata.is_some() || rule_set.is_some());
+        let (schema_type, text, references) = match (schema, base) {
+            (Some(text), _) if !text.trim().is_empty() => {
+                let name = schema_type.as_deref().filter(|name| !name.is_empty()).unwrap_or(AVRO);
+                (name.to_ascii_uppercase(), text, references.unwrap_or_default())
+            }
+            (_, Some(latest)) => {
+                let Content { schema_type, text, references, .. } = Content::clone(&latest.content);
+                (schema_type, text, references)
+            }
+            _ => return Err(Code::InvalidSchema.with("Empty schema: set the field 'schema'")),
+        };
+        Ok(Content { schema_type, text, references, metadata, rule_set, ..Content::default() })
+    }
+
+    /// Adds the metadata and rules of the latest version and of the config.
+    fn annotated(&self, content: Content) -> Content {
+        let (config, latest) = (&self.config, self.latest().map(|entry| &entry.content));
+        let own = content.metadata.or_else(|| latest?.metadata.clone());
+        let metadata = [config.field("defaultMetadata"), own, config.field("overrideMetadata")];
+        let own = content.rule_set.or_else(|| latest?.rule_set.clone());
+        let rules = [config.field("defaultRuleSet"), own, config.field("overrideRuleSet")];
+        Content { metadata: Metadata::merge(metadata), rule_set: RuleSet::merge(rules), ..content }
+    }
+
+    fn candidate(&self) -> Result<&Candidate, Error> {
+        self.candidate.get_or_init(|| self.parse()).as_ref().map_err(Error::clone)
+    }
+
+    fn parse(&self) -> Result<Candidate, Error> {
+        let mut content = self.submitted()?;
+        let mut seen = BTreeSet::new();
+        for reference in &mut content.references {
+            reference.version = target(self.image, self.subject, reference, true)?.version;
+        }
+        let dependencies = Dependencies::resolve(self.image, self.subject, &content.references)?;
+        let schema = dependencies.parse(&content)?;
+        if self.normalize {
+            // Repeated names are dropped first, so that sorting cannot change which one wins.
+            content.references.retain(|reference| seen.insert(reference.name.clone()));
+            content.references.sort();
+            content.text = schema.normalized();
+        } else {
+            schema.canonical().clone_into(&mut content.text);
+        }
+        Ok(Candidate::new(schema, content))
+    }
+}

@@ -1,0 +1,100 @@
+use super::*;
+
+impl Registry {
+    /// Keys are written in alphabetical order, which is not Confluent's.
+    fn foreign(&mut self, key: &Value, value: &Value) -> Result<(), Skipped> {
+        let value = (!value.is_null()).then(|| value.to_string().into());
+        self.append(NewRecord {
+            key: key.to_string().into(),
+            value,
+            provenance: Provenance::Foreign,
+        })
+    }
+}
+
+fn key(subject: &str) -> Value {
+    json!({ "keytype": "SCHEMA", "subject": subject, "version": 1, "magic": 1 })
+}
+
+#[test]
+fn topic_is_read_only_until_takeover() {
+    let mut registry = Registry::default();
+    registry.foreign(&key("a"), &json!({ "id": 7, "schema": record("a") })).unwrap();
+    registry.foreign(&key("b"), &json!({ "id": 9, "schema": record("b") })).unwrap();
+    registry.foreign(&key("b"), &Value::Null).unwrap();
+    assert_eq!(registry.register("a", &record("a")), Ok((7, 1)));
+    assert_eq!(registry.register("c", &record("c")), Err(Code::NotPermitted));
+    registry.takeover = true;
+    registry.delete("a", false).unwrap();
+    registry.takeover = false;
+    assert_eq!(registry.register("c", &record("c")), Ok((10, 1)));
+}
+
+#[test]
+fn other_printings_keep_their_id() {
+    let avro = (
+        r#"{"fields": [], "name": "n.R", "p": 1, "q": 2, "type": "record"}"#,
+        r#"{"type":"record","namespace":"n","name":"R","fields":[],"q":2,"p":1}"#,
+    );
+    let json = (r#"{"title": "T", "type": "object"}"#, r#"{"type":"object","title":"T"}"#);
+    let proto = (
+        "syntax=\"proto3\";message M{int32 a=1;}",
+        "syntax = \"proto3\";\n// An M.\nmessage M { int32 a = 1; }",
+    );
+    for (format, (stored, sent)) in [("AVRO", avro), ("JSON", json), ("PROTOBUF", proto)] {
+        let mut registry = Registry { takeover: true, ..Registry::default() };
+        let value = json!({ "id": 7, "schema": stored, "schemaType": format });
+        registry.foreign(&key("a"), &value).unwrap();
+        let body = json!({ "schema": sent, "schemaType": format });
+        assert_eq!(registry.post("a", body.clone()), Ok((7, 1)), "{format}");
+        assert_eq!(registry.post("b", body.clone()), Ok((7, 1)), "{format}");
+        registry.delete("a", false).unwrap();
+        registry.delete("a", true).unwrap();
+        assert_eq!(registry.post("c", body), Ok((7, 1)), "{format}");
+        assert!(registry.image.by_id(".", 7).iter().all(|entry| entry.content.text == stored));
+    }
+}
+
+#[test]
+fn unparsable_schema_is_found_but_blocks_evolution() {
+    let mut registry = Registry { takeover: true, ..Registry::default() };
+    registry.foreign(&key("a"), &json!({ "id": 7, "schema": "{" })).unwrap();
+    assert_eq!(registry.register("a", "{"), Ok((7, 1)));
+    assert_eq!(registry.register("a", &record("a")), Err(Code::InvalidSchema));
+}
+
+#[test]
+fn rewrites_keep_unknown_fields_and_remove_old_keys() {
+    let mut registry = Registry { takeover: true, ..Registry::default() };
+    let global = json!({ "keytype": "CONFIG", "subject": null, "magic": 0 });
+    registry.foreign(&global, &json!({ "compatibilityLevel": "FULL" })).unwrap();
+    registry.foreign(&key("a"), &json!({ "id": 1, "schema": "\"int\"", "x": 5 })).unwrap();
+    registry.change(|it| delete_version(it, "a", Version::Latest, false)).unwrap();
+    assert_eq!(encode_entry(&registry.image.by_id(".", 1)[0])["x"], 5);
+    assert_eq!(registry.change(|it| delete_config(it, "")).unwrap().level(), Level::Full);
+    assert_eq!(registry.compacted().compatibility("a"), Level::Backward);
+}
+
+#[test]
+fn skips_bad_records_but_reserves_their_ids() {
+    let mut registry = Registry::default();
+    registry.foreign(&key("a"), &json!({ "id": 1, "schema": "\"int\"" })).unwrap();
+    let duplicate = registry.foreign(&key("b"), &json!({ "id": 1, "schema": "\"long\"" }));
+    assert!(matches!(duplicate, Err(Skipped::DuplicateId(1))));
+    assert!(registry.foreign(&key("c"), &json!({ "id": 5 })).is_err());
+    assert!(registry.foreign(&json!(3), &json!({})).is_err());
+    assert_eq!((registry.image.version_count(), registry.image.max_id(".")), (1, 5));
+}
+
+#[test]
+fn skips_lost_redpanda_writes_in_original_and_copy() {
+    for first in [0, 40] {
+        let mut registry = Registry::default();
+        for (subject, seq, id) in [("a", 0, 1), ("lost", 0, 2), ("b", 2, 2)] {
+            let mut key = key(subject);
+            key["seq"] = json!(first + seq);
+            _ = registry.foreign(&key, &json!({ "id": id, "schema": record(subject) }));
+        }
+        assert_eq!(registry.image.subjects().collect::<Vec<_>>(), ["a", "b"]);
+    }
+}

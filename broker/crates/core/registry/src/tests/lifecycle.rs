@@ -1,0 +1,154 @@
+use super::*;
+
+fn wrapper(inner: &str) -> String {
+    format!(r#"{{"type":"record","name":"W","fields":[{{"name":"r","type":{inner}}}]}}"#)
+}
+
+fn referrer(version: i32) -> Value {
+    let references = json!([{ "name": "R", "subject": "a", "version": version }]);
+    json!({ "schema": wrapper("\"R\""), "references": references })
+}
+
+#[test]
+fn equal_schemas_share_id_within_context() {
+    let mut registry = Registry::default();
+    assert_eq!(registry.register("a", &record("a")), Ok((1, 1)));
+    assert_eq!(registry.register("a", &record("aB")), Ok((2, 2)));
+    let records = registry.log.len();
+    assert_eq!(registry.register("a", &record("a").replace(',', " , ")), Ok((1, 1)));
+    assert_eq!(registry.log.len(), records);
+    assert_eq!(registry.register("b", &record("aB")), Ok((2, 1)));
+    assert_eq!(registry.register(":.c:a", &record("aB")), Ok((1, 1)));
+    assert_eq!(registry.change(|it| delete_context(it, ".c")), Err(Code::ContextNotEmpty));
+}
+
+#[test]
+fn writes_confluent_records() {
+    let mut registry = Registry::default();
+    registry.register("a\"", r#"{"type":"int"}"#).unwrap();
+    let NewRecord { key, value, .. } = &registry.log[0];
+    assert_eq!(key, r#"{"keytype":"SCHEMA","subject":"a\"","version":1,"magic":1}"#);
+    let expected = r#"{"deleted":false,"id":1,"schema":"\"int\"","subject":"a\"","version":1}"#;
+    assert_eq!(value.as_ref().unwrap(), expected);
+}
+
+#[test]
+fn enforces_each_level() {
+    // After the versions `a` and `AB`, in the order of `Level::ALL`.
+    for (fields, accepted) in
+        [("ab", "yy-yyy-"), ("B", "yyyy-y-"), ("ac", "y--yy--"), ("aC", "yyyyyyy")]
+    {
+        for (level, expected) in Level::ALL.into_iter().zip(accepted.chars()) {
+            let mut registry = Registry::default();
+            registry.configure("", &json!({ "compatibility": level.name() })).unwrap();
+            registry.register("a", &record("a")).unwrap();
+            registry.register("a", &record("AB")).unwrap();
+            let expected = if expected == 'y' { Ok((3, 3)) } else { Err(Code::Incompatible) };
+            assert_eq!(registry.register("a", &record(fields)), expected, "{fields} {level:?}");
+        }
+    }
+}
+
+#[test]
+fn never_reuses_ids_of_deleted_schemas() {
+    let mut registry = Registry::default();
+    registry.register("a", &record("a")).unwrap();
+    registry.configure("a", &json!({ "compatibility": "none" })).unwrap();
+    assert_eq!(registry.delete("a", true), Err(Code::SubjectNotSoftDeleted));
+    assert_eq!(registry.delete("a", false), Ok(vec![1]));
+    assert_eq!(registry.delete("a", false), Err(Code::SubjectSoftDeleted));
+    assert_eq!(registry.register("a", &record("a")), Ok((1, 2)));
+    registry.delete("a", false).unwrap();
+    assert_eq!(registry.delete("a", true), Ok(vec![2]));
+    assert_eq!((registry.image.bytes(), registry.image.by_id(".", 1).len()), (0, 0));
+    assert_eq!(registry.register("a", &record("b")), Ok((2, 1)));
+}
+
+#[test]
+fn references_pin_and_protect_their_target() {
+    let mut registry = Registry::default();
+    assert_eq!(registry.post("w", referrer(1)), Err(Code::InvalidSchema));
+    registry.register("a", &record("a")).unwrap();
+    assert_eq!(registry.post("w", referrer(-1)), Ok((2, 1)));
+    assert_eq!(registry.post("w", referrer(1)), Ok((2, 1)));
+    assert_eq!(registry.register("w", &wrapper(&record("a"))), Ok((2, 1)));
+    assert_eq!(registry.delete("a", false), Err(Code::ReferenceExists));
+    registry.delete("w", false).unwrap();
+    registry.delete("a", false).unwrap();
+    assert_eq!(registry.post("x", referrer(1)), Err(Code::InvalidSchema));
+    assert_eq!(registry.delete("a", true), Err(Code::ReferenceExists));
+    registry.delete("w", true).unwrap();
+    assert_eq!(registry.change(|it| delete_version(it, "a", Version::Latest, true)), Ok(1));
+}
+
+#[test]
+fn import_keeps_ids_and_rejects_conflicts() {
+    let mut registry = Registry::default();
+    let body =
+        |fields, id, version| json!({"schema": record(fields), "id": id, "version": version});
+    assert_eq!(registry.post("a", body("a", 70, 3)), Err(Code::NotPermitted));
+    registry.change(|it| set_mode(it, "", Mode::Import, false)).unwrap();
+    assert_eq!(registry.post("a", body("a", 70, 3)), Ok((70, 3)));
+    assert_eq!(registry.post("a", body("a", 70, 3)), Ok((70, 3)));
+    assert_eq!(registry.post("a", body("b", 9, 1)), Ok((9, 1)));
+    assert_eq!(registry.post("b", body("c", 70, 1)), Err(Code::NotPermitted));
+    assert_eq!(registry.post("a", body("c", 71, 3)), Err(Code::NotPermitted));
+    assert_eq!(registry.register("c", &record("c")), Err(Code::NotPermitted));
+    registry.change(|it| delete_mode(it, "", false)).unwrap();
+    assert_eq!(registry.register("a", &record("aB")), Ok((71, 4)));
+    let again = registry.change(|it| set_mode(it, "", Mode::Import, false));
+    assert_eq!(again, Err(Code::NotPermitted));
+    registry.change(|it| set_mode(it, "z", Mode::Import, false)).unwrap();
+    registry.post("z", body("z", i32::MAX, 1)).unwrap();
+    assert_eq!(registry.register("c", &record("c")), Err(Code::NotPermitted));
+}
+
+#[test]
+fn read_only_mode_still_returns_registered_schemas() {
+    let mut registry = Registry::default();
+    registry.register("a", &record("a")).unwrap();
+    registry.change(|it| set_mode(it, "a", Mode::ReadWrite, false)).unwrap();
+    registry.change(|it| set_mode(it, "", Mode::ReadOnlyOverride, false)).unwrap();
+    assert_eq!(registry.register("a", &record("a")), Ok((1, 1)));
+    assert_eq!(registry.register("a", &record("aB")), Err(Code::NotPermitted));
+    assert_eq!(registry.delete("a", false), Err(Code::NotPermitted));
+}
+
+#[test]
+fn metadata_is_inherited_and_groups_versions() {
+    let mut registry = Registry::default();
+    let body = |fields, major| json!({ "schema": record(fields), "metadata": { "properties": { "major": major } } });
+    registry.configure("a", &json!({ "compatibilityGroup": "major" })).unwrap();
+    registry.post("a", body("a", "1")).unwrap();
+    assert_eq!(registry.register("a", &record("a")), Ok((1, 1)));
+    assert_eq!(registry.register("a", &record("b")), Err(Code::Incompatible));
+    assert_eq!(registry.post("a", body("b", "2")), Ok((2, 2)));
+    let rules = json!({ "ruleSet": { "domainRules": [{ "name": "r", "disabled": false }] } });
+    assert_eq!(registry.post("a", rules.clone()), Ok((3, 3)));
+    assert_eq!(registry.post("a", rules), Ok((3, 3)));
+    assert_eq!(registry.image.by_id(".", 3)[0].content.property("major"), Some("2"));
+}
+
+#[test]
+fn configs_merge_by_field_and_reject_bad_values() {
+    let mut registry = Registry::default();
+    registry.configure(":.__GLOBAL:", &json!({ "compatibility": "FULL" })).unwrap();
+    registry.configure("", &json!({ "compatibility": "NONE" })).unwrap();
+    registry.configure("a", &json!({ "normalize": true })).unwrap();
+    let levels = ["a", ":.c:a"].map(|subject| registry.image.compatibility(subject));
+    assert_eq!(levels, [Level::None, Level::Full]);
+    for bad in [json!({"compatibility": "x"}), json!({"level": "FULL"}), json!({"alias": ":.c:"})] {
+        assert_eq!(registry.configure("a", &bad), Err(Code::InvalidConfig));
+    }
+}
+
+#[test]
+fn full_registry_accepts_deletions() {
+    let mut registry = Registry::default();
+    registry.register("a", &record("a")).unwrap();
+    registry.max_bytes = Some(registry.image.bytes());
+    assert_eq!(registry.register("b", &record("b")), Err(Code::TooLarge));
+    registry.delete("a", false).unwrap();
+    registry.delete("a", true).unwrap();
+    assert_eq!(registry.register("b", &record("b")), Ok((2, 1)));
+}
