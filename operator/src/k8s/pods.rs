@@ -62,6 +62,15 @@ pub(crate) fn runs_for(pod: &Pod, main: MainContainer, now: Timestamp) -> Option
     Some(now.duration_since(started))
 }
 
+/// Returns how long the main container ran before it last exited.
+#[must_use]
+pub(crate) fn last_ran_for(pod: &Pod, main: MainContainer) -> Option<SignedDuration> {
+    let status = container(pod, main)?;
+    let run =
+        status.state.iter().chain(&status.last_state).find_map(|it| it.terminated.as_ref())?;
+    Some(run.finished_at.as_ref()?.0.duration_since(run.started_at.as_ref()?.0))
+}
+
 /// Returns how often the main container has restarted.
 #[must_use]
 pub(crate) fn restart_count(pod: &Pod, main: MainContainer) -> i32 {

@@ -19,7 +19,7 @@ use crate::cluster::spec::rollout::RolloutGate;
 use crate::cluster::state::ClusterState;
 use crate::cluster::state::config_ledger::ConfigLedger;
 use crate::cluster::state::live::KafkaState;
-use crate::k8s::pods::{PodState, runs_for};
+use crate::k8s::pods::{PodState, last_ran_for, runs_for};
 use crate::kafka::Partition;
 
 pub(crate) const UNCLEAN_ELECTION: &str = "unclean.leader.election.enable";
@@ -47,22 +47,33 @@ const LIMITS: [&str; 7] = [
 /// Returns a restart that unblocks the rolling update, if there is one.
 pub(super) fn next(cluster: &Cluster, state: &ClusterState, nodes: &[Node]) -> Option<RollAction> {
     let nodes = roll::relied_on(nodes, state.live.as_ref());
-    let uptime = |node: &Node| {
-        let pod = state.observed.pods.get(&node.pod.as_ref()?.name)?;
-        Some((node.id, runs_for(pod, BROKER_CONTAINER, state.observed.at)?))
-    };
     let suspects = nodes.iter().filter(|node| is_suspect(cluster, state, node, &nodes));
     let unclean = cluster.config.get(UNCLEAN_ELECTION);
     let diagnosis = Diagnosis {
         state,
         gate: cluster.gate,
         nodes: &nodes,
-        uptimes: nodes.iter().map(uptime).collect::<Option<_>>()?,
+        uptimes: nodes.iter().map(|it| Some((it.id, uptime(it, state)?))).collect::<Option<_>>()?,
         suspects: suspects.map(|node| node.id).collect(),
         defaults_to_unclean: unclean.is_some_and(|it| it.trim().eq_ignore_ascii_case("true")),
     };
     let node = diagnosis.pick()?;
     Some(roll::restart(node, state.live.as_ref().map_or(0, |live| roll::exposed(node.id, live))))
+}
+
+/// Returns `None` if the node is down. Without a quorum, an updated node exits after every
+/// registration timeout. That is part of the damage, so its uptime counts from the pod's creation.
+fn uptime(node: &Node, state: &ClusterState) -> Option<SignedDuration> {
+    let (pod, now) = (state.observed.pods.get(&node.pod.as_ref()?.name)?, state.observed.at);
+    let awaits_quorum =
+        !is_outdated(node) && last_ran_for(pod, BROKER_CONTAINER).is_some_and(|it| it >= SETTLED);
+    match phase(node)? {
+        PodState::Starting | PodState::Stuck if awaits_quorum => {
+            Some(now.duration_since(pod.creation_timestamp()?.0))
+        }
+        PodState::Ready | PodState::Starting => runs_for(pod, BROKER_CONTAINER, now),
+        _ => None,
+    }
 }
 
 /// Whether a node's restart undoes a change, or lifts one of the [`LIMITS`].
@@ -101,9 +112,7 @@ struct Diagnosis<'a> {
 
 impl Diagnosis<'_> {
     fn pick(&self) -> Option<&Node> {
-        let is_running =
-            |it: &Node| matches!(phase(it), Some(PodState::Ready | PodState::Starting));
-        if self.gate == RolloutGate::Closed || !self.nodes.iter().all(is_running) {
+        if self.gate == RolloutGate::Closed {
             return None;
         }
         let mut outdated: Vec<&Node> = self.nodes.iter().filter(|it| is_outdated(it)).collect();

@@ -104,3 +104,22 @@ fn restarts_without_kafka_state_only_to_undo_a_change() {
     // A NetworkPolicy may be blocking only the operator.
     assert_eq!(silent(state(HARMLESS, &[0, 1, 2], [900; 3]), 300), None);
 }
+
+#[test]
+fn restarts_second_voter_while_first_times_out_without_quorum() {
+    let time = |seconds: i64| Timestamp::from_second(seconds).unwrap().to_string();
+    let backoff = json!({"waiting": {"reason": "CrashLoopBackOff"}});
+    for current in [backoff, json!({"running": {"startedAt": time(-5)}})] {
+        for (ran_for, expected) in [(60, Some(1)), (1, None)] {
+            let mut state = state(LIMIT, &[1, 2], [200, 900, 900]);
+            let run =
+                json!({"exitCode": 1, "startedAt": time(-90), "finishedAt": time(ran_for - 90)});
+            let last = json!({"terminated": run});
+            let containers = json!([{"name": "broker", "state": current, "lastState": last}]);
+            state.observed.pods.get_mut("events-brokers-0").unwrap().status =
+                serde_json::from_value(json!({"containerStatuses": containers})).unwrap();
+            (state.live, state.unresponsive_for) = (None, Duration::from_secs(300));
+            assert_eq!(restarted(&state), expected, "{current} after {ran_for} s");
+        }
+    }
+}
