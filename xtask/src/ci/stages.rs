@@ -74,7 +74,7 @@ pub(super) const ALL: &[Stage] = &[
     stage("build", "Release build of the broker and the CLI", build),
     stage("quick", "Tests that take seconds", quick_tests),
     stage("unit", "Unit, property and budget tests", unit_tests),
-    stage("external", "Tests that need Java, Go or git history", external_tests),
+    stage("external", "Tests that are slow or need Java, Go or git", external_tests),
     stage("tests", "The stages unit and external together", all_tests),
     stage("workspace", "Plain cargo test without root, Java or Go", unprivileged::run),
     stage("smoke-clients", "Java and librdkafka clients", smoke_clients),
@@ -171,7 +171,7 @@ fn quick_tests() -> Result<Tally> {
     Ok(run_and_tally(&mut cargo, parse_test_line))
 }
 
-/// Tests that need Java, Go or git history are `#[ignore]`d, and count as skipped here.
+/// Tests that are slow or need Java, Go or git history are `#[ignore]`d, and count as skipped.
 fn unit_tests() -> Result<Tally> {
     Ok(run_and_tally(&mut artifacts::tests(), parse_test_line))
 }

@@ -5,6 +5,7 @@ mod operator;
 mod world;
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 
 use barnabas_crds::cluster::ActionType;
 use barnabas_crds::preview::predict;
@@ -12,7 +13,6 @@ use barnabas_crds::preview::predict;
 use self::operator::Model;
 
 const ROLL: &str = "config: {num.partitions: 2}";
-const SEEDS: u64 = 24;
 
 fn pool(replicas: u64) -> String {
     format!("nodePools: [{{name: a, replicas: {replicas}}}]")
@@ -55,7 +55,17 @@ fn resumes_scale_in_after_kill() {
 
 #[test]
 fn overlapping_edits_are_safe_and_complete() {
-    for seed in 0..SEEDS {
+    overlap_edits(0..4);
+}
+
+#[test]
+#[ignore = "slow"]
+fn overlapping_edits_are_safe_and_complete_for_more_seeds() {
+    overlap_edits(4..24);
+}
+
+fn overlap_edits(seeds: Range<u64>) {
+    for seed in seeds {
         println!("seed {seed}");
         let mut model =
             Model::new(seed, &format!("{}, balancing: {{mode: Auto}}", pool(3 + seed % 4)));

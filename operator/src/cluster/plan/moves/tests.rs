@@ -43,7 +43,17 @@ fn status(world: &World, before: Option<&KafkaClusterStatus>) -> KafkaClusterSta
 }
 
 #[test]
+fn survives_restart_before_some_requests() {
+    restart_before_every_nth_request(11);
+}
+
+#[test]
+#[ignore = "slow"]
 fn survives_restart_before_every_request() {
+    restart_before_every_nth_request(1);
+}
+
+fn restart_before_every_nth_request(step: usize) {
     let run = |crash_at: Option<usize>| {
         let mut world = World { crash_at, ..scaled_out(BalancingMode::Auto) };
         world.settle();
@@ -61,7 +71,7 @@ fn survives_restart_before_every_request() {
         world.assert_clean();
         world.requests
     };
-    for request in 0..run(None) {
+    for request in (0..run(None)).step_by(step) {
         run(Some(request));
     }
 }
