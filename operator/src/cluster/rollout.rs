@@ -65,6 +65,7 @@ impl Rollout {
         let Directive { gate, restores } = rollout.directive();
         let spec = spec.edited(|cluster| {
             cluster.gate = gate;
+            cluster.exposed = rollout.record.iter().flat_map(Record::exposed).collect();
             let outcome = rollout.record.as_ref().map(|it| it.outcome(&rollout.request));
             cluster.rollout_outcome = outcome.unwrap_or_default();
             if let Some(record) = rollout.record.as_ref().filter(|_| restores) {

@@ -165,6 +165,8 @@ pub(crate) struct Cluster {
     pub rollout: Rollout,
     /// The nodes that may receive the settings now.
     pub gate: rollout::RolloutGate,
+    /// The nodes that the current rollout has changed.
+    pub exposed: BTreeSet<i32>,
     pub rollout_outcome: rollout::RolloutOutcome,
     pub maintenance: Maintenance,
     /// ID of the approved plan.
@@ -429,6 +431,7 @@ pub(super) fn validate(
         balancing: spec.balancing.as_ref().and_then(|it| it.mode).unwrap_or_default(),
         rollout: spec.rollout.clone().unwrap_or_default(),
         gate: rollout::RolloutGate::Open,
+        exposed: BTreeSet::new(),
         rollout_outcome: rollout::RolloutOutcome::Verified,
         maintenance: spec.maintenance.clone().unwrap_or_default(),
         approved_plan: raw.annotations().get(APPROVE).cloned(),

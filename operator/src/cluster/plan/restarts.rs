@@ -63,6 +63,22 @@ fn next(
     roll::recover(&nodes, live, cluster.gate).unwrap_or(RollAction::Done)
 }
 
+/// Nothing holds a rollback, so it skips healthy nodes that the failed rollout never changed.
+fn limit_rollback(cluster: &Cluster, state: &ClusterState, nodes: &[Node]) -> Vec<Node> {
+    let mut nodes = nodes.to_vec();
+    if cluster.gate != RolloutGate::Rollback || revocation::is_due(cluster, &state.observed) {
+        return nodes;
+    }
+    for node in nodes.iter_mut().filter(|it| !cluster.exposed.contains(&it.id)) {
+        let is_in_sync = state.live.as_ref().is_some_and(|live| !roll::is_lagging(node, live));
+        if let Some(pod) = node.pod.as_mut().filter(|it| is_in_sync && it.phase == PodState::Ready)
+        {
+            pod.outdated = None;
+        }
+    }
+    nodes
+}
+
 /// Proposes the next action of the rolling update, and returns that action.
 pub(crate) fn propose(
     cluster: &Cluster,
@@ -70,7 +86,7 @@ pub(crate) fn propose(
     nodes: &[Node],
     unsettled: &BTreeSet<String>,
 ) -> (Proposal, RollAction) {
-    let mut next = next(cluster, state, nodes, unsettled);
+    let mut next = next(cluster, state, &limit_rollback(cluster, state, nodes), unsettled);
     let mut operation = match cluster.gate {
         RolloutGate::Rollback => Operation::Rollback,
         _ if revocation::is_due(cluster, &state.observed) => Operation::SecurityRoll,
@@ -166,6 +182,19 @@ mod tests {
         assert!(propose(&cluster, &state, &nodes, &BTreeSet::new()).0.in_progress);
         cluster.drained.insert(2);
         assert!(!propose(&cluster, &state, &nodes, &BTreeSet::new()).0.in_progress);
+    }
+
+    #[test]
+    fn rollback_restarts_only_nodes_that_the_rollout_changed() {
+        for exposed in [None, Some(0), Some(1), Some(2)] {
+            let mut cluster = Cluster { gate: RolloutGate::Rollback, ..three_node_cluster() };
+            cluster.exposed.extend(exposed);
+            let observed = before_roll(&cluster, &cluster);
+            let nodes = nodes(&cluster, &observed);
+            let state = ClusterState { observed, live: Some(healthy()), ..ClusterState::default() };
+            let (_, next) = propose(&cluster, &state, &nodes, &BTreeSet::new());
+            assert_eq!(restarted(&nodes, &next).map(|it| it.id), exposed);
+        }
     }
 
     #[test]

@@ -123,6 +123,12 @@ impl Record {
         Directive { gate, restores }
     }
 
+    /// The nodes that the current rollout has changed.
+    pub(super) fn exposed(&self) -> impl Iterator<Item = i32> {
+        let nodes = self.attempt.iter().flat_map(|it| &it.nodes);
+        nodes.filter(|(_, it)| it.stage > Stage::Waiting).map(|(id, _)| *id)
+    }
+
     pub(super) fn outcome(&self, request: &Request) -> RolloutOutcome {
         match &self.attempt {
             _ if self.good.revision.matches(&request.revision) => RolloutOutcome::Verified,
