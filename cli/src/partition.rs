@@ -249,12 +249,7 @@ fn with_size_warning(mut report: Report, snapshot: &Snapshot) -> Report {
 async fn cancel(cluster: &Cluster, selection: &Selection, dry_run: bool) -> Result<Report> {
     let (ongoing, snapshot) = (ongoing(cluster).await?, Snapshot::take(cluster).await?);
     let selected = selection.find(&snapshot)?.into_iter().map(|it| (it.topic.clone(), it.index));
-    let moving = selected.filter(|key| ongoing.contains_key(key));
-    let outcomes = if dry_run {
-        moving.map(|(topic, index)| (label(&topic, index), Ok(()))).collect()
-    } else {
-        reassignment::reassign(cluster, moving.map(|key| (key, None)).collect()).await?
-    };
+    let outcomes = reassignment::cancel(cluster, &ongoing, selected.collect(), dry_run).await?;
     Ok(report(Changes::new("cancelled", dry_run), outcomes, "no reassignment to cancel"))
 }
 

@@ -1,5 +1,6 @@
 //! Observes and runs partition reassignments, for `barnabas rebalance` and `barnabas partition`.
 
+mod cancellation;
 mod interrupt;
 mod progress;
 mod requests;
@@ -7,7 +8,8 @@ mod runner;
 mod snapshot;
 mod throttles;
 
-pub(crate) use requests::{Outcomes, elect, label, ongoing, reassign};
+pub(crate) use cancellation::cancel;
+pub(crate) use requests::{Outcomes, elect, label, ongoing};
 pub(crate) use runner::{MoveOptions, ensure_idle, execute};
 pub(crate) use snapshot::Snapshot;
 pub(crate) use throttles::remove_all as remove_throttles;

@@ -1,6 +1,8 @@
 //! `barnabas rebalance`.
 
-use barnabas_balancer::{Broker, Infeasible, Model, Scope, Shortage, loads, plan};
+use std::collections::BTreeSet;
+
+use barnabas_balancer::{Broker, Infeasible, Model, Plan, Scope, Shortage, loads, plan};
 use clap::Args;
 use indicatif::HumanBytes;
 use serde_json::json;
@@ -8,7 +10,7 @@ use serde_json::json;
 use crate::cluster::Cluster;
 use crate::error::{Error, Result};
 use crate::output::{Report, Table};
-use crate::reassignment::{MoveOptions, Snapshot, ensure_idle, execute};
+use crate::reassignment::{MoveOptions, Snapshot, ensure_idle, execute, label};
 use crate::text::print_note;
 
 /// The operator's rollout probe needs one partition on each broker.
@@ -48,7 +50,11 @@ pub(crate) async fn run(cluster: &Cluster, command: &Rebalance) -> Result<Report
     });
     let mut after = before.clone();
     after.apply(&plan.moves);
-    let report = execute(cluster, &snapshot, &plan, None, command.options).await?;
+    let mut report = execute(cluster, &snapshot, &plan, None, command.options).await?;
+    if scope == Scope::Required && !command.options.dry_run && report.failures.is_empty() {
+        let now = Snapshot::take(cluster).await;
+        report.failures.extend(now.and_then(|now| command.check_drained(&now.model, &plan)).err());
+    }
     Ok(report.with_table("brokers", brokers(&before, &after)))
 }
 
@@ -65,9 +71,7 @@ impl Rebalance {
             print_note(message);
         }
         let mut model = snapshot.model.clone();
-        model.partitions.retain(|it| {
-            it.topic != PROBE_TOPIC && (self.topic.is_empty() || self.topic.contains(&it.topic))
-        });
+        model.partitions.retain(|it| self.selects(&it.topic));
         for &id in &self.drain {
             snapshot.check_broker(id)?;
             if model.brokers.iter().all(|broker| broker.id != id) {
@@ -83,6 +87,28 @@ impl Rebalance {
             broker.is_leaving = self.drain.contains(&broker.id) && !self.allow_fewer_racks;
         }
         Ok(model)
+    }
+
+    fn selects(&self, topic: &str) -> bool {
+        topic != PROBE_TOPIC && (self.topic.is_empty() || self.topic.iter().any(|it| it == topic))
+    }
+
+    /// Fails if a drained broker received replicas while `plan` ran. The planned moves are known to
+    /// be complete, even if the metadata in `now` lags.
+    fn check_drained(&self, now: &Model, plan: &Plan) -> Result<()> {
+        let moved: BTreeSet<_> = plan.moves.iter().map(|it| (&it.topic, it.index)).collect();
+        for it in now.partitions.iter().filter(|it| self.selects(&it.topic)) {
+            if let Some(id) = it.replicas.iter().find(|id| self.drain.contains(id))
+                && !moved.contains(&(&it.topic, it.index))
+            {
+                return Err(Error::Failed(format!(
+                    "broker {id} received {} during the drain and is not empty: run the command \
+                     again",
+                    label(&it.topic, it.index)
+                )));
+            }
+        }
+        Ok(())
     }
 }
 
@@ -119,4 +145,35 @@ fn brokers(before: &Model, after: &Model) -> Table {
         ]);
     }
     table
+}
+
+#[cfg(test)]
+mod tests {
+    use barnabas_balancer::Partition;
+    use clap::{Command, FromArgMatches};
+
+    use super::*;
+
+    #[test]
+    fn drain_fails_if_the_broker_received_a_topic_meanwhile() {
+        let parse = |line: &str| {
+            let command = Rebalance::augment_args(Command::new("rebalance"));
+            Rebalance::from_arg_matches(&command.try_get_matches_from(line.split(' ')).unwrap())
+        };
+        let partition = |topic: &str| Partition {
+            topic: topic.to_owned(),
+            replicas: vec![1],
+            ..Partition::default()
+        };
+        let brokers = [0, 1].map(|id| Broker { id, is_leaving: id == 1, ..Broker::default() });
+        let mut model = Model { brokers: brokers.into(), partitions: vec![partition("old")] };
+        let plan = plan(&model, Scope::Required).unwrap();
+        let all = parse("rebalance --drain 1").unwrap();
+        all.check_drained(&model, &plan).unwrap();
+
+        model.partitions.push(partition("new"));
+        let error = all.check_drained(&model, &plan).unwrap_err().to_string();
+        assert!(error.contains("broker 1 received new-0"), "{error}");
+        parse("rebalance --drain 1 --topic old").unwrap().check_drained(&model, &plan).unwrap();
+    }
 }

@@ -42,7 +42,7 @@ pub(crate) async fn ongoing(cluster: &Cluster) -> Result<Ongoing> {
 }
 
 /// Starts reassignments, and cancels those whose target is `None`.
-pub(crate) async fn reassign(
+pub(super) async fn reassign(
     cluster: &Cluster,
     mut targets: Vec<(Partition, Option<Vec<i32>>)>,
 ) -> Result<Outcomes> {

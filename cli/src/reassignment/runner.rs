@@ -9,6 +9,7 @@ use clap::Args;
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
+use super::cancellation::cancel;
 use super::interrupt::Interrupts;
 use super::progress::Progress;
 use super::requests::{Ongoing, elect, label, ongoing, reassign};
@@ -296,8 +297,7 @@ impl<'a> Runner<'a> {
         let ongoing = ongoing(self.cluster).await?;
         let own = self.active.iter().filter(|it| is_running(it, &ongoing));
         let mut result = Ok(());
-        for (name, outcome) in
-            reassign(self.cluster, own.map(|it| (key(it), None)).collect()).await?
+        for (name, outcome) in cancel(self.cluster, &ongoing, own.map(key).collect(), false).await?
         {
             if outcome.is_ok() {
                 self.results.insert(name, "cancelled");
