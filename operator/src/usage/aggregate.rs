@@ -41,6 +41,7 @@ pub(super) struct Aggregate {
     brokers: BTreeMap<i32, BrokerUsage>,
     topics: BTreeMap<String, TopicUsage>,
     replicas: usize,
+    is_truncated: bool,
 }
 
 impl Aggregate {
@@ -58,6 +59,7 @@ impl Aggregate {
             || self.topics.len() + new_topics > TOPICS_MAX
             || dir.topics.iter().any(|topic| topic.name.len() > TOPIC_NAME_MAX)
         {
+            self.is_truncated = true;
             return false;
         }
         self.replicas += replicas;
@@ -107,6 +109,11 @@ impl Aggregate {
             let old = previous.topics.get(name).and_then(|it| it.rates).unwrap_or_default();
             topic.rates = topic.rates.map(|new| old.zip(new, average));
         }
-        Usage { at: Some(at), brokers: self.brokers, topics: self.topics }
+        Usage {
+            at: Some(at),
+            brokers: self.brokers,
+            topics: self.topics,
+            is_truncated: self.is_truncated,
+        }
     }
 }

@@ -14,6 +14,8 @@ pub(crate) struct Usage {
     pub brokers: BTreeMap<i32, BrokerUsage>,
     /// The topics with a replica on one of these brokers.
     pub topics: BTreeMap<String, TopicUsage>,
+    /// Whether brokers were left out because the snapshot reached its size limits.
+    pub is_truncated: bool,
 }
 
 /// The usage of a broker. Rates and latency cover the time between its last two samples.

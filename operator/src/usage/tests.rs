@@ -109,6 +109,7 @@ fn omits_brokers_beyond_the_limit() {
     assert!(!aggregate.add(1, dir(&[1]), None));
     let usage = aggregate.finish(&Usage::default(), Timestamp::UNIX_EPOCH);
     assert!(usage.covers([0]) && !usage.covers([1]));
+    assert!(usage.is_truncated);
 }
 
 #[tokio::test]

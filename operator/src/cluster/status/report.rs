@@ -110,12 +110,15 @@ mod tests {
     use crate::cluster::plan::roll::tests::healthy;
     use crate::cluster::plan::tls_migration::tests::rolled;
     use crate::cluster::state::live::KafkaState;
+    use crate::usage::{BrokerUsage, Usage};
 
     /// Returns the `Stalled` reason of three fully replicated brokers after a spec change.
     fn stalled(edit: impl FnOnce(&mut KafkaCluster)) -> Option<String> {
+        let brokers = (0..3).map(|id| (id, BrokerUsage::default())).collect();
         let mut cluster_state = ClusterState {
             observed: running(&three_node_cluster()),
             live: Some(healthy()),
+            usage: Usage { brokers, ..Usage::default() }.into(),
             ..ClusterState::default()
         };
         let target = desired_state(&spec(edit), &cluster_state).unwrap();

@@ -97,7 +97,9 @@ impl PlanJob {
         let scope = if journal.is_rebalancing { Scope::Continue } else { Scope::Balance };
         // Otherwise the first broker of a new pool would receive all replicas.
         let scale_in_wait = if absent.is_empty() {
-            view.usage.at.is_none().then(|| "waiting for partition sizes".to_owned())
+            // The planner treats an unknown capacity as unlimited. Waiting cannot fix truncation.
+            (!view.usage.covers(view.destinations()) && !view.usage.is_truncated)
+                .then(|| "waiting for the remaining brokers to report their disk usage".to_owned())
         } else {
             Some(format!("waiting for brokers {} before moving replicas", id_list(&absent)))
         };

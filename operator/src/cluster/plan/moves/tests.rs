@@ -4,7 +4,9 @@ use std::time::Duration;
 use barnabas_crds::cluster::{BalancingMode, DRAIN};
 use barnabas_crds::{KafkaClusterStatus, Placement};
 
-use super::simulation::World;
+use super::simulation::{World, observe};
+use super::view::MoveView;
+use super::{MoveRequest, upkeep};
 use crate::cluster::fixtures::cluster;
 use crate::cluster::spec::defaults::OFFSETS_REPLICAS;
 use crate::cluster::spec::rollout::PROBE_TOPIC;
@@ -127,6 +129,29 @@ fn infeasible_scale_in_moves_nothing() {
 }
 
 #[test]
+fn scale_in_waits_for_capacity_of_new_brokers() {
+    let mut world = World::new(4).with("t", 3, &[0, 1, 2]);
+    world.cluster.leaving = [0].into();
+    let sample = Arc::make_mut(&mut world.state.usage).brokers.remove(&3).unwrap();
+    assert!(!world.reconcile());
+    assert_eq!(blocked(&world.state), None);
+    Arc::make_mut(&mut world.state.usage).brokers.insert(3, sample);
+    world.settle();
+    assert_eq!(world.counts(), [0, 3, 3, 3]);
+}
+
+#[test]
+fn scales_in_cluster_that_is_too_large_to_sample() {
+    let mut world = World::new(4).with("t", 3, &[0, 1, 2]);
+    world.cluster.leaving = [0].into();
+    let usage = Arc::make_mut(&mut world.state.usage);
+    usage.brokers.remove(&3);
+    usage.is_truncated = true;
+    world.settle();
+    assert_eq!(world.counts(), [0, 3, 3, 3]);
+}
+
+#[test]
 fn annotations_select_drained_brokers() {
     let cluster = cluster(|raw| {
         let all = [("0", "false"), ("1", "true"), ("x", "true")];
@@ -218,6 +243,23 @@ fn redirects_moves_from_lost_or_leaving_destination() {
         world.settle();
         assert_eq!((world.counts(), world.copies), (vec![0, 6, 6, 6, 0, 0, 0], 6));
         world.assert_clean();
+    }
+}
+
+#[test]
+fn revert_keeps_new_replicas_in_place_of_lost_ones() {
+    for (isr, expected) in [(vec![0, 1, 2, 3, 4], [0, 1, 2]), (vec![2, 3, 4], [2, 3, 4])] {
+        let mut world = World::new(6).with("t", 1, &[0, 1, 2]);
+        world.cluster.leaving = [0, 1, 2].into();
+        world.reconcile();
+        world.live().partitions[0].isr = isr;
+        world.live().brokers.remove(&5);
+        observe(&world.cluster, &mut world.state);
+        let steps = upkeep::steps(&MoveView::new(&world.cluster, &world.state).unwrap());
+        let MoveRequest::Revert(moves) = &steps[0].0[0] else { panic!("{steps:?}") };
+        let mut replicas = moves[0].from.clone();
+        replicas.sort_unstable();
+        assert_eq!(replicas, expected);
     }
 }
 

@@ -69,8 +69,19 @@ fn revert(view: &MoveView<'_>) -> Option<MoveRequest> {
         it.adding().any(|id| is_gone(id) || view.cluster.is_cordoned(id) || is_excluded(id))
             || it.cause == Cause::Topic && factor.is_some_and(|factor| factor < it.to.len())
     };
-    let obsolete: Vec<MoveRecord> = view.moves.active().filter(is_obsolete).cloned().collect();
+    let reverted = |it: &MoveRecord| MoveRecord { from: fallback(view, it), ..it.clone() };
+    let obsolete: Vec<MoveRecord> = view.moves.active().filter(is_obsolete).map(reverted).collect();
     (!obsolete.is_empty()).then_some(MoveRequest::Revert(obsolete))
+}
+
+/// The original replicas, with in-sync new ones in place of those that are out of sync. Otherwise a
+/// revert would delete good copies, or wait forever for a broker that does not return.
+fn fallback(view: &MoveView<'_>, it: &MoveRecord) -> Vec<i32> {
+    let Some(partition) = view.partition(&it.topic, it.partition) else { return it.from.clone() };
+    let mut copied = it.adding().filter(|id| partition.isr.contains(id));
+    let keep =
+        |&id: &i32| if partition.isr.contains(&id) { id } else { copied.next().unwrap_or(id) };
+    it.from.iter().map(keep).collect()
 }
 
 fn rate(view: &MoveView<'_>) -> Option<MoveRequest> {

@@ -18,7 +18,7 @@ pub(crate) enum MoveRequest {
     },
     /// Starts the moves whose partitions still have the expected replicas.
     Start(Vec<MoveRecord>),
-    /// Returns partitions to their original replicas. Unlike a cancellation, this restores the
+    /// Returns partitions to the replicas in `from`. Unlike a cancellation, this restores the
     /// order and keeps a new replica while the ISR needs it.
     Revert(Vec<MoveRecord>),
     /// Runs a preferred leader election.
