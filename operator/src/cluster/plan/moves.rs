@@ -3,6 +3,7 @@
 //! A move is recorded in the journal, throttled and started, in that order. Its record is deleted
 //! last, so that a restarted operator can tell its own reassignments and throttles from others.
 
+mod cordons;
 mod leaders;
 mod model;
 pub(crate) mod targets;
@@ -29,8 +30,9 @@ const RETRY_DELAY: SignedDuration = SignedDuration::from_secs(5);
 /// The number of samples from which the baseline latency is taken.
 const BASELINE_SAMPLES: usize = 9;
 
-/// Updates the throttle controller and its inputs from the current observation.
+/// Updates the throttle controller and the executor's other in-memory state.
 pub(crate) fn track(cluster: &Cluster, state: &mut ClusterState) {
+    state.moves.own_cordons = cordons::own(cluster, state);
     let Some(view) = MoveView::new(cluster, state) else { return };
     let run = throttle::next_run(&view);
     let is_idle = view.moves.ongoing.is_empty() && view.moves.journal.moves.is_empty();

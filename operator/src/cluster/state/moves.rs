@@ -33,6 +33,8 @@ pub(crate) struct MoveState {
     pub idle_latencies: VecDeque<(Timestamp, u64)>,
     /// When each fenced broker was first seen fenced.
     pub fenced_since: BTreeMap<i32, Timestamp>,
+    /// The operator's cordons that usage samples may show, each with the time it was lifted.
+    pub own_cordons: BTreeMap<i32, Option<Timestamp>>,
     /// The last failed step.
     pub failure: Option<(Timestamp, String)>,
 }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use barnabas_balancer::{Broker, Model, Partition};
 
+use super::cordons;
 use super::view::MoveView;
 use crate::cluster::spec::defaults::{
     self, OFFSETS_REPLICAS, SHARES_REPLICAS, TRANSACTIONS_REPLICAS,
@@ -58,7 +59,7 @@ pub(super) fn is_internal(topic: &str) -> bool {
 
 fn brokers(view: &MoveView<'_>) -> Vec<Broker> {
     let cluster = view.cluster;
-    let destinations: BTreeSet<i32> = view.destinations().collect();
+    let destinations = &view.destinations().collect::<BTreeSet<_>>() - &cordons::manual(view);
     let mut ids = &cluster.leaving | &cluster.drained;
     ids.extend(view.live.brokers.keys());
     let broker = |id: i32| Broker {

@@ -8,6 +8,7 @@ use barnabas_balancer::{Broker, Infeasible, Model, Partition, Reason, Scope, imb
 use barnabas_crds::cluster::{BalancingMode, BalancingStatus, Imbalance};
 use jiff::SignedDuration;
 
+use super::cordons;
 use super::model::{is_internal, model};
 use super::view::{MoveView, id_list};
 use crate::cluster::state::moves::{Basis, Targets};
@@ -31,8 +32,7 @@ pub(crate) struct PlanJob {
     balance: Option<Scope>,
     /// What a scale-in has to wait for.
     scale_in_wait: Option<String>,
-    /// The brokers that reported a cordon. The report can be a minute old, so it must not make
-    /// required moves infeasible.
+    /// The brokers that a user cordoned.
     cordoned: BTreeSet<i32>,
     previous: Option<Arc<Targets>>,
 }
@@ -67,11 +67,10 @@ fn basis(view: &MoveView<'_>) -> Basis {
         .hash(&mut assignments);
     let mut goals = DefaultHasher::new();
     for (id, broker) in &view.live.brokers {
-        let reported = view.usage.brokers.get(id).map(|it| it.is_cordoned);
-        (id, &broker.rack, broker.fenced, reported).hash(&mut goals);
+        (id, &broker.rack, broker.fenced, view.usage.covers([*id])).hash(&mut goals);
     }
     cluster.nodes().for_each(|(id, pool)| (id, &pool.name).hash(&mut goals));
-    (&cluster.leaving, &cluster.drained, &cluster.demoted).hash(&mut goals);
+    (&cluster.leaving, &cluster.drained, &cluster.demoted, cordons::manual(view)).hash(&mut goals);
     (cluster.balancing as u8, view.usage.at.is_some()).hash(&mut goals);
     cluster.config.hash(&mut goals);
     let sizes = view.usage.brokers.values().map(|it| it.log_bytes);
@@ -103,13 +102,12 @@ impl PlanJob {
         } else {
             Some(format!("waiting for brokers {} before moving replicas", id_list(&absent)))
         };
-        let cordoned = view.usage.brokers.iter().filter(|(_, it)| it.is_cordoned);
         Self {
             model: model(view),
             basis,
             balance: (is_settled && cluster.balancing != BalancingMode::Off).then_some(scope),
             scale_in_wait,
-            cordoned: cordoned.map(|(id, _)| *id).collect(),
+            cordoned: cordons::manual(view),
             previous: view.moves.targets.clone(),
         }
     }
@@ -171,22 +169,28 @@ impl PlanJob {
             let topic = self.model.partitions.iter().filter(|it| it.topic == infeasible.topic);
             topic.flat_map(|it| &it.replicas).any(|id| ids.contains(id))
         };
+        let cause = if self.cordoned.is_empty() {
+            infeasible.to_string()
+        } else {
+            let ids = id_list(&self.cordoned);
+            format!("{infeasible}, or unset cordoned.log.dirs on brokers {ids}")
+        };
         if is_on(&leaving) {
             let ids = id_list(&leaving);
             let message =
-                format!("brokers {ids} cannot be removed: {infeasible}, or restore the node pool");
+                format!("brokers {ids} cannot be removed: {cause}, or restore the node pool");
             targets.blocked = Some((HOLD_REPLICAS, message));
             return self.abandon_scale_in();
         }
         if is_on(&drained) {
             let message = format!(
-                "brokers {} cannot be drained: {infeasible}, or cancel the drain with `barnabas \
+                "brokers {} cannot be drained: {cause}, or cancel the drain with `barnabas \
                  uncordon`",
                 id_list(&drained)
             );
             targets.blocked.get_or_insert((DRAIN_IMPOSSIBLE, message));
         } else {
-            targets.deferred.get_or_insert_with(|| format!("cannot move replicas: {infeasible}"));
+            targets.deferred.get_or_insert_with(|| format!("cannot move replicas: {cause}"));
         }
         // Also pin what is bound to fail next, instead of planning once for each topic.
         let open = self.ids(|it| !it.is_cordoned).len();
@@ -212,10 +216,7 @@ impl PlanJob {
         self.model.brokers.iter().filter(|it| matches(it)).map(|it| it.id).collect()
     }
 
-    fn plan_balance(&mut self, targets: &mut Targets) {
-        for broker in &mut self.model.brokers {
-            broker.is_cordoned |= self.cordoned.contains(&broker.id);
-        }
+    fn plan_balance(&self, targets: &mut Targets) {
         let Some(Ok(plan)) = self.balance.map(|scope| plan(&self.model, scope)) else { return };
         if !plan.moves.is_empty() && plan.moves.iter().all(|it| it.reason == Reason::Traffic) {
             let previous = self.previous.as_ref();

@@ -98,6 +98,36 @@ fn rebalance_avoids_manually_cordoned_broker() {
 }
 
 #[test]
+fn required_moves_avoid_manually_cordoned_broker() {
+    let [mut roomy, mut tight] = [7, 4].map(|brokers| {
+        let mut world = draining(brokers);
+        Arc::make_mut(&mut world.state.usage).brokers.get_mut(&3).unwrap().is_cordoned = true;
+        world.settle();
+        world
+    });
+    assert_eq!(roomy.counts(), [0, 6, 6, 0, 0, 0, 6]);
+    assert_eq!(tight.counts(), [6, 6, 6, 0]);
+    let (_, message) = blocked(&tight.state).unwrap();
+    assert!(message.contains("unset cordoned.log.dirs on brokers 3"), "{message}");
+}
+
+#[test]
+fn lifted_cordon_counts_as_manual_only_in_a_later_sample() {
+    for (seconds, expected) in [(0, [6, 6, 6, 0]), (60, [0, 6, 6, 6])] {
+        let mut world = draining(4);
+        Arc::make_mut(&mut world.state.usage).brokers.get_mut(&0).unwrap().is_cordoned = true;
+        world.settle();
+        world.cluster.drained.clear();
+        world.reconcile();
+        world.wait(seconds);
+        world.reconcile();
+        world.cluster.drained = [3].into();
+        world.settle();
+        assert_eq!(world.counts(), expected);
+    }
+}
+
+#[test]
 fn reuses_plan_while_idle_and_while_moving() {
     let mut world = scaled_out(BalancingMode::Propose);
     (0..5).for_each(|_| world.settle());
