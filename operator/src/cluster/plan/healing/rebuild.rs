@@ -22,6 +22,8 @@ use crate::kafka::Partition;
 const GRACE_PERIOD: SignedDuration = SignedDuration::from_secs(60);
 /// PVCs are listed before pods, so a new pod may seem to have none.
 const POD_AGE_MIN: SignedDuration = SignedDuration::from_secs(10);
+/// How long a rebuild holds back rollouts. A config change may be what the node needs to catch up.
+const IN_PROGRESS_MAX: SignedDuration = SignedDuration::from_mins(15);
 
 pub(super) fn propose(cluster: &Cluster, state: &ClusterState) -> Proposal {
     let mut proposal = Proposal::idle(Operation::Rebuild);
@@ -34,7 +36,26 @@ pub(super) fn propose(cluster: &Cluster, state: &ClusterState) -> Proposal {
             proposal.steps.push(PlanStep::Kubernetes(KubeAction::Rebuild(step)));
         }
     }
+    proposal.in_progress = cluster.self_healing.rebuild_lost_brokers
+        && cluster.nodes().any(|(id, pool)| is_refilling(id, pool, state));
     proposal
+}
+
+/// Whether a node has yet to copy its replicas or the metadata log to a new volume. The volumes
+/// that a cluster was created with do not count.
+fn is_refilling(id: i32, pool: &Pool, state: &ClusterState) -> bool {
+    let observed = &state.observed;
+    let created_at = |claim: &PersistentVolumeClaim| Some(claim.creation_timestamp()?.0);
+    let is_new = observed.claims.get(&pool.claim(id)).and_then(created_at).is_some_and(|at| {
+        let mut others = observed.claims.values().filter_map(created_at);
+        observed.at.duration_since(at) < IN_PROGRESS_MAX
+            && others.any(|other| at.duration_since(other) >= GRACE_PERIOD)
+    });
+    let is_behind = |live: &KafkaState| {
+        live.quorum.voters.get(&id) == Some(&false)
+            || live.partitions.iter().flat_map(Partition::out_of_sync_replicas).any(|it| it == id)
+    };
+    is_new && !state.healing.lost.contains_key(&id) && state.live.as_ref().is_some_and(is_behind)
 }
 
 /// Starts and cancels grace periods, and completes an interrupted rebuild.

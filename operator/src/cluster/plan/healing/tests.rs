@@ -192,6 +192,25 @@ fn rebuilds_one_node_at_a_time() {
 }
 
 #[test]
+fn rebuild_is_in_progress_while_the_new_volume_fills() {
+    let in_progress = |edit: fn(&mut World)| {
+        let mut world = World::new(three_node_cluster());
+        let now = world.state.observed.at;
+        for (name, at) in [(CLAIM, now), ("data-events-brokers-2", Timestamp::UNIX_EPOCH)] {
+            let claim = json!({"metadata": {"creationTimestamp": at.to_string()}});
+            world.state.observed.claims.insert(name.into(), from(claim));
+        }
+        world.live().partitions[0].isr = vec![1, 2];
+        edit(&mut world);
+        rebuild::propose(&world.cluster, &world.state).in_progress
+    };
+    assert!(in_progress(|_| {}));
+    assert!(!in_progress(|it| it.live().partitions[0].isr = vec![0, 1]), "an old volume lags");
+    assert!(!in_progress(|it| it.state.observed.at += SignedDuration::from_mins(15)));
+    assert!(!in_progress(|it| it.cluster.self_healing.rebuild_lost_brokers = false));
+}
+
+#[test]
 fn grace_period_restarts_unless_the_node_stays_deleted() {
     let mut world = World::with_lost(&[0]);
     let lost = std::mem::take(&mut world.state.healing.lost);

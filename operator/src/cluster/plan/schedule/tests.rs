@@ -33,6 +33,13 @@ fn moves_wait_for_roll_but_roll_does_not_wait_for_moves() {
 }
 
 #[test]
+fn rebuild_blocks_rollouts_but_not_their_remedies() {
+    let starts = |it| schedule(&[running(Operation::Rebuild), ready(it)], false).started.is_some();
+    assert_eq!([Operation::Reconfigure, Roll, Balance].map(starts), [false; 3]);
+    assert_eq!([Rollback, SecurityRoll, Operation::Repair, RequiredMoves].map(starts), [true; 4]);
+}
+
+#[test]
 fn stuck_roll_blocks_balancing_but_not_drains() {
     let actions = vec![action(ActionType::Restart, "test", [0])];
     let stuck = Proposal { actions, ..Proposal::idle(Roll) };
