@@ -152,6 +152,11 @@ impl ConnectionArguments {
         Ok(&self.kubernetes)
     }
 
+    /// Returns a copy that selects the Kubernetes namespace `name`.
+    pub(crate) fn with_namespace(&self, name: &str) -> Self {
+        Self { kubernetes: self.kubernetes.with_namespace(name), ..self.clone() }
+    }
+
     /// Creates a client for the KafkaCluster `name`.
     pub(crate) async fn kafka_cluster(&self, name: &str) -> Result<Cluster> {
         let arguments = self.kubernetes.with_cluster(name);

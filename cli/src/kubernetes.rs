@@ -211,6 +211,11 @@ impl KubernetesArguments {
         Self { cluster: Some(name.to_owned()), ..self.clone() }
     }
 
+    /// Returns a copy that selects the namespace `name`.
+    pub(crate) fn with_namespace(&self, name: &str) -> Self {
+        Self { namespace: Some(name.to_owned()), ..self.clone() }
+    }
+
     /// Returns the selected namespace.
     pub(crate) async fn namespace(&self) -> Result<Namespace> {
         let client = Box::pin(self.server()).await?.client.clone();

@@ -46,6 +46,7 @@ mod plan;
 mod position;
 mod produce;
 mod properties;
+mod quantity;
 mod quota;
 mod rate;
 mod reassignment;

@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 use super::names::shorten;
 use super::object::{Object, put};
 use super::{metadata, selectors};
+use crate::quantity::bytes;
 
 /// Maximum length of a pool name, alone and combined with the cluster name.
 const NAME_MAX: usize = 30;
@@ -162,18 +163,6 @@ fn total(sizes: &[String]) -> Option<String> {
     let units = [(1 << 30, "Gi"), (1 << 20, "Mi"), (1, "")];
     let (unit, name) = units.into_iter().find(|(unit, _)| sum.is_multiple_of(*unit))?;
     Some(format!("{}{name}", sum / unit))
-}
-
-fn bytes(size: &str) -> Option<u64> {
-    let end = size.find(|it: char| !it.is_ascii_digit() && it != '.').unwrap_or(size.len());
-    let (number, unit) = size.split_at(end);
-    let (letter, base) = match unit.strip_suffix('i') {
-        Some(letter) => (letter, 1024_f64),
-        None => (unit, 1000_f64),
-    };
-    let letters = ["", "k", "m", "g", "t", "p"];
-    let power = letters.iter().position(|it| it.eq_ignore_ascii_case(letter))?;
-    Some((number.parse::<f64>().ok()? * base.powi(i32::try_from(power).ok()?)) as u64)
 }
 
 fn resources(object: &mut Object, at: &str) -> Value {

@@ -8,7 +8,7 @@ use barnabas_testkit::error::{Context, Result};
 use serde_json::{Value, json};
 
 use crate::scenario::brokers::Brokers;
-use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_with};
+use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_with, topic_manifest};
 
 const CLUSTER: &str = "held";
 const CLIENTS: &str = "  - {name: clients, port: 9092}\n";
@@ -25,6 +25,7 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     brokers.create_topic("")?;
     let before = brokers.list()?;
 
+    preview_moves(fixture)?;
     let predicted = preview(fixture)?;
     fixture.apply(&manifest(BOTH, EDIT))?;
     await_hold(fixture, "AwaitingApproval")?;
@@ -72,6 +73,22 @@ fn preview(fixture: &Fixture<'_>) -> Result<Value> {
     let cluster = fixture.get(&format!("kafkacluster/{CLUSTER}"))?;
     ensure!(cluster["metadata"]["generation"] == 1, "`plan -f` changed the spec");
     Ok(predicted)
+}
+
+/// Checks that `plan -f` sizes moves and rejects infeasible ones.
+fn preview_moves(fixture: &Fixture<'_>) -> Result<()> {
+    let topic = |replicas: u8| {
+        topic_manifest(CLUSTER, "previewed", &format!("  partitions: 2\n  replicas: {replicas}\n"))
+    };
+    fixture.apply(&topic(3))?;
+    fixture.await_ready("kafkatopic/previewed")?;
+    let lowered = predict(fixture, &topic(2))?;
+    ensure!(lowered[0]["partitions"] == 2 && lowered[0]["bytes"] == 0, "{lowered}");
+    for infeasible in [topic(4), manifest(BOTH, "").replace("replicas: 3", "replicas: 2")] {
+        let outcome = predict(fixture, &infeasible).map_err(|error| error.to_string());
+        ensure!(outcome.as_ref().is_err_and(|it| it.contains("would stall")), "{outcome:?}");
+    }
+    Ok(())
 }
 
 fn predict(fixture: &Fixture<'_>, manifest: &str) -> Result<Value> {
