@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use barnabas_crds::KafkaCluster;
 use barnabas_testkit::error::{Context, Result};
+use barnabas_testkit::kafka::Connection;
 use barnabas_testkit::{ensure, image};
+use barnabas_wire::api::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
 use k8s_openapi::api::core::v1::Pod;
 use serde_json::{Value, json};
 
@@ -25,6 +27,8 @@ const RESTRICTED: &str = "  - name: clients
 ";
 /// Timeout for a phase to be reached. The operator waits a minute for an image.
 const PHASE_TIMEOUT: Duration = Duration::from_secs(240);
+/// `ConfigResource.Type` of a broker.
+const BROKER_RESOURCE: i8 = 4;
 
 /// Three brokers under a Java producer.
 pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
@@ -45,6 +49,7 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
         fixture.patch_spec(CLUSTER, &change)?;
         await_rollback(fixture, CLUSTER, reason).context(change.to_string())?;
         let canary = &await_phase(fixture, CLUSTER, "RolledBack")?["canary"];
+        check_restored(fixture, brokers, &change)?;
         fixture.patch_spec(CLUSTER, &json!({"image": null, "config": null}))?;
         brokers.await_healthy(3)?;
         fixture.log(&format!("{change}: {}", load.mark()?));
@@ -71,6 +76,34 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     let events = fixture.kubectl(&["get", "events", "--field-selector=reason=RolledBack"])?;
     ensure!(events.matches("probes failed").count() == 3, "expected three reports: {events}");
     load.verify().map(|_| ())
+}
+
+/// Checks that the spec still has `change`, while every broker runs without it.
+fn check_restored(fixture: &Fixture<'_>, brokers: Brokers<'_>, change: &Value) -> Result<()> {
+    let spec = &fixture.get(&format!("kafkacluster/{CLUSTER}"))?["spec"];
+    let is_kept =
+        ["image", "config"].iter().all(|it| change[it].is_null() || spec[it] == change[it]);
+    ensure!(is_kept, "the operator changed the spec: {spec}");
+    fixture.kubernetes.until("all brokers run the last good revision", READY_TIMEOUT, || {
+        let all = brokers.list()?;
+        for broker in &all {
+            let resources = vec![DescribeConfigsResource {
+                resource_type: BROKER_RESOURCE,
+                resource_name: broker.id.to_string(),
+                configuration_keys: None,
+            }];
+            let request = DescribeConfigsRequest { resources, ..Default::default() };
+            let mut connection = Connection::open(&format!("{}:9092", broker.address))?;
+            let results = connection.request(&request, 4)?.results;
+            for (name, harmful) in change["config"].as_object().into_iter().flatten() {
+                let config = results.iter().flat_map(|it| &it.configs).find(|it| it.name == *name);
+                let is_restored = config.is_some_and(|it| it.value != Some(harmful.to_string()));
+                ensure!(is_restored, "broker {} has {config:?}", broker.id);
+            }
+        }
+        Ok(all.len() == 3)
+    })?;
+    Ok(())
 }
 
 /// A single node, which has no other broker to be compared with or managed through.
