@@ -131,7 +131,7 @@ impl Rollout {
             _ => None,
         });
         let reconfigures = plan.started == Some(Operation::Reconfigure);
-        machine::expose(&mut next, |id| {
+        machine::expose(&mut next, Timestamp::now().as_second(), |id| {
             restarted == Some(id) || reconfigures && cluster.gate.admits(id)
         });
         let is_stored = self.record.as_ref() == Some(&next)

@@ -112,8 +112,13 @@ pub(super) fn probed(record: &mut Record, facts: &Facts, round: &Round) {
 
 /// Records the nodes that are about to be restarted or reconfigured. The spec may change again
 /// before the effect is observed.
-pub(super) fn expose(record: &mut Record, is_changed: impl Fn(i32) -> bool) {
+pub(super) fn expose(record: &mut Record, now: i64, is_changed: impl Fn(i32) -> bool) {
     let Some(attempt) = record.attempt.as_mut().filter(|it| it.is_advancing()) else { return };
+    // The wait for an approval or a maintenance window is not part of the rollout's duration.
+    let is_waiting = attempt.nodes.values().all(|it| it.stage == Stage::Waiting);
+    if is_waiting && attempt.nodes.keys().any(|id| is_changed(*id)) {
+        attempt.report.start_time = Time(Timestamp::from_second(now).unwrap_or_default());
+    }
     for (_, progress) in attempt.nodes.iter_mut().filter(|(id, _)| is_changed(**id)) {
         progress.stage = progress.stage.max(Stage::Exposed);
     }

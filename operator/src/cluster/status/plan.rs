@@ -4,13 +4,14 @@ use crate::cluster::plan::ClusterPlan;
 use crate::cluster::plan::maintenance::Hold;
 use crate::cluster::plan::roll::{RollAction, is_outdated};
 use crate::cluster::plan::schedule::Operation;
+use crate::cluster::spec::Cluster;
 use crate::condition::Health;
 
 /// `Reconciling` reasons that a hold does not replace, because they describe something else.
 const UNRELATED: [&str; 4] = ["Applying", "CatchingUp", "GrowingStorage", "NoController"];
 
 /// Adds the hold, if any, to `health`.
-pub(super) fn explain(mut health: Health, plan: &ClusterPlan) -> Health {
+pub(super) fn explain(mut health: Health, cluster: &Cluster, plan: &ClusterPlan) -> Health {
     let review = &plan.review;
     let Some(hold) = &review.hold else { return health };
     let id = review.status.as_ref().map_or("", |status| &status.id);
@@ -18,9 +19,7 @@ pub(super) fn explain(mut health: Health, plan: &ClusterPlan) -> Health {
         Hold::InvalidWindow(why) => format!("{why}. Until then, disruptive actions are on hold"),
         _ if review.held.is_none() => return health,
         Hold::Paused => format!("plan {id} is on hold: unset spec.maintenance.paused to resume"),
-        Hold::AwaitingApproval => {
-            format!("plan {id} needs approval: review status.plan and run `barnabas approve {id}`")
-        }
+        Hold::AwaitingApproval => approval_request(cluster, id),
         Hold::OutsideWindow(opens) => {
             format!("plan {id} is on hold until the next maintenance window opens at {opens}")
         }
@@ -43,5 +42,22 @@ pub(super) fn explain(mut health: Health, plan: &ClusterPlan) -> Health {
             health.message = format!("{}; {message}", health.message);
             health
         }
+    }
+}
+
+fn approval_request(cluster: &Cluster, id: &str) -> String {
+    let command = format!("barnabas approve -n {} -c {} {id}", cluster.namespace, cluster.name);
+    format!("plan {id} needs approval: review status.plan and run `{command}`")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::cluster::fixtures::three_node_cluster;
+
+    #[test]
+    fn approval_command_selects_the_cluster() {
+        let message = approval_request(&three_node_cluster(), "a-b");
+        assert!(message.contains("`barnabas approve -n kafka -c events a-b`"), "{message}");
     }
 }

@@ -49,7 +49,7 @@ pub(crate) fn report(
     }
     let status =
         KafkaClusterStatus { plan: plan.review.status.clone(), ..super::status(cluster, &inputs) };
-    (status, super::plan::explain(health, plan))
+    (status, super::plan::explain(health, cluster, plan))
 }
 
 /// Adds cluster-wide diagnostics to `health`.

@@ -105,6 +105,19 @@ fn hold_and_slow_start_cause_no_rollback() {
 }
 
 #[test]
+fn duration_excludes_hold_before_canary() {
+    let mut world = edited("new");
+    world.is_held = true;
+    world.run(700);
+    world.is_held = false;
+    let released = world.facts.now;
+    let started = world.reach(Soaking).report.start_time;
+    let report = world.reach(Succeeded).report;
+    assert_eq!(report.start_time, started);
+    assert!(report.duration_seconds.unwrap() <= world.facts.now - released);
+}
+
+#[test]
 fn stale_dns_and_timeouts_only_delay() {
     let mut world = edited("new");
     world.facts.settings.progress_deadline_seconds = Some(10);

@@ -176,7 +176,7 @@ impl World {
         let stale = self.nodes.iter().filter(|it| it.is_broker && it.limit != limit);
         let stale: Vec<i32> = stale.map(|it| it.id).filter(|id| gate.admits(*id)).collect();
         if let Some(next) = &mut next {
-            expose(next, |id| restarted == Some(id) || stale.contains(&id));
+            expose(next, self.facts.now, |id| restarted == Some(id) || stale.contains(&id));
         }
         if !self.store(next.as_ref()) || self.random.random_bool(0.1) {
             return;
