@@ -165,6 +165,12 @@ impl MovePartitions {
             )));
         }
         for id in self.to.iter().filter(|id| !it.replicas.contains(id)) {
+            if snapshot.model.brokers.iter().any(|broker| broker.id == *id && broker.is_cordoned) {
+                return Err(Error::Failed(format!(
+                    "broker {id} is cordoned and takes no new replicas: choose another broker, or \
+                     uncordon it"
+                )));
+            }
             snapshot.metadata.broker(*id)?;
         }
         Ok(Move {
@@ -293,4 +299,27 @@ fn report(mut changes: Changes, outcomes: Outcomes, if_empty: &str) -> Report {
         changes.record(&name, outcome);
     }
     changes.report()
+}
+
+#[cfg(test)]
+mod tests {
+    use barnabas_balancer::Broker;
+    use clap::{Command, FromArgMatches};
+
+    use super::*;
+
+    #[test]
+    fn cordoned_broker_keeps_replicas_but_gets_no_new_ones() {
+        let arguments = ["move", "orders", "-p", "0", "--to", "4,0"];
+        let matches = MovePartitions::augment_args(Command::new("move"));
+        let matches = matches.try_get_matches_from(arguments).unwrap();
+        let command = MovePartitions::from_arg_matches(&matches).unwrap();
+        let mut snapshot = Snapshot::default();
+        snapshot.model.brokers.push(Broker { id: 4, is_cordoned: true, ..Broker::default() });
+        let plan =
+            |replicas| command.plan(&snapshot, &Partition { replicas, ..Partition::default() });
+        assert_eq!(plan(vec![0, 4]).unwrap().to, [4, 0]);
+        let error = plan(vec![0, 1]).unwrap_err().to_string();
+        assert!(error.contains("broker 4 is cordoned"), "{error}");
+    }
 }
