@@ -235,7 +235,7 @@ fn skip_reason(object: &Object) -> &'static str {
             "left out: the label strimzi.io/cluster is missing, so Strimzi also ignores this \
              resource"
         }
-        "KafkaRebalance" => "left out: drain a broker, or set `placement` of a KafkaTopic",
+        "KafkaRebalance" => advice::BALANCING,
         _ => "left out: deploy it separately, as with any Kafka cluster",
     }
 }

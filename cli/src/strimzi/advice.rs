@@ -7,7 +7,7 @@ const ADVICE: &[(&str, &str)] = &[
     ("metadata.annotations", LABELS),
     // Kafka fields.
     ("kafka.version", "left out: Barnabas has its own release versions"),
-    ("kafka.metadataVersion", "left out: the brokers choose it"),
+    ("kafka.metadataVersion", "left out: set `metadataVersion` to raise it after an upgrade"),
     ("kafka.image", "left out: Strimzi images cannot run Barnabas"),
     ("kafka.replicas", "left out: taken from the KafkaNodePools"),
     ("kafka.storage", "left out: taken from the KafkaNodePools"),
@@ -27,11 +27,15 @@ const ADVICE: &[(&str, &str)] = &[
         "left out: there is no separate entity operator. Other namespaces need a KafkaTenant, \
          and Secrets are named after their KafkaUsers",
     ),
-    ("spec.cruiseControl", "left out: to move replicas, drain a broker or place topics"),
+    ("spec.cruiseControl", BALANCING),
     ("spec.kafkaExporter", "left out: broker metrics include consumer group lag"),
     ("spec.clusterCa", CA),
     ("spec.clientsCa", CA),
-    ("spec.maintenanceTimeWindows", "left out: certificate renewal does not restart brokers"),
+    (
+        "spec.maintenanceTimeWindows",
+        "left out: certificate renewal does not restart brokers. To schedule restarts and replica \
+         moves, set `maintenance.windows`",
+    ),
     ("spec.zookeeper", "left out: controllers replace ZooKeeper"),
     ("spec.jmxTrans", "left out: there is no JMX. Metrics are at port 8080 of the pods"),
     // Listener fields.
@@ -57,6 +61,8 @@ const ADVICE: &[(&str, &str)] = &[
     ("authentication.validityDays", "left out: the operator renews certificates automatically"),
     ("authentication.renewalDays", "left out: the operator renews certificates automatically"),
 ];
+pub(super) const BALANCING: &str = "left out: the operator proposes rebalances. To run them, set \
+    `balancing.mode: Auto` in the KafkaCluster";
 const LABELS: &str = "left out, since some may belong to tools such as Helm: add your own again";
 const CA: &str = "left out: the operator generates the CAs. Set `caSecretName` to use your own";
 

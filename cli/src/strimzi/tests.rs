@@ -115,6 +115,21 @@ fn translates_anti_affinity_labels() {
 }
 
 #[test]
+fn notes_name_the_balancing_and_maintenance_fields() {
+    let fields = "  cruiseControl: {autoRebalance: [{mode: add-brokers}]}\n  \
+                  maintenanceTimeWindows: ['* * 1 * * ?']\n  zookeeper:";
+    let rebalance = "apiVersion: kafka.strimzi.io/v1\nkind: KafkaRebalance\nmetadata: {name: a}\n";
+    let notes = imported(&[&RENDERED.replace("  zookeeper:", fields), rebalance]).notes.lines();
+    for (old, new) in [
+        ("spec.cruiseControl", "`balancing.mode: Auto`"),
+        ("KafkaRebalance a", "`balancing.mode: Auto`"),
+        ("spec.maintenanceTimeWindows", "`maintenance.windows`"),
+    ] {
+        assert!(notes.iter().any(|it| it.contains(old) && it.contains(new)), "{old}: {notes:?}");
+    }
+}
+
+#[test]
 fn replaces_zookeeper_with_controllers() {
     let converted = imported(&[OLDER]);
     assert_eq!(converted.resources, accepted("older-cluster"));
