@@ -108,6 +108,10 @@ test("shows a KafkaCluster status", () => withPage(url, async (page) => {
     await see(page, ".card", text);
   }
   await audit(page, "rollout");
+  const rollout = { ...STATUS.rollout, phase: "RolledBack" };
+  await override(page, { status: { ...STATUS, rollout } });
+  await see(page, ".card", "Rolled back");
+  assert.equal(await page.getByText("Nodes updated").count(), 0);
   await override(page, { status: {} });
   await see(page, ".empty", "has not reported a rollout");
 }));

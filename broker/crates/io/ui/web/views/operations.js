@@ -66,6 +66,8 @@ function rolloutCard({ rollout, nodePools = [] }) {
   if (!rollout) return card("Rollout", empty("The operator has not reported a rollout."));
   const reached = PHASES.indexOf(rollout.phase);
   const updated = sum(nodePools.map((pool) => pool.updatedReplicas));
+  /** @type {[string, string]} In a rollback, the pools count nodes with the restored revision. */
+  const nodes = ["Nodes updated", `${updated} of ${sum(nodePools.map((pool) => pool.replicas))}`];
   const started = Date.parse(rollout.startTime);
   const seconds = rollout.durationSeconds ?? Math.max(0, Date.now() - started) / 1000;
   return card("Rollout", [
@@ -75,7 +77,7 @@ function rolloutCard({ rollout, nodePools = [] }) {
     }))),
     rollout.message && el("p", rollout.message),
     facts([
-      ["Nodes updated", `${updated} of ${sum(nodePools.map((pool) => pool.replicas))}`],
+      ...(rollout.phase === "RolledBack" || rollout.phase === "RollingBack" ? [] : [nodes]),
       ["Duration", duration(seconds)],
       ["Failed probes", `${integer(rollout.failedProbes)} of ${integer(rollout.probes)}`],
       ["Longest wait", `${integer(rollout.longestWaitMilliseconds)} ms`],
