@@ -138,6 +138,7 @@ fn install_earlier(fixture: &Fixture<'_>, commit: &str) -> Result<EarlierRelease
     let values = ["image.tag=earlier", &format!("brokerImage={BROKER}")];
     deployment::install_chart(&fixture.kubernetes, &release.chart(), &values)?;
     fixture.apply(&cluster_with_pools(CLUSTER, THREE_NODE_POOL))?;
-    fixture.await_reconciled(CLUSTER, READY_TIMEOUT)?;
+    // 0.2.0 restarts each node of this new cluster three times, to enable mTLS.
+    fixture.await_reconciled(CLUSTER, ROLLOUT_TIMEOUT)?;
     Ok(release)
 }
