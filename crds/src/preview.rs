@@ -83,17 +83,17 @@ fn reconfiguration(
 
 fn restarts(old: &KafkaCluster, new: &KafkaCluster) -> Vec<PlannedAction> {
     let mut by_reason: BTreeMap<String, BTreeSet<i32>> = BTreeMap::new();
-    for pool in &new.spec.node_pools {
-        let Some(old_pool) = old.spec.node_pools.iter().find(|it| it.name == pool.name) else {
-            continue;
-        };
+    // Rolls precede moves, so nodes that the edit removes restart too.
+    for old_pool in &old.spec.node_pools {
+        let pool =
+            new.spec.node_pools.iter().find(|it| it.name == old_pool.name).unwrap_or(old_pool);
         let (before, after) = (pod_settings(old, old_pool), pod_settings(new, pool));
         let names = before.keys().chain(after.keys()).map(String::as_str);
         let changed: BTreeSet<&str> =
             names.filter(|it| before.get(*it) != after.get(*it)).collect();
         if !changed.is_empty() {
             let reason = format!("{} changed", Vec::from_iter(changed).join(", "));
-            by_reason.entry(reason).or_default().extend(&ids(old_pool) & &ids(pool));
+            by_reason.entry(reason).or_default().extend(ids(old_pool));
         }
     }
     by_reason.into_iter().filter_map(|(why, ids)| action(ActionType::Restart, &why, ids)).collect()

@@ -143,6 +143,8 @@ fn preview_matches_operator() {
         &pools("replicas: 4", ""),
         &pools("replicas: 5", ""),
         &pool(3),
+        &format!("{}, {ROLL}", pool(3)),
+        &format!("{}, {ROLL}", brokers("replicas: 0")),
     ] {
         println!("{edit}");
         let mut model = start.clone();
