@@ -65,6 +65,7 @@ impl Rollout {
         let Directive { gate, restores } = rollout.directive();
         let spec = spec.edited(|cluster| {
             cluster.gate = gate;
+            cluster.exposed = rollout.record.iter().flat_map(Record::exposed).collect();
             let outcome = rollout.record.as_ref().map(|it| it.outcome(&rollout.request));
             cluster.rollout_outcome = outcome.unwrap_or_default();
             if let Some(record) = rollout.record.as_ref().filter(|_| restores) {
@@ -130,7 +131,7 @@ impl Rollout {
             _ => None,
         });
         let reconfigures = plan.started == Some(Operation::Reconfigure);
-        machine::expose(&mut next, |id| {
+        machine::expose(&mut next, Timestamp::now().as_second(), |id| {
             restarted == Some(id) || reconfigures && cluster.gate.admits(id)
         });
         let is_stored = self.record.as_ref() == Some(&next)

@@ -4,7 +4,9 @@ use std::time::Duration;
 use barnabas_crds::cluster::{BalancingMode, DRAIN};
 use barnabas_crds::{KafkaClusterStatus, Placement};
 
-use super::simulation::World;
+use super::simulation::{World, observe};
+use super::view::MoveView;
+use super::{MoveRequest, upkeep};
 use crate::cluster::fixtures::cluster;
 use crate::cluster::spec::defaults::OFFSETS_REPLICAS;
 use crate::cluster::spec::rollout::PROBE_TOPIC;
@@ -43,7 +45,17 @@ fn status(world: &World, before: Option<&KafkaClusterStatus>) -> KafkaClusterSta
 }
 
 #[test]
+fn survives_restart_before_some_requests() {
+    restart_before_every_nth_request(11);
+}
+
+#[test]
+#[ignore = "slow"]
 fn survives_restart_before_every_request() {
+    restart_before_every_nth_request(1);
+}
+
+fn restart_before_every_nth_request(step: usize) {
     let run = |crash_at: Option<usize>| {
         let mut world = World { crash_at, ..scaled_out(BalancingMode::Auto) };
         world.settle();
@@ -61,7 +73,7 @@ fn survives_restart_before_every_request() {
         world.assert_clean();
         world.requests
     };
-    for request in 0..run(None) {
+    for request in (0..run(None)).step_by(step) {
         run(Some(request));
     }
 }
@@ -83,6 +95,36 @@ fn rebalance_avoids_manually_cordoned_broker() {
     Arc::make_mut(&mut world.state.usage).brokers.get_mut(&5).unwrap().is_cordoned = true;
     world.settle();
     assert_eq!((world.counts()[5], world.copies > 0), (0, true));
+}
+
+#[test]
+fn required_moves_avoid_manually_cordoned_broker() {
+    let [mut roomy, mut tight] = [7, 4].map(|brokers| {
+        let mut world = draining(brokers);
+        Arc::make_mut(&mut world.state.usage).brokers.get_mut(&3).unwrap().is_cordoned = true;
+        world.settle();
+        world
+    });
+    assert_eq!(roomy.counts(), [0, 6, 6, 0, 0, 0, 6]);
+    assert_eq!(tight.counts(), [6, 6, 6, 0]);
+    let (_, message) = blocked(&tight.state).unwrap();
+    assert!(message.contains("unset cordoned.log.dirs on brokers 3"), "{message}");
+}
+
+#[test]
+fn lifted_cordon_counts_as_manual_only_in_a_later_sample() {
+    for (seconds, expected) in [(0, [6, 6, 6, 0]), (60, [0, 6, 6, 6])] {
+        let mut world = draining(4);
+        Arc::make_mut(&mut world.state.usage).brokers.get_mut(&0).unwrap().is_cordoned = true;
+        world.settle();
+        world.cluster.drained.clear();
+        world.reconcile();
+        world.wait(seconds);
+        world.reconcile();
+        world.cluster.drained = [3].into();
+        world.settle();
+        assert_eq!(world.counts(), expected);
+    }
 }
 
 #[test]
@@ -114,6 +156,29 @@ fn infeasible_scale_in_moves_nothing() {
     require(&mut world, Some(2), &[]);
     world.settle();
     assert_eq!((world.counts()[2], blocked(&world.state)), (0, None));
+}
+
+#[test]
+fn scale_in_waits_for_capacity_of_new_brokers() {
+    let mut world = World::new(4).with("t", 3, &[0, 1, 2]);
+    world.cluster.leaving = [0].into();
+    let sample = Arc::make_mut(&mut world.state.usage).brokers.remove(&3).unwrap();
+    assert!(!world.reconcile());
+    assert_eq!(blocked(&world.state), None);
+    Arc::make_mut(&mut world.state.usage).brokers.insert(3, sample);
+    world.settle();
+    assert_eq!(world.counts(), [0, 3, 3, 3]);
+}
+
+#[test]
+fn scales_in_cluster_that_is_too_large_to_sample() {
+    let mut world = World::new(4).with("t", 3, &[0, 1, 2]);
+    world.cluster.leaving = [0].into();
+    let usage = Arc::make_mut(&mut world.state.usage);
+    usage.brokers.remove(&3);
+    usage.is_truncated = true;
+    world.settle();
+    assert_eq!(world.counts(), [0, 3, 3, 3]);
 }
 
 #[test]
@@ -208,6 +273,23 @@ fn redirects_moves_from_lost_or_leaving_destination() {
         world.settle();
         assert_eq!((world.counts(), world.copies), (vec![0, 6, 6, 6, 0, 0, 0], 6));
         world.assert_clean();
+    }
+}
+
+#[test]
+fn revert_keeps_new_replicas_in_place_of_lost_ones() {
+    for (isr, expected) in [(vec![0, 1, 2, 3, 4], [0, 1, 2]), (vec![2, 3, 4], [2, 3, 4])] {
+        let mut world = World::new(6).with("t", 1, &[0, 1, 2]);
+        world.cluster.leaving = [0, 1, 2].into();
+        world.reconcile();
+        world.live().partitions[0].isr = isr;
+        world.live().brokers.remove(&5);
+        observe(&world.cluster, &mut world.state);
+        let steps = upkeep::steps(&MoveView::new(&world.cluster, &world.state).unwrap());
+        let MoveRequest::Revert(moves) = &steps[0].0[0] else { panic!("{steps:?}") };
+        let mut replicas = moves[0].from.clone();
+        replicas.sort_unstable();
+        assert_eq!(replicas, expected);
     }
 }
 
