@@ -12,7 +12,10 @@ use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::pin::pin;
 use std::time::Duration;
 
+use hyper::body::Incoming;
 use hyper::server::conn::http1;
+use hyper::service::{Service, service_fn};
+use hyper::{Request, Uri};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
 use tokio::net::{TcpListener, TcpStream};
@@ -65,12 +68,23 @@ where
     }
 }
 
+/// Replaces a request target without a path, as in `CONNECT host:port`, by `/`. warp's path filters
+/// panic on such a target.
+#[must_use]
+pub fn with_path(mut request: Request<Incoming>) -> Request<Incoming> {
+    if request.uri().path_and_query().is_none() {
+        *request.uri_mut() = Uri::from_static("/");
+    }
+    request
+}
+
 async fn serve_connection<F, R>(stream: TcpStream, routes: F)
 where
     F: Filter<Extract = (R,), Error = Rejection> + Clone + Send + Sync + 'static,
     R: Reply + 'static,
 {
     let service = TowerToHyperService::new(warp::service(routes));
+    let service = service_fn(move |request| service.call(with_path(request)));
     let mut http = http1::Builder::new();
     http.timer(TokioTimer::new())
         .header_read_timeout(HEADER_READ_TIMEOUT)

@@ -51,3 +51,15 @@ async fn incomplete_request_times_out() {
     stream.read_to_end(&mut rest).await.unwrap();
     assert!(start.elapsed() >= HEADER_READ_TIMEOUT && start.elapsed() < 2 * HEADER_READ_TIMEOUT);
 }
+
+#[tokio::test]
+async fn serves_request_target_without_path() {
+    let listener = bind((Ipv4Addr::LOCALHOST, 0).into()).await.unwrap();
+    let mut stream = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
+    let routes = warp::get().and(warp::path::full()).map(|path| format!("{path:?}"));
+    tokio::spawn(serve(listener, routes, std::future::pending()));
+    stream.write_all(b"GET localhost:1 HTTP/1.1\r\nConnection: close\r\n\r\n").await.unwrap();
+    let mut response = String::new();
+    stream.read_to_string(&mut response).await.unwrap();
+    assert!(response.starts_with("HTTP/1.1 200"), "{response}");
+}
