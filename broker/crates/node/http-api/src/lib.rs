@@ -6,19 +6,40 @@
 #![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests do not run inside a node"))]
 
 mod api;
+mod authentication;
+mod body;
+mod browsers;
 mod caller;
 mod cluster;
+mod envelope;
 mod error;
+mod host;
 mod json;
+mod limits;
+mod links;
+mod listener;
+mod memory;
+mod passwords;
 mod request;
 mod response;
+mod service;
+mod slots;
+mod throttles;
+mod write_deadline;
 
 pub use api::{Api, ApiKind};
 pub use barnabas_security::{Operation, Principal, Resource};
 pub use caller::{AccessControl, Caller};
 pub use cluster::{ClusterAccess, ForwardError};
+pub use envelope::{EnvelopePayload, encode_forwarded_response};
 pub use error::ApiError;
+pub use host::{ListenerEvents, UserStore};
 pub use hyper::{HeaderMap, Method, StatusCode, header};
 pub use json::{check_json, parse_json};
+pub use limits::HttpLimits;
+pub use links::BrokerLinks;
+pub use listener::HttpListener;
 pub use request::{Abandonment, ApiRequest, Query, encode_segment};
 pub use response::ApiResponse;
+pub use service::ApiService;
+pub use throttles::Throttles;

@@ -71,6 +71,15 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
     )
     .internal(),
     def(
+        "schema.registry.max.bytes",
+        ConfigType::Long,
+        "268435456",
+        "Memory for schemas and their settings on each broker, in bytes; beyond it, the registry \
+         only accepts deletions. Not a config of Apache Kafka.",
+    )
+    .at_least(1 << 20)
+    .internal(),
+    def(
         "schema.registry.takeover",
         ConfigType::Boolean,
         "false",

@@ -1,0 +1,134 @@
+//! Basic (RFC 7617) and Bearer (RFC 6750) authentication, checked on every request.
+
+use std::sync::Arc;
+
+use barnabas_net::ConnectionContext;
+use barnabas_security::Principal;
+use barnabas_security::sasl::{InvalidToken, Mechanism};
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use hyper::HeaderMap;
+use hyper::header::{AUTHORIZATION, HeaderValue};
+
+use crate::passwords::PasswordVerifier;
+use crate::{ApiError, ListenerEvents, UserStore};
+
+pub(crate) struct HttpAuthenticator {
+    users: Arc<dyn UserStore>,
+    events: Arc<dyn ListenerEvents>,
+    passwords: PasswordVerifier,
+}
+
+#[derive(Debug, thiserror::Error)]
+enum Failure {
+    #[error("the Authorization header is malformed")]
+    Malformed,
+    #[error("the authentication scheme is not enabled on this listener")]
+    Scheme,
+    #[error("invalid username or password")]
+    Password,
+    #[error("the token is not accepted: {0}")]
+    Token(#[from] InvalidToken),
+    #[error("too many password checks are pending")]
+    Overloaded,
+}
+
+impl HttpAuthenticator {
+    pub(crate) fn new(users: Arc<dyn UserStore>, events: Arc<dyn ListenerEvents>) -> Self {
+        Self { users, events, passwords: PasswordVerifier::new() }
+    }
+
+    /// Whether the connection has neither TLS nor SASL.
+    pub(crate) fn is_open(&self, connection: &ConnectionContext) -> bool {
+        !connection.is_encrypted && self.users.mechanisms(false).is_none()
+    }
+
+    /// As on a Kafka listener, the client certificate is the identity only without SASL.
+    pub(crate) async fn authenticate(
+        &self,
+        connection: &ConnectionContext,
+        headers: &HeaderMap,
+    ) -> Result<Principal, ApiError> {
+        let Some(mechanisms) = self.users.mechanisms(connection.is_encrypted) else {
+            return Ok(connection.principal.clone());
+        };
+        let Some(header) = headers.get(AUTHORIZATION) else {
+            // Not a failure: many clients send credentials only after a challenge.
+            let message = "Authentication required. Send the credentials of a Kafka user.";
+            return Err(ApiError::new(40101, message));
+        };
+        let failure = match self.check(connection, mechanisms, header).await {
+            Ok(user) => return Ok(Principal::user(&user)),
+            Err(failure) => failure,
+        };
+        self.events.authentication_failed(connection, &failure);
+        tokio::time::sleep(self.users.failure_delay()).await;
+        Err(match failure {
+            Failure::Overloaded => ApiError::unavailable(format!("Retry later: {failure}.")),
+            Failure::Token(_) => ApiError::new(
+                40101,
+                "Authentication failed: invalid token. The broker's audit log has the reason.",
+            ),
+            _ => ApiError::new(40101, format!("Authentication failed: {failure}.")),
+        })
+    }
+
+    /// The `WWW-Authenticate` values of a 401 response.
+    pub(crate) fn challenges(&self, connection: &ConnectionContext) -> Vec<HeaderValue> {
+        let mechanisms = self.users.mechanisms(connection.is_encrypted).unwrap_or_default();
+        let basic = has_passwords(mechanisms).then_some(r#"Basic realm="kafka", charset="UTF-8""#);
+        let bearer = has_tokens(mechanisms).then_some(r#"Bearer realm="kafka""#);
+        basic.into_iter().chain(bearer).map(HeaderValue::from_static).collect()
+    }
+
+    async fn check(
+        &self,
+        connection: &ConnectionContext,
+        mechanisms: &[Mechanism],
+        header: &HeaderValue,
+    ) -> Result<String, Failure> {
+        let parts = header.to_str().ok().and_then(|text| text.split_once(' '));
+        let (scheme, value) = parts.ok_or(Failure::Malformed)?;
+        if scheme.eq_ignore_ascii_case("bearer") && has_tokens(mechanisms) {
+            return Ok(self.users.token_user(value.trim())?);
+        }
+        if !(scheme.eq_ignore_ascii_case("basic") && has_passwords(mechanisms)) {
+            return Err(Failure::Scheme);
+        }
+        let text = decode_basic(value.trim()).ok_or(Failure::Malformed)?;
+        let (user, password) = text.split_once(':').ok_or(Failure::Malformed)?;
+        if user.is_empty() || password.is_empty() {
+            return Err(Failure::Password);
+        }
+        let plain = self.users.password(user).filter(|_| mechanisms.contains(&Mechanism::Plain));
+        if plain.is_some_and(|expected| expected.is(password)) {
+            return Ok(user.to_owned());
+        }
+        let lookup = || {
+            let credential = |mechanism: &Mechanism| match *mechanism {
+                Mechanism::Scram(scram) => Some((scram, self.users.credential(scram, user))),
+                _ => None,
+            };
+            mechanisms.iter().filter_map(credential).collect()
+        };
+        match self.passwords.verify(password, connection.peer.ip(), lookup).await {
+            Ok(true) => Ok(user.to_owned()),
+            Ok(false) => Err(Failure::Password),
+            Err(_) => Err(Failure::Overloaded),
+        }
+    }
+}
+
+fn has_passwords(mechanisms: &[Mechanism]) -> bool {
+    mechanisms.iter().any(|mechanism| Mechanism::WITH_PASSWORD.contains(mechanism))
+}
+
+fn has_tokens(mechanisms: &[Mechanism]) -> bool {
+    mechanisms.contains(&Mechanism::OauthBearer)
+}
+
+/// Falls back to ISO 8859-1, which Python's `requests` sends.
+fn decode_basic(encoded: &str) -> Option<String> {
+    let text = String::from_utf8(STANDARD.decode(encoded).ok()?);
+    Some(text.unwrap_or_else(|error| error.into_bytes().into_iter().map(char::from).collect()))
+}

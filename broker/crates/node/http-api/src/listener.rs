@@ -1,0 +1,210 @@
+//! Accepts connections and turns their HTTP/1.1 requests into calls of an [`ApiService`].
+
+use std::fmt;
+use std::pin::pin;
+use std::sync::Arc;
+
+use barnabas_http::with_path;
+use barnabas_net::{ConnectionContext, Connections, Encryption, Listening, stopped};
+use barnabas_runtime::network::Stream;
+use futures::FutureExt;
+use hyper::header::{
+    AUTHORIZATION, CACHE_CONTROL, COOKIE, HeaderValue, PROXY_AUTHORIZATION, WWW_AUTHENTICATE,
+    X_CONTENT_TYPE_OPTIONS,
+};
+use hyper::server::conn::http1;
+use hyper::service::{Service, service_fn};
+use hyper::{HeaderMap, Method, StatusCode};
+use hyper_util::rt::{TokioIo, TokioTimer};
+use hyper_util::service::TowerToHyperService;
+use tokio::sync::watch;
+use tokio::time::Instant;
+use warp::Filter;
+use warp::filters::BoxedFilter;
+use warp::path::FullPath;
+use warp::reply::Response;
+
+use crate::authentication::HttpAuthenticator;
+use crate::body::{RequestBody, declared_length};
+use crate::memory::Reservation;
+use crate::slots::{ConnectionSlot, ConnectionSlots};
+use crate::write_deadline::WriteDeadline;
+use crate::{ApiError, ApiRequest, ApiService, Caller, ListenerEvents, UserStore, browsers};
+
+/// Maximum size of the request line and headers.
+const HEAD_BYTES_MAX: usize = 32 << 10;
+
+/// The HTTP listener of one API.
+pub struct HttpListener {
+    service: Arc<ApiService>,
+    authenticator: HttpAuthenticator,
+    events: Arc<dyn ListenerEvents>,
+    allowed_hosts: Vec<String>,
+    slots: Arc<ConnectionSlots>,
+    connections: Arc<Connections>,
+}
+
+struct HttpConnection {
+    listener: Arc<HttpListener>,
+    context: ConnectionContext,
+    slot: Arc<ConnectionSlot>,
+}
+
+impl HttpListener {
+    /// Creates a listener that also counts against the broker's `connections`. `allowed_hosts` are
+    /// lowercase names or `*.` patterns for connections without TLS or SASL; empty allows all.
+    #[must_use]
+    pub fn new(
+        service: Arc<ApiService>,
+        users: Arc<dyn UserStore>,
+        events: Arc<dyn ListenerEvents>,
+        allowed_hosts: Vec<String>,
+        connections: Arc<Connections>,
+    ) -> Arc<Self> {
+        let authenticator = HttpAuthenticator::new(users, Arc::clone(&events));
+        let slots = ConnectionSlots::new(service.limits.max_connections);
+        Arc::new(Self { service, authenticator, events, allowed_hosts, slots, connections })
+    }
+
+    /// Accepts connections until `stop` becomes true. Each connection then finishes its request and
+    /// drops its clone of `stop`, so [`watch::Sender::closed`] waits for the drain.
+    pub async fn run(self: Arc<Self>, socket: Listening, stop: watch::Receiver<bool>) {
+        let handler = |stream, context| {
+            Arc::clone(&self).serve(stream, context, socket.encryption().cloned(), stop.clone())
+        };
+        socket.accept(&self.connections, handler, stop.clone()).await;
+    }
+
+    async fn serve(
+        self: Arc<Self>,
+        stream: Box<dyn Stream>,
+        context: ConnectionContext,
+        encryption: Option<Encryption>,
+        mut stop: watch::Receiver<bool>,
+    ) {
+        let Some(slot) = self.slots.acquire() else {
+            return self
+                .events
+                .connection_rejected(&context, &"http.api.max.connections is reached");
+        };
+        let ready = match encryption {
+            None => Some((stream, context)),
+            Some(encryption) => {
+                let handshake =
+                    encryption.apply((stream, context), &self.connections, |peer, why| {
+                        self.events.connection_rejected(peer, why);
+                    });
+                tokio::select! {
+                    biased;
+                    () = slot.evicted() => None,
+                    () = stopped(&mut stop) => None,
+                    ready = Box::pin(handshake) => ready,
+                }
+            }
+        };
+        let Some((stream, context)) = ready else { return };
+        HttpConnection { listener: self, context, slot: Arc::new(slot) }.serve(stream, stop).await;
+    }
+}
+
+impl HttpConnection {
+    async fn serve(self, stream: Box<dyn Stream>, mut stop: watch::Receiver<bool>) {
+        let (limits, peer) = (self.listener.service.limits, self.context.peer);
+        let slot = Arc::clone(&self.slot);
+        let mut http = http1::Builder::new();
+        // `Date` would come from the real clock, also in a simulation.
+        http.timer(TokioTimer::new())
+            .header_read_timeout(limits.idle_timeout)
+            .max_buf_size(HEAD_BYTES_MAX)
+            .auto_date_header(false);
+        let stream = TokioIo::new(WriteDeadline::new(stream, limits.transfer_timeout));
+        let service = TowerToHyperService::new(warp::service(self.into_filter()));
+        let service = service_fn(move |request| service.call(with_path(request)));
+        let mut connection = pin!(http.serve_connection(stream, service));
+        let closed = tokio::select! {
+            biased;
+            () = slot.evicted() => Ok(()),
+            () = stopped(&mut stop) => {
+                connection.as_mut().graceful_shutdown();
+                connection.await
+            }
+            closed = &mut connection => closed,
+        };
+        if let Err(error) = closed {
+            tracing::debug!(%peer, %error, "HTTP connection closed");
+        }
+    }
+
+    fn into_filter(self) -> BoxedFilter<(Response,)> {
+        let is_encrypted = self.context.is_encrypted;
+        let request = move |method: Method, path: FullPath, query: String, headers: HeaderMap| {
+            let path = path.as_str().to_owned();
+            ApiRequest { method, path, query, headers, is_encrypted, ..ApiRequest::default() }
+        };
+        let connection = Arc::new(self);
+        warp::method()
+            .and(warp::path::full())
+            .and(warp::query::raw().or(warp::any().map(String::new)).unify())
+            .and(warp::header::headers_cloned())
+            .map(request)
+            .and(warp::body::stream().map(RequestBody::new))
+            .then(move |request, body| Arc::clone(&connection).respond(request, body).boxed())
+            .boxed()
+    }
+
+    async fn respond(self: Arc<Self>, mut request: ApiRequest, mut body: RequestBody) -> Response {
+        let HttpListener { service, authenticator, events, .. } = &*self.listener;
+        let (started, method) = (Instant::now(), request.method.clone());
+        let mut reply = match self.receive(&mut request, &mut body).await {
+            Ok((caller, reservation)) => service.run(caller, request, Some(reservation)).await,
+            Err(error) => {
+                body.discard(&request.headers).await;
+                error.into()
+            }
+        };
+        events.request_completed(&method, reply.status, started.elapsed());
+        if reply.status == StatusCode::UNAUTHORIZED {
+            for challenge in authenticator.challenges(&self.context) {
+                reply.headers.append(WWW_AUTHENTICATE, challenge);
+            }
+        }
+        reply.headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
+        reply.headers.insert(X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
+        let mut response = Response::new(reply.body.into());
+        *response.status_mut() = reply.status;
+        *response.headers_mut() = reply.headers;
+        response
+    }
+
+    /// Authenticates and admits a request, and only then buffers its body.
+    async fn receive(
+        &self,
+        request: &mut ApiRequest,
+        body: &mut RequestBody,
+    ) -> Result<(Caller, Reservation), ApiError> {
+        let HttpListener { service, authenticator, allowed_hosts, .. } = &*self.listener;
+        browsers::check_origin(&request.headers)?;
+        if authenticator.is_open(&self.context) {
+            browsers::check_host(&request.headers, allowed_hosts)?;
+        }
+        let principal = authenticator.authenticate(&self.context, &request.headers).await?;
+        self.slot.mark_authenticated();
+        for name in [AUTHORIZATION, PROXY_AUTHORIZATION, COOKIE] {
+            request.headers.remove(name);
+        }
+        let caller = service.caller(principal, self.context.peer.ip());
+        let length = declared_length(&request.headers, &service.limits)?;
+        let mut reservation = service.admit(&caller, length)?;
+        request.body = body.read(&service.limits, &mut reservation).await?;
+        Ok((caller, reservation))
+    }
+}
+
+impl fmt::Debug for HttpListener {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("HttpListener").field("service", &self.service).finish_non_exhaustive()
+    }
+}
+
+#[cfg(test)]
+mod tests;

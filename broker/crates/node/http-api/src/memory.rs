@@ -1,0 +1,129 @@
+//! Memory accounting for requests and unsent responses.
+
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex};
+
+use barnabas_runtime::Unpoisoned;
+use barnabas_security::Principal;
+use bytes::Bytes;
+
+use crate::ApiError;
+
+/// The charge for a request without a body. Bounds the number of running requests, including
+/// abandoned ones.
+const REQUEST_BYTES: usize = 8 << 10;
+/// What a principal may use even if others have exhausted the pool.
+const GUARANTEED_BYTES: usize = 64 << 10;
+
+/// A pool of which one principal may reserve at most half. Reservations never wait.
+#[derive(Debug)]
+pub(crate) struct MemoryPool {
+    capacity: usize,
+    usage: Mutex<PoolUsage>,
+}
+
+#[derive(Debug, Default)]
+struct PoolUsage {
+    total: usize,
+    by_principal: HashMap<Principal, usize>,
+}
+
+/// The memory of one request, released on drop.
+#[derive(Debug)]
+pub(crate) struct Reservation {
+    pool: Arc<MemoryPool>,
+    principal: Principal,
+    bytes: usize,
+}
+
+struct AccountedBody {
+    body: Bytes,
+    _reservation: Reservation,
+}
+
+impl MemoryPool {
+    pub(crate) fn new(capacity: usize) -> Arc<Self> {
+        Arc::new(Self { capacity, usage: Mutex::default() })
+    }
+
+    pub(crate) fn reserve(
+        self: &Arc<Self>,
+        principal: &Principal,
+        body_bytes: usize,
+    ) -> Result<Reservation, ApiError> {
+        let (pool, principal) = (Arc::clone(self), principal.clone());
+        let mut reservation = Reservation { pool, principal, bytes: 0 };
+        reservation.grow_to(body_bytes)?;
+        Ok(reservation)
+    }
+}
+
+impl Reservation {
+    /// Makes room for a request body of `body_bytes`.
+    pub(crate) fn grow_to(&mut self, body_bytes: usize) -> Result<(), ApiError> {
+        let (bytes, capacity) = (body_bytes.saturating_add(REQUEST_BYTES), self.pool.capacity);
+        let fits =
+            |own, total| own <= GUARANTEED_BYTES || (own <= capacity / 2 && total <= capacity);
+        if bytes <= self.bytes || self.resize_if(bytes, fits) {
+            return Ok(());
+        }
+        Err(ApiError::unavailable(
+            "Too much data is in flight (http.api.max.buffered.bytes). Retry with fewer \
+             concurrent requests.",
+        ))
+    }
+
+    /// Counts a response body until it is dropped. This may exceed the limits, because the request
+    /// has already taken effect; further requests are then rejected.
+    pub(crate) fn attach(mut self, body: Bytes) -> Bytes {
+        self.resize_if(body.len(), |_, _| true);
+        Bytes::from_owner(AccountedBody { body, _reservation: self })
+    }
+
+    /// `fits` receives the resulting usage of the principal and of the pool.
+    fn resize_if(&mut self, bytes: usize, fits: impl FnOnce(usize, usize) -> bool) -> bool {
+        let mut usage = self.pool.usage.lock().unpoisoned();
+        let own = usage.by_principal.get(&self.principal).copied().unwrap_or(0);
+        let [own, total] = [own, usage.total].map(|used| (used - self.bytes).saturating_add(bytes));
+        if !fits(own, total) {
+            return false;
+        }
+        (usage.total, self.bytes) = (total, bytes);
+        match own {
+            0 => usage.by_principal.remove(&self.principal),
+            _ => usage.by_principal.insert(self.principal.clone(), own),
+        };
+        true
+    }
+}
+
+impl Drop for Reservation {
+    fn drop(&mut self) {
+        self.resize_if(0, |_, _| true);
+    }
+}
+
+impl AsRef<[u8]> for AccountedBody {
+    fn as_ref(&self) -> &[u8] {
+        &self.body
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn limits_each_principal_and_the_total() {
+        let pool = MemoryPool::new(1 << 20);
+        let reserve = |user, kib: usize| pool.reserve(&Principal::user(user), kib << 10);
+        let first = reserve("a", 504).unwrap();
+        assert!(reserve("a", 0).is_err());
+        let second = reserve("b", 504).unwrap();
+        assert!(reserve("c", 100).is_err());
+        assert!(reserve("c", 1).is_ok());
+        drop((first, second));
+        let usage = pool.usage.lock().unwrap();
+        assert_eq!((usage.total, usage.by_principal.len()), (0, 0));
+    }
+}
