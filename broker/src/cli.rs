@@ -157,9 +157,24 @@ pub(crate) struct DevArguments {
     /// Port of the local web UI. Defaults to 9080, or to a free port if 9080 is in use.
     #[arg(long, value_name = "PORT")]
     pub(crate) page_port: Option<u16>,
+    #[command(flatten)]
+    pub(crate) apis: DevApiArguments,
     /// Override a property. Can be repeated.
     #[arg(long = "override", value_name = "NAME=VALUE")]
     pub(crate) overrides: Vec<String>,
+}
+
+#[derive(Debug, Default, Args)]
+pub(crate) struct DevApiArguments {
+    /// Also serve the Schema Registry and the REST proxy.
+    #[arg(long)]
+    pub(crate) registry: bool,
+    /// Schema Registry port. Use 0 to pick a free port.
+    #[arg(long, value_name = "PORT", default_value_t = 8081, requires = "registry")]
+    pub(crate) registry_port: u16,
+    /// REST proxy port. Use 0 to pick a free port.
+    #[arg(long, value_name = "PORT", default_value_t = 8082, requires = "registry")]
+    pub(crate) rest_port: u16,
 }
 
 #[derive(Debug, Args)]

@@ -105,6 +105,11 @@ pub enum StartError {
     Listen { name: String, address: String, source: io::Error },
     #[error("cannot serve HTTP on {address}: {source}")]
     Http { address: SocketAddr, source: io::Error },
+    #[error(
+        "cannot listen on {address}: {source}; change {setting}, or use --registry-port and \
+         --rest-port with `dev`"
+    )]
+    HttpApi { setting: &'static str, address: String, source: io::Error },
     #[error("failed to start the runtime: {0}")]
     Runtime(io::Error),
 }

@@ -7,6 +7,7 @@ mod environment;
 mod error;
 mod format;
 mod host;
+mod http_apis;
 mod injected_files;
 mod log;
 mod options;
@@ -17,6 +18,7 @@ mod repeats;
 mod run;
 mod scram;
 mod service;
+mod sockets;
 mod voters;
 
 use std::io::Write;

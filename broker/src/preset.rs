@@ -6,7 +6,7 @@ use std::path::Path;
 use barnabas_security::SecurityProtocol;
 use barnabas_server::config::{BrokerConfig, Listener, Origin, Settings, SettingsError};
 
-use crate::cli::DevArguments;
+use crate::cli::{DevApiArguments, DevArguments};
 use crate::environment;
 
 /// One broker and controller on this machine.
@@ -35,6 +35,15 @@ pub(crate) fn dev(arguments: &DevArguments) -> Result<BrokerConfig, SettingsErro
     }
     if let Some(http) = arguments.http {
         settings.set("barnabas.http.listener", &http.to_string(), Origin::Preset)?;
+    }
+    let DevApiArguments { registry, registry_port, rest_port } = arguments.apis;
+    if registry {
+        let url = |port| format!("PLAINTEXT://{}", SocketAddr::new(listen, port));
+        settings.set("schema.registry.listener", &url(registry_port), Origin::Preset)?;
+        settings.set("rest.proxy.listener", &url(rest_port), Origin::Preset)?;
+        // Prevents DNS rebinding also in a container, where the address is not loopback.
+        let hosts = "host.docker.internal,host.containers.internal";
+        settings.set("http.api.allowed.hosts", hosts, Origin::Preset)?;
     }
     for text in &arguments.overrides {
         settings.apply_override(text)?;
@@ -65,8 +74,15 @@ mod tests {
         for (listen, expected) in [("0.0.0.0", "localhost"), ("::1", "::1")] {
             let listen = listen.parse().expect("address should be valid");
             let (dir, overrides) = ("data".into(), Vec::new());
-            let arguments =
-                DevArguments { dir, listen, port: 9092, http: None, page_port: None, overrides };
+            let arguments = DevArguments {
+                dir,
+                listen,
+                port: 9092,
+                http: None,
+                page_port: None,
+                apis: DevApiArguments::default(),
+                overrides,
+            };
             let config = dev(&arguments);
             let advertised = config.expect("config should be valid").advertised;
             assert_eq!((advertised[0].host.as_str(), advertised[0].port), (expected, 9092));
@@ -81,6 +97,7 @@ mod tests {
             port: 9999,
             http: Some(([127, 0, 0, 1], 8080).into()),
             page_port: None,
+            apis: DevApiArguments::default(),
             overrides: vec!["num.partitions=3".to_owned()],
         };
         let config = dev(&arguments).expect("config should be valid");
@@ -99,6 +116,7 @@ mod tests {
                 port: 9092,
                 http: None,
                 page_port: None,
+                apis: DevApiArguments::default(),
                 overrides: overrides.iter().map(|text| (*text).to_owned()).collect(),
             };
             dev(&arguments).expect("config should be valid")

@@ -4,6 +4,7 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::task::Poll;
 
+use barnabas_http_api::ApiKind;
 use barnabas_runtime::Machine;
 use barnabas_server::config::BrokerConfig;
 use barnabas_storage::RealDisk;
@@ -82,6 +83,12 @@ pub(crate) fn dev(
             print_line(&format!("Barnabas serves Kafka clients on {address}, data in {dir}."));
             print_line(&format!("Try: echo hello | kcat -b {address} -P -t greetings"));
             print_line(&format!("     kcat -b {address} -C -t greetings -e"));
+        }
+        if let Some(url) = service.api_url(ApiKind::SchemaRegistry) {
+            print_line(&format!("Schema Registry: curl {url}/subjects"));
+        }
+        if let Some(url) = service.api_url(ApiKind::RestProxy) {
+            print_line(&format!("REST proxy: curl {url}/topics"));
         }
         print_line(&page(service, &config, arguments.page_port).await);
         if let Some(address) = service.http() {

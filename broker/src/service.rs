@@ -1,27 +1,27 @@
 //! Starts and stops a node's components in order.
 
 use std::io;
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use barnabas_client::{ConfiguredDialer, LoggingDialer, SaslDialer};
-use barnabas_net::{BoundListener, Encryption, ListenerConfig, ListenerRole, Listening, bind};
+use barnabas_http_api::ApiKind;
+use barnabas_net::{BoundListener, ListenerRole, Listening};
 use barnabas_oauth::own_token::OwnTokens;
 use barnabas_oauth::token_keys::TokenKeysReader;
 use barnabas_partitions::{Intervals, LogDir, OpenDirError, clean_logs, expire_waiters, maintain};
 use barnabas_runtime::Machine;
 use barnabas_runtime::machine::{self, inherit};
-use barnabas_runtime::network::{Network, SocketBuffers};
 use barnabas_server::access::{AllowAll, Authorizer, StandardAuthorizer};
-use barnabas_server::config::{AdvertisedListener, BrokerConfig, Listener};
+use barnabas_server::config::{AdvertisedListener, BrokerConfig};
 use barnabas_server::follower::replicate;
 use barnabas_server::http::BrokerState;
 use barnabas_server::lag::measure_lag;
 use barnabas_server::lifecycle::{self, Lifecycle, LifecycleError, Registration};
-use barnabas_server::node::{Identity, NodeParts};
+use barnabas_server::node::{HttpApis, Identity, NodeParts};
 use barnabas_server::telemetry::{Collector, CollectorError};
 use barnabas_server::tls::NodeTls;
 use barnabas_server::{Node, api, http};
@@ -33,7 +33,9 @@ use tokio::task::{JoinHandle, JoinSet};
 
 use crate::error::StartError;
 use crate::format::{FormattedDir, skip_failed_dir};
+use crate::http_apis::{PreparedApis, RunningApis};
 use crate::peers::{MonitoredNode, PeerMonitor};
+use crate::sockets::{bind_all, listen, reachable};
 use crate::{host, options};
 
 /// Time allowed for in-flight requests to complete at shutdown.
@@ -48,6 +50,7 @@ pub struct Service {
     lifecycle: Lifecycle,
     clients: Vec<SocketAddr>,
     http: Option<SocketAddr>,
+    http_apis: RunningApis,
     /// Follower fetches and ISR updates.
     replication: JoinHandle<()>,
     /// Background tasks that run until shutdown.
@@ -138,6 +141,7 @@ impl Service {
         let clients = bound.iter().map(|(bound, _)| reachable(bound.address())).collect();
         let listening: Vec<Listening> =
             bound.into_iter().map(|(bound, _)| listen(bound)).collect::<Result<_, _>>()?;
+        let http_apis = PreparedApis::new(config, machine.network.as_ref(), node, &stopped)?;
         let lifecycle = joining.start_serving().await?;
         // Startup cannot fail after this point, so it is safe to accept records.
         let replication = machine::spawn(replicate(Arc::clone(node)));
@@ -158,6 +162,7 @@ impl Service {
             replication,
             clients,
             http: http_address,
+            http_apis: http_apis.start(),
             tasks,
             stop,
             stop_http,
@@ -180,6 +185,11 @@ impl Service {
     /// Address of probes and metrics.
     pub(crate) fn http(&self) -> Option<SocketAddr> {
         self.http
+    }
+
+    /// The base URL of an enabled HTTP API.
+    pub(crate) fn api_url(&self, api: ApiKind) -> Option<&str> {
+        self.http_apis.urls.get(&api).map(String::as_str)
     }
 
     /// Serves the developer page until the node stops. Returns its address.
@@ -210,6 +220,8 @@ impl Service {
     /// Fails if a log cannot be closed. The next start then recovers it.
     pub async fn stop(mut self) -> Result<(), StartError> {
         tracing::info!("stopping");
+        // HTTP requests need the partitions and coordinators of this broker.
+        self.http_apis.listeners.drain().await;
         self.lifecycle.controlled_shutdown().await;
         let epoch = self.lifecycle.broker_epoch();
         // Resign quorum leadership while the other voters can still reach this node.
@@ -359,6 +371,8 @@ fn node(
     let controllers = config.controller_listener_names.first().map_or("", String::as_str);
     let collector = collector(config, machine, &node)?;
     node.cluster.controller_dialer = dialer(controllers, config.sasl.to_controllers.as_ref());
+    let apis = config.http_apis.iter().map(|api| api.kind);
+    node.http_apis = HttpApis::new(&config.inter_broker_listener_name, apis);
     node.security.authorizer = authorizer;
     node.security.sasl = Arc::clone(&config.sasl);
     node.security.tls = tls;
@@ -379,59 +393,6 @@ fn collector(
     let (dialer, metrics) =
         (Arc::clone(&machine.dialer), node.monitoring.metrics.telemetry.clone());
     Ok(Some(Arc::new(Collector::new(settings, dialer, labels, metrics)?)))
-}
-
-fn bind_all(
-    network: &dyn Network,
-    listeners: &[Listener],
-    buffers: SocketBuffers,
-    tls: &NodeTls,
-) -> Result<Vec<(BoundListener, ListenerRole)>, StartError> {
-    let mut bound = Vec::with_capacity(listeners.len());
-    for listener in listeners {
-        let socket = bind_one(network, listener, buffers).map_err(|source| StartError::Listen {
-            name: listener.name.clone(),
-            address: format!("{}:{}", listener.host, listener.port),
-            source,
-        })?;
-        let socket = match tls.listener(&listener.name) {
-            Some(tls) => socket.with_encryption(Encryption {
-                tls,
-                is_optional: listener.migration_protocol.is_some(),
-            }),
-            None => socket,
-        };
-        bound.push((socket, listener.role));
-    }
-    Ok(bound)
-}
-
-fn bind_one(
-    network: &dyn Network,
-    listener: &Listener,
-    buffers: SocketBuffers,
-) -> io::Result<BoundListener> {
-    let bind_to = |address| {
-        let name = Arc::from(listener.name.as_str());
-        let Listener { role, is_internal, .. } = *listener;
-        bind(network, ListenerConfig { name, address, role, is_internal, buffers })
-    };
-    if listener.host.is_empty() {
-        let wildcard = SocketAddr::from((Ipv6Addr::UNSPECIFIED, listener.port));
-        return bind_to(wildcard).or_else(|error| {
-            if error.kind() == io::ErrorKind::AddrInUse {
-                return Err(error);
-            }
-            // Fall back to IPv4 if IPv6 is unavailable.
-            bind_to(SocketAddr::from((Ipv4Addr::UNSPECIFIED, listener.port)))
-        });
-    }
-    bind_to(host::resolve(&listener.host, listener.port)?)
-}
-
-fn listen(bound: BoundListener) -> Result<Listening, StartError> {
-    let (name, address) = (bound.name().to_string(), bound.address().to_string());
-    bound.listen().map_err(|source| StartError::Listen { name, address, source })
 }
 
 fn registration(
@@ -499,12 +460,4 @@ fn resolved(
         host => host.to_owned(),
     };
     AdvertisedListener { name: advertised.name.clone(), host, port }
-}
-
-/// Replaces a wildcard address with loopback.
-fn reachable(address: SocketAddr) -> SocketAddr {
-    if address.ip().is_unspecified() {
-        return SocketAddr::from((IpAddr::V4(Ipv4Addr::LOCALHOST), address.port()));
-    }
-    address
 }

@@ -15,6 +15,7 @@ mod dispatch;
 mod envelope;
 mod forward;
 mod groups;
+mod http_envelope;
 mod mutations;
 mod queries;
 mod quorum;
@@ -31,8 +32,10 @@ mod topics;
 mod transactions;
 mod user_controller;
 
+pub(crate) use authentication::ListenerUsers;
 pub use context::RequestContext;
 pub use reply::{IntoReply, Reply};
 pub use route::Route;
+pub(crate) use session::authenticated_service;
 pub use session::service;
 pub use table::ROUTES;

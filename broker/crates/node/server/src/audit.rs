@@ -8,7 +8,6 @@ use std::sync::Mutex;
 
 use barnabas_net::ConnectionContext;
 use barnabas_runtime::Unpoisoned;
-use barnabas_wire::ApiKey;
 
 use crate::access::{Operation, Requester, Resource};
 use rate_limit::LogRateLimiter;
@@ -40,7 +39,7 @@ pub(crate) struct Audit {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct AuditContext<'a> {
     pub requester: Requester<'a>,
-    pub api: ApiKey,
+    pub api: &'a str,
     /// Monotonic time, in milliseconds.
     pub now_ms: i64,
 }
@@ -89,7 +88,7 @@ impl Audit {
             principal = name(&requester.principal.to_string()),
             address = %requester.address.to_canonical(),
             client_id = name(requester.client_id.unwrap_or_default()),
-            api = api.name(),
+            api,
             operation = ?operation,
             resource_type = ?resource.resource_type(),
             resource = name(resource.name()),
@@ -125,7 +124,7 @@ impl Audit {
             principal = name(&requester.principal.to_string()),
             address = %requester.address.to_canonical(),
             client_id = name(requester.client_id.unwrap_or_default()),
-            api = api.name(),
+            api,
             what,
             errors,
             left_out,
@@ -135,7 +134,7 @@ impl Audit {
 }
 
 /// Escapes and truncates a client-supplied name.
-fn name(text: &str) -> String {
+pub(crate) fn name(text: &str) -> String {
     let mut name: String = text.chars().take(NAME_MAX).flat_map(char::escape_debug).collect();
     if text.chars().nth(NAME_MAX).is_some() {
         name.push('…');

@@ -16,6 +16,7 @@ mod creation;
 mod fetch_sessions;
 pub mod follower;
 pub mod http;
+pub mod http_api;
 pub mod lag;
 pub mod lifecycle;
 pub mod node;

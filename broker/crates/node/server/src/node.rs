@@ -4,6 +4,7 @@ mod cluster;
 mod coordinator_metrics;
 mod coordinators;
 mod http;
+mod http_apis;
 mod monitoring;
 mod replicas;
 mod security;
@@ -26,6 +27,7 @@ use barnabas_runtime::{Clock, Unpoisoned};
 
 pub use self::cluster::{ClusterState, Identity};
 pub use self::coordinators::Coordinators;
+pub use self::http_apis::HttpApis;
 pub use self::monitoring::Monitoring;
 pub use self::replicas::ReplicaManager;
 pub use self::security::Security;
@@ -48,6 +50,8 @@ pub struct Node {
     pub security: Security,
     /// Health, metrics, log levels and client telemetry.
     pub monitoring: Monitoring,
+    /// The enabled HTTP APIs.
+    pub http_apis: HttpApis,
 }
 
 /// The inputs to [`Node::new`].
@@ -112,6 +116,7 @@ impl Node {
             security: Security::new(&cluster.properties, quotas),
             replicas: ReplicaManager::new(partitions, replication, slots, Arc::clone(&clock)),
             monitoring: Monitoring::new(metrics, &cluster.bounds),
+            http_apis: HttpApis::default(),
             clock,
             cluster,
             coordinators,

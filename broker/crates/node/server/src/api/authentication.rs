@@ -287,10 +287,10 @@ fn last<M>(message: M) -> Reply<M> {
 
 /// Credential lookup for a listener: PLAIN from the configuration, SCRAM and delegation tokens from
 /// the metadata.
-struct ListenerUsers<'a> {
-    listener: &'a SaslListener,
-    image: &'a Image,
-    node: &'a Node,
+pub(crate) struct ListenerUsers<'a> {
+    pub listener: &'a SaslListener,
+    pub image: &'a Image,
+    pub node: &'a Node,
 }
 
 impl Users for ListenerUsers<'_> {

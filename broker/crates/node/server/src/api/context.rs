@@ -213,7 +213,7 @@ impl RequestContext {
 
     /// The request's fields for audit log entries.
     pub(super) fn audit_context(&self) -> AuditContext<'_> {
-        AuditContext { requester: self.requester(), api: self.key, now_ms: self.received_ms }
+        AuditContext { requester: self.requester(), api: self.key.name(), now_ms: self.received_ms }
     }
 
     /// The bit field of authorized operations on `resource` (KIP-430). Empty without `Describe`.

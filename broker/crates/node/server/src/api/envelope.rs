@@ -77,7 +77,7 @@ fn open(call: &Call, envelope: EnvelopeRequest) -> Result<Call, ErrorCode> {
     })
 }
 
-fn principal(bytes: Option<Bytes>) -> Option<Principal> {
+pub(super) fn principal(bytes: Option<Bytes>) -> Option<Principal> {
     let data = DefaultPrincipalData::from_bytes(bytes?).ok()?;
     (data.principal_type == USER).then(|| match data.token_authenticated {
         true => Principal::token_owner(&data.name),
@@ -85,7 +85,7 @@ fn principal(bytes: Option<Bytes>) -> Option<Principal> {
     })
 }
 
-fn address(bytes: &[u8]) -> Option<IpAddr> {
+pub(super) fn address(bytes: &[u8]) -> Option<IpAddr> {
     let v4 = <[u8; 4]>::try_from(bytes).map(IpAddr::from);
     v4.or_else(|_| <[u8; 16]>::try_from(bytes).map(IpAddr::from)).ok()
 }

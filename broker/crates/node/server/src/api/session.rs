@@ -1,14 +1,15 @@
 //! Connects the network layer to the request handlers.
 
 use std::fmt::Display;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use barnabas_net::{BadRequest, ConnectionContext, Pending, Service, Session};
 use barnabas_wire::ApiKey;
 use bytes::Bytes;
 
 use super::authentication::{Authentication, SaslAction};
-use super::dispatch::start;
+use super::dispatch::{open, start};
+use super::http_envelope::{self, Delegation};
 use super::queries;
 use crate::access::Principal;
 use crate::node::Node;
@@ -16,19 +17,28 @@ use crate::node::Node;
 /// Returns a service that serves the node's APIs.
 #[must_use]
 pub fn service(node: &Arc<Node>) -> Arc<dyn Service> {
-    Arc::new(Apis { node: Arc::clone(node) })
+    Arc::new(Apis { node: Arc::clone(node), is_authenticated: false })
+}
+
+/// Like [`service`], for in-process connections whose context already has the client's principal.
+pub(crate) fn authenticated_service(node: &Arc<Node>) -> Arc<dyn Service> {
+    Arc::new(Apis { node: Arc::clone(node), is_authenticated: true })
 }
 
 #[derive(Debug)]
 struct Apis {
     node: Arc<Node>,
+    is_authenticated: bool,
 }
 
 impl Service for Apis {
     fn connect(&self, connection: ConnectionContext) -> Box<dyn Session> {
+        let is_remote = !self.is_authenticated;
         Box::new(ClientSession {
             node: Arc::clone(&self.node),
-            authentication: Authentication::new(&self.node, &connection),
+            authentication: Authentication::new(&self.node, &connection).filter(|_| is_remote),
+            accepts_envelopes: is_remote && self.node.http_apis.accepts_envelopes(&connection),
+            delegation: OnceLock::new(),
             principal: connection.principal.clone(),
             connection: Arc::new(connection),
         })
@@ -54,6 +64,26 @@ struct ClientSession {
     principal: Principal,
     /// The authentication state on a SASL listener.
     authentication: Option<Authentication>,
+    /// Whether brokers may act for their HTTP clients on this connection.
+    accepts_envelopes: bool,
+    delegation: OnceLock<Delegation>,
+}
+
+impl ClientSession {
+    fn serve(&self, principal: &Principal, frame: Bytes) -> Result<Pending, BadRequest> {
+        if let Some(Delegation { connection, .. }) = self.delegation.get() {
+            return Ok(start(&self.node, connection, &connection.principal, frame)?);
+        }
+        if self.is_http_envelope(&frame) {
+            let call = open(&self.node, &self.connection, principal, frame)?;
+            return Ok(http_envelope::start(call, &self.delegation)?);
+        }
+        Ok(start(&self.node, &self.connection, principal, frame)?)
+    }
+
+    fn is_http_envelope(&self, frame: &[u8]) -> bool {
+        self.accepts_envelopes && queries::key_of(frame) == Some(ApiKey::Envelope)
+    }
 }
 
 /// Releases the records that share group members acquired over this connection.
@@ -67,14 +97,16 @@ impl Drop for ClientSession {
 impl Session for ClientSession {
     fn start(&self, frame: Bytes) -> Result<Pending, BadRequest> {
         let Some(authentication) = &self.authentication else {
-            return Ok(start(&self.node, &self.connection, &self.principal, frame)?);
+            return self.serve(&self.principal, frame);
         };
         match authentication.process(&self.node, &self.connection, &frame)? {
-            SaslAction::Serve(principal) => {
-                Ok(start(&self.node, &self.connection, &principal, frame)?)
-            }
+            SaslAction::Serve(principal) => self.serve(&principal, frame),
             SaslAction::Respond(pending) => Ok(pending),
         }
+    }
+
+    fn is_delegated(&self) -> bool {
+        self.delegation.get().is_some()
     }
 
     /// A response must not be staler than its predecessor: if a later Metadata response lacks a new
@@ -84,7 +116,8 @@ impl Session for ClientSession {
     }
 
     fn outlives_connection(&self, frame: &[u8]) -> bool {
-        queries::key_of(frame).is_some_and(may_act_after_waiting)
+        // A forwarded HTTP request has its own task, which must notice the disconnect.
+        !self.is_http_envelope(frame) && queries::key_of(frame).is_some_and(may_act_after_waiting)
     }
 
     fn max_frame_bytes(&self) -> usize {

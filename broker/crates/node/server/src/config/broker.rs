@@ -15,6 +15,7 @@ use barnabas_security::acl::AccessRules;
 use super::access::access;
 use super::error::SettingsError;
 use super::groups::check_groups;
+use super::http_api::{HttpApiConfig, http_apis};
 use super::listener::{AdvertisedListener, Listener, Listeners};
 use super::roles::Roles;
 use super::sasl::{SaslConfig, SaslRequirements};
@@ -59,6 +60,8 @@ pub struct BrokerConfig {
     pub buffers: SocketBuffers,
     /// `barnabas.http.listener`.
     pub http: Option<SocketAddr>,
+    /// The enabled HTTP APIs.
+    pub http_apis: Vec<HttpApiConfig>,
     /// `barnabas.telemetry.otlp.*`: the collector for client metrics.
     pub collector: Option<CollectorSettings>,
     /// Access rules, if an authorizer is configured.
@@ -108,6 +111,7 @@ impl BrokerConfig {
             rack: settings.text("broker.rack")?.map(str::to_owned),
             log_dirs,
             metadata_log_dir,
+            http_apis: http_apis(&settings, &listeners, roles)?,
             listeners,
             advertised,
             controller_endpoints: controllers,

@@ -325,7 +325,7 @@ impl Listener {
 }
 
 /// `NAME://host:port`, the host in brackets when it is an IPv6 address.
-fn endpoint(text: &str) -> Result<(String, String, u16), String> {
+pub(super) fn endpoint(text: &str) -> Result<(String, String, u16), String> {
     let malformed = || format!("{text}: expected NAME://host:port");
     let (name, address) = text.split_once("://").ok_or_else(malformed)?;
     let (host, port) = address.rsplit_once(':').ok_or_else(malformed)?;

@@ -347,3 +347,25 @@ fn resolves_topic_configs_by_precedence() {
     assert_eq!(live.topic_of(&image, "other").retention_ms, 3_600_000);
     assert_eq!(file.topic(None).max_message_bytes, 2000);
 }
+
+#[test]
+fn validates_http_api_listeners() {
+    assert!(config("").unwrap().http_apis.is_empty());
+    let text =
+        "schema.registry.listener=plaintext://:8081\nrest.proxy.listener=PLAINTEXT://[::1]:0";
+    let apis = config(text).unwrap().http_apis;
+    assert_eq!((apis[0].security.port, apis[0].port), (9092, 8081));
+    assert!(apis[0].allowed_hosts.is_empty());
+    assert_eq!(apis[1].allowed_hosts, ["localhost"]);
+    for (line, expected) in [
+        ("rest.proxy.listener=8082", "expected NAME://host:port"),
+        ("rest.proxy.listener=https://:8082", "should apply (PLAINTEXT)"),
+        ("rest.proxy.listener=CONTROLLER://:8082", "not a broker listener"),
+        ("rest.proxy.listener=PLAINTEXT://:8081", "another listener uses port 8081"),
+        ("rest.proxy.listener=PLAINTEXT://:9092", "another listener uses port 9092"),
+        ("http.api.allowed.hosts=a.example:8081", "without a port"),
+    ] {
+        let error = config_error(&format!("{text}\n{line}"));
+        assert!(error.contains(expected), "{error}");
+    }
+}

@@ -8,6 +8,7 @@ mod charges;
 mod delegation_tokens;
 mod envelope;
 mod extreme_requests;
+mod http_api;
 mod kafka_cves;
 mod large_requests;
 mod quotas;

@@ -47,7 +47,7 @@ async fn controller() -> Broker {
     Broker::start_with(metadata, |node| node.security.authorizer = deny_by_default()).await
 }
 
-fn grant(
+pub(super) fn grant(
     id: u8,
     (resource_type, name): (ResourceType, &str),
     (principal, host): (&str, &str),
@@ -67,7 +67,7 @@ fn grant(
 }
 
 /// Allows nothing without ACLs.
-fn deny_by_default() -> Arc<StandardAuthorizer> {
+pub(super) fn deny_by_default() -> Arc<StandardAuthorizer> {
     Arc::new(StandardAuthorizer::new(AccessRules::new(SuperUsers::default(), false)))
 }
 

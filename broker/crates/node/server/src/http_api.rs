@@ -1,0 +1,79 @@
+//! Connects the HTTP APIs to a node's users, ACLs, quotas, audit log and peers.
+
+mod access;
+mod cluster;
+mod host;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use barnabas_http_api::{Api, ApiService, ClusterAccess, HttpListener, Throttles};
+use barnabas_net::Listening;
+use barnabas_runtime::machine;
+use futures::future::join_all;
+use tokio::sync::watch;
+
+use self::access::NodeAccess;
+use self::cluster::NodeClusterAccess;
+use self::host::ListenerHost;
+use crate::config::HttpApiConfig;
+use crate::node::Node;
+
+/// Time allowed for HTTP requests to complete at shutdown.
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The running HTTP listeners of a broker. Dropping this stops them.
+#[derive(Debug)]
+pub struct HttpListeners {
+    node: Arc<Node>,
+    cluster: Arc<dyn ClusterAccess>,
+    services: Vec<Arc<ApiService>>,
+    stop: watch::Sender<bool>,
+}
+
+impl HttpListeners {
+    /// Creates an empty set. In-process Kafka connections close when `node_stopped` becomes true.
+    #[must_use]
+    pub fn new(node: &Arc<Node>, node_stopped: watch::Receiver<bool>) -> Self {
+        Self {
+            node: Arc::clone(node),
+            cluster: Arc::new(NodeClusterAccess::new(node, node_stopped)),
+            services: Vec::new(),
+            stop: watch::Sender::new(false),
+        }
+    }
+
+    /// The APIs' access to the cluster. It does not keep the node alive.
+    #[must_use]
+    pub fn cluster_access(&self) -> Arc<dyn ClusterAccess> {
+        Arc::clone(&self.cluster)
+    }
+
+    /// Serves `api` on `socket`, and to other brokers.
+    pub fn serve(&mut self, config: &HttpApiConfig, socket: Listening, api: Arc<dyn Api>) {
+        let (node, kind, throttles) = (&self.node, config.kind, Arc::<Throttles>::default());
+        let access = NodeAccess { node: Arc::clone(node), kind, throttles: Arc::clone(&throttles) };
+        let service = Arc::new(ApiService::new(api, Arc::new(access), throttles, config.limits));
+        node.http_apis.install(kind, &service);
+        let host = Arc::new(ListenerHost::new(node, config));
+        let (hosts, connections) = (config.allowed_hosts.clone(), Arc::clone(&node.connections));
+        let listener =
+            HttpListener::new(Arc::clone(&service), host.clone(), host, hosts, connections);
+        machine::spawn(listener.run(socket, self.stop.subscribe()));
+        self.services.push(service);
+    }
+
+    /// Stops accepting connections and waits for running requests. Forwarded requests are still
+    /// served, because this broker may lead `_schemas` until its controlled shutdown.
+    pub async fn drain(&self) {
+        self.stop.send_replace(true);
+        let drained = async {
+            join_all(self.services.iter().map(|service| service.shut_down())).await;
+            self.stop.closed().await;
+        };
+        if tokio::time::timeout(DRAIN_TIMEOUT, drained).await.is_err() {
+            let connections = self.stop.receiver_count();
+            tracing::warn!(connections, "continuing shutdown with HTTP requests in flight");
+        }
+    }
+}

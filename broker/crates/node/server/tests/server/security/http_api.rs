@@ -1,0 +1,223 @@
+//! Brokers that act for the clients of their HTTP APIs.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use barnabas_client::PeerAddress;
+use barnabas_client::cluster::metadata_request;
+use barnabas_http_api::{
+    AccessControl, Api, ApiKind, ApiRequest, ApiResponse, Caller, ClusterAccess, EnvelopePayload,
+    ForwardError, Method, header,
+};
+use barnabas_net::{ListenerConfig, ListenerRole, Session, bind};
+use barnabas_runtime::network::{SocketBuffers, TcpNetwork};
+use barnabas_server::Node;
+use barnabas_server::access::{
+    Operation, Principal, Quotas, Requester, Resource, ResourceType, Usage,
+};
+use barnabas_server::config::{BrokerConfig, Settings};
+use barnabas_server::http_api::HttpListeners;
+use barnabas_server::node::{HttpApis, Identity, NodeParts};
+use barnabas_wire::api::EnvelopeResponse;
+use barnabas_wire::{ApiKey, Decoder, ErrorCode, Message, ResponseHeader, Uuid};
+use futures::future::BoxFuture;
+use tokio::sync::{Notify, watch};
+use tokio::time::timeout;
+
+use super::broker::Broker;
+use super::envelope::{deny_by_default, grant};
+use crate::support::{Member, Quorum, TIMEOUT, listen, parts, records};
+
+const KIND: ApiKind = ApiKind::RestProxy;
+const CONFIG: &str = "process.roles=broker\nnode.id=1\nlisteners=PLAINTEXT://127.0.0.1:0\n\
+    controller.listener.names=CONTROLLER\ncontroller.quorum.voters=9@localhost:1\n\
+    rest.proxy.listener=PLAINTEXT://127.0.0.1:0";
+
+/// Echoes the request and the caller's access to topic `t`. `/poll` waits until it is abandoned.
+#[derive(Debug, Default)]
+struct EchoApi {
+    polling: Notify,
+    abandoned: Notify,
+}
+
+impl Api for EchoApi {
+    fn handle(&self, caller: Caller, request: ApiRequest) -> BoxFuture<'_, ApiResponse> {
+        Box::pin(async move {
+            assert!(request.is_forwarded);
+            if request.path == "/poll" {
+                self.polling.notify_one();
+                request.abandoned().await;
+                self.abandoned.notify_one();
+            }
+            let status = if caller.is_allowed(Operation::Read, Resource::Topic("t")) {
+                200_u16
+            } else {
+                403
+            };
+            let ApiRequest { headers, body, .. } = request;
+            ApiResponse { status: status.try_into().unwrap(), headers, body }
+        })
+    }
+
+    fn openapi(&self) -> &'static str {
+        "{}"
+    }
+}
+
+/// Allows everything on the sending side, and throttles `greedy` for longer than any test.
+#[derive(Debug)]
+struct Policy;
+
+impl AccessControl for Policy {
+    fn allows(&self, _: &Caller, _: Operation, _: Resource<'_>) -> bool {
+        true
+    }
+}
+
+impl Quotas for Policy {
+    fn charge(&self, requester: Requester<'_>, _: Usage) -> Duration {
+        Duration::from_secs(if requester.principal.name() == "greedy" { 3600 } else { 0 })
+    }
+}
+
+fn caller(name: &str, host: u8) -> Caller {
+    Caller::new(Principal::user(name), [10, 0, 0, host].into(), Arc::new(Policy))
+}
+
+/// Brokers 1 and 2. Only `ann` at 10.0.0.9 may read topic `t`.
+struct TwoBrokers {
+    /// Of broker 1.
+    access: Arc<dyn ClusterAccess>,
+    api: Arc<EchoApi>,
+    addresses: Vec<PeerAddress>,
+    _running: (Arc<Quorum>, Vec<(Member, HttpListeners)>, watch::Sender<bool>),
+}
+
+impl TwoBrokers {
+    async fn start() -> Self {
+        let (quorum, stop) = (Quorum::start().await, watch::Sender::new(false));
+        let config = BrokerConfig::new(Settings::parse(CONFIG, "test".as_ref()).unwrap()).unwrap();
+        let (api, mut members, mut addresses) = (Arc::<EchoApi>::default(), Vec::new(), Vec::new());
+        for id in [1, 2] {
+            let identity = Identity { node_id: id, cluster_id: "cluster".into() };
+            let mut node = Node::new(NodeParts { identity, ..parts() });
+            node.http_apis = HttpApis::new("PLAINTEXT", [KIND]);
+            node.security.authorizer = deny_by_default();
+            node.security.quotas = Arc::new(Policy);
+            let member = Member::join(node, &quorum).await;
+            let port = listen(&member.node, "PLAINTEXT", &stop).port();
+            quorum.commit(&[records::broker(id, "127.0.0.1", port).into()]).await;
+            let socket = ListenerConfig {
+                name: KIND.name().into(),
+                address: ([127, 0, 0, 1], 0).into(),
+                role: ListenerRole::Broker,
+                is_internal: false,
+                buffers: SocketBuffers::default(),
+            };
+            let socket = bind(&TcpNetwork, socket).unwrap().listen().unwrap();
+            let mut listeners = HttpListeners::new(&member.node, stop.subscribe());
+            listeners.serve(&config.http_apis[0], socket, api.clone());
+            members.push((member, listeners));
+            addresses.push(PeerAddress { id, host: "127.0.0.1".to_owned(), port });
+        }
+        let brokers = ("User:ANONYMOUS", "*");
+        let acls = [
+            grant(1, (ResourceType::Topic, "t"), ("User:ann", "10.0.0.9"), Operation::Read),
+            grant(2, (ResourceType::Cluster, "*"), brokers, Operation::ClusterAction),
+        ];
+        quorum.commit(&acls).await;
+        quorum.commit(&records::topic("t", Uuid([7; 16]), 1, &[3])).await;
+        let access = members[0].1.cluster_access();
+        Self { access, api, addresses, _running: (quorum, members, stop) }
+    }
+
+    async fn status(&self, caller: &Caller, path: &str) -> u16 {
+        let request = ApiRequest::new(Method::GET, path, "");
+        self.access.forward(2, KIND, caller, request, TIMEOUT).await.unwrap().status.as_u16()
+    }
+}
+
+#[tokio::test]
+async fn applies_caller_acls_on_every_broker() {
+    let brokers = TwoBrokers::start().await;
+    for (name, host, is_allowed) in [("ann", 9, true), ("ann", 8, false), ("bob", 9, false)] {
+        let caller = caller(name, host);
+        let client = brokers.access.client(&caller);
+        for to in &brokers.addresses {
+            let metadata = client.send(to, metadata_request(None)).await.unwrap();
+            assert_eq!(metadata.topics.len(), usize::from(is_allowed), "{caller:?} on {to}");
+        }
+        assert_eq!(brokers.status(&caller, "/").await, if is_allowed { 200 } else { 403 });
+    }
+    assert_eq!(brokers.status(&Caller::broker(), "/").await, 200);
+}
+
+#[tokio::test]
+async fn forwards_headers_and_body_once() {
+    let (brokers, ann) = (TwoBrokers::start().await, caller("ann", 9));
+    let mut request = ApiRequest::new(Method::POST, "/", vec![7; 4 << 20]);
+    request.headers.append(header::ACCEPT, "a/b".parse().unwrap());
+    request.headers.append(header::ACCEPT, "c/d".parse().unwrap());
+    let forward = |to, kind, request| brokers.access.forward(to, kind, &ann, request, TIMEOUT);
+    let response = forward(2, KIND, request.clone()).await.unwrap();
+    assert!(response.headers == request.headers && response.body == request.body);
+    for (to, kind, is_forwarded, error) in [
+        (2, KIND, true, ForwardError::AlreadyForwarded),
+        (5, KIND, false, ForwardError::UnknownBroker(5)),
+        (2, ApiKind::SchemaRegistry, false, ForwardError::NotServed(2)),
+    ] {
+        let request = ApiRequest { is_forwarded, ..ApiRequest::default() };
+        assert_eq!(forward(to, kind, request).await, Err(error));
+    }
+}
+
+#[tokio::test]
+async fn long_poll_and_throttle_delay_no_other_caller() {
+    let brokers = TwoBrokers::start().await;
+    let (ann, greedy, remote) = (caller("ann", 9), caller("greedy", 9), &brokers.addresses[1]);
+    let muted = brokers.access.client(&greedy);
+    let others = async {
+        brokers.api.polling.notified().await;
+        assert_eq!(brokers.status(&greedy, "/").await, 403);
+        assert_eq!(brokers.status(&greedy, "/").await, 429);
+        assert_eq!(brokers.status(&ann, "/").await, 200);
+        brokers.access.client(&ann).send(remote, metadata_request(None)).await.unwrap();
+    };
+    tokio::select! {
+        status = brokers.status(&ann, "/poll") => panic!("the poll ended with {status}"),
+        response = muted.send(remote, metadata_request(None)) => panic!("not muted: {response:?}"),
+        () = others => {}
+    }
+    timeout(TIMEOUT, brokers.api.abandoned.notified()).await.unwrap();
+}
+
+/// Returns `None` if the broker closes the connection.
+async fn delegate(session: &dyn Session, caller: &Caller) -> Option<ErrorCode> {
+    let frame = EnvelopePayload::Delegate.into_frame(caller).unwrap();
+    let completed = session.start(frame.slice(4..)).ok()?.await.unwrap();
+    let mut body = Decoder::new(completed.outgoing.unwrap().frame.bytes.slice(4..));
+    ResponseHeader::decode(&mut body, ApiKey::Envelope, 0).unwrap();
+    Some(EnvelopeResponse::decode(&mut body, 0).unwrap().error_code)
+}
+
+#[tokio::test]
+async fn accepts_one_delegation_from_brokers_only() {
+    for (api, user, listener, expected) in [
+        (Some(KIND), "broker", "INTERNAL", Some(ErrorCode::NONE)),
+        (Some(KIND), "ann", "INTERNAL", Some(ErrorCode::CLUSTER_AUTHORIZATION_FAILED)),
+        (Some(KIND), "broker", "PLAINTEXT", None),
+        (None, "broker", "INTERNAL", None),
+    ] {
+        let acl =
+            grant(1, (ResourceType::Cluster, "*"), ("User:broker", "*"), Operation::ClusterAction);
+        let broker = Broker::start_with(vec![acl], |node| {
+            node.security.authorizer = deny_by_default();
+            node.http_apis = HttpApis::new("INTERNAL", api);
+        });
+        let broker = broker.await;
+        let session = broker.connect_as(Principal::user(user), listener, ListenerRole::Broker);
+        assert_eq!(delegate(&*session, &caller("broker", 9)).await, expected, "{user} {listener}");
+        assert_eq!(session.is_delegated(), expected == Some(ErrorCode::NONE));
+        assert_ne!(delegate(&*session, &caller("admin", 9)).await, Some(ErrorCode::NONE));
+    }
+}

@@ -1,0 +1,91 @@
+//! Starts the Schema Registry and the REST proxy.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+use barnabas_http_api::{Api, ApiKind};
+use barnabas_net::{BoundListener, Listening};
+use barnabas_runtime::network::Network;
+use barnabas_security::SecurityProtocol;
+use barnabas_server::Node;
+use barnabas_server::config::{BrokerConfig, HttpApiConfig, Listener};
+use barnabas_server::http_api::HttpListeners;
+use barnabas_server::tls::NodeTls;
+use tokio::sync::watch;
+
+use crate::error::StartError;
+use crate::sockets::{bind_one, encrypted, reachable};
+
+/// The APIs and their sockets before the broker serves clients.
+pub(crate) struct PreparedApis {
+    listeners: HttpListeners,
+    apis: BTreeMap<ApiKind, Arc<dyn Api>>,
+    sockets: Vec<(HttpApiConfig, SocketAddr, Listening)>,
+}
+
+/// The running APIs.
+#[derive(Debug)]
+pub(crate) struct RunningApis {
+    pub listeners: HttpListeners,
+    /// Base URLs for clients on this machine.
+    pub urls: BTreeMap<ApiKind, String>,
+}
+
+impl PreparedApis {
+    /// Does everything that can fail. Connections wait in the backlog until [`Self::start`].
+    pub(crate) fn new(
+        config: &BrokerConfig,
+        network: &dyn Network,
+        node: &Arc<Node>,
+        stopped: &watch::Receiver<bool>,
+    ) -> Result<Self, StartError> {
+        let mut sockets = Vec::new();
+        for api in &config.http_apis {
+            let failed = |source| StartError::HttpApi {
+                setting: api.setting,
+                address: format!("{}:{}", api.host, api.port),
+                source,
+            };
+            let bound = bind(network, config, api, &node.security.tls).map_err(failed)?;
+            sockets.push((api.clone(), bound.address(), bound.listen().map_err(failed)?));
+        }
+        let listeners = HttpListeners::new(node, stopped.clone());
+        let apis = BTreeMap::new();
+        Ok(Self { listeners, apis, sockets })
+    }
+
+    pub(crate) fn start(self) -> RunningApis {
+        let Self { mut listeners, mut apis, sockets } = self;
+        let mut urls = BTreeMap::new();
+        for (config, address, socket) in sockets {
+            let Some(api) = apis.remove(&config.kind) else { continue };
+            listeners.serve(&config, socket, api);
+            let (api, protocol) = (config.kind.name(), config.security.protocol);
+            tracing::info!(api, %address, %protocol, "serving HTTP");
+            if config.security.protocols().any(|it| it == SecurityProtocol::SaslPlaintext) {
+                tracing::warn!(api, "HTTP clients send credentials unencrypted; use SASL_SSL");
+            }
+            let scheme = if protocol.has_tls() { "https" } else { "http" };
+            urls.insert(config.kind, format!("{scheme}://{}", reachable(address)));
+        }
+        RunningApis { listeners, urls }
+    }
+}
+
+fn bind(
+    network: &dyn Network,
+    config: &BrokerConfig,
+    api: &HttpApiConfig,
+    tls: &NodeTls,
+) -> io::Result<BoundListener> {
+    let listener = Listener {
+        name: api.kind.name().to_owned(),
+        host: api.host.clone(),
+        port: api.port,
+        is_internal: false,
+        ..api.security.clone()
+    };
+    Ok(encrypted(bind_one(network, &listener, config.buffers)?, &api.security, tls))
+}
