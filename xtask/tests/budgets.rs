@@ -48,6 +48,7 @@ const DEPENDS_ON: &[(&str, &[&str])] = &[
     ("barnabas-runtime", &["bugs", "disk"]),
     ("barnabas-metrics", &["bugs", "metadata", "wire"]),
     ("barnabas-client", &["bugs", "records", "runtime", "security", "wire"]),
+    ("barnabas-registry-client", &["runtime"]),
     ("barnabas-tls", &["runtime", "security"]),
     ("barnabas-net", &["bugs", "quotas", "runtime", "security", "tls", "wire"]),
     (
