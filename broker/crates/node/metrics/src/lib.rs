@@ -21,6 +21,7 @@ mod quotas;
 mod register;
 mod replicas;
 mod requests;
+mod rest_proxy;
 mod series;
 mod shards;
 mod shares;
@@ -48,6 +49,7 @@ pub use quorum::{ChannelMetrics, QuorumMetrics, QuorumState};
 pub use quotas::{QuotaMetrics, QuotaUse, QuotaUses};
 pub use replicas::ReplicaMetrics;
 pub use requests::{RequestMetrics, RequestTimes, WaitMetrics};
+pub use rest_proxy::RestProxyMetrics;
 pub use shards::ShardGauges;
 pub use shares::ShareMetrics;
 pub use software::SoftwareMetrics;
@@ -69,6 +71,8 @@ pub struct Metrics {
     pub gauges: Gauges,
     /// Replication metrics.
     pub replicas: ReplicaMetrics,
+    /// REST proxy records and consumer instances.
+    pub rest_proxy: RestProxyMetrics,
     /// Log compaction metrics.
     pub cleaner: CleanerMetrics,
     /// Authentication and throttling metrics.
@@ -111,6 +115,7 @@ impl Metrics {
             requests: RequestMetrics::new(&registry),
             gauges: Gauges::new(&registry),
             replicas: ReplicaMetrics::new(&registry),
+            rest_proxy: RestProxyMetrics::new(&registry),
             cleaner: CleanerMetrics::new(&registry),
             access: AccessMetrics::new(&registry),
             http_apis: HttpApiMetrics::new(&registry),

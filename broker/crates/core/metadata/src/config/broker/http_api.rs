@@ -56,6 +56,33 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
     )
     .at_least(1)
     .internal(),
+    def(
+        "rest.proxy.consumer.instance.timeout.ms",
+        ConfigType::Int,
+        "300000",
+        "Idle time after which the REST proxy deletes a consumer instance, in ms. Not a config of \
+         Apache Kafka.",
+    )
+    .at_least(1000)
+    .internal(),
+    def(
+        "rest.proxy.consumer.instances.max",
+        ConfigType::Int,
+        "1000",
+        "Maximum number of REST proxy consumer instances on a broker. Not a config of Apache \
+         Kafka.",
+    )
+    .at_least(0)
+    .internal(),
+    def(
+        "rest.proxy.consumer.instances.per.user.max",
+        ConfigType::Int,
+        "250",
+        "Maximum number of REST proxy consumer instances of one principal on a broker. Not a \
+         config of Apache Kafka.",
+    )
+    .at_least(0)
+    .internal(),
     null(
         "rest.proxy.listener",
         ConfigType::String,
