@@ -6,6 +6,10 @@ use super::definition::{
 };
 use ValueType::{Boolean, Fraction, Integer, IntegerOrDefault, OneOf, Only, Text};
 
+const VALIDATION_LEVELS: &[&str] = &["off", "id", "payload"];
+const SUBJECT_STRATEGIES: &[&str] =
+    &["TopicNameStrategy", "RecordNameStrategy", "TopicRecordNameStrategy"];
+
 /// All supported topic configs, sorted by name.
 pub const CONFIGS: &[(&str, ValueType)] = &[
     ("cleanup.policy", OneOf(CLEANUP_POLICIES)),
@@ -19,6 +23,8 @@ pub const CONFIGS: &[(&str, ValueType)] = &[
     ("flush.ms", Integer(0, i64::MAX)),
     ("follower.replication.throttled.replicas", Text),
     ("index.interval.bytes", Integer(0, I32_MAX)),
+    ("key.schema.validation", OneOf(VALIDATION_LEVELS)),
+    ("key.subject.name.strategy", OneOf(SUBJECT_STRATEGIES)),
     ("leader.replication.throttled.replicas", Text),
     ("local.retention.bytes", Only("-2")),
     ("local.retention.ms", Only("-2")),
@@ -33,11 +39,14 @@ pub const CONFIGS: &[(&str, ValueType)] = &[
     ("preallocate", Only("false")),
     ("retention.bytes", Integer(i64::MIN, i64::MAX)),
     ("retention.ms", Integer(-1, i64::MAX)),
+    ("schema.validation.mode", OneOf(&["enforce", "report"])),
     ("segment.bytes", Integer(1_048_576, I32_MAX)),
     ("segment.index.bytes", Integer(4, I32_MAX)),
     ("segment.jitter.ms", Integer(0, i64::MAX)),
     ("segment.ms", Integer(1, i64::MAX)),
     ("unclean.leader.election.enable", Boolean),
+    ("value.schema.validation", OneOf(VALIDATION_LEVELS)),
+    ("value.subject.name.strategy", OneOf(SUBJECT_STRATEGIES)),
 ];
 
 /// Normalizes a value to the form that DescribeConfigs returns.

@@ -7,7 +7,7 @@ use crate::image::ResourceConfigs;
 use super::names::{TOPIC_SYNONYMS, broker_synonyms, topic_fallbacks};
 use super::registry::{definition, definitions};
 use super::scope::Scope;
-use super::{ConfigDef, Value};
+use super::{ConfigDef, Value, schema_validation};
 
 /// A broker's config layers in order of precedence. Built-in defaults apply last.
 #[derive(Clone, Copy, Debug)]
@@ -300,8 +300,12 @@ fn visible(
     scope: Scope,
     set: &BTreeMap<String, String>,
 ) -> impl Iterator<Item = &'static ConfigDef> {
+    let is_hidden = |definition: &ConfigDef| {
+        definition.internal
+            || schema_validation::DEFINITIONS.iter().any(|it| it.name == definition.name)
+    };
     definitions(scope)
-        .filter(move |definition| !definition.internal || set.contains_key(definition.name))
+        .filter(move |definition| !is_hidden(definition) || set.contains_key(definition.name))
 }
 
 /// Describes unknown stored configs, with their values hidden.

@@ -20,6 +20,7 @@ mod names;
 mod nearest;
 mod offset_reset;
 mod registry;
+mod schema_validation;
 mod scope;
 mod spelling;
 mod topic;
@@ -44,6 +45,7 @@ pub use listener::{ListenerPrefix, split_listener_prefix};
 pub use names::broker_synonyms;
 pub use offset_reset::OffsetReset;
 pub use registry::{definition, definitions, lookup};
+pub use schema_validation::{SchemaRule, SchemaValidation, SubjectStrategy};
 pub use scope::Scope;
 pub use spelling::canonical;
 pub use topic_config::{

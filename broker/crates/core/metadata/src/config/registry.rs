@@ -1,12 +1,12 @@
 //! Definitions by name.
 
 use super::error::ConfigError;
-use super::{ConfigDef, Scope, broker, client_metrics, group, nearest, topic};
+use super::{ConfigDef, Scope, broker, client_metrics, group, nearest, schema_validation, topic};
 
 /// Every definition of a scope; in name order within each of the tables.
 pub fn definitions(scope: Scope) -> impl Iterator<Item = &'static ConfigDef> {
     let tables: &'static [&'static [ConfigDef]] = match scope {
-        Scope::Topic => &[topic::DEFINITIONS],
+        Scope::Topic => &[topic::DEFINITIONS, schema_validation::DEFINITIONS],
         Scope::Broker => broker::TABLES,
         Scope::Group => &[group::DEFINITIONS],
         Scope::ClientMetrics => &[client_metrics::DEFINITIONS],

@@ -51,6 +51,18 @@ fn defines_each_kafka_config_once() {
 }
 
 #[test]
+fn schema_validation_is_off_and_hidden_unless_set() {
+    let (broker, name) = (Broker::default(), "value.schema.validation");
+    assert_eq!(broker.topic(&[("schema.validation.mode", "report")]).schema_validation, None);
+    assert!(describe_topic(&map(&[]), broker.layers()).iter().all(|it| it.name != name));
+    let overrides = [(name, "payload"), ("value.subject.name.strategy", "RecordNameStrategy")];
+    let value = Some(SchemaRule { checks_payload: true, strategy: SubjectStrategy::Record });
+    let expected = SchemaValidation { key: None, value, is_enforced: true };
+    assert_eq!(broker.topic(&overrides).schema_validation, Some(expected));
+    assert_eq!(broker.described(&overrides, name).source, ConfigSource::Topic);
+}
+
+#[test]
 fn every_default_is_valid() {
     for scope in SCOPES {
         for definition in definitions(scope) {

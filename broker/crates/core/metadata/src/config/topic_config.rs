@@ -4,7 +4,7 @@ use crate::image::ResourceConfigs;
 
 use super::registry::definition;
 use super::scope::Scope;
-use super::{ConfigError, Layers, Value};
+use super::{ConfigError, Layers, SchemaValidation, Value};
 
 /// The effective configs of one topic: its overrides over the broker's (Kafka: `LogConfig`).
 #[derive(Clone, Debug, PartialEq)]
@@ -45,6 +45,8 @@ pub struct TopicConfig {
     pub retention_bytes: i64,
     /// `retention.ms`; -1 = no limit.
     pub retention_ms: i64,
+    /// `None` if neither keys nor values are validated.
+    pub schema_validation: Option<SchemaValidation>,
     /// `segment.bytes`, or `internal.segment.bytes` when a test sets it.
     pub segment_bytes: i32,
     /// `segment.index.bytes`.
@@ -143,6 +145,7 @@ impl TopicConfig {
             is_tiered: source.boolean("remote.storage.enable"),
             retention_bytes: source.long("retention.bytes"),
             retention_ms: source.long("retention.ms"),
+            schema_validation: SchemaValidation::resolve(|name| source.text(name)),
             segment_bytes: source.segment_bytes(),
             segment_index_bytes: source.int("segment.index.bytes"),
             segment_jitter_ms: source.long("segment.jitter.ms"),
