@@ -28,6 +28,7 @@ mod shares;
 mod software;
 mod telemetry;
 mod topics;
+mod violations;
 mod workers;
 
 #[cfg(test)]
@@ -55,6 +56,7 @@ pub use shares::ShareMetrics;
 pub use software::SoftwareMetrics;
 pub use telemetry::TelemetryMetrics;
 pub use topics::{MAX_TOPICS, TopicCounters, TopicMetrics};
+pub use violations::{ViolationLabels, ViolationMetrics};
 
 use process::ProcessMetrics;
 use workers::WorkerMetrics;
@@ -95,6 +97,8 @@ pub struct Metrics {
     pub shares: ShareMetrics,
     /// Consumer lag.
     pub lags: LagMetrics,
+    /// Schema validation failures.
+    pub violations: ViolationMetrics,
     process: ProcessMetrics,
     workers: WorkerMetrics,
 }
@@ -127,6 +131,7 @@ impl Metrics {
             coordinators: CoordinatorMetrics::new(&registry),
             shares: ShareMetrics::new(&registry),
             lags: LagMetrics::default(),
+            violations: ViolationMetrics::new(&registry),
             process: ProcessMetrics::new(&registry),
             workers: WorkerMetrics::new(&registry),
             registry,

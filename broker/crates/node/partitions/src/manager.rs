@@ -417,6 +417,7 @@ impl Partitions {
 
     fn retire_topic(&self, topic: &TopicImage) -> Vec<Removal> {
         self.metrics.topics.remove(&topic.name);
+        self.metrics.violations.remove(&topic.name);
         let key = |partition: &i32| PartitionKey { topic: topic.id, partition: *partition };
         topic.partitions.keys().filter_map(|partition| self.retire(&key(partition))).collect()
     }
