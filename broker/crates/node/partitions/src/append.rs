@@ -4,8 +4,11 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use barnabas_bugs::{Bug, is_seeded};
+use barnabas_metadata::config::SchemaValidation;
 use barnabas_records::validation::validate;
-use barnabas_records::{BatchHeader, EncodedBatch, ProducerFields, ValidationRules};
+use barnabas_records::{
+    BatchHeader, EncodedBatch, ProducerFields, Validated, ValidationError, ValidationRules,
+};
 use barnabas_replication::{LeaderEpoch, ReadableBytes};
 use barnabas_runtime::{Clock, Unpoisoned};
 use barnabas_storage::{AppendError, AppendInfo, Appended, Origin, ProducerError};
@@ -77,24 +80,44 @@ impl Replica {
         allow_zstd: bool,
         clock: &dyn Clock,
     ) -> Result<Produced, PartitionError> {
-        self.produce_verified(records, None, acks_all, allow_zstd, clock)
+        let validated = validate(records, &self.produce_rules(allow_zstd).0, clock.wall_ms());
+        self.produce_validated(records, validated, None, acks_all, clock)
     }
 
-    /// Like [`Replica::produce`], with a guard from [`Replica::verify`] for records that may open a
-    /// transaction.
+    /// The rules that produced records must satisfy.
+    pub fn produce_rules(&self, allow_zstd: bool) -> (ValidationRules, Option<SchemaValidation>) {
+        let settings = self.settings.load();
+        (ValidationRules { allow_zstd, ..settings.rules }, settings.schema_validation)
+    }
+
+    /// Counts a batch that the caller rejected. If the producer retries it, its later batches are
+    /// held back.
+    pub fn produce_rejected(&self, batch: &BatchHeader, is_retriable: bool, clock: &dyn Clock) {
+        self.counters.produce_failed();
+        if is_retriable && batch.has_producer() && self.known_producer(batch.producer_id).is_none()
+        {
+            self.first_batches.lock().unpoisoned().rejected(batch.into(), clock.monotonic_ms());
+        }
+    }
+
+    /// Like [`Replica::produce`], for `records` that the caller has checked against
+    /// [`Replica::produce_rules`]. Records that may open a transaction need a guard from
+    /// [`Replica::verify`].
     ///
     /// # Errors
     ///
     /// See [`Replica::produce`].
-    pub fn produce_verified(
+    pub fn produce_validated(
         &self,
         records: &Bytes,
+        validated: Result<Validated, ValidationError>,
         guard: Option<VerificationGuard>,
         acks_all: bool,
-        allow_zstd: bool,
         clock: &dyn Clock,
     ) -> Result<Produced, PartitionError> {
-        let produced = self.validate_and_append(records, guard, acks_all, allow_zstd, clock);
+        let produced = validated
+            .map_err(PartitionError::from)
+            .and_then(|validated| self.append_validated(validated, guard, acks_all, clock));
         match &produced {
             Ok(Produced { info, .. }) => {
                 let count = info.last_offset - info.first_offset + 1;
@@ -110,17 +133,13 @@ impl Replica {
         produced
     }
 
-    fn validate_and_append(
+    fn append_validated(
         &self,
-        records: &Bytes,
+        validated: Validated,
         guard: Option<VerificationGuard>,
         acks_all: bool,
-        allow_zstd: bool,
         clock: &dyn Clock,
     ) -> Result<Produced, PartitionError> {
-        let now_ms = clock.wall_ms();
-        let rules = ValidationRules { allow_zstd, ..self.settings.load().rules };
-        let validated = validate(records, &rules, now_ms)?;
         let source = AppendSource { origin: Origin::Client, acks_all, leader_epoch: None };
         let UnnotifiedAppend { info, leader_epoch, acknowledged, advance } =
             self.append_in_sequence(validated.batch, source, guard, clock)?;

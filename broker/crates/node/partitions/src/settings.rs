@@ -1,7 +1,7 @@
 //! A topic's configuration as the data path needs it.
 
 use barnabas_metadata::config::{
-    Compression, ThrottledReplicas, TimestampType as Timestamps, TopicConfig,
+    Compression, SchemaValidation, ThrottledReplicas, TimestampType as Timestamps, TopicConfig,
 };
 use barnabas_records::{Codec, Levels, TimestampType, ValidationRules};
 use barnabas_storage::LogConfig;
@@ -11,6 +11,8 @@ use barnabas_storage::LogConfig;
 pub struct Settings {
     /// Validation rules for produced batches. `allow_zstd` depends on the Produce version.
     pub rules: ValidationRules,
+    /// Checks of produced records against the Schema Registry, if any.
+    pub schema_validation: Option<SchemaValidation>,
     /// The log's configuration.
     pub log: LogConfig,
     /// `min.cleanable.dirty.ratio`.
@@ -58,6 +60,7 @@ impl Settings {
         };
         Self {
             rules: rules(config),
+            schema_validation: config.schema_validation,
             log,
             min_cleanable_ratio: config.min_cleanable_ratio,
             min_insync_replicas: config.min_insync_replicas.unsigned_abs() as usize,

@@ -8,6 +8,7 @@ use std::ops::ControlFlow;
 
 use crate::compression::{Codec, decompressor};
 use crate::header::{BatchError, BatchHeader};
+use crate::inspect::{Inspector, RecordPart};
 use crate::varint::{read_varint, read_varlong};
 
 /// Maximum decompressed size of a scanned batch, which bounds CPU time. [`WINDOW`] bounds memory.
@@ -42,11 +43,25 @@ pub fn scan<F>(header: &BatchHeader, payload: &[u8], visit: F) -> Result<u64, Ba
 where
     F: FnMut(RecordMeta) -> ControlFlow<()>,
 {
+    scan_with(header, payload, &mut (), visit)
+}
+
+/// Like [`scan`], and also passes keys and values to `inspector`.
+///
+/// # Errors
+///
+/// See [`scan`].
+pub fn scan_with(
+    header: &BatchHeader,
+    payload: &[u8],
+    inspector: &mut impl Inspector,
+    visit: impl FnMut(RecordMeta) -> ControlFlow<()>,
+) -> Result<u64, BatchError> {
     match header.codec()? {
-        Codec::None => walk(SliceSource::new(payload), header.records_count, visit),
+        Codec::None => walk(SliceSource::new(payload), header.records_count, inspector, visit),
         codec => {
             let source = StreamSource::new(decompressor(codec, payload)?);
-            walk(source, header.records_count, visit)
+            walk(source, header.records_count, inspector, visit)
         }
     }
 }
@@ -54,17 +69,23 @@ where
 trait Source {
     fn byte(&mut self) -> Result<u8, BatchError>;
     fn skip(&mut self, count: usize) -> Result<(), BatchError>;
+    fn take(&mut self, count: usize) -> Result<&[u8], BatchError>;
     /// Bytes consumed since the start.
     fn consumed(&self) -> u64;
     fn at_end(&mut self) -> Result<bool, BatchError>;
 }
 
-fn walk<S: Source, F>(mut source: S, count: i32, mut visit: F) -> Result<u64, BatchError>
+fn walk<S: Source, F>(
+    mut source: S,
+    count: i32,
+    inspector: &mut impl Inspector,
+    mut visit: F,
+) -> Result<u64, BatchError>
 where
     F: FnMut(RecordMeta) -> ControlFlow<()>,
 {
-    for _ in 0..count {
-        let meta = read_meta(&mut source)?;
+    for index in 0..count {
+        let meta = read_meta(&mut source, index, inspector)?;
         if visit(meta).is_break() {
             return Ok(source.consumed());
         }
@@ -77,7 +98,11 @@ where
 }
 
 #[inline]
-fn read_meta<S: Source>(source: &mut S) -> Result<RecordMeta, BatchError> {
+fn read_meta<S: Source>(
+    source: &mut S,
+    index: i32,
+    inspector: &mut impl Inspector,
+) -> Result<RecordMeta, BatchError> {
     let length = read_varint(|| source.byte())?;
     let length =
         u64::try_from(length).map_err(|_| BatchError::MalformedRecord("negative length"))?;
@@ -85,8 +110,8 @@ fn read_meta<S: Source>(source: &mut S) -> Result<RecordMeta, BatchError> {
     source.byte()?;
     let timestamp_delta = read_varlong(|| source.byte())?;
     let offset_delta = read_varint(|| source.byte())?;
-    let has_key = skip_nullable(source, end)?;
-    skip_nullable(source, end)?;
+    let has_key = inspect_nullable(source, end, index, RecordPart::Key, inspector)?;
+    inspect_nullable(source, end, index, RecordPart::Value, inspector)?;
     let headers = read_varint(|| source.byte())?;
     if headers < 0 {
         return Err(BatchError::MalformedRecord("negative header count"));
@@ -105,18 +130,42 @@ fn read_meta<S: Source>(source: &mut S) -> Result<RecordMeta, BatchError> {
 }
 
 #[inline]
+fn inspect_nullable<S: Source>(
+    source: &mut S,
+    end: u64,
+    index: i32,
+    part: RecordPart,
+    inspector: &mut impl Inspector,
+) -> Result<bool, BatchError> {
+    let wanted = inspector.prefix_bytes(part);
+    if wanted == 0 {
+        return skip_nullable(source, end);
+    }
+    let Some(length) = nullable_length(source, end)? else { return Ok(false) };
+    inspector.inspect(index, part, source.take(length.min(wanted))?, length);
+    source.skip(length.saturating_sub(wanted))?;
+    Ok(true)
+}
+
+#[inline]
 fn skip_nullable<S: Source>(source: &mut S, end: u64) -> Result<bool, BatchError> {
+    let Some(length) = nullable_length(source, end)? else { return Ok(false) };
+    source.skip(length)?;
+    Ok(true)
+}
+
+#[inline]
+fn nullable_length<S: Source>(source: &mut S, end: u64) -> Result<Option<usize>, BatchError> {
     let length = read_varint(|| source.byte())?;
     if length == -1 {
-        return Ok(false);
+        return Ok(None);
     }
     let length =
         u64::try_from(length).map_err(|_| BatchError::MalformedRecord("negative length"))?;
     if source.consumed() + length > end {
         return Err(BatchError::MalformedRecord("field exceeds its record"));
     }
-    source.skip(length as usize)?;
-    Ok(true)
+    Ok(Some(length as usize))
 }
 
 struct SliceSource<'a> {
@@ -148,6 +197,12 @@ impl Source for SliceSource<'_> {
     }
 
     #[inline]
+    fn take(&mut self, count: usize) -> Result<&[u8], BatchError> {
+        self.skip(count)?;
+        Ok(&self.bytes[self.position - count..self.position])
+    }
+
+    #[inline]
     fn consumed(&self) -> u64 {
         self.position as u64
     }
@@ -164,12 +219,27 @@ struct StreamSource<R> {
     filled: usize,
     /// Bytes consumed before the current window.
     passed: u64,
+    /// Holds inspected data that spans windows.
+    joined: Vec<u8>,
 }
 
 impl<R: Read> StreamSource<R> {
     fn new(reader: R) -> Self {
         let window = vec![0; WINDOW].into_boxed_slice();
-        Self { reader, window, position: 0, filled: 0, passed: 0 }
+        Self { reader, window, position: 0, filled: 0, passed: 0, joined: Vec::new() }
+    }
+
+    fn take_across_windows(&mut self, count: usize) -> Result<&[u8], BatchError> {
+        self.joined.clear();
+        while self.joined.len() < count {
+            if self.at_end()? {
+                return Err(BatchError::Truncated);
+            }
+            let here = (self.filled - self.position).min(count - self.joined.len());
+            self.joined.extend_from_slice(&self.window[self.position..][..here]);
+            self.position += here;
+        }
+        Ok(&self.joined)
     }
 
     fn refill(&mut self) -> Result<usize, BatchError> {
@@ -208,6 +278,15 @@ impl<R: Read> Source for StreamSource<R> {
                 return Err(BatchError::Truncated);
             }
         }
+    }
+
+    #[inline]
+    fn take(&mut self, count: usize) -> Result<&[u8], BatchError> {
+        if count > self.filled - self.position {
+            return self.take_across_windows(count);
+        }
+        self.position += count;
+        Ok(&self.window[self.position - count..self.position])
     }
 
     #[inline]

@@ -15,7 +15,8 @@ use crate::crc::crc32c;
 use crate::header::{
     BatchError, BatchHeader, CRC_COVERED_FROM, HEADER_LEN, TIMESTAMP_TYPE_BIT, TimestampType,
 };
-use crate::scan::{MAX_COMPACTED_BYTES, RecordMeta, scan};
+use crate::inspect::Inspector;
+use crate::scan::{MAX_COMPACTED_BYTES, RecordMeta, scan_with};
 
 /// Maximum record errors per batch, to bound the response. Kafka reports all.
 pub const MAX_RECORD_ERRORS: usize = 1000;
@@ -134,6 +135,20 @@ pub fn validate(
     rules: &ValidationRules,
     now_ms: i64,
 ) -> Result<Validated, ValidationError> {
+    validate_with(bytes, rules, now_ms, &mut ())
+}
+
+/// Like [`validate`], and also passes keys and values to `inspector`.
+///
+/// # Errors
+///
+/// See [`validate`].
+pub fn validate_with(
+    bytes: &Bytes,
+    rules: &ValidationRules,
+    now_ms: i64,
+    inspector: &mut impl Inspector,
+) -> Result<Validated, ValidationError> {
     let header = single_batch(bytes)?;
     let codec = header.codec().map_err(ValidationError::Corrupt)?;
     if codec == Codec::Zstd && !rules.allow_zstd {
@@ -145,7 +160,7 @@ pub fn validate(
     let records = bytes.slice(HEADER_LEN..);
     check_crc(bytes, &header)?;
     check_shape(&header)?;
-    let checked = check_records(&header, &records, rules, now_ms)?;
+    let checked = check_records(&header, &records, rules, now_ms, inspector)?;
     let mut stored = header;
     let mut log_append_time = -1;
     match rules.timestamp_type {
@@ -242,11 +257,12 @@ fn check_records(
     records: &[u8],
     rules: &ValidationRules,
     now_ms: i64,
+    inspector: &mut impl Inspector,
 ) -> Result<CheckedRecords, ValidationError> {
     let mut checked = CheckedRecords { max_timestamp: -1, deltas_in_order: true };
     let mut errors = Vec::new();
     let mut index = 0;
-    let bytes = scan(header, records, |record| {
+    let bytes = scan_with(header, records, inspector, |record| {
         let timestamp = header.record_timestamp(record.timestamp_delta);
         // Use the create time even if the batch was copied from a LogAppendTime topic.
         let created = header.base_timestamp.wrapping_add(record.timestamp_delta);

@@ -11,6 +11,7 @@ use barnabas_metadata::Image;
 use barnabas_metadata::image::is_internal;
 use barnabas_partitions::{PartitionError, PartitionKey, Produced, Replica, VerificationGuard};
 use barnabas_records::ValidationError;
+use barnabas_records::validation::validate;
 use barnabas_replication::{AckOutcome, WaitingProduce};
 use barnabas_wire::api::produce::{
     BatchIndexAndErrorMessage, LeaderIdAndEpoch, NodeEndpoint, PartitionProduceData,
@@ -248,7 +249,8 @@ impl Appends<'_> {
     ) -> PartitionProduceResponse {
         let (key, allow_zstd) = (replica.key, self.ctx.version >= ZSTD_SINCE);
         let clock = self.node.clock.as_ref();
-        match replica.produce_verified(records, guard, self.acks_all, allow_zstd, clock) {
+        let validated = validate(records, &replica.produce_rules(allow_zstd).0, clock.wall_ms());
+        match replica.produce_validated(records, validated, guard, self.acks_all, clock) {
             Ok(produced) => {
                 let response = PartitionProduceResponse {
                     index: key.partition,
