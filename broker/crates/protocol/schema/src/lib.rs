@@ -3,6 +3,7 @@
 //! [`Schema`] is the entry point for all formats. Schemas and records are untrusted, so every
 //! operation is bounded by [`limits`].
 
+mod avro;
 mod compatibility;
 mod error;
 mod format;

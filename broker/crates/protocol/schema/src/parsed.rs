@@ -10,6 +10,10 @@ type Comparison = Result<Vec<Incompatibility>, SchemaError>;
 
 /// A schema of one format. [`Schema`](crate::Schema) documents the methods.
 pub(crate) trait ParsedSchema: Any + Send + Sync {
+    fn check_new(&self) -> Result<(), SchemaError> {
+        Ok(())
+    }
+
     fn canonical(&self) -> &str;
 
     fn normalized(&self) -> String;

@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use crate::avro::AvroSchema;
 use crate::compatibility::{Incompatibility, Policy};
 use crate::error::{DataError, SchemaError};
 use crate::format::{Dependency, Format};
@@ -31,13 +32,18 @@ impl Schema {
     ) -> Result<Self, SchemaError> {
         check_sizes(text, dependencies)?;
         let parsed: Box<dyn AnySchema> = match format {
-            Format::Avro => return Err(SchemaError::Invalid("unsupported format".into())),
-
+            Format::Avro => Box::new(AvroSchema::parse(text, dependencies)?),
             Format::Protobuf => Box::new(ProtobufSchema::parse(text, dependencies)?),
 
             Format::Json => return Err(SchemaError::Invalid("unsupported format".into())),
         };
         Ok(Self { format, parsed })
+    }
+
+    /// Applies the stricter rules for newly registered schemas, such as valid Avro defaults.
+    /// Stored and imported schemas are exempt.
+    pub fn check_new(&self) -> Result<(), SchemaError> {
+        self.parsed.check_new()
     }
 
     /// The schema's language.

@@ -1,0 +1,80 @@
+//! Apache Avro. Canonical text and compatibility follow the Java library, version 1.12.
+
+mod binary;
+mod decode;
+mod encode;
+mod model;
+mod name;
+mod normalize;
+mod parse;
+mod print;
+mod resolution;
+mod strict;
+#[cfg(test)]
+mod tests;
+mod validate;
+
+use self::model::Model;
+use self::validate::Validator;
+use crate::compatibility::{Incompatibility, Policy};
+use crate::error::{DataError, SchemaError};
+use crate::format::Dependency;
+use crate::parsed::ParsedSchema;
+use crate::tree::Json;
+
+pub(crate) struct AvroSchema {
+    model: Model,
+    validator: Validator,
+    canonical: String,
+}
+
+impl AvroSchema {
+    pub(crate) fn parse(text: &str, dependencies: &[Dependency]) -> Result<Self, SchemaError> {
+        let model = parse::parse(text, dependencies)?;
+        Ok(Self { canonical: print::canonical(&model)?, validator: Validator::new(&model), model })
+    }
+}
+
+impl ParsedSchema for AvroSchema {
+    fn check_new(&self) -> Result<(), SchemaError> {
+        strict::check(&self.model)
+    }
+
+    fn canonical(&self) -> &str {
+        &self.canonical
+    }
+
+    /// Falls back to the canonical text if the normalized one would exceed a limit.
+    fn normalized(&self) -> String {
+        let text = normalize::normalize(&self.model).and_then(|model| print::canonical(&model));
+        text.unwrap_or_else(|_| self.canonical.clone())
+    }
+
+    fn formatted(&self, name: &str) -> Option<String> {
+        name.eq_ignore_ascii_case("resolved").then(|| print::resolved(&self.model).ok())?
+    }
+
+    fn record_name(&self) -> Option<&str> {
+        self.model[self.model.root].named.as_ref().map(|named| named.name.full())
+    }
+
+    fn incompatibilities(
+        &self,
+        writer: &Self,
+        _: Policy,
+    ) -> Result<Vec<Incompatibility>, SchemaError> {
+        resolution::incompatibilities(&self.model, &writer.model)
+    }
+
+    fn validate(&self, payload: &[u8]) -> Result<(), DataError> {
+        self.validator.validate(&self.model, payload)
+    }
+
+    fn encode(&self, value: &Json, _: Option<&str>) -> Result<Vec<u8>, DataError> {
+        encode::encode(&self.model, value)
+    }
+
+    fn decode(&self, payload: &[u8]) -> Result<Json, DataError> {
+        decode::decode(&self.model, payload)
+    }
+}

@@ -1,0 +1,139 @@
+//! A parsed Avro schema. Types refer to each other by index, which allows recursion.
+
+use std::ops::Index;
+
+use indexmap::{IndexMap, IndexSet};
+
+use super::name::Name;
+use crate::tree::{Json, Object};
+
+/// An index into [`Model::types`].
+pub(super) type TypeId = usize;
+
+pub(super) type Fields = IndexMap<String, Field>;
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct Model {
+    /// The types of the dependencies, then those of the schema itself.
+    pub(super) types: Vec<Type>,
+    pub(super) first_own: TypeId,
+    pub(super) root: TypeId,
+    /// The top-level type of each dependency.
+    pub(super) referenced: Vec<TypeId>,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct Type {
+    pub(super) kind: Kind,
+    /// Set for records, enums and fixed types.
+    pub(super) named: Option<Box<Named>>,
+    /// Attributes that do not affect the encoding, such as `logicalType`.
+    pub(super) properties: Object,
+}
+
+#[derive(Clone, Debug)]
+pub(super) enum Kind {
+    Null,
+    Boolean,
+    Int,
+    Long,
+    Float,
+    Double,
+    Bytes,
+    String,
+    Array(TypeId),
+    Map(TypeId),
+    /// Invariant: no branch is a union.
+    Union(Vec<TypeId>),
+    Record(Fields),
+    Enum {
+        symbols: IndexSet<String>,
+        default: Option<String>,
+    },
+    Fixed(usize),
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct Named {
+    pub(super) name: Name,
+    pub(super) doc: Option<String>,
+    pub(super) aliases: IndexSet<Name>,
+    /// Whether a record was declared with `"type": "error"`.
+    pub(super) is_error: bool,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct Field {
+    pub(super) type_id: TypeId,
+    pub(super) doc: Option<String>,
+    pub(super) default: Option<Json>,
+    /// `None` is ascending.
+    pub(super) order: Option<&'static str>,
+    pub(super) aliases: Vec<String>,
+    pub(super) properties: Object,
+}
+
+impl Model {
+    /// Confluent's serializers write a top-level `bytes` value without its length.
+    pub(super) fn is_raw_bytes(&self) -> bool {
+        matches!(self[self.root].kind, Kind::Bytes)
+    }
+}
+
+impl Index<TypeId> for Model {
+    type Output = Type;
+
+    fn index(&self, id: TypeId) -> &Type {
+        &self.types[id]
+    }
+}
+
+impl Type {
+    /// The full name of a named type, otherwise the kind. Identifies a union branch.
+    pub(super) fn label(&self) -> &str {
+        self.named.as_ref().map_or(self.kind.name(), |named| named.name.full())
+    }
+}
+
+impl Kind {
+    pub(super) fn primitive(name: &str) -> Option<Self> {
+        use Kind::{Boolean, Bytes, Double, Float, Int, Long, Null, String};
+        let primitives = [Null, Boolean, Int, Long, Float, Double, Bytes, String];
+        primitives.into_iter().find(|kind| kind.name() == name)
+    }
+
+    pub(super) fn name(&self) -> &'static str {
+        match self {
+            Self::Null => "null",
+            Self::Boolean => "boolean",
+            Self::Int => "int",
+            Self::Long => "long",
+            Self::Float => "float",
+            Self::Double => "double",
+            Self::Bytes => "bytes",
+            Self::String => "string",
+            Self::Array(_) => "array",
+            Self::Map(_) => "map",
+            Self::Union(_) => "union",
+            Self::Record(_) => "record",
+            Self::Enum { .. } => "enum",
+            Self::Fixed(_) => "fixed",
+        }
+    }
+
+    /// Whether `value` has the JSON type that represents this kind. False for unions.
+    pub(super) fn has_json_type_of(&self, value: &Json) -> bool {
+        match (self, value) {
+            (Self::Float | Self::Double, Json::String(text)) => {
+                ["NaN", "Infinity", "-Infinity"].contains(&text.as_str())
+            }
+            (Self::Null, Json::Null)
+            | (Self::Boolean, Json::Bool(_))
+            | (Self::Int | Self::Long | Self::Float | Self::Double, Json::Number(_))
+            | (Self::Bytes | Self::String | Self::Enum { .. } | Self::Fixed(_), Json::String(_))
+            | (Self::Array(_), Json::Array(_))
+            | (Self::Map(_) | Self::Record(_), Json::Object(_)) => true,
+            _ => false,
+        }
+    }
+}
