@@ -41,9 +41,9 @@ impl Broker {
 
 #[test]
 fn defines_each_kafka_config_once() {
-    // Topic: 33 + 1 internal. Broker: 360 + 3 dynamic throttles + 2 of the standard authorizer +
-    // 21 of Barnabas. Group: 17. Client metrics: 3.
-    for (scope, count) in SCOPES.into_iter().zip([34, 386, 17, 3]) {
+    // Topic: 33 + 1 internal + 5 of Barnabas. Broker: 360 + 3 dynamic throttles + 2 of the standard
+    // authorizer + 21 of Barnabas. Group: 17. Client metrics: 3.
+    for (scope, count) in SCOPES.into_iter().zip([39, 386, 17, 3]) {
         let names: BTreeSet<_> = definitions(scope).map(|definition| definition.name).collect();
         assert_eq!(names.len(), count, "{scope:?}");
         assert_eq!(definitions(scope).count(), count, "{scope:?}");
