@@ -39,6 +39,8 @@ pub enum Bug {
     AckWithoutReplicas,
     /// A failed wait for replication is reported as a success.
     AcknowledgeFailures,
+    /// The Schema Registry acknowledges a change before it is replicated.
+    AcknowledgeSchemasEarly,
     /// A share group member gets its response before its acknowledgements are persisted.
     AcknowledgeSharesEarly,
     /// A change of the voters is acknowledged before it is committed.
@@ -153,6 +155,8 @@ pub enum Bug {
     ReuseEpochs,
     /// The controller allocates the same producer id block twice.
     ReuseProducerIds,
+    /// The Schema Registry assigns an id before it has applied its whole log.
+    ReuseSchemaIds,
     /// A re-elected controller reuses topic ids.
     ReuseTopicIds,
     /// A starting broker acts on stale metadata.
@@ -186,6 +190,7 @@ impl Bug {
         Self::AcceptRepeatedMarkers,
         Self::AckWithoutReplicas,
         Self::AcknowledgeFailures,
+        Self::AcknowledgeSchemasEarly,
         Self::AcknowledgeSharesEarly,
         Self::AcknowledgeVotersEarly,
         Self::AnswerOffsetZero,
@@ -243,6 +248,7 @@ impl Bug {
         Self::ReplayWithoutSnapshot,
         Self::ReuseEpochs,
         Self::ReuseProducerIds,
+        Self::ReuseSchemaIds,
         Self::ReuseTopicIds,
         Self::ShowPastMetadata,
         Self::ShowUnstableOffsets,
