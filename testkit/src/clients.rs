@@ -132,6 +132,20 @@ pub fn testcontainers_libs() -> Result<PathBuf> {
     })
 }
 
+/// The jars of Apache Avro and Square Wire, in a directory of the cache.
+///
+/// # Errors
+///
+/// Fails if Maven cannot fetch them.
+pub fn schema_libs() -> Result<PathBuf> {
+    packages::ensure(&[("javac", "openjdk-17-jdk-headless"), ("mvn", "maven")])?;
+    let pom = crate::repository().join("broker/crates/protocol/schema/tests/oracle/pom.xml");
+    let content = fs::read(&pom).context(pom.display())?;
+    cache::get_or_create("schema-oracles", &[&content], |dir| {
+        progress::step("fetch Avro and Wire", || fetch(&pom, dir))
+    })
+}
+
 /// Downloads the dependencies of a `pom.xml` into `libs`.
 fn fetch(pom: &Path, libs: &Path) -> Result<()> {
     let mut maven = Command::new("mvn");

@@ -187,6 +187,7 @@ fn all_tests() -> Result<Tally> {
 fn tests_with_tools(selection: &str) -> Result<Tally> {
     let mut cargo = artifacts::tests();
     cargo.args(["--", selection]).env("KAFKA_LIBS", clients::kafka_libs()?);
+    cargo.env("SCHEMA_LIBS", clients::schema_libs()?);
     Ok(run_and_tally(&mut cargo, parse_test_line))
 }
 
