@@ -8,6 +8,7 @@ mod compatibility;
 mod error;
 mod format;
 pub mod framing;
+mod json;
 pub mod limits;
 mod parsed;
 mod protobuf;

@@ -6,6 +6,7 @@ use crate::avro::AvroSchema;
 use crate::compatibility::{Incompatibility, Policy};
 use crate::error::{DataError, SchemaError};
 use crate::format::{Dependency, Format};
+use crate::json::JsonSchema;
 use crate::limits::{
     DEPENDENCIES_MAX, DEPENDENCY_BYTES_MAX, INCOMPATIBILITIES_MAX, SCHEMA_BYTES_MAX,
 };
@@ -35,7 +36,7 @@ impl Schema {
             Format::Avro => Box::new(AvroSchema::parse(text, dependencies)?),
             Format::Protobuf => Box::new(ProtobufSchema::parse(text, dependencies)?),
 
-            Format::Json => return Err(SchemaError::Invalid("unsupported format".into())),
+            Format::Json => Box::new(JsonSchema::parse(text, dependencies)?),
         };
         Ok(Self { format, parsed })
     }
