@@ -10,7 +10,8 @@ use barnabas_runtime::network::PeerStream;
 use barnabas_wire::api::envelope::DefaultPrincipalData;
 use barnabas_wire::api::{EnvelopeRequest, EnvelopeResponse};
 use barnabas_wire::{
-    ApiKey, Decoder, EncodeError, Encoder, Message, ResponseHeader, SecretBytes, encode_request,
+    ApiKey, Decoder, EncodeError, Encoder, ErrorCode, Message, ResponseHeader, SecretBytes,
+    encode_request,
 };
 use bytes::Bytes;
 use hyper::header::{HeaderName, HeaderValue};
@@ -21,8 +22,7 @@ use crate::{ApiKind, ApiRequest, ApiResponse, Caller};
 
 const DELEGATE: i16 = -1;
 const FORWARD: i16 = -2;
-/// Maximum size of a response frame.
-const RESPONSE_BYTES_MAX: u64 = 128 << 20;
+const SUBMIT: i16 = -3;
 
 /// The payload of an envelope.
 #[derive(Debug)]
@@ -31,6 +31,9 @@ pub enum EnvelopePayload {
     Delegate,
     /// One HTTP request of the caller.
     Forward(ApiKind, Box<ApiRequest>),
+    /// One HTTP request of the connection's own principal, which the broker may forward. The
+    /// envelope's caller is ignored.
+    Submit(ApiKind, Box<ApiRequest>),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Message)]
@@ -59,11 +62,12 @@ impl EnvelopePayload {
     /// Returns `None` if the payload is malformed or of an unknown kind.
     #[must_use]
     pub fn decode(payload: &Bytes) -> Option<Self> {
-        match i16::from_be_bytes(*payload.first_chunk()?) {
+        let is_forwarded = match i16::from_be_bytes(*payload.first_chunk()?) {
             DELEGATE => return Some(Self::Delegate),
-            FORWARD => {}
+            FORWARD => true,
+            SUBMIT => false,
             _ => return None,
-        }
+        };
         let message = ForwardedRequest::decode(&mut Decoder::new(payload.slice(2..)), 0).ok()?;
         let api = ApiKind::ALL.into_iter().find(|api| api.name() == message.api)?;
         let request = ApiRequest {
@@ -73,10 +77,11 @@ impl EnvelopePayload {
             headers: decode_headers(&message.headers)?,
             body: message.body,
             is_encrypted: message.is_encrypted,
-            is_forwarded: true,
+            is_forwarded,
             ..ApiRequest::default()
         };
-        Some(Self::Forward(api, Box::new(request)))
+        let variant = if is_forwarded { Self::Forward } else { Self::Submit };
+        Some(variant(api, Box::new(request)))
     }
 
     /// Encodes the frame of an Envelope request. [`Caller::broker`] has no principal.
@@ -86,21 +91,23 @@ impl EnvelopePayload {
     /// Fails if a string is too long for the Kafka protocol.
     pub fn into_frame(self, caller: &Caller) -> Result<Bytes, EncodeError> {
         let mut payload = Encoder::new();
-        match self {
-            Self::Delegate => payload.put(&DELEGATE.to_be_bytes()),
-            Self::Forward(api, request) => {
-                payload.put(&FORWARD.to_be_bytes());
-                let message = ForwardedRequest {
-                    api: api.name().to_owned(),
-                    method: request.method.to_string(),
-                    path: request.path,
-                    query: request.query,
-                    headers: encode_headers(&request.headers),
-                    body: request.body,
-                    is_encrypted: request.is_encrypted,
-                };
-                message.encode(&mut payload, 0)?;
-            }
+        let (kind, call) = match self {
+            Self::Delegate => (DELEGATE, None),
+            Self::Forward(api, request) => (FORWARD, Some((api, request))),
+            Self::Submit(api, request) => (SUBMIT, Some((api, request))),
+        };
+        payload.put(&kind.to_be_bytes());
+        if let Some((api, request)) = call {
+            let message = ForwardedRequest {
+                api: api.name().to_owned(),
+                method: request.method.to_string(),
+                path: request.path,
+                query: request.query,
+                headers: encode_headers(&request.headers),
+                body: request.body,
+                is_encrypted: request.is_encrypted,
+            };
+            message.encode(&mut payload, 0)?;
         }
         let principal = DefaultPrincipalData {
             principal_type: "User".to_owned(),
@@ -119,7 +126,32 @@ impl EnvelopePayload {
     }
 }
 
-/// Encodes the response to [`EnvelopePayload::Forward`].
+/// Calls an API over a connection to an inter-broker listener, as the connection's principal. The
+/// operator does this, because it has no credentials for client listeners.
+///
+/// # Errors
+///
+/// Fails if there is no valid response. The stream is unusable after an error or a cancellation.
+pub async fn submit(
+    stream: &mut Box<dyn PeerStream>,
+    api: ApiKind,
+    request: ApiRequest,
+    max_response_bytes: usize,
+) -> io::Result<ApiResponse> {
+    let frame = EnvelopePayload::Submit(api, Box::new(request)).into_frame(&Caller::broker());
+    let response = exchange(stream, frame.map_err(io::Error::other)?, max_response_bytes).await?;
+    let cause = match response.error_code {
+        ErrorCode::NONE => {
+            let decoded = response.response_data.and_then(|data| decode_forwarded_response(data.0));
+            return decoded.ok_or_else(|| io::Error::other("malformed response"));
+        }
+        ErrorCode::UNSUPPORTED_VERSION => format!("{} is not enabled on the broker", api.name()),
+        code => format!("the broker rejected the request: {code}"),
+    };
+    Err(io::Error::other(cause))
+}
+
+/// Encodes the response to an HTTP request in an envelope.
 ///
 /// # Errors
 ///
@@ -142,12 +174,13 @@ pub(crate) fn decode_forwarded_response(payload: Bytes) -> Option<ApiResponse> {
 pub(crate) async fn exchange(
     stream: &mut Box<dyn PeerStream>,
     frame: Bytes,
+    max_response_bytes: usize,
 ) -> io::Result<EnvelopeResponse> {
     stream.write_all(&frame).await?;
     stream.flush().await?;
     drop(frame);
-    let size = u64::from(stream.read_u32().await?);
-    if size > RESPONSE_BYTES_MAX {
+    let size = u64::from(stream.read_u32().await.map_err(explain_closed)?);
+    if size > max_response_bytes as u64 {
         return Err(io::Error::other(format!("the response of {size} bytes is too large")));
     }
     let mut response = Vec::new();
@@ -155,6 +188,13 @@ pub(crate) async fn exchange(
     let mut body = Decoder::new(response.into());
     ResponseHeader::decode(&mut body, ApiKey::Envelope, 0).map_err(io::Error::other)?;
     EnvelopeResponse::decode(&mut body, 0).map_err(io::Error::other)
+}
+
+fn explain_closed(error: io::Error) -> io::Error {
+    if error.kind() != io::ErrorKind::UnexpectedEof {
+        return error;
+    }
+    io::Error::new(error.kind(), "connection closed; the broker has stopped or has no HTTP API")
 }
 
 fn encode_headers(headers: &HeaderMap) -> Vec<Bytes> {

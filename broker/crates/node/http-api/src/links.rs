@@ -22,6 +22,8 @@ use crate::{ApiKind, ApiRequest, ApiResponse, Caller, EnvelopePayload, ForwardEr
 const IDLE_MAX: usize = 256;
 /// How long an idle connection may be reused.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
+/// Maximum size of a response, in bytes.
+const RESPONSE_MAX: usize = 128 << 20;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Opens delegated connections and pools forwarding connections.
@@ -63,7 +65,7 @@ impl BrokerLinks {
             return Ok(stream);
         }
         let frame = EnvelopePayload::Delegate.into_frame(caller).map_err(io::Error::other)?;
-        match exchange(&mut stream, frame).await.map_err(explain_closed)?.error_code {
+        match exchange(&mut stream, frame, RESPONSE_MAX).await?.error_code {
             ErrorCode::NONE => Ok(stream),
             code => Err(io::Error::other(format!("the broker rejected the delegation: {code}"))),
         }
@@ -92,14 +94,15 @@ impl BrokerLinks {
         let mut link = link.map_err(|error| unavailable(error.to_string()))?;
         let frame = EnvelopePayload::Forward(api, Box::new(request.clone())).into_frame(caller);
         let frame = frame.map_err(|error| unavailable(error.to_string()))?;
+        let exchanging = exchange(&mut link.stream, frame, RESPONSE_MAX);
         let response = tokio::select! {
             biased;
-            response = timeout_at(deadline, exchange(&mut link.stream, frame)) => response,
+            response = timeout_at(deadline, exchanging) => response,
             // Closing the connection abandons the request on the other broker too.
             () = request.abandoned() => return Err(no_response("the client has disconnected")),
         };
         let response = response.map_err(|_| no_response("timed out"))?;
-        let response = response.map_err(|error| no_response(&explain_closed(error).to_string()))?;
+        let response = response.map_err(|error| no_response(&error.to_string()))?;
         self.release(link);
         match response.error_code {
             ErrorCode::NONE => {}
@@ -145,13 +148,6 @@ impl BrokerLinks {
         }
         idle.push(ForwardingLink { used_at: Instant::now(), ..link });
     }
-}
-
-fn explain_closed(error: io::Error) -> io::Error {
-    if error.kind() != io::ErrorKind::UnexpectedEof {
-        return error;
-    }
-    io::Error::new(error.kind(), "connection closed; the broker has stopped or has no HTTP API")
 }
 
 impl fmt::Debug for BrokerLinks {

@@ -80,6 +80,11 @@ fn open(
             let delegated = Delegation { connection, _permit: apis.admit_delegation()? };
             delegation.set(delegated).map(|()| None).map_err(|_| invalid)
         }
+        EnvelopePayload::Submit(kind, request) => {
+            let service = apis.service(kind)?;
+            let caller = service.caller(ctx.principal.clone(), ctx.connection.peer.ip());
+            Ok(Some((service, caller, request)))
+        }
         EnvelopePayload::Forward(kind, request) => {
             let service = apis.service(kind)?;
             let caller = principal.map_or_else(Caller::broker, |it| service.caller(it, address));

@@ -7,10 +7,10 @@ use barnabas_client::PeerAddress;
 use barnabas_client::cluster::metadata_request;
 use barnabas_http_api::{
     AccessControl, Api, ApiKind, ApiRequest, ApiResponse, Caller, ClusterAccess, EnvelopePayload,
-    ForwardError, Method, header,
+    ForwardError, Method, header, submit,
 };
 use barnabas_net::{ListenerConfig, ListenerRole, Session, bind};
-use barnabas_runtime::network::{SocketBuffers, TcpNetwork};
+use barnabas_runtime::network::{Dialer, SocketBuffers, TcpDialer, TcpNetwork};
 use barnabas_server::Node;
 use barnabas_server::access::{
     Operation, Principal, Quotas, Requester, Resource, ResourceType, Usage,
@@ -43,7 +43,7 @@ struct EchoApi {
 impl Api for EchoApi {
     fn handle(&self, caller: Caller, request: ApiRequest) -> BoxFuture<'_, ApiResponse> {
         Box::pin(async move {
-            assert!(request.is_forwarded);
+            assert_eq!(request.is_forwarded, request.path != "/submitted");
             if request.path == "/poll" {
                 self.polling.notify_one();
                 request.abandoned().await;
@@ -189,6 +189,18 @@ async fn long_poll_and_throttle_delay_no_other_caller() {
         () = others => {}
     }
     timeout(TIMEOUT, brokers.api.abandoned.notified()).await.unwrap();
+}
+
+#[tokio::test]
+async fn authorizes_submitted_requests_as_the_connection() {
+    let brokers = TwoBrokers::start().await;
+    let mut stream = TcpDialer.dial("127.0.0.1", brokers.addresses[0].port).await.unwrap();
+    let request = || ApiRequest::new(Method::POST, "/submitted", vec![0; 100]);
+    assert_eq!(submit(&mut stream, KIND, request(), 200).await.unwrap().status, 403);
+    for (kind, expected) in [(ApiKind::SchemaRegistry, "not enabled"), (KIND, "too large")] {
+        let error = submit(&mut stream, kind, request(), 100).await.unwrap_err();
+        assert!(error.to_string().contains(expected), "{error}");
+    }
 }
 
 /// Returns `None` if the broker closes the connection.
