@@ -91,6 +91,7 @@ const DEPENDS_ON: &[(&str, &[&str])] = &[
         "barnabas-registry-api",
         &["client", "http-api", "records", "registry", "runtime", "schema", "wire"],
     ),
+    ("barnabas-http-api", &["client", "http", "net", "runtime", "security", "wire"]),
     ("barnabas-oauth", &["client", "http", "runtime", "security", "tls"]),
     ("barnabas-ui", &["http", "records", "runtime", "security"]),
     ("barnabas-dev-page", &["metadata", "metrics", "partitions", "records", "runtime", "ui"]),
@@ -104,6 +105,7 @@ const DEPENDS_ON: &[(&str, &[&str])] = &[
             "dev-page",
             "groups",
             "http",
+            "http-api",
             "metadata",
             "metadata-log",
             "metrics",
@@ -130,6 +132,7 @@ const DEPENDS_ON: &[(&str, &[&str])] = &[
         &[
             "wire",
             "storage",
+            "http-api",
             "metadata",
             "metadata-log",
             "quorum",
