@@ -29,6 +29,7 @@ const FILES: &[(&str, &str)] = embed![
     "/views/groups.js",
     "/views/operations.js",
     "/views/overview.js",
+    "/views/schemas.js",
     "/views/topic.js",
     "/views/topics.js",
 ];

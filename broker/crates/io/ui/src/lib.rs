@@ -8,10 +8,12 @@
 
 mod access;
 mod assets;
+mod decoding;
 mod excerpt;
 mod monitor;
 mod rates;
 mod records;
+mod schemas;
 mod server;
 pub mod snapshot;
 mod source;
@@ -19,5 +21,6 @@ mod summary;
 
 pub use crate::access::Access;
 pub use crate::records::{NewestRecords, RECORDS_MAX};
+pub use crate::schemas::{SubjectDetail, SubjectSummary, VersionSummary, indent_schema};
 pub use crate::server::serve;
-pub use crate::source::{Config, Member, Query, Source, SourceError};
+pub use crate::source::{Config, Member, Query, SchemaSource, Source, SourceError};

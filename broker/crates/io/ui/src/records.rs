@@ -1,6 +1,7 @@
 //! Selects and truncates the newest records of a topic.
 
 use barnabas_records::Record;
+use barnabas_schema::{Format, framing};
 use serde::Serialize;
 
 use crate::excerpt::Excerpt;
@@ -8,11 +9,13 @@ use crate::excerpt::Excerpt;
 /// Maximum number of records to display.
 pub const RECORDS_MAX: usize = 50;
 /// Maximum displayed bytes of a value.
-const VALUE_MAX: usize = 1_000;
+pub(crate) const VALUE_MAX: usize = 1_000;
 /// Maximum displayed bytes of a key, header name or header value.
 const KEY_MAX: usize = 200;
 /// Maximum displayed headers per record.
 const HEADERS_MAX: usize = 10;
+/// Maximum bytes of a key or value to decode.
+const PAYLOAD_MAX: usize = 1 << 20;
 
 /// The newest records of a topic by their timestamps.
 #[derive(Debug, Default, Serialize)]
@@ -27,10 +30,42 @@ struct RecordView {
     partition: i32,
     offset: i64,
     timestamp_ms: i64,
-    key: Option<Excerpt>,
-    value: Option<Excerpt>,
+    key: Option<Part>,
+    value: Option<Part>,
     headers: Vec<(Excerpt, Option<Excerpt>)>,
     headers_left_out: usize,
+}
+
+/// A key or value.
+#[derive(Debug, Serialize)]
+pub(crate) struct Part {
+    #[serde(flatten)]
+    pub excerpt: Excerpt,
+    /// The schema id and, unless it is too large, the payload to decode.
+    #[serde(skip)]
+    pub framed: Option<(i32, Option<Vec<u8>>)>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub schema_id: Option<i32>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub format: Option<Format>,
+    /// Why decoding failed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub error: Option<String>,
+}
+
+impl Part {
+    fn new(bytes: &[u8], max: usize) -> Self {
+        // A small big-endian integer would pass for schema 0.
+        let framed = framing::split(bytes).ok().filter(|(id, _)| *id > 0);
+        let framed = framed.map(|(id, it)| (id, (it.len() <= PAYLOAD_MAX).then(|| it.to_vec())));
+        Self {
+            excerpt: Excerpt::new(bytes, max),
+            framed,
+            schema_id: None,
+            format: None,
+            error: None,
+        }
+    }
 }
 
 impl NewestRecords {
@@ -44,6 +79,13 @@ impl NewestRecords {
             self.records.truncate(RECORDS_MAX);
         }
     }
+
+    /// All keys and values, each with the suffix of its subject.
+    pub(crate) fn parts(&mut self) -> Vec<(&'static str, &mut Part)> {
+        let all =
+            self.records.iter_mut().flat_map(|it| [("value", &mut it.value), ("key", &mut it.key)]);
+        all.filter_map(|(suffix, part)| Some((suffix, part.as_mut()?))).collect()
+    }
 }
 
 fn record_view(partition: i32, record: &Record<'_>) -> RecordView {
@@ -54,8 +96,8 @@ fn record_view(partition: i32, record: &Record<'_>) -> RecordView {
         partition,
         offset: record.offset,
         timestamp_ms: record.timestamp,
-        key: record.key.map(key),
-        value: record.value.map(|bytes| Excerpt::new(bytes, VALUE_MAX)),
+        key: record.key.map(|bytes| Part::new(bytes, KEY_MAX)),
+        value: record.value.map(|bytes| Part::new(bytes, VALUE_MAX)),
         headers: some.collect(),
         headers_left_out: headers.count(),
     }

@@ -15,8 +15,9 @@ use warp::reply::{Reply, Response, with_header, with_status};
 
 use crate::access::Access;
 use crate::monitor::Monitor;
+use crate::schemas::{SubjectDetail, indent_schema};
 use crate::source::{Source, SourceError};
-use crate::{assets, summary};
+use crate::{assets, decoding, summary};
 
 /// The default port.
 const PORT: u16 = 9080;
@@ -42,6 +43,9 @@ struct Parameters {
     /// A group ID, which cannot be a path segment because it may be `..`.
     #[serde(default)]
     group: String,
+    #[serde(default)]
+    subject: String,
+    version: Option<i32>,
 }
 
 /// Serves the UI on loopback until `stop` completes. The port defaults to 9080, or to a free port
@@ -99,7 +103,7 @@ impl Server {
             return assets::find(path).unwrap_or_else(|| StatusCode::NOT_FOUND.into_response());
         };
         let segments: Vec<&str> = path.split('/').collect();
-        let (status, message) = match self.api(&segments, &parameters.group).await {
+        let (status, message) = match self.api(&segments, parameters).await {
             Ok(response) => return response,
             Err(SourceError::NotFound(message)) => (StatusCode::NOT_FOUND, message),
             Err(SourceError::Denied(message)) => (StatusCode::FORBIDDEN, message),
@@ -108,22 +112,51 @@ impl Server {
         with_status(message + "\n", status).into_response()
     }
 
-    async fn api(&self, segments: &[&str], group: &str) -> Result<Response, SourceError> {
+    async fn api(
+        &self,
+        segments: &[&str],
+        parameters: &Parameters,
+    ) -> Result<Response, SourceError> {
         let window = || self.monitor.window(self.source.as_ref());
         Ok(match segments {
             ["cluster"] => json(&summary::cluster(&window().await?)),
             ["topics", name, "partitions"] => json(&summary::partitions(&window().await?, name)?),
-            ["offsets"] => json(&summary::offsets(&window().await?.current, group)?),
-            _ => self.query(segments, group).await?,
+            ["offsets"] => json(&summary::offsets(&window().await?.current, &parameters.group)?),
+            _ => self.query(segments, parameters).await?,
         })
     }
 
-    async fn query(&self, segments: &[&str], group: &str) -> Result<Response, SourceError> {
+    async fn query(
+        &self,
+        segments: &[&str],
+        parameters: &Parameters,
+    ) -> Result<Response, SourceError> {
         let _guard = self.query_lock.lock().await;
         Ok(match segments {
-            ["topics", name, "records"] => json(&self.source.records(name).await?),
+            ["topics", name, "records"] => {
+                let mut newest = self.source.records(name).await?;
+                if let Some(schemas) = self.source.schemas() {
+                    decoding::decode(&mut newest, name, schemas).await;
+                }
+                json(&newest)
+            }
             ["topics", name, "configs"] => json(&self.source.configs(name).await?),
-            ["members"] => json(&self.source.members(group).await?),
+            ["members"] => json(&self.source.members(&parameters.group).await?),
+            ["subjects"] => {
+                let Some(schemas) = self.source.schemas() else { return Ok(json(&())) };
+                let mut subjects = schemas.subjects().await?;
+                let left_out = subjects.len().saturating_sub(summary::ROWS_MAX);
+                subjects.truncate(summary::ROWS_MAX);
+                json(&serde_json::json!({"subjects": subjects, "left_out": left_out}))
+            }
+            ["subject"] => {
+                let schemas = self
+                    .source
+                    .schemas()
+                    .ok_or_else(|| SourceError::not_found("Schema registry"))?;
+                let found = schemas.subject(&parameters.subject, parameters.version).await?;
+                json(&SubjectDetail { text: indent_schema(&found.text), ..found })
+            }
             [name] => {
                 let body = self.source.endpoint(name).await?;
                 with_header(body, "content-type", "application/json").into_response()

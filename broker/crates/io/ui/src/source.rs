@@ -1,9 +1,13 @@
 //! The UI's read-only view of a cluster.
 
+use std::sync::Arc;
+
+use barnabas_schema::Schema;
 use futures::future::BoxFuture;
 use serde::Serialize;
 
 use crate::records::NewestRecords;
+use crate::schemas::{SubjectDetail, SubjectSummary};
 use crate::snapshot::Snapshot;
 
 /// A pending result from a [`Source`].
@@ -25,10 +29,27 @@ pub trait Source: Send + Sync {
         Box::pin(async { Ok(Vec::new()) })
     }
 
+    /// Returns the cluster's schema registry, if it has one.
+    fn schemas(&self) -> Option<&dyn SchemaSource> {
+        None
+    }
+
     /// Returns the JSON of `/api/NAME`, for endpoints that only this source has.
     fn endpoint<'a>(&'a self, _name: &'a str) -> Query<'a, String> {
         Box::pin(async { Err(SourceError::not_found("Endpoint")) })
     }
+}
+
+/// Reads a schema registry.
+pub trait SchemaSource: Send + Sync {
+    /// Lists the subjects that are not deleted.
+    fn subjects(&self) -> Query<'_, Vec<SubjectSummary>>;
+
+    /// Reads a version of a subject, by default the latest.
+    fn subject<'a>(&'a self, name: &'a str, version: Option<i32>) -> Query<'a, SubjectDetail>;
+
+    /// Finds a record's schema. `subject` may select the context of the id.
+    fn schema<'a>(&'a self, subject: &'a str, id: i32) -> Query<'a, Arc<Schema>>;
 }
 
 /// A failed query, with a message for the user.
@@ -47,6 +68,11 @@ impl SourceError {
     #[must_use]
     pub fn not_found(kind: &str) -> Self {
         Self::NotFound(format!("{kind} not found."))
+    }
+
+    pub(crate) fn into_message(self) -> String {
+        let (Self::NotFound(message) | Self::Denied(message) | Self::Unavailable(message)) = self;
+        message
     }
 }
 

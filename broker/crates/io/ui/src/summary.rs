@@ -9,8 +9,8 @@ use crate::rates::Window;
 use crate::snapshot::{Broker, Group, Partition, Section, Snapshot, Topic};
 use crate::source::SourceError;
 
-/// Maximum number of topics, groups and moves in a response, each.
-const ROWS_MAX: usize = 20_000;
+/// Maximum number of topics, groups, moves and subjects in a response, each.
+pub(crate) const ROWS_MAX: usize = 20_000;
 
 #[derive(Serialize)]
 pub(crate) struct ClusterSummary<'a> {

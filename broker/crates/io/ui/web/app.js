@@ -9,6 +9,7 @@ import { brokersView } from "./views/brokers.js";
 import { groupView, groupsView } from "./views/groups.js";
 import { operationsView } from "./views/operations.js";
 import { overview } from "./views/overview.js";
+import { schemasView, subjectView } from "./views/schemas.js";
 import { topicView } from "./views/topic.js";
 import { topicsView } from "./views/topics.js";
 import { badge, empty, heading, href, icon, notice } from "./widgets.js";
@@ -18,6 +19,7 @@ const SECTIONS = /** @type {const} */ ([
   ["overview", "Overview"],
   ["brokers", "Brokers"],
   ["topics", "Topics"],
+  ["schemas", "Schemas"],
   ["groups", "Consumer groups"],
   ["operations", "Operations"],
 ]);
@@ -48,6 +50,7 @@ function view(data, [section, name, tab]) {
     case "overview": return overview(data);
     case "brokers": return brokersView(data);
     case "topics": return name ? topicView(data, name, tab) : topicsView(data);
+    case "schemas": return name ? subjectView(name, tab) : schemasView(data);
     case "groups": return name === undefined ? groupsView(data) : groupView(data, name);
     case "operations": return operationsView(data);
     default: return heading("Page not found");

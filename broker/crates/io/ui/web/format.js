@@ -2,6 +2,7 @@
 
 export const UNKNOWN = "–";
 const BYTE_UNITS = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"];
+const SCHEMA_TYPES = new Map([["AVRO", "Avro"], ["PROTOBUF", "Protobuf"], ["JSON", "JSON Schema"]]);
 const INTEGER = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });
 const COMPACT = new Intl.NumberFormat("en", { notation: "compact", maximumFractionDigits: 1 });
 const CLOCK = new Intl.DateTimeFormat("en", { timeStyle: "medium", hourCycle: "h23" });
@@ -40,6 +41,8 @@ export const dateTime = known((ms) => {
 
 /** @param {number} number @param {string} noun */
 export const count = (number, noun) => `${integer(number)} ${noun}${number === 1 ? "" : "s"}`;
+
+export const schemaType = (name = UNKNOWN) => SCHEMA_TYPES.get(name) ?? name;
 
 /** Turns `RollingBack` into `Rolling back`. @param {string} name */
 export const words = (name) => name.replace(/(?<=[a-z])[A-Z]/g, (it) => ` ${it.toLowerCase()}`);

@@ -67,7 +67,29 @@ interface Move extends Placement { topic: string; bytes_copied: Measure }
 interface Offset { topic: string; index: number; committed: number; end: Measure; lag: Measure }
 interface Member { id: string; client: string; host: string; partitions: [string, number][] }
 interface Config { name: string; value: string | null }
-interface Excerpt { text: string; is_hex: boolean; left_out: number }
+interface SchemaVersion { version: number; id: number; format: string }
+
+interface SubjectList {
+  subjects: { name: string; latest: SchemaVersion | null }[];
+  left_out: number;
+}
+
+interface SubjectDetail extends SchemaVersion {
+  versions: number[];
+  compatibility: string | null;
+  text: string;
+  references: [name: string, subject: string, version: number][];
+}
+
+/** With a `schema_id` and no `error`, the text is decoded JSON. */
+interface Excerpt {
+  text: string;
+  is_hex: boolean;
+  left_out: number;
+  schema_id?: number;
+  format?: string;
+  error?: string;
+}
 
 interface KafkaRecord {
   partition: number;

@@ -9,6 +9,7 @@ const ICONS = {
   overview: "M4 4h6v9H4zM14 4h6v4h-6zM4 17h6v3H4zM14 12h6v8h-6z",
   brokers: "M4 4h16v6H4zM4 14h16v6H4zM7.5 7h.01M7.5 17h.01",
   topics: "M4 6h11M19 6h1M4 12h5M13 12h7M4 18h13",
+  schemas: "M9 4H6v6l-3 2 3 2v6h3M15 4h3v6l3 2-3 2v6h-3",
   groups: "M3 12h6M9 12l5-7h3M9 12h8M9 12l5 7h3M20 5h1M20 12h1M20 19h1",
   operations: "M4 8h15l-4-4M20 16H5l4 4",
   pause: "M9 6v12M15 6v12",
@@ -37,7 +38,7 @@ export const href = (...segments) => `#/${segments.map(encodeURIComponent).join(
 /** Isolates a client's text, so that it cannot reverse its neighbors. @param {string} value */
 export const text = (value) => el("bdi", value);
 
-/** @param {"topics" | "groups"} kind @param {string} name */
+/** @param {"topics" | "groups" | "schemas"} kind @param {string} name */
 export const link = (kind, name) => el("a", text(name || "(empty)"), { href: href(kind, name) });
 
 /** @param {string} title @param {Content[]} extras */

@@ -3,19 +3,21 @@
 import { detail } from "../api.js";
 import { chart } from "../chart.js";
 import { el } from "../dom.js";
-import { byteRate, bytes, compact, count, dateTime, integer } from "../format.js";
+import { byteRate, bytes, compact, count, dateTime, integer, schemaType } from "../format.js";
 import { series } from "../history.js";
 import { table } from "../table.js";
 import {
   badge, chip, facts, gaps, heading, healthBadge, href, notFound, notice, text, whenLoaded,
 } from "../widgets.js";
 import { GROUP_COLUMNS } from "./groups.js";
+import { subjectTable } from "./schemas.js";
 
 /** @type {{ id: string, label: string, render: (name: string, cluster: Cluster) => Content }[]} */
 const TABS = [
   { id: "records", label: "Latest records", render: recordsTab },
   { id: "partitions", label: "Partitions", render: partitionsTab },
   { id: "consumers", label: "Consumers", render: consumersTab },
+  { id: "schemas", label: "Schemas", render: (name, cluster) => subjectTable(cluster, name) },
   { id: "configs", label: "Configuration", render: configsTab },
 ];
 
@@ -82,9 +84,11 @@ const recordTable = ({ records, is_partial }) => [
 function excerpt(part) {
   if (!part) return el("em.muted", "null");
   return [
+    !part.error && part.format && chip("accent", `${schemaType(part.format)} #${part.schema_id}`),
     part.is_hex && chip("neutral", "hex"),
     el("code", text(part.text)),
     part.left_out > 0 && el("span.muted", ` … ${bytes(part.left_out)} more`),
+    part.error && el("div.muted", [`Cannot decode with ID ${part.schema_id}: `, text(part.error)]),
   ];
 }
 

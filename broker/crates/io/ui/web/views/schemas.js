@@ -1,0 +1,97 @@
+// The schema registry's subjects and their versions.
+
+import { detail } from "../api.js";
+import { el } from "../dom.js";
+import { UNKNOWN, integer, schemaType } from "../format.js";
+import { table } from "../table.js";
+import { card, chip, empty, facts, heading, href, link, text, whenLoaded } from "../widgets.js";
+
+const REFRESH_MS = 10_000;
+/** Links to versions on each side of the selected one. */
+const NEIGHBORS = 5;
+const NO_REGISTRY = "No schema registry is configured. Restart the command with --registry.";
+
+/** @param {string} path */
+const load = (path) => detail(path, Math.floor(Date.now() / REFRESH_MS));
+
+/** The topic under the default subject name strategy. @param {string} subject */
+const topicOf = (subject) => /^(.+)-(?:key|value)$/.exec(subject)?.[1] ?? "";
+
+/** @param {Cluster} cluster */
+export const schemasView = (cluster) => [heading("Schemas"), el("div.card", subjectTable(cluster))];
+
+/** @param {Cluster} cluster @param {string} [topic] Shows only this topic's subjects. */
+export function subjectTable(cluster, topic) {
+  return whenLoaded(load("subjects"), (/** @type {SubjectList | null} */ list) => {
+    if (!list) return empty(NO_REGISTRY);
+    const topics = new Set(cluster.topics.map((it) => it.name));
+    const rows = list.subjects.filter((it) => !topic || topicOf(it.name) === topic);
+    return table("subjects", rows, [
+      { title: "Subject", value: (it) => it.name, cell: (it) => link("schemas", it.name) },
+      { title: "Type", value: (it) => schemaType(it.latest?.format) },
+      {
+        title: "Topic",
+        cell: ({ name }) => topics.has(topicOf(name)) ? link("topics", topicOf(name)) : UNKNOWN,
+      },
+      { title: "Latest version", value: (it) => it.latest?.version, format: String },
+      { title: "Schema ID", value: (it) => it.latest?.id, format: String },
+    ], {
+      filterBy: (it) => it.name,
+      controls: list.left_out > 0 && el("small.muted", `${integer(list.left_out)} more not loaded`),
+      ifEmpty: "No subjects yet, or none that your ACLs allow you to describe.",
+    });
+  });
+}
+
+/** @param {string} name @param {string} [version] By default, the latest. */
+export function subjectView(name, version) {
+  const query = new URLSearchParams(version ? { subject: name, version } : { subject: name });
+  /** @type {import("../api.js").Loaded<SubjectDetail>} */
+  const loaded = load(`subject?${query}`);
+  const { data } = loaded;
+  return [
+    el("div.row.spread", [
+      heading(name, data && chip("accent", schemaType(data.format))),
+      data && facts([
+        ["Schema ID", String(data.id)],
+        ["Versions", integer(data.versions.length)],
+        ["Compatibility", data.compatibility ?? UNKNOWN],
+      ]),
+    ]),
+    whenLoaded(loaded, (subject) => [
+      versionTabs(name, subject),
+      card("Schema", el("pre", el("code", text(subject.text)))),
+      subject.references.length > 0 && card("References", referenceTable(name, subject)),
+    ]),
+  ];
+}
+
+/** @param {string} name @param {SubjectDetail} subject */
+function versionTabs(name, { versions, version }) {
+  const selected = versions.indexOf(version);
+  const shown = versions.filter((_, index) =>
+    index === 0 || index === versions.length - 1 || Math.abs(index - selected) <= NEIGHBORS);
+  return el("nav.tabs", shown.reverse().map((number) => el("a", `Version ${number}`, {
+    href: href("schemas", name, String(number)),
+    "aria-current": number === version && "page",
+  })), { "aria-label": "Versions" });
+}
+
+/**
+ * An unqualified reference is in its referrer's context.
+ * @param {string} referrer
+ * @param {SubjectDetail} subject
+ */
+function referenceTable(referrer, { references }) {
+  const context = /^:\.[^:]*:/.exec(referrer)?.[0] ?? "";
+  return table("references", references, [
+    { title: "Name", cell: ([name]) => text(name) },
+    {
+      title: "Subject",
+      cell: ([, subject, version]) => el("a", text(subject), {
+        href: href("schemas", (subject.startsWith(":.") ? "" : context) + subject, String(version)),
+      }),
+    },
+    { title: "Version", value: ([, , version]) => version, format: String },
+  ]);
+}
