@@ -17,6 +17,7 @@ use crate::produce::Produce;
 use crate::quota::QuotaCommand;
 use crate::rebalance::Rebalance;
 use crate::report::ReportArguments;
+use crate::schema::SchemaCommand;
 use crate::status::Status;
 use crate::strimzi::ImportStrimzi;
 use crate::top::TopCommand;
@@ -25,9 +26,9 @@ use crate::ui::Ui;
 use crate::user::UserCommand;
 use crate::why::Why;
 
-/// Manage topics, records, groups, configs, ACLs and users of any Kafka cluster.
+/// Manage topics, records, schemas, groups, configs, ACLs and users of any Kafka cluster.
 ///
-/// Exit codes: 0 success, 1 failure, 2 usage error, 3 not found or unhealthy.
+/// Exit codes: 0 success, 1 failure, 2 usage error, 3 not found, unhealthy or incompatible.
 #[derive(Debug, Parser)]
 #[command(name = "barnabas", version, arg_required_else_help = true)]
 pub(crate) struct Arguments {
@@ -68,6 +69,9 @@ pub(crate) enum Command {
     Produce(Produce),
     /// Consume records from a topic and print them.
     Consume(Consume),
+    /// Manage schemas in any Confluent-compatible schema registry.
+    #[command(subcommand)]
+    Schema(SchemaCommand),
     /// Manage consumer groups.
     #[command(subcommand)]
     Group(GroupCommand),
@@ -200,6 +204,23 @@ mod tests {
         assert!(parses("-f -") && parses("--file -"));
         assert!(parses("") && parses("-n kafka --context old"));
         assert!(!parses("-f") && !parses("a.yaml"));
+    }
+
+    #[test]
+    fn schema_flags_are_unambiguous() {
+        let parses =
+            |line: &str| Arguments::try_parse_from(format!("barnabas {line}").split(' ')).is_ok();
+        for line in ["schema mode", "schema config --global --set full", "produce --encode t"] {
+            assert!(parses(line), "{line}");
+        }
+        for line in [
+            "schema config --set NONE",
+            "schema mode s --global",
+            "schema copy",
+            "consume t --on-error skip",
+        ] {
+            assert!(!parses(line), "{line}");
+        }
     }
 
     #[test]

@@ -4,6 +4,7 @@ use std::ffi::{OsStr, OsString};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use barnabas_registry_client::RegistryClient;
 use barnabas_runtime::network::{Dialer, TcpDialer};
 use barnabas_security::SecurityProtocol;
 use clap::{Args, Command, FromArgMatches};
@@ -13,9 +14,12 @@ use crate::error::{Error, Result};
 use crate::kubernetes::{KubernetesArguments, ResolvedConnection};
 use crate::manifest::ManifestCluster;
 use crate::properties::Properties;
+use crate::registry::{Endpoint, URL};
 
 /// The default address of a development broker.
 const LOCAL: &str = "127.0.0.1:9092";
+/// The default URL of its registry.
+const LOCAL_REGISTRY: &str = "http://127.0.0.1:8081";
 /// The file to read if `--properties` is a directory. Matches the key in a KafkaUser Secret.
 const FILE: &str = "client.properties";
 /// The profile used if no connection is specified.
@@ -38,6 +42,10 @@ pub(crate) struct ConnectionArguments {
     #[arg(long, global = true, value_name = "NAME")]
     #[arg(conflicts_with = "properties")]
     profile: Option<String>,
+    /// Schema registry URL (default: schema.registry.url in the client properties, or the
+    /// KafkaCluster's registry; env: BARNABAS_REGISTRY).
+    #[arg(long, global = true, value_name = "URL")]
+    registry: Option<String>,
     #[command(flatten)]
     kubernetes: KubernetesArguments,
 }
@@ -104,6 +112,37 @@ impl ConnectionArguments {
         let properties = effective.client_properties()?;
         let bootstrap = effective.brokers(&properties);
         Ok(ResolvedConnection { dialer: Arc::new(TcpDialer), properties, bootstrap })
+    }
+
+    /// Replaces `--registry`.
+    pub(crate) fn with_registry(self, registry: Option<String>) -> Self {
+        Self { registry, ..self }
+    }
+
+    /// Creates a schema registry client. Fails if the connection has no registry.
+    pub(crate) async fn registry(&self) -> Result<RegistryClient> {
+        self.optional_registry().await?.ok_or_else(|| {
+            let hint = format!("use --registry, or set {URL} in the client properties");
+            Error::Usage(format!("no schema registry is configured: {hint}"))
+        })
+    }
+
+    /// Creates a schema registry client, if the connection has a registry.
+    pub(crate) async fn optional_registry(&self) -> Result<Option<RegistryClient>> {
+        let effective = self.effective();
+        let properties = match (effective.uses_kubernetes(), &effective.registry) {
+            (true, None) => return Box::pin(effective.kubernetes.registry()).await?.client(),
+            // A KafkaUser's credentials are for its own cluster only.
+            (true, Some(_)) => Properties::default(),
+            (false, _) => effective.client_properties()?,
+        };
+        // Another cluster's records must not get the ids of a local registry.
+        let is_local = !effective.has_broker_flags() && properties.iter().next().is_none();
+        let endpoint = Endpoint::direct(properties);
+        match effective.registry.as_deref().or(is_local.then_some(LOCAL_REGISTRY)) {
+            Some(url) => endpoint.with_url(url)?.client(),
+            None => endpoint.client(),
+        }
     }
 
     /// Returns client properties for `user`, by default the current user.
@@ -186,6 +225,7 @@ impl ConnectionArguments {
             bootstrap: bootstrap.collect(),
             properties: set("BARNABAS_PROPERTIES").map(PathBuf::from),
             profile: text("BARNABAS_PROFILE"),
+            registry: self.registry.clone().or_else(|| text("BARNABAS_REGISTRY")),
             kubernetes: KubernetesArguments::default(),
         }
     }
@@ -281,14 +321,17 @@ mod tests {
         let variable = |name: &str| match name {
             "BARNABAS_BOOTSTRAP" => Some("a:1,b:2".into()),
             "BARNABAS_PROFILE" => Some("production".into()),
+            "BARNABAS_REGISTRY" => Some("http://a:2".into()),
             _ => None,
         };
         let resolved = ConnectionArguments::default().or_env(variable);
         assert_eq!(resolved.bootstrap, ["a:1", "b:2"]);
         assert_eq!(resolved.profile.as_deref(), Some("production"));
+        assert_eq!(resolved.registry.as_deref(), Some("http://a:2"));
         let bootstrap = vec!["c:3".to_owned()];
         let option = ConnectionArguments { bootstrap, ..ConnectionArguments::default() };
         let resolved = option.or_env(variable);
+        assert_eq!(resolved.registry, None);
         assert_eq!((resolved.bootstrap, resolved.profile), (vec!["c:3".to_owned()], None));
     }
 

@@ -1,13 +1,16 @@
 //! `barnabas consume`.
 
+mod decoder;
 mod printer;
 mod tail;
 mod template;
 
 use std::io::{self, IsTerminal};
 
+use barnabas_registry_client::RegistryClient;
 use clap::Args;
 
+use self::decoder::{DecodeArguments, Decoder};
 use self::printer::{Printer, RecordFormat};
 use self::template::Template;
 use crate::cluster::{Cluster, Isolation, Partition};
@@ -43,9 +46,17 @@ pub(crate) struct Consume {
     /// Include records from open and aborted transactions.
     #[arg(long)]
     uncommitted: bool,
+    #[command(flatten)]
+    pub decoding: DecodeArguments,
 }
 
-pub(crate) async fn run(cluster: &Cluster, consume: &Consume, output: Format) -> Result<Report> {
+/// `registry` is set if records are decoded.
+pub(crate) async fn run(
+    cluster: &Cluster,
+    registry: Option<RegistryClient>,
+    consume: &Consume,
+    output: Format,
+) -> Result<Report> {
     let topic = &consume.topic;
     let isolation = if consume.uncommitted { Isolation::Uncommitted } else { Isolation::Committed };
     let metadata = cluster.metadata(Some(std::slice::from_ref(topic))).await?;
@@ -77,11 +88,21 @@ pub(crate) async fn run(cluster: &Cluster, consume: &Consume, output: Format) ->
         remaining: consume.max,
     };
     let mut reader = cluster.fetcher(topic, metadata, isolation);
-    for ((_, index), range) in ranges {
-        reader.add(index, range.start, consume.exit.then_some(range.end));
+    for ((_, index), range) in &ranges {
+        reader.add(*index, range.start, consume.exit.then_some(range.end));
     }
-    if consume.max != Some(0) {
-        reader.run(&mut printer).await?;
+    match registry {
+        _ if consume.max == Some(0) => {}
+        None => reader.run(&mut printer).await?,
+        Some(client) => {
+            let mut decoder = Decoder::new(consume.decoding, client, printer);
+            loop {
+                reader.run(&mut decoder).await?;
+                let Some((index, offset)) = decoder.resume().await? else { break };
+                let range = ranges.get(&(topic.clone(), index)).filter(|_| consume.exit);
+                reader.add(index, offset, range.map(|range| range.end));
+            }
+        }
     }
     Ok(Report::default())
 }

@@ -78,7 +78,10 @@ impl<'a> Envelope<'a> {
     /// Parses a line. A tombstone needs an explicit null and no unknown member: a line in another
     /// format must not delete a key. A key or value that is not a string keeps its JSON text,
     /// without whitespace between tokens.
-    pub(crate) fn parse(line: &'a [u8]) -> Result<Self, String> {
+    ///
+    /// `encodes` tells whether the key and the value are input for a schema, which needs the JSON
+    /// text of strings too.
+    pub(crate) fn parse(line: &'a [u8], encodes: [bool; 2]) -> Result<Self, String> {
         let text = std::str::from_utf8(line).map_err(|error| {
             format!(
                 "byte {} is not UTF-8, which JSON requires: convert text in ISO 8859-1 or \
@@ -92,7 +95,10 @@ impl<'a> Envelope<'a> {
         })?;
         let all = object.members().ok_or_else(|| format!("{OBJECT}\n{WHOLE_LINES}"))?;
         let mut ignored = None;
-        let members = collect_members(all, RECORD_MEMBERS, &mut ignored).map_err(|reason| {
+        let mut names = RECORD_MEMBERS.to_vec();
+        names.extend(encodes[0].then_some("keySchemaId"));
+        names.extend(encodes[1].then_some("valueSchemaId"));
+        let members = collect_members(all, &names, &mut ignored).map_err(|reason| {
             let mut names = object.members().into_iter().flatten().map(|(name, _)| name.text());
             let hint = if names.any(|name| name == "\"payload\"") { FROM_KCAT } else { "" };
             format!("{reason}\n{WHOLE_LINES} {hint}").trim_end().to_owned()
@@ -100,8 +106,10 @@ impl<'a> Envelope<'a> {
         if !has_member(&members, "value") {
             return Err(NO_VALUE.to_owned());
         }
-        let key = bytes(&members, "key", &mut ignored)?;
-        let value = bytes(&members, "value", &mut ignored)?;
+        let mut part = |name, is_encoded| {
+            if is_encoded { json_text(&members, name) } else { bytes(&members, name, &mut ignored) }
+        };
+        let (key, value) = (part("key", encodes[0])?, part("value", encodes[1])?);
         let mut headers = Vec::new();
         if let Some(list) = non_null_member(&members, "headers") {
             for item in list.items().ok_or(HEADERS)? {
@@ -184,6 +192,15 @@ fn header(
     Ok((name, bytes(&members, "value", ignored)?))
 }
 
+/// The JSON text of the member `name`. Null with a schema id is a decoded null, not a tombstone.
+fn json_text(members: &Members<'_>, name: &str) -> Result<Option<Vec<u8>>, String> {
+    if non_null_member(members, &format!("{name}{BASE64}")).is_some() {
+        return Err(format!("{name}{BASE64} cannot be encoded with a schema: put JSON in {name}"));
+    }
+    let has_id = non_null_member(members, &format!("{name}SchemaId")).is_some();
+    Ok(members.get(name).filter(|it| has_id || !it.is_null()).map(|it| it.text().into()))
+}
+
 /// The content of the member `name`, or of its Base64 form, which takes precedence.
 fn bytes(
     members: &Members<'_>,
@@ -246,7 +263,7 @@ mod tests {
     use super::*;
 
     fn entry(line: &str) -> Result<Entry, String> {
-        Envelope::parse(line.as_bytes()).map(|envelope| envelope.entry)
+        Envelope::parse(line.as_bytes(), [false; 2]).map(|envelope| envelope.entry)
     }
 
     #[test]
@@ -270,7 +287,7 @@ mod tests {
             };
             let expected =
                 Envelope { entry, timestamp: Some("7"), partition: Some("3"), ignored: None };
-            assert_eq!(Envelope::parse(line.as_bytes()), Ok(expected));
+            assert_eq!(Envelope::parse(line.as_bytes(), [false; 2]), Ok(expected));
         }
     }
 
@@ -327,7 +344,8 @@ mod tests {
             (r#"{"key":"a","value":"b","headers":[{"name":"c","value":1,"x":2}]}"#, "\"x\""),
         ];
         for (line, cause) in cases {
-            let Envelope { entry, ignored, .. } = Envelope::parse(line.as_bytes()).unwrap();
+            let Envelope { entry, ignored, .. } =
+                Envelope::parse(line.as_bytes(), [false; 2]).unwrap();
             assert_eq!((entry.key, entry.value), (Some(b"a".to_vec()), Some(b"b".to_vec())));
             assert!(ignored.unwrap().contains(cause), "{line}");
         }

@@ -5,10 +5,14 @@ use std::io;
 use barnabas_client::PeerError;
 pub(crate) use barnabas_client::cluster::Rejection;
 use barnabas_client::cluster::{ClientError, ConnectionError};
+use barnabas_registry_client::{RegistryError, StatusCode};
 use barnabas_wire::ErrorCode;
 
 use crate::advice::Cause;
 use crate::text::printable;
+
+/// An `error_code` of the schema registry.
+const INVALID_SCHEMA: u32 = 42201;
 
 pub(crate) type Result<T> = std::result::Result<T, Error>;
 
@@ -36,6 +40,12 @@ pub(crate) enum Error {
     /// The broker returned an error code.
     #[error("{}", describe(.0))]
     Rejected(#[from] Rejection),
+    /// A call to the schema registry failed.
+    #[error("{0}{hint}", hint = registry_hint(.0))]
+    Registry(#[from] RegistryError),
+    /// A schema failed the compatibility check of this subject.
+    #[error("the schema is incompatible with subject {0}")]
+    Incompatible(String),
     /// Any other failure.
     #[error("{0}")]
     Failed(String),
@@ -47,8 +57,16 @@ pub(crate) enum Error {
 impl Error {
     pub(crate) fn exit_code(&self) -> u8 {
         match self {
-            Self::Usage(_) => 2,
-            Self::NotFound(_) | Self::Unhealthy(_) => 3,
+            Self::Usage(_)
+            | Self::Registry(
+                RegistryError::Invalid(_) | RegistryError::Api { code: INVALID_SCHEMA, .. },
+            ) => 2,
+            Self::Registry(error)
+                if error.is_not_found() || error.status() == Some(StatusCode::CONFLICT) =>
+            {
+                3
+            }
+            Self::NotFound(_) | Self::Unhealthy(_) | Self::Incompatible(_) => 3,
             Self::Rejected(rejection) if rejection.is_not_found() => 3,
             _ => 1,
         }
@@ -109,6 +127,22 @@ fn describe(Rejection { resource, code, message }: &Rejection) -> String {
     match hint_for(*code) {
         Some(hint) => format!("{text}\n{hint}"),
         None => text,
+    }
+}
+
+fn registry_hint(error: &RegistryError) -> &'static str {
+    match error {
+        RegistryError::Connection(cause) if cause.contains("certificate") => {
+            "\nThe registry has its own TLS configs, such as \
+             schema.registry.ssl.truststore.location."
+        }
+        RegistryError::Connection(_) | RegistryError::Timeout(_) => {
+            "\nCheck that the registry is running, and its URL (--registry or schema.registry.url)."
+        }
+        _ if error.status() == Some(StatusCode::UNAUTHORIZED) => {
+            "\nSet schema.registry.url and basic.auth.user.info in a file, and use --properties."
+        }
+        _ => "",
     }
 }
 

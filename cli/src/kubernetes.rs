@@ -5,6 +5,7 @@
 
 mod namespace;
 mod pods;
+mod registry;
 mod resource;
 mod server;
 mod tunnel;
@@ -100,9 +101,7 @@ impl KubernetesArguments {
     /// Resolves the connection to the selected KafkaCluster.
     pub(crate) async fn resolve(&self) -> Result<ResolvedConnection> {
         let namespace = self.namespace().await?;
-        if let Some(user) = &self.kafka_user
-            && let Some(found) = Box::pin(self.find_as_tenant(&namespace, user)).await?
-        {
+        if let Some(found) = Box::pin(self.find_as_tenant(&namespace)).await? {
             return Ok(found);
         }
         let cluster = self.cluster_in(&namespace).await?;
@@ -124,27 +123,16 @@ impl KubernetesArguments {
 
     /// Looks up the cluster of a KafkaUser in a tenant's namespace; `None` for other users. Only
     /// a port-forward needs permissions in the cluster's namespace.
-    async fn find_as_tenant(
-        &self,
-        namespace: &Namespace,
-        user: &str,
-    ) -> Result<Option<ResolvedConnection>> {
-        // Other users need no permission to read their KafkaUser.
-        let Ok(resource) = namespace.get(KAFKA_USER, user).await else { return Ok(None) };
-        let Some((name, home)) = shared_cluster(&resource.data, &namespace.name) else {
+    async fn find_as_tenant(&self, namespace: &Namespace) -> Result<Option<ResolvedConnection>> {
+        let Some((user, name, home)) = self.tenant_cluster(namespace).await? else {
             return Ok(None);
         };
-        if !self.matches_cluster(name) {
-            let text = format!("KafkaUser {user} belongs to KafkaCluster {name}: omit -c");
-            return Err(Error::Usage(text));
-        }
         let properties = login_properties(namespace, user).await?;
         let bootstrap = properties.bootstrap().unwrap_or_default();
         let service = bootstrap.iter().find(|address| is_service(address)).cloned();
         let is_outside = !Box::pin(self.server()).await?.is_in_cluster;
         if let Some(service) = service.filter(|_| is_outside) {
-            let home = Namespace { client: namespace.client.clone(), name: home.to_owned() };
-            match home.get(KAFKA_CLUSTER, name).await {
+            match home.get(KAFKA_CLUSTER, &name).await {
                 Ok(cluster) => {
                     let (properties, port) = login(namespace, user, &cluster).await?;
                     return self.brokers(home, &cluster, properties, port).await.map(Some);
@@ -163,6 +151,25 @@ impl KubernetesArguments {
             }
         }
         Ok(Some(ResolvedConnection { dialer: Arc::new(TcpDialer), properties, bootstrap }))
+    }
+
+    /// If `--user` belongs to a tenant: that user, and the name and namespace of its cluster.
+    async fn tenant_cluster(
+        &self,
+        namespace: &Namespace,
+    ) -> Result<Option<(&str, String, Namespace)>> {
+        let Some(user) = &self.kafka_user else { return Ok(None) };
+        // Other users need no permission to read their KafkaUser.
+        let Ok(resource) = namespace.get(KAFKA_USER, user).await else { return Ok(None) };
+        let Some((name, home)) = shared_cluster(&resource.data, &namespace.name) else {
+            return Ok(None);
+        };
+        if !self.matches_cluster(name) {
+            let text = format!("KafkaUser {user} belongs to KafkaCluster {name}: omit -c");
+            return Err(Error::Usage(text));
+        }
+        let home = Namespace { client: namespace.client.clone(), name: home.to_owned() };
+        Ok(Some((user, name.to_owned(), home)))
     }
 
     /// Resolves the connection to a listener port: direct inside Kubernetes, else port-forwarded.

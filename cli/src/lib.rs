@@ -11,6 +11,7 @@
 //! * `settings`: converts those properties for other client libraries;
 //! * `kubernetes`: cluster discovery and port-forwarding;
 //! * `cluster`: CLI extensions to `barnabas-client`;
+//! * `registry`: schema registry credentials, failover and the schema cache;
 //! * `manifest`: generates custom resources for `--yaml`;
 //! * `strimzi`: converts Strimzi resources;
 //! * `kafka_tools`: stands in for Apache Kafka's tools in the drop-in image;
@@ -36,6 +37,7 @@ mod envelope;
 mod error;
 mod forward;
 mod group;
+mod interrupt;
 mod kafka_tools;
 mod kubernetes;
 mod manifest;
@@ -51,7 +53,9 @@ mod quota;
 mod rate;
 mod reassignment;
 mod rebalance;
+mod registry;
 mod report;
+mod schema;
 mod settings;
 mod status;
 mod strimzi;
@@ -122,10 +126,11 @@ fn run(command: LocalBoxFuture<'_, Result<Report>>, output: Format) -> u8 {
         }
         Err(error) => Err(error.into()),
     };
-    let printed = outcome.and_then(|report| {
+    let printed = outcome.map(|report| {
         report.warnings.iter().for_each(|warning| text::print_note(warning));
-        text::print_stdout(&report.render(output))?;
-        Ok(report.failures)
+        // A closed pipe must not hide the command's own failure.
+        let unwritten = text::print_stdout(&report.render(output)).err().map(Error::from);
+        unwritten.into_iter().chain(report.failures).collect()
     });
     let failures = printed.unwrap_or_else(|error| vec![error]);
     let (messages, code) = summarize_failures(&failures);
@@ -149,6 +154,9 @@ fn is_broken_pipe(error: &Error) -> bool {
 
 async fn execute(arguments: &Arguments) -> Result<Report> {
     let cluster = async || arguments.connection.cluster().await;
+    let registry_if = async |is_needed: bool| {
+        if is_needed { arguments.connection.registry().await.map(Some) } else { Ok(None) }
+    };
     match &arguments.command {
         Command::Status(status) => {
             status::run(&arguments.connection, *status, arguments.output).await
@@ -165,9 +173,16 @@ async fn execute(arguments: &Arguments) -> Result<Report> {
         }
         Command::Rebalance(command) => Box::pin(rebalance::run(&cluster().await?, command)).await,
         Command::Quota(command) => quota::run(&cluster().await?, command).await,
-        Command::Produce(command) => produce::run(&cluster().await?, command).await,
+        Command::Produce(command) => {
+            let registry = registry_if(command.encoding.is_enabled()).await?;
+            Box::pin(produce::run(&cluster().await?, registry, command)).await
+        }
         Command::Consume(command) => {
-            consume::run(&cluster().await?, command, arguments.output).await
+            let registry = registry_if(command.decoding.is_enabled()).await?;
+            Box::pin(consume::run(&cluster().await?, registry, command, arguments.output)).await
+        }
+        Command::Schema(command) => {
+            Box::pin(schema::run(&arguments.connection.registry().await?, command)).await
         }
         Command::Group(command) => group::run(&cluster().await?, command, arguments.output).await,
         Command::Config(command) => config::run(&cluster().await?, command).await,
@@ -192,21 +207,20 @@ async fn execute(arguments: &Arguments) -> Result<Report> {
         }
         Command::Completion { shell } => Ok(Report::default().with_text(script(*shell).to_owned())),
         Command::Version => Ok(version()),
-        Command::Complete { words } => {
-            let completions = complete(Arguments::command(), words);
-            let mut all = completions.words;
-            if let (Some(names), Some(last)) = (completions.names, words.last()) {
-                let lookup = fetch_names(words, names);
-                let fetched = tokio::time::timeout(COMPLETION_TIMEOUT, lookup).await;
-                // On error or timeout, offer no names.
-                all.extend(filter_candidates(
-                    fetched.unwrap_or(Ok(Vec::new())).unwrap_or_default(),
-                    last,
-                ));
-            }
-            Ok(Report::default().with_text(all.into_iter().map(|word| word + "\n").collect()))
-        }
+        Command::Complete { words } => Ok(Box::pin(completions(words)).await),
     }
+}
+
+async fn completions(words: &[String]) -> Report {
+    let completions = complete(Arguments::command(), words);
+    let mut all = completions.words;
+    if let (Some(names), Some(last)) = (completions.names, words.last()) {
+        let lookup = fetch_names(words, names);
+        let fetched = tokio::time::timeout(COMPLETION_TIMEOUT, lookup).await;
+        // On error or timeout, offer no names.
+        all.extend(filter_candidates(fetched.unwrap_or(Ok(Vec::new())).unwrap_or_default(), last));
+    }
+    Report::default().with_text(all.into_iter().map(|word| word + "\n").collect())
 }
 
 /// The default format matches `--version`.

@@ -1,5 +1,6 @@
 //! `barnabas produce`.
 
+mod encoder;
 mod encoding;
 mod input_options;
 mod lines;
@@ -10,13 +11,15 @@ use std::path::PathBuf;
 
 use barnabas_client::cluster::Partitioner;
 use barnabas_records::{BatchBuilder, BatchOptions, Codec};
+use barnabas_registry_client::RegistryClient;
 use barnabas_runtime::machine;
-use clap::Args;
+use clap::{ArgGroup, Args};
 use futures::future::try_join_all;
 use jiff::Timestamp;
 use serde_json::json;
 use tokio::sync::mpsc::Receiver;
 
+use self::encoder::EncodeArguments;
 use self::input_options::{InputOptions, Partitions};
 use self::lines::Line;
 use self::separator::Separator;
@@ -25,6 +28,7 @@ use crate::cluster::Cluster;
 use crate::envelope::Entry;
 use crate::error::{Error, Result};
 use crate::output::{Report, Table};
+use crate::registry::Part;
 use crate::text::records;
 
 /// Maximum batch size, below the broker's 1 MiB default. A larger record is sent alone, and a
@@ -36,6 +40,7 @@ pub(crate) const ACKS_ALL: i16 = -1;
 const NOT_JSON: [&str; 3] = ["key", "key_separator", "file"];
 
 #[derive(Debug, Args)]
+#[command(group = ArgGroup::new("keys").args(["key", "key_separator", "json"]).multiple(true))]
 pub(crate) struct Produce {
     /// Topic to produce to.
     topic: String,
@@ -79,6 +84,8 @@ pub(crate) struct Produce {
     /// Parse and count the records without producing them.
     #[arg(long)]
     dry_run: bool,
+    #[command(flatten)]
+    pub encoding: EncodeArguments,
 }
 
 impl Produce {
@@ -101,6 +108,7 @@ impl Produce {
             keeps_timestamps: self.keep_timestamps,
             partitions,
             skipped_lines: self.skip_lines.unwrap_or_default(),
+            ..InputOptions::default()
         }
     }
 }
@@ -165,7 +173,12 @@ impl Batches {
     }
 }
 
-pub(crate) async fn run(cluster: &Cluster, produce: &Produce) -> Result<Report> {
+/// `registry` is set if records are encoded.
+pub(crate) async fn run(
+    cluster: &Cluster,
+    registry: Option<RegistryClient>,
+    produce: &Produce,
+) -> Result<Report> {
     let topic = &produce.topic;
     let metadata = cluster.metadata(Some(std::slice::from_ref(topic))).await?;
     let partitions = i32::try_from(metadata.topic(topic)?.partitions.len()).unwrap_or(i32::MAX);
@@ -173,7 +186,11 @@ pub(crate) async fn run(cluster: &Cluster, produce: &Produce) -> Result<Report> 
         metadata.leader(topic, partition)?;
     }
     let mut partitioner = Partitioner::new(partitions, machine::random());
-    let input_options = produce.input_options(partitions);
+    let mut input_options = produce.input_options(partitions);
+    if let Some(client) = &registry {
+        input_options.key_encoder = produce.encoding.encoder(client, topic, Part::Key).await?;
+        input_options.value_encoder = produce.encoding.encoder(client, topic, Part::Value).await?;
+    }
     let mut input = match &produce.file {
         Some(path) => lines::from_file(path, &input_options)?,
         None => lines::from_stdin(input_options, !produce.dry_run),

@@ -4,6 +4,8 @@ mod charset;
 mod file;
 mod stores;
 
+pub(crate) use self::file::content;
+
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;

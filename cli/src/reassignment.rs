@@ -1,7 +1,6 @@
 //! Observes and runs partition reassignments, for `barnabas rebalance` and `barnabas partition`.
 
 mod cancellation;
-mod interrupt;
 mod progress;
 mod requests;
 mod runner;

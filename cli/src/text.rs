@@ -65,6 +65,18 @@ pub(crate) fn unescape(rest: &mut Chars<'_>) -> Result<u8, &'static str> {
     }
 }
 
+/// Decodes a JSON or Protobuf file in UTF-8 or UTF-16. Guessing a legacy encoding could store the
+/// wrong characters.
+pub(crate) fn decode_document(bytes: &[u8]) -> Result<String, String> {
+    if let (Err(error), false) = (str::from_utf8(bytes), bytes.contains(&0)) {
+        let line = bytes[..error.valid_up_to()].split(|byte| *byte == b'\n').count();
+        return Err(format!(
+            "line {line} is not UTF-8: convert the file, e.g. with `iconv -f WINDOWS-1252 -t UTF-8`"
+        ));
+    }
+    barnabas_properties::decode(bytes).map_err(|error| error.to_string())
+}
+
 /// Formats a count as "1 record" or "N records".
 pub(crate) fn records<T: Copy + Display + PartialEq + From<u8>>(count: T) -> String {
     let noun = if count == T::from(1_u8) { "record" } else { "records" };
@@ -118,6 +130,14 @@ fn escaped(text: &str, keep: impl Fn(char) -> bool) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn decodes_unicode_documents_only() {
+        for bytes in [&b"\xef\xbb\xbf\xc3\xa9\r\n"[..], b"\xff\xfe\xe9\0\r\0\n\0"] {
+            assert_eq!(decode_document(bytes).unwrap(), "é\n");
+        }
+        assert!(decode_document(b"a\n\xe9").unwrap_err().starts_with("line 2 is not UTF-8"));
+    }
 
     #[test]
     fn escapes_terminal_control_characters() {

@@ -3,18 +3,20 @@
 mod groups;
 mod query;
 mod records;
+mod schemas;
 mod snapshot;
 
 use barnabas_runtime::machine;
 use barnabas_security::sasl::Secret;
 use barnabas_ui::snapshot::{Section, Snapshot};
-use barnabas_ui::{Access, Config, Member, NewestRecords, Query, Source};
+use barnabas_ui::{Access, Config, Member, NewestRecords, Query, SchemaSource, Source};
 use clap::Args;
 use kube::ResourceExt;
 use serde_json::{Value, json};
 use tokio::signal;
 
 use self::query::{explain, timed};
+use self::schemas::RemoteSchemas;
 use self::snapshot::Sampler;
 use crate::cluster::{Cluster, Resource, ResourceKind};
 use crate::connection::ConnectionArguments;
@@ -40,6 +42,7 @@ struct RemoteSource {
     cluster: Cluster,
     /// The KafkaCluster's namespace and name, or why it is unreadable. `None` without Kubernetes.
     resource: Option<Result<(Namespace, String)>>,
+    schemas: Option<RemoteSchemas>,
 }
 
 /// Serves the UI until interrupted.
@@ -87,7 +90,8 @@ impl RemoteSource {
             _ => connector.bootstrap.first().cloned().unwrap_or_default(),
         };
         let sampler = Sampler::new(connector.cluster()?);
-        Ok(Self { name, sampler, cluster: connector.cluster()?, resource })
+        let schemas = connection.optional_registry().await.transpose().map(RemoteSchemas::new);
+        Ok(Self { name, sampler, cluster: connector.cluster()?, resource, schemas })
     }
 
     async fn status(&self) -> std::result::Result<Option<Value>, String> {
@@ -134,6 +138,10 @@ impl Source for RemoteSource {
             let set = all.into_iter().filter(|it| it.config_source == SET_ON_TOPIC);
             Ok(set.map(|it| Config { name: it.name, value: it.value }).collect())
         })
+    }
+
+    fn schemas(&self) -> Option<&dyn SchemaSource> {
+        self.schemas.as_ref().map(|it| it as _)
     }
 
     fn members<'a>(&'a self, group: &'a str) -> Query<'a, Vec<Member>> {

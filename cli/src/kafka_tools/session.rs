@@ -77,7 +77,7 @@ pub(super) async fn delegate(
         Command::Topic(command) => Box::pin(topic::run(cluster, &command)).await,
         Command::Config(command) => Box::pin(config::run(cluster, &command)).await,
         Command::Group(command) => Box::pin(group::run(cluster, &command, Format::Table)).await,
-        Command::Produce(command) => Box::pin(produce::run(cluster, &command)).await,
+        Command::Produce(command) => Box::pin(produce::run(cluster, None, &command)).await,
         _ => Err(Error::Usage(format!("{} is not supported", command.join(" ")))),
     }
 }

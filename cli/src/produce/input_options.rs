@@ -1,5 +1,6 @@
 //! Converts input lines to records.
 
+use super::encoder::Encoder;
 use super::separator::Separator;
 use crate::envelope::{Entry, Envelope};
 
@@ -30,6 +31,8 @@ pub(super) struct InputOptions {
     pub keeps_timestamps: bool,
     pub partitions: Partitions,
     pub skipped_lines: u64,
+    pub key_encoder: Option<Encoder>,
+    pub value_encoder: Option<Encoder>,
 }
 
 /// Handling of the `partition` member of a JSON line.
@@ -50,11 +53,31 @@ impl InputOptions {
     pub(super) fn entry(
         &self,
         number: u64,
+        line: &[u8],
+        note: impl FnMut(&str),
+    ) -> Result<Option<Entry>, String> {
+        self.parse(number, line, note)?.map(|entry| self.encode(entry)).transpose()
+    }
+
+    /// Replaces JSON text with its encoding. Null stays null.
+    pub(super) fn encode(&self, mut entry: Entry) -> Result<Entry, String> {
+        for part in [(&self.key_encoder, &mut entry.key), (&self.value_encoder, &mut entry.value)] {
+            if let (Some(encoder), Some(data)) = part {
+                *data = encoder.encode(data)?;
+            }
+        }
+        Ok(entry)
+    }
+
+    fn parse(
+        &self,
+        number: u64,
         mut line: &[u8],
         mut note: impl FnMut(&str),
     ) -> Result<Option<Entry>, String> {
+        let is_encoded = self.value_encoder.is_some();
         // Concatenated files have a byte order mark each. Plain values may be binary.
-        if number == 1 || self.is_json || self.separator.is_some() {
+        if number == 1 || self.is_json || is_encoded || self.separator.is_some() {
             line = line.strip_prefix(UTF8_BOM).unwrap_or(line);
         }
         while !self.keeps_cr
@@ -67,12 +90,15 @@ impl InputOptions {
             return if is_blank { Ok(None) } else { self.json_entry(line, note).map(Some) };
         }
         let (key, value) = match self.separator.as_ref().map(|separator| separator.split(line)) {
+            None if is_blank && is_encoded => return Ok(None),
             None => (self.key.clone(), line),
             Some(Some((key, value))) => (Some(key.to_vec()), value),
             Some(None) if is_blank => return Ok(None),
             Some(None) => return Err(NO_KEY.to_owned()),
         };
-        if let Some(key) = key.as_deref().filter(|_| self.separator.is_some()) {
+        if let Some(key) =
+            key.as_deref().filter(|_| self.separator.is_some() && self.key_encoder.is_none())
+        {
             let is_unclosed = value.strip_prefix(b"\"").is_some_and(|rest| !rest.contains(&b'"'));
             if key.starts_with(b"\"") || is_unclosed {
                 note(QUOTED);
@@ -80,7 +106,9 @@ impl InputOptions {
                 note(BLANK_KEY);
             }
         }
-        if std::str::from_utf8(line).is_err() {
+        if is_encoded {
+            // The encoder rejects what the notes would point out.
+        } else if std::str::from_utf8(line).is_err() {
             note(NOT_UTF8);
         } else if value.contains(&0) {
             note(NUL);
@@ -99,7 +127,8 @@ impl InputOptions {
     }
 
     fn json_entry(&self, line: &[u8], mut note: impl FnMut(&str)) -> Result<Entry, String> {
-        let Envelope { mut entry, timestamp, partition, ignored } = Envelope::parse(line)?;
+        let encodes = [self.key_encoder.is_some(), self.value_encoder.is_some()];
+        let Envelope { mut entry, timestamp, partition, ignored } = Envelope::parse(line, encodes)?;
         if let Some(member) = ignored {
             note(&format!("extra members are ignored: {member}"));
         }

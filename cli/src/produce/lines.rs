@@ -15,7 +15,7 @@ use super::encoding::{has_cr_line_ends, is_utf16};
 use super::input_options::InputOptions;
 use crate::envelope::Entry;
 use crate::error::{Error, Result};
-use crate::text::print_note;
+use crate::text::{decode_document, print_note};
 
 /// Maximum line or file size in bytes, about 60 times the broker's default message size limit.
 const LINE_MAX: usize = 64 << 20;
@@ -36,10 +36,15 @@ pub(super) struct Line {
 
 /// Reads a whole file as a single record.
 pub(super) fn from_file(path: &Path, options: &InputOptions) -> Result<Receiver<Result<Line>>> {
+    let invalid = |reason| Error::Failed(format!("{}: {reason}", path.display()));
+    let mut value = content(path, LINE_MAX)?;
+    if options.value_encoder.is_some() {
+        value = decode_document(&value).map_err(invalid)?.into_bytes();
+    }
+    let entry = options.encode(options.record(value)).map_err(invalid)?;
     let (sender, lines) = mpsc::channel(1);
     // The channel is empty.
-    let _ =
-        sender.try_send(Ok(Line { number: 1, entry: options.record(content(path, LINE_MAX)?) }));
+    let _ = sender.try_send(Ok(Line { number: 1, entry }));
     Ok(lines)
 }
 

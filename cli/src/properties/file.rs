@@ -106,7 +106,7 @@ impl Properties {
 }
 
 /// Reads a file. Fails if it exceeds [`FILE_MAX`].
-pub(super) fn content(path: &Path) -> std::result::Result<Vec<u8>, String> {
+pub(crate) fn content(path: &Path) -> std::result::Result<Vec<u8>, String> {
     let mut bytes = Vec::new();
     let mut file = File::open(path).map_err(|error| error.to_string())?.take(FILE_MAX + 1);
     file.read_to_end(&mut bytes).map_err(|error| error.to_string())?;

@@ -10,13 +10,13 @@ use serde_json::json;
 use tokio::time::{Instant, sleep};
 
 use super::cancellation::cancel;
-use super::interrupt::Interrupts;
 use super::progress::Progress;
 use super::requests::{Ongoing, elect, label, ongoing, reassign};
 use super::snapshot::Snapshot;
 use super::throttles::Throttles;
 use crate::cluster::{Cluster, Partition};
 use crate::error::{Error, Result};
+use crate::interrupt::Interrupts;
 use crate::output::{Report, Table};
 use crate::rate;
 

@@ -6,21 +6,21 @@ use futures::future::select_all;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
 /// Catches signals from its creation on, also while nothing waits for them.
-pub(super) struct Interrupts(Vec<Signal>);
+pub(crate) struct Interrupts(Vec<Signal>);
 
 impl Interrupts {
-    pub(super) fn all() -> io::Result<Self> {
+    pub(crate) fn all() -> io::Result<Self> {
         // Without a terminal, catching SIGHUP would defeat `nohup`.
         let hangup = io::stderr().is_terminal().then(SignalKind::hangup);
         let kinds = [SignalKind::interrupt(), SignalKind::terminate()].into_iter().chain(hangup);
         kinds.map(signal).collect::<io::Result<_>>().map(Self)
     }
 
-    pub(super) fn ctrl_c() -> io::Result<Self> {
+    pub(crate) fn ctrl_c() -> io::Result<Self> {
         Ok(Self(vec![signal(SignalKind::interrupt())?]))
     }
 
-    pub(super) async fn next(&mut self) {
+    pub(crate) async fn next(&mut self) {
         select_all(self.0.iter_mut().map(|signal| Box::pin(signal.recv()))).await;
     }
 }

@@ -1,0 +1,158 @@
+//! Encodes JSON input with registered schemas.
+
+use std::sync::Arc;
+
+use barnabas_registry_client::{RegistryClient, Version};
+use barnabas_schema::{Format, Json, Schema, framing};
+use clap::Args;
+
+use crate::error::{Error, Result};
+use crate::registry::{Part, dependencies, optional, parse, split_version};
+
+#[derive(Debug, Args)]
+pub(crate) struct EncodeArguments {
+    /// Parse values as JSON and encode them with a registered schema: the latest of the subject
+    /// TOPIC-value, or the one given as --encode=SUBJECT, SUBJECT@VERSION, @VERSION or id:NUMBER.
+    #[arg(long, value_name = "SCHEMA", value_parser = selector)]
+    #[arg(num_args = 0..=1, require_equals = true, default_missing_value = "@latest")]
+    encode: Option<Selector>,
+    /// Like --encode, for keys. The default subject is TOPIC-key.
+    #[arg(long, value_name = "SCHEMA", value_parser = selector)]
+    #[arg(num_args = 0..=1, require_equals = true, default_missing_value = "@latest")]
+    #[arg(requires = "keys")]
+    encode_key: Option<Selector>,
+    /// Protobuf message of the values (default: the first in the schema).
+    #[arg(long, value_name = "NAME", requires = "encode")]
+    message: Option<String>,
+    /// Protobuf message of the keys (default: the first in the schema).
+    #[arg(long, value_name = "NAME", requires = "encode_key")]
+    key_message: Option<String>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+enum Selector {
+    Id(i32),
+    /// An empty subject stands for the topic's.
+    Version(String, Version),
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct Encoder {
+    part: Part,
+    id: i32,
+    schema: Arc<Schema>,
+    message: Option<String>,
+}
+
+impl EncodeArguments {
+    pub(crate) fn is_enabled(&self) -> bool {
+        self.encode.is_some() || self.encode_key.is_some()
+    }
+
+    /// Fetches the schema for keys or values, if they are encoded.
+    pub(super) async fn encoder(
+        &self,
+        client: &RegistryClient,
+        topic: &str,
+        part: Part,
+    ) -> Result<Option<Encoder>> {
+        let (selector, message) = match part {
+            Part::Key => (&self.encode_key, self.key_message.clone()),
+            Part::Value => (&self.encode, self.message.clone()),
+        };
+        let (subject, id, content) = match selector {
+            None => return Ok(None),
+            Some(Selector::Id(id)) => (String::new(), *id, client.schema(*id, None).await?),
+            Some(Selector::Version(subject, version)) => {
+                let subject = if subject.is_empty() { &part.subject(topic) } else { subject };
+                let found = optional(client.version(subject, *version, false).await)?;
+                let found = found.ok_or_else(|| {
+                    Error::NotFound(format!(
+                        "schema {subject}@{version} not found: see `barnabas schema list` and \
+                         `barnabas schema register`"
+                    ))
+                })?;
+                (found.subject, found.id, found.content)
+            }
+        };
+        let schema = parse(&content, &dependencies(client, &subject, &content).await?)
+            .map_err(|error| Error::Failed(format!("cannot parse schema {id}: {error}")))?;
+        if message.is_some() && schema.format() != Format::Protobuf {
+            return Err(Error::Usage(format!(
+                "schema {id} is not Protobuf: omit the message name"
+            )));
+        }
+        Ok(Some(Encoder { part, id, schema: Arc::new(schema), message }))
+    }
+}
+
+impl Encoder {
+    /// Converts JSON text to Confluent's wire format.
+    pub(super) fn encode(&self, text: &[u8]) -> std::result::Result<Vec<u8>, String> {
+        let (part, id) = (self.part.name(), self.id);
+        let json = Json::from_slice(text).map_err(|error| {
+            let hint = match text.trim_ascii() {
+                [b'{' | b'['] => "; use `jq -c` or --file for JSON that spans lines",
+                [b'{' | b'[' | b'"', ..] => "",
+                _ => "; a string needs double quotes",
+            };
+            format!("{part}: {}{hint}", error.to_string().replace(" at line 1, ", " at "))
+        })?;
+        let payload = self.schema.encode(&json, self.message.as_deref());
+        let payload =
+            payload.map_err(|error| format!("{part} does not match schema {id}: {error}"))?;
+        Ok(framing::frame(id, &payload))
+    }
+}
+
+fn selector(text: &str) -> std::result::Result<Selector, &'static str> {
+    match (text.strip_prefix("id:"), split_version(text)) {
+        _ if text.is_empty() => Err("expected SUBJECT, SUBJECT@VERSION, @VERSION or id:NUMBER"),
+        (Some(id), _) => id.parse().map(Selector::Id).map_err(|_| "expected a number after id:"),
+        (None, (subject, version)) => Ok(Selector::Version(subject.to_owned(), version)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::produce::input_options::InputOptions;
+
+    fn value(
+        schema: &str,
+        is_json: bool,
+        line: &str,
+    ) -> std::result::Result<Option<Vec<u8>>, String> {
+        let schema = Arc::new(Schema::parse(Format::Avro, schema, &[]).unwrap());
+        let value_encoder = Some(Encoder { part: Part::Value, id: 1, schema, message: None });
+        let options = InputOptions { is_json, value_encoder, ..InputOptions::default() };
+        Ok(options.entry(2, line.as_bytes(), |note| panic!("{note}"))?.ok_or("skipped")?.value)
+    }
+
+    #[test]
+    fn encodes_lines_and_names_invalid_field() {
+        let schema = r#"{"type":"record","name":"A","fields":[{"name":"count","type":"int"}]}"#;
+        let line = "\u{feff}{\"count\": 1} \r";
+        assert_eq!(value(schema, false, line), Ok(Some(framing::frame(1, &[2]))));
+        for (line, expected) in [(r#"{"count": "x"}"#, "count"), ("{", "jq -c"), (" ", "skipped")] {
+            assert!(value(schema, false, line).unwrap_err().contains(expected), "{line}");
+        }
+    }
+
+    #[test]
+    fn json_lines_keep_strings_and_tombstones() {
+        let framed = |payload: &[u8]| Ok(Some(framing::frame(1, payload)));
+        assert_eq!(value("\"string\"", true, r#"{"value": "1"}"#), framed(b"\x021"));
+        assert_eq!(value("\"null\"", true, r#"{"value": null}"#), Ok(None));
+        assert_eq!(value("\"null\"", true, r#"{"value": null, "valueSchemaId": 1}"#), framed(b""));
+        assert!(value("\"int\"", true, r#"{"valueBase64": "MQ=="}"#).is_err());
+    }
+
+    #[test]
+    fn parses_selectors() {
+        assert_eq!(selector("id:7"), Ok(Selector::Id(7)));
+        assert_eq!(selector("@2"), Ok(Selector::Version(String::new(), Version::Number(2))));
+        assert_eq!(selector("a@b"), Ok(Selector::Version("a@b".into(), Version::Latest)));
+        assert!(selector("").is_err() && selector("id:x").is_err());
+    }
+}

@@ -1,0 +1,58 @@
+//! Finds the configs to copy. A subject's config in the destination is never overwritten.
+
+use std::collections::BTreeSet;
+
+use barnabas_registry_client::{Method, RegistryClient};
+use serde_json::{Map, Value};
+
+use super::inventory::Inventory;
+use crate::error::Result;
+use crate::registry::{context, optional};
+use crate::schema::progress::{READS, run_all};
+
+/// A config that differs in the destination.
+pub(super) struct Difference<'a> {
+    /// A subject or a context; empty for the global config.
+    pub scope: &'a str,
+    pub is_copied: bool,
+    fields: Map<String, Value>,
+}
+
+impl Difference<'_> {
+    pub(super) async fn write(&self, client: &RegistryClient) -> Result<()> {
+        let mut fields = self.fields.clone();
+        // The API names this field differently in updates.
+        if let Some(level) = fields.remove("compatibilityLevel") {
+            fields.insert("compatibility".to_owned(), level);
+        }
+        client.call::<Value>(Method::PUT, &path(self.scope), &[], Some(fields.into())).await?;
+        Ok(())
+    }
+}
+
+pub(super) async fn differences<'a>(
+    (from, source): (&RegistryClient, &'a Inventory),
+    (to, destination): (&RegistryClient, &Inventory),
+) -> Result<Vec<Difference<'a>>> {
+    let scopes: BTreeSet<&str> =
+        source.keys().flat_map(|(it, _)| [it.as_str(), context(it)]).collect();
+    // A context's config would also apply to the subjects that only the destination has.
+    let others = destination.keys().filter(|(it, _)| !scopes.contains(it.as_str()));
+    let shared: &BTreeSet<&str> = &others.map(|(it, _)| context(it)).collect();
+    let steps = scopes.into_iter().map(|scope| async move {
+        let Some(fields) = read(from, scope).await? else { return Ok(None) };
+        let existing = read(to, scope).await?;
+        let is_copied =
+            if scope == context(scope) { !shared.contains(scope) } else { existing.is_none() };
+        Ok((existing.as_ref() != Some(&fields)).then_some(Difference { scope, is_copied, fields }))
+    });
+    Ok(run_all("configs read", READS, steps).await?.into_iter().flatten().collect())
+}
+
+async fn read(client: &RegistryClient, scope: &str) -> Result<Option<Map<String, Value>>> {
+    optional(client.call(Method::GET, &path(scope), &[], None).await)
+}
+
+fn path(scope: &str) -> Vec<&str> {
+    if scope.is_empty() { vec!["config"] } else { vec!["config", scope] }
+}

@@ -1,0 +1,62 @@
+//! `barnabas schema delete`.
+
+use barnabas_registry_client::{RegistryClient, Version};
+use clap::Args;
+use serde_json::json;
+
+use crate::error::{Error, Result};
+use crate::output::{Report, Table};
+use crate::registry::optional;
+
+#[derive(Debug, Args)]
+pub(crate) struct Delete {
+    /// Subject to delete. Its records stay readable unless the deletion is permanent.
+    subject: String,
+    /// Delete only this version: a number, or latest.
+    #[arg(long)]
+    version: Option<Version>,
+    /// Erase versions that are already soft-deleted. Records that use them become unreadable.
+    #[arg(long)]
+    permanent: bool,
+    /// List the versions without deleting them.
+    #[arg(long)]
+    dry_run: bool,
+}
+
+impl Delete {
+    pub(super) async fn run(&self, client: &RegistryClient) -> Result<Report> {
+        let (subject, permanent) = (&self.subject, self.permanent);
+        let mut versions = client.versions(subject, permanent).await?;
+        let selected = match self.version {
+            Some(Version::Latest) if permanent => {
+                return Err(Error::Usage("--permanent requires a version number".to_owned()));
+            }
+            Some(Version::Latest) => Some(versions.iter().copied().max().unwrap_or_default()),
+            Some(Version::Number(number)) => Some(number),
+            None => None,
+        };
+        versions.retain(|version| selected.is_none_or(|it| it == *version));
+        if let (Some(number), true) = (selected, versions.is_empty()) {
+            return Err(Error::NotFound(format!("subject {subject} has no version {number}")));
+        }
+        if permanent
+            && let Some(live) = optional(client.versions(subject, false).await)?
+            && let Some(version) = versions.iter().find(|it| live.contains(it))
+        {
+            return Err(Error::Failed(format!(
+                "version {version} of {subject} is not soft-deleted: run the command without \
+                 --permanent first"
+            )));
+        }
+        let versions = match selected {
+            _ if self.dry_run => versions,
+            Some(number) => vec![client.delete_version(subject, number.into(), permanent).await?],
+            None => client.delete_subject(subject, permanent).await?,
+        };
+        let would = if self.dry_run { "would be " } else { "" };
+        let result = if permanent { "permanently deleted" } else { "soft-deleted" };
+        let mut table = Table::new(&["subject", "versions", "result"]);
+        table.push([json!(subject), json!(versions), json!(format!("{would}{result}"))]);
+        Ok(Report::from_table("changes", table))
+    }
+}
