@@ -66,7 +66,7 @@ fn read(path: &Path) -> io::Result<Vec<u8>> {
 }
 
 fn reference(text: &str) -> std::result::Result<(String, String, Version), &'static str> {
-    let parts = text.rsplit_once('=').filter(|(name, _)| !name.is_empty());
+    let parts = text.split_once('=').filter(|(name, _)| !name.is_empty());
     let (name, target) = parts.ok_or("expected NAME=SUBJECT or NAME=SUBJECT@VERSION")?;
     let (subject, version) = split_version(target);
     Ok((name.to_owned(), subject.to_owned(), version))
