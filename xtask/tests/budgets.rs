@@ -93,8 +93,20 @@ const DEPENDS_ON: &[(&str, &[&str])] = &[
     ),
     ("barnabas-http-api", &["client", "http", "net", "runtime", "security", "wire"]),
     ("barnabas-oauth", &["client", "http", "runtime", "security", "tls"]),
-    ("barnabas-ui", &["http", "records", "runtime", "security"]),
-    ("barnabas-dev-page", &["metadata", "metrics", "partitions", "records", "runtime", "ui"]),
+    ("barnabas-ui", &["http", "records", "runtime", "schema", "security"]),
+    (
+        "barnabas-dev-page",
+        &[
+            "metadata",
+            "metrics",
+            "partitions",
+            "records",
+            "registry-api",
+            "runtime",
+            "schema",
+            "ui",
+        ],
+    ),
     (
         "barnabas-server",
         &[
@@ -189,7 +201,9 @@ const DEPENDS_ON: &[(&str, &[&str])] = &[
             "crds",
             "properties",
             "records",
+            "registry-client",
             "runtime",
+            "schema",
             "security",
             "tls",
             "ui",
