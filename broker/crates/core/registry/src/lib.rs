@@ -20,6 +20,7 @@ pub mod subject;
 #[cfg(test)]
 mod tests;
 mod updates;
+pub mod validation;
 
 pub use content::{Content, Entry, Guid, Reference, Version};
 pub use contract::{Metadata, RuleSet};

@@ -1,0 +1,176 @@
+//! Checks the keys and values of a produced batch against registered schemas.
+
+mod findings;
+#[cfg(test)]
+mod tests;
+
+pub use findings::{Findings, Reason};
+
+use std::collections::btree_map::{BTreeMap, Entry};
+use std::sync::Arc;
+
+use barnabas_metadata::config::{SchemaRule, SchemaValidation, SubjectStrategy};
+use barnabas_records::{Inspector, RecordPart};
+use barnabas_schema::{Schema, framing};
+
+use self::findings::Violation;
+
+/// The largest key or value whose payload is checked. Bounds the decompression buffer.
+const PAYLOAD_BYTES_MAX: usize = 8 << 20;
+/// Payload bytes checked per batch. Bounds CPU time.
+const BATCH_BYTES_MAX: usize = 64 << 20;
+/// Parsed schemas per batch.
+const SCHEMAS_MAX: usize = 100;
+/// Covers the schema id and Protobuf's message indexes, which determine the record name.
+const RECORD_NAME_BYTES: usize = 512;
+
+/// The registry as one producer sees it on this broker.
+pub trait SchemaSource {
+    /// Whether `id` is registered under `subject`.
+    fn has_id(&self, subject: &str, id: i32) -> bool;
+
+    /// The schema, or `None` if the id is unknown or its schema cannot be parsed.
+    fn schema(&self, id: i32) -> Option<Arc<Schema>>;
+
+    /// Whether the producer may see the field names of a subject that is named after a record.
+    fn may_read(&self, subject: &str) -> bool;
+}
+
+/// Collects the violations of one batch.
+pub struct BatchCheck<'a> {
+    topic: &'a str,
+    source: &'a dyn SchemaSource,
+    /// Indexed by [`RecordPart`].
+    parts: [PartCheck; 2],
+    schemas: BTreeMap<i32, Arc<Schema>>,
+    payload_bytes: usize,
+    findings: Findings,
+}
+
+#[derive(Default)]
+struct PartCheck {
+    rule: Option<SchemaRule>,
+    prefix_bytes: usize,
+    /// The subject of the latest record.
+    subject: String,
+    /// An id that is registered under `subject`.
+    registered_id: Option<i32>,
+    /// Whether `registered_id` alone makes a record valid.
+    is_id_sufficient: bool,
+}
+
+impl PartCheck {
+    fn new(topic: &str, part: RecordPart, rule: Option<SchemaRule>) -> Self {
+        let Some(SchemaRule { checks_payload, strategy }) = rule else { return Self::default() };
+        let (prefix_bytes, is_id_sufficient) = match strategy {
+            _ if checks_payload => (PAYLOAD_BYTES_MAX, false),
+            SubjectStrategy::Topic => (framing::PREFIX_BYTES, true),
+            _ => (RECORD_NAME_BYTES, false),
+        };
+        let subject = [topic, part.name()].join("-");
+        Self { rule, prefix_bytes, subject, registered_id: None, is_id_sufficient }
+    }
+}
+
+impl<'a> BatchCheck<'a> {
+    /// Starts checking a batch for `topic`.
+    #[must_use]
+    pub fn new(topic: &'a str, rules: SchemaValidation, source: &'a dyn SchemaSource) -> Self {
+        let parts = [(RecordPart::Key, rules.key), (RecordPart::Value, rules.value)];
+        let parts = parts.map(|(part, rule)| PartCheck::new(topic, part, rule));
+        Self {
+            topic,
+            source,
+            parts,
+            schemas: BTreeMap::new(),
+            payload_bytes: 0,
+            findings: Findings::default(),
+        }
+    }
+
+    /// The violations of all inspected records.
+    #[must_use]
+    pub fn finish(self) -> Findings {
+        self.findings
+    }
+
+    fn check(&mut self, part: RecordPart, prefix: &[u8], length: usize) -> Result<(), Violation> {
+        let Some(rule) = self.parts[part as usize].rule else { return Ok(()) };
+        let (id, payload) = framing::split(prefix).map_err(|_| Violation::MissingId)?;
+        self.check_subject(part, rule.strategy, id, payload)?;
+        if !rule.checks_payload {
+            return Ok(());
+        }
+        if length > PAYLOAD_BYTES_MAX {
+            return Err(Violation::Limit(PAYLOAD_BYTES_MAX, "bytes per key or value"));
+        }
+        self.payload_bytes += length;
+        if self.payload_bytes > BATCH_BYTES_MAX {
+            return Err(Violation::Limit(BATCH_BYTES_MAX, "uncompressed bytes per batch"));
+        }
+        self.schema(id, rule.strategy)?.validate(payload).map_err(|error| {
+            let is_visible = rule.strategy == SubjectStrategy::Topic
+                || self.source.may_read(&self.parts[part as usize].subject);
+            Violation::Payload { id, error, is_visible }
+        })
+    }
+
+    fn check_subject(
+        &mut self,
+        part: RecordPart,
+        strategy: SubjectStrategy,
+        id: i32,
+        payload: &[u8],
+    ) -> Result<(), Violation> {
+        let unknown = || Violation::UnknownId { id, strategy };
+        if strategy != SubjectStrategy::Topic {
+            let mut subject =
+                self.schema(id, strategy)?.record_name_of(payload).ok_or_else(unknown)?;
+            if strategy == SubjectStrategy::TopicRecord {
+                subject = [self.topic, &subject].join("-");
+            }
+            let state = &mut self.parts[part as usize];
+            if state.subject != subject {
+                (state.subject, state.registered_id) = (subject, None);
+            }
+        }
+        let state = &mut self.parts[part as usize];
+        if state.registered_id != Some(id) && !self.source.has_id(&state.subject, id) {
+            return Err(unknown());
+        }
+        state.registered_id = Some(id);
+        Ok(())
+    }
+
+    fn schema(&mut self, id: i32, strategy: SubjectStrategy) -> Result<&Schema, Violation> {
+        let is_full = self.schemas.len() >= SCHEMAS_MAX;
+        match self.schemas.entry(id) {
+            Entry::Occupied(entry) => Ok(entry.into_mut()),
+            Entry::Vacant(_) if is_full => Err(Violation::Limit(SCHEMAS_MAX, "schemas per batch")),
+            Entry::Vacant(entry) => {
+                Ok(entry
+                    .insert(self.source.schema(id).ok_or(Violation::UnknownId { id, strategy })?))
+            }
+        }
+    }
+}
+
+impl Inspector for BatchCheck<'_> {
+    #[inline]
+    fn prefix_bytes(&self, part: RecordPart) -> usize {
+        self.parts[part as usize].prefix_bytes
+    }
+
+    #[inline]
+    fn inspect(&mut self, index: i32, part: RecordPart, prefix: &[u8], length: usize) {
+        let state = &self.parts[part as usize];
+        let repeats_id =
+            framing::split(prefix).is_ok_and(|(id, _)| state.registered_id == Some(id));
+        if state.is_id_sufficient && repeats_id {
+            return;
+        }
+        if let Err(violation) = self.check(part, prefix, length) {
+            self.findings.add(self.topic, index, part, violation);
+        }
+    }
+}

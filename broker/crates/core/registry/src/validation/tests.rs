@@ -1,0 +1,120 @@
+use barnabas_records::validation::validate_with;
+use barnabas_records::{BatchBuilder, BatchOptions, Codec, ValidationRules};
+use barnabas_schema::Format;
+use barnabas_schema::framing::frame;
+
+use super::findings::ERRORS_MAX;
+use super::*;
+
+const ORDER: &str = r#"{"type":"record","name":"shop.Order","fields":[{"name":"n","type":"int"}]}"#;
+const MESSAGES: &str = "syntax = 'proto3'; package shop; message Order {} message Refund {}";
+
+/// Ids 1 and 2 are `ORDER` and `MESSAGES`; ids from 10 are raw bytes. All are in the one subject.
+struct Subject(&'static str);
+
+impl SchemaSource for Subject {
+    fn has_id(&self, subject: &str, id: i32) -> bool {
+        subject == self.0 && self.schema(id).is_some()
+    }
+
+    fn schema(&self, id: i32) -> Option<Arc<Schema>> {
+        let (format, text) = match id {
+            1 => (Format::Avro, ORDER),
+            2 => (Format::Protobuf, MESSAGES),
+            10.. => (Format::Avro, "\"bytes\""),
+            _ => return None,
+        };
+        Some(Arc::new(Schema::parse(format, text, &[]).unwrap()))
+    }
+
+    fn may_read(&self, subject: &str) -> bool {
+        subject.starts_with("t-")
+    }
+}
+
+fn rules(checks_payload: bool, strategy: SubjectStrategy) -> SchemaValidation {
+    SchemaValidation {
+        key: None,
+        value: Some(SchemaRule { checks_payload, strategy }),
+        is_enforced: true,
+    }
+}
+
+/// Checks `values` followed by a tombstone. All keys lack a schema id.
+fn check(subject: &'static str, rules: SchemaValidation, values: &[Vec<u8>]) -> Findings {
+    let mut batch = BatchBuilder::new(BatchOptions { codec: Codec::Zstd, ..Default::default() });
+    for value in values.iter().map(|value| Some(&value[..])).chain([None]) {
+        batch.append(0, Some(b"key"), value);
+    }
+    let source = Subject(subject);
+    let mut check = BatchCheck::new("t", rules, &source);
+    validate_with(&batch.build().to_bytes(), &ValidationRules::default(), 0, &mut check).unwrap();
+    check.finish()
+}
+
+fn indexes(findings: &Findings) -> Vec<i32> {
+    findings.errors.iter().map(|(index, _)| *index).collect()
+}
+
+#[test]
+fn checks_ids_and_optionally_payloads() {
+    let values = [frame(1, &[2]), frame(1, &[]), frame(3, &[2]), Vec::new(), frame(1, &[2])];
+    let by_id = rules(false, SubjectStrategy::Topic);
+    assert_eq!(indexes(&check("t-value", by_id, &values)), [2, 3]);
+    assert_eq!(indexes(&check("other-value", by_id, &values)), [0, 1, 2, 3, 4]);
+    let findings = check("t-value", rules(true, SubjectStrategy::Topic), &values);
+    assert_eq!(indexes(&findings), [1, 2, 3]);
+    let counts: Vec<_> =
+        findings.counts.iter().map(|(key, n)| (key.0.name(), &*key.2, *n)).collect();
+    assert_eq!(counts, [("missing_id", "", 1), ("unknown_id", "", 1), ("invalid_payload", "n", 1)]);
+}
+
+#[test]
+fn counts_keys_and_values_but_reports_each_record_once() {
+    let values_only = rules(false, SubjectStrategy::Topic);
+    let both = SchemaValidation { key: values_only.value, ..values_only };
+    let findings = check("t-key", both, &vec![frame(1, &[2]); 150]);
+    assert!(indexes(&findings).into_iter().eq(0..ERRORS_MAX as i32));
+    assert!(findings.errors[0].1.starts_with("Invalid key") && findings.has_unknown_id());
+    assert!(findings.counts.into_values().eq([151, 150]));
+}
+
+#[test]
+fn derives_subjects_from_record_names() {
+    let values = [frame(1, &[2]), frame(2, &[0]), frame(2, &[2, 2]), frame(10, &[])];
+    for (subject, strategy, rejected) in [
+        ("shop.Order", SubjectStrategy::Record, &[2, 3][..]),
+        ("t-shop.Refund", SubjectStrategy::TopicRecord, &[0, 1, 3]),
+        ("t-value", SubjectStrategy::Record, &[0, 1, 2, 3]),
+    ] {
+        let findings = check(subject, rules(false, strategy), &values);
+        assert_eq!(indexes(&findings), rejected, "{subject}");
+        assert!(findings.errors.iter().all(|(_, message)| !message.contains("shop")));
+    }
+}
+
+#[test]
+fn hides_field_names_of_unreadable_subjects() {
+    let message = |subject, strategy| {
+        check(subject, rules(true, strategy), &[frame(1, &[])]).errors.remove(0).1
+    };
+    assert!(message("shop.Order", SubjectStrategy::Record).ends_with("match schema 1"));
+    assert!(message("t-shop.Order", SubjectStrategy::TopicRecord).contains("schema 1: n: "));
+}
+
+#[test]
+fn limits_only_payload_validation() {
+    let large = frame(10, &vec![0; PAYLOAD_BYTES_MAX]);
+    let many: Vec<_> = (10..).take(SCHEMAS_MAX + 1).map(|id| frame(id, &[])).collect();
+    let by_payload = rules(true, SubjectStrategy::Topic);
+    for (values, rejected) in [(vec![large.clone()], 0), (many, SCHEMAS_MAX as i32)] {
+        assert_eq!(indexes(&check("t-value", by_payload, &values)), [rejected]);
+        assert!(check("t-value", rules(false, SubjectStrategy::Topic), &values).errors.is_empty());
+    }
+    let mut batch = BatchCheck::new("t", by_payload, &Subject("t-value"));
+    let allowed = (BATCH_BYTES_MAX / PAYLOAD_BYTES_MAX) as i32;
+    for index in 0..=allowed {
+        batch.inspect(index, RecordPart::Value, &large[..PAYLOAD_BYTES_MAX], PAYLOAD_BYTES_MAX);
+    }
+    assert_eq!(indexes(&batch.finish()), [allowed]);
+}
