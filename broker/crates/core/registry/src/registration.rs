@@ -332,12 +332,14 @@ impl<'a> Registration<'a> {
             reference.version = target(self.image, self.subject, reference, true)?.version;
         }
         let dependencies = Dependencies::resolve(self.image, self.subject, &content.references)?;
-        let schema = dependencies.parse(&content)?;
+        let mut schema = dependencies.parse(&content)?;
         if self.normalize {
+            // The normalized text may be longer, and must itself be within the limits.
+            content.text = schema.normalized();
+            schema = dependencies.parse(&content)?;
             // Repeated names are dropped first, so that sorting cannot change which one wins.
             content.references.retain(|reference| seen.insert(reference.name.clone()));
             content.references.sort();
-            content.text = schema.normalized();
         } else {
             schema.canonical().clone_into(&mut content.text);
         }

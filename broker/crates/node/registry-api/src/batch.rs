@@ -1,0 +1,33 @@
+//! Record batches of `_schemas`, and the headers that identify their writer.
+
+use barnabas_records::{BatchBuilder, BatchOptions, EncodedBatch, Record, RecordHeader};
+use barnabas_registry::{NewRecord, Provenance, StoredRecord};
+
+/// Holds the cluster id, so that a topic mirrored from another Barnabas cluster is foreign too.
+const WRITER: &[u8] = b"barnabas.cluster";
+const IMPORTED: &[u8] = b"barnabas.imported";
+
+pub(crate) fn encode(records: &[NewRecord], cluster_id: &str, now_ms: i64) -> EncodedBatch {
+    let headers = [(WRITER, Some(cluster_id.as_bytes())), (IMPORTED, None)];
+    let mut builder = BatchBuilder::new(BatchOptions::default());
+    for NewRecord { key, value, provenance } in records {
+        let headers = match provenance {
+            Provenance::Foreign => &headers[..0],
+            Provenance::Native => &headers[..1],
+            Provenance::Imported => &headers[..],
+        };
+        builder.append_with_headers(now_ms, Some(key), value.as_deref(), headers);
+    }
+    builder.build()
+}
+
+pub(crate) fn decode<'a>(record: &Record<'a>, cluster_id: &str) -> StoredRecord<'a> {
+    let has = |key, value| record.headers().any(|header| header == RecordHeader { key, value });
+    let provenance = match (has(WRITER, Some(cluster_id.as_bytes())), has(IMPORTED, None)) {
+        (false, _) => Provenance::Foreign,
+        (true, false) => Provenance::Native,
+        (true, true) => Provenance::Imported,
+    };
+    let key = record.key.unwrap_or_default();
+    StoredRecord { offset: record.offset, key, value: record.value, provenance }
+}

@@ -1,0 +1,166 @@
+//! Parsed schemas for record validation, the REST proxy and the web UI.
+//!
+//! A record carries an id but no context, so a bare id belongs to the default context.
+
+use std::sync::Arc;
+
+use barnabas_http_api::{ApiError, ApiRequest, Caller, Method, encode_segment, parse_json};
+use barnabas_registry::subject::{self, DEFAULT_CONTEXT};
+use barnabas_registry::{Code, Entry, Error, Image, Parser, Version};
+use barnabas_schema::{Format, Schema};
+use serde::Deserialize;
+use serde_json::json;
+
+use super::SchemaRegistry;
+use super::reading::Cost;
+use crate::access::{Access, READ};
+use crate::view::{Failure, Outcome};
+
+/// A version of a subject, parsed.
+#[derive(Clone, Debug)]
+pub struct Registered {
+    /// The schema id.
+    pub id: i32,
+    /// The version within the subject.
+    pub version: i32,
+    /// The parsed schema.
+    pub schema: Arc<Schema>,
+}
+
+#[derive(Deserialize)]
+struct RegistrationResponse {
+    id: i32,
+}
+
+impl SchemaRegistry {
+    /// Whether the local image has the id under this subject or its alias target, even if
+    /// soft-deleted. After a miss, call [`Self::catch_up`] and ask again.
+    #[must_use]
+    pub fn has_id(&self, subject: &str, id: i32) -> bool {
+        let image = self.0.replay.image.load();
+        let subject = image.resolve_alias(subject);
+        subject::context(&subject) == DEFAULT_CONTEXT
+            && image.version_with_id(&subject, id).is_some()
+    }
+
+    /// The schema, if it is already parsed.
+    #[must_use]
+    pub fn cached(&self, id: i32) -> Option<Arc<Schema>> {
+        let image = self.0.replay.image.load();
+        self.0.cache.get(&image.by_id(DEFAULT_CONTEXT, id).first()?.content)?.ok()
+    }
+
+    /// Finds the schema in the local image, and parses it on this thread if necessary.
+    ///
+    /// # Errors
+    ///
+    /// 40403 if this broker does not know the id, 42201 if the schema is invalid.
+    pub fn parse_local(&self, id: i32) -> Result<Arc<Schema>, ApiError> {
+        let image = self.image();
+        let entry = image.by_id(DEFAULT_CONTEXT, id).first().ok_or_else(|| Error::id_not_found(id));
+        Ok(entry.and_then(|entry| self.0.cache.parse(&image, entry)).map_err(Failure::from)?)
+    }
+
+    /// Like [`Self::schema_as`], without ACLs.
+    ///
+    /// # Errors
+    ///
+    /// See [`Self::schema_as`].
+    pub async fn schema(&self, id: i32) -> Result<Arc<Schema>, ApiError> {
+        self.schema_as(&Caller::broker(), id).await
+    }
+
+    /// Finds a schema by id.
+    ///
+    /// # Errors
+    ///
+    /// Fails like `GET /schemas/ids/{id}`, or with 42201 if the schema is invalid.
+    pub async fn schema_as(&self, caller: &Caller, id: i32) -> Result<Arc<Schema>, ApiError> {
+        let image = &*self.image();
+        let mut entries = image.by_id(DEFAULT_CONTEXT, id).iter();
+        let is_local = entries.any(|entry| Access { caller, image }.may(READ, &entry.subject));
+        let found = self.find(is_local, |image| {
+            Access { caller, image }.any_readable(image.by_id(DEFAULT_CONTEXT, id), id).cloned()
+        });
+        Ok(found.await?.schema)
+    }
+
+    /// Finds an undeleted version of a subject.
+    ///
+    /// # Errors
+    ///
+    /// Fails like `GET /subjects/{subject}/versions/{version}`, or with 42201.
+    pub async fn version_as(
+        &self,
+        caller: &Caller,
+        subject: &str,
+        version: Version,
+    ) -> Result<Registered, ApiError> {
+        let name = subject::qualify(DEFAULT_CONTEXT, subject);
+        let found = self.find(false, |image| {
+            image.version(&Access { caller, image }.subject(READ, &name)?, version, false).cloned()
+        });
+        Ok(found.await?)
+    }
+
+    /// Finds the subject's version that has this id.
+    ///
+    /// # Errors
+    ///
+    /// 40403 if there is none; otherwise like [`Self::version_as`].
+    pub async fn version_of_id_as(
+        &self,
+        caller: &Caller,
+        subject: &str,
+        id: i32,
+    ) -> Result<Registered, ApiError> {
+        let name = subject::qualify(DEFAULT_CONTEXT, subject);
+        let found = self.find(self.has_id(&name, id), |image| {
+            let subject = Access { caller, image }.subject(READ, &name)?;
+            image.version_with_id(&subject, id).cloned().ok_or_else(|| {
+                Code::SchemaNotFound.with(format!("Schema {id} not found in subject '{subject}'"))
+            })
+        });
+        Ok(found.await?)
+    }
+
+    /// Registers a schema without references, unless the subject already has it.
+    ///
+    /// # Errors
+    ///
+    /// Fails like `POST /subjects/{subject}/versions`.
+    pub async fn register_as(
+        &self,
+        caller: &Caller,
+        subject: &str,
+        format: Format,
+        text: &str,
+    ) -> Result<Registered, ApiError> {
+        let target = format!("/subjects/{}/versions", encode_segment(subject));
+        let body = json!({ "schemaType": format, "schema": text }).to_string();
+        let request = ApiRequest::new(Method::POST, &target, body);
+        let response = Box::pin(self.respond(caller, request)).await;
+        if !response.status.is_success() {
+            return Err(parse_json(&response.body)?);
+        }
+        let RegistrationResponse { id } = parse_json(&response.body)?;
+        self.version_of_id_as(caller, subject, id).await
+    }
+
+    async fn find(
+        &self,
+        is_local: bool,
+        select: impl Fn(&Image) -> Result<Arc<Entry>, Error>,
+    ) -> Outcome<Registered> {
+        let entry = if is_local {
+            select(&self.image())?
+        } else {
+            self.read_recent(Cost::Light, |image, _| Ok(select(image)?)).await?
+        };
+        let schema = match self.0.cache.get(&entry.content) {
+            Some(parsed) => parsed?,
+            None => self.read_local(Cost::Heavy, |image, it| Ok(it.parse(image, &entry)?)).await?,
+        };
+        Ok(Registered { id: entry.id, version: entry.version, schema })
+    }
+}

@@ -1,0 +1,103 @@
+use barnabas_http_api::{AccessControl, Operation, Principal, Resource};
+
+use super::*;
+use crate::route::ROUTES;
+
+/// Allows operations on topics that start with `m`.
+#[derive(Debug)]
+struct Tenant(Vec<Operation>);
+
+impl AccessControl for Tenant {
+    fn allows(&self, _: &Caller, operation: Operation, resource: Resource<'_>) -> bool {
+        matches!(resource, Resource::Topic(name) if name.starts_with('m'))
+            && (operation == Operation::Describe || self.0.contains(&operation))
+    }
+}
+
+fn tenant(operations: &[Operation]) -> Caller {
+    Caller::new(Principal::anonymous(), [127, 0, 0, 1].into(), Arc::new(Tenant(operations.into())))
+}
+
+fn owner() -> Caller {
+    tenant(&[Operation::Write, Operation::Delete, Operation::AlterConfigs])
+}
+
+/// Schema 3 references the tenant's schema 2, which references schema 1.
+async fn shared_cluster() -> Arc<Cluster> {
+    let cluster = Cluster::start();
+    cluster.send(0, &registration("secret-value", &[])).await;
+    cluster.send(0, &registration("m-value", &["secret-value"])).await;
+    assert_eq!(cluster.send(0, &registration("other", &["m-value"])).await["id"], 3);
+    let script = r#"
+        POST /subjects/secret-key/versions {"schema":"\"int\""} => {"id":4}
+        POST /subjects/:.c:secret-value/versions {"schema":"\"int\""} => {"id":1}
+        PUT /config/m-alias {"alias":"secret-value"} => {"alias":"secret-value"}
+    "#;
+    cluster.expect(&Caller::broker(), script).await;
+    cluster
+}
+
+#[tokio::test(start_paused = true)]
+async fn every_route_denies_other_topics() {
+    let cluster = shared_cluster().await;
+    let guid = cluster.registry(0).image().by_id(".", 1)[0].content.guid().to_string();
+    let guarded = ROUTES.iter().filter(|(method, path, _)| *method != "GET" || path.contains('{'));
+    for (method, path, _) in guarded {
+        let alias = path.contains("subjects/").then_some("m-alias");
+        for subject in ["secret-value", ":.c:secret-value", "absent"].into_iter().chain(alias) {
+            let path = path.replace("{subject}", subject).replace("{guid}", &guid);
+            let path = path.replace("{id}", "1").replace("{version}", "1");
+            let line = format!(r#"{method} /{path} {{"schema":"\"int\""}}"#);
+            assert_eq!(cluster.send_as(&owner(), 1, &line).await, 40301, "{line}");
+        }
+    }
+    assert_eq!(cluster.registry(1).schema_as(&owner(), 1).await.unwrap_err().error_code, 40301);
+}
+
+#[tokio::test(start_paused = true)]
+async fn lists_and_references_reveal_nothing() {
+    let cluster = shared_cluster().await;
+    let script = r#"
+        GET /subjects?limit=1 => ["m-value"]
+        GET /schemas?subjectPrefix=:*:s => []
+        GET /contexts => ["."]
+        GET /subjects/m-value/versions/1/referencedby => []
+        GET /schemas/ids/2?format=RESOLVED => 40301
+        GET /schemas/ids/1?subject=m-alias => 40301
+        POST /subjects/m-key/versions {"schema":"\"int\""} => {"id":4}
+        GET /schemas/ids/4/schema => "int"
+        GET /schemas/ids/4/subjects => ["m-key"]
+    "#;
+    cluster.expect(&owner(), script).await;
+    for referenced in ["secret-value", "m-value", "absent"] {
+        assert_eq!(cluster.send_as(&owner(), 1, &registration("m2", &[referenced])).await, 40301);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn each_change_needs_its_operation() {
+    let cluster = shared_cluster().await;
+    let consumer = r#"
+        GET /schemas/ids/2/subjects => ["m-value"]
+        POST /subjects/m/versions {"schema":"\"int\""} => 40301
+    "#;
+    cluster.expect(&tenant(&[Operation::Read]), consumer).await;
+    let producer = r#"
+        POST /subjects/m/versions {"schema":"\"int\""} => {"id":4}
+        POST /subjects/m/versions?force=true {"schema":"\"null\""} => 40301
+        PUT /config/m {"compatibility":"NONE"} => 40301
+        DELETE /subjects/m => 40301
+    "#;
+    cluster.expect(&tenant(&[Operation::Write]), producer).await;
+    cluster.send(0, r#"PUT /mode/:.c:?force=true {"mode":"IMPORT"}"#).await;
+    let script = r#"
+        POST /subjects/m/versions?force=true {"schema":"\"null\""} => {"id":5}
+        DELETE /subjects/m => [1,2]
+        PUT /config/m {"alias":"secret-value"} => 40301
+        PUT /mode/m {"mode":"IMPORT"} => 40301
+        PUT /mode/:.c:m {"mode":"READWRITE"} => 40301
+        POST /subjects/:.c:m/versions {"schema":"\"null\"","id":9} => 40301
+        POST /subjects/:.new:m/versions {"schema":"\"int\""} => 40301
+    "#;
+    cluster.expect(&owner(), script).await;
+}

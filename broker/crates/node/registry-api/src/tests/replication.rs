@@ -1,0 +1,77 @@
+use barnabas_registry::{NewRecord, Provenance};
+use barnabas_schema::Format;
+use futures::future::join_all;
+
+use super::*;
+
+#[tokio::test(start_paused = true)]
+async fn new_leader_waits_for_unconfirmed_write() {
+    let cluster = Cluster::start();
+    cluster.with(|log| log.stalled_at = Some(0));
+    let failover = async {
+        sleep(Duration::from_secs(1)).await;
+        cluster.elect(Some(2));
+        sleep(Duration::from_secs(1)).await;
+        cluster.with(|log| log.stalled_at = None);
+    };
+    let (a, b) = (registration("a", &[]), registration("b", &[]));
+    let (a, b, ()) = tokio::join!(cluster.send(1, &a), cluster.send(2, &b), failover);
+    let mut ids = [a, b].map(|response| response["id"].as_i64());
+    ids.sort_unstable();
+    assert_eq!((ids, cluster.with(|log| log.batches.len())), ([Some(1), Some(2)], 2));
+}
+
+#[tokio::test(start_paused = true)]
+async fn serves_known_schemas_without_leader() {
+    let cluster = Cluster::start();
+    cluster.registry(2).register_as(&Caller::broker(), "a", Format::Avro, "\"int\"").await.unwrap();
+    sleep(Duration::from_secs(1)).await;
+    cluster.elect(None);
+    let script = r#"
+        GET /schemas/ids/1/schema => "int"
+        POST /subjects/a/versions {"schema":"\"int\""} => {"id":1}
+        GET /subjects => ["a"]
+        GET /schemas/ids/2 => 50004
+        DELETE /subjects/a => 50004
+    "#;
+    cluster.expect(&Caller::broker(), script).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn concurrent_misses_share_offset_queries() {
+    let cluster = Cluster::start();
+    cluster.send(2, &registration("a", &[])).await;
+    cluster.with(|log| log.offset_queries = 0);
+    assert_eq!(cluster.send(2, "GET /schemas/ids/1/schema").await["name"], "a");
+    let responses = join_all((0..20).map(|_| cluster.send(2, "GET /schemas/ids/9"))).await;
+    assert_eq!((responses, cluster.with(|log| log.offset_queries)), (vec![json!(40403); 20], 2));
+}
+
+#[tokio::test(start_paused = true)]
+async fn truncation_reloads_without_reusing_ids() {
+    let cluster = Cluster::start();
+    cluster.send(0, &registration("a", &[])).await;
+    cluster.with(|log| (log.batches, log.end) = (Vec::new(), 0));
+    sleep(Duration::from_secs(1)).await;
+    assert_eq!(cluster.send(0, "GET /schemas/ids/1").await, 40403);
+    assert_eq!(cluster.send(0, &registration("b", &[])).await["id"], 2);
+}
+
+#[tokio::test(start_paused = true)]
+async fn mirror_of_other_cluster_is_read_only() {
+    let cluster = Cluster::start();
+    let record = NewRecord {
+        key: r#"{"keytype":"SCHEMA","subject":"a","version":1,"magic":1}"#.into(),
+        value: Some(r#"{"id":7,"schema":"\"int\""}"#.into()),
+        provenance: Provenance::Native,
+    };
+    cluster.with(|log| log.push(batch::encode(&[record], "other", 0)));
+    let script = r#"
+        GET /mode => {"mode":"READONLY"}
+        POST /subjects/a/versions {"schema":"{\"type\":\"int\"}"} => {"id":7}
+        POST /subjects/a/versions {"schema":"\"long\""} => 42205
+        PUT /mode {"mode":"READWRITE"} => 42205
+    "#;
+    cluster.expect(&Caller::broker(), script).await;
+    assert_eq!(cluster.registry(0).accepts_producers(), Some(true));
+}

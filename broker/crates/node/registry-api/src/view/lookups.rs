@@ -1,0 +1,121 @@
+//! Finds one version: by id, GUID, number, schema or metadata.
+
+use std::sync::Arc;
+
+use barnabas_registry::{Code, Entry, Error, Guid, Registration, SchemaRequest, Version, subject};
+use serde_json::json;
+
+use super::render::ok;
+use super::{Outcome, View};
+use crate::access::READ;
+
+impl<'a> View<'a> {
+    /// Whether a more recent image would resolve the id in the same way, barring deletions.
+    pub(crate) fn has_id(&self) -> bool {
+        let (Ok(id), hint) = (self.selector().parse(), self.hint()) else { return false };
+        let is_readable = |entry: &Arc<Entry>| self.access.may(READ, &entry.subject);
+        match subject::split(&hint) {
+            (context, "") => self.image.by_id(context, id).iter().any(is_readable),
+            _ => self.image.version_with_id(&hint, id).is_some_and(is_readable),
+        }
+    }
+
+    /// The `subject` parameter selects the context: the first one in which that subject has the id.
+    pub(super) fn by_id(&self) -> Result<&'a Arc<Entry>, Error> {
+        let (image, hint) = (self.image, self.hint());
+        let id = self.selector().parse().map_err(|_| Error::id_not_found(self.selector()))?;
+        let hinted = (!subject::is_context(&hint))
+            .then(|| image.search_path(&hint).find_map(|it| image.version_with_id(&it, id)))
+            .flatten();
+        let context = subject::context(hinted.map_or(hint.as_str(), |entry| &entry.subject));
+        self.access.any_readable(hinted.into_iter().chain(image.by_id(context, id)), id)
+    }
+
+    pub(super) fn by_guid(&self) -> Result<&'a Arc<Entry>, Error> {
+        let (image, text) = (self.image, self.selector());
+        let guid = Guid::parse(text).ok_or_else(|| Error::id_not_found(text))?;
+        self.access.any_readable(image.contexts().flat_map(|it| image.by_guid(it, guid)), guid)
+    }
+
+    pub(super) fn by_version(&self, deleted: bool) -> Result<&'a Arc<Entry>, Error> {
+        let (image, subject) = (self.image, self.subject(READ)?);
+        let version = self.version()?;
+        let found =
+            self.search_path(&subject).find_map(|it| image.version(&it, version, deleted).ok());
+        found.map_or_else(|| image.version(&subject, version, deleted), Ok)
+    }
+
+    pub(super) fn by_schema(&self, deleted: bool) -> Outcome<&'a Arc<Entry>> {
+        let subject = self.subject(READ)?;
+        let request = self.call.schema()?;
+        for candidate in self.search_path(&subject) {
+            if self.image.versions(&candidate).len() == 0 {
+                continue;
+            }
+            match self.registration(&candidate, &request).and_then(|it| it.look_up(deleted)) {
+                Ok(Some(found)) => {
+                    return Ok(self.image.version(&candidate, found.version.into(), deleted)?);
+                }
+                Err(error) if candidate == subject => return Err(error.into()),
+                // The references may not exist in this context.
+                _ => {}
+            }
+        }
+        Err(self.no_match(&subject, deleted).into())
+    }
+
+    pub(super) fn by_metadata(&self, deleted: bool) -> Result<&'a Arc<Entry>, Error> {
+        let (query, subject) = (&self.call.query, self.subject(READ)?);
+        let found = self.image.versions(&subject).rfind(|entry| {
+            let mut wanted = query.all("key").zip(query.all("value"));
+            (deleted || !entry.is_deleted)
+                && wanted.all(|(key, value)| entry.content.property(key) == Some(value))
+        });
+        found.ok_or_else(|| self.no_match(&subject, deleted))
+    }
+
+    pub(super) fn compatibility(&self) -> Outcome {
+        let subject = self.subject(READ)?;
+        let version = self.call.selector.is_some().then(|| self.version()).transpose()?;
+        let (request, is_verbose) = (self.call.schema()?, self.call.query.flag("verbose"));
+        let messages = match self
+            .registration(&subject, &request)
+            .and_then(|it| it.conflicts(version))
+        {
+            Err(error) if is_verbose && error.code == Code::InvalidSchema => vec![error.message],
+            result => result?,
+        };
+        let mut body = json!({ "is_compatible": messages.is_empty() });
+        if is_verbose {
+            body["messages"] = messages.into();
+        }
+        Ok(ok(&body))
+    }
+
+    /// Authorizes the references of a submitted schema.
+    pub(super) fn registration<'r>(
+        &'r self,
+        subject: &'r str,
+        request: &'r SchemaRequest,
+    ) -> Result<Registration<'r>, Error> {
+        self.access
+            .require_references(subject, request.references.as_deref().unwrap_or_default())?;
+        let normalize = self.call.query.flag("normalize");
+        Ok(Registration::new(self.image, self.parser, subject, request, normalize))
+    }
+
+    fn search_path(&self, subject: &str) -> impl Iterator<Item = String> {
+        let contexts = if self.call.query.flag("exact") { 1 } else { usize::MAX };
+        self.image.search_path(subject).take(contexts)
+    }
+
+    fn hint(&self) -> String {
+        let subject = self.call.qualify(self.call.query.get("subject").unwrap_or_default());
+        self.image.resolve_alias(&subject).into_owned()
+    }
+
+    fn no_match(&self, subject: &str, deleted: bool) -> Error {
+        let missing = self.image.version(subject, Version::Latest, deleted).err();
+        missing.unwrap_or_else(|| Code::SchemaNotFound.with("Schema not found"))
+    }
+}
