@@ -1,0 +1,125 @@
+//! One consumer instance.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
+
+use barnabas_http_api::ApiError;
+use barnabas_runtime::{Unpoisoned, machine};
+use tokio::sync::{Mutex as AsyncMutex, MutexGuard as AsyncGuard};
+use tokio::time::Instant;
+
+use super::membership::Membership;
+use super::positions::{Positions, Receipt};
+use super::settings::Settings;
+use crate::context::Context;
+use crate::error::{INSTANCE_NOT_FOUND, Result};
+use crate::read::{Page, Reader};
+
+/// Each principal has its own namespace of instances.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct InstanceId {
+    pub principal: String,
+    pub group: String,
+    pub name: String,
+}
+
+#[derive(Debug)]
+pub(super) struct Instance {
+    pub id: InstanceId,
+    pub settings: Settings,
+    /// Locked separately, so that confirming a delivery never waits for the group coordinator.
+    positions: Arc<Mutex<Positions>>,
+    membership: AsyncMutex<Membership>,
+    used_at: Mutex<Instant>,
+    is_closed: AtomicBool,
+}
+
+impl Instance {
+    pub(super) fn new(ctx: Context<'_>, id: InstanceId, settings: Settings) -> Self {
+        let positions = Arc::new(Mutex::new(Positions::new(machine::random())));
+        let (group, session) = (id.group.clone(), Arc::clone(ctx.session));
+        let membership = Membership::new(group, settings, Arc::clone(&positions), session).into();
+        let (used_at, is_closed) = (Instant::now().into(), false.into());
+        Self { id, settings, positions, membership, used_at, is_closed }
+    }
+
+    pub(super) fn positions(&self) -> MutexGuard<'_, Positions> {
+        self.positions.lock().unpoisoned()
+    }
+
+    /// Locks the membership on behalf of a request, which counts as use.
+    pub(super) async fn membership(&self, ctx: Context<'_>) -> Result<AsyncGuard<'_, Membership>> {
+        let mut membership = self.membership.lock().await;
+        if self.is_closed.load(Ordering::Relaxed) {
+            return Err(not_found());
+        }
+        membership.session = Arc::clone(ctx.session);
+        self.touch();
+        Ok(membership)
+    }
+
+    pub(super) fn touch(&self) {
+        *self.used_at.lock().unpoisoned() = Instant::now();
+    }
+
+    /// Sends a heartbeat if one is due, and returns the time since the last use.
+    pub(super) async fn keep_alive(&self) -> Duration {
+        let Ok(mut membership) = self.membership.try_lock() else {
+            self.touch();
+            return Duration::ZERO;
+        };
+        let idle = self.used_at.lock().unpoisoned().elapsed();
+        membership.keep_alive().await;
+        idle
+    }
+
+    pub(super) async fn close(&self) {
+        self.is_closed.store(true, Ordering::Relaxed);
+        self.membership.lock().await.unsubscribe().await;
+    }
+
+    /// Acknowledges the previous poll and reads the next records, without moving past them.
+    pub(super) async fn poll(&self, ctx: Context<'_>) -> Result<(Page, Receipt)> {
+        let options = self.settings.read.with_query(&ctx.request.parameters()?)?;
+        self.positions().acknowledge();
+        self.membership(ctx).await?.commit_automatically().await;
+        let mut reader = Reader::new(ctx, options)?;
+        let mut page_version = None;
+        let version = loop {
+            self.membership(ctx).await?.prepare_fetch().await?;
+            let version = {
+                let positions = self.positions();
+                if page_version.replace(positions.version()) != page_version {
+                    reader.page = Page::starting_at(positions.delivered());
+                }
+                positions.version()
+            };
+            let out_of_range = reader.round().await?.out_of_range;
+            if !out_of_range.is_empty() {
+                let membership = self.membership(ctx).await?;
+                if self.positions().version() == version {
+                    membership.reset(out_of_range).await?;
+                }
+            }
+            if self.positions().version() != version {
+                reader.page = Page::default();
+            }
+            if reader.is_done() {
+                break version;
+            }
+        };
+        let (page, before) = (reader.finish()?, self.positions().delivered());
+        let mut moved = page.positions.clone();
+        moved.retain(|partition, offset| before.get(partition) != Some(offset));
+        let receipt =
+            Receipt { version, positions: moved.into_iter().collect(), records: page.count };
+        Ok((page, receipt))
+    }
+}
+
+pub(super) fn not_found() -> ApiError {
+    let message = "Consumer instance not found. It may have expired, or its broker may have \
+                   stopped. Create it again to resume from the committed offsets.";
+    ApiError::new(INSTANCE_NOT_FOUND, message)
+}

@@ -1,0 +1,176 @@
+//! The partitions of an instance, and how far they are delivered and committed. No I/O.
+
+use std::collections::BTreeMap;
+
+use barnabas_client::cluster::Partition;
+use serde::{Deserialize, Serialize};
+
+pub(super) type Offsets = BTreeMap<Partition, i64>;
+
+/// The effect of a poll, to be applied once its records go to the client.
+#[derive(Debug, Deserialize, Serialize)]
+pub(super) struct Receipt {
+    /// The [`Positions::version`] that the poll read from.
+    pub version: u64,
+    /// The positions that moved.
+    pub positions: Vec<(Partition, i64)>,
+    pub records: usize,
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+struct Position {
+    /// The first offset that has not been delivered. `None` until it is looked up.
+    next: Option<i64>,
+    committed: Option<i64>,
+}
+
+#[derive(Debug)]
+pub(super) struct Positions {
+    partitions: BTreeMap<Partition, Position>,
+    /// Changes with every position, which invalidates polls in progress.
+    version: u64,
+    /// Whether the client may still be processing its last records.
+    is_processing: bool,
+}
+
+impl Positions {
+    /// A random `version` keeps a re-created instance from accepting its predecessor's receipts.
+    pub(super) fn new(version: u32) -> Self {
+        Self { partitions: BTreeMap::new(), version: version.into(), is_processing: false }
+    }
+
+    pub(super) fn version(&self) -> u64 {
+        self.version
+    }
+
+    pub(super) fn is_processing(&self) -> bool {
+        self.is_processing
+    }
+
+    pub(super) fn assigned(&self) -> Vec<Partition> {
+        self.partitions.keys().cloned().collect()
+    }
+
+    pub(super) fn contains(&self, partition: &Partition) -> bool {
+        self.partitions.contains_key(partition)
+    }
+
+    /// The assigned partitions without a position.
+    pub(super) fn unresolved(&self) -> Vec<Partition> {
+        let unresolved = self.partitions.iter().filter(|(_, position)| position.next.is_none());
+        unresolved.map(|(partition, _)| partition.clone()).collect()
+    }
+
+    pub(super) fn delivered(&self) -> Offsets {
+        self.offsets(|_| true)
+    }
+
+    /// The positions that an automatic commit may store now.
+    pub(super) fn committable(&self) -> Offsets {
+        self.offsets(|position| !self.is_processing && position.next != position.committed)
+    }
+
+    /// Replaces the assignment. Partitions that remain keep their positions.
+    pub(super) fn assign(&mut self, partitions: impl IntoIterator<Item = Partition>) {
+        let before = std::mem::take(&mut self.partitions);
+        for partition in partitions {
+            let position = before.get(&partition).copied().unwrap_or_default();
+            self.partitions.insert(partition, position);
+        }
+        self.version += u64::from(!before.keys().eq(self.partitions.keys()));
+    }
+
+    pub(super) fn seek(&mut self, offsets: impl IntoIterator<Item = (Partition, i64)>) {
+        for (partition, offset) in offsets {
+            if let Some(position) = self.partitions.get_mut(&partition) {
+                position.next = Some(offset);
+                self.version += 1;
+            }
+        }
+    }
+
+    pub(super) fn record_commit(&mut self, partition: &Partition, offset: i64) {
+        if let Some(position) = self.partitions.get_mut(partition) {
+            position.committed = Some(offset);
+        }
+    }
+
+    /// Applies a poll, unless a seek, a rebalance or another poll came first.
+    pub(super) fn confirm(&mut self, receipt: Receipt) -> bool {
+        let is_current = receipt.version == self.version;
+        if is_current {
+            self.is_processing |= receipt.records > 0;
+            self.seek(receipt.positions);
+        }
+        is_current
+    }
+
+    /// Records that the client has finished with everything that was delivered.
+    pub(super) fn acknowledge(&mut self) {
+        self.is_processing = false;
+    }
+
+    fn offsets(&self, include: impl Fn(&Position) -> bool) -> Offsets {
+        let included = self.partitions.iter().filter(|(_, position)| include(position));
+        included.filter_map(|(partition, it)| Some((partition.clone(), it.next?))).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn partition() -> Partition {
+        ("t".to_owned(), 0)
+    }
+
+    fn at_start() -> Positions {
+        let mut positions = Positions::new(7);
+        positions.assign([partition()]);
+        positions.seek([(partition(), 0)]);
+        positions
+    }
+
+    fn poll(positions: &Positions, next: i64) -> Receipt {
+        Receipt { version: positions.version(), positions: vec![(partition(), next)], records: 1 }
+    }
+
+    #[test]
+    fn commits_automatically_only_after_the_client_returns() {
+        let mut positions = at_start();
+        assert!(positions.confirm(poll(&positions, 5)));
+        assert!(positions.committable().is_empty());
+        positions.acknowledge();
+        assert_eq!(positions.committable(), [(partition(), 5)].into());
+        positions.record_commit(&partition(), 5);
+        assert!(positions.committable().is_empty());
+    }
+
+    #[test]
+    fn rejects_receipts_of_overtaken_polls() {
+        let changes: [fn(&mut Positions); 3] = [
+            |it| assert!(it.confirm(poll(it, 3))),
+            |it| it.seek([(partition(), 0)]),
+            |it| it.assign([]),
+        ];
+        for change in changes {
+            let mut positions = at_start();
+            let receipt = poll(&positions, 5);
+            change(&mut positions);
+            let before = positions.delivered();
+            assert!(!positions.confirm(receipt));
+            assert_eq!(positions.delivered(), before);
+        }
+    }
+
+    #[test]
+    fn keeps_positions_only_while_assigned() {
+        let mut positions = at_start();
+        let receipt = poll(&positions, 5);
+        positions.assign([partition()]);
+        assert!(positions.confirm(receipt));
+        positions.assign([]);
+        positions.assign([partition()]);
+        assert_eq!(positions.unresolved(), [partition()]);
+    }
+}

@@ -1,0 +1,8 @@
+//! Produce requests. Each API version converts its body to records for the shared `writer`.
+
+mod encoder;
+mod fields;
+mod selector;
+pub(crate) mod v2;
+pub(crate) mod v3;
+mod writer;

@@ -1,0 +1,68 @@
+//! Converts the keys and values of a request to bytes.
+
+use std::sync::Arc;
+
+use barnabas_http_api::ApiError;
+use barnabas_schema::{Json, Schema, framing};
+
+use super::fields::decode_base64;
+use crate::error::{CONVERSION_FAILED, KEY_SCHEMA_MISSING, Result, VALUE_SCHEMA_MISSING};
+use crate::format::Embedded;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Part {
+    Key,
+    Value,
+}
+
+impl Part {
+    pub(super) fn name(self) -> &'static str {
+        match self {
+            Self::Key => "key",
+            Self::Value => "value",
+        }
+    }
+}
+
+/// A schema version in a subject.
+#[derive(Clone)]
+pub(super) struct SubjectSchema {
+    pub subject: String,
+    pub id: i32,
+    pub version: i32,
+    pub schema: Arc<Schema>,
+}
+
+#[derive(Clone)]
+pub(super) struct Encoder {
+    pub part: Part,
+    pub format: Embedded,
+    pub schema: Option<SubjectSchema>,
+}
+
+impl Encoder {
+    /// Absent data stays null in every format.
+    pub(super) fn encode(&self, data: Option<&Json>) -> Result<Option<Vec<u8>>> {
+        let Some(data) = data else { return Ok(None) };
+        let part = self.part.name();
+        let expected = |what| ApiError::new(400, format!("the {part} must be {what}"));
+        Ok(Some(match (self.format, &self.schema) {
+            (Embedded::Binary, _) => decode_base64(data).ok_or_else(|| expected("base64"))?,
+            (Embedded::Json, _) => data.to_string().into_bytes(),
+            (Embedded::Text, _) => data.as_str().ok_or_else(|| expected("a string"))?.into(),
+            (Embedded::Schema(_), Some(SubjectSchema { id, schema, .. })) => {
+                let payload = schema.encode(data, None).map_err(|error| {
+                    let message = format!("the {part} does not match schema {id}: {error}");
+                    ApiError::new(CONVERSION_FAILED, message)
+                })?;
+                framing::frame(*id, &payload)
+            }
+            (Embedded::Schema(_), None) => {
+                let is_key = self.part == Part::Key;
+                let code = if is_key { KEY_SCHEMA_MISSING } else { VALUE_SCHEMA_MISSING };
+                let message = format!("a {part} needs '{part}_schema' or '{part}_schema_id'");
+                return Err(ApiError::new(code, message));
+            }
+        }))
+    }
+}

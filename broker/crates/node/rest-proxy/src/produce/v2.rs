@@ -1,0 +1,118 @@
+//! `POST /topics/{topic}` and `POST /topics/{topic}/partitions/{partition}`.
+
+use barnabas_http_api::{ApiResponse, StatusCode};
+use barnabas_schema::Json;
+use serde::Serialize;
+
+use super::encoder::{Encoder, Part};
+use super::fields::{self, Fields};
+use super::selector::{Selector, Source, Subject};
+use super::writer::{NewRecord, Stored, Writer};
+use crate::context::Context;
+use crate::cpu::compute;
+use crate::error::{FORBIDDEN, KAFKA_ERROR, KAFKA_RETRIABLE, Result, invalid, within};
+use crate::format::{Embedded, V2};
+
+const BODY: &[&str] =
+    &["records", "key_schema", "key_schema_id", "value_schema", "value_schema_id"];
+/// Headers and timestamps are extensions of the Strimzi bridge.
+const RECORD: &[&str] = &["key", "value", "partition", "headers", "timestamp"];
+
+#[derive(Serialize)]
+struct Response {
+    offsets: Vec<RecordResult>,
+    key_schema_id: Option<i32>,
+    value_schema_id: Option<i32>,
+}
+
+#[derive(Default, Serialize)]
+struct RecordResult {
+    partition: Option<i32>,
+    offset: Option<i64>,
+    error_code: Option<u32>,
+    error: Option<String>,
+}
+
+impl From<Result<Stored>> for RecordResult {
+    fn from(result: Result<Stored>) -> Self {
+        match result {
+            Ok(Stored { partition, offset, .. }) => {
+                Self { partition: Some(partition), offset: Some(offset), ..Self::default() }
+            }
+            Err(error) => {
+                let code = match error.error_code {
+                    code @ (FORBIDDEN | KAFKA_RETRIABLE) => code,
+                    _ => KAFKA_ERROR,
+                };
+                Self { error_code: Some(code), error: Some(error.message), ..Self::default() }
+            }
+        }
+    }
+}
+
+/// Sends nothing unless every record can be encoded.
+pub(crate) async fn produce(
+    ctx: Context<'_>,
+    topic: &str,
+    partition: Option<i32>,
+) -> Result<ApiResponse> {
+    let format = Embedded::of_body(ctx.request)?;
+    let mut writer = Writer::open(ctx, topic).await?;
+    let json = fields::parse(&ctx.request.body)?;
+    let body = Fields::new(&json, BODY)?;
+    let records = body.array("records")?;
+    if records.is_empty() {
+        return Err(invalid("'records' must contain at least one record"));
+    }
+    let keys = encoder(ctx, topic, body, format, Part::Key).await?;
+    let values = encoder(ctx, topic, body, format, Part::Value).await?;
+    let average_bytes = ctx.request.body.len() / records.len();
+    for (number, json) in records.iter().enumerate() {
+        let record = compute(average_bytes, || record(json, partition, &keys, &values));
+        let record = record.map_err(|error| within(&format!("records[{number}]"), error))?;
+        record.partition.map_or(Ok(()), |index| writer.check_partition(index))?;
+        writer.push(Ok(record)).await?;
+    }
+    drop(json);
+    let offsets: Vec<_> = writer.finish().await?.into_iter().map(RecordResult::from).collect();
+    let is_denied = offsets.iter().any(|result| result.error_code == Some(FORBIDDEN));
+    let status = if is_denied { StatusCode::FORBIDDEN } else { StatusCode::OK };
+    let [key_schema_id, value_schema_id] = [keys, values].map(|it| Some(it.schema?.id));
+    let response = Response { offsets, key_schema_id, value_schema_id };
+    Ok(ApiResponse::json(V2, &response).with_status(status))
+}
+
+async fn encoder(
+    ctx: Context<'_>,
+    topic: &str,
+    body: Fields<'_>,
+    format: Embedded,
+    part: Part,
+) -> Result<Encoder> {
+    let mut schema = None;
+    if let Embedded::Schema(format) = format {
+        let id = body.integer(&format!("{}_schema_id", part.name()))?;
+        let text = body.text(&format!("{}_schema", part.name()))?;
+        if let Some(source) = id.map(Source::Id).or(text.map(|text| Source::Text(format, text))) {
+            let selector = Selector { part, subject: Subject::Topic, source, format: Some(format) };
+            schema = Some(Box::pin(selector.resolve(ctx, topic)).await?);
+        }
+    }
+    Ok(Encoder { part, format, schema })
+}
+
+fn record(
+    json: &Json,
+    partition: Option<i32>,
+    keys: &Encoder,
+    values: &Encoder,
+) -> Result<NewRecord> {
+    let fields = Fields::new(json, RECORD)?;
+    Ok(NewRecord {
+        partition: fields.integer("partition")?.or(partition),
+        key: keys.encode(fields.get("key"))?,
+        value: values.encode(fields.get("value"))?,
+        headers: fields.headers("key")?,
+        timestamp_ms: fields.timestamp_ms()?,
+    })
+}

@@ -1,0 +1,259 @@
+//! `POST /v3/clusters/{cluster}/topics/{topic}/records` and `…/records:batch`.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use barnabas_http_api::{ApiError, ApiResponse, StatusCode, check_json};
+use barnabas_schema::{Format, Json};
+use serde::de::IgnoredAny;
+use serde_json::{Value, json};
+
+use super::encoder::{Encoder, Part, SubjectSchema};
+use super::fields::{self, Fields};
+use super::selector::{Selector, Source, Subject};
+use super::writer::{NewRecord, RECORDS_MAX, Stored, Writer};
+use crate::context::Context;
+use crate::cpu::compute;
+use crate::error::{INVALID_BATCH, INVALID_PAYLOAD, Result, invalid, within};
+use crate::format::{Embedded, JSON, require_json};
+use crate::metadata::check_cluster_id;
+use crate::time;
+
+const ENTRY: &[&str] = &["id", "key", "value", "partition_id", "headers", "timestamp"];
+const RECORD: &[&str] = ENTRY.split_at(1).1;
+const DATA: &[&str] =
+    &["type", "data", "subject", "subject_name_strategy", "schema_id", "schema_version", "schema"];
+const SCHEMA_FIELDS: &[&str] = DATA.split_at(2).1;
+const ENTRY_ID_BYTES_MAX: usize = 80;
+/// Distinct schemas in one request.
+const SCHEMAS_MAX: usize = 100;
+
+/// The encoder and size of a record's key and value.
+type Parts = Vec<(Encoder, usize)>;
+
+/// Produces concatenated JSON objects, and responds with one line for each.
+pub(crate) async fn stream(ctx: Context<'_>, cluster: &str, topic: &str) -> Result<ApiResponse> {
+    let mut writer = open(ctx, cluster, topic).await?;
+    let records = compute(ctx.request.body.len(), || documents(&ctx.request.body))?;
+    let parts = convert(ctx, topic, &mut writer, &records, RECORD).await?;
+    drop(records);
+    let mut body = String::new();
+    for (result, parts) in writer.finish().await?.into_iter().zip(parts) {
+        let result = result.map(|stored| report(cluster, topic, stored, parts));
+        let line = result.map_or_else(|error| json!(error), |it| with(it, "error_code", 200));
+        body.push_str(&line.to_string());
+        body.push_str("\r\n");
+    }
+    Ok(ApiResponse::ok(JSON, body))
+}
+
+pub(crate) async fn batch(ctx: Context<'_>, cluster: &str, topic: &str) -> Result<ApiResponse> {
+    let mut writer = open(ctx, cluster, topic).await?;
+    let body = fields::parse(&ctx.request.body)?;
+    let entries = Fields::new(&body, &["entries"])?.array("entries")?;
+    let ids: Vec<_> = entries.iter().filter_map(entry_id).map(str::to_owned).collect();
+    if entries.is_empty() || ids.iter().collect::<BTreeSet<_>>().len() < entries.len() {
+        let message = format!(
+            "'entries' must not be empty, and each needs a unique 'id' of 1 to \
+             {ENTRY_ID_BYTES_MAX} letters, digits, underscores or hyphens."
+        );
+        return Err(ApiError::new(INVALID_BATCH, message));
+    }
+    let parts = convert(ctx, topic, &mut writer, entries, ENTRY).await?;
+    drop(body);
+    let (mut successes, mut failures) = (Vec::new(), Vec::new());
+    for ((result, parts), id) in writer.finish().await?.into_iter().zip(parts).zip(ids) {
+        match result {
+            Ok(stored) => successes.push(with(report(cluster, topic, stored, parts), "id", id)),
+            Err(error) => failures.push(with(json!(error), "id", id)),
+        }
+    }
+    let body = json!({"successes": successes, "failures": failures});
+    Ok(ApiResponse::json(JSON, &body).with_status(StatusCode::MULTI_STATUS))
+}
+
+async fn open<'a>(ctx: Context<'a>, cluster: &str, topic: &'a str) -> Result<Writer<'a>> {
+    check_cluster_id(ctx, cluster)?;
+    require_json(ctx.request)?;
+    Writer::open(ctx, topic).await
+}
+
+fn entry_id(entry: &Json) -> Option<&str> {
+    let id = entry.get("id")?.as_str()?;
+    let is_legal = id.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"_-".contains(&byte));
+    (is_legal && (1..=ENTRY_ID_BYTES_MAX).contains(&id.len())).then_some(id)
+}
+
+fn with(mut object: Value, name: &str, value: impl Into<Value>) -> Value {
+    object[name] = value.into();
+    object
+}
+
+/// Stops one document past the limit, which the writer then reports.
+fn documents(body: &[u8]) -> Result<Vec<Json>> {
+    check_json(body)?;
+    let mut stream = serde_json::Deserializer::from_slice(body).into_iter::<IgnoredAny>();
+    let (mut documents, mut start) = (Vec::new(), 0);
+    while documents.len() <= RECORDS_MAX
+        && let Some(next) = stream.next()
+    {
+        next.map_err(|error| {
+            ApiError::new(400, format!("The request body is not valid JSON: {error}"))
+        })?;
+        documents.push(fields::parse(&body[start..stream.byte_offset()])?);
+        start = stream.byte_offset();
+    }
+    if documents.is_empty() {
+        return Err(ApiError::new(INVALID_PAYLOAD, "The request body must contain a record."));
+    }
+    Ok(documents)
+}
+
+/// Adds each record, or the reason why it is invalid, to `writer`.
+async fn convert(
+    ctx: Context<'_>,
+    topic: &str,
+    writer: &mut Writer<'_>,
+    records: &[Json],
+    known: &[&str],
+) -> Result<Vec<Parts>> {
+    let average_bytes = ctx.request.body.len() / records.len().max(1);
+    let mut converter = Converter { ctx, topic, average_bytes, schemas: BTreeMap::new() };
+    let mut all = vec![Parts::new(); records.len()];
+    for (json, parts) in records.iter().zip(&mut all) {
+        let record = converter.record(json, known, parts).await.map_err(|error| {
+            // v3 reports a malformed record as 400.
+            if error.error_code == 422 { ApiError { error_code: 400, ..error } } else { error }
+        });
+        writer.push(record).await?;
+    }
+    Ok(all)
+}
+
+fn report(cluster: &str, topic: &str, stored: Stored, parts: Parts) -> Value {
+    let mut report = json!({
+        "cluster_id": cluster,
+        "topic_name": topic,
+        "partition_id": stored.partition,
+        "offset": stored.offset,
+        "timestamp": time::rfc3339(stored.timestamp_ms),
+    });
+    for (encoder, size) in parts {
+        let part = &mut report[encoder.part.name()];
+        *part = json!({"type": encoder.format.name(), "size": size});
+        if let Some(SubjectSchema { subject, id, version, .. }) = encoder.schema {
+            part["subject"] = subject.into();
+            part["schema_id"] = id.into();
+            part["schema_version"] = version.into();
+        }
+    }
+    report
+}
+
+/// Encodes the records of a request, resolving each schema once.
+struct Converter<'a> {
+    ctx: Context<'a>,
+    topic: &'a str,
+    average_bytes: usize,
+    schemas: BTreeMap<Selector<'a>, Result<SubjectSchema>>,
+}
+
+impl<'a> Converter<'a> {
+    async fn record(
+        &mut self,
+        json: &'a Json,
+        known: &[&str],
+        parts: &mut Parts,
+    ) -> Result<NewRecord> {
+        let fields = Fields::new(json, known)?;
+        Ok(NewRecord {
+            partition: fields.integer("partition_id")?,
+            headers: fields.headers("name")?,
+            timestamp_ms: fields.timestamp_ms()?,
+            key: self.data(fields, Part::Key, parts).await?,
+            value: self.data(fields, Part::Value, parts).await?,
+        })
+    }
+
+    /// Encodes a key or value, and describes it in `parts`.
+    async fn data(
+        &mut self,
+        record: Fields<'a>,
+        part: Part,
+        parts: &mut Parts,
+    ) -> Result<Option<Vec<u8>>> {
+        let Some(json) = record.get(part.name()) else { return Ok(None) };
+        let fields = Fields::new(json, DATA).map_err(|error| within(part.name(), error))?;
+        let encoder = self.encoder(fields, part).await.map_err(|it| within(part.name(), it))?;
+        let data = compute(self.average_bytes, || encoder.encode(fields.get("data")))?;
+        parts.push((encoder, data.as_ref().map_or(0, Vec::len)));
+        Ok(data)
+    }
+
+    async fn encoder(&mut self, fields: Fields<'a>, part: Part) -> Result<Encoder> {
+        let format =
+            fields.read("type", Embedded::NAMES, |it| Embedded::from_name(it.as_str()?))?;
+        let selector = match format {
+            None => selector(fields, part, None)?,
+            Some(Embedded::Schema(format)) => selector(fields, part, Some(format))?,
+            Some(format) => {
+                return match SCHEMA_FIELDS.iter().find(|name| fields.get(name).is_some()) {
+                    Some(name) => Err(invalid(format!("type {} has no '{name}'", format.name()))),
+                    None => Ok(Encoder { part, format, schema: None }),
+                };
+            }
+        };
+        let schema = match self.schemas.get(&selector) {
+            Some(known) => known.clone()?,
+            None if self.schemas.len() == SCHEMAS_MAX => {
+                return Err(invalid(format!("a request may use {SCHEMAS_MAX} schemas: split it")));
+            }
+            None => {
+                let resolved = Box::pin(selector.resolve(self.ctx, self.topic)).await;
+                self.schemas.entry(selector).or_insert(resolved).clone()?
+            }
+        };
+        Ok(Encoder { part, format: Embedded::Schema(schema.schema.format()), schema: Some(schema) })
+    }
+}
+
+fn selector(fields: Fields<'_>, part: Part, format: Option<Format>) -> Result<Selector<'_>> {
+    let subject = match (fields.text("subject")?, fields.text("subject_name_strategy")?) {
+        (Some(name), None) => Subject::Named(name),
+        (None, None | Some("TOPIC_NAME")) => Subject::Topic,
+        (None, Some("RECORD_NAME")) => Subject::Record,
+        (None, Some("TOPIC_RECORD_NAME")) => Subject::TopicRecord,
+        _ => {
+            return Err(invalid(
+                "set either 'subject', or 'subject_name_strategy' to TOPIC_NAME, RECORD_NAME or \
+                 TOPIC_RECORD_NAME",
+            ));
+        }
+    };
+    let (id, version) = (fields.integer("schema_id")?, fields.integer("schema_version")?);
+    let source = match (id, version, fields.text("schema")?) {
+        (None, None, None) => Source::Latest,
+        (Some(id), None, None) => Source::Id(id),
+        (None, Some(version), None) => Source::Version(version),
+        (None, None, Some(text)) => {
+            Source::Text(format.ok_or_else(|| invalid("'schema' needs a 'type'"))?, text)
+        }
+        _ => return Err(invalid("set only one of 'schema_id', 'schema_version' and 'schema'")),
+    };
+    Ok(Selector { part, subject, source, format })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn splits_concatenated_documents_without_changing_them() {
+        let parts = [r#"{"b":"}{","a":1.10}"#, "{}", r#"{"n":123456789012345678901234567890}"#];
+        for separator in ["", "\r\n"] {
+            let found = documents(parts.join(separator).as_bytes()).unwrap();
+            assert_eq!(found.iter().map(Json::to_string).collect::<Vec<_>>(), parts);
+        }
+        assert_eq!(documents(b"{} {").unwrap_err().error_code, 400);
+        assert_eq!(documents(b" \n").unwrap_err().error_code, INVALID_PAYLOAD);
+    }
+}

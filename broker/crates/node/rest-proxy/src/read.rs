@@ -1,0 +1,12 @@
+//! Reads records into a response, for consumer instances and for the stateless read by offset.
+
+mod decoder;
+mod options;
+mod page;
+mod reader;
+mod stateless;
+
+pub(crate) use options::{ReadOptions, isolation};
+pub(crate) use page::Page;
+pub(crate) use reader::Reader;
+pub(crate) use stateless::by_offset;

@@ -1,0 +1,239 @@
+//! Fills a page in rounds of one Fetch per leader. Nothing is buffered between HTTP requests.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use barnabas_client::PeerAddress;
+use barnabas_client::cluster::{Client, ClientError, FetchedBatches, Partition, Rejection};
+use barnabas_runtime::machine;
+use barnabas_wire::api::FetchRequest;
+use barnabas_wire::api::fetch::{FetchPartition, FetchTopic, PartitionData};
+use barnabas_wire::{ErrorCode, Records, VersionRange};
+use futures::future::join_all;
+use tokio::time::{Instant, sleep_until};
+
+use super::decoder::{Decoder, unreadable};
+use super::options::ReadOptions;
+use super::page::Page;
+use crate::context::Context;
+use crate::cpu::TimeSlice;
+use crate::error::{Result, from_kafka, within};
+use crate::metadata;
+use crate::sessions::check_quota;
+
+/// Later versions identify topics by ID.
+const VERSIONS: VersionRange = VersionRange { min: 4, max: 12 };
+/// The size of a round, divided among its leaders. A larger batch is still returned whole.
+const ROUND_BYTES: usize = 1 << 20;
+const DECOMPRESSED_BYTES_MAX: usize = 32 << 20;
+const WAIT: Duration = Duration::from_millis(500);
+/// A round ends when all leaders have responded, so an idle leader delays records by this much.
+const WAIT_WITH_SEVERAL_LEADERS: Duration = Duration::from_millis(100);
+const RETRY_BACKOFF: Duration = Duration::from_millis(100);
+const FETCH_TIMEOUT: Duration = Duration::from_secs(5);
+/// A page that takes longer to decode is returned as it is.
+const DECODE_TIME_MAX: Duration = Duration::from_millis(500);
+
+/// The partitions that a round could not read.
+#[derive(Debug, Default)]
+pub(crate) struct Round {
+    pub out_of_range: Vec<Partition>,
+    /// A failure that a later round may not have, such as a leader election.
+    pub unavailable: Option<ClientError>,
+}
+
+impl Round {
+    fn tolerate(&mut self, error: ClientError) -> Result<()> {
+        if !error.is_retriable() && !error.is_not_found() {
+            return Err(from_kafka(error));
+        }
+        self.unavailable = Some(error);
+        Ok(())
+    }
+}
+
+pub(crate) struct Reader<'a> {
+    pub page: Page,
+    ctx: Context<'a>,
+    options: ReadOptions,
+    client: Client,
+    decoder: Decoder<'a>,
+    deadline: Instant,
+    /// False for the first round, so that idle leaders do not delay records that already exist.
+    may_wait: bool,
+}
+
+impl<'a> Reader<'a> {
+    pub(crate) fn new(ctx: Context<'a>, options: ReadOptions) -> Result<Self> {
+        let idle = ctx.session.take_fetcher()?;
+        let client = idle.unwrap_or_else(|| ctx.services.cluster.client(ctx.caller));
+        let (decoder, deadline) = (Decoder::new(ctx, options), Instant::now() + options.timeout);
+        Ok(Self { page: Page::default(), ctx, options, client, decoder, deadline, may_wait: false })
+    }
+
+    pub(crate) fn is_done(&self) -> bool {
+        self.page.is_ready(&self.options)
+            || Instant::now() >= self.deadline
+            || self.ctx.is_interrupted()
+            || check_quota(&self.client).is_err()
+    }
+
+    /// Returns the page, or 429 if a quota kept it empty.
+    pub(crate) fn finish(self) -> Result<Page> {
+        let quota = if self.page.count == 0 { check_quota(&self.client) } else { Ok(()) };
+        self.ctx.session.return_fetcher(self.client);
+        quota.map(|()| self.page)
+    }
+
+    /// Fetches from the page's positions. Records before a failure are kept, and the failure is
+    /// left to the next request.
+    pub(crate) async fn round(&mut self) -> Result<Round> {
+        let (mut round, retry_at) = (Round::default(), Instant::now() + RETRY_BACKOFF);
+        match Box::pin(self.fill(&mut round)).await {
+            Err(error) if self.page.count == 0 => return Err(error),
+            Err(_) => self.page.is_full = true,
+            Ok(()) => {}
+        }
+        let has_failed = round.unavailable.is_some() || !round.out_of_range.is_empty();
+        if (has_failed || self.page.positions.is_empty()) && !self.is_done() {
+            sleep_until(retry_at.min(self.deadline)).await;
+        }
+        self.may_wait = true;
+        Ok(round)
+    }
+
+    async fn fill(&mut self, round: &mut Round) -> Result<()> {
+        let mut fetched = self.fetch(round).await?;
+        if fetched.is_empty() {
+            return Ok(());
+        }
+        rotate(&mut fetched);
+        // The semaphore is never closed.
+        let _permit = self.ctx.decoders.acquire().await;
+        let deadline = Instant::now() + DECODE_TIME_MAX;
+        for (partition, data) in fetched {
+            self.decode(&partition, data, deadline).await?;
+            if self.page.is_full {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the partitions that have data.
+    async fn fetch(&self, round: &mut Round) -> Result<Vec<(Partition, PartitionData)>> {
+        let positions = &self.page.positions;
+        let metadata = metadata::of_partitions(&self.ctx.session.control, positions.keys()).await?;
+        let mut leaders: BTreeMap<&PeerAddress, Vec<_>> = BTreeMap::new();
+        for (partition, offset) in positions {
+            match metadata.leader(&partition.0, partition.1) {
+                Ok(leader) => leaders.entry(leader).or_default().push((partition, *offset)),
+                Err(error) => round.tolerate(error)?,
+            }
+        }
+        let (count, mut sends, mut fetched) = (leaders.len(), Vec::new(), Vec::new());
+        for (leader, positions) in leaders {
+            let request = self.request(positions, count);
+            sends.push(self.client.send_with_timeout(leader, VERSIONS, request, FETCH_TIMEOUT));
+        }
+        for response in join_all(sends).await {
+            let topics = response.and_then(|response| {
+                Rejection::check("Fetch", response.error_code, None)?;
+                Ok(response.responses)
+            });
+            for topic in topics.or_else(|error| round.tolerate(error).map(|()| Vec::new()))? {
+                for data in topic.partitions {
+                    let partition = (topic.topic.clone(), data.partition_index);
+                    if data.error_code == ErrorCode::OFFSET_OUT_OF_RANGE {
+                        round.out_of_range.push(partition);
+                    } else if let Err(error) = Rejection::check(&topic.topic, data.error_code, None)
+                    {
+                        round.tolerate(error.into())?;
+                    } else if size(&data) > 0 {
+                        fetched.push((partition, data));
+                    }
+                }
+            }
+        }
+        Ok(fetched)
+    }
+
+    fn request(&self, mut positions: Vec<(&Partition, i64)>, leaders: usize) -> FetchRequest {
+        let max_bytes = self.options.max_bytes.min(ROUND_BYTES).div_ceil(leaders);
+        let max_bytes = i32::try_from(max_bytes).unwrap_or(i32::MAX);
+        let wait = match leaders {
+            _ if !self.may_wait => Duration::ZERO,
+            1 => WAIT,
+            _ => WAIT_WITH_SEVERAL_LEADERS,
+        };
+        let wait = wait.min(self.deadline.saturating_duration_since(Instant::now()));
+        rotate(&mut positions);
+        let topics = positions.chunk_by(|(a, _), (b, _)| a.0 == b.0).map(|positions| {
+            let partitions = positions.iter().map(|((_, index), offset)| FetchPartition {
+                partition: *index,
+                fetch_offset: *offset,
+                partition_max_bytes: max_bytes,
+                ..FetchPartition::default()
+            });
+            let ((topic, _), _) = positions[0];
+            FetchTopic {
+                topic: topic.clone(),
+                partitions: partitions.collect(),
+                ..Default::default()
+            }
+        });
+        FetchRequest {
+            max_wait_ms: i32::try_from(wait.as_micros().div_ceil(1000)).unwrap_or(i32::MAX),
+            min_bytes: 1,
+            max_bytes,
+            isolation_level: self.options.isolation.code(),
+            topics: topics.collect(),
+            ..FetchRequest::default()
+        }
+    }
+
+    /// Advances the position only past records that are in the page or invisible to consumers.
+    async fn decode(
+        &mut self,
+        from: &Partition,
+        data: PartitionData,
+        deadline: Instant,
+    ) -> Result<()> {
+        let Some(&start) = self.page.positions.get(from) else { return Ok(()) };
+        let at = |offset: i64, error| {
+            within(&format!("Cannot read offset {offset} of {}-{}", from.0, from.1), error)
+        };
+        let mut slice = TimeSlice::start();
+
+        for batch in FetchedBatches::new(data, DECOMPRESSED_BYTES_MAX) {
+            let batch = batch.map_err(|error| at(start, unreadable(error)))?;
+            for record in batch.records() {
+                let record = record.map_err(|error| at(start, unreadable(error)))?;
+                slice.yield_if_used().await;
+                if record.offset < start {
+                    continue;
+                }
+                let json = self.decoder.record(from, &record).await;
+                let json = json.map_err(|error| at(record.offset, error))?;
+                if self.page.push(&json, &self.options) {
+                    self.page.advance(from, record.offset + 1);
+                }
+                self.page.is_full |= Instant::now() >= deadline;
+                if self.page.is_full {
+                    return Ok(());
+                }
+            }
+            self.page.advance(from, batch.next_offset());
+        }
+        Ok(())
+    }
+}
+
+fn size(data: &PartitionData) -> usize {
+    data.records.as_ref().and_then(Records::bytes).map_or(0, bytes::Bytes::len)
+}
+
+/// Varies which partition comes first, so that a busy one cannot starve the others.
+fn rotate<T>(items: &mut [T]) {
+    items.rotate_left(machine::random::<u32>() as usize % items.len().max(1));
+}

@@ -1,0 +1,91 @@
+//! Kafka clients, cached by principal and client address. ACLs can depend on both.
+
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use barnabas_client::cluster::Client;
+use barnabas_http_api::{ApiError, Caller, ClusterAccess};
+use barnabas_runtime::Unpoisoned;
+use tokio::time::Instant;
+
+use crate::error::Result;
+
+/// Beyond this, the least recently used session is closed.
+const SESSIONS_MAX: usize = 256;
+const IDLE_TIMEOUT: Duration = Duration::from_secs(300);
+/// Bounds what a busy session's clients remember about deleted topics.
+const LIFETIME: Duration = Duration::from_secs(3600);
+const IDLE_FETCHERS_MAX: usize = 16;
+
+/// The clients of one caller. Each has its own connections, so that neither a long poll nor a
+/// throttled producer delays a heartbeat.
+#[derive(Debug)]
+pub(crate) struct Session {
+    /// For metadata, offsets and group requests.
+    pub control: Client,
+    pub producer: Client,
+    idle_fetchers: Mutex<Vec<Client>>,
+}
+
+impl Session {
+    /// Takes an idle client for exclusive use. Fails while the caller's fetches are throttled.
+    pub(crate) fn take_fetcher(&self) -> Result<Option<Client>> {
+        let mut idle = self.idle_fetchers.lock().unpoisoned();
+        idle.iter().try_for_each(check_quota)?;
+        Ok(idle.pop())
+    }
+
+    /// Keeps a client that has no request in flight.
+    pub(crate) fn return_fetcher(&self, client: Client) {
+        let mut idle = self.idle_fetchers.lock().unpoisoned();
+        idle.truncate(IDLE_FETCHERS_MAX - 1);
+        idle.push(client);
+    }
+}
+
+/// Fails with 429 while a broker throttles `client`.
+pub(crate) fn check_quota(client: &Client) -> Result<()> {
+    let now = Instant::now();
+    match client.throttled_until() {
+        Some(until) if until > now => Err(ApiError::throttled(until - now)),
+        _ => Ok(()),
+    }
+}
+
+#[derive(Debug)]
+struct Entry {
+    session: Arc<Session>,
+    created_at: Instant,
+    used_at: Instant,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Sessions(Mutex<BTreeMap<(String, IpAddr), Entry>>);
+
+impl Sessions {
+    pub(crate) fn of(&self, caller: &Caller, cluster: &dyn ClusterAccess) -> Arc<Session> {
+        let (key, now) = ((caller.principal().to_string(), caller.address()), Instant::now());
+        let mut entries = self.0.lock().unpoisoned();
+        if let Some(entry) = entries.get_mut(&key) {
+            entry.used_at = now;
+            return Arc::clone(&entry.session);
+        }
+        if entries.len() >= SESSIONS_MAX {
+            let oldest = entries.values().map(|entry| entry.used_at).min();
+            entries.retain(|_, entry| Some(entry.used_at) != oldest);
+        }
+        let (control, producer) = (cluster.client(caller), cluster.client(caller));
+        let session = Arc::new(Session { control, producer, idle_fetchers: Mutex::default() });
+        entries.insert(key, Entry { session: Arc::clone(&session), created_at: now, used_at: now });
+        session
+    }
+
+    /// Forgets old sessions. Their connections close when their last user has finished.
+    pub(crate) fn expire(&self) {
+        self.0.lock().unpoisoned().retain(|_, entry| {
+            entry.used_at.elapsed() < IDLE_TIMEOUT && entry.created_at.elapsed() < LIFETIME
+        });
+    }
+}
