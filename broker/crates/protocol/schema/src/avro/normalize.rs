@@ -3,7 +3,7 @@
 use super::model::{Kind, Model, Type, TypeId};
 use crate::error::SchemaError;
 use crate::limits::Budget;
-use crate::tree::{Json, Object};
+use crate::tree::{Json, Number, Object};
 
 pub(super) fn normalize(model: &Model) -> Result<Model, SchemaError> {
     let (mut normalized, mut budget) = (model.clone(), Budget::default());
@@ -89,8 +89,8 @@ fn convert(
             return Ok(false);
         }
         (Kind::Int | Kind::Long, value) => return Ok(value.as_i64().is_some()),
-        (Kind::Float, Json::Number(number)) => *value = (number.as_f64() as f32).into(),
-        (Kind::Double, Json::Number(number)) => *value = number.as_f64().into(),
+        (Kind::Float, Json::Number(number)) => *value = (double(number) as f32).into(),
+        (Kind::Double, Json::Number(number)) => *value = double(number).into(),
         (Kind::Array(id), Json::Array(items)) => {
             for item in items {
                 convert(model, *id, item, budget)?;
@@ -111,4 +111,9 @@ fn convert(
         (kind, value) => return Ok(kind.has_json_type_of(value)),
     }
     Ok(true)
+}
+
+/// Jackson reads `-0` as an integer, which has no sign.
+fn double(number: &Number) -> f64 {
+    number.as_i64().map_or_else(|| number.as_f64(), |integer| integer as f64)
 }

@@ -28,6 +28,7 @@ fn prints_canonical_text_in_java_order() {
 #[test]
 fn normalizes_properties_aliases_and_defaults() {
     for (field, expected) in [
+        ("'type':'double','default':-0", "'type':'double','default':0.0"),
         ("'type':'float','default':1", "'type':'float','default':1.0"),
         (
             "'type':'int','z':{'b':1,'a':2},'a':0,'aliases':['y','x']",
