@@ -52,7 +52,12 @@ impl PreparedApis {
             sockets.push((api.clone(), bound.address(), bound.listen().map_err(failed)?));
         }
         let listeners = HttpListeners::new(node, stopped.clone());
-        let apis = BTreeMap::new();
+        let mut apis = BTreeMap::<ApiKind, Arc<dyn Api>>::new();
+        if config.http_apis.iter().any(|api| api.kind == ApiKind::SchemaRegistry) {
+            let registry =
+                node.enable_schema_registry(config.schema_registry, listeners.cluster_access());
+            apis.insert(ApiKind::SchemaRegistry, Arc::new(registry));
+        }
         Ok(Self { listeners, apis, sockets })
     }
 

@@ -317,6 +317,9 @@ fn spawn_background_tasks(tasks: &mut JoinSet<()>, node: &Arc<Node>, intervals: 
     tasks.spawn(inherit(transactions.run(move || shared.cluster.image.load_full())));
     tasks.spawn(inherit(Arc::clone(&node.coordinators.share_states).run()));
     tasks.spawn(inherit(Arc::clone(&node.coordinators.share_partitions).run()));
+    if let Some(registry) = node.schema_registry() {
+        tasks.spawn(inherit(registry.clone().run()));
+    }
 }
 
 fn node(

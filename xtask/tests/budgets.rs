@@ -128,6 +128,7 @@ const DEPENDS_ON: &[(&str, &[&str])] = &[
             "quorum",
             "quotas",
             "records",
+            "registry-api",
             "replication",
             "runtime",
             "security",

@@ -117,7 +117,7 @@ impl<'a> Registration<'a> {
                 std::slice::from_ref(found.map_err(|it| Code::VersionNotFound.with(it.message))?)
             }
         };
-        let candidate = self.candidate()?;
+        let candidate = self.new_candidate()?;
         let content = self.annotated(candidate.content.clone());
         conflicts(self.image, self.parser, &self.config, (&candidate.schema, &content), earlier)
     }
@@ -180,10 +180,7 @@ impl<'a> Registration<'a> {
     }
 
     fn new_entry(&self, force: bool) -> Result<Entry, Error> {
-        let (image, subject, candidate) = (self.image, self.subject, self.candidate()?);
-        for reference in &candidate.content.references {
-            target(image, subject, reference, false)?;
-        }
+        let (image, subject, candidate) = (self.image, self.subject, self.new_candidate()?);
         let conflicts = if force { Vec::new() } else { self.conflicts(None)? };
         if !conflicts.is_empty() {
             return Err(Code::Incompatible.with(format!(
@@ -319,6 +316,21 @@ impl<'a> Registration<'a> {
         let own = content.rule_set.or_else(|| latest?.rule_set.clone());
         let rules = [config.field("defaultRuleSet"), own, config.field("overrideRuleSet")];
         Content { metadata: Metadata::merge(metadata), rule_set: RuleSet::merge(rules), ..content }
+    }
+
+    /// Applies the stricter rules for new schemas. One that the context already has is exempt.
+    fn new_candidate(&self) -> Result<&Candidate, Error> {
+        let (image, candidate) = (self.image, self.candidate()?);
+        for reference in &candidate.content.references {
+            target(image, self.subject, reference, false)?;
+        }
+        let context = subject::context(self.subject);
+        if let Err(error) = candidate.schema.check_new()
+            && candidate.find_in_context(image, self.parser, context, &candidate.content).is_none()
+        {
+            return Err(error.into());
+        }
+        Ok(candidate)
     }
 
     fn candidate(&self) -> Result<&Candidate, Error> {

@@ -22,6 +22,7 @@ mod register;
 mod replicas;
 mod requests;
 mod rest_proxy;
+mod schema_registry;
 mod series;
 mod shards;
 mod shares;
@@ -33,6 +34,8 @@ mod workers;
 
 #[cfg(test)]
 mod tests;
+
+use std::sync::OnceLock;
 
 use prometheus::{Registry, TextEncoder};
 
@@ -51,6 +54,7 @@ pub use quotas::{QuotaMetrics, QuotaUse, QuotaUses};
 pub use replicas::ReplicaMetrics;
 pub use requests::{RequestMetrics, RequestTimes, WaitMetrics};
 pub use rest_proxy::RestProxyMetrics;
+pub use schema_registry::SchemaRegistryMetrics;
 pub use shards::ShardGauges;
 pub use shares::ShareMetrics;
 pub use software::SoftwareMetrics;
@@ -101,6 +105,7 @@ pub struct Metrics {
     pub violations: ViolationMetrics,
     process: ProcessMetrics,
     workers: WorkerMetrics,
+    schema_registry: OnceLock<SchemaRegistryMetrics>,
 }
 
 impl Default for Metrics {
@@ -134,8 +139,14 @@ impl Metrics {
             violations: ViolationMetrics::new(&registry),
             process: ProcessMetrics::new(&registry),
             workers: WorkerMetrics::new(&registry),
+            schema_registry: OnceLock::new(),
             registry,
         }
+    }
+
+    /// The Schema Registry's metrics, registered on first use.
+    pub fn schema_registry(&self) -> &SchemaRegistryMetrics {
+        self.schema_registry.get_or_init(|| SchemaRegistryMetrics::new(&self.registry))
     }
 
     /// Renders all metrics in the Prometheus text format.

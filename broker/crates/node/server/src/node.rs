@@ -7,11 +7,12 @@ mod http;
 mod http_apis;
 mod monitoring;
 mod replicas;
+mod schema_registry;
 mod security;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use barnabas_client::Peers;
 use barnabas_metadata::image::{ImageChanges, QuotasImage};
@@ -21,6 +22,7 @@ use barnabas_metrics::Metrics;
 use barnabas_net::{ConnectionLimits, Connections, Limits};
 use barnabas_partitions::follower::ReplicaSettings;
 use barnabas_partitions::{CleanerSettings, LogDir, Partitions};
+use barnabas_registry_api::SchemaRegistry;
 use barnabas_replication::{Config, NodeId};
 use barnabas_runtime::network::Dialer;
 use barnabas_runtime::{Clock, Unpoisoned};
@@ -52,6 +54,7 @@ pub struct Node {
     pub monitoring: Monitoring,
     /// The enabled HTTP APIs.
     pub http_apis: HttpApis,
+    schema_registry: OnceLock<SchemaRegistry>,
 }
 
 /// The inputs to [`Node::new`].
@@ -117,6 +120,7 @@ impl Node {
             replicas: ReplicaManager::new(partitions, replication, slots, Arc::clone(&clock)),
             monitoring: Monitoring::new(metrics, &cluster.bounds),
             http_apis: HttpApis::default(),
+            schema_registry: OnceLock::new(),
             clock,
             cluster,
             coordinators,
@@ -145,6 +149,9 @@ impl Node {
         self.coordinators.transactions.apply(image);
         self.coordinators.share_states.apply(image, changes);
         self.coordinators.share_partitions.apply(image);
+        if let Some(registry) = self.schema_registry() {
+            registry.metadata_changed();
+        }
     }
 
     /// Applies the dynamic broker configs of an image, but not topic configs.

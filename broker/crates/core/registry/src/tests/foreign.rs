@@ -98,3 +98,12 @@ fn skips_lost_redpanda_writes_in_original_and_copy() {
         assert_eq!(registry.image.subjects().collect::<Vec<_>>(), ["a", "b"]);
     }
 }
+
+#[test]
+fn only_known_schemas_may_have_invalid_defaults() {
+    let mut registry = Registry { takeover: true, ..Registry::default() };
+    let schema = record("A").replace(":0", ":null");
+    assert_eq!(registry.register("b", &schema), Err(Code::InvalidSchema));
+    registry.foreign(&key("a"), &json!({ "id": 7, "schema": schema })).unwrap();
+    assert_eq!(registry.register("b", &schema), Ok((7, 1)));
+}

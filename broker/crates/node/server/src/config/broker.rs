@@ -62,6 +62,8 @@ pub struct BrokerConfig {
     pub http: Option<SocketAddr>,
     /// The enabled HTTP APIs.
     pub http_apis: Vec<HttpApiConfig>,
+    /// `schema.registry.*`, except the listener.
+    pub schema_registry: barnabas_registry_api::Settings,
     /// `barnabas.telemetry.otlp.*`: the collector for client metrics.
     pub collector: Option<CollectorSettings>,
     /// Access rules, if an authorizer is configured.
@@ -112,6 +114,10 @@ impl BrokerConfig {
             log_dirs,
             metadata_log_dir,
             http_apis: http_apis(&settings, &listeners, roles)?,
+            schema_registry: barnabas_registry_api::Settings {
+                takeover: settings.boolean("schema.registry.takeover")?,
+                max_bytes: settings.number("schema.registry.max.bytes")?,
+            },
             listeners,
             advertised,
             controller_endpoints: controllers,

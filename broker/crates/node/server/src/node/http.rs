@@ -57,6 +57,7 @@ impl HttpServer for Node {
         gauges.broker_state.set(self.monitoring.health.state().value().into());
         gauges.groups.set(count(self.count_coordinated()));
         self.monitoring.metrics.quotas.set(self.security.quotas.uses());
+        self.update_schema_registry_metrics();
         self.monitoring.metrics.render()
     }
 }

@@ -209,6 +209,7 @@ impl Appends<'_> {
         if is_internal(name) && self.ctx.client_id.as_deref() != Some(ADMIN_CLIENT) {
             return Err(ErrorCode::INVALID_TOPIC_EXCEPTION);
         }
+        self.ctx.node().check_schemas_producer(name)?;
         found.map(|topic| topic.id)
     }
 

@@ -36,6 +36,8 @@ pub(super) async fn create_missing(
         .iter()
         .filter_map(|topic| topic.name.as_deref())
         .filter(|name| image.topics.by_name(name).is_none())
+        // The registry creates its topic itself, with compaction.
+        .filter(|name| !ctx.node().is_schemas_topic(name))
         .filter(|name| may_create(ctx, name))
         .take(MAX_CREATED)
         .collect();

@@ -1,0 +1,82 @@
+//! A broker's Schema Registry, and the rules for its topic.
+
+mod local;
+mod log;
+mod remote;
+
+use std::sync::Arc;
+
+use barnabas_http_api::ClusterAccess;
+use barnabas_registry_api::{SchemaRegistry, Settings, TOPIC};
+use barnabas_wire::ErrorCode;
+use barnabas_wire::api::create_topics::{CreatableTopic, CreatableTopicConfig};
+
+use self::log::PartitionLog;
+use super::Node;
+
+impl Node {
+    /// The registry, if it is enabled and the broker has started.
+    #[must_use]
+    pub fn schema_registry(&self) -> Option<&SchemaRegistry> {
+        self.schema_registry.get()
+    }
+
+    /// Creates the registry. The caller runs it.
+    pub fn enable_schema_registry(
+        &self,
+        settings: Settings,
+        cluster: Arc<dyn ClusterAccess>,
+    ) -> SchemaRegistry {
+        let log = Arc::new(PartitionLog::new(&self.cluster, &self.replicas, self.schemas_topic()));
+        let create = || SchemaRegistry::new(settings, log, cluster, Arc::clone(&self.clock));
+        self.schema_registry.get_or_init(create).clone()
+    }
+
+    /// Whether this broker's registry stores its data in `topic`.
+    pub(crate) fn is_schemas_topic(&self, topic: &str) -> bool {
+        topic == TOPIC && self.schema_registry().is_some()
+    }
+
+    /// Fences other writers once the registry owns its topic, because they could duplicate ids.
+    pub(crate) fn check_schemas_producer(&self, topic: &str) -> Result<(), ErrorCode> {
+        let registry = self.schema_registry().filter(|_| topic == TOPIC);
+        match registry.map_or(Some(true), SchemaRegistry::accepts_producers) {
+            Some(true) => Ok(()),
+            Some(false) => Err(ErrorCode::INVALID_TOPIC_EXCEPTION),
+            None => Err(ErrorCode::LEADER_NOT_AVAILABLE),
+        }
+    }
+
+    pub(super) fn update_schema_registry_metrics(&self) {
+        let Some(registry) = self.schema_registry() else { return };
+        let (image, stats) = (registry.image(), registry.stats());
+        let metrics = self.monitoring.metrics.schema_registry();
+        let count = |count: usize| i64::try_from(count).unwrap_or(i64::MAX);
+        metrics.subjects.set(count(image.subject_count()));
+        metrics.versions.set(count(image.version_count()));
+        metrics.bytes.set(count(image.bytes()));
+        metrics.max_bytes.set(count(stats.max_bytes));
+        metrics.offset.set(stats.offset.unwrap_or(-1));
+        metrics.leader.set(stats.is_leader.into());
+        metrics.read_only.set(stats.is_read_only.into());
+        let skipped = &metrics.skipped_records;
+        skipped.inc_by(stats.skipped_records.saturating_sub(skipped.get()));
+    }
+
+    /// Overrides the cluster defaults that could lose an acknowledged schema.
+    fn schemas_topic(&self) -> CreatableTopic {
+        let replication_factor = self.coordinators.groups.topic().replication_factor;
+        let configs = [("cleanup.policy", "compact"), ("unclean.leader.election.enable", "false")];
+        let min_isr = (replication_factor >= 3).then_some(("min.insync.replicas", "2"));
+        let configs = configs.into_iter().chain(min_isr).map(|(name, value)| {
+            CreatableTopicConfig { name: name.to_owned(), value: Some(value.to_owned()) }
+        });
+        CreatableTopic {
+            name: TOPIC.to_owned(),
+            num_partitions: 1,
+            replication_factor,
+            configs: configs.collect(),
+            ..CreatableTopic::default()
+        }
+    }
+}

@@ -1,0 +1,151 @@
+//! `_schemas-0` for the registry: the local replica on the leader, and Kafka requests elsewhere.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use arc_swap::ArcSwap;
+use barnabas_client::{PeerAddress, Peers};
+use barnabas_metadata::Image;
+use barnabas_partitions::Partitions;
+use barnabas_partitions::follower::ReplicaSettings;
+use barnabas_records::EncodedBatch;
+use barnabas_registry_api::{Error, Fetched, Leader, LogBound, LogError, SchemaLog, TOPIC};
+use barnabas_wire::api::create_topics::CreatableTopic;
+use barnabas_wire::api::fetch::FetchPartition;
+use futures::future::BoxFuture;
+
+use super::{local, remote};
+use crate::controller_link::ControllerHandle;
+use crate::creation::AutoTopicCreator;
+use crate::node::cluster::ClusterState;
+use crate::node::replicas::ReplicaManager;
+
+const FETCH_WAIT_MS: i32 = 5_000;
+const FETCH_BYTES: i32 = 4 << 20;
+
+#[derive(Debug)]
+pub(super) struct PartitionLog {
+    node_id: i32,
+    topic: CreatableTopic,
+    image: Arc<ArcSwap<Image>>,
+    partitions: Arc<Partitions>,
+    replication: ReplicaSettings,
+    controller: ControllerHandle,
+    creations: AutoTopicCreator,
+    fetches: Peers,
+    /// Separate connections, because responses queue behind a waiting fetch.
+    queries: Peers,
+}
+
+impl PartitionLog {
+    pub(super) fn new(
+        cluster: &ClusterState,
+        replicas: &ReplicaManager,
+        topic: CreatableTopic,
+    ) -> Self {
+        let node_id = cluster.identity.node_id;
+        let peers = || Peers::new(Arc::clone(&cluster.dialer), format!("broker-{node_id}-schemas"));
+        Self {
+            node_id,
+            topic,
+            image: Arc::clone(&cluster.image),
+            partitions: Arc::clone(&replicas.partitions),
+            replication: replicas.replication.clone(),
+            controller: cluster.controller.clone(),
+            creations: cluster.creations.clone(),
+            fetches: peers(),
+            queries: peers(),
+        }
+    }
+
+    /// Describes the lack of brokers, if any. The topic is never created with fewer replicas.
+    fn shortage(&self) -> Option<String> {
+        let active = self.image.load().cluster.brokers().filter(|it| it.is_active()).count();
+        let needed = usize::try_from(self.topic.replication_factor).unwrap_or(1);
+        (active < needed).then(|| {
+            format!("offsets.topic.replication.factor needs {needed} active brokers, not {active}")
+        })
+    }
+
+    fn address(&self, peers: &Peers, id: i32) -> Result<PeerAddress, LogError> {
+        let image = self.image.load();
+        let broker = image.cluster.broker(id).inspect(|it| peers.record_broker_epoch(id, it.epoch));
+        let endpoint =
+            broker.and_then(|broker| self.replication.endpoint(broker)).ok_or_else(|| {
+                LogError::Unavailable(format!("broker {id} has no inter-broker listener"))
+            })?;
+        Ok(PeerAddress { id, host: endpoint.host.clone(), port: endpoint.port })
+    }
+}
+
+impl SchemaLog for PartitionLog {
+    fn leader(&self) -> Result<Leader, LogError> {
+        let image = self.image.load();
+        let topic = image.topics.by_name(TOPIC).ok_or_else(|| {
+            let pending = || "the controller has not created it; see the broker log".to_owned();
+            LogError::Missing(self.shortage().unwrap_or_else(pending))
+        })?;
+        let partition = topic.partition(0).filter(|partition| partition.has_leader());
+        let partition =
+            partition.ok_or_else(|| LogError::Unavailable("it has no leader".into()))?;
+        Ok(Leader { topic_id: topic.id, node_id: partition.leader, epoch: partition.leader_epoch })
+    }
+
+    fn create(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async {
+            if self.shortage().is_none() {
+                let (topics, now_ms) =
+                    (vec![self.topic.clone()], self.partitions.clock().monotonic_ms());
+                self.creations
+                    .create(&self.controller, topics, Duration::ZERO, now_ms, |_| ())
+                    .await;
+            }
+        })
+    }
+
+    fn fetch(
+        &self,
+        leader: Leader,
+        offset: i64,
+        last_epoch: i32,
+    ) -> BoxFuture<'_, Result<Fetched, LogError>> {
+        let position = FetchPartition {
+            current_leader_epoch: leader.epoch,
+            fetch_offset: offset,
+            last_fetched_epoch: last_epoch,
+            partition_max_bytes: FETCH_BYTES,
+            ..FetchPartition::default()
+        };
+        Box::pin(async move {
+            if leader.node_id == self.node_id {
+                return local::fetch(&self.partitions, leader, &position, FETCH_WAIT_MS).await;
+            }
+            let address = self.address(&self.fetches, leader.node_id)?;
+            remote::fetch(&self.fetches, &address, leader, position, FETCH_WAIT_MS).await
+        })
+    }
+
+    fn offset(&self, leader: Leader, bound: LogBound) -> BoxFuture<'_, Result<i64, LogError>> {
+        Box::pin(async move {
+            if leader.node_id == self.node_id {
+                return local::offset(&self.partitions, leader, bound);
+            }
+            let address = self.address(&self.queries, leader.node_id)?;
+            remote::offset(&self.queries, &address, leader, bound).await
+        })
+    }
+
+    fn end_offset(&self, leader: Leader) -> Result<i64, LogError> {
+        Ok(local::replica(&self.partitions, leader)?.log.end_offset())
+    }
+
+    fn append(
+        &self,
+        leader: Leader,
+        offset: i64,
+        batch: EncodedBatch,
+        timeout: Duration,
+    ) -> BoxFuture<'_, Result<(), Error>> {
+        Box::pin(local::append(&self.partitions, leader, offset, batch, timeout))
+    }
+}
