@@ -89,7 +89,7 @@ impl Check {
 
     fn field(&mut self, path: &str, reader: &FieldDescriptor, writer: &FieldDescriptor) {
         let kind = match (reader.kind(), writer.kind()) {
-            _ if reader.is_map() != writer.is_map() || reader.is_group() != writer.is_group() => {
+            _ if reader.is_map() != writer.is_map() => {
                 "FIELD_KIND_CHANGED"
             }
             (Kind::Message(read), Kind::Message(written)) if reader.is_map() => {
@@ -215,7 +215,6 @@ fn local_name(message: &MessageDescriptor) -> &str {
 fn type_of(field: &FieldDescriptor) -> String {
     match field.kind() {
         _ if field.is_map() => "map".to_owned(),
-        _ if field.is_group() => "group".to_owned(),
         kind => format!("{kind:?}"),
     }
 }

@@ -7,8 +7,8 @@ use super::tree::{
     NUMBER_MAX, Range, Ranges, Service,
 };
 
-/// Nested blocks.
-pub(super) const DEPTH_MAX: usize = 32;
+/// Nested blocks, as many as protoc allows for messages.
+pub(super) const DEPTH_MAX: usize = 31;
 /// Number ranges of one type. The linker compares each with every field.
 const RANGES_MAX: usize = 1000;
 /// Ranges that share options. Normalization copies the options to each.

@@ -151,7 +151,7 @@ fn explains_invalid_schemas() {
             "reuses number 1",
         ),
         ("package google.protobuf; import 'a'; message FileOptions {}", "redefined"),
-        (&"message M {".repeat(10_000), "deeper than 32"),
+        (&"message M {".repeat(10_000), "deeper than 31"),
         (&format!("option a = {}", "{a:[".repeat(10_000)), "deeper than 16"),
         (&format!("option a = {}", "[".repeat(10_000)), "deeper than 16"),
         (&format!("option a{} = 1;", ".a".repeat(10_000)), "deeper than 16"),
@@ -174,7 +174,7 @@ fn survives_altered_option_types() {
 
 #[test]
 fn accepts_deepest_nesting() {
-    let schema = parse(&("message M {".repeat(32) + &"}".repeat(32)));
+    let schema = parse(&("message M {".repeat(31) + &"}".repeat(31)));
     assert_eq!(parse(&schema.formatted("serialized").unwrap()).normalized(), schema.canonical());
 }
 
