@@ -28,6 +28,7 @@ use self::validate::Layouts;
 use crate::compatibility::{Incompatibility, Policy};
 use crate::error::{DataError, SchemaError, excerpt};
 use crate::format::Dependency;
+use crate::limits::SCHEMA_BYTES_MAX;
 use crate::parsed::ParsedSchema;
 use crate::tree::Json;
 
@@ -45,6 +46,12 @@ impl ProtobufSchema {
     pub(crate) fn parse(text: &str, dependencies: &[Dependency]) -> Result<Self, SchemaError> {
         let mut elements = 0;
         let tree = read(text, &mut elements).map_err(SchemaError::Invalid)?;
+        let canonical = printer::print(&tree);
+        if canonical.len() > SCHEMA_BYTES_MAX {
+            return Err(SchemaError::TooLarge(format!(
+                "the formatted schema exceeds {SCHEMA_BYTES_MAX} bytes: move types to references"
+            )));
+        }
         let mut references = BTreeMap::new();
         for Dependency { name, text } in dependencies {
             // Some serializers register the standard files, in versions that protox cannot read.
@@ -61,7 +68,7 @@ impl ProtobufSchema {
         };
         let records = records.unwrap_or_else(|| linked.clone());
         Ok(Self {
-            canonical: printer::print(&tree),
+            canonical,
             record_name: first_type(&records),
             layouts: Layouts::new(&records),
             tree,

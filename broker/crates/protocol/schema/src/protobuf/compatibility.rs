@@ -89,9 +89,7 @@ impl Check {
 
     fn field(&mut self, path: &str, reader: &FieldDescriptor, writer: &FieldDescriptor) {
         let kind = match (reader.kind(), writer.kind()) {
-            _ if reader.is_map() != writer.is_map() => {
-                "FIELD_KIND_CHANGED"
-            }
+            _ if reader.is_map() != writer.is_map() => "FIELD_KIND_CHANGED",
             (Kind::Message(read), Kind::Message(written)) if reader.is_map() => {
                 for (read, written) in read.fields().zip(written.fields()) {
                     self.field(&format!("{path}.{}", read.name()), &read, &written);

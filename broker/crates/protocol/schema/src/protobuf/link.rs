@@ -50,8 +50,10 @@ pub(super) fn link(
         }
     }
     let pool = resolve(files).map_err(|error| match missing {
-        Some(path) => format!("{error}; add a reference for the import {}", excerpt(&path)),
-        None => error,
+        Some(path) if error.contains("not defined") => {
+            format!("{error}; add a reference for the import {}", excerpt(&path))
+        }
+        _ => error,
     })?;
     check_extensions(&pool)?;
     check_map_entries(&pool)?;
@@ -109,7 +111,12 @@ fn compile(path: &str, mut tree: File, is_standalone: bool) -> Result<FileDescri
         });
         options.extend(value.map(|value| Setting::new(name, Literal::Word(value.to_string()))));
     });
+    let is_proto3 = tree.is_proto3();
     tree.visit_scopes(&mut |_, message| {
+        // Normalized text has negative constants before the zero that proto3 requires first.
+        for enumeration in message.enums.iter_mut().filter(|_| is_proto3) {
+            enumeration.constants.sort_by_key(|constant| constant.number != 0);
+        }
         message.oneofs.retain(|oneof| !oneof.fields.is_empty());
         message.all_fields().for_each(respell_options);
     });

@@ -157,6 +157,7 @@ fn explains_invalid_schemas() {
         (&format!("option a{} = 1;", ".a".repeat(10_000)), "deeper than 16"),
         (&format!("option a = [{}];", "1,".repeat(50_000)), "more than 50000"),
         (&format!("package {}a;", "a.".repeat(300)), "exceeds 512"),
+        (&format!("option a = \"{}\";", "'".repeat(600_000)), "formatted schema exceeds"),
     ] {
         assert!(error(text).contains(expected), "{text:.80}: {}", error(text));
     }
