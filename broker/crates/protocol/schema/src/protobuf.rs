@@ -89,7 +89,7 @@ impl ProtobufSchema {
         [name, &qualify(file.package_name(), name)]
             .iter()
             .filter_map(|name| file.parent_pool().get_message_by_name(name))
-            .find(|message| message.parent_file() == *file)
+            .find(|message| message.parent_file() == *file && !message.is_map_entry())
             .ok_or_else(|| DataError::new(format!("the schema has no message {}", excerpt(name))))
     }
 }

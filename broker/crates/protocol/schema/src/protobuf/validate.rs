@@ -163,6 +163,20 @@ impl Layouts {
         self.positions.get(message.full_name()).copied()
     }
 
+    /// The messages that the indexes within `parent` select.
+    ///
+    /// Go's serializer counts the entries of `map<>` fields, which Java's does not. No record is a
+    /// map entry, so an index that points at one is read as if the maps were declared first.
+    fn nested(&self, parent: &MessageDescriptor) -> Vec<usize> {
+        let (entries, declared): (Vec<_>, Vec<_>) =
+            parent.child_messages().partition(MessageDescriptor::is_map_entry);
+        let children = parent.child_messages().enumerate().filter_map(|(index, child)| {
+            let shifted = declared.get(index.saturating_sub(entries.len()));
+            self.position(if child.is_map_entry() { shifted? } else { &child })
+        });
+        children.collect()
+    }
+
     fn layout(&self, descriptor: MessageDescriptor) -> Layout {
         let is_proto3 = descriptor.parent_file().syntax() == Syntax::Proto3;
         let describe = |field: &FieldDescriptorProto, kind: Kind| FieldLayout {
@@ -186,7 +200,7 @@ impl Layouts {
             .collect();
         fields.sort_by_key(|field| field.number);
         let name_bytes: usize = descriptor.fields().map(|field| field.json_name().len()).sum();
-        let nested = descriptor.child_messages().filter_map(|it| self.position(&it)).collect();
+        let nested = self.nested(&descriptor);
         Layout {
             required_count: fields.iter().filter(|field| field.label == Label::Required).count(),
             empty_bytes: MESSAGE_BYTES + fields.len() * VALUE_BYTES + name_bytes,

@@ -40,7 +40,11 @@ impl Generator {
             "import 'google/protobuf/duration.proto';",
             self.pick(&["", "option go_package = 'a/b'; option optimize_for = SPEED;"]),
             "enum Kind { FIRST = 0; }",
-            if self.is_proto3 { "message Base {}" } else { "message Base { extensions 1 to max; }" },
+            if self.is_proto3 {
+                "message Base {}"
+            } else {
+                "message Base { extensions 1 to max; }"
+            },
         ];
         header.join("\n")
             + &self.some(8, |it| match it.random.random_range(0..6) {
@@ -61,7 +65,8 @@ impl Generator {
 
     fn member(&mut self, depth: usize) -> String {
         let n = self.number();
-        let label = self.pick(&["optional", "repeated", if self.is_proto3 { "" } else { "required" }]);
+        let label =
+            self.pick(&["optional", "repeated", if self.is_proto3 { "" } else { "required" }]);
         match self.random.random_range(0..12) {
             0 | 1 => self.definition(depth + 1),
             2 => self.reserved(),
@@ -147,7 +152,9 @@ impl Generator {
 
     fn value(&mut self, depth: usize) -> String {
         if depth == 2 || self.random.random() {
-            return self.pick(&["1", "-2.50", "0xFF", "false", "NAME", "'é' 'b'", "\"\""]).to_owned();
+            return self
+                .pick(&["1", "-2.50", "0xFF", "false", "NAME", "'é' 'b'", "\"\""])
+                .to_owned();
         }
         let entries = self.some(3, |it| {
             let key = it.pick(&["a", "b", "[x.y]"]);
@@ -162,7 +169,9 @@ impl Generator {
     /// Up to `max` items, with whitespace or comments between them.
     fn some(&mut self, max: u32, item: impl Fn(&mut Self) -> String) -> String {
         let separators = [" ", "\n", "\r\n\r\n", " // trailing }\n", "\n/* leading ' */\n"];
-        (0..self.random.random_range(0..=max)).map(|_| item(self) + self.pick(&separators)).collect()
+        (0..self.random.random_range(0..=max))
+            .map(|_| item(self) + self.pick(&separators))
+            .collect()
     }
 
     /// The first of three numbers that the file has not used, in no particular order.

@@ -35,6 +35,7 @@ fn indexes_declared_messages_only() {
     let payload = schema.encode(&json(r#"{"n": [7]}"#), Some("B.C")).unwrap();
     assert_eq!(payload, [4, 2, 0, 8, 7]);
     assert_eq!(schema.record_name_of(&payload).as_deref(), Some("p.B.C"));
+    assert_eq!(schema.record_name_of(&[4, 2, 2]).as_deref(), Some("p.B.C"));
     assert_eq!(schema.encode(&json("{}"), Some("p.A")), Ok(vec![0]));
     assert!(schema.encode(&json("{}"), Some("D")).is_err());
     for indexes in [&[][..], &[1], &[2], &[2, 4], &[4, 0, 0]] {
