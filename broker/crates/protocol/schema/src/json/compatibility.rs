@@ -21,7 +21,7 @@ use crate::error::SchemaError;
 use crate::limits::{Budget, INCOMPATIBILITIES_MAX};
 
 /// Pairs of subschemas that are being compared at the same time.
-const DEPTH_MAX: usize = 256;
+const DEPTH_MAX: usize = 160;
 /// Also pays for the memory of the pair's verdict.
 const STEPS_PER_PAIR: usize = 4;
 

@@ -30,7 +30,7 @@ fn compares_scalars() {
         [{"multipleOf": 0.01}, {"multipleOf": 0.07}, "MULTIPLE_OF_EXPANDED #/multipleOf"],
         [{"type": "string"}, {"pattern": "^(?!x)"}, "PATTERN_ADDED #/pattern"],
         [{"enum": [1.0, "EUR"]}, {"enum": [1]}, "ENUM_ARRAY_NARROWED #/enum"],
-        [{"type": "string", "connect.type": "bytes"}, {"minimum": 0, "connect.type": "bytes"}, null],
+        [{"minLength": 1, "connect.type": "bytes"}, {"minimum": 0, "connect.type": "bytes"}, null],
     ]));
 }
 
@@ -122,9 +122,9 @@ fn bounds_steps_and_depth() {
         let [reader, writer] = [false, true].map(|last| chain(length, link, &last.into()));
         reader.incompatibilities(&writer, Policy::Strict).map(|found| found.len())
     };
-    assert_eq!(compare(255, |next| json!({"properties": {"a": next, "b": next}})), Ok(1));
-    assert_eq!(compare(255, |next| json!({"oneOf": [next]})), Ok(100));
-    let too_deep = compare(256, |next| json!({"prefixItems": [next]}));
+    assert_eq!(compare(159, |next| json!({"properties": {"a": next, "b": next}})), Ok(1));
+    assert_eq!(compare(159, |next| json!({"oneOf": [next]})), Ok(100));
+    let too_deep = compare(160, |next| json!({"prefixItems": [next]}));
     assert!(matches!(too_deep, Err(SchemaError::TooComplex(_))));
 
     let union = |values: std::ops::Range<i32>| {

@@ -103,11 +103,11 @@ fn bounds_exponential_and_quadratic_work() {
 #[test]
 fn bounds_recursion() {
     let nested = |length| chain(length, |next| json!({"oneOf": [next]}), &json!({"type": "null"}));
-    assert_eq!(error(&nested(149), "1"), "expected null, found number");
-    assert!(error(&nested(150), "null").contains("nests more than"));
+    assert_eq!(error(&nested(63), "1"), "expected null, found number");
+    assert!(error(&nested(64), "null").contains("nests more than"));
     assert!(error(&parse(&json!({"anyOf": [{"$ref": "#"}]})), "1").contains("nests more than"));
     let list = parse(&json!({"type": "object", "properties": {"a": {"$ref": "#"}}}));
-    let record = r#"{"a":"#.repeat(127) + "1" + &"}".repeat(127);
+    let record = r#"{"a":"#.repeat(63) + "1" + &"}".repeat(63);
     assert!(error(&list, &record).ends_with("expected object, found number"));
 }
 

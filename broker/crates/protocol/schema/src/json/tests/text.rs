@@ -47,7 +47,8 @@ fn resolves_local_references() {
         json!({"$ref": "#/$defs/a", "definitions": {"a": {"type": "integer"}}}),
         json!({"$ref": "#a", "type": "null", "$defs": {"enum": {"$id": "#a", "type": "integer"}}}),
         json!({"$ref": "urn:a", "$defs": {"a": {"$id": "urn:a", "type": "integer"}}}),
-        json!({"$schema": MODERN, "$ref": "#a", "$defs": {"a": {"$anchor": "a", "type": "integer"}}}),
+        json!({"$schema": MODERN, "$ref": "#a",
+            "$defs": {"a": {"$anchor": "a", "type": "integer"}}}),
     ] {
         assert_only_accepts_integers(&parse(&schema));
     }

@@ -12,8 +12,8 @@ use crate::json::pattern::Pattern;
 use crate::limits::{Budget, STEPS_MAX};
 use crate::tree::Json;
 
-/// Subschemas that are being evaluated at the same time.
-const DEPTH_MAX: usize = 150;
+/// Subschemas that are being evaluated at the same time. Unoptimized, each takes 20 KiB of stack.
+const DEPTH_MAX: usize = 64;
 const STEPS_MIN: usize = 1000;
 const STEPS_PER_RECORD_BYTE: usize = 64;
 const STRING_BYTES_PER_STEP: usize = 64;
