@@ -38,6 +38,7 @@ pub(super) fn run(options: RunOptions<'_>) -> Result<()> {
         ensure!(printed.contains(expected), "{command} did not print {expected}: {printed}");
     }
     move_offsets(&shell)?;
+    super::schema_registry::run(binary)?;
     broker.terminate()
 }
 
