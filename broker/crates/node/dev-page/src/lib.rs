@@ -4,6 +4,7 @@
 
 mod groups;
 mod records;
+mod schemas;
 mod snapshot;
 mod source;
 mod topics;
@@ -15,12 +16,16 @@ use std::sync::Arc;
 use barnabas_metadata::image::ConfigResource;
 use barnabas_runtime::machine;
 use barnabas_ui::snapshot::Snapshot;
-use barnabas_ui::{Access, Config, NewestRecords, Query, Source, SourceError};
+use barnabas_ui::{Access, Config, NewestRecords, Query, SchemaSource, Source, SourceError};
 use tokio::sync::watch;
 
+use crate::schemas::LocalSchemas;
 pub use crate::source::PageSource;
 
-struct LocalSource(Arc<dyn PageSource>);
+struct LocalSource {
+    node: Arc<dyn PageSource>,
+    schemas: Option<LocalSchemas>,
+}
 
 /// Serves the page on loopback until `stop` becomes true. See [`barnabas_ui::serve`].
 ///
@@ -36,26 +41,28 @@ pub async fn serve(
         // The sender is dropped when the node stops.
         let _ = stop.wait_for(|stop| *stop).await;
     };
-    barnabas_ui::serve(port, Box::new(LocalSource(node)), Access::Open, Box::pin(stopped)).await
+    let schemas = node.registry().map(LocalSchemas);
+    let source = Box::new(LocalSource { node, schemas });
+    barnabas_ui::serve(port, source, Access::Open, Box::pin(stopped)).await
 }
 
 impl Source for LocalSource {
     fn snapshot(&self) -> Query<'_, Snapshot> {
-        Box::pin(async move { Ok(snapshot::take(&self.0).await) })
+        Box::pin(async move { Ok(snapshot::take(&self.node).await) })
     }
 
     fn records<'a>(&'a self, topic: &'a str) -> Query<'a, NewestRecords> {
         Box::pin(async move {
-            let image = self.0.image();
+            let image = self.node.image();
             let topic =
                 image.topics.by_name(topic).ok_or_else(|| SourceError::not_found("Topic"))?;
-            Ok(machine::wait_for_disk(|| records::newest(self.0.as_ref(), topic)))
+            Ok(machine::wait_for_disk(|| records::newest(self.node.as_ref(), topic)))
         })
     }
 
     fn configs<'a>(&'a self, topic: &'a str) -> Query<'a, Vec<Config>> {
         Box::pin(async move {
-            let image = self.0.image();
+            let image = self.node.image();
             image.topics.by_name(topic).ok_or_else(|| SourceError::not_found("Topic"))?;
             let set = image.configs.get(&ConfigResource::topic(topic)).cloned().unwrap_or_default();
             let configs = set
@@ -65,13 +72,17 @@ impl Source for LocalSource {
         })
     }
 
+    fn schemas(&self) -> Option<&dyn SchemaSource> {
+        self.schemas.as_ref().map(|it| it as _)
+    }
+
     fn endpoint<'a>(&'a self, name: &'a str) -> Query<'a, String> {
         Box::pin(async move {
             let json = match name {
-                "topics" => {
-                    serde_json::to_string(&machine::wait_for_disk(|| topics::list(self.0.as_ref())))
-                }
-                "groups" => serde_json::to_string(&groups::list(&self.0).await),
+                "topics" => serde_json::to_string(&machine::wait_for_disk(|| {
+                    topics::list(self.node.as_ref())
+                })),
+                "groups" => serde_json::to_string(&groups::list(&self.node).await),
                 _ => return Err(SourceError::not_found("Endpoint")),
             };
             json.map_err(|error| SourceError::Unavailable(error.to_string()))

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use barnabas_metadata::Image;
 use barnabas_metrics::GroupLag;
 use barnabas_partitions::{PartitionKey, Replica};
+use barnabas_registry_api::SchemaRegistry;
 use futures::future::BoxFuture;
 
 /// Provides the data that the page displays.
@@ -15,6 +16,9 @@ pub trait PageSource: Debug + Send + Sync {
 
     /// Returns the local replica of a partition.
     fn replica(&self, key: &PartitionKey) -> Option<Arc<Replica>>;
+
+    /// Returns the Schema Registry, if it is enabled.
+    fn registry(&self) -> Option<SchemaRegistry>;
 
     /// Measures the lag of up to `groups_max` groups that this broker coordinates.
     fn group_lags(self: Arc<Self>, groups_max: usize) -> BoxFuture<'static, Vec<GroupLag>>;
