@@ -7,10 +7,11 @@ use std::sync::Arc;
 
 use barnabas_http_api::{Api, ApiKind};
 use barnabas_net::{BoundListener, Listening};
+use barnabas_rest_proxy::{ProxyConfig, RestProxy, Services};
 use barnabas_runtime::network::Network;
 use barnabas_security::SecurityProtocol;
 use barnabas_server::Node;
-use barnabas_server::config::{BrokerConfig, HttpApiConfig, Listener};
+use barnabas_server::config::{BrokerConfig, HttpApiConfig, Listener, RestProxyConfig};
 use barnabas_server::http_api::HttpListeners;
 use barnabas_server::tls::NodeTls;
 use tokio::sync::watch;
@@ -58,6 +59,9 @@ impl PreparedApis {
                 node.enable_schema_registry(config.schema_registry, listeners.cluster_access());
             apis.insert(ApiKind::SchemaRegistry, Arc::new(registry));
         }
+        if config.http_apis.iter().any(|api| api.kind == ApiKind::RestProxy) {
+            apis.insert(ApiKind::RestProxy, rest_proxy(config.rest_proxy, node, &listeners));
+        }
         Ok(Self { listeners, apis, sockets })
     }
 
@@ -77,6 +81,21 @@ impl PreparedApis {
         }
         RunningApis { listeners, urls }
     }
+}
+
+fn rest_proxy(config: RestProxyConfig, node: &Node, listeners: &HttpListeners) -> Arc<RestProxy> {
+    RestProxy::start(Services {
+        config: ProxyConfig {
+            max_instances: config.max_instances,
+            max_instances_per_user: config.max_instances_per_user,
+            instance_timeout: config.instance_timeout,
+            creates_topics: config.creates_topics,
+        },
+        cluster: listeners.cluster_access(),
+        registry: node.schema_registry().cloned(),
+        clock: Arc::clone(&node.clock),
+        metrics: node.monitoring.metrics.rest_proxy.clone(),
+    })
 }
 
 fn bind(

@@ -92,6 +92,10 @@ const DEPENDS_ON: &[(&str, &[&str])] = &[
         &["client", "http-api", "records", "registry", "runtime", "schema", "wire"],
     ),
     ("barnabas-http-api", &["client", "http", "net", "runtime", "security", "wire"]),
+    (
+        "barnabas-rest-proxy",
+        &["client", "http-api", "metrics", "records", "registry-api", "runtime", "schema", "wire"],
+    ),
     ("barnabas-oauth", &["client", "http", "runtime", "security", "tls"]),
     ("barnabas-ui", &["http", "records", "runtime", "schema", "security"]),
     (
@@ -151,6 +155,7 @@ const DEPENDS_ON: &[(&str, &[&str])] = &[
             "quorum",
             "controller",
             "server",
+            "rest-proxy",
             "dev-page",
             "oauth",
             "runtime",

@@ -21,7 +21,7 @@ const CREATE: i8 = 5;
 
 /// Nodes authenticate as `node`, the only super user: with mTLS to controllers and with a password
 /// to brokers. Each user's password is its name.
-fn settings_with_users(certificates: &Path) -> String {
+pub(crate) fn settings_with_users(certificates: &Path) -> String {
     format!(
         "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SSL\n\
          ssl.keystore.location={0}/node.pem\nssl.truststore.location={0}/ca.pem\n\
@@ -39,7 +39,7 @@ fn settings_with_users(certificates: &Path) -> String {
 }
 
 /// Allows `User:app` all operations on topics with a prefix.
-fn grant(topics: &str) -> AclCreation {
+pub(crate) fn grant(topics: &str) -> AclCreation {
     AclCreation {
         resource_type: 2,
         resource_name: topics.to_owned(),

@@ -12,6 +12,7 @@ mod nodes;
 #[path = "../support/ports.rs"]
 mod ports;
 mod quotas;
+mod rest_proxy;
 mod tls;
 mod tokens;
 mod upgrade;

@@ -17,6 +17,7 @@ use super::error::SettingsError;
 use super::groups::check_groups;
 use super::http_api::{HttpApiConfig, http_apis};
 use super::listener::{AdvertisedListener, Listener, Listeners};
+use super::rest_proxy::RestProxyConfig;
 use super::roles::Roles;
 use super::sasl::{SaslConfig, SaslRequirements};
 use super::settings::Settings;
@@ -60,6 +61,8 @@ pub struct BrokerConfig {
     pub buffers: SocketBuffers,
     /// `barnabas.http.listener`.
     pub http: Option<SocketAddr>,
+    /// Applies if the REST proxy is enabled.
+    pub rest_proxy: RestProxyConfig,
     /// The enabled HTTP APIs.
     pub http_apis: Vec<HttpApiConfig>,
     /// `schema.registry.*`, except the listener.
@@ -113,6 +116,7 @@ impl BrokerConfig {
             rack: settings.text("broker.rack")?.map(str::to_owned),
             log_dirs,
             metadata_log_dir,
+            rest_proxy: RestProxyConfig::read(&settings)?,
             http_apis: http_apis(&settings, &listeners, roles)?,
             schema_registry: barnabas_registry_api::Settings {
                 takeover: settings.boolean("schema.registry.takeover")?,
