@@ -14,6 +14,7 @@ jobs:
         shard:
         - simulation
         - ecosystem
+        - schemas
         - kubernetes
         - day-2
         - installation

@@ -7,11 +7,13 @@ use std::process::Command;
 
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::test_cluster::packages;
-use barnabas_testkit::{artifacts, cache, ensure, process, progress, repository};
+use barnabas_testkit::{artifacts, ensure, npm, process, repository};
 
 const CRATE: &str = "broker/crates/io/ui";
 /// The files of the crate that the npm scripts read.
 const SOURCES: [&str; 5] = ["eslint.config.js", "package.json", "tests", "tsconfig.json", "web"];
+/// The only script outside the crate that ESLint checks.
+const SERIALIZERS: &str = "e2e/clients/schemas/serde.js";
 /// Browsers that can run headless.
 const BROWSERS: [&str; 3] = ["chromium", HEADLESS_SHELL, "google-chrome"];
 /// Name of both the binary and its Debian package.
@@ -52,27 +54,13 @@ pub fn run(broker: &Path) -> Result<()> {
 /// Runs an npm script in a copy of the sources, to keep `node_modules` out of the checkout.
 fn run_script(name: &str, variables: &[(&str, PathBuf)]) -> Result<()> {
     let (sources, copy) = (repository().join(CRATE), tempfile::tempdir()?);
-    symlink(install_tools(&sources)?, copy.path().join("node_modules"))?;
+    symlink(npm::install("ui-tools", &sources)?, copy.path().join("node_modules"))?;
     let mut cp = Command::new("cp");
     process::output(cp.current_dir(&sources).arg("-R").args(SOURCES).arg(copy.path()))?;
+    fs::copy(repository().join(SERIALIZERS), copy.path().join("serde.js"))?;
     let mut npm = Command::new("npm");
     npm.current_dir(copy.path()).args(["run", "--silent", name]).envs(variables.iter().cloned());
     process::run(&mut npm)
-}
-
-/// Returns the cached `node_modules` directory for the lock file.
-fn install_tools(sources: &Path) -> Result<PathBuf> {
-    packages::ensure(&[("node", "nodejs"), ("npm", "npm")])?;
-    let manifest = fs::read(sources.join("package.json"))?;
-    let lock = fs::read(sources.join("package-lock.json"))?;
-    let dir = cache::get_or_create("ui-tools", &[&manifest, &lock], |dir| {
-        fs::write(dir.join("package.json"), &manifest)?;
-        fs::write(dir.join("package-lock.json"), &lock)?;
-        let mut npm = Command::new("npm");
-        npm.current_dir(dir).args(["ci", "--ignore-scripts", "--no-audit", "--no-fund"]);
-        progress::step("fetch the web UI's tools", || process::output(&mut npm).map(|_| ()))
-    })?;
-    Ok(dir.join("node_modules"))
 }
 
 /// Installs a browser if this machine has none.

@@ -17,5 +17,6 @@ mod quickstart;
 pub mod robustness;
 pub mod scalability;
 pub mod scenario;
+pub mod schemas;
 pub mod suites;
 pub mod tools;

@@ -9,7 +9,7 @@ use std::process::Command;
 
 use crate::error::{Context, Result};
 use crate::test_cluster::packages;
-use crate::{cache, pip, process, progress};
+use crate::{cache, npm, pip, process, progress};
 
 /// librdkafka needs OpenSSL for TLS and SCRAM.
 pub const OPENSSL: (&str, &str) = ("/usr/include/openssl/ssl.h", "libssl-dev");
@@ -170,19 +170,10 @@ pub fn aiokafka(sources: &Path) -> Result<Command> {
 }
 
 fn python(sources: &Path, script: &str) -> Result<Command> {
-    packages::ensure(&[("python3", "python3")])?;
-    let requirements = sources.join("python/requirements.txt");
-    let content = fs::read(&requirements).context(requirements.display())?;
-    let version = process::output(Command::new("python3").arg("--version"))?;
-    // A virtual environment cannot be moved, so install into a plain directory.
-    let dir = cache::get_or_create("python", &[&content, version.as_bytes()], |dir| {
-        progress::step("fetch the Python clients", || {
-            pip::install(&requirements, &dir.join("site"))
-        })
-    })?;
+    let site = pip::cached("python", &sources.join("python/requirements.txt"))?;
     let mut command = Command::new("python3");
     command
-        .env("PYTHONPATH", dir.join("site"))
+        .env("PYTHONPATH", site)
         .env("PYTHONDONTWRITEBYTECODE", "1")
         .arg(sources.join("python").join(script));
     Ok(command)
@@ -201,21 +192,8 @@ pub fn kafkajs(sources: &Path) -> Result<Command> {
 ///
 /// Fails if npm cannot fetch it.
 pub fn node(sources: &Path) -> Result<Command> {
-    packages::ensure(&[("node", "nodejs"), ("npm", "npm")])?;
-    let sources = sources.join("node");
-    let manifest = fs::read(sources.join("package.json"))?;
-    let lock = fs::read(sources.join("package-lock.json"))?;
-    let dir = cache::get_or_create("node", &[&manifest, &lock], |dir| {
-        progress::step("fetch KafkaJS", || {
-            fs::write(dir.join("package.json"), &manifest)?;
-            fs::write(dir.join("package-lock.json"), &lock)?;
-            let mut npm = Command::new("npm");
-            npm.current_dir(dir).args(["ci", "--silent", "--no-audit", "--no-fund"]);
-            process::output(&mut npm).map(|_| ())
-        })
-    })?;
     let mut command = Command::new("node");
-    command.env("NODE_PATH", dir.join("node_modules"));
+    command.env("NODE_PATH", npm::install("node", &sources.join("node"))?);
     Ok(command)
 }
 

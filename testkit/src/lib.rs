@@ -18,6 +18,7 @@ pub mod kafka;
 pub mod kind;
 pub mod kubernetes;
 pub mod load;
+pub mod npm;
 pub mod pip;
 pub mod pki;
 pub mod podman;

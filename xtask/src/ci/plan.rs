@@ -34,11 +34,11 @@ pub(super) struct Shard {
 
 /// `make test`: at most 20 minutes with warm caches on two cores, and no release build.
 pub(super) const GATE: &[Phase<'static>] = &[
-    Phase::alone(&["format", "lints", "scripts", "workflows", "dependencies"]),
+    Phase::alone(&["format", "lints", "scripts", "python", "workflows", "dependencies"]),
     Phase {
         foreground: &["unit", "up"],
         background: &[
-            (&["smoke-clients", "authorization", "leader-kill"], IO_BOUND),
+            (&["smoke-clients", "smoke-schemas", "authorization", "leader-kill"], IO_BOUND),
             (&["web", "smoke-simulation"], CPU_BOUND),
         ],
     },
@@ -59,6 +59,7 @@ pub(super) const SHARDS: &[Shard] = &[
             },
         ],
     },
+    Shard { name: "schemas", phases: &[Phase::alone(&["serializers", "openapi"])] },
     Shard { name: "kubernetes", phases: &[Phase::alone(&["scenarios"])] },
     Shard { name: "day-2", phases: &[Phase::alone(&["day-2"])] },
     Shard { name: "installation", phases: &[Phase::alone(&["installation", "redeploy"])] },

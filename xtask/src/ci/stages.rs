@@ -11,14 +11,14 @@ use barnabas_e2e::kind;
 use barnabas_e2e::suites::Suite;
 use barnabas_e2e::{
     authorization, cli, dev_page, drop_in, faults, frameworks, migration, partitions, robustness,
-    scalability, scenario, suites, tools,
+    scalability, scenario, schemas, suites, tools,
 };
 use barnabas_testkit::clients;
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::results::Tally;
 use barnabas_testkit::system::System;
 use barnabas_testkit::test_cluster::{LocalCluster, packages};
-use barnabas_testkit::{artifacts, checkov, ensure, process};
+use barnabas_testkit::{artifacts, checkov, ensure, pip, process};
 
 use super::output::{
     SHOWN_LINES, is_progress, is_warning_summary, parse_bug_line, parse_checkov_line,
@@ -68,6 +68,7 @@ pub(super) const ALL: &[Stage] = &[
     stage("format", "Format", format),
     stage("lints", "Lints", lints),
     stage("scripts", "ShellCheck", scripts),
+    stage("python", "Ruff", python),
     stage("web", "ESLint and TypeScript", web),
     stage("workflows", "actionlint", workflows::lint),
     stage("dependencies", "Licences and sources of crates", dependencies),
@@ -78,6 +79,7 @@ pub(super) const ALL: &[Stage] = &[
     stage("tests", "The stages unit and external together", all_tests),
     stage("workspace", "Plain cargo test without root, Java or Go", unprivileged::run),
     stage("smoke-clients", "Java and librdkafka clients", smoke_clients),
+    stage("smoke-schemas", "Confluent's Python serializers", || with_broker(schemas::smoke)),
     stage("leader-kill", "Leader kills under load", leader_kill),
     stage("smoke-scenarios", "Core scenarios on Kubernetes", smoke_scenarios),
     stage("up", "make up and make down", up),
@@ -94,6 +96,8 @@ pub(super) const ALL: &[Stage] = &[
     stage("scalability", "Many connections, groups and topics", scalability),
     stage("partitions", "Many partitions, few open files", many_partitions),
     stage("clients", "Client matrix", client_matrix),
+    stage("serializers", "Confluent's serializers", || with_broker(schemas::serializers)),
+    stage("openapi", "Schemathesis on the HTTP APIs", || with_broker(schemas::schemathesis)),
     stage("librdkafka", "Test suite of librdkafka", librdkafka_suite),
     stage("rdkafka", "Test suite of the rdkafka crate", rdkafka_suite),
     stage("cli", "The CLI against Barnabas and Apache Kafka", command_line),
@@ -150,6 +154,18 @@ fn scripts() -> Result<Tally> {
     run_quietly(
         Command::new("shellcheck").current_dir(barnabas_testkit::repository()).args(scripts),
     )?;
+    Ok(Tally::ONE)
+}
+
+fn python() -> Result<Tally> {
+    let root = barnabas_testkit::repository();
+    let ruff = pip::cached("ruff", &root.join("xtask/requirements.txt"))?.join("bin/ruff");
+    run_quietly(Command::new(ruff).current_dir(root).args(["check", "--no-cache"]))?;
+    Ok(Tally::ONE)
+}
+
+fn with_broker(check: fn(&Path) -> Result<()>) -> Result<Tally> {
+    check(&artifacts::broker()?)?;
     Ok(Tally::ONE)
 }
 

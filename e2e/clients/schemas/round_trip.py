@@ -1,0 +1,126 @@
+"""Round-trips records between Confluent's serializers, through topics that validate payloads.
+
+The environment has BOOTSTRAP, REGISTRY_URLS (comma-separated), KAFKA_USER, KAFKA_PASSWORD, CA_FILE
+and SERIALIZERS, a JSON object that maps each language other than Python to a command.
+
+Such a command reads one JSON request per line, and prints `{"result": ...}` or `{"error": ...}`.
+A request has `url`, `password`, `topic`, `type`, `schema` and `reference`, and either a `record` to
+serialize (registering its schema if `register` is true) or base64 `data` to deserialize. Each
+request uses a new registry client, so that no cache hides a response.
+"""
+
+import base64
+import itertools
+import json
+import os
+import subprocess
+import unittest
+import uuid
+
+import orders
+import serde
+from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
+from confluent_kafka.admin import AdminClient, NewTopic
+from confluent_kafka.schema_registry.error import SchemaRegistryError
+
+TIMEOUT = 60
+PASSWORD = os.environ["KAFKA_PASSWORD"]
+KAFKA = {
+    "bootstrap.servers": os.environ["BOOTSTRAP"],
+    "security.protocol": "SASL_SSL",
+    "ssl.ca.location": os.environ["CA_FILE"],
+    "sasl.mechanism": "PLAIN",
+    "sasl.username": os.environ["KAFKA_USER"],
+    "sasl.password": PASSWORD,
+}
+# Consecutive requests go to different brokers.
+URLS = itertools.cycle(os.environ["REGISTRY_URLS"].split(","))
+COMMANDS = json.loads(os.environ["SERIALIZERS"])
+LANGUAGES = ["python", *COMMANDS]
+
+
+class SerializerError(Exception):
+    """A serializer or the registry rejected a request."""
+
+
+class RoundTrip(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.admin, cls.producer = AdminClient(KAFKA), Producer(KAFKA)
+        cls.consumer = Consumer(KAFKA | {"group.id": "orders", "enable.auto.commit": False})
+        cls.addClassCleanup(cls.consumer.close)
+        cls.processes = {}
+        for language, command in COMMANDS.items():
+            pipe = subprocess.PIPE
+            process = subprocess.Popen(command, stdin=pipe, stdout=pipe, encoding="utf-8")
+            cls.addClassCleanup(process.communicate, timeout=TIMEOUT)
+            cls.processes[language] = process
+
+    def test_round_trips_with_references_and_evolution(self):
+        for schema_type, writer in itertools.product(["AVRO", "JSON", "PROTOBUF"], LANGUAGES):
+            with self.subTest(type=schema_type, writer=writer):
+                self.type, self.topic = schema_type, f"orders-{uuid.uuid4()}"
+                values = self.send_through_kafka(self.evolve(writer))
+                expected = [orders.record(schema_type, version) for version in (1, 2)]
+                if schema_type == "AVRO":
+                    expected[0]["note"] = "none"
+                for reader in LANGUAGES:
+                    with self.subTest(reader=reader):
+                        self.assertEqual([self.read(reader, value) for value in values], expected)
+
+    def test_rejects_wrong_password(self):
+        self.type, self.topic = "AVRO", "orders"
+        for language in LANGUAGES:
+            with self.subTest(language), self.assertRaisesRegex(SerializerError, "401"):
+                self.write(language, 1, password="wrong")
+
+    def evolve(self, language):
+        values = [self.write(language, 1), self.write(language, 2)]
+        ids = [value[1:5] for value in values]
+        self.assertNotEqual(*ids)
+        self.assertEqual(self.write(language, 1)[1:5], ids[0])
+        self.assertEqual(self.write(language, 2, register=False)[1:5], ids[1])
+        with self.assertRaisesRegex(SerializerError, "(?s)incompatible.*quantity"):
+            self.write(language, 3)
+        with serde.connect(next(URLS), PASSWORD) as client:
+            latest = client.get_latest_version(f"{self.topic}-value")
+        self.assertEqual((latest.version, len(latest.schema.references)), (2, 1))
+        return values
+
+    def send_through_kafka(self, values):
+        topic = NewTopic(self.topic, 1, config={"value.schema.validation": "payload"})
+        self.admin.create_topics([topic])[self.topic].result(TIMEOUT)
+        errors = []
+        for value in [*values, values[0][:-1]]:
+            self.producer.produce(self.topic, value, on_delivery=lambda e, _: errors.append(e))
+            self.producer.flush(TIMEOUT)
+        codes = [error and error.code() for error in errors]
+        self.assertEqual(codes, [None, None, KafkaError.INVALID_RECORD])
+        self.consumer.assign([TopicPartition(self.topic, 0, 0)])
+        return [message.value() for message in self.consumer.consume(len(values), TIMEOUT)]
+
+    def write(self, language, version, **overrides):
+        request = {"record": orders.record(self.type, version), "register": True} | overrides
+        return base64.b64decode(self.call(language, version, request))
+
+    def read(self, language, value):
+        return self.call(language, 2, {"data": base64.b64encode(value).decode()})
+
+    def call(self, language, version, request):
+        common = {"url": next(URLS), "password": PASSWORD, "topic": self.topic, "type": self.type}
+        request = common | orders.schemas(self.type, version) | request
+        if language == "python":
+            try:
+                return serde.handle(request)
+            except SchemaRegistryError as error:
+                raise SerializerError(error) from error
+        process = self.processes[language]
+        print(json.dumps(request), file=process.stdin, flush=True)
+        response = json.loads(process.stdout.readline())
+        if "error" in response:
+            raise SerializerError(response["error"])
+        return response["result"]
+
+
+if __name__ == "__main__":
+    unittest.main()
