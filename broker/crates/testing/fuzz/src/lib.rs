@@ -23,6 +23,7 @@ pub mod records;
 pub mod request;
 pub mod response;
 pub mod sasl;
+pub mod schemas;
 pub mod shares;
 pub mod token;
 pub mod transactions;
@@ -59,6 +60,21 @@ pub const TARGETS: &[FuzzTarget] = &[
     FuzzTarget { name: "token", run: token::run, seed: token::seed },
     FuzzTarget { name: "certificate", run: certificate::run, seed: certificate::seed },
     FuzzTarget { name: "acls", run: acls::run, seed: acls::seed },
+    FuzzTarget {
+        name: "avro",
+        run: |data| schemas::AVRO.run(data),
+        seed: |source| schemas::AVRO.seed(source),
+    },
+    FuzzTarget {
+        name: "protobuf",
+        run: |data| schemas::PROTOBUF.run(data),
+        seed: |source| schemas::PROTOBUF.seed(source),
+    },
+    FuzzTarget {
+        name: "json_schema",
+        run: |data| schemas::JSON.run(data),
+        seed: |source| schemas::JSON.seed(source),
+    },
 ];
 
 /// Generates input number `seed`: a valid input, usually mutated.
