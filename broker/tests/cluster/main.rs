@@ -16,6 +16,7 @@ mod rest_proxy;
 mod tls;
 mod tokens;
 mod upgrade;
+mod validation;
 
 use std::time::{Duration, Instant};
 

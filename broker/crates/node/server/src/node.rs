@@ -7,6 +7,7 @@ mod http;
 mod http_apis;
 mod monitoring;
 mod replicas;
+mod schema_checks;
 mod schema_registry;
 mod security;
 
@@ -54,6 +55,8 @@ pub struct Node {
     pub monitoring: Monitoring,
     /// The enabled HTTP APIs.
     pub http_apis: HttpApis,
+    /// Produced batches that wait for the Schema Registry.
+    pub(crate) schema_checks: schema_checks::SchemaChecks,
     schema_registry: OnceLock<SchemaRegistry>,
 }
 
@@ -120,6 +123,7 @@ impl Node {
             replicas: ReplicaManager::new(partitions, replication, slots, Arc::clone(&clock)),
             monitoring: Monitoring::new(metrics, &cluster.bounds),
             http_apis: HttpApis::default(),
+            schema_checks: schema_checks::SchemaChecks::default(),
             schema_registry: OnceLock::new(),
             clock,
             cluster,

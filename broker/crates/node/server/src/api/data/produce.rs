@@ -1,5 +1,6 @@
 //! Produce: appends record batches.
 
+mod schemas;
 mod verified;
 
 use std::collections::HashMap;
@@ -10,8 +11,8 @@ use barnabas_bugs::{Bug, is_seeded};
 use barnabas_metadata::Image;
 use barnabas_metadata::image::is_internal;
 use barnabas_partitions::{PartitionError, PartitionKey, Produced, Replica, VerificationGuard};
-use barnabas_records::ValidationError;
 use barnabas_records::validation::validate;
+use barnabas_records::{Validated, ValidationError};
 use barnabas_replication::{AckOutcome, WaitingProduce};
 use barnabas_wire::api::produce::{
     BatchIndexAndErrorMessage, LeaderIdAndEpoch, NodeEndpoint, PartitionProduceData,
@@ -21,6 +22,7 @@ use barnabas_wire::api::produce::{
 use barnabas_wire::{ErrorCode, Uuid};
 use bytes::Bytes;
 
+use self::schemas::{RegistryState, SchemaCheck};
 use self::verified::{Deferred, Transaction};
 use super::new_leader;
 use crate::access::{Operation, Resource};
@@ -50,19 +52,27 @@ pub(crate) async fn handle(
         rejected = rejected.or(Some(ErrorCode::INVALID_REQUIRED_ACKS));
     }
     let (pending, deferred) = (Vec::new(), Vec::new());
-    let mut appends = Appends { node, ctx, acks_all: acks == -1, transaction, pending, deferred };
+    let mut appends = Appends {
+        node,
+        ctx,
+        acks_all: acks == -1,
+        transaction,
+        pending,
+        notified: 0,
+        deferred,
+        registry: None,
+    };
     let mut response = PendingResponse::default();
     // Append before the first await, so that pipelined batches keep their order. Only the first
-    // batch of a transaction waits for the coordinator; later batches queue behind it.
+    // batch of a transaction and batches with unknown schema ids wait; later ones queue behind.
     for (topic_index, topic) in request.topic_data.into_iter().enumerate() {
         response.topics.push(appends.topic(topic_index, topic, rejected));
     }
-    appends.notify_waiters(0);
+    appends.notify_waiters();
     if !appends.deferred.is_empty() {
-        let notified = appends.pending.len();
         ctx.mark_waiting();
         Box::pin(verified::append(&mut appends, &mut response)).await;
-        appends.notify_waiters(notified);
+        appends.notify_waiters();
     }
     let pending = std::mem::take(&mut appends.pending);
     let unsynced = flush_if_required(&pending).await;
@@ -158,12 +168,17 @@ struct Appends<'a> {
     /// The transaction that the records belong to, if any.
     transaction: Option<Transaction>,
     pending: Vec<PendingAppend>,
+    /// The number of `pending` appends whose waiters were woken.
+    notified: usize,
     deferred: Vec<Deferred>,
+    /// Set once the request has tried to catch up with the Schema Registry.
+    registry: Option<RegistryState>,
 }
 
 impl Appends<'_> {
-    /// Wakes the requests waiting on the appends from index `first` on.
-    fn notify_waiters(&self, first: usize) {
+    /// Wakes the requests waiting on the appends since the previous call.
+    fn notify_waiters(&mut self) {
+        let first = std::mem::replace(&mut self.notified, self.pending.len());
         for PendingAppend { replica, produced } in self.pending.iter().skip(first) {
             replica.notify_produced(produced, &self.node.replicas.partitions.waiters);
         }
@@ -232,25 +247,66 @@ impl Appends<'_> {
             return failed(index, code);
         };
         let records = data.records.unwrap_or_default();
-        match verified::batch_to_defer(self, &replica, &records) {
-            Some(batch) => {
-                self.deferred.push(Deferred { position, replica, batch, records });
-                // A placeholder until [`PendingResponse::replace`].
-                failed(index, ErrorCode::UNKNOWN_SERVER_ERROR)
-            }
-            None => self.append(replica, &records, None),
+        if !verified::must_defer(self, &replica, &records)
+            && let Some(response) = self.try_append(&replica, &records, None)
+        {
+            return response;
         }
+        self.deferred.push(Deferred::new(position, replica, records));
+        // A placeholder until [`PendingResponse::replace`].
+        failed(index, ErrorCode::UNKNOWN_SERVER_ERROR)
     }
 
-    fn append(
+    /// Appends a deferred batch. Catches up with the Schema Registry at most once per request.
+    async fn append(
         &mut self,
-        replica: Arc<Replica>,
+        replica: &Arc<Replica>,
         records: &Bytes,
         guard: Option<VerificationGuard>,
     ) -> PartitionProduceResponse {
-        let (key, allow_zstd) = (replica.key, self.ctx.version >= ZSTD_SINCE);
-        let clock = self.node.clock.as_ref();
-        let validated = validate(records, &replica.produce_rules(allow_zstd).0, clock.wall_ms());
+        loop {
+            if let Some(response) = self.try_append(replica, records, guard) {
+                return response;
+            }
+            self.notify_waiters();
+            self.registry = Some(schemas::catch_up(self.ctx).await);
+        }
+    }
+
+    /// Returns `None`, without any effect, if the batch must wait for the Schema Registry.
+    fn try_append(
+        &mut self,
+        replica: &Arc<Replica>,
+        records: &Bytes,
+        guard: Option<VerificationGuard>,
+    ) -> Option<PartitionProduceResponse> {
+        let (rules, schemas) = replica.produce_rules(self.ctx.version >= ZSTD_SINCE);
+        let Some(schemas) = schemas else {
+            let validated = validate(records, &rules, self.node.clock.wall_ms());
+            return Some(self.append_validated(replica, records, validated, guard));
+        };
+        let check = SchemaCheck { ctx: self.ctx, topic: replica.topic(), records, rules, schemas };
+        let (validated, findings) = check.run();
+        if schemas.is_enforced && !findings.errors.is_empty() {
+            let registry =
+                if findings.has_unknown_id() { self.registry? } else { RegistryState::Current };
+            return Some(check.reject(replica, findings, registry));
+        }
+        let response = self.append_validated(replica, records, validated, guard);
+        if response.error_code == ErrorCode::NONE {
+            check.report(&findings);
+        }
+        Some(response)
+    }
+
+    fn append_validated(
+        &mut self,
+        replica: &Arc<Replica>,
+        records: &Bytes,
+        validated: Result<Validated, ValidationError>,
+        guard: Option<VerificationGuard>,
+    ) -> PartitionProduceResponse {
+        let (key, clock) = (replica.key, self.node.clock.as_ref());
         match replica.produce_validated(records, validated, guard, self.acks_all, clock) {
             Ok(produced) => {
                 let response = PartitionProduceResponse {
@@ -264,7 +320,7 @@ impl Appends<'_> {
                     log_start_offset: produced.info.log_start_offset,
                     ..PartitionProduceResponse::default()
                 };
-                self.pending.push(PendingAppend { replica, produced });
+                self.pending.push(PendingAppend { replica: Arc::clone(replica), produced });
                 response
             }
             Err(error) => {

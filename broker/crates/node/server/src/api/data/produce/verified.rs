@@ -1,7 +1,8 @@
 //! Transaction verification for Produce (KIP-98, KIP-890).
 //!
 //! A partition must be added to the transaction before its first records are appended. Batches that
-//! need verification are deferred, as are later batches of the same producer.
+//! need verification are deferred, as are later batches of the same producer. Batches that wait for
+//! the Schema Registry share these queues.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,6 +19,7 @@ use super::{Appends, PendingResponse, failed, rejected};
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::node::{Coordinators, Node};
+use crate::verification_queue::QueueKey;
 
 /// The transaction that a request's records belong to.
 #[derive(Debug)]
@@ -27,14 +29,21 @@ pub(super) struct Transaction {
     operation: TxnOperation,
 }
 
-/// Records that are appended after their transaction was verified.
+/// Records that are appended after their transaction or schema ids were verified.
 #[derive(Debug)]
 pub(super) struct Deferred {
     /// The topic and partition index in the request and the response.
-    pub(super) position: (usize, usize),
-    pub(super) replica: Arc<Replica>,
-    pub(super) batch: ProducerFields,
-    pub(super) records: Bytes,
+    position: (usize, usize),
+    replica: Arc<Replica>,
+    /// Set for transactional records.
+    batch: Option<ProducerFields>,
+    records: Bytes,
+}
+
+impl Deferred {
+    pub(super) fn new(position: (usize, usize), replica: Arc<Replica>, records: Bytes) -> Self {
+        Self { position, replica, batch: transactional(&records), records }
+    }
 }
 
 impl Transaction {
@@ -66,28 +75,38 @@ fn transactional(records: &Bytes) -> Option<ProducerFields> {
     batch.is_transactional().then(|| ProducerFields::from(&batch))
 }
 
-/// Returns the batch if it must be deferred: its transaction has no records in the partition yet,
-/// or earlier batches are queued.
-pub(super) fn batch_to_defer(
-    appends: &Appends<'_>,
-    replica: &Replica,
-    records: &Bytes,
-) -> Option<ProducerFields> {
-    appends.transaction.as_ref()?;
-    let batch = transactional(records)?;
-    let is_next =
-        !appends.node.coordinators.verification_queues.is_occupied(&(replica.key, batch.id));
-    (!is_next || !replica.has_transaction(batch)).then_some(batch)
+/// Whether earlier batches of the producer are queued, or the batch's transaction has no records in
+/// the partition yet.
+pub(super) fn must_defer(appends: &Appends<'_>, replica: &Replica, records: &Bytes) -> bool {
+    let queues = &appends.node.coordinators.verification_queues;
+    let is_queued = || queues.is_occupied(&queue_key(appends.ctx, replica, records));
+    match appends.transaction.as_ref().and_then(|_| transactional(records)) {
+        Some(batch) => is_queued() || !replica.has_transaction(batch),
+        None => appends.node.schema_checks.has_deferred() && is_queued(),
+    }
+}
+
+/// Producers without an id are told apart by their port. A collision only adds a wait.
+fn queue_key(ctx: &RequestContext, replica: &Replica, records: &Bytes) -> QueueKey {
+    let id = BatchHeader::parse(records).ok().map(|batch| batch.producer_id).filter(|id| *id >= 0);
+    (replica.key, id.unwrap_or(-1 - i64::from(ctx.connection.peer.port())))
 }
 
 /// Verifies and appends the deferred batches.
 pub(super) async fn append(appends: &mut Appends<'_>, pending: &mut PendingResponse) {
     let deferred = std::mem::take(&mut appends.deferred);
-    let Some(transaction) = appends.transaction.take() else { return };
+    let is_transactional = deferred.iter().all(|deferred| deferred.batch.is_some());
+    let _counted = (!is_transactional).then(|| appends.node.schema_checks.defer());
     // Enqueue before the first await, which lets the client's next request start.
-    let keys = deferred.iter().map(|deferred| (deferred.replica.key, deferred.batch.id));
-    let mut ticket = appends.node.coordinators.verification_queues.enqueue(keys.collect());
+    let keys = deferred.iter().map(|it| queue_key(appends.ctx, &it.replica, &it.records)).collect();
+    let mut ticket = appends.node.coordinators.verification_queues.enqueue(keys);
     ticket.ready().await;
+    let Some(transaction) = appends.transaction.take() else {
+        for Deferred { position, replica, records, .. } in deferred {
+            pending.replace(position, appends.append(&replica, &records, None).await);
+        }
+        return;
+    };
     let guards = guards(&appends.node.coordinators, &transaction, &deferred);
     let unverified = unverified(appends.node, &transaction, &deferred, &guards).await;
     for (deferred, guard) in deferred.into_iter().zip(guards) {
@@ -96,7 +115,7 @@ pub(super) async fn append(appends: &mut Appends<'_>, pending: &mut PendingRespo
         let response = match (guard, unverified.get(&partition(&replica))) {
             (Err(error), _) => rejected(index, &error),
             (Ok(_), Some(error)) => not_verified(index, *error, transaction.operation),
-            (Ok(guard), None) => appends.append(replica, &records, guard),
+            (Ok(guard), None) => appends.append(&replica, &records, guard).await,
         };
         pending.replace(position, response);
     }
@@ -111,8 +130,9 @@ fn guards(
     let has_epoch_per_transaction = transaction.operation == TxnOperation::Add;
     let verifies = coordinators.transactions.verifies(transaction.operation);
     let guard = |deferred: &Deferred| {
+        let Some(batch) = deferred.batch else { return Ok(None) };
         if verifies {
-            return deferred.replica.verify(deferred.batch, has_epoch_per_transaction);
+            return deferred.replica.verify(batch, has_epoch_per_transaction);
         }
         Ok(Some(VerificationGuard::OFF))
     };

@@ -1,0 +1,194 @@
+//! A cluster in which validated topics and `_schemas` are on different brokers.
+
+use std::io::{Read, Write};
+use std::net::TcpStream;
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use barnabas_records::{BatchBuilder, BatchOptions, ProducerFields};
+use barnabas_wire::ErrorCode;
+use barnabas_wire::api::create_topics::{
+    CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig, CreateTopicsRequest,
+};
+use barnabas_wire::api::find_coordinator::FindCoordinatorRequest;
+use barnabas_wire::api::init_producer_id::InitProducerIdRequest;
+use barnabas_wire::api::produce::{
+    PartitionProduceData, PartitionProduceResponse, ProduceRequest, TopicProduceData,
+};
+use serde_json::{Value, json};
+
+use crate::TIMEOUT;
+use crate::nodes::{TestCluster, eventually};
+use crate::ports::reserved_address;
+
+const TRANSACTIONAL_ID: &str = "validated";
+/// The last version with topic names, and the first that adds partitions to transactions.
+const PRODUCE_VERSION: i16 = 12;
+/// The broker with the only replica of `_schemas`.
+pub(super) const REGISTRY: i32 = 0;
+/// The broker with the only replica of each validated topic.
+const LEADER: i32 = 1;
+
+pub(super) struct Fixture {
+    pub nodes: TestCluster,
+    registry_ports: [u16; 2],
+    metrics_ports: [u16; 2],
+}
+
+impl Fixture {
+    /// Starts without a registry. The topics are named after their `schema.validation.mode`.
+    pub(super) fn start() -> Self {
+        let nodes = TestCluster::start("transaction.state.log.num.partitions=1\n");
+        let validated = |mode| {
+            topic(
+                mode,
+                LEADER,
+                &[("value.schema.validation", "payload"), ("schema.validation.mode", mode)],
+            )
+        };
+        let schemas = topic("_schemas", REGISTRY, &[("cleanup.policy", "compact")]);
+        let topics = vec![schemas, validated("enforce"), validated("report")];
+        let request = CreateTopicsRequest { topics, timeout_ms: 30_000, validate_only: false };
+        let created = nodes.client(LEADER).call(7, &request).topics;
+        assert!(created.iter().all(|topic| topic.error_code == ErrorCode::NONE), "{created:?}");
+        let ports = || [(); 2].map(|()| reserved_address().port());
+        let fixture = Self { nodes, registry_ports: ports(), metrics_ports: ports() };
+        fixture.wait_for_topics();
+        fixture
+    }
+
+    pub(super) fn enable_registry(&mut self) {
+        for id in [REGISTRY, LEADER] {
+            assert_eq!(self.nodes.terminate(id), Some(0));
+            self.run(id);
+        }
+        self.wait_for_topics();
+    }
+
+    /// Starts a broker with the registry, and waits until it serves requests.
+    pub(super) fn run(&mut self, id: i32) {
+        let (port, metrics) = (self.registry_ports[id as usize], self.metrics_ports[id as usize]);
+        let registry = format!("schema.registry.listener=PLAINTEXT://127.0.0.1:{port}");
+        let metrics = format!("barnabas.http.listener=127.0.0.1:{metrics}");
+        self.nodes.run_overriding(id, &[&registry, &metrics]);
+        eventually(TIMEOUT, || http(port, "GET /subjects", "").is_some());
+    }
+
+    /// Tombstones need no schema.
+    fn wait_for_topics(&self) {
+        for topic in ["enforce", "report"] {
+            eventually(TIMEOUT, || self.send(topic, &[None]).error_code == ErrorCode::NONE);
+        }
+    }
+
+    /// Registers a record with one int field, and returns a valid value. Each `doc` has its own id.
+    pub(super) fn register(&self, subject: &str, doc: &str) -> Vec<u8> {
+        let fields = [json!({"name": "amount", "type": "int"})];
+        let schema = json!({"type": "record", "name": "Order", "doc": doc, "fields": fields});
+        let body = json!({"schema": schema.to_string()}).to_string();
+        let port = self.registry_ports[REGISTRY as usize];
+        let response = http(port, &format!("POST /subjects/{subject}/versions"), &body);
+        let id = response.unwrap().parse::<Value>().unwrap()["id"].as_i64().unwrap();
+        [&[0][..], &(id as i32).to_be_bytes(), &[2]].concat()
+    }
+
+    pub(super) fn transactional_producer(&self) -> ProducerFields {
+        let request = InitProducerIdRequest {
+            transactional_id: Some(TRANSACTIONAL_ID.to_owned()),
+            transaction_timeout_ms: 60_000,
+            ..InitProducerIdRequest::default()
+        };
+        // The lookup creates the transaction log.
+        let lookup = FindCoordinatorRequest {
+            key: TRANSACTIONAL_ID.to_owned(),
+            key_type: 1,
+            ..Default::default()
+        };
+        let mut producer = ProducerFields { base_sequence: 0, ..ProducerFields::NONE };
+        eventually(TIMEOUT, || {
+            let coordinator = self.nodes.client(LEADER).call(3, &lookup).node_id.max(0);
+            let response = self.nodes.client(coordinator).call(2, &request);
+            (producer.id, producer.epoch) = (response.producer_id, response.producer_epoch);
+            response.error_code == ErrorCode::NONE
+        });
+        producer
+    }
+
+    pub(super) fn send(&self, topic: &str, values: &[Option<&[u8]>]) -> PartitionProduceResponse {
+        let [response] = self.pipeline(&[request(topic, BatchOptions::default(), values)]);
+        response
+    }
+
+    pub(super) fn pipeline<const N: usize>(
+        &self,
+        requests: &[ProduceRequest; N],
+    ) -> [PartitionProduceResponse; N] {
+        let responses = self.nodes.client(LEADER).call_all(PRODUCE_VERSION, requests);
+        responses.map(|mut response| response.responses.remove(0).partition_responses.remove(0))
+    }
+
+    /// The sum of the violation counters that have all these label values.
+    pub(super) fn violations(&self, labels: &[&str]) -> u64 {
+        let metrics = http(self.metrics_ports[LEADER as usize], "GET /metrics", "").unwrap();
+        let series = metrics.lines().filter(|line| {
+            line.starts_with("barnabas_schema_violations_total")
+                && labels.iter().all(|label| line.contains(&format!("\"{label}\"")))
+        });
+        series.map(|line| line.rsplit(' ').next().unwrap().parse::<u64>().unwrap()).sum()
+    }
+}
+
+pub(super) fn request(
+    topic: &str,
+    options: BatchOptions,
+    values: &[Option<&[u8]>],
+) -> ProduceRequest {
+    let now_ms = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_millis() as i64;
+    let mut batch = BatchBuilder::new(options);
+    for value in values {
+        batch.append(now_ms, Some(b"key"), *value);
+    }
+    let partition_data =
+        vec![PartitionProduceData { index: 0, records: Some(batch.build().to_bytes()) }];
+    ProduceRequest {
+        transactional_id: options.transactional.then(|| TRANSACTIONAL_ID.to_owned()),
+        acks: -1,
+        timeout_ms: 30_000,
+        topic_data: vec![TopicProduceData {
+            name: topic.to_owned(),
+            partition_data,
+            ..Default::default()
+        }],
+    }
+}
+
+fn topic(name: &str, broker: i32, configs: &[(&str, &str)]) -> CreatableTopic {
+    let config = |&(name, value): &(&str, &str)| CreatableTopicConfig {
+        name: name.into(),
+        value: Some(value.into()),
+    };
+    CreatableTopic {
+        name: name.to_owned(),
+        num_partitions: -1,
+        replication_factor: -1,
+        assignments: vec![CreatableReplicaAssignment {
+            partition_index: 0,
+            broker_ids: vec![broker],
+        }],
+        configs: configs.iter().map(config).collect(),
+    }
+}
+
+/// Returns the body of a successful response.
+fn http(port: u16, target: &str, body: &str) -> Option<String> {
+    let mut stream = TcpStream::connect(("127.0.0.1", port)).ok()?;
+    stream.set_read_timeout(Some(TIMEOUT)).ok()?;
+    let request = format!(
+        "{target} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\
+         Content-Type: application/json\r\nContent-Length: {}\r\n\r\n{body}",
+        body.len()
+    );
+    stream.write_all(request.as_bytes()).ok()?;
+    let mut response = String::new();
+    stream.read_to_string(&mut response).ok()?;
+    Some(response.strip_prefix("HTTP/1.1 200")?.split_once("\r\n\r\n")?.1.to_owned())
+}
