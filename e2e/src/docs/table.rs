@@ -184,6 +184,16 @@ const HOW_TO: Section = &[
     ),
     ("docs/how-to/rotate-certificates.md", &[("replace=true", RunBy(Kubernetes))]),
     ("docs/how-to/scale-up.md", &[("-f cluster.yaml", RunBy(Kubernetes))]),
+    (
+        "docs/how-to/schema-registry.md",
+        &[
+            ("dev --registry", RunBy(Configuration)),
+            ("schemas/ids/1", RunBy(Configuration)),
+            ("verbose=true", RunBy(Configuration)),
+            ("-X PUT", RunBy(Configuration)),
+            ("-X DELETE", RunBy(Configuration)),
+        ],
+    ),
     ("docs/how-to/service-accounts.md", &[("JAVA_TOOL_OPTIONS", RunBy(ServiceAccounts))]),
     (
         "docs/how-to/uninstall.md",
