@@ -1,6 +1,7 @@
 //! Apache Kafka's own tools, unmodified, against three brokers.
 
 mod configuration;
+mod rest_proxy;
 mod schema_registry;
 mod security;
 mod verifiable;

@@ -113,6 +113,15 @@ const GETTING_STARTED: Section = &[
 ];
 
 const HOW_TO: Section = &[
+    (
+        "docs/how-to/rest-proxy.md",
+        &[
+            ("topics/clicks", RunBy(Configuration)),
+            ("value_schema", RunBy(Configuration)),
+            ("offset=earliest", RunBy(Configuration)),
+            ("consumers/analytics", RunBy(Configuration)),
+        ],
+    ),
     ("docs/how-to/client-metrics.md", &[("kafka-client-metrics.sh", RunBy(Configuration))]),
     (
         "docs/how-to/connect-a-client.md",

@@ -39,6 +39,7 @@ pub(super) fn run(options: RunOptions<'_>) -> Result<()> {
     }
     move_offsets(&shell)?;
     super::schema_registry::run(binary)?;
+    super::rest_proxy::run(&shell)?;
     broker.terminate()
 }
 

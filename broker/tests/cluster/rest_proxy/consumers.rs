@@ -51,7 +51,10 @@ fn commits_and_seeks(http: &Http) {
     let post = |path, body| http.post(&format!("{instance}/{path}"), &body);
     let committed =
         || http.get(&format!("{instance}/offsets")).ok()["offsets"][0]["offset"].as_i64();
-    let at = |partition, offset| json!({"offsets": [{"topic": "manual", "partition": partition, "offset": offset}]});
+    let at = |partition, offset| {
+        let offset = json!({"topic": "manual", "partition": partition, "offset": offset});
+        json!({"offsets": [offset]})
+    };
     assert_eq!([http.take(&instance, 2), http.take(&instance, 2)], [[0, 1], [2, 3]]);
     assert_eq!(committed(), None);
     // All ten records were fetched, but only four were delivered.

@@ -221,7 +221,7 @@ impl Membership {
         Ok(())
     }
 
-    /// Sends heartbeats until the coordinator knows the owned partitions, or a revocation must wait.
+    /// Sends heartbeats until the coordinator knows the owned partitions, or a revocation waits.
     async fn rebalance(&mut self) -> Result<(), ClientError> {
         while let Some(target) = self.heartbeat().await? {
             if target == self.owned {

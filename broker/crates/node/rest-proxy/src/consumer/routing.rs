@@ -159,14 +159,14 @@ impl<'a> Router<'a> {
         let target =
             format!("{}/{DELIVERY}?owner={}", self.path, encode_segment(&self.id.principal));
         let request = ApiRequest::new(Method::POST, &target, receipt);
-        // The broker confirms in its own name, because the poll may have used up the caller's quota.
+        // Sent as the broker, because the poll may have used up the caller's quota.
         let ctx = Context { caller: &Caller::broker(), ..self.ctx };
         let as_broker =
             Router { ctx, instances: self.instances, id: self.id.clone(), path: self.path.clone() };
         match as_broker.send(broker, Action::ConfirmDelivery, &request).await {
             Ok(result) if result.status == StatusCode::CONFLICT => Ok(empty(response)),
             Ok(result) if !result.status.is_success() => Ok(result),
-            // Without a response the positions may have moved, and a duplicate is better than a loss.
+            // Without a response, the positions may have moved. Prefer a duplicate to a loss.
             Ok(_) | Err(ForwardError::NoResponse(..)) => Ok(response),
             Err(error) => Err(unreachable(&error)),
         }
