@@ -32,7 +32,7 @@ impl FromStr for RegistryUrl {
             return Err(RegistryError::Invalid(message));
         }
         Self::parse(text.trim()).ok_or(RegistryError::Invalid(
-            "invalid schema registry URL: expected one URL of the form http[s]://HOST[:PORT][/PATH]",
+            "invalid schema registry URL: expected a single http[s]://HOST[:PORT][/PATH]",
         ))
     }
 }
