@@ -12,6 +12,7 @@ use crate::condition;
 use crate::config::{self, Configs};
 
 mod balancing;
+mod http_api;
 mod listener;
 mod maintenance;
 mod metadata_version;
@@ -26,6 +27,8 @@ mod status;
 mod template;
 
 pub use balancing::{Balancing, BalancingMode, BalancingStatus, Imbalance, MovesStatus};
+pub(crate) use http_api::declare_http_api_rules;
+pub use http_api::{HttpApi, HttpApiKind, HttpApiStatus, RestProxy, SCHEMAS_TOPIC, SchemaRegistry};
 pub(crate) use listener::declare_listener_rules;
 pub use listener::{
     Listener, ListenerAuthentication, ListenerAuthenticationType, ListenerBootstrap, ListenerOauth,
@@ -244,6 +247,16 @@ pub struct KafkaClusterSpec {
     )]
     pub listeners: Vec<Listener>,
 
+    /// Enables the Schema Registry at `<cluster>-bootstrap.<namespace>.svc:8081`; `{}` uses the
+    /// defaults. A change restarts the brokers. Removing the field keeps the stored schemas.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub schema_registry: Option<SchemaRegistry>,
+
+    /// Enables the REST proxy at `<cluster>-bootstrap.<namespace>.svc:8082`; `{}` uses the
+    /// defaults. A change restarts the brokers. Records with schemas also need `schemaRegistry`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rest_proxy: Option<RestProxy>,
+
     /// Name of a Secret in this namespace with your CA certificate and key (`tls.crt` and
     /// `tls.key`, as cert-manager writes them). Certificates that the operator issues for listeners
     /// and KafkaUsers chain to this CA. Requires a listener with `tls: true`.
@@ -318,6 +331,12 @@ pub struct KafkaClusterSpec {
 }
 
 impl KafkaClusterSpec {
+    /// The enabled HTTP APIs.
+    #[must_use]
+    pub fn http_apis(&self) -> Vec<HttpApi> {
+        HttpApi::all(self.schema_registry.as_ref(), self.rest_proxy.as_ref(), &self.listeners)
+    }
+
     /// `caSecretName`, or its deprecated alias.
     #[must_use]
     pub fn ca_secret(&self) -> Option<&str> {
@@ -399,6 +418,14 @@ pub struct KafkaClusterStatus {
     /// The address and exposure of each listener.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub listeners: Vec<ListenerStatus>,
+
+    /// The address of the Schema Registry, once all brokers are configured to serve it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub schema_registry: Option<HttpApiStatus>,
+
+    /// The address of the REST proxy, once all brokers are configured to serve it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rest_proxy: Option<HttpApiStatus>,
 
     /// The quotas that apply to users without their own.
     #[serde(default, skip_serializing_if = "Option::is_none")]

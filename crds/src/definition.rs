@@ -7,7 +7,7 @@ use kube::CustomResourceExt;
 use serde_json::Value;
 
 use crate::cluster::ListenerOauth;
-use crate::{KafkaCluster, KafkaTenant, KafkaTopic, KafkaUser, condition, tenant};
+use crate::{KafkaCluster, KafkaSchema, KafkaTenant, KafkaTopic, KafkaUser, condition, tenant};
 
 /// Every CustomResourceDefinition, ready to apply.
 ///
@@ -15,7 +15,13 @@ use crate::{KafkaCluster, KafkaTenant, KafkaTopic, KafkaUser, condition, tenant}
 /// Never: the derived schemas are known to be JSON.
 #[must_use]
 pub fn definitions() -> Vec<CustomResourceDefinition> {
-    let all = [KafkaCluster::crd(), KafkaTopic::crd(), KafkaUser::crd(), KafkaTenant::crd()];
+    let all = [
+        KafkaCluster::crd(),
+        KafkaTopic::crd(),
+        KafkaUser::crd(),
+        KafkaTenant::crd(),
+        KafkaSchema::crd(),
+    ];
     all.into_iter().map(finish).collect()
 }
 
@@ -36,6 +42,7 @@ fn finish(mut crd: CustomResourceDefinition) -> CustomResourceDefinition {
             let authentication = &mut listener["properties"]["authentication"];
             ListenerOauth::reject_unknown_keys(&mut authentication["properties"]["oauth"]);
             crate::cluster::declare_listener_rules(&mut schema);
+            crate::cluster::declare_http_api_rules(&mut schema["properties"]["spec"]);
         }
         let schema: JSONSchemaProps =
             serde_json::from_value(schema).expect("schema should deserialize");

@@ -1,5 +1,5 @@
-//! The custom resources of Barnabas: `KafkaCluster`, `KafkaTopic`, `KafkaUser` and `KafkaTenant`,
-//! in the API group `kafka.barnabas.dev`.
+//! The custom resources of Barnabas: `KafkaCluster`, `KafkaTopic`, `KafkaUser`, `KafkaSchema` and
+//! `KafkaTenant`, in the API group `kafka.barnabas.dev`.
 //!
 //! Errors that do not depend on cluster state are rejected at admission, by the schema or by a CEL
 //! rule with an actionable message. [`definitions`] returns the CRDs, and the `crdgen` binary
@@ -15,12 +15,14 @@ mod effective;
 #[cfg(debug_assertions)]
 pub mod instances;
 pub mod preview;
+pub mod schema;
 pub mod tenant;
 pub mod topic;
 pub mod user;
 
 pub use cluster::{KafkaCluster, KafkaClusterSpec, KafkaClusterStatus};
 pub use definition::definitions;
+pub use schema::{KafkaSchema, KafkaSchemaSpec, KafkaSchemaStatus};
 pub use tenant::{KafkaTenant, KafkaTenantSpec, KafkaTenantStatus};
 pub use topic::{DeletionPolicy, KafkaTopic, KafkaTopicSpec, KafkaTopicStatus, Placement};
 pub use user::{KafkaUser, KafkaUserSpec, KafkaUserStatus};

@@ -121,7 +121,9 @@ fn pod_settings(cluster: &KafkaCluster, pool: &NodePool) -> BTreeMap<String, Val
         ("inter-node TLS", json!(is_plaintext)),
     ];
     let configs = configs(spec).into_iter().filter(|(name, _)| !is_dynamic(name));
-    let fields = fields.into_iter().map(|(name, value)| (name.to_owned(), value));
+    let apis = spec.http_apis().into_iter().filter(|_| pool.roles.contains(&Role::Broker));
+    let apis = apis.map(|it| (it.kind.field, json!([it.listener, it.takeover])));
+    let fields = fields.into_iter().chain(apis).map(|(name, value)| (name.to_owned(), value));
     fields.chain(configs.map(|(name, value)| (name, json!(value)))).collect()
 }
 

@@ -44,7 +44,7 @@ const READ_ONLY_MESSAGE: &str = "read-only prefixes must consist of letters, dig
     namespaced,
     status = "KafkaTenantStatus",
     derive = "PartialEq",
-    doc = "KafkaTenant allows other namespaces to create KafkaTopics and KafkaUsers for a \
+    doc = "KafkaTenant allows other namespaces to create topics, users and schemas for a \
          KafkaCluster in this namespace, within name prefixes and limits. Without a KafkaTenant, \
          only the cluster's namespace can.",
     printcolumn(

@@ -240,13 +240,13 @@ impl ClusterRef {
     }
 }
 
-/// The effect of deleting a KafkaTopic.
+/// The effect of deleting a KafkaTopic or a KafkaSchema.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum DeletionPolicy {
-    /// The topic and its records are retained.
+    /// The topic or subject is retained.
     #[default]
     Retain,
-    /// The topic and its records are deleted.
+    /// The topic or subject is deleted.
     Delete,
 }
 

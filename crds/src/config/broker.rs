@@ -51,6 +51,10 @@ pub const REJECTED: &[(&[&str], &str)] = &[
         "is managed by the operator: use certificate or authentication.clientCaSecretName of the \
          listener",
     ),
+    (
+        &["rest.proxy.listener", "schema.registry.listener", "schema.registry.takeover"],
+        "is set by the operator: use schemaRegistry or restProxy",
+    ),
     (&["ssl.protocol"], "has no effect: use ssl.enabled.protocols"),
     (
         &["follower.replication.throttled.rate", "leader.replication.throttled.rate"],
@@ -91,8 +95,10 @@ const RESTRICTED: &[(&str, ValueType)] = &[
     ("ssl.enabled.protocols", ValueType::OneOf(TLS_PROTOCOLS)),
 ];
 
-/// A Barnabas extension that users may set, although the broker's table marks it as internal.
-const OTLP_ENDPOINT: &str = "barnabas.telemetry.otlp.endpoint";
+/// Name prefixes of the Barnabas extensions that users may set, although the broker's table marks
+/// them as internal.
+const EXTENSIONS: &[&str] =
+    &["barnabas.telemetry.otlp.endpoint", "http.api.", "rest.proxy.", "schema.registry."];
 
 /// All public broker configs that are neither [`MANAGED`] nor [`REJECTED`], sorted by name.
 pub static CONFIGS: LazyLock<Vec<(&str, ValueType)>> = LazyLock::new(|| {
@@ -104,7 +110,7 @@ pub static CONFIGS: LazyLock<Vec<(&str, ValueType)>> = LazyLock::new(|| {
 
 fn is_settable(config: &ConfigDef) -> bool {
     let mut excluded = MANAGED.iter().chain(REJECTED.iter().flat_map(|(prefixes, _)| *prefixes));
-    let is_public = !config.internal || config.name == OTLP_ENDPOINT;
+    let is_public = !config.internal || EXTENSIONS.iter().any(|it| config.name.starts_with(it));
     is_public && !excluded.any(|prefix| config.name.starts_with(prefix))
 }
 

@@ -135,6 +135,10 @@ fn assert_deserializes(object: Value) {
             let user: barnabas_crds::KafkaUser = serde_json::from_value(object).unwrap();
             assert!(!user.user_name().is_empty());
         }
+        "KafkaSchema" => {
+            let schema: barnabas_crds::KafkaSchema = serde_json::from_value(object).unwrap();
+            assert!(!schema.subject().is_empty());
+        }
         "KafkaTenant" => {
             let tenant: barnabas_crds::KafkaTenant = serde_json::from_value(object).unwrap();
             assert!(tenant.spec.topic_prefixes_of("shop").all(|prefix| !prefix.contains('{')));

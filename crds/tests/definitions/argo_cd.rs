@@ -30,7 +30,7 @@ fn argo_cd_health_follows_conditions() {
         (status(&[ready("Unknown"), reconciling]), "Progressing: so it is"),
     ];
     let (mut input, mut expected) = (String::new(), Vec::new());
-    for kind in ["KafkaCluster", "KafkaTenant", "KafkaTopic", "KafkaUser"] {
+    for kind in ["KafkaCluster", "KafkaSchema", "KafkaTenant", "KafkaTopic", "KafkaUser"] {
         let key = format!("resource.customizations.health.kafka.barnabas.dev_{kind}");
         let script = file["data"][&key].as_str().unwrap();
         for (status, health) in &cases {

@@ -11,7 +11,7 @@ use crate::go;
 #[test]
 #[ignore = "needs Go when the definitions have changed"]
 fn oldest_kubernetes_accepts_crds() {
-    let kinds = ["kafkaclusters", "kafkatenants", "kafkatopics", "kafkausers"];
+    let kinds = ["kafkaclusters", "kafkaschemas", "kafkatenants", "kafkatopics", "kafkausers"];
     let files = kinds.map(|kind| format!("../manifests/crds/{kind}.yaml"));
     let texts: String = files.iter().map(|file| fs::read_to_string(file).unwrap()).collect();
     go::unless_accepted("kubernetes", &texts, || {

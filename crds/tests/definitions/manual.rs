@@ -9,7 +9,7 @@ use crate::admission::documents;
 use crate::support;
 
 /// Spec fields that appear as fragments, and the sample to merge each into.
-const FIELDS: [(&str, &str); 9] = [
+const FIELDS: &[(&str, &str)] = &[
     ("acls", "user"),
     ("authentication", "user"),
     ("balancing", "cluster"),
@@ -17,6 +17,8 @@ const FIELDS: [(&str, &str); 9] = [
     ("groupConfigs", "user"),
     ("listeners", "cluster"),
     ("nodePools", "cluster"),
+    ("restProxy", "cluster"),
+    ("schemaRegistry", "cluster"),
     ("secretTemplate", "user"),
     ("selfHealing", "cluster"),
 ];

@@ -1,0 +1,188 @@
+//! The brokers' HTTP APIs: the Schema Registry and the REST proxy.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use super::listener::{Listener, ListenerType};
+
+/// The topic in which the Schema Registry stores its state.
+pub const SCHEMAS_TOPIC: &str = "_schemas";
+
+/// Configures the Schema Registry.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct SchemaRegistry {
+    /// The listener whose TLS, authentication and `networkPolicy` apply. Defaults to the first
+    /// internal listener with authentication, then the first internal one, then the first.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 15))]
+    pub listener: Option<String>,
+
+    /// Allows changes to a `_schemas` topic that another registry has written, which is otherwise
+    /// served read-only. Stop that registry first: two writers would assign duplicate IDs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub takeover: Option<bool>,
+}
+
+/// Configures the REST proxy.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct RestProxy {
+    /// The listener whose TLS, authentication and `networkPolicy` apply. Has the same default as
+    /// `schemaRegistry.listener`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 15))]
+    pub listener: Option<String>,
+}
+
+/// The address of an HTTP API.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct HttpApiStatus {
+    /// The base URL inside Kubernetes.
+    pub url: String,
+    /// The listener whose TLS, authentication and `networkPolicy` apply.
+    pub listener: String,
+}
+
+/// One of the HTTP APIs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct HttpApiKind {
+    /// The field in the spec and the status.
+    pub field: &'static str,
+    /// The port of the pods and of the bootstrap Service.
+    pub port: i32,
+    /// The name of that port.
+    pub port_name: &'static str,
+    /// The broker config that enables the API.
+    pub config: &'static str,
+}
+
+impl HttpApiKind {
+    /// The Schema Registry.
+    pub const REGISTRY: Self = Self {
+        field: "schemaRegistry",
+        port: 8081,
+        port_name: "schema-registry",
+        config: "schema.registry.listener",
+    };
+    /// The REST proxy.
+    pub const PROXY: Self = Self {
+        field: "restProxy",
+        port: 8082,
+        port_name: "rest-proxy",
+        config: "rest.proxy.listener",
+    };
+    /// Both APIs.
+    pub const ALL: [Self; 2] = [Self::REGISTRY, Self::PROXY];
+
+    /// The base URL inside Kubernetes. Broker certificates already cover the bootstrap Service.
+    #[must_use]
+    pub fn url(self, namespace: &str, cluster: &str, listener: &Listener) -> String {
+        let scheme = if listener.has_tls() { "https" } else { "http" };
+        format!("{scheme}://{cluster}-bootstrap.{namespace}.svc:{}", self.port)
+    }
+}
+
+/// An enabled HTTP API, with defaults applied.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct HttpApi {
+    /// The API.
+    pub kind: HttpApiKind,
+    /// The name of its listener.
+    pub listener: String,
+    /// `schemaRegistry.takeover`.
+    pub takeover: bool,
+}
+
+impl HttpApi {
+    pub(super) fn all(
+        registry: Option<&SchemaRegistry>,
+        proxy: Option<&RestProxy>,
+        listeners: &[Listener],
+    ) -> Vec<Self> {
+        let default = listeners.iter().min_by_key(|it| {
+            (it.effective_type() != ListenerType::Internal, it.authentication.is_none())
+        });
+        let api = |kind, listener: Option<&String>, takeover| {
+            Some(Self {
+                kind,
+                listener: listener.or(default.map(|it| &it.name))?.clone(),
+                takeover,
+            })
+        };
+        let registry = registry.and_then(|it| {
+            api(HttpApiKind::REGISTRY, it.listener.as_ref(), it.takeover == Some(true))
+        });
+        let proxy = proxy.and_then(|it| api(HttpApiKind::PROXY, it.listener.as_ref(), false));
+        registry.into_iter().chain(proxy).collect()
+    }
+
+    /// Finds the API's listener. Without one, the API must not be served.
+    #[must_use]
+    pub fn listener_in<'a>(&self, listeners: &'a [Listener]) -> Option<&'a Listener> {
+        listeners.iter().find(|it| it.name == self.listener)
+    }
+}
+
+/// Adds the rules for both APIs to the schema of a KafkaCluster's spec.
+pub(crate) fn declare_http_api_rules(spec: &mut Value) {
+    let validations = &mut spec["x-kubernetes-validations"];
+    let existing = validations.as_array().cloned().unwrap_or_default();
+    *validations =
+        existing.into_iter().chain(HttpApiKind::ALL.into_iter().flat_map(rules)).collect();
+}
+
+fn rules(HttpApiKind { field, port, port_name, .. }: HttpApiKind) -> [Value; 3] {
+    let rule = |test: String, message: String| {
+        let rule = format!("!has(self.{field}) || {test}");
+        json!({"rule": rule, "message": message})
+    };
+    let has_preferred =
+        "listeners.exists(l, has(l.authentication) && (!has(l.type) || l.type == 'internal'))";
+    [
+        rule(
+            format!(
+                "!has(self.{field}.listener) || \
+                 self.listeners.exists(l, l.name == self.{field}.listener)"
+            ),
+            format!("{field}.listener must be the name of one of the listeners"),
+        ),
+        rule(
+            format!("self.listeners.all(l, l.port != {port} && l.name != '{port_name}')"),
+            format!(
+                "{field} uses the port {port} and the name {port_name}: replace the listener that \
+                 has either"
+            ),
+        ),
+        rule(
+            format!(
+                "has(self.{field}.listener) || !has(oldSelf.{field}) || \
+                 has(oldSelf.{field}.listener) || oldSelf.{has_preferred} || !self.{has_preferred}"
+            ),
+            format!(
+                "the new listener would change how clients authenticate to {field}: set \
+                 {field}.listener to the listener that it should use"
+            ),
+        ),
+    ]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn prefers_internal_listener_with_authentication() {
+        let listeners: Vec<Listener> = serde_yaml::from_str(
+            "[{name: public, port: 9094, type: nodePort, authentication: {type: tls}}, \
+             {name: open, port: 9092}, {name: first, port: 9093, authentication: {type: tls}}, \
+             {name: second, port: 9095, authentication: {type: tls}}]",
+        )
+        .unwrap();
+        let proxy = RestProxy { listener: Some("public".to_owned()) };
+        for (count, expected) in [(1, "public"), (2, "open"), (4, "first")] {
+            let all =
+                HttpApi::all(Some(&SchemaRegistry::default()), Some(&proxy), &listeners[..count]);
+            assert_eq!([&all[0].listener, &all[1].listener], [expected, "public"]);
+        }
+    }
+}

@@ -1,0 +1,8 @@
+# rejected: schemaRegistry.listener must be the name
+apiVersion: kafka.barnabas.dev/v1alpha1
+kind: KafkaCluster
+metadata: {name: events}
+spec:
+  nodePools: [{name: brokers, storage: {size: 1Gi}}]
+  listeners: [{name: plain, port: 9092}]
+  schemaRegistry: {listener: secure}

@@ -1,0 +1,6 @@
+# rejected: exactly one of schema and schemaFrom
+apiVersion: kafka.barnabas.dev/v1alpha1
+kind: KafkaSchema
+metadata: {name: orders-value}
+spec:
+  clusterRef: {name: events}

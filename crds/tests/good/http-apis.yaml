@@ -1,0 +1,17 @@
+apiVersion: kafka.barnabas.dev/v1alpha1
+kind: KafkaCluster
+metadata: {name: events}
+spec:
+  nodePools: [{name: brokers, storage: {size: 1Gi}}]
+  listeners: [{name: plain, port: 9092}]
+  schemaRegistry: {}
+---
+apiVersion: kafka.barnabas.dev/v1alpha1
+kind: KafkaCluster
+metadata: {name: events}
+spec:
+  nodePools: [{name: brokers, storage: {size: 1Gi}}]
+  listeners: [{name: plain, port: 9092}, {name: secure, port: 9093, tls: true, authentication: {type: tls}}]
+  schemaRegistry: {listener: plain, takeover: true}
+  restProxy: {}
+  config: {http.api.max.connections: 100, schema.registry.max.bytes: 16777216}
