@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard};
 
-use crate::kafka::{Admin, Tls, Transport};
+use barnabas_registry_client::RegistryClient;
+
+use crate::kafka::{Admin, Tls, Transport, registry_client};
 use crate::key::ClusterKey;
 use crate::pki::CaSet;
 use crate::placement::requirements::RequirementStore;
@@ -72,6 +74,13 @@ impl Connections {
     pub(crate) fn admin(&self, key: &ClusterKey) -> Admin {
         let transport = self.clusters().entry(key.clone()).or_default().transport.clone();
         Admin::new((self.address)(key), transport)
+    }
+
+    /// Creates a Schema Registry client for a cluster.
+    #[must_use]
+    pub(crate) fn registry(&self, key: &ClusterKey) -> RegistryClient {
+        let transport = self.clusters().entry(key.clone()).or_default().transport.clone();
+        registry_client((self.address)(key), transport)
     }
 
     /// Sets the TLS config for connections to a cluster's nodes.

@@ -15,6 +15,7 @@ mod metadata_version;
 mod partition;
 pub(crate) mod probe;
 mod reassignment;
+mod registry;
 #[cfg(test)]
 mod tests;
 mod transport;
@@ -29,5 +30,6 @@ pub(crate) use error::{ApiError, Error};
 pub(crate) use metadata_version::MetadataLevels;
 pub(crate) use partition::Partition;
 pub(crate) use reassignment::{ALL_REPLICAS, Assignment, Reassignments, THROTTLED_REPLICAS};
+pub(crate) use registry::registry_client;
 pub(crate) use transport::{Tls, Transport};
 pub(crate) use users::{AclEntry, QuotaChange, Quotas, UserAcls};

@@ -1,4 +1,4 @@
-//! Reconciles KafkaCluster, KafkaTopic, KafkaUser and KafkaTenant resources into a running broker.
+//! Reconciles KafkaCluster, KafkaTopic, KafkaUser, KafkaSchema and KafkaTenant resources.
 //!
 //! Each controller observes the current state, plans steps towards the spec, applies them and
 //! writes the status. Planning performs no I/O.
@@ -24,6 +24,7 @@ mod placement;
 mod poison;
 mod resource_metrics;
 mod run;
+mod schema;
 mod tenant;
 mod topic;
 mod uninstall;

@@ -5,7 +5,7 @@ use std::fmt::Debug;
 use std::sync::Arc;
 
 use barnabas_crds::topic::ClusterRef;
-use barnabas_crds::{KafkaCluster, KafkaClusterStatus, KafkaTopic, KafkaUser};
+use barnabas_crds::{KafkaCluster, KafkaClusterStatus, KafkaSchema, KafkaTopic, KafkaUser};
 use kube::api::Api;
 use kube::core::NamespaceResourceScope;
 use kube::runtime::reflector::{ObjectRef, Store};
@@ -61,6 +61,12 @@ pub(crate) trait ManagedResource:
 }
 
 impl ManagedResource for KafkaTopic {
+    fn cluster_ref(&self) -> &ClusterRef {
+        &self.spec.cluster_ref
+    }
+}
+
+impl ManagedResource for KafkaSchema {
     fn cluster_ref(&self) -> &ClusterRef {
         &self.spec.cluster_ref
     }

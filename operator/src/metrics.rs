@@ -19,14 +19,18 @@ pub(crate) struct Metrics {
     pub topic_duration: Histogram,
     /// Duration of a reconciliation of one cluster's KafkaUsers.
     pub user_duration: Histogram,
+    /// Duration of a reconciliation of one cluster's KafkaSchemas.
+    pub schema_duration: Histogram,
     /// Failed reconciliations, by kind.
     pub failures: IntCounterVec,
-    /// Topics and users reverted after an external change.
+    /// Topics, users and schemas reverted after an external change.
     pub drift_reverted: IntCounter,
     /// KafkaTopics that are managed.
     pub topics: IntGauge,
     /// KafkaUsers that are managed.
     pub users: IntGauge,
+    /// KafkaSchemas that are managed.
+    pub schemas: IntGauge,
     /// 1 while this process holds the lease.
     pub leader: IntGauge,
     /// Metrics derived from resource statuses.
@@ -54,7 +58,7 @@ impl Metrics {
         registry.register(Box::new(failures.clone()))?;
         let drift_reverted = IntCounter::new(
             "barnabas_operator_drift_reverted_total",
-            "Topics and users reverted to their spec after an external change",
+            "Topics, users and schemas reverted to their spec after an external change",
         )?;
         registry.register(Box::new(drift_reverted.clone()))?;
         let resources = ResourceMetrics::default();
@@ -77,10 +81,15 @@ impl Metrics {
                 "barnabas_operator_user_pass_seconds",
                 "Duration of a reconciliation of a cluster's KafkaUsers",
             )?,
+            schema_duration: histogram(
+                "barnabas_operator_schema_pass_seconds",
+                "Duration of a reconciliation of a cluster's KafkaSchemas",
+            )?,
             failures,
             drift_reverted,
             topics: gauge("barnabas_operator_topics", "Number of managed KafkaTopics")?,
             users: gauge("barnabas_operator_users", "Number of managed KafkaUsers")?,
+            schemas: gauge("barnabas_operator_schemas", "Number of managed KafkaSchemas")?,
             leader: gauge("barnabas_operator_leader", "1 while this process holds the lease")?,
             resources,
             registry: registry.clone(),
@@ -92,6 +101,7 @@ impl Metrics {
         self.leader.set(0);
         self.topics.set(0);
         self.users.set(0);
+        self.schemas.set(0);
         self.resources.clear();
     }
 

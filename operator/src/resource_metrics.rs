@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
-use barnabas_crds::{KafkaCluster, KafkaTenant, KafkaTopic, KafkaUser};
+use barnabas_crds::{KafkaCluster, KafkaSchema, KafkaTenant, KafkaTopic, KafkaUser};
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::runtime::reflector::Store;
@@ -72,6 +72,12 @@ impl StatusMetrics for KafkaCluster {
 }
 
 impl StatusMetrics for KafkaTopic {
+    fn conditions(&self) -> &[Condition] {
+        self.status.as_ref().map(|status| status.conditions.as_slice()).unwrap_or_default()
+    }
+}
+
+impl StatusMetrics for KafkaSchema {
     fn conditions(&self) -> &[Condition] {
         self.status.as_ref().map(|status| status.conditions.as_slice()).unwrap_or_default()
     }

@@ -11,6 +11,7 @@ use std::time::Duration;
 use futures::FutureExt;
 use futures::future::{BoxFuture, Shared, join_all, select, select_all};
 use kube::Client;
+use kube::runtime::watcher;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::{sleep, timeout};
 
@@ -24,7 +25,8 @@ use crate::key::ClusterKey;
 use crate::lease::{self, Election};
 use crate::metrics::Metrics;
 use crate::tenant::{self, Tenants};
-use crate::{http, topic, uninstall, user};
+use crate::worker::Reconciler;
+use crate::{http, schema, topic, uninstall, user};
 
 /// Time for in-flight reconciliations to finish at shutdown.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(5);
@@ -60,7 +62,7 @@ pub enum Error {
     LeaseHeld(#[from] lease::LeaseHeldError),
     /// A watch ended.
     #[error("{0}")]
-    Watch(#[from] kube::runtime::watcher::Error),
+    Watch(#[from] watcher::Error),
 }
 
 /// Completes when shutdown is requested.
@@ -172,7 +174,7 @@ async fn release_on_shutdown(client: &Client, operator_ns: &str, namespaces: &[S
     }
 }
 
-/// Removes the operator's finalizers from topics and users.
+/// Removes the operator's finalizers from topics, users and schemas.
 ///
 /// # Errors
 ///
@@ -233,27 +235,39 @@ async fn controllers(
     let sinks = (events.clone(), metrics.clone());
     let shared = (connections, Arc::clone(&all_tenants));
     let tenants = tenant::run(client.clone(), &namespaces, (all_tenants, writer), stop.clone());
-    let users = dispatcher::run::<user::UserReconciler>(
-        client.clone(),
-        &namespaces,
-        shared.clone(),
-        sinks.clone(),
-        stop.clone(),
-    );
-    let topics = dispatcher::run::<topic::TopicReconciler>(
-        client.clone(),
-        &namespaces,
-        shared,
-        sinks,
-        stop.clone(),
-    );
+    let workers = WorkerInputs { client, namespaces: &namespaces, shared, sinks, stop };
+    let users = workers.run::<user::UserReconciler>();
+    let topics = workers.run::<topic::TopicReconciler>();
+    let schemas = async {
+        tokio::select! {
+            () = stop.clone() => return Ok(()),
+            () = schema::wait_for_crd(client, &namespaces) => {}
+        }
+        workers.run::<schema::SchemaReconciler>().await
+    };
     let clusters = clusters.map(|_| Ok(())).boxed();
     let (ended, _, rest) =
-        select_all([clusters, topics.boxed(), users.boxed(), tenants.boxed()]).await;
+        select_all([clusters, topics, users, schemas.boxed(), tenants.boxed()]).await;
     if let Err(error) = ended {
         tracing::error!(%error, "a controller exited");
     }
     join_all(rest).await;
+}
+
+/// What the workers of all kinds share.
+struct WorkerInputs<'a> {
+    client: &'a Client,
+    namespaces: &'a [Option<String>],
+    shared: (Arc<Connections>, Arc<Tenants>),
+    sinks: (Events, Metrics),
+    stop: &'a Stop,
+}
+
+impl WorkerInputs<'_> {
+    fn run<R: Reconciler>(&self) -> BoxFuture<'_, Result<(), watcher::Error>> {
+        let (shared, sinks, stop) = (self.shared.clone(), self.sinks.clone(), self.stop.clone());
+        dispatcher::run::<R>(self.client.clone(), self.namespaces, shared, sinks, stop).boxed()
+    }
 }
 
 /// The namespace of the operator's pods, if it is known. The kubeconfig's namespace may be

@@ -4,7 +4,7 @@
 use std::fmt::Debug;
 use std::time::Duration;
 
-use barnabas_crds::{KafkaTopic, KafkaUser};
+use barnabas_crds::{KafkaSchema, KafkaTopic, KafkaUser};
 use futures::{StreamExt, TryStreamExt};
 use k8s_openapi::api::core::v1::Namespace;
 use kube::api::{Api, ListParams};
@@ -15,7 +15,7 @@ use tokio::time::sleep;
 
 use crate::k8s::api_server::{api, is_retriable, retry_after_delay};
 use crate::k8s::patch;
-use crate::{topic, user};
+use crate::{schema, topic, user};
 
 /// Page size of list requests.
 const PAGE: u32 = 200;
@@ -61,14 +61,29 @@ pub(crate) async fn release(client: &Client, namespaces: &[Option<String>]) -> k
     for namespace in namespaces {
         let topics = api::<KafkaTopic>(client, namespace.as_deref());
         let users = api::<KafkaUser>(client, namespace.as_deref());
+        let schemas = api::<KafkaSchema>(client, namespace.as_deref());
         let results = [
             release_in(client, &topics, topic::FINALIZER, &mut released).await,
             release_in(client, &users, user::FINALIZER, &mut released).await,
+            release_in(client, &schemas, schema::FINALIZER, &mut released)
+                .await
+                .or_else(skip_forbidden),
         ];
         // Continue with the remaining namespaces.
         failed = results.into_iter().find_map(Result::err).or(failed);
     }
     failed.map_or(Ok(released), Err)
+}
+
+/// Tolerates RBAC rules that predate KafkaSchema.
+fn skip_forbidden(error: Error) -> kube::Result<()> {
+    match error {
+        Error::Api(status) if status.code == 403 => {
+            tracing::warn!(error = status.message, "KafkaSchemas keep their finalizers, if any");
+            Ok(())
+        }
+        error => Err(error),
+    }
 }
 
 async fn release_in<K>(
@@ -142,6 +157,7 @@ mod tests {
 
     use super::*;
     use crate::topic::FINALIZER;
+    use crate::user::fake::api::{FakeApi, Fault};
 
     type Resources = Arc<Mutex<BTreeMap<String, Value>>>;
 
@@ -179,7 +195,11 @@ mod tests {
             .map(move |plural: String, query: BTreeMap<String, String>| {
                 let at = query.get("continue").map_or(0, |at| at.parse::<usize>().unwrap());
                 let all = all.lock().unwrap();
-                let kind = if plural == "kafkausers" { "KafkaUser" } else { "KafkaTopic" };
+                let kind = match plural.as_str() {
+                    "kafkausers" => "KafkaUser",
+                    "kafkaschemas" => "KafkaSchema",
+                    _ => "KafkaTopic",
+                };
                 let found: Vec<&Value> = all.values().filter(|it| it["kind"] == kind).collect();
                 let next = if at + 1 < found.len() { (at + 1).to_string() } else { String::new() };
                 let items: Vec<&Value> = found.into_iter().skip(at).take(1).collect();
@@ -218,6 +238,20 @@ mod tests {
         let left = resources.lock().unwrap();
         let left: Vec<_> = left.values().map(|it| &it["metadata"]["finalizers"]).collect();
         assert_eq!(left, [&json!([]), &json!(["x"]), &json!(["x"]), &json!(["x"])]);
+    }
+
+    #[tokio::test]
+    async fn releases_schemas_if_available() {
+        let (api, id) = (FakeApi::default(), ("kafka", "a"));
+        let (_, mut resource) = topic("a", &[schema::FINALIZER]);
+        resource["kind"] = json!("KafkaSchema");
+        api.put("kafkaschemas", id, resource);
+        let failing = |code| Fault::Kind("kafkaschemas", code);
+        for (fault, released) in [(failing(404), 0), (failing(403), 0), (Fault::None, 1)] {
+            api.set_fault(fault);
+            assert_eq!(release(&api.client(), &[Some("kafka".into())]).await.unwrap(), released);
+        }
+        assert!(api.get("kafkaschemas", id).unwrap()["metadata"]["finalizers"].is_null());
     }
 
     #[tokio::test]

@@ -7,7 +7,7 @@ mod apply;
 mod client_config;
 mod credentials;
 #[cfg(test)]
-mod fake;
+pub(crate) mod fake;
 mod groups;
 mod keystores;
 mod ledger;

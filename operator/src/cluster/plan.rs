@@ -9,6 +9,7 @@ pub(crate) mod desired;
 mod dns;
 pub(crate) mod dynamic_config;
 pub(crate) mod healing;
+pub(crate) mod http_apis;
 pub(crate) mod image_history;
 pub(crate) mod maintenance;
 pub(crate) mod metadata_version;

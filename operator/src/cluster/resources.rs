@@ -18,6 +18,7 @@ pub(crate) mod custom_certificates;
 pub(crate) mod egress;
 pub(crate) mod endpoints;
 pub(crate) mod headless_service;
+pub(crate) mod http_apis;
 mod ingresses;
 pub(crate) mod labels;
 pub(crate) mod listeners;

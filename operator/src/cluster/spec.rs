@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use barnabas_crds::KafkaCluster;
 use barnabas_crds::cluster::{
-    APPROVE, AutoExpand, BalancingMode, DefaultUserQuotas, DefaultUserQuotasStatus,
+    APPROVE, AutoExpand, BalancingMode, DefaultUserQuotas, DefaultUserQuotasStatus, HttpApi,
     ImagePullPolicy, Listener, ListenerAuthentication, ListenerType, Maintenance,
     NetworkPolicyMode, NodePool, PLAINTEXT_NODES, PodTemplate, Resources, Role, Rollout,
     SelfHealing, ZONE,
@@ -147,6 +147,10 @@ pub(crate) struct Cluster {
     pub assigned_users: bool,
     /// Client listeners.
     pub listeners: Vec<Listener>,
+    /// The enabled HTTP APIs.
+    pub http_apis: Vec<HttpApi>,
+    /// Ports of HTTP APIs that the NetworkPolicy closes until a rolling update is complete.
+    pub closed_ports: BTreeSet<i32>,
     /// Name of the Secret with the user-provided parent CA.
     pub parent_ca_secret: Option<String>,
     /// The inter-node TLS stage.
@@ -313,6 +317,11 @@ impl Cluster {
         self.listeners.iter().any(|listener| listener.authentication.is_some())
     }
 
+    /// The HTTP APIs with their listeners. An API is not served while its listener is excluded.
+    pub(crate) fn served_apis(&self) -> impl Iterator<Item = (&HttpApi, &Listener)> {
+        self.http_apis.iter().filter_map(|api| Some((api, api.listener_in(&self.listeners)?)))
+    }
+
     /// Returns the listeners without authentication.
     pub(crate) fn open_listeners(&self) -> impl Iterator<Item = &Listener> {
         self.listeners.iter().filter(|listener| listener.authentication.is_none())
@@ -421,6 +430,8 @@ pub(super) fn validate(
         image_pull_secrets: spec.image_pull_secrets.clone(),
         assigned_users: defaults.assigned_users,
         listeners: spec.listeners.iter().map(normalize).collect(),
+        http_apis: spec.http_apis(),
+        closed_ports: BTreeSet::new(),
         parent_ca_secret: spec.ca_secret().map(str::to_owned),
         stage: TlsStage::Plaintext,
         plaintext_nodes: raw.annotations().get(PLAINTEXT_NODES).is_some_and(|it| it == "true"),

@@ -12,7 +12,9 @@ pub(crate) mod store;
 use std::time::Duration;
 
 use barnabas_crds::KafkaClusterStatus;
-use barnabas_crds::cluster::{ListenerStatus, NodePoolStatus, NodeState, NodeStatus, QuorumStatus};
+use barnabas_crds::cluster::{
+    HttpApiKind, ListenerStatus, NodePoolStatus, NodeState, NodeStatus, QuorumStatus,
+};
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt;
 
@@ -21,7 +23,7 @@ use super::plan::objects::{blocking_leftover, current_revision};
 use super::plan::resize::{self, Expansion};
 use super::plan::roll::{self, Node, RollAction};
 use super::plan::step::{AdminRequest, KubeAction, PlanStep};
-use super::plan::{metadata_version, nodes, quotas, unbound_claims, voters};
+use super::plan::{http_apis, metadata_version, nodes, quotas, unbound_claims, voters};
 use super::resources::pod::BROKER_CONTAINER;
 use super::resources::{BUDGET, labels};
 use super::spec::{Cluster, Pool};
@@ -83,6 +85,8 @@ pub(crate) fn status(cluster: &Cluster, inputs: &StatusInputs<'_>) -> KafkaClust
         brokers: Some(format!("{serving}/{}", cluster.brokers())),
         image: Some(cluster.image.clone()),
         listeners: listeners.collect(),
+        schema_registry: http_apis::status(cluster, inputs.observed, HttpApiKind::REGISTRY),
+        rest_proxy: http_apis::status(cluster, inputs.observed, HttpApiKind::PROXY),
         metadata_version: metadata_version::status(inputs.live),
         default_user_quotas: Some(quotas::status(cluster, inputs.live)),
         node_pools: pools,

@@ -8,9 +8,9 @@ use barnabas_client::cluster::{ClientConfig, ConnectionMode};
 use barnabas_wire::api::ApiVersionsRequest;
 
 const CLIENT_ID: &str = "barnabas-operator";
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
+pub(super) const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// Longer than the broker-side timeout in the requests.
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
+pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 /// Enough for the metadata of 190,000 partitions with three replicas.
 const RESPONSE_BYTES_MAX: u32 = 8 << 20;
 /// Limits how long an incomplete response holds memory that other clusters may be waiting for.
@@ -24,16 +24,18 @@ static BUDGET: LazyLock<ResponseBudget> =
 
 /// `bootstrap` is `host:port`. If it is malformed, every request fails.
 pub(super) fn client_config(bootstrap: &str) -> ClientConfig {
-    let address = bootstrap.rsplit_once(':').and_then(|(host, port)| {
-        Some((host.trim_matches(['[', ']']).to_owned(), port.parse().ok()?))
-    });
     ClientConfig {
         mode: ConnectionMode::BootstrapOnly,
         connect_timeout: CONNECT_TIMEOUT,
         request_timeout: REQUEST_TIMEOUT,
         budget: Some(BUDGET.clone()),
-        ..ClientConfig::new(CLIENT_ID, address.into_iter().collect())
+        ..ClientConfig::new(CLIENT_ID, split_address(bootstrap).into_iter().collect())
     }
+}
+
+pub(super) fn split_address(address: &str) -> Option<(String, u16)> {
+    let (host, port) = address.rsplit_once(':')?;
+    Some((host.trim_matches(['[', ']']).to_owned(), port.parse().ok()?))
 }
 
 pub(super) fn api_versions_request() -> ApiVersionsRequest {

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use barnabas_crds::cluster::{NodePool, Role};
+use barnabas_crds::cluster::{NodePool, Role, SCHEMAS_TOPIC};
 use barnabas_crds::condition::READY;
 use barnabas_crds::{KafkaTopic, KafkaTopicStatus};
 use futures::StreamExt;
@@ -210,6 +210,16 @@ impl TopicReconciler {
         }
     }
 
+    /// Protects the Schema Registry's topic, which a KafkaTopic may have created for another
+    /// registry. Changing its configs or deleting it would lose the schemas.
+    fn reserved(&self, topic: &Topic) -> Option<Health> {
+        let message = "the Schema Registry manages this topic: delete this resource, which keeps \
+                       the topic";
+        (topic.name == SCHEMAS_TOPIC
+            && self.context.cluster(&self.key)?.spec.schema_registry.is_some())
+        .then(|| Health::stalled("InternalTopic", message))
+    }
+
     fn layout(&self) -> Layout {
         let Some(cluster) = self.context.cluster(&self.key) else { return Layout::default() };
         let pools = cluster.spec.node_pools.iter();
@@ -248,6 +258,7 @@ impl TopicReconciler {
         let excluded = |topic: &Topic| {
             let uid = uid(&topic.resource);
             excluded(&uid)
+                .or_else(|| self.reserved(topic))
                 .or_else(|| superseded.get(&uid).map(|owner| conflict_health(topic, owner)))
         };
         let owned: Vec<&Topic> = topics.iter().filter(|topic| excluded(topic).is_none()).collect();

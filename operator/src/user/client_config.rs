@@ -1,7 +1,7 @@
 //! Selects the listener and CAs for a user's clients. No I/O.
 
 use barnabas_crds::KafkaCluster;
-use barnabas_crds::cluster::{Listener, ListenerAuthenticationType, ListenerType};
+use barnabas_crds::cluster::{HttpApiKind, Listener, ListenerAuthenticationType, ListenerType};
 use barnabas_crds::user::{Authentication, AuthenticationType};
 use kube::ResourceExt;
 
@@ -12,7 +12,7 @@ use crate::fingerprint;
 pub(super) const NO_LISTENER: &str = "NoListener";
 
 /// Connection settings for a user's clients.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct ClientConnection {
     /// `bootstrap.servers`.
     pub bootstrap: String,
@@ -24,6 +24,18 @@ pub(super) struct ClientConnection {
     pub is_public: bool,
     /// The token endpoint of the user's OAuth provider, if its listener specifies one.
     pub token_url: Option<String>,
+    /// The HTTP APIs that accept the user's credentials, or need none.
+    pub http_apis: Vec<HttpAccess>,
+}
+
+/// Connection settings for an HTTP API.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct HttpAccess {
+    pub kind: HttpApiKind,
+    pub url: String,
+    pub needs_credentials: bool,
+    /// Whether the API has TLS with a certificate that is not publicly trusted.
+    pub needs_ca: bool,
 }
 
 /// The part of a user's authentication that selects its listeners.
@@ -110,6 +122,18 @@ pub(super) fn access(
     let is_public =
         |it: &Listener| trust.listeners.get(&it.name).is_some_and(|ca| ca.trim().is_empty());
     let mut private = listeners(cluster, method);
+    let mut http_apis = Vec::new();
+    for api in cluster.spec.http_apis() {
+        let Some(listener) = api.listener_in(&cluster.spec.listeners) else { continue };
+        let needs_credentials = listener.authentication.is_some();
+        if !needs_credentials || private.contains(&listener) {
+            let namespace = cluster.namespace().unwrap_or_default();
+            let url = api.kind.url(&namespace, &cluster.name_any(), listener);
+            let needs_ca = listener.has_tls() && !is_public(listener);
+            http_apis.push(HttpAccess { kind: api.kind, url, needs_credentials, needs_ca });
+            private.extend(needs_ca.then_some(listener));
+        }
+    }
     private.retain(|it| !is_public(it));
     let mut ca_bundle = private.first().map(|it| trust.ca_bundle(&it.name)).unwrap_or_default();
     for listener_ca in private.iter().filter_map(|it| trust.listeners.get(&it.name)) {
@@ -119,7 +143,13 @@ pub(super) fn access(
     }
     let bootstrap = bootstrap(cluster, preferred);
     let token_url = preferred.oauth().and_then(|oauth| oauth.token_url.clone());
-    Ok(ClientConnection { bootstrap, ca_bundle, is_public: is_public(preferred), token_url })
+    Ok(ClientConnection {
+        bootstrap,
+        ca_bundle,
+        is_public: is_public(preferred),
+        token_url,
+        http_apis,
+    })
 }
 
 /// Addresses outside of Kubernetes are only known from the status.
@@ -181,6 +211,25 @@ mod tests {
         let listener_cas =
             listener_cas.iter().map(|(port, ca)| (format!("on-{port}"), (*ca).to_owned()));
         ClusterTrust { listeners: listener_cas.collect(), ..ClusterTrust::default() }
+    }
+
+    #[test]
+    fn offers_only_http_apis_that_accept_user() {
+        let mut cluster = cluster(&[(9093, SHA_512), (9094, "tls"), (9095, "tls")]);
+        cluster.spec.listeners[2].authentication = None;
+        cluster.spec.schema_registry = Some(Default::default());
+        cluster.spec.rest_proxy = serde_json::from_value(json!({"listener": "on-9095"})).unwrap();
+        let offered = |type_: AuthenticationType| {
+            let found = access(&cluster, &trust(&[(9095, "A\n")]), type_.into()).unwrap();
+            assert_eq!(found.ca_bundle, "A\n");
+            found
+                .http_apis
+                .iter()
+                .map(|it| (it.kind.port, it.needs_credentials))
+                .collect::<Vec<_>>()
+        };
+        assert_eq!(offered(AuthenticationType::ScramSha256), [(8081, true), (8082, false)]);
+        assert_eq!(offered(AuthenticationType::Tls), [(8082, false)]);
     }
 
     #[test]

@@ -4,13 +4,14 @@ use std::collections::BTreeMap;
 use std::fmt::Write;
 
 use barnabas_crds::KafkaUser;
+use barnabas_crds::cluster::HttpApiKind;
 use barnabas_security::sasl::{self, ScramMechanism};
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::Secret;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::{Resource, ResourceExt};
 
-use super::client_config::ClientConnection;
+use super::client_config::{ClientConnection, HttpAccess};
 use super::password::{self, Password};
 use super::secret_template;
 use super::step::{TRYING_AGAIN, UserStep};
@@ -32,6 +33,9 @@ const MECHANISMS: &str = "sasl.mechanisms";
 /// Path of the ServiceAccount token for Java clients.
 const TOKEN_FILE: &str = "/var/run/secrets/kafka/token";
 const TOKEN_URL: &str = "sasl.oauthbearer.token.endpoint.url";
+const REGISTRY_URL: &str = "schema.registry.url";
+/// `username:password` for the HTTP APIs.
+const USER_INFO: &str = "basic.auth.user.info";
 /// Apache Kafka's OAUTHBEARER package.
 const BEARER: &str = "org.apache.kafka.common.security.oauthbearer";
 /// The nonce from which the password's iteration count is derived.
@@ -98,7 +102,7 @@ pub(super) fn secret(
 }
 
 fn entries(user: &str, access: &ClientConnection, credential: &Credential) -> Entries {
-    let ClientConnection { bootstrap, ca_bundle, is_public, token_url } = access;
+    let ClientConnection { bootstrap, ca_bundle, is_public, token_url, .. } = access;
     let protocol = match credential {
         Credential::Password(..) | Credential::Token | Credential::Oauth => "SASL_SSL",
         Credential::Certificate(_) | Credential::Unknown => "SSL",
@@ -157,8 +161,52 @@ fn entries(user: &str, access: &ClientConnection, credential: &Credential) -> En
         }
         Credential::Unknown => {}
     }
+    add_http_apis(&mut entries, &mut java, user, access, credential);
     entries.insert("client.properties", properties(&java));
     entries
+}
+
+/// Adds the settings of the HTTP APIs, named as in Confluent's serializers. An API without
+/// authentication may be unencrypted, so it gets no credentials.
+fn add_http_apis(
+    entries: &mut Entries,
+    java: &mut Entries,
+    user: &str,
+    access: &ClientConnection,
+    credential: &Credential,
+) {
+    for HttpAccess { kind, url, needs_credentials, needs_ca } in &access.http_apis {
+        let mut serializer = Entries::from([(REGISTRY_URL, url.clone())]);
+        if *needs_ca {
+            serializer.insert("schema.registry.ssl.truststore.type", "PEM".to_owned());
+            serializer
+                .insert("schema.registry.ssl.truststore.certificates", access.ca_bundle.clone());
+        }
+        match needs_credentials.then_some(credential) {
+            Some(Credential::Password(_, password)) => {
+                let user_info = format!("{user}:{}", password.text.reveal());
+                serializer.insert("basic.auth.credentials.source", "USER_INFO".to_owned());
+                serializer.insert(USER_INFO, user_info.clone());
+                entries.insert(USER_INFO, user_info);
+            }
+            Some(Credential::Certificate(Identity { certificate, key })) => serializer.extend([
+                ("schema.registry.ssl.keystore.type", "PEM".to_owned()),
+                ("schema.registry.ssl.keystore.certificate.chain", certificate.clone()),
+                ("schema.registry.ssl.keystore.key", key.reveal().to_owned()),
+            ]),
+            Some(Credential::Oauth | Credential::Token) => {
+                let source = "SASL_OAUTHBEARER_INHERIT".to_owned();
+                serializer.insert("bearer.auth.credentials.source", source);
+            }
+            Some(Credential::Unknown) | None => {}
+        }
+        if *kind == HttpApiKind::REGISTRY {
+            entries.insert(REGISTRY_URL, url.clone());
+            java.extend(serializer);
+        } else {
+            entries.insert("rest.proxy.url", url.clone());
+        }
+    }
 }
 
 /// Adds the OAUTHBEARER settings that do not depend on the source of the token.
@@ -176,7 +224,7 @@ fn add_bearer(entries: &mut Entries, java: &mut Entries) {
 fn properties(entries: &Entries) -> String {
     let mut text = String::new();
     for (name, value) in entries {
-        let value = value.trim_end().replace('\\', "\\\\").replace('\n', "\\n");
+        let value = value.trim_end_matches(['\r', '\n']).replace('\\', "\\\\").replace('\n', "\\n");
         let _ = writeln!(text, "{name}={value}");
     }
     text
@@ -298,7 +346,7 @@ mod tests {
         let ca_bundle = "BEGIN\nabc\nEND\n".to_owned();
         secret(
             &user,
-            &ClientConnection { bootstrap, ca_bundle, is_public: false, token_url: None },
+            &ClientConnection { bootstrap, ca_bundle, is_public: false, ..Default::default() },
             credential,
         )
     }
@@ -306,6 +354,39 @@ mod tests {
     fn password(text: &str) -> Credential {
         let (text, nonce) = (sasl::Secret::new(text), sasl::Secret::new("n"));
         Credential::Password(ScramMechanism::Sha512, Password { text, nonce, is_chosen: false })
+    }
+
+    #[test]
+    fn configures_serializers() {
+        let with = |credential: &Credential, is_secure| {
+            let api = |kind: HttpApiKind| HttpAccess {
+                kind,
+                url: kind.port.to_string(),
+                needs_credentials: is_secure,
+                needs_ca: is_secure,
+            };
+            let (ca_bundle, http_apis) = ("A\nB\n".to_owned(), HttpApiKind::ALL.map(api).into());
+            entries(
+                "app",
+                &ClientConnection { ca_bundle, http_apis, ..Default::default() },
+                credential,
+            )
+        };
+        let secure = with(&password(r"a:\b "), true);
+        let values = [REGISTRY_URL, "rest.proxy.url", USER_INFO].map(|key| secure[key].as_str());
+        assert_eq!(values, ["8081", "8082", r"app:a:\b "]);
+        for line in [
+            "schema.registry.url=8081",
+            "basic.auth.credentials.source=USER_INFO",
+            r"basic.auth.user.info=app:a:\\b ",
+            r"schema.registry.ssl.truststore.certificates=A\nB",
+        ] {
+            assert!(secure["client.properties"].lines().any(|it| it == line), "{line}");
+        }
+        assert!(!format!("{:?}", with(&password("a"), false)).contains("basic.auth"));
+        let identity = Identity { certificate: "C".into(), key: sasl::Secret::new("K") };
+        let mutual = with(&Credential::Certificate(identity), true);
+        assert!(mutual["client.properties"].contains("schema.registry.ssl.keystore.key=K\n"));
     }
 
     #[test]
@@ -340,7 +421,7 @@ mod tests {
         let public = |ca_bundle: &str| {
             let (bootstrap, ca_bundle) = ("b:9093".to_owned(), ca_bundle.to_owned());
             let access =
-                ClientConnection { bootstrap, ca_bundle, is_public: true, token_url: None };
+                ClientConnection { bootstrap, ca_bundle, is_public: true, ..Default::default() };
             secret(&resource(&json!({}), &json!({})), &access, &password("p"))
         };
         for ca_bundle in ["", "of another listener\n"] {

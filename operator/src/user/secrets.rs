@@ -567,7 +567,8 @@ mod tests {
     fn removing_password_from_replaces_the_chosen_password_once() {
         let user = resource(&json!({}), &json!({}));
         let (bootstrap, ca_bundle) = ("b:9093".to_owned(), "C\n".to_owned());
-        let access = ClientConnection { bootstrap, ca_bundle, is_public: false, token_url: None };
+        let access =
+            ClientConnection { bootstrap, ca_bundle, is_public: false, ..Default::default() };
         let next = |found: Option<&Secret>, chosen: Option<&str>| {
             let new = Password::new(chosen.map(sasl::Secret::new), &rand::random());
             let (credential, _) = reuse_or_rotate(None, ScramMechanism::Sha512, (found, new), 0);
@@ -592,7 +593,8 @@ mod tests {
         let rotation = user.resource.spec.authentication.rotation.as_ref();
         let old = Password::new(None, &[[7; 32], [8; 32]]);
         let (bootstrap, ca_bundle) = ("b:9093".to_owned(), "C\n".to_owned());
-        let access = ClientConnection { bootstrap, ca_bundle, is_public: false, token_url: None };
+        let access =
+            ClientConnection { bootstrap, ca_bundle, is_public: false, ..Default::default() };
         let last = old.expected().iterations;
         let found =
             secret(&user.resource, &access, &Credential::Password(ScramMechanism::Sha512, old));

@@ -8,8 +8,8 @@ use std::collections::BTreeSet;
 use super::nodes::nodes;
 use super::step::{KubeAction, PlanStep};
 use super::{
-    addresses, config_files, healing, image_history, pools, quorum, racks, roll, scale, scaling,
-    tls_migration, unbound_claims,
+    addresses, config_files, healing, http_apis, image_history, pools, quorum, racks, roll, scale,
+    scaling, tls_migration, unbound_claims,
 };
 use crate::cluster::conflict::Conflict;
 use crate::cluster::resources::{build, egress};
@@ -54,6 +54,7 @@ pub(crate) fn desired_state(
     cluster.disruptions = disruptions(&cluster, observed, live);
     cluster.demoted = healing::demoted(&cluster, cluster_state);
     cluster.egress = egress::rules(&cluster, &observed.egress, &observed.pods);
+    cluster.closed_ports = http_apis::closed_ports(&cluster, observed);
     config_files::pin(&mut cluster, observed);
     let objects = build(&cluster);
     Ok(DesiredState { cluster, objects, blocked, waits, excluded })

@@ -130,6 +130,8 @@ fn preview_matches_operator() {
         "rack: {topologyKey: example.com/rack}",
         "listeners: [{name: clients, port: 9094}]",
         "listeners: [{name: clients, port: 9092, tls: false, type: internal}]",
+        "schemaRegistry: {}",
+        "restProxy: {listener: clients}",
         "rollout: {soakSeconds: 5}",
         &brokers("resources: {requests: {cpu: 100m, memory: 128Mi}}"),
         &brokers("resources: {limits: {memory: 1Gi}}"),

@@ -1,6 +1,9 @@
 //! Detects restarts that revoke access, which `spec.maintenance` does not hold. No I/O.
 //!
-//! Certificates, CAs and credentials change without a restart, so only listeners matter here.
+//! Certificates, CAs and credentials change without a restart, so only listeners and HTTP APIs
+//! matter here.
+
+use barnabas_crds::cluster::HttpApiKind;
 
 use super::pod_change::{PodChange, Properties};
 use crate::cluster::resources::listeners::{CONTROLLER, REPLICATION};
@@ -24,7 +27,12 @@ fn revokes(old: &Properties<'_>, new: &Properties<'_>) -> bool {
         !client_listeners(new).any(|other| other == name)
             || !required.is_empty() && required != authentication(old, name)
     };
-    client_listeners(old).any(is_restricted) || trusts_anonymous(old) && !trusts_anonymous(new)
+    let is_withdrawn = |api: HttpApiKind| {
+        old.get(api.config).is_some_and(|socket| new.get(api.config) != Some(socket))
+    };
+    client_listeners(old).any(is_restricted)
+        || HttpApiKind::ALL.into_iter().any(is_withdrawn)
+        || trusts_anonymous(old) && !trusts_anonymous(new)
 }
 
 fn client_listeners<'a>(properties: &Properties<'a>) -> impl Iterator<Item = &'a str> {

@@ -2,7 +2,7 @@
 
 use k8s_openapi::api::core::v1::{Service, ServiceSpec};
 
-use super::{headless_service, labels};
+use super::{headless_service, http_apis, labels};
 use crate::cluster::spec::Cluster;
 
 /// The bootstrap Service.
@@ -13,7 +13,12 @@ pub(super) fn build(cluster: &Cluster) -> Service {
         spec: Some(ServiceSpec {
             type_: Some("ClusterIP".to_owned()),
             selector: Some(labels::of_role(cluster, labels::BROKER)),
-            ports: Some(ports.map(headless_service::port).collect()),
+            ports: Some(
+                ports
+                    .map(headless_service::port)
+                    .chain(http_apis::service_ports(cluster))
+                    .collect(),
+            ),
             ..ServiceSpec::default()
         }),
         ..Service::default()

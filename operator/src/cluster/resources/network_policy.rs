@@ -11,6 +11,7 @@ use k8s_openapi::api::networking::v1::{
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
+use super::http_apis::admitted_ports;
 use super::{CONTROLLER_PORT, HTTP_PORT, REPLICATION_PORT, labels};
 use crate::cluster::spec::Cluster;
 use crate::cluster::spec::rollout::RolloutGate;
@@ -20,14 +21,14 @@ pub(super) fn build(cluster: &Cluster) -> NetworkPolicy {
     let brokers = own_pods(cluster);
     let (open, limited): (Vec<&Listener>, Vec<&Listener>) =
         cluster.listeners.iter().partition(|listener| listener.network_policy.is_empty());
-    let open: Vec<i32> = open.into_iter().map(|listener| listener.port).collect();
+    let open: Vec<i32> = open.into_iter().flat_map(|it| admitted_ports(cluster, it)).collect();
     // A rule without ports would match all ports.
     let mut rules: Vec<_> = (!open.is_empty()).then(|| rule(&open, None)).into_iter().collect();
     // The operator probes the listeners of a canary.
     let probes = matches!(cluster.gate, RolloutGate::Canary(_));
     let prober = (probes && cluster.operator_namespace.is_some()).then(|| operator(cluster));
     let peers = |listener| clients(listener).into_iter().chain(prober.clone()).collect();
-    rules.extend(limited.into_iter().map(|it| rule(&[it.port], Some(peers(it)))));
+    rules.extend(limited.into_iter().map(|it| rule(&admitted_ports(cluster, it), Some(peers(it)))));
     rules.extend([
         rule(&[HTTP_PORT], Some(vec![any_pod()])),
         rule(&[REPLICATION_PORT], Some(vec![brokers.clone(), operator(cluster)])),

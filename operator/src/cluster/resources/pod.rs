@@ -280,6 +280,7 @@ fn ports(cluster: &Cluster, pool: &Pool) -> Vec<ContainerPort> {
     if pool.broker {
         ports.push(port("replication", super::REPLICATION_PORT));
         ports.extend(cluster.listeners.iter().map(|listener| port(&listener.name, listener.port)));
+        ports.extend(cluster.served_apis().map(|(api, _)| port(api.kind.port_name, api.kind.port)));
     }
     ports
 }

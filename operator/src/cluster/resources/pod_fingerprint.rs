@@ -9,6 +9,7 @@ use barnabas_crds::cluster::{
 };
 use serde_json::{Value, json};
 
+use super::http_apis;
 use crate::cluster::spec::{Cluster, Pool, TlsStage, defaults};
 use crate::fingerprint;
 
@@ -36,6 +37,9 @@ pub(super) fn compute(cluster: &Cluster, pool: &Pool, topology_key: Option<&str>
             TlsStage::PrefersTls => "Used",
             TlsStage::TlsOnly => "Closed",
         });
+    }
+    for (api, _) in http_apis::of_pool(cluster, pool) {
+        text.push_str(&json!([api.kind.port, api.listener, api.takeover]).to_string());
     }
     fingerprint::compute(&text)
 }

@@ -13,7 +13,8 @@ use crate::cluster::spec::{Cluster, Pool};
 use crate::fingerprint;
 
 /// Name prefixes of the configs that protect connections or name a recipient of data.
-const SECURITY: &[&str] = &["ssl.", "connections.max.reauth.ms", "barnabas."];
+const SECURITY: &[&str] =
+    &["ssl.", "connections.max.reauth.ms", "barnabas.", "http.api.allowed.hosts"];
 
 /// The reversible part of a spec. Listeners, CAs, credentials, security configs, replicas and
 /// storage are left out, so that they always follow the current spec.

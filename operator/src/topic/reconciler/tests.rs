@@ -65,7 +65,8 @@ async fn worker(topics: Vec<KafkaTopic>) -> (TopicReconciler, Written) {
 
 /// Like `worker`, before the cluster's TLS config is loaded.
 async fn early_worker(topics: Vec<KafkaTopic>) -> (TopicReconciler, Written) {
-    let cluster = crate::cluster::fixtures::resource();
+    let mut cluster = crate::cluster::fixtures::resource();
+    cluster.spec.schema_registry = Some(Default::default());
     let (client, written) = api_server().await;
     let (clusters, mut cluster_writer) = reflector::store();
     let (store, mut topic_writer) = reflector::store();
@@ -117,6 +118,19 @@ async fn thousands_of_topics_are_not_written_at_once() {
     for expected in [REPORTED_MAX, REPORTED_MAX, 1, 0] {
         assert_eq!(reported(&mut worker, &written).await.len(), expected);
     }
+}
+
+#[tokio::test]
+async fn reserves_schemas_topic_only_with_registry() {
+    let (mut worker, _) = worker(Vec::new()).await;
+    let [schemas, other] =
+        [SCHEMAS_TOPIC, "_other"].map(|it| validate(&Arc::new(topic(it, &in_sync()))));
+    assert_eq!(worker.reserved(&schemas).unwrap().stalled.unwrap(), "InternalTopic");
+    assert_eq!(worker.reserved(&other), None);
+    let (clusters, mut writer) = reflector::store();
+    writer.apply_watcher_event(&Event::Apply(crate::cluster::fixtures::resource()));
+    Arc::get_mut(&mut worker.context).unwrap().clusters = clusters;
+    assert_eq!(worker.reserved(&schemas), None);
 }
 
 #[tokio::test]

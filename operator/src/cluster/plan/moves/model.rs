@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use barnabas_balancer::{Broker, Model, Partition};
+use barnabas_crds::cluster::{HttpApiKind, SCHEMAS_TOPIC};
 
 use super::cordons;
 use super::view::MoveView;
@@ -16,10 +17,11 @@ use crate::kafka;
 use crate::placement::EligibleBrokers;
 
 /// The internal topics and their replication factor configs.
-const INTERNAL_TOPICS: [(&str, &str); 3] = [
+const INTERNAL_TOPICS: [(&str, &str); 4] = [
     ("__consumer_offsets", OFFSETS_REPLICAS),
     ("__share_group_state", SHARES_REPLICAS),
     ("__transaction_state", TRANSACTIONS_REPLICAS),
+    (SCHEMAS_TOPIC, OFFSETS_REPLICAS),
 ];
 
 pub(super) fn model(view: &MoveView<'_>) -> Model {
@@ -40,17 +42,24 @@ pub(super) fn placement(view: &MoveView<'_>, topic: &str) -> Option<EligibleBrok
 /// The replication factor that an internal topic would be created with now. One that was created
 /// in a smaller cluster is raised to it.
 fn internal_replicas(cluster: &Cluster, topic: &str) -> Option<usize> {
-    let (_, config) = INTERNAL_TOPICS.iter().find(|(name, _)| *name == topic)?;
+    let config = replicas_config(cluster, topic)?;
     defaults::internal_replicas(cluster, config)
 }
 
 /// The number of brokers that remain after a scale-in, if an internal topic has to follow it. A
 /// replication factor from `spec.config` is never lowered.
 fn internal_maximum(cluster: &Cluster, topic: &str) -> Option<usize> {
-    let (_, config) = INTERNAL_TOPICS.iter().find(|(name, _)| *name == topic)?;
-    let is_set = [*config, OFFSETS_REPLICAS].iter().any(|it| cluster.config.contains_key(*it));
+    let config = replicas_config(cluster, topic)?;
+    let is_set = [config, OFFSETS_REPLICAS].iter().any(|it| cluster.config.contains_key(*it));
     let staying = cluster.nodes().filter(|(id, pool)| pool.broker && !cluster.leaving.contains(id));
     (!is_set && !cluster.leaving.is_empty()).then(|| staying.count().max(1))
+}
+
+/// Without the built-in registry, `_schemas` is an ordinary topic.
+fn replicas_config(cluster: &Cluster, topic: &str) -> Option<&'static str> {
+    let (_, config) = INTERNAL_TOPICS.iter().find(|(name, _)| *name == topic)?;
+    let has_registry = cluster.http_apis.iter().any(|api| api.kind == HttpApiKind::REGISTRY);
+    (has_registry || topic != SCHEMAS_TOPIC).then_some(config)
 }
 
 pub(super) fn is_internal(topic: &str) -> bool {
@@ -114,4 +123,20 @@ fn topic(view: &MoveView<'_>, partitions: &[kafka::Partition]) -> Vec<Partition>
         }
     };
     partitions.iter().map(partition).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::cluster::fixtures::{cluster, three_node_cluster};
+
+    #[test]
+    fn replicates_schemas_topic_only_with_registry() {
+        let with_registry = cluster(|raw| {
+            raw.spec.node_pools[0].replicas = 3;
+            raw.spec.schema_registry = Some(Default::default());
+        });
+        assert_eq!(internal_replicas(&with_registry, SCHEMAS_TOPIC), Some(3));
+        assert_eq!(internal_replicas(&three_node_cluster(), SCHEMAS_TOPIC), None);
+    }
 }

@@ -1,0 +1,138 @@
+//! Compares the HTTP APIs of the running brokers with the spec. No I/O.
+
+use std::collections::BTreeSet;
+
+use barnabas_crds::cluster::{HttpApiKind, HttpApiStatus};
+use kube::ResourceExt;
+
+use crate::cluster::resources::pod::CONFIG;
+use crate::cluster::resources::{http_apis, listeners};
+use crate::cluster::spec::Cluster;
+use crate::cluster::state::observed::Observed;
+
+/// The ports of APIs that are moving to a listener with other peers. A NetworkPolicy changes before
+/// the pods do, so the new peers could otherwise use the old listener's authentication.
+pub(super) fn closed_ports(cluster: &Cluster, observed: &Observed) -> BTreeSet<i32> {
+    let moving = cluster.served_apis().filter(|(api, new)| {
+        running_listeners(cluster, observed, api.kind).flatten().any(|name| {
+            listeners::for_clients(cluster, name).is_none_or(|old| {
+                !old.network_policy.is_empty() && old.network_policy != new.network_policy
+            })
+        })
+    });
+    moving.map(|(api, _)| api.kind.port).collect()
+}
+
+/// The address of an API, once no broker runs without it.
+pub(crate) fn status(
+    cluster: &Cluster,
+    observed: &Observed,
+    kind: HttpApiKind,
+) -> Option<HttpApiStatus> {
+    let (_, listener) = cluster.served_apis().find(|(api, _)| api.kind == kind)?;
+    let name = listeners::name_of(listener);
+    running_listeners(cluster, observed, kind).all(|it| it == Some(&name)).then(|| HttpApiStatus {
+        url: kind.url(&cluster.namespace, &cluster.name, listener),
+        listener: listener.name.clone(),
+    })
+}
+
+/// The API's listener on each existing broker pod.
+fn running_listeners<'a>(
+    cluster: &'a Cluster,
+    observed: &'a Observed,
+    kind: HttpApiKind,
+) -> impl Iterator<Item = Option<&'a str>> {
+    let brokers = cluster.nodes().filter(|(_, pool)| pool.broker);
+    let pods = brokers.filter_map(|(id, pool)| observed.pods.get(&pool.pod(id)));
+    pods.map(move |pod| http_apis::listener_in(pod.annotations().get(CONFIG)?, kind))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::super::pod_change::before_roll;
+    use super::super::revocation;
+    use super::*;
+    use crate::cluster::fixtures::{cluster, dedicated_controller_cluster};
+    use crate::cluster::resources::{build, pod};
+
+    const LISTENERS: &str = "[{name: open, port: 9092, networkPolicy: [shop]}, \
+        {name: my-tls, port: 9093, tls: true, authentication: {type: tls}}]";
+    const OPEN: &str = "{listener: open}";
+
+    fn with(registry: &str, proxy: &str) -> Cluster {
+        cluster(|raw| {
+            raw.spec.listeners = serde_yaml::from_str(LISTENERS).unwrap();
+            raw.spec.schema_registry = serde_yaml::from_str(registry).unwrap();
+            raw.spec.rest_proxy = serde_yaml::from_str(proxy).unwrap();
+        })
+    }
+
+    fn spec_of(cluster: &Cluster, kind: &str, name: &str) -> Value {
+        let mut all = build(cluster).into_iter();
+        all.find(|it| it.api.kind == kind && it.name == name).unwrap().value["spec"].clone()
+    }
+
+    #[test]
+    fn renders_configs_ports_and_policy() {
+        let mut cluster = with("{takeover: true}", OPEN);
+        cluster.config.insert("http.api.allowed.hosts".into(), "rest.test, *.svc".into());
+        let template = json!(pod::template(&cluster, &cluster.pools[0]));
+        let config = template["metadata"]["annotations"][CONFIG].as_str().unwrap();
+        for line in [
+            "schema.registry.listener=MY_TLS://:8081",
+            "schema.registry.takeover=true",
+            "rest.proxy.listener=OPEN://:8082",
+            "http.api.allowed.hosts=*.svc,*.svc.cluster.local,events-bootstrap.kafka,rest.test",
+        ] {
+            assert!(config.lines().any(|it| it == line), "{line}: {config}");
+        }
+        let service = &spec_of(&cluster, "Service", "events-bootstrap")["ports"][2];
+        let mut ports = template["spec"]["containers"][0]["ports"].as_array().unwrap().iter();
+        let target = ports.find(|it| it["name"] == service["targetPort"]).unwrap();
+        assert_eq!([&service["port"], &target["containerPort"]], [8081, 8081]);
+        let rules = &spec_of(&cluster, "NetworkPolicy", "events")["ingress"];
+        assert_eq!([0, 1].map(|rule| &rules[rule]["ports"][1]["port"]), [8081, 8082]);
+        assert_eq!([0, 1].map(|rule| rules[rule]["from"].is_null()), [true, false]);
+    }
+
+    #[test]
+    fn restarts_only_brokers() {
+        let old = dedicated_controller_cluster();
+        let enabled = cluster(|raw| raw.spec.schema_registry = Some(Default::default()));
+        let new = Cluster { http_apis: enabled.http_apis, ..old.clone() };
+        assert_eq!(pod::template(&old, &old.pools[0]), pod::template(&new, &new.pools[0]));
+        let fingerprint = |it: &Cluster| pod::settings_fingerprint(it, &it.pools[1]);
+        assert_ne!(fingerprint(&old), fingerprint(&new));
+    }
+
+    #[test]
+    fn reports_url_after_roll() {
+        let (old, new) = (with("null", "null"), with("{}", "null"));
+        let url = |running, kind| Some(status(&new, &before_roll(running, &new), kind)?.url);
+        assert_eq!(url(&old, HttpApiKind::REGISTRY), None);
+        assert_eq!(url(&new, HttpApiKind::PROXY), None);
+        let expected = "https://events-bootstrap.kafka.svc:8081";
+        assert_eq!(url(&new, HttpApiKind::REGISTRY).unwrap(), expected);
+    }
+
+    #[test]
+    fn reduced_access_is_revocation_and_never_widens_policy() {
+        for (old, new, revokes, closes) in [
+            ("null", "{}", false, false),
+            ("{}", "{listener: my-tls}", false, false),
+            ("{}", "null", true, false),
+            ("{}", OPEN, true, false),
+            (OPEN, "{}", true, true),
+        ] {
+            let (old, mut new) = (with("null", old), with("null", new));
+            let observed = before_roll(&old, &new);
+            assert_eq!(revocation::is_due(&new, &observed), revokes, "{:?}", new.http_apis);
+            new.closed_ports = closed_ports(&new, &observed);
+            let is_open = spec_of(&new, "NetworkPolicy", "events").to_string().contains("8082");
+            assert_eq!(is_open, !closes && !new.http_apis.is_empty());
+        }
+    }
+}

@@ -1,0 +1,124 @@
+//! Decides what to do with a KafkaSchema before the registry is contacted. No I/O.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use barnabas_crds::{DeletionPolicy, KafkaCluster, KafkaSchema, KafkaSchemaStatus};
+use kube::ResourceExt;
+
+use super::FINALIZER;
+use crate::condition::Health;
+use crate::managed::ManagedResource;
+use crate::tenant::Admissions;
+
+/// The next step of a resource.
+#[derive(Debug)]
+pub(super) enum SchemaStep {
+    Register,
+    /// Delete the subject, then remove the finalizer.
+    Delete,
+    /// Remove the finalizer and keep the subject.
+    Release,
+    /// Only write the status.
+    Report(Health),
+    /// Report that the subject is not this resource's, which then cannot delete it.
+    Disown(Health),
+    /// Leave the status as it is.
+    Skip,
+}
+
+/// The state that all steps of one reconciliation are planned from.
+pub(super) struct SchemaPlanner<'a> {
+    cluster: Option<&'a KafkaCluster>,
+    pub admissions: &'a Admissions,
+    owners: BTreeMap<&'a str, &'a KafkaSchema>,
+}
+
+impl<'a> SchemaPlanner<'a> {
+    /// The oldest of `all` resources with a subject owns it. One that is being deleted yields, so
+    /// that renaming a resource keeps the subject.
+    pub(super) fn new(
+        cluster: Option<&'a KafkaCluster>,
+        admissions: &'a Admissions,
+        all: &'a [Arc<KafkaSchema>],
+    ) -> Self {
+        let mut ranked: Vec<&KafkaSchema> = all.iter().map(AsRef::as_ref).collect();
+        ranked.retain(|it| !admissions.foreign.contains(&uid(it)));
+        ranked.sort_by_cached_key(|it| (is_leaving(it), it.creation_timestamp(), it.full_name()));
+        let mut owners = BTreeMap::new();
+        for schema in ranked {
+            owners.entry(schema.subject()).or_insert(schema);
+        }
+        let cluster = cluster.filter(|it| it.metadata.deletion_timestamp.is_none());
+        Self { cluster, admissions, owners }
+    }
+
+    pub(super) fn step(&self, schema: &KafkaSchema, status: &KafkaSchemaStatus) -> SchemaStep {
+        let uid = uid(schema);
+        let excluded = self.admissions.foreign(&uid).or_else(|| self.conflict(schema));
+        let unknown = self.admissions.unknown(&uid);
+        if is_leaving(schema) {
+            // A tenant can add the finalizer, but cannot write the status.
+            let deletes = schema.spec.deletion_policy == DeletionPolicy::Delete
+                && schema.finalizers().iter().any(|it| it == FINALIZER)
+                && status.id.is_some()
+                && excluded.is_none()
+                && self.cluster.is_some_and(|it| it.spec.schema_registry.is_some());
+            if !deletes {
+                return SchemaStep::Release;
+            }
+            let waiting = unknown.or_else(|| self.unavailable(schema));
+            return waiting.map_or(SchemaStep::Delete, SchemaStep::Report);
+        }
+        if let Some(health) = unknown {
+            return if status.id.is_some() { SchemaStep::Skip } else { SchemaStep::Report(health) };
+        }
+        match (excluded, self.admissions.rejected.get(&uid)) {
+            (Some(health), _) => SchemaStep::Disown(health),
+            (None, Some(violation)) => SchemaStep::Report(violation.health()),
+            (None, None) => {
+                self.unavailable(schema).map_or(SchemaStep::Register, SchemaStep::Report)
+            }
+        }
+    }
+
+    fn conflict(&self, schema: &KafkaSchema) -> Option<Health> {
+        let owner = self.owners.get(schema.subject()).filter(|it| it.uid() != schema.uid())?;
+        let (subject, (namespace, name)) = (schema.subject(), owner.full_name());
+        let message = format!(
+            "subject {subject} belongs to KafkaSchema {namespace}/{name}, which is older: delete \
+             this resource, and edit that one to add a version"
+        );
+        Some(Health::stalled("SubjectTaken", message))
+    }
+
+    fn unavailable(&self, schema: &KafkaSchema) -> Option<Health> {
+        let (name, namespace) = (&schema.spec.cluster_ref.name, schema.cluster_namespace());
+        let message = match self.cluster.map(|it| (&it.spec.schema_registry, &it.status)) {
+            None => format!("there is no KafkaCluster {name} in namespace {namespace}"),
+            Some((None, _)) => {
+                let message = format!(
+                    "KafkaCluster {name} has no Schema Registry: set spec.schemaRegistry: {{}}"
+                );
+                return Some(Health::stalled("RegistryDisabled", message));
+            }
+            Some((_, Some(it))) if it.has_ready_broker() && it.schema_registry.is_some() => {
+                return None;
+            }
+            Some(_) => {
+                format!(
+                    "waiting for the brokers of KafkaCluster {name} to serve the Schema Registry"
+                )
+            }
+        };
+        Some(Health::reconciling("WaitingForCluster", message))
+    }
+}
+
+pub(super) fn uid(schema: &KafkaSchema) -> String {
+    schema.uid().unwrap_or_default()
+}
+
+pub(super) fn is_leaving(schema: &KafkaSchema) -> bool {
+    schema.metadata.deletion_timestamp.is_some()
+}

@@ -1,0 +1,50 @@
+//! Computes the status of a KafkaSchema. No I/O.
+
+use std::time::Duration;
+
+use barnabas_crds::condition::READY;
+use barnabas_crds::{KafkaSchema, KafkaSchemaStatus};
+use jiff::Timestamp;
+
+use super::plan::is_leaving;
+use crate::condition::{Health, UNOBSERVED_MAX};
+
+/// The health of a registered schema.
+pub(super) fn registered(status: &KafkaSchemaStatus) -> Health {
+    let [id, version, latest] =
+        [status.id, status.version, status.latest_version].map(Option::unwrap_or_default);
+    let message = format!("registered as version {version} with ID {id}");
+    if latest > version {
+        return Health::ready("Superseded", format!("{message}; the latest version is {latest}"));
+    }
+    Health::ready("Registered", message)
+}
+
+/// The health during an outage. `None` keeps a current status for a grace period, because a leader
+/// election should not change every resource.
+pub(super) fn during_outage(
+    schema: &KafkaSchema,
+    before: &KafkaSchemaStatus,
+    (cause, duration): (&str, Duration),
+) -> Option<Health> {
+    let health = Health::reconciling("WaitingForRegistry", cause);
+    let was_in_sync = before.observed_generation == schema.metadata.generation
+        && !is_leaving(schema)
+        && before.conditions.iter().any(|it| it.type_ == READY && it.status != "False");
+    if !was_in_sync {
+        return Some(health);
+    }
+    (duration >= UNOBSERVED_MAX).then(|| health.unobserved_for(duration))
+}
+
+/// Sets the fields that every status has.
+pub(super) fn complete(
+    status: &mut KafkaSchemaStatus,
+    schema: &KafkaSchema,
+    health: &Health,
+    now: Timestamp,
+) {
+    status.observed_generation = schema.metadata.generation;
+    status.conditions = health.conditions(&status.conditions, schema.metadata.generation, now);
+    status.subject = Some(schema.subject().to_owned());
+}
