@@ -20,6 +20,7 @@ data:
       end
     end
     return health
+  resource.customizations.health.kafka.barnabas.dev_KafkaSchema: *health
   resource.customizations.health.kafka.barnabas.dev_KafkaTenant: *health
   resource.customizations.health.kafka.barnabas.dev_KafkaTopic: *health
   resource.customizations.health.kafka.barnabas.dev_KafkaUser: *health

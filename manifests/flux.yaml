@@ -1,4 +1,4 @@
-# Installs the operator with Flux and applies clusters, topics and users from Git. Set the URL of
+# Installs the operator with Flux and applies the sample resources from Git. Set the URL of
 # your copy of this repository and your image names first. Flux waits for the resources to become
 # ready; their conditions need no custom health checks.
 apiVersion: source.toolkit.fluxcd.io/v1

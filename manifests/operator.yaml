@@ -59,10 +59,15 @@ rules:
   resources: [kafkaclusters, kafkatenants]
   verbs: [get, list, watch]
 - apiGroups: [kafka.barnabas.dev]
-  resources: [kafkatopics, kafkausers]
+  resources: [kafkaschemas, kafkatopics, kafkausers]
   verbs: [get, list, watch, patch]
 - apiGroups: [kafka.barnabas.dev]
-  resources: [kafkaclusters/status, kafkatenants/status, kafkatopics/status, kafkausers/status]
+  resources:
+  - kafkaclusters/status
+  - kafkaschemas/status
+  - kafkatenants/status
+  - kafkatopics/status
+  - kafkausers/status
   verbs: [patch]
 # Namespace labels, which KafkaTenants select on.
 - apiGroups: [""]
@@ -124,7 +129,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
 - apiGroups: [kafka.barnabas.dev]
-  resources: [kafkaclusters, kafkatenants, kafkatopics, kafkausers]
+  resources: [kafkaclusters, kafkaschemas, kafkatenants, kafkatopics, kafkausers]
   verbs: [get, list, watch]
 ---
 # Source: barnabas-operator/templates/user-facing-roles.yaml
@@ -140,7 +145,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
 rules:
 - apiGroups: [kafka.barnabas.dev]
-  resources: [kafkatopics, kafkausers]
+  resources: [kafkaschemas, kafkatopics, kafkausers]
   verbs: [get, list, watch, create, update, patch, delete, deletecollection]
 ---
 # Source: barnabas-operator/templates/user-facing-roles.yaml

@@ -164,12 +164,12 @@ groups:
       summary: '{{ $labels.kind }} {{ $labels.name }} is stalled and needs manual intervention'
       runbook_url: docs/alerts.md#kafkaresourcestalled
   - alert: KafkaResourceNotReady
-    # A KafkaUser may be waiting for a rolling update, possibly of a cluster in another namespace.
+    # These kinds may be waiting for a rolling update, possibly of a cluster in another namespace.
     expr: |
       barnabas_resource_condition{type="Ready"} == 0
       unless ignoring (type) barnabas_resource_condition{type="Stalled"} == 1
       unless (
-        barnabas_resource_condition{kind="KafkaUser", type="Ready"}
+        barnabas_resource_condition{kind=~"KafkaUser|KafkaSchema", type="Ready"}
         and on () changes(barnabas_nodes_to_restart[15m]) > 0
       )
     for: 15m

@@ -29,20 +29,20 @@ assignedUsers: false
 replicas: 1
 
 # Namespaces to watch; empty means all. If set, the operator gets no ClusterRole. Removing a
-# namespace leaves finalizers on its KafkaTopics and KafkaUsers; see docs/how-to/uninstall.md to
+# namespace leaves finalizers on its topics, users and schemas; see docs/how-to/uninstall.md to
 # remove them.
 #
 # The ClusterRole amounts to cluster-admin: it may create workloads and Secrets in every namespace,
 # which gives the permissions of the ServiceAccounts there.
 watchNamespaces: []
 
-# Further namespaces that hold only KafkaTopics and KafkaUsers; needs watchNamespaces. The operator
-# gets a small Role there: its own resources, Secrets and Events, but no workloads, volumes or
-# network objects. A KafkaCluster in such a namespace is not reconciled.
+# Further namespaces that hold only topics, users and schemas; needs watchNamespaces. The operator
+# gets a small Role there: its own resources, Secrets, Events and reading ConfigMaps, but no
+# workloads, volumes or network objects. A KafkaCluster in such a namespace is not reconciled.
 tenantNamespaces: []
 
 # Aggregate RBAC permissions into the built-in `view`, `edit` and `admin` roles, so that teams can
-# manage KafkaTopics and KafkaUsers in their namespaces. Ignored if watchNamespaces is set.
+# manage topics, users and schemas in their namespaces. Ignored if watchNamespaces is set.
 aggregateClusterRoles: true
 
 # Enable leader election with a Lease. Required for more than one replica. If disabled, an upgrade

@@ -85,12 +85,16 @@ fn operator_prefers_nodes_of_its_architecture() {
 
 /// A KafkaTenant affects other teams, and a KafkaUser's Secret contains its password.
 #[test]
-fn aggregated_roles_edit_only_topics_and_users() {
-    let all = ["kafkaclusters", "kafkatenants", "kafkatopics", "kafkausers"];
+fn aggregated_roles_edit_only_topics_users_and_schemas() {
+    let all = ["kafkaclusters", "kafkaschemas", "kafkatenants", "kafkatopics", "kafkausers"];
     assert_eq!(aggregated_resources("view", "get"), all);
     for verb in ["create", "update", "patch", "delete"] {
         assert!(aggregated_resources("view", verb).is_empty(), "{verb}");
-        assert_eq!(aggregated_resources("edit", verb), ["kafkatopics", "kafkausers"], "{verb}");
+        assert_eq!(
+            aggregated_resources("edit", verb),
+            ["kafkaschemas", "kafkatopics", "kafkausers"],
+            "{verb}"
+        );
         // `admin` needs no rules of its own, since it aggregates `edit`.
         assert!(aggregated_resources("admin", verb).is_empty(), "{verb}");
     }

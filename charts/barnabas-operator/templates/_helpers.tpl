@@ -14,10 +14,15 @@ app.kubernetes.io/instance: {{ .Release.Name }}
   resources: [kafkaclusters, kafkatenants]
   verbs: [get, list, watch]
 - apiGroups: [kafka.barnabas.dev]
-  resources: [kafkatopics, kafkausers]
+  resources: [kafkaschemas, kafkatopics, kafkausers]
   verbs: [get, list, watch, patch]
 - apiGroups: [kafka.barnabas.dev]
-  resources: [kafkaclusters/status, kafkatenants/status, kafkatopics/status, kafkausers/status]
+  resources:
+  - kafkaclusters/status
+  - kafkaschemas/status
+  - kafkatenants/status
+  - kafkatopics/status
+  - kafkausers/status
   verbs: [patch]
 # Namespace labels, which KafkaTenants select on.
 - apiGroups: [""]
@@ -61,21 +66,25 @@ app.kubernetes.io/instance: {{ .Release.Name }}
   verbs: [list]
 {{- end }}
 
-{{- /* The permissions in a namespace that holds only KafkaTopics and KafkaUsers. */ -}}
+{{- /* The permissions in a namespace that holds only topics, users and schemas. */ -}}
 {{- define "operator.tenantRules" -}}
 # The operator lists these kinds in every watched namespace before it reconciles topics and users.
 - apiGroups: [kafka.barnabas.dev]
   resources: [kafkaclusters, kafkatenants]
   verbs: [get, list, watch]
 - apiGroups: [kafka.barnabas.dev]
-  resources: [kafkatopics, kafkausers]
+  resources: [kafkaschemas, kafkatopics, kafkausers]
   verbs: [get, list, watch, patch]
 - apiGroups: [kafka.barnabas.dev]
-  resources: [kafkatenants/status, kafkatopics/status, kafkausers/status]
+  resources: [kafkaschemas/status, kafkatenants/status, kafkatopics/status, kafkausers/status]
   verbs: [patch]
 # The labels of this namespace, which KafkaTenants select.
 - apiGroups: [""]
   resources: [namespaces]
+  verbs: [get]
+# The text of KafkaSchemas with schemaFrom.
+- apiGroups: [""]
+  resources: [configmaps]
   verbs: [get]
 # The credentials of KafkaUsers.
 - apiGroups: [""]
@@ -151,7 +160,7 @@ helm.sh/hook-weight: {{ . | quote }}
 helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded,hook-failed
 {{- end }}
 
-{{- /* The pod that removes the finalizers of KafkaTopics and KafkaUsers. */ -}}
+{{- /* The pod that removes the finalizers of topics, users and schemas. */ -}}
 {{- define "operator.releasePod" -}}
 metadata:
   labels:

@@ -13,7 +13,7 @@ metadata:
     {{- end }}
 rules:
 - apiGroups: [kafka.barnabas.dev]
-  resources: [kafkaclusters, kafkatenants, kafkatopics, kafkausers]
+  resources: [kafkaclusters, kafkaschemas, kafkatenants, kafkatopics, kafkausers]
   verbs: [get, list, watch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -27,7 +27,7 @@ metadata:
     {{- end }}
 rules:
 - apiGroups: [kafka.barnabas.dev]
-  resources: [kafkatopics, kafkausers]
+  resources: [kafkaschemas, kafkatopics, kafkausers]
   verbs: [get, list, watch, create, update, patch, delete, deletecollection]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
