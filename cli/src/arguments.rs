@@ -98,7 +98,7 @@ pub(crate) enum Command {
     Report(ReportArguments),
     /// Forward local ports to the cluster, for use by any Kafka client.
     Forward(Forward),
-    /// Explain why a KafkaCluster, KafkaTopic or KafkaUser is not ready.
+    /// Explain why a KafkaCluster, KafkaTopic, KafkaUser or KafkaSchema is not ready.
     Why(Why),
     /// Restart nodes in Kubernetes one at a time, waiting for replicas to be in sync.
     Restart(Restart),

@@ -11,7 +11,8 @@ mod server;
 mod tunnel;
 
 pub(crate) use namespace::{
-    ApiKind, CLAIM, EVENT, KAFKA_CLUSTER, KAFKA_TENANT, KAFKA_TOPIC, KAFKA_USER, Namespace, POD,
+    ApiKind, CLAIM, EVENT, KAFKA_CLUSTER, KAFKA_SCHEMA, KAFKA_TENANT, KAFKA_TOPIC, KAFKA_USER,
+    Namespace, POD,
 };
 pub(crate) use resource::{Node, condition, items, nodes};
 

@@ -19,7 +19,7 @@ use crate::cluster::{Resource, ResourceKind};
 use crate::connection::ConnectionArguments;
 use crate::error::{Error, Result};
 use crate::kubernetes::{
-    EVENT, KAFKA_TENANT, KAFKA_TOPIC, KAFKA_USER, KubernetesArguments, Namespace, POD,
+    EVENT, KAFKA_SCHEMA, KAFKA_TENANT, KAFKA_TOPIC, KAFKA_USER, KubernetesArguments, Namespace, POD,
 };
 use crate::output::{Format, Report};
 use crate::text::{print_note, printable_bytes, printable_json};
@@ -109,13 +109,15 @@ async fn collect_kubernetes(kubernetes: &KubernetesArguments, archive: &mut Arch
     let namespace = kubernetes.namespace().await?;
     let cluster = kubernetes.cluster_in(&namespace).await?;
     let name = cluster.name_any();
+    // Older installations have neither the CRD nor the permission to list it.
+    let schemas = cluster.data["spec"]["schemaRegistry"].is_object().then_some(KAFKA_SCHEMA);
     let description = "the KafkaCluster";
     archive.add(
         "kubernetes/cluster.json",
         description,
         Ok(json(&[cluster], resources::custom_resource)),
     );
-    for kind in [KAFKA_TOPIC, KAFKA_USER, KAFKA_TENANT] {
+    for kind in [KAFKA_TOPIC, KAFKA_USER, KAFKA_TENANT].into_iter().chain(schemas) {
         let result = namespace
             .list_for_cluster(kind, &name)
             .await

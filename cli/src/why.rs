@@ -10,14 +10,19 @@ use crate::cluster::Metadata;
 use crate::connection::ConnectionArguments;
 use crate::error::{Error, Result};
 use crate::kubernetes::{
-    ApiKind, KAFKA_CLUSTER, KAFKA_TENANT, KAFKA_TOPIC, KAFKA_USER, condition, items,
+    ApiKind, KAFKA_CLUSTER, KAFKA_SCHEMA, KAFKA_TENANT, KAFKA_TOPIC, KAFKA_USER, condition, items,
 };
 use crate::output::{Format, Report, Table};
 use crate::text::{print_note, printable};
 
 /// The custom resource kinds and their kubectl short names.
-const KINDS: &[(ApiKind, &str)] =
-    &[(KAFKA_CLUSTER, "kcl"), (KAFKA_TOPIC, "kto"), (KAFKA_USER, "kus"), (KAFKA_TENANT, "kte")];
+const KINDS: &[(ApiKind, &str)] = &[
+    (KAFKA_CLUSTER, "kcl"),
+    (KAFKA_TOPIC, "kto"),
+    (KAFKA_USER, "kus"),
+    (KAFKA_TENANT, "kte"),
+    (KAFKA_SCHEMA, "ksc"),
+];
 /// Maximum number of Events and partitions shown.
 const SHOWN_MAX: usize = 10;
 
@@ -35,7 +40,8 @@ fn resource(text: &str) -> std::result::Result<(ApiKind, String), String> {
     let is_match = |(one, short): &&(ApiKind, &str)| {
         kind == *short || kind.trim_end_matches('s') == one.name.to_ascii_lowercase()
     };
-    let invalid_kind = "kind must be kafkacluster, kafkatopic, kafkauser or kafkatenant";
+    let invalid_kind =
+        "kind must be kafkacluster, kafkatopic, kafkauser, kafkaschema or kafkatenant";
     let (kind, _) = KINDS.iter().find(is_match).ok_or(invalid_kind)?;
     if name.is_empty() || name.contains('/') {
         return Err("expected a single resource, e.g. kafkatopic/orders".to_owned());

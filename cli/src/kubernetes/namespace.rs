@@ -18,6 +18,7 @@ use crate::text::print_note;
 pub(crate) const KAFKA_CLUSTER: ApiKind = custom_kind("KafkaCluster", "kafkaclusters");
 pub(crate) const KAFKA_TOPIC: ApiKind = custom_kind("KafkaTopic", "kafkatopics");
 pub(crate) const KAFKA_USER: ApiKind = custom_kind("KafkaUser", "kafkausers");
+pub(crate) const KAFKA_SCHEMA: ApiKind = custom_kind("KafkaSchema", "kafkaschemas");
 pub(crate) const KAFKA_TENANT: ApiKind = custom_kind("KafkaTenant", "kafkatenants");
 pub(crate) const POD: ApiKind = core_kind("Pod", "pods");
 pub(crate) const CLAIM: ApiKind = core_kind("PersistentVolumeClaim", "persistentvolumeclaims");

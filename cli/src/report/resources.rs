@@ -20,6 +20,10 @@ pub(super) fn custom_resource(object: &DynamicObject) -> Value {
         "spec": object.data["spec"],
         "status": object.data["status"],
     });
+    // The text of a KafkaSchema describes the user's data.
+    if let Some(spec) = redacted["spec"].as_object_mut() {
+        spec.remove("schema");
+    }
     redact(&mut redacted);
     redacted
 }
