@@ -50,6 +50,7 @@ mod roll_repair;
 mod rolling_restart;
 mod scale_and_balance;
 mod scheduler;
+mod schema_registry;
 mod secret_restore;
 mod self_healing;
 mod service_account_auth;
@@ -171,6 +172,7 @@ const QUEUE: &[Scenario] = &[
         isolation: Isolation::SHARED,
         run: encryption_in_transit::run,
     },
+    Scenario { name: "schema-registry", isolation: Isolation::SHARED, run: schema_registry::run },
     Scenario { name: "topic-lifecycle", isolation: Isolation::SHARED, run: topic_lifecycle::run },
     Scenario {
         name: "cluster-recreation",

@@ -51,7 +51,7 @@ Barnabas is running on $PLATFORM after $((SECONDS / 60)) min $((SECONDS % 60)) s
 
 Point this shell at the cluster (your own kubeconfig is unchanged):
   export KUBECONFIG=$quoted/kubeconfig
-  kubectl -n kafka get kafkaclusters,kafkatopics,kafkausers,pods
+  kubectl -n kafka get kafkaclusters,kafkatopics,kafkausers,kafkaschemas,pods
 
 Produce and consume with the Barnabas CLI, which runs in a pod:
   echo hello | kubectl -n kafka exec -i deploy/cli -- /barnabas produce orders
@@ -60,6 +60,8 @@ Produce and consume with the Barnabas CLI, which runs in a pod:
 Or from this machine, at localhost:30050 (for Java, use client.properties in the same directory):
   echo hello | kcat -F $quoted/kcat.conf -P -t orders
   kcat -F $quoted/kcat.conf -C -t orders -e
+
+To send an Avro record with curl, see docs/getting-started/first-cluster.md.
 
 Try next:
   kubectl -n kafka delete pod events-brokers-1

@@ -57,10 +57,10 @@ install_operator() {
 
 # Existing resources keep the user's changes. Some, such as added partitions, cannot be reverted.
 create_samples() {
-	step 'Creating the sample cluster, topic and user'
+	step 'Creating the sample cluster, topic, user and schema'
 	restricted_namespace kafka
 	local sample found listeners
-	for sample in manifests/samples/{cluster,topic,user}.yaml; do
+	for sample in manifests/samples/{cluster,topic,user,schema}.yaml; do
 		found=$(in_kafka get -f "$sample" --ignore-not-found -o name)
 		if [ -n "$found" ]; then
 			echo "$found exists"
@@ -69,6 +69,11 @@ create_samples() {
 			in_kafka patch --local -f "$sample" --type json -p "$ADD_LISTENER" -o yaml |
 				in_kafka apply -f -
 		else
+			if [[ $sample == */schema.yaml ]]; then
+				# The cluster may have been created from earlier samples.
+				in_kafka patch kafkacluster/events --type merge \
+					-p '{"spec":{"schemaRegistry":{},"restProxy":{}}}' >/dev/null
+			fi
 			in_kafka apply -f "$sample"
 		fi
 	done
@@ -87,6 +92,12 @@ wait_for_samples() {
 	wait_until 'the brokers' is_rolled_out "$1"
 	wait_until 'the topic' is_reconciled kafkatopic/orders
 	wait_until 'the user' is_reconciled kafkauser/orders-app
+	wait_until 'the schema' was_registered kafkaschema/orders-value
+}
+
+# Usage: was_registered RESOURCE. A later, incompatible edit does not fail the deployment.
+was_registered() {
+	is_reconciled "$1" || [ -n "$(in_kafka get "$1" -o 'jsonpath={.status.id}')" ]
 }
 
 # The cluster is Ready before and during a rolling upgrade, so the pods' images are checked too.

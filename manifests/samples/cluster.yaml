@@ -18,3 +18,5 @@ spec:
     tls: true
     authentication:
       type: scram-sha-512
+  schemaRegistry: {}
+  restProxy: {}

@@ -94,6 +94,19 @@ impl UserFiles {
         Ok(path)
     }
 
+    /// Writes a curl configuration file with the password and the CA, and returns its path.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the Secret has no HTTP credentials or the file cannot be written.
+    pub fn curl(&self) -> Result<PathBuf> {
+        let (user, ca) = (self.text("basic.auth.user.info")?, self.path("ca.crt"));
+        let text = format!("user = {user:?}\ncacert = {ca:?}\nnoproxy = *\nsilent\nshow-error\n");
+        let path = self.path("curl.conf");
+        fs::write(&path, text).context(path.display())?;
+        Ok(path)
+    }
+
     /// A dialer that authenticates as this user.
     ///
     /// # Errors

@@ -12,7 +12,7 @@ use barnabas_testkit::artifacts::Binaries;
 use barnabas_testkit::deployment::{ImageNames, OPERATOR_NAMESPACE, images, load_images};
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::kafka::{self, Connection};
-use barnabas_testkit::kubernetes::Kubernetes;
+use barnabas_testkit::kubernetes::{Kubernetes, condition};
 use barnabas_testkit::progress::step;
 use barnabas_testkit::test_cluster::{self, LocalCluster, binaries, packages};
 use barnabas_testkit::usage::{self, Stopwatch};
@@ -129,12 +129,13 @@ fn deploy(
     images: &ImageNames,
 ) -> Result<String> {
     step("install the operator", || images.install(kubernetes))?;
-    step("apply the sample cluster, topic and user", || apply_samples(kubernetes))?;
+    step("apply the sample cluster, topic, user and schema", || apply_samples(kubernetes))?;
     step(&format!("wait until the brokers run {}", images.broker), || {
         rollout::wait(kubernetes, NAMESPACE, "events", &images.broker)?;
         kubernetes.wait(NAMESPACE, "kafkatopic/orders", "Ready", READY_TIMEOUT)?;
         kubernetes.wait(NAMESPACE, &format!("kafkauser/{USER}"), "Ready", USER_READY_TIMEOUT)
     })?;
+    let schema_id = step("wait for the schema", || schema_id(kubernetes))?;
     let temporary = tempfile::tempdir()?;
     let dir = match local {
         Some(local) => local.private_dir(USER)?,
@@ -146,13 +147,36 @@ fn deploy(
         round_trip(kubernetes, &user, "orders")
     })?;
     println!("    {sent} bytes came back identical");
-    next_steps(local, &user)
+    next_steps(local, &user, schema_id)
+}
+
+/// The ID of the sample schema, or `None` if the user's edits keep it from being registered.
+fn schema_id(kubernetes: &Kubernetes) -> Result<Option<i64>> {
+    let mut id = None;
+    let schema = "kafkaschema/orders-value";
+    kubernetes.until_object(
+        NAMESPACE,
+        schema,
+        "the schema is registered",
+        READY_TIMEOUT,
+        |it| {
+            let status = &it["status"];
+            if let Ok(stalled) = condition(it, "Stalled") {
+                println!("    the sample schema is stalled: {}", stalled["message"]);
+                return Ok(true);
+            }
+            id = status["id"].as_i64();
+            ensure!(id.is_some(), "{}", status["conditions"]);
+            Ok(true)
+        },
+    )?;
+    Ok(id)
 }
 
 /// Skips samples with conflicting edits. Some edits, such as added partitions, cannot be reverted.
 fn apply_samples(kubernetes: &Kubernetes) -> Result<()> {
     kubernetes.restricted_namespace(NAMESPACE)?;
-    for sample in ["cluster", "topic", "user"] {
+    for sample in ["cluster", "topic", "user", "schema"] {
         let path = repository().join(format!("manifests/samples/{sample}.yaml"));
         match kubernetes.apply_path(NAMESPACE, &path) {
             Ok(_) => {}
@@ -264,6 +288,7 @@ fn redeploy(name: &str) -> Result<()> {
 }
 
 fn run_suggested(suggested: &str) -> Result<()> {
+    packages::ensure(&[("curl", "curl")])?;
     let (harmless, _) = suggested
         .split_once(CHANGES_HEADING)
         .context("no heading for changes in the suggested commands")?;
@@ -272,7 +297,7 @@ fn run_suggested(suggested: &str) -> Result<()> {
     let printed =
         process::output(Command::new("timeout").args([COMMANDS_TIMEOUT_S, "sh", "-ec", &script]))?;
     ensure!(
-        printed.lines().any(|line| line == "hello"),
+        printed.lines().any(|line| line == "hello") && printed.contains(r#""error_code":null"#),
         "unexpected output of the suggested commands:\n{printed}"
     );
     Ok(())
@@ -335,13 +360,20 @@ fn sample_text() -> String {
 }
 
 /// The suggested next steps. Commands are indented.
-fn next_steps(local: Option<&LocalCluster>, user: &UserFiles) -> Result<String> {
+fn next_steps(
+    local: Option<&LocalCluster>,
+    user: &UserFiles,
+    schema_id: Option<i64>,
+) -> Result<String> {
     let first = match local {
-        Some(local) => local_next_steps(local, user)?,
+        Some(local) => {
+            local_next_steps(local, user)?
+                + &http_next_steps(local, user, schema_id).unwrap_or_default()
+        }
         None => format!(
             "\
 Look around:
-  kubectl get kafkaclusters,kafkatopics,kafkausers,pods -n {NAMESPACE}
+  kubectl get kafkaclusters,kafkatopics,kafkausers,kafkaschemas,pods -n {NAMESPACE}
 
 Produce and consume as the KafkaUser {USER}, in a pod with its Secret and Kafka's tools:
   kubectl apply -n {NAMESPACE} -f manifests/client.yaml
@@ -373,7 +405,7 @@ fn local_next_steps(local: &LocalCluster, user: &UserFiles) -> Result<String> {
         "\
 Look around:
   export KUBECONFIG={kubeconfig} PATH={programs}:$PATH
-  kubectl get kafkaclusters,kafkatopics,kafkausers,pods -n {NAMESPACE}
+  kubectl get kafkaclusters,kafkatopics,kafkausers,kafkaschemas,pods -n {NAMESPACE}
 
 Produce and consume as the KafkaUser {USER}, with Debian's kcat in the cluster's network:
   kcat='ip netns exec {namespace} kcat -F {configuration}'
@@ -384,6 +416,23 @@ Produce and consume as the KafkaUser {USER}, with Debian's kcat in the cluster's
         programs = local.bin_dir().display(),
         namespace = local.slot().namespace(),
         configuration = user.kcat()?.display(),
+    ))
+}
+
+/// `None` if the user's edits have removed the schema or the REST proxy.
+fn http_next_steps(local: &LocalCluster, user: &UserFiles, id: Option<i64>) -> Option<String> {
+    Some(format!(
+        r#"
+
+Send an Avro record through the REST proxy:
+  ip netns exec {namespace} curl -K {configuration} \
+    {url}/topics/orders -w '\n' \
+    -H 'Content-Type: application/vnd.kafka.avro.v2+json' \
+    -d '{{"value_schema_id": {id}, "records": [{{"value": {{"item": "book", "quantity": 2}}}}]}}'"#,
+        namespace = local.slot().namespace(),
+        configuration = user.curl().ok()?.display(),
+        url = user.text("rest.proxy.url").ok()?,
+        id = id?,
     ))
 }
 

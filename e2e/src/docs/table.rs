@@ -77,6 +77,8 @@ const GETTING_STARTED: Section = &[
             ("barnabas-samples", RunBy(Kubernetes)),
             ("produce orders", RunBy(Kubernetes)),
             ("consume orders", RunBy(Kubernetes)),
+            ("port-forward", RunBy(Kubernetes)),
+            ("value_schema_id", RunBy(Kubernetes)),
         ],
     ),
     (

@@ -25,6 +25,8 @@ const LISTENERS: &str = "apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}
 spec:
+  schemaRegistry: {}
+  restProxy: {}
   listeners:
   - {name: secure, port: 9093, tls: true, authentication: {type: scram-sha-512}}
 ";
@@ -67,12 +69,14 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
 
 impl<'a> Walkthrough<'a> {
     fn new(fixture: &'a Fixture<'a>, dir: &'a Path) -> Result<Self> {
-        packages::ensure(&[("kcat", "kcat")])?;
+        packages::ensure(&[("kcat", "kcat"), ("curl", "curl")])?;
         let [port] = ports::free()?;
         let (place, namespace) = (dir.display(), &fixture.namespace);
         let substitutions = vec![
             // Must be first, because later replacements may contain `/tmp/`.
             ("/tmp/", format!("{place}/")),
+            ("8082:8082", format!("{port}:8082")),
+            ("127.0.0.1:8082", format!("127.0.0.1:{port}")),
             ("/user", format!("{place}/user")),
             ("~/.cargo/bin", place.to_string()),
             ("$SERVERS", format!("$(cat {place}/user/bootstrap.servers)")),
@@ -98,8 +102,12 @@ impl<'a> Walkthrough<'a> {
         page.run(&self.shell, "barnabas-samples")?;
         self.install_plugin()?;
         page.run(&self.shell, "produce orders")?;
-        let read = page.run_last(&self.shell, "consume orders")?;
+        let read = page.run(&self.shell, "consume orders")?;
         ensure!(read == "hello\n", "consumed {read:?}");
+        let forward = page.start(&self.shell, "port-forward")?;
+        forward.await_output("Forwarding from")?;
+        let sent = page.run_last(&self.shell, "value_schema_id")?;
+        ensure!(sent.contains(r#""error_code":null"#), "the REST proxy returned {sent:?}");
         Ok(())
     }
 

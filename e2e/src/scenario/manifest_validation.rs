@@ -100,7 +100,7 @@ fn update(fixture: &Fixture<'_>, before: &str, after: &str) -> Result<Option<Str
     fixture.apply(before)?;
     let rejection = fixture.apply(after).err().map(|error| error.to_string());
     // The next update may reuse the object name.
-    let kinds = "kafkaclusters,kafkatenants,kafkatopics,kafkausers";
+    let kinds = "kafkaclusters,kafkatenants,kafkatopics,kafkausers,kafkaschemas";
     fixture.kubectl(&["delete", kinds, "--all", "--timeout=120s"])?;
     Ok(rejection)
 }

@@ -162,6 +162,10 @@ fn check_report(fixture: &Fixture<'_>, user: &User<'_>) -> Result<()> {
         ensure!(is_present, "the report has no {metric}");
     }
     ensure!(content.contains("scram-sha-512"), "the report has no KafkaUser");
+    ensure!(
+        content.contains("orders-value") && !content.contains("quantity"),
+        "the report must have the KafkaSchema without its text"
+    );
     let password = user.files.text("password")?;
     ensure!(
         !content.contains(&password) && !content.contains("PRIVATE"),

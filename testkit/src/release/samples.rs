@@ -1,4 +1,4 @@
-//! The sample cluster, topic and user that ship with a release.
+//! The sample cluster, topic, user and schema that ship with a release.
 
 use std::fs;
 
