@@ -11,6 +11,7 @@ mod output_formats;
 mod quotas;
 mod reassignments;
 mod report;
+mod schemas;
 mod shares;
 
 use std::net::TcpStream;
@@ -92,6 +93,7 @@ pub fn run(program: &Path, broker: &Path, only: &[String]) -> Tally {
             client_config::clients_accept(program, broker)
         });
         tally.check("TLS and SASL errors, new users", || authentication::check(program, broker));
+        tally.check("schema, --encode, --decode", || schemas::check(program, broker));
     } else {
         tally.check("--only", || {
             CHECKS.iter().find(|it| is_selected(it.0)).context("no such check")

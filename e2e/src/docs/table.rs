@@ -241,6 +241,10 @@ const CLI: Section = &[
     ("docs/how-to/cli/manage-a-cluster.md", &[("--grep refund", RunBy(Commands))]),
     ("docs/how-to/cli/manage-quotas.md", &[("quota set", RunBy(Commands))]),
     ("docs/how-to/cli/move-partitions.md", &[("barnabas rebalance", RunBy(Commands))]),
+    (
+        "docs/how-to/cli/schemas.md",
+        &[("--encode", RunBy(Commands)), ("schema check", RunBy(Commands))],
+    ),
 ];
 
 const STANDALONE: Section = &[

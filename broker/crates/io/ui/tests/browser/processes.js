@@ -38,8 +38,8 @@ export function start(program, args, pattern) {
 }
 
 /** Returns a function that runs a CLI command, given as a line or a list of arguments. */
-export const cliFor = (bootstrap) => (command, input = "") => {
-  const args = Array.isArray(command) ? command : command.split(" ");
+export const cliFor = (bootstrap, ...flags) => (command, input = "") => {
+  const args = [...flags, ...Array.isArray(command) ? command : command.split(" ")];
   return execFileSync(CLI, ["-b", bootstrap, ...args], { input, stdio: "pipe", timeout: 120_000 });
 };
 
