@@ -33,7 +33,7 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: KafkaTenant allows other namespaces to create KafkaTopics and KafkaUsers for a KafkaCluster in this namespace, within name prefixes and limits. Without a KafkaTenant, only the cluster's namespace can.
+        description: KafkaTenant allows other namespaces to create topics, users and schemas for a KafkaCluster in this namespace, within name prefixes and limits. Without a KafkaTenant, only the cluster's namespace can.
         properties:
           spec:
             description: The access that the selected namespaces get to a Kafka cluster.
