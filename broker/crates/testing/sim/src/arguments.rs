@@ -8,7 +8,8 @@ use rustix::time::{ClockId, clock_gettime};
 /// Simulate clusters under fault injection and check the client history for violations.
 #[derive(Clone, Debug, Parser)]
 pub(crate) struct Arguments {
-    /// Seed range, such as 0..500. An open range runs until interrupted.
+    /// Seed range, such as 0..500. An open range runs until interrupted. Seeds from 1000000 on also
+    /// run the Schema Registry.
     #[arg(long, default_value = "0..100", value_parser = seeds)]
     pub(crate) seeds: Range<u64>,
     /// Simulate a single seed.

@@ -110,11 +110,14 @@ fn save_cache(path: &Path, mut memory: SeedCache, bugs: &[BugResult]) {
 impl BugSearch<'_> {
     /// Simulates seeds until all bugs are found or the search is exhausted.
     fn work(&self, bugs: &[Bug]) {
-        let is_suitable =
-            |index: usize, number: u64| preconditions::are_met(bugs[index], &self.scenario(number));
+        let is_suitable = |index: usize, number: u64| {
+            let seed = preconditions::seed_for(bugs[index], number);
+            preconditions::are_met(bugs[index], &self.scenario(seed))
+        };
         while !self.arguments.is_budget_exhausted() {
             let next = self.search.lock().unpoisoned().next(is_suitable);
             let Some((index, seed)) = next else { return };
+            let seed = preconditions::seed_for(bugs[index], seed);
             let start = Instant::now();
             let violation = self.violation(seed, Some(bugs[index]));
             // Ignore seeds that also fail without the bug.

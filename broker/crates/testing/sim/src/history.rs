@@ -11,6 +11,7 @@ mod holders;
 mod keys;
 mod log;
 mod promise;
+mod schemas;
 mod shares;
 mod spans;
 #[cfg(test)]
@@ -37,6 +38,7 @@ pub use keys::KeyedWrite;
 use keys::Keys;
 use log::PartitionHistory;
 pub use promise::{ClusterGuarantees, Guarantee};
+pub use schemas::Registration;
 use shares::Shares;
 pub use shares::{AckIntent, AckOutcome, Acknowledged, DELIVERIES_MAX, Delivery, LOCK_MS, Span};
 use spans::Spans;
@@ -72,6 +74,8 @@ struct State {
     keys: Keys,
     spans: Spans,
     shares: Shares,
+    /// By schema id.
+    schemas: BTreeMap<i64, Registration>,
     transactions: Transactions,
     violations: Vec<Violation>,
     counts: Counts,
@@ -98,6 +102,8 @@ pub struct Counts {
     pub damaged: u64,
     /// Access checks against brokers with current ACLs.
     pub accesses: u64,
+    /// Schemas whose registration was acknowledged.
+    pub schemas: u64,
 }
 
 impl History {

@@ -1,6 +1,7 @@
 //! Settings for clusters with SASL authentication and ACLs.
 
 use barnabas_security::sasl::{Mechanism, SaslCredentials, Secret};
+use base64::prelude::{BASE64_STANDARD, Engine};
 
 /// The listener of clients and brokers.
 pub const LISTENER: &str = "SASL_PLAINTEXT";
@@ -14,6 +15,12 @@ const CLIENT: &str = "client";
 pub fn client() -> SaslCredentials {
     let (mechanism, user) = (Mechanism::Plain, CLIENT.to_owned());
     SaslCredentials { mechanism, user, password: Secret::new(CLIENT) }
+}
+
+/// The clients' `Authorization` header.
+#[must_use]
+pub fn http_client() -> String {
+    format!("Basic {}", BASE64_STANDARD.encode(format!("{CLIENT}:{CLIENT}")))
 }
 
 /// A node's authentication and authorization settings.

@@ -33,6 +33,7 @@ struct Summary {
     aborted_transactions: u64,
     damaged: u64,
     accesses: u64,
+    schemas: u64,
 }
 
 fn main() -> ExitCode {
@@ -141,6 +142,7 @@ impl Summary {
         self.aborted_transactions += outcome.counts.aborted_transactions;
         self.damaged += outcome.counts.damaged;
         self.accesses += outcome.counts.accesses;
+        self.schemas += outcome.counts.schemas;
         if !outcome.violations.is_empty() {
             self.failed.push(outcome);
         }

@@ -23,7 +23,7 @@ use crate::cluster::Cluster;
 use crate::history::History;
 use crate::host::Host;
 use crate::random::Random;
-use crate::scenario::{FaultTarget, Scenario, Traffic};
+use crate::scenario::{FaultTarget, SCHEMAS_TOPIC, Scenario, Traffic};
 use action::FaultAction;
 use file_fault::FileFault;
 use lasting::LastingFault;
@@ -339,7 +339,8 @@ impl Nemesis {
             FaultTarget::Any => None,
             FaultTarget::Victim => Some(self.scenario.victim),
             FaultTarget::QuorumLeader => cluster.world().network.quorum_leader(),
-            FaultTarget::PartitionLeader => busiest_leader(cluster),
+            FaultTarget::PartitionLeader => busiest_leader(cluster, |_| true),
+            FaultTarget::RegistryLeader => busiest_leader(cluster, |topic| topic == SCHEMAS_TOPIC),
         };
         let preferred = cluster.hosts.iter().position(|host| Some(host.id) == id);
         preferred.filter(|_| self.random.chance(0.8)).unwrap_or(any)
@@ -508,13 +509,14 @@ impl Nemesis {
     }
 }
 
-/// The broker that leads the most partitions.
-fn busiest_leader(cluster: &Cluster) -> Option<i32> {
+/// The broker that leads the most partitions of the counted topics.
+fn busiest_leader(cluster: &Cluster, is_counted: fn(&str) -> bool) -> Option<i32> {
     let images =
         cluster.hosts.iter().filter_map(Host::node).map(|node| node.cluster.image.load_full());
     let image = images.max_by_key(|image| image.provenance.end_offset())?;
     let led = |id: &i32| {
-        let partitions = image.topics.iter().flat_map(|topic| topic.partitions.values());
+        let topics = image.topics.iter().filter(|topic| is_counted(&topic.name));
+        let partitions = topics.flat_map(|topic| topic.partitions.values());
         partitions.filter(|partition| partition.leader == *id).count()
     };
     cluster.hosts.iter().map(|host| host.id).max_by_key(led)

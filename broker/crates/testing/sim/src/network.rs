@@ -39,6 +39,8 @@ pub use tap::{VoterChange, VoterKey, WireEvent};
 
 /// Port of the clients' listener.
 pub const CLIENT_PORT: u16 = 9092;
+/// The port of a broker's Schema Registry.
+pub const REGISTRY_PORT: u16 = 8081;
 
 /// Address of a node.
 #[must_use]

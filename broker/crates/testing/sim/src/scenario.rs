@@ -15,13 +15,18 @@ use serde::Serialize;
 use crate::client::{MIN_VOTERS, TopicSpec};
 use crate::history::{ClusterGuarantees, DELIVERIES_MAX, Guarantee, LOCK_MS};
 use crate::identity;
-use crate::network::{CLIENT_PORT, CONTROLLER_PORT, address_of};
+use crate::network::{CLIENT_PORT, CONTROLLER_PORT, REGISTRY_PORT, address_of};
 use crate::random::Random;
 use crate::workload::Workload;
 pub use layout::Layout;
 use limits::SNAPSHOT_BYTES;
 pub use mix::{FaultMix, FaultTarget, Traffic};
 
+/// Seeds from this one on run the Schema Registry. Its traffic would change the runs of the lower
+/// seeds, which are known to find particular bugs.
+pub const FIRST_REGISTRY_SEED: u64 = 1_000_000;
+/// The topic of the Schema Registry.
+pub const SCHEMAS_TOPIC: &str = "_schemas";
 /// Group session timeout. Longer than a deposed coordinator can take to learn of its replacement,
 /// under any network fault.
 const SESSION_MS: &str = "16000";
@@ -31,6 +36,10 @@ const SESSION_MS: &str = "16000";
 struct Choices(u64);
 
 impl Choices {
+    fn has_registry(self) -> bool {
+        self.0 >= FIRST_REGISTRY_SEED
+    }
+
     fn stream(self, choice: &str) -> Random {
         Random::named(self.0, choice)
     }
@@ -225,7 +234,7 @@ impl Scenario {
         let min_isr = if replication == 3 { 2 } else { 1 };
         let controllers = members.iter().filter(|member| member.controller).count();
         let mut faults = faults(choices, nodes, controllers);
-        let synced = !(faults.power || faults.blackout) || choices.chance("synced", 0.8);
+        let synced = is_synced(choices, &faults);
         faults.deletion &= synced;
         faults.voters &= dynamic && controllers > MIN_VOTERS;
         faults.upgrade &= !dynamic;
@@ -251,7 +260,7 @@ impl Scenario {
         let length = length(choices, &workload);
         let producers = choices.stream("producers");
         let has_share_group = synced && choices.chance("sharers", 0.125);
-        let mix = FaultMix::new(&choices.stream("mix"), faults.flaky);
+        let mix = fault_mix(choices, &faults);
         let mut settings = settings(choices, replication, min_isr, synced, &faults, mix);
         if has_share_group {
             settings.extend(share_group_settings(&choices.stream("settings of sharers"), min_isr));
@@ -287,6 +296,12 @@ impl Scenario {
     #[must_use]
     pub fn choice(&self, name: &str) -> Random {
         Choices(self.seed).stream(name)
+    }
+
+    /// Whether the brokers serve the Schema Registry, and clients register schemas.
+    #[must_use]
+    pub fn has_registry(&self) -> bool {
+        Choices(self.seed).has_registry()
     }
 
     /// The value of a setting that all nodes share, or `None` if it has its default.
@@ -371,9 +386,11 @@ impl Scenario {
         let Member { id, broker, controller, rack } = member;
         let address = address_of(id);
         let (mut roles, mut listeners) = (Vec::new(), Vec::new());
+        let name = if self.faults.access { identity::LISTENER } else { "PLAINTEXT" };
+        let registry = (broker && self.has_registry())
+            .then(|| ("schema.registry.listener", format!("{name}://{address}:{REGISTRY_PORT}")));
         if broker {
             roles.push("broker");
-            let name = if self.faults.access { identity::LISTENER } else { "PLAINTEXT" };
             listeners.push(format!("{name}://{address}:{CLIENT_PORT}"));
         }
         if controller {
@@ -397,7 +414,8 @@ impl Scenario {
         ];
         let node_settings =
             node_settings.into_iter().chain(rack.map(|rack| ("broker.rack", rack.to_owned())));
-        let node_settings = node_settings.map(|(name, value)| (name.to_owned(), value));
+        let node_settings =
+            node_settings.chain(registry).map(|(name, value)| (name.to_owned(), value));
         let identity = self.faults.access.then(|| identity::settings(broker));
         node_settings
             .chain(identity.into_iter().flatten())
@@ -458,6 +476,19 @@ fn workload(choices: Choices, nodes: i32, is_durable: bool, faults: &mut Faults)
     workload
 }
 
+/// Whether no fault loses acknowledged records. The checks of the registry depend on that.
+fn is_synced(choices: Choices, faults: &Faults) -> bool {
+    !(faults.power || faults.blackout) || choices.chance("synced", 0.8) || choices.has_registry()
+}
+
+fn fault_mix(choices: Choices, faults: &Faults) -> FaultMix {
+    let mut mix = FaultMix::new(&choices.stream("mix"), faults.flaky);
+    if choices.has_registry() && choices.chance("registry leader", 0.8) {
+        mix.target = FaultTarget::RegistryLeader;
+    }
+    mix
+}
+
 /// The factor by which the faults last longer than usual.
 fn length(choices: Choices, workload: &Workload) -> u64 {
     // Leaders check for hanging transactions only every 10 s.
@@ -468,12 +499,14 @@ fn length(choices: Choices, workload: &Workload) -> u64 {
 /// Chooses the faults, before incompatible combinations are removed.
 fn faults(choices: Choices, nodes: i32, controllers: usize) -> Faults {
     let chance = |fault, probability| choices.chance(fault, probability);
-    let data_loss = chance("data loss", 0.3);
+    // With data loss or flipped bits only the victim is killed, which spares most leaders.
+    let kills_leaders = choices.has_registry() && chance("leader kills", 0.8);
+    let data_loss = !kills_leaders && chance("data loss", 0.3);
     // A replica that copies its lost log at full speed is incomplete only for a moment.
     let refills_slowly = data_loss && chance("slow refill", 0.4);
     let lasting = if refills_slowly { 0 } else { choices.stream("lasting fault").index(6) };
     Faults {
-        kill: chance("kill", 0.5),
+        kill: kills_leaders || chance("kill", 0.5),
         restart: chance("restart", 0.5),
         power: chance("power", 0.5),
         blackout: nodes > 1 && chance("blackout", 0.3),
@@ -488,7 +521,7 @@ fn faults(choices: Choices, nodes: i32, controllers: usize) -> Faults {
         moves: nodes > 1 && chance("moves", 0.4),
         voters: chance("voters", 0.4),
         split_votes: controllers > 2 && chance("split votes", 0.12),
-        rot: chance("rot", 0.4),
+        rot: !kills_leaders && chance("rot", 0.4),
         upgrade: chance("upgrade", 0.4),
         deletion: chance("deletion", 0.4),
         remaking: chance("remaking", 0.3),

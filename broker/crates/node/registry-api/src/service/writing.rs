@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use barnabas_bugs::{Bug, is_seeded};
 use barnabas_http_api::{ApiError, ApiKind, Caller, ForwardError};
 use barnabas_registry::{Code, Error};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
@@ -60,10 +61,10 @@ impl SchemaRegistry {
         let late = |_| Code::Timeout.with("Retry later; earlier changes are not yet replicated");
         let _turn = timeout_at(deadline, writer.lock()).await.map_err(late)?;
         let end = replay.log.end_offset(leader).map_err(Error::from)?;
-        timeout_at(deadline, replay.reach(leader, end))
-            .await
-            .map_err(late)?
-            .map_err(Error::from)?;
+        if !is_seeded(Bug::ReuseSchemaIds) {
+            let reached = timeout_at(deadline, replay.reach(leader, end)).await;
+            reached.map_err(late)?.map_err(Error::from)?;
+        }
         let (records, (response, target)) = self.compute(|image, parser| {
             let plan = self.view(image, parser, caller, call).plan(route)?;
             Ok(plan.admit(image, settings.takeover, settings.max_bytes)?)

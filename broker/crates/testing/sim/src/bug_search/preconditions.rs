@@ -3,10 +3,12 @@
 
 use barnabas_bugs::Bug;
 use barnabas_sim::Scenario;
-use barnabas_sim::scenario::Traffic;
+use barnabas_sim::scenario::{FIRST_REGISTRY_SEED, Traffic};
 
 /// A condition, and the bugs that need it.
 type Precondition = (fn(&Scenario) -> bool, &'static [Bug]);
+
+const REGISTRY_BUGS: &[Bug] = &[Bug::AcknowledgeSchemasEarly, Bug::ReuseSchemaIds];
 
 /// A bug requires every precondition that lists it. Unlisted bugs can be detected by any seed.
 const PRECONDITIONS: &[Precondition] = &[
@@ -136,7 +138,15 @@ const PRECONDITIONS: &[Precondition] = &[
         ],
     ),
     (|it| it.workload.slow_sharers, &[Bug::IgnoreHolders, Bug::IgnoreRenewals]),
+    // Schema Registry.
+    (|it| it.has_registry() && it.brokers().len() > 1, REGISTRY_BUGS),
 ];
+
+/// The seed to simulate in place of `seed`: bugs of the registry need a seed that runs it.
+pub(super) fn seed_for(bug: Bug, seed: u64) -> u64 {
+    let is_too_low = REGISTRY_BUGS.contains(&bug) && seed < FIRST_REGISTRY_SEED;
+    if is_too_low { seed + FIRST_REGISTRY_SEED } else { seed }
+}
 
 /// Whether the scenario has everything that the bug needs.
 pub(super) fn are_met(bug: Bug, scenario: &Scenario) -> bool {
@@ -163,16 +173,20 @@ fn snapshot_bytes(scenario: &Scenario) -> Option<u64> {
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeMap;
+
     use barnabas_sim::scenario::Scale;
 
     use super::*;
 
     #[test]
     fn enough_seeds_meet_preconditions_of_every_bug() {
-        let scenarios: Vec<_> =
-            (0..1_000).map(|seed| Scenario::new(seed, Scale::default())).collect();
+        let seeds = (0..1_000).flat_map(|seed| [seed, FIRST_REGISTRY_SEED + seed]);
+        let scenarios: BTreeMap<_, _> =
+            seeds.map(|seed| (seed, Scenario::new(seed, Scale::default()))).collect();
         for bug in Bug::ALL {
-            let count = scenarios.iter().filter(|scenario| are_met(*bug, scenario)).count();
+            let searched = (0..1_000).map(|seed| &scenarios[&seed_for(*bug, seed)]);
+            let count = searched.filter(|scenario| are_met(*bug, scenario)).count();
             assert!(count >= 20, "{bug:?}: {count} seeds");
         }
     }

@@ -67,6 +67,10 @@ impl Router {
         &self.random
     }
 
+    pub(super) fn network(&self) -> &HostNetwork {
+        &self.network
+    }
+
     /// The connection to a partition's leader.
     pub(super) async fn leader(&mut self, partition: &Partition) -> Result<Connection, NoResponse> {
         if !self.leaders.contains_key(partition) {

@@ -64,6 +64,10 @@ pub enum ViolationKind {
     AccessKept,
     /// A valid permission or password is rejected.
     AccessLost,
+    /// A broker lacks an acknowledged schema, or has it under another id.
+    SchemaLost,
+    /// Two schemas were acknowledged with the same id.
+    SchemaIdReused,
     /// Two brokers led in one epoch.
     TwoLeaders,
     /// The high watermark or log start offset decreased within an epoch.

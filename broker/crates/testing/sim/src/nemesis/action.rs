@@ -70,6 +70,9 @@ impl FaultAction {
         }
         // These faults matter to one workload only, so its seeds get them often.
         let share = actions.len().div_ceil(3).max(1);
+        if faults.kill && scenario.has_registry() {
+            actions.extend([Self::Kill].repeat(share));
+        }
         if faults.flaky && scenario.workload.epoch_keepers {
             actions.extend([Self::LateMarkers].repeat(share));
         }

@@ -16,7 +16,7 @@ use super::pipe::{Pipe, PipeRead};
 use super::shaping::{Exchange, MessageFault, Shaping};
 use super::tap::{Tap, WireEvent};
 use super::txn_tap::{TxnTap, key, markers};
-use super::{CONTROLLER_PORT, NodeView};
+use super::{CONTROLLER_PORT, NodeView, REGISTRY_PORT};
 use crate::random::Random;
 use crate::trace::Trace;
 
@@ -260,7 +260,7 @@ impl Hub {
                 reset: [None, None],
                 dropped: [false, false],
                 tap: (to.port() == CONTROLLER_PORT).then(Tap::default),
-                broker: (to.port() != CONTROLLER_PORT).then_some(to),
+                broker: (![CONTROLLER_PORT, REGISTRY_PORT].contains(&to.port())).then_some(to),
                 pending_markers: None,
                 exchange: None,
                 is_responding: false,

@@ -11,11 +11,12 @@ use super::Run;
 use crate::client::{
     AclAdmin, Administrator, Committer, Consumer, Deleter, HangingProducer, LeaderRotator,
     LeavingMember, MarkerReplayer, Member, Membership, Producer, Protocol, RECREATED_TOPIC,
-    Reassigner, Subscriber, Subscription, Throttler, TopicRecreator, TopicSpec, Upgrader,
-    VoterAdmin, tune_fetchers,
+    Reassigner, Registrar, Subscriber, Subscription, Throttler, TopicRecreator, TopicSpec,
+    Upgrader, VoterAdmin, tune_fetchers,
 };
 use crate::cluster::Cluster;
 use crate::history::{Guarantee, Partition};
+use crate::scenario::SCHEMAS_TOPIC;
 use crate::{compaction, hanging, sharing, transfers};
 
 /// Lower bound of the mean heartbeat interval, so that heartbeats do not dominate the run time.
@@ -28,6 +29,8 @@ const BURST_PAUSE_MS: u64 = 500;
 const CORRUPTER: u32 = 50_000;
 /// Mean pause of the producer of corrupt batches.
 const CORRUPTER_PAUSE_MS: u64 = 300;
+/// Concurrent clients of the Schema Registry.
+const REGISTRARS: u32 = 4;
 
 /// The tasks of all clients.
 #[derive(Default)]
@@ -104,6 +107,7 @@ impl Run<'_> {
         self.administrators(cluster, &mut clients, stop);
         self.workloads(cluster, &mut clients, stop);
         self.corrupter(cluster, &mut clients, stop);
+        self.registrars(cluster, &mut clients, stop);
         clients
     }
 
@@ -165,6 +169,15 @@ impl Run<'_> {
         }
     }
 
+    fn registrars(&self, cluster: &Cluster, clients: &mut Clients, stop: &watch::Receiver<bool>) {
+        if self.scenario.has_registry() {
+            for number in 0..REGISTRARS {
+                let (router, history) = (self.router(cluster), Arc::clone(self.history));
+                clients.workers.spawn(Registrar { router, history }.run(number, stop.clone()));
+            }
+        }
+    }
+
     fn corrupter(&self, cluster: &Cluster, clients: &mut Clients, stop: &watch::Receiver<bool>) {
         if self.scenario.workload.corrupt_batches {
             let producer = Producer {
@@ -196,6 +209,9 @@ impl Run<'_> {
             topics.extend(compaction::topic(self.scenario).map(|topic| (topic.name, 0.3)));
             let share = if workload.long_transactions { 0.05 } else { 0.15 };
             topics.push((transfers::STATE_TOPIC.to_owned(), share));
+        }
+        if self.scenario.has_registry() && self.scenario.choice("registry rotation").chance(0.5) {
+            topics.push((SCHEMAS_TOPIC.to_owned(), 0.5));
         }
         let has_churn = self.scenario.share_consumers > 0 && self.scenario.workload.sharer_churn;
         if has_churn && self.scenario.brokers().len() > 1 {

@@ -10,10 +10,12 @@ use tokio::time::{Instant, timeout};
 use super::clients::Clients;
 use super::{RECOVERY_TIMEOUT, Run};
 use crate::client::{
-    LeavingMember, RECREATED_TOPIC, Router, probe_transactional_id, probe_write, read_all,
+    LeavingMember, RECREATED_TOPIC, Registrar, Router, probe_transactional_id, probe_write,
+    read_all,
 };
 use crate::history::Partition;
 use crate::observer::Exemptions;
+use crate::scenario::SCHEMAS_TOPIC;
 use crate::{hanging, sharing, transfers};
 
 /// Time allowed for clients to finish. Longer than the producer's delivery timeout.
@@ -63,7 +65,7 @@ impl Run<'_> {
     }
 
     /// Checks that the recovered cluster accepts a write to every partition and a new producer for
-    /// every transactional id, and that it removes members that leave.
+    /// every transactional id, that it has all schemas, and that it removes members that leave.
     pub(super) async fn probe(&self, mut router: Router, image: &Image, exempt: &Exemptions) {
         if self.scenario.workload.hanging_transaction {
             // Must precede the probe writes, which are not in the history.
@@ -71,7 +73,8 @@ impl Run<'_> {
         }
         let deadline = Instant::now() + RECOVERY_TIMEOUT;
         // A deletion that timed out may still take effect.
-        let is_writable = |name: &str| !is_internal(name) && name != RECREATED_TOPIC;
+        let is_writable =
+            |name: &str| !is_internal(name) && ![RECREATED_TOPIC, SCHEMAS_TOPIC].contains(&name);
         for topic in image.topics.iter().filter(|topic| is_writable(&topic.name)) {
             let partitions = topic.partitions.keys().map(|it| Partition::new(&topic.name, *it));
             for partition in partitions.filter(|it| !exempt.partitions.contains(it)) {
@@ -85,11 +88,17 @@ impl Run<'_> {
                 self.history.unavailable(&format!("InitProducerId of {id} ({code:?})"));
             }
         }
+        let registrar = Registrar { router, history: Arc::clone(self.history) };
+        registrar.final_check(RECOVERY_TIMEOUT).await;
         if self.scenario.workload.hang_ups {
             let partition = Partition::new(&self.scenario.topics[0].name, 0);
-            LeavingMember { router, history: Arc::clone(self.history), partition }
-                .check(RECOVERY_TIMEOUT)
-                .await;
+            LeavingMember {
+                router: registrar.router,
+                history: Arc::clone(self.history),
+                partition,
+            }
+            .check(RECOVERY_TIMEOUT)
+            .await;
         }
     }
 }

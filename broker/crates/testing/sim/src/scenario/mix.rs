@@ -13,6 +13,8 @@ pub enum FaultTarget {
     QuorumLeader,
     /// The current leader of the most partitions.
     PartitionLeader,
+    /// The broker that currently writes for the Schema Registry.
+    RegistryLeader,
 }
 
 /// A kind of traffic between nodes.

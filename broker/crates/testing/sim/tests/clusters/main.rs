@@ -4,6 +4,7 @@
 #![allow(unexpected_cfgs, reason = "tokio defines the tokio_unstable cfg")]
 
 mod determinism;
+mod schemas;
 mod shares;
 mod smoke;
 mod transactions;

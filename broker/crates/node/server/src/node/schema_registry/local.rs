@@ -4,6 +4,7 @@ use std::fmt::Display;
 use std::sync::Arc;
 use std::time::Duration;
 
+use barnabas_bugs::{Bug, is_seeded};
 use barnabas_partitions::{
     AppendSource, PartitionError, PartitionKey, Partitions, ReadKind, ReadParams, Replica,
 };
@@ -110,6 +111,9 @@ pub(super) async fn append(
         _ if error.code() == ErrorCode::NOT_ENOUGH_REPLICAS => unavailable(error).into(),
         _ => Code::Store.with(format!("Failed to write to the topic _schemas: {error}")),
     })?;
+    if is_seeded(Bug::AcknowledgeSchemasEarly) {
+        return Ok(());
+    }
     let wait = WaitingProduce {
         partition: replica.key,
         leader_epoch: LeaderEpoch(leader.epoch),
