@@ -11,6 +11,7 @@ mod load;
 mod measure;
 mod measurements;
 mod openmessaging;
+pub mod schemas;
 mod security;
 mod sendfile;
 mod server;

@@ -101,11 +101,21 @@ pub(super) fn produce_unthrottled(
 ) -> Result<u64> {
     let encoded: Vec<Vec<Bytes>> =
         routes.iter().map(|route| shape.frames(topic, &route.partitions)).collect::<Result<_>>()?;
+    send_unthrottled(routes, &encoded, connections, time)
+}
+
+/// Like [`produce_unthrottled`], with the Produce frames for each route.
+pub(super) fn send_unthrottled(
+    routes: &[Route],
+    encoded: &[Vec<Bytes>],
+    connections: usize,
+    time: Duration,
+) -> Result<u64> {
     let batches = AtomicU64::new(0);
     let deadline = Instant::now() + time;
     std::thread::scope(|scope| {
         let mut workers = Vec::new();
-        for (route, frames) in routes.iter().zip(&encoded) {
+        for (route, frames) in routes.iter().zip(encoded) {
             for worker in 0..connections {
                 let batches = &batches;
                 let first = worker * frames.len() / connections;

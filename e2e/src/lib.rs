@@ -17,6 +17,7 @@ mod quickstart;
 pub mod robustness;
 pub mod scalability;
 pub mod scenario;
+pub mod schema_failover;
 pub mod schemas;
 pub mod suites;
 pub mod tools;

@@ -27,6 +27,7 @@ pub mod process;
 pub mod progress;
 pub mod prometheus;
 pub mod proxy;
+pub mod registry;
 pub mod release;
 pub mod results;
 pub mod security_config;

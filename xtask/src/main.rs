@@ -186,6 +186,21 @@ enum Command {
     },
     /// Benchmark Barnabas against Apache Kafka 4.3.1 or another Barnabas binary.
     Bench(BenchArguments),
+    /// Benchmark the Schema Registry and schema validation, and print the results as JSON.
+    BenchSchemas {
+        /// The broker binary to measure. Defaults to a release build of this checkout.
+        #[arg(long, value_name = "BINARY")]
+        broker: Option<PathBuf>,
+        /// Also write the results to this file.
+        #[arg(long, value_name = "FILE")]
+        json: Option<PathBuf>,
+    },
+    /// Kill the Schema Registry's leader while clients register schemas.
+    SchemaFailover {
+        /// The broker binary to test.
+        #[arg(long, value_name = "BINARY")]
+        broker: PathBuf,
+    },
 }
 
 #[derive(Args)]
@@ -360,6 +375,11 @@ fn run(command: Command) -> Result<()> {
         Command::Scenarios { names, keep } => scenarios(&names, keep),
         Command::Upgrade => scenario::upgrade()?.conclude(),
         Command::Bench(arguments) => bench(arguments),
+        Command::BenchSchemas { broker, json } => {
+            let broker = broker.map_or_else(barnabas_testkit::artifacts::released_broker, Ok)?;
+            barnabas_bench::schemas::run(&broker, json.as_deref())
+        }
+        Command::SchemaFailover { broker } => barnabas_e2e::schema_failover::run(&broker),
     }
 }
 

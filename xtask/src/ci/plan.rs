@@ -59,7 +59,16 @@ pub(super) const SHARDS: &[Shard] = &[
             },
         ],
     },
-    Shard { name: "schemas", phases: &[Phase::alone(&["serializers", "openapi"])] },
+    Shard {
+        name: "schemas",
+        phases: &[Phase::alone(&[
+            "serializers",
+            "openapi",
+            "schema-failover",
+            "schema-simulation",
+            "schema-bench",
+        ])],
+    },
     Shard { name: "kubernetes", phases: &[Phase::alone(&["scenarios"])] },
     Shard { name: "day-2", phases: &[Phase::alone(&["day-2"])] },
     Shard { name: "installation", phases: &[Phase::alone(&["installation", "redeploy"])] },

@@ -11,7 +11,7 @@ use barnabas_e2e::kind;
 use barnabas_e2e::suites::Suite;
 use barnabas_e2e::{
     authorization, cli, dev_page, drop_in, faults, frameworks, migration, partitions, robustness,
-    scalability, scenario, schemas, suites, tools,
+    scalability, scenario, schema_failover, schemas, suites, tools,
 };
 use barnabas_testkit::clients;
 use barnabas_testkit::error::{Context, Result};
@@ -98,6 +98,9 @@ pub(super) const ALL: &[Stage] = &[
     stage("clients", "Client matrix", client_matrix),
     stage("serializers", "Confluent's serializers", || with_broker(schemas::serializers)),
     stage("openapi", "Schemathesis on the HTTP APIs", || with_broker(schemas::schemathesis)),
+    stage("schema-failover", "Registry leader kills", || with_broker(schema_failover::run)),
+    stage("schema-simulation", "Simulated registries under faults", schema_simulation),
+    stage("schema-bench", "Registry and validation benchmarks", schema_bench),
     stage("librdkafka", "Test suite of librdkafka", librdkafka_suite),
     stage("rdkafka", "Test suite of the rdkafka crate", rdkafka_suite),
     stage("cli", "The CLI against Barnabas and Apache Kafka", command_line),
@@ -220,6 +223,18 @@ fn simulation() -> Result<Tally> {
         Ok(seeds) => simulate(&program, &["--seeds", &seeds], &twice),
         Err(_) => simulate(&program, &["--seeds", "0..500", "--budget", "600"], &twice),
     })
+}
+
+fn schema_simulation() -> Result<Tally> {
+    let once = ["--seeds", "1000000..1000100", "--budget", "180"];
+    let twice = ["--seeds", "1000000..1000008", "--budget", "40"];
+    Ok(simulate(&artifacts::simulator()?, &once, &twice))
+}
+
+fn schema_bench() -> Result<Tally> {
+    let json = artifacts::target().join("schemas.json");
+    barnabas_bench::schemas::run(&artifacts::released_broker()?, Some(&json))?;
+    Ok(Tally::ONE)
 }
 
 /// Runs the `once` seeds, then runs each `twice` seed twice to check determinism. Budgets are CPU

@@ -1,0 +1,187 @@
+//! Produce throughput with each level of schema validation.
+
+use std::path::Path;
+use std::time::Duration;
+
+use barnabas_testkit::cluster::until;
+use barnabas_testkit::ensure;
+use barnabas_testkit::error::Result;
+use barnabas_testkit::kafka::{self, Connection, PRODUCE_VERSION};
+use barnabas_testkit::progress::step;
+use barnabas_testkit::registry::RegistryConnection;
+use barnabas_wire::ErrorCode;
+use serde::Serialize;
+use serde_json::{Value, json};
+
+use super::{Rate, RegistryBroker, TIMEOUT};
+use crate::load::{self, PARTITIONS};
+use crate::measurements::median;
+
+const TOPIC: &str = "orders";
+const ROUNDS: usize = 5;
+const PRODUCE_TIME: Duration = Duration::from_secs(1);
+const CONNECTIONS: usize = 2;
+const BATCH_BYTES: usize = 64 << 10;
+/// Every record has this many string fields.
+const FIELDS: u8 = 10;
+/// String lengths for records of about 100 bytes and 1 kB.
+const FIELD_BYTES: [u8; 2] = [9, 100];
+
+#[derive(Clone, Copy, Debug)]
+enum Format {
+    Avro,
+    Protobuf,
+    Json,
+}
+
+/// The first level of each format is its baseline. Id validation is the same for all formats.
+const CASES: [(Format, &[&str]); 3] = [
+    (Format::Avro, &["off", "id", "payload"]),
+    (Format::Protobuf, &["off", "payload"]),
+    (Format::Json, &["off", "payload"]),
+];
+
+#[derive(Serialize)]
+pub(super) struct ProduceReport {
+    format: &'static str,
+    pub(super) record_bytes: usize,
+    pub(super) validation: &'static str,
+    records: Rate,
+    /// Relative to no validation in the same round.
+    pub(super) throughput_loss_percent: f64,
+    /// The loss in each round, which shows the noise.
+    rounds_percent: Vec<f64>,
+}
+
+pub(super) fn measure(binary: &Path) -> Result<Vec<ProduceReport>> {
+    let mut reports = Vec::new();
+    for field_bytes in FIELD_BYTES {
+        for (format, levels) in CASES {
+            let payload = format.payload(field_bytes);
+            let what = format!("produce {format:?} payloads of {} bytes", payload.len());
+            reports.extend(step(&what, || compare(binary, format, levels, &payload))?);
+        }
+    }
+    Ok(reports)
+}
+
+fn compare(
+    binary: &Path,
+    format: Format,
+    levels: &[&'static str],
+    payload: &[u8],
+) -> Result<Vec<ProduceReport>> {
+    let mut rates = vec![Vec::new(); levels.len()];
+    for round in 0..ROUNDS {
+        for index in (0..levels.len()).cycle().skip(round).take(levels.len()) {
+            rates[index].push(produce(binary, format, levels[index], payload)?);
+        }
+    }
+    let loss =
+        |(on, off): (&Rate, &Rate)| (1e3 - 1e3 * on.per_second / off.per_second).round() / 10.0;
+    let reports = levels.iter().zip(&rates).map(|(validation, rounds)| {
+        let rounds_percent: Vec<_> = rounds.iter().zip(&rates[0]).map(loss).collect();
+        ProduceReport {
+            format: format.name(),
+            record_bytes: frame(0, payload).len(),
+            validation,
+            records: Rate::median(rounds),
+            throughput_loss_percent: median(&rounds_percent),
+            rounds_percent,
+        }
+    });
+    Ok(reports.collect())
+}
+
+/// Uses a new broker, so that no run competes with the disk writes of the previous one.
+fn produce(binary: &Path, format: Format, level: &str, payload: &[u8]) -> Result<Rate> {
+    let server = RegistryBroker::start(binary)?;
+    let mut id = 0;
+    until("the schema is registered", TIMEOUT, || {
+        let mut registry = RegistryConnection::open(server.port)?;
+        id = registry.register(&format!("{TOPIC}-value"), format.name(), &format.schema())?;
+        Ok(None)
+    })?;
+    let mut connection = Connection::open(&server.broker.bootstrap())?;
+    connection.create_topic(TOPIC, PARTITIONS, &[("value.schema.validation", level)])?;
+    let record = frame(id, payload);
+    let count = BATCH_BYTES / record.len();
+    let batch = kafka::batch(kafka::now_ms(), vec![record.as_slice(); count]);
+    let mut frames = Vec::new();
+    for partition in 0..PARTITIONS {
+        connection.produce(TOPIC, partition, batch.clone())?;
+        let request = kafka::produce_request(TOPIC, partition, batch.clone());
+        frames.push(kafka::frame(&request, PRODUCE_VERSION)?);
+    }
+    expect_verdict(&mut connection, &frame(id + 1, payload), level != "off")?;
+    expect_verdict(&mut connection, &record[..record.len() - 1], level == "payload")?;
+    let routes = load::plaintext_routes(&server.broker.bootstrap());
+    server.rate(|| {
+        Ok(load::send_unthrottled(&routes, &[frames], CONNECTIONS, PRODUCE_TIME)? * count as u64)
+    })
+}
+
+/// Proves that the measured level of validation is in effect.
+fn expect_verdict(connection: &mut Connection, record: &[u8], is_rejected: bool) -> Result<()> {
+    let request = kafka::produce_request(TOPIC, 0, kafka::batch(kafka::now_ms(), [record]));
+    let found = kafka::acknowledged(&connection.request(&request, PRODUCE_VERSION)?).err();
+    let expected = is_rejected.then_some(ErrorCode::INVALID_RECORD);
+    ensure!(found == expected, "an invalid record got the error {found:?}, not {expected:?}");
+    Ok(())
+}
+
+fn frame(id: u32, payload: &[u8]) -> Vec<u8> {
+    [&[0], id.to_be_bytes().as_slice(), payload].concat()
+}
+
+impl Format {
+    fn name(self) -> &'static str {
+        match self {
+            Self::Avro => "AVRO",
+            Self::Protobuf => "PROTOBUF",
+            Self::Json => "JSON",
+        }
+    }
+
+    fn schema(self) -> String {
+        match self {
+            Self::Avro => {
+                let fields: Value =
+                    names().map(|it| json!({"name": it, "type": "string"})).collect();
+                json!({"type": "record", "name": "Order", "fields": fields}).to_string()
+            }
+            Self::Protobuf => {
+                let fields = Vec::from_iter((1..=FIELDS).map(|it| format!("string f{it} = {it};")));
+                format!("syntax = \"proto3\"; message Order {{ {} }}", fields.join(" "))
+            }
+            Self::Json => {
+                let fields: Value = names().map(|it| (it, json!({"type": "string"}))).collect();
+                let required: Value = names().collect();
+                json!({"type": "object", "properties": fields, "required": required}).to_string()
+            }
+        }
+    }
+
+    /// `length` must be below 128.
+    fn payload(self, length: u8) -> Vec<u8> {
+        let text = "x".repeat(length.into());
+        let field = |prefix: &[u8]| [prefix, text.as_bytes()].concat();
+        match self {
+            // Lengths are zigzag varints.
+            Self::Avro if length < 64 => field(&[length * 2]).repeat(FIELDS.into()),
+            Self::Avro => field(&[length * 2, 1]).repeat(FIELDS.into()),
+            // The index of the first message, then length-delimited fields.
+            Self::Protobuf => {
+                let fields = (1..=FIELDS).flat_map(|number| field(&[(number << 3) | 2, length]));
+                [0].into_iter().chain(fields).collect()
+            }
+            Self::Json => {
+                Value::from_iter(names().map(|it| (it, text.as_str()))).to_string().into()
+            }
+        }
+    }
+}
+
+fn names() -> impl Iterator<Item = String> {
+    (1..=FIELDS).map(|number| format!("f{number}"))
+}

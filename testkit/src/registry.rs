@@ -1,0 +1,90 @@
+//! A blocking Schema Registry client that is independent of the shipped one.
+
+use std::io::{BufRead, BufReader, Read, Write};
+use std::net::TcpStream;
+use std::time::Duration;
+
+use serde_json::{Value, json};
+
+use crate::ensure;
+use crate::error::{Context, Result};
+
+/// The topic in which the registry stores its state.
+pub const TOPIC: &str = "_schemas";
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// The broker config that serves the registry on a loopback port.
+pub fn listener_config(port: u16) -> String {
+    format!("schema.registry.listener=PLAINTEXT://127.0.0.1:{port}")
+}
+
+/// One persistent HTTP/1.1 connection. All methods fail if it breaks.
+pub struct RegistryConnection(BufReader<TcpStream>);
+
+impl RegistryConnection {
+    /// Connects to a loopback port.
+    ///
+    /// # Errors
+    ///
+    /// Fails if nothing listens there.
+    pub fn open(port: u16) -> Result<Self> {
+        let stream = TcpStream::connect(("127.0.0.1", port))?;
+        stream.set_nodelay(true)?;
+        stream.set_read_timeout(Some(RESPONSE_TIMEOUT))?;
+        Ok(Self(BufReader::new(stream)))
+    }
+
+    /// Registers a schema and returns its id.
+    ///
+    /// # Errors
+    ///
+    /// Fails unless the status is 200.
+    pub fn register(&mut self, subject: &str, format: &str, schema: &str) -> Result<u32> {
+        self.post_schema(&format!("/subjects/{subject}/versions"), format, schema)
+    }
+
+    /// The id of a schema.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the subject does not have the schema.
+    pub fn look_up(&mut self, subject: &str, format: &str, schema: &str) -> Result<u32> {
+        self.post_schema(&format!("/subjects/{subject}"), format, schema)
+    }
+
+    /// The text of a schema.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the id is unknown.
+    pub fn schema(&mut self, id: u32) -> Result<String> {
+        let response = self.request("GET", &format!("/schemas/ids/{id}"), "")?;
+        Ok(response["schema"].as_str().context("the response has no schema")?.to_owned())
+    }
+
+    fn post_schema(&mut self, path: &str, format: &str, schema: &str) -> Result<u32> {
+        let body = json!({"schemaType": format, "schema": schema}).to_string();
+        let id = self.request("POST", path, &body)?["id"].as_u64();
+        Ok(id.context("the response has no id")?.try_into()?)
+    }
+
+    fn request(&mut self, method: &str, path: &str, body: &str) -> Result<Value> {
+        let request = format!(
+            "{method} {path} HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Type: application/json\r\n\
+             Content-Length: {}\r\n\r\n{body}",
+            body.len()
+        );
+        self.0.get_mut().write_all(request.as_bytes())?;
+        let mut head = String::new();
+        while !head.ends_with("\r\n\r\n") {
+            ensure!(self.0.read_line(&mut head)? > 0, "{method} {path}: the connection closed");
+        }
+        head.make_ascii_lowercase();
+        let length = head.lines().find_map(|line| line.strip_prefix("content-length: "));
+        let length = length.context("the response has no Content-Length")?.parse()?;
+        let mut response = String::new();
+        (&mut self.0).take(length).read_to_string(&mut response)?;
+        ensure!(head.starts_with("http/1.1 200"), "{method} {path}: {response}");
+        Ok(serde_json::from_str(&response)?)
+    }
+}
