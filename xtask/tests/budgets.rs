@@ -89,7 +89,7 @@ const DEPENDS_ON: &[(&str, &[&str])] = &[
     ),
     (
         "barnabas-registry-api",
-        &["client", "http-api", "records", "registry", "runtime", "schema", "wire"],
+        &["bugs", "client", "http-api", "records", "registry", "runtime", "schema", "wire"],
     ),
     ("barnabas-http-api", &["client", "http", "net", "runtime", "security", "wire"]),
     (
