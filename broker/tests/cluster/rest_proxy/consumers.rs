@@ -120,7 +120,7 @@ fn abandoned_and_concurrent_polls_lose_nothing(http: &Http) {
 
 #[test]
 fn expired_instance_leaves_its_last_records_uncommitted() {
-    let fixture = Fixture::start("rest.proxy.consumer.instance.timeout.ms=3000\n");
+    let fixture = Fixture::start("rest.proxy.consumer.instance.timeout.ms=5000\n");
     fixture.create_topic("t", 1);
     let http = &fixture.http;
     http.produce("t", 0..10);

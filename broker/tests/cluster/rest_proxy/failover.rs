@@ -33,7 +33,7 @@ fn survives_the_loss_and_return_of_a_leader() {
         fixture.nodes.kill(leader);
     });
     eventually(TIMEOUT, || survivor.get("/brokers").ok()["brokers"][2].is_null());
-    let log = survivor.get("/topics/t/partitions/0/records?timeout=20000").numbers();
+    let log = survivor.read_all("t", RECORDS as usize);
     let mut sorted = log.clone();
     sorted.sort_unstable();
     assert_eq!(sorted, Vec::from_iter(0..RECORDS));

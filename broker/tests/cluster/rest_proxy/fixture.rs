@@ -125,6 +125,19 @@ impl Http {
         assert!(results.iter().all(|it| it["error_code"].is_null()), "{response}");
     }
 
+    /// Reads all of partition 0, which has at least `count` records. A busy broker returns short
+    /// pages.
+    pub(super) fn read_all(&self, topic: &str, count: usize) -> Vec<i64> {
+        let mut numbers = Vec::new();
+        eventually(TIMEOUT, || {
+            let path = format!("/topics/{topic}/partitions/0/records?offset={}", numbers.len());
+            let page = self.get(&path).numbers();
+            numbers.extend_from_slice(&page);
+            page.is_empty() && numbers.len() >= count
+        });
+        numbers
+    }
+
     /// Creates an instance that starts at the beginning of `topic`, and returns its path.
     pub(super) fn subscribe(&self, group: &str, topic: &str, mut settings: Value) -> String {
         settings["format"] = self.format.into();

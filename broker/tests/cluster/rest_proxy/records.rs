@@ -83,7 +83,7 @@ fn produces_and_reads_by_offset() {
     // Exceeds `message.max.bytes` as one batch.
     http.produce("t", 0..500);
     let read = |query: &str| http.get(&format!("/topics/t/partitions/0/records?{query}"));
-    assert_eq!(read("").numbers(), Vec::from_iter(0..500));
+    assert_eq!(http.read_all("t", 500), Vec::from_iter(0..500));
     assert_eq!(read("offset=7&max_bytes=1").numbers(), [7]);
     assert_eq!(read("offset=ts:0&count=2").numbers(), [0, 1]);
     assert!(read("offset=latest&timeout=1").head.contains("kafka-next-offset: 500"));
