@@ -132,9 +132,9 @@ fn describe(Rejection { resource, code, message }: &Rejection) -> String {
 
 fn registry_hint(error: &RegistryError) -> &'static str {
     match error {
-        RegistryError::Connection(cause) if cause.contains("certificate") => {
-            "\nThe registry has its own TLS configs, such as \
-             schema.registry.ssl.truststore.location."
+        RegistryError::Connection(cause) if cause.to_ascii_lowercase().contains("certificate") => {
+            "\nThe registry has its own TLS configs: check schema.registry.ssl.truststore.* and \
+             schema.registry.ssl.keystore.*."
         }
         RegistryError::Connection(_) | RegistryError::Timeout(_) => {
             "\nCheck that the registry is running, and its URL (--registry or schema.registry.url)."
@@ -180,6 +180,14 @@ mod tests {
 
     fn rejected(code: ErrorCode) -> Error {
         Rejection::check("orders", code, Some("why".to_owned())).unwrap_err().into()
+    }
+
+    #[test]
+    fn registry_certificate_errors_name_tls_configs() {
+        for cause in ["invalid peer certificate", "received fatal alert: CertificateRequired"] {
+            let error = Error::from(RegistryError::Connection(cause.to_owned()));
+            assert!(error.to_string().contains("schema.registry.ssl.keystore"), "{error}");
+        }
     }
 
     #[test]
