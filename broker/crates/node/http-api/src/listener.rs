@@ -123,7 +123,10 @@ impl HttpConnection {
         let mut connection = pin!(http.serve_connection(stream, service));
         let closed = tokio::select! {
             biased;
-            () = slot.evicted() => Ok(()),
+            () = slot.evicted() => {
+                connection.as_mut().graceful_shutdown();
+                if slot.is_authenticated() { connection.await } else { Ok(()) }
+            }
             () = stopped(&mut stop) => {
                 connection.as_mut().graceful_shutdown();
                 connection.await
@@ -188,7 +191,7 @@ impl HttpConnection {
             browsers::check_host(&request.headers, allowed_hosts)?;
         }
         let principal = authenticator.authenticate(&self.context, &request.headers).await?;
-        self.slot.mark_authenticated();
+        self.slot.mark_authenticated(&principal);
         for name in [AUTHORIZATION, PROXY_AUTHORIZATION, COOKIE] {
             request.headers.remove(name);
         }

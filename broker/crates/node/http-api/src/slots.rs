@@ -1,11 +1,18 @@
-//! The connection limit. When it is reached, a new connection replaces the oldest one that has not
-//! authenticated, so silent connections cannot lock out users.
+//! The connection limit. When it is reached, a new connection replaces an old one, so that neither
+//! silent connections nor a single principal can lock out other users.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::sync::{Arc, Mutex, OnceLock};
 
 use barnabas_runtime::Unpoisoned;
+use barnabas_security::Principal;
 use tokio::sync::Notify;
+
+/// Maximum number of evicted connections that are still finishing a request.
+const DRAINING_MAX: usize = 64;
+
+/// Eviction signals by connection id, oldest first.
+type Evictions = BTreeMap<u64, Arc<Notify>>;
 
 pub(crate) struct ConnectionSlots {
     capacity: usize,
@@ -15,14 +22,19 @@ pub(crate) struct ConnectionSlots {
 #[derive(Default)]
 struct OpenSlots {
     next_id: u64,
-    unauthenticated: BTreeMap<u64, Arc<Notify>>,
-    authenticated: BTreeSet<u64>,
+    /// Connections that have not been evicted.
+    count: usize,
+    unauthenticated: Evictions,
+    by_principal: HashMap<Principal, Evictions>,
+    draining: BTreeSet<u64>,
 }
 
 /// One connection's slot, released on drop.
 pub(crate) struct ConnectionSlot {
     slots: Arc<ConnectionSlots>,
     id: u64,
+    /// The principal of the first authenticated request.
+    principal: OnceLock<Principal>,
     eviction: Arc<Notify>,
 }
 
@@ -33,24 +45,49 @@ impl ConnectionSlots {
 
     pub(crate) fn acquire(self: &Arc<Self>) -> Option<ConnectionSlot> {
         let mut open = self.open.lock().unpoisoned();
-        if open.unauthenticated.len() + open.authenticated.len() >= self.capacity {
-            open.unauthenticated.pop_first()?.1.notify_one();
+        if open.count >= self.capacity {
+            open.evict()?.notify_one();
+        } else {
+            open.count += 1;
         }
         open.next_id += 1;
         let (id, eviction) = (open.next_id, Arc::new(Notify::new()));
         open.unauthenticated.insert(id, Arc::clone(&eviction));
-        Some(ConnectionSlot { slots: Arc::clone(self), id, eviction })
+        Some(ConnectionSlot { slots: Arc::clone(self), id, principal: OnceLock::new(), eviction })
+    }
+}
+
+impl OpenSlots {
+    /// Prefers a principal with over half of the slots. Otherwise new connections would compete for
+    /// the few remaining slots and evict each other before they authenticate.
+    fn evict(&mut self) -> Option<Arc<Notify>> {
+        let majority = self.by_principal.values_mut().find(|own| own.len() > self.count / 2);
+        let Some(own) = majority.filter(|_| self.draining.len() < DRAINING_MAX) else {
+            return self.unauthenticated.pop_first().map(|(_, eviction)| eviction);
+        };
+        let (id, eviction) = own.pop_first()?;
+        self.draining.insert(id);
+        Some(eviction)
     }
 }
 
 impl ConnectionSlot {
-    pub(crate) fn mark_authenticated(&self) {
+    pub(crate) fn mark_authenticated(&self, principal: &Principal) {
+        if self.is_authenticated() {
+            return;
+        }
         let mut open = self.slots.open.lock().unpoisoned();
-        if open.unauthenticated.remove(&self.id).is_some() {
-            open.authenticated.insert(self.id);
+        if let Some(eviction) = open.unauthenticated.remove(&self.id) {
+            let principal = self.principal.get_or_init(|| principal.clone());
+            open.by_principal.entry(principal.clone()).or_default().insert(self.id, eviction);
         }
     }
 
+    pub(crate) fn is_authenticated(&self) -> bool {
+        self.principal.get().is_some()
+    }
+
+    /// Completes on eviction. Only an authenticated connection may then finish its request.
     pub(crate) async fn evicted(&self) {
         self.eviction.notified().await;
     }
@@ -59,7 +96,16 @@ impl ConnectionSlot {
 impl Drop for ConnectionSlot {
     fn drop(&mut self) {
         let mut open = self.slots.open.lock().unpoisoned();
-        open.unauthenticated.remove(&self.id);
-        open.authenticated.remove(&self.id);
+        let mut held = open.unauthenticated.remove(&self.id);
+        if let Some(principal) = self.principal.get()
+            && let Some(own) = open.by_principal.get_mut(principal)
+        {
+            held = own.remove(&self.id);
+            if own.is_empty() {
+                open.by_principal.remove(principal);
+            }
+        }
+        open.count -= usize::from(held.is_some());
+        open.draining.remove(&self.id);
     }
 }

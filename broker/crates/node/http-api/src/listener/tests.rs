@@ -164,9 +164,9 @@ async fn throttles_principal_on_all_connections() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn evicts_only_unauthenticated_connections() {
+async fn evicts_unauthenticated_connections_at_the_limit() {
     let server = Server::new(None);
-    let [mut silent, mut users @ ..] = [(); 4].map(|()| server.connect(""));
+    let [mut silent, mut users @ ..] = ["", "a", "b", "c"].map(|user| server.connect(user));
     assert!(silent.closed().await < SECOND);
     for user in &mut users {
         assert_eq!(user.get(&[]).await.status, 200);
@@ -176,6 +176,21 @@ async fn evicts_only_unauthenticated_connections() {
     drop(users);
     sleep(SECOND).await;
     assert_eq!(server.connect("").get(&[]).await.status, 200);
+}
+
+#[tokio::test(start_paused = true)]
+async fn one_principal_cannot_hold_all_connections() {
+    let server = Server::new(None);
+    let mut greedy = [(); 3].map(|()| server.connect("a"));
+    for client in &mut greedy {
+        client.send("GET /slow", &[], "").await;
+    }
+    sleep(SECOND).await;
+    assert_eq!(server.connect("b").get(&[]).await.status, 200);
+    for (client, is_evicted) in greedy.iter_mut().zip([true, false, false]) {
+        let reply = client.reply().await;
+        assert_eq!((reply.status, reply.head.contains("connection: close")), (200, is_evicted));
+    }
 }
 
 #[tokio::test(start_paused = true)]
