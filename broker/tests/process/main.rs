@@ -7,6 +7,7 @@ mod configs;
 mod container;
 mod dev;
 mod disks;
+mod http_apis;
 mod metadata;
 #[path = "../support/ports.rs"]
 mod ports;

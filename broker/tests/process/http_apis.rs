@@ -1,0 +1,158 @@
+//! The HTTP listeners: `dev --registry`, TLS and principals.
+
+use std::fs;
+use std::net::{SocketAddr, TcpListener};
+use std::path::Path;
+use std::process::{Command, Stdio};
+use std::sync::Arc;
+use std::time::UNIX_EPOCH;
+
+use barnabas_runtime::network::{Dialer, TcpDialer};
+use barnabas_tls::{TlsConnector, TlsDialer, TlsSettings};
+use base64::Engine;
+use base64::engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD};
+use rcgen::{
+    BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair, PKCS_ED25519,
+    SigningKey,
+};
+use tempfile::TempDir;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+
+use crate::dev::DevBroker;
+use crate::ports::reserved_address;
+use crate::{CLUSTER, expect_failure, output, properties};
+
+const SUBJECT: &str = "/subjects/t-value/versions";
+
+/// Returns `None` without an HTTP response.
+async fn status(dialer: &dyn Dialer, to: SocketAddr, path: &str, header: &str) -> Option<u16> {
+    let mut stream = dialer.dial("127.0.0.1", to.port()).await.ok()?;
+    stream.write_all(format!("GET {path} HTTP/1.1\r\n{header}\r\n\r\n").as_bytes()).await.ok()?;
+    let mut line = [0; 12];
+    stream.read_exact(&mut line).await.ok()?;
+    str::from_utf8(&line).ok()?.strip_prefix("HTTP/1.1 ")?.parse().ok()
+}
+
+#[tokio::test]
+async fn dev_serves_both_apis_but_not_to_web_pages() {
+    let dir = TempDir::new().unwrap();
+    let [registry, proxy] = [(); 2].map(|()| reserved_address());
+    let flags =
+        format!("--registry --registry-port {} --rest-port {}", registry.port(), proxy.port());
+    let mut command = Command::new("sh");
+    let script = format!("exec \"$0\" \"$@\" {flags}");
+    command.args(["-c", &script, env!("CARGO_BIN_EXE_barnabas-broker")]);
+    let mut dev = DevBroker::start_as(command, dir.path(), &[], Stdio::inherit());
+    for (to, path) in [(registry, "/subjects"), (proxy, "/topics")] {
+        assert_eq!(status(&TcpDialer, to, path, "Host: localhost").await, Some(200));
+        for header in ["Host: page.example", "Origin: http://page.example"] {
+            assert_eq!(status(&TcpDialer, to, path, header).await, Some(403), "{header}");
+        }
+    }
+    let line = r#"barnabas_http_requests_total{api="rest-proxy",method="GET",status="403"} 2"#;
+    assert!(dev.get("/metrics").contains(line));
+    assert_eq!(dev.terminate(), Some(0));
+}
+
+#[test]
+fn reports_port_in_use() {
+    let (dir, taken) = (TempDir::new().unwrap(), TcpListener::bind("127.0.0.1:0").unwrap());
+    let setting = format!("rest.proxy.listener=PLAINTEXT://{}", taken.local_addr().unwrap());
+    let config = properties(dir.path(), &setting);
+    let error = expect_failure(&["run", "--config", &config, "--cluster-id", CLUSTER]);
+    assert!(error.contains("change rest.proxy.listener"), "{error}");
+}
+
+#[tokio::test]
+async fn maps_client_certificate_to_principal() {
+    let dir = TempDir::new().unwrap();
+    let settings = "ssl.client.auth=required\nssl.principal.mapping.rules=RULE:^CN=(.*)$/$1/U";
+    let (mut dev, to) = start_secured(dir.path(), "SSL", settings);
+    assert_eq!(status(&tls(dir.path(), true), to, SUBJECT, "Host: a.example").await, Some(403));
+    assert_eq!(status(&tls(dir.path(), false), to, SUBJECT, "Host: a").await, None);
+    assert_eq!(status(&TcpDialer, to, SUBJECT, "Host: a").await, None);
+    assert_eq!(dev.terminate(), Some(0));
+    let log = fs::read_to_string(dir.path().join("log")).unwrap();
+    assert!(log.contains("User:APP"), "{log}");
+}
+
+#[tokio::test]
+async fn authenticates_scram_users_and_tokens() {
+    let (dir, key) = (TempDir::new().unwrap(), KeyPair::generate_for(&PKCS_ED25519).unwrap());
+    let (jwks, x) = (dir.path().join("jwks"), URL_SAFE_NO_PAD.encode(key.public_key_raw()));
+    fs::write(&jwks, format!(r#"{{"keys":[{{"kty":"OKP","crv":"Ed25519","x":"{x}"}}]}}"#)).unwrap();
+    let (config, user) = (properties(dir.path(), ""), "SCRAM-SHA-512=[name=ann,password=s3cret]");
+    assert!(output(&["format", "-c", &config, "-t", CLUSTER, "-S", user]).status.success());
+    let settings = format!(
+        "sasl.enabled.mechanisms=SCRAM-SHA-512,OAUTHBEARER\n\
+         sasl.oauthbearer.jwks.endpoint.url=file://{}\n\
+         barnabas.sasl.oauthbearer.principal.prefix=sso:",
+        jwks.display()
+    );
+    let (mut dev, to) = start_secured(dir.path(), "SASL_SSL", &settings);
+    let bearer = |expiry: u64| {
+        let claims = format!(r#"{{"sub":"bob","iat":0,"exp":{expiry}}}"#);
+        let signed = [r#"{"alg":"EdDSA"}"#, &claims].map(|it| URL_SAFE_NO_PAD.encode(it)).join(".");
+        format!("Bearer {signed}.{}", URL_SAFE_NO_PAD.encode(key.sign(signed.as_bytes()).unwrap()))
+    };
+    let basic = |credentials| format!("Basic {}", STANDARD.encode(credentials));
+    let (dialer, now) = (tls(dir.path(), false), UNIX_EPOCH.elapsed().unwrap().as_secs());
+    for (credentials, expected) in [
+        (basic("ann:s3cret"), 403),
+        (basic("ann:s3cret2"), 401),
+        (bearer(now + 3600), 403),
+        (bearer(now - 3600), 401),
+    ] {
+        let header = format!("Authorization: {credentials}");
+        assert_eq!(status(&dialer, to, SUBJECT, &header).await, Some(expected), "{header}");
+    }
+    assert_eq!(dev.terminate(), Some(0));
+    let log = fs::read_to_string(dir.path().join("log")).unwrap();
+    for expected in ["User:ann", "User:sso:bob", "it has expired"] {
+        assert!(log.contains(expected) && !log.contains("s3cret"), "{expected}: {log}");
+    }
+}
+
+/// Starts a registry whose clients have no ACLs. The broker logs to the file `log`.
+fn start_secured(dir: &Path, protocol: &str, settings: &str) -> (DevBroker, SocketAddr) {
+    write_certificates(dir).expect("certificates should be written");
+    let address = reserved_address();
+    let settings = format!(
+        "listeners=PLAINTEXT://127.0.0.1:0,{protocol}://127.0.0.1:0,CONTROLLER://127.0.0.1:0\n\
+         listener.security.protocol.map=\
+         PLAINTEXT:PLAINTEXT,{protocol}:{protocol},CONTROLLER:PLAINTEXT\n\
+         schema.registry.listener={protocol}://{address}\n\
+         ssl.keystore.location={0}/app.pem\nssl.truststore.location={0}/ca.pem\n\
+         authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n\
+         super.users=User:ANONYMOUS\n{settings}",
+        dir.display()
+    );
+    let log = fs::File::create(dir.join("log")).expect("path should be writable");
+    let overrides: Vec<&str> = settings.lines().collect();
+    (DevBroker::start_logging(&dir.join("data"), &overrides, log.into()), address)
+}
+
+/// Writes a CA, and the key and certificate of `CN=app` for both broker and client.
+fn write_certificates(dir: &Path) -> Result<(), Box<dyn std::error::Error>> {
+    let mut params = CertificateParams::default();
+    params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+    let ca = CertifiedIssuer::self_signed(params, KeyPair::generate()?)?;
+    fs::write(dir.join("ca.pem"), ca.pem())?;
+    let (mut params, key) =
+        (CertificateParams::new(["127.0.0.1".to_owned()])?, KeyPair::generate()?);
+    params.distinguished_name.push(DnType::CommonName, "app");
+    Ok(fs::write(dir.join("app.pem"), key.serialize_pem() + &params.signed_by(&key, &ca)?.pem())?)
+}
+
+fn tls(dir: &Path, has_certificate: bool) -> TlsDialer {
+    let settings = TlsSettings::read(|name| {
+        let file = match name {
+            "ssl.truststore.location" => "ca.pem",
+            "ssl.keystore.location" if has_certificate => "app.pem",
+            _ => return None,
+        };
+        Some(dir.join(file).display().to_string())
+    });
+    let connector = settings.and_then(TlsConnector::new).expect("TLS settings should be valid");
+    TlsDialer::new(Arc::new(TcpDialer), Arc::new(connector))
+}
