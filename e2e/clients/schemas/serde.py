@@ -2,7 +2,6 @@
 
 import base64
 import os
-import ssl
 
 from confluent_kafka.schema_registry import Schema, SchemaReference, SchemaRegistryClient
 from confluent_kafka.schema_registry.avro import AvroDeserializer, AvroSerializer
@@ -17,7 +16,7 @@ def connect(url: str, password: str) -> SchemaRegistryClient:
         {
             "url": url,
             "basic.auth.user.info": f"{os.environ['KAFKA_USER']}:{password}",
-            "ssl.ca.location": ssl.create_default_context(cafile=os.environ["CA_FILE"]),
+            "ssl.ca.location": os.environ["CA_FILE"],
         }
     )
 
