@@ -92,7 +92,7 @@ async fn maintain(instances: Weak<Instances>, instance: Weak<Instance>) {
         let has_expired = instance.keep_alive().await >= instances.config.instance_timeout;
         if has_expired && instances.close(&instance).await {
             let InstanceId { principal, group, name } = &instance.id;
-            tracing::info!(?principal, ?group, ?name, "REST consumer instance expired");
+            tracing::warn!(?principal, ?group, ?name, "REST consumer instance expired");
             instances.metrics.expired_instances.inc();
         }
     }
