@@ -24,7 +24,7 @@ pub(crate) fn check_origin(headers: &HeaderMap) -> Result<(), ApiError> {
     Ok(())
 }
 
-/// Rejects host names that a web site could have pointed at this listener. An empty list allows all.
+/// Rejects host names that a web site could point at this listener. An empty list allows all.
 pub(crate) fn check_host(headers: &HeaderMap, allowed: &[String]) -> Result<(), ApiError> {
     let Some(host) = headers.get(HOST).filter(|_| !allowed.is_empty()) else { return Ok(()) };
     let authority = Authority::try_from(host.as_bytes());

@@ -20,9 +20,6 @@ pub trait AccessControl: Debug + Send + Sync {
 
     /// See [`Caller::charge`].
     fn charge(&self, _caller: &Caller, _busy: Duration) {}
-
-    /// See [`Caller::throttle`].
-    fn throttle(&self, _caller: &Caller, _time: Duration) {}
 }
 
 /// The authenticated sender of a request. Cheap to clone; always reflects the current ACLs.
@@ -95,14 +92,6 @@ impl Caller {
     pub fn charge(&self, busy: Duration) {
         if let Some(access) = &self.access {
             access.charge(self, busy);
-        }
-    }
-
-    /// Applies the throttle time of a Kafka response: until it has passed, this API on this broker
-    /// responds to the principal with 429.
-    pub fn throttle(&self, time: Duration) {
-        if let (false, Some(access)) = (time.is_zero(), &self.access) {
-            access.throttle(self, time);
         }
     }
 }

@@ -46,12 +46,8 @@ impl AccessControl for NodeAccess {
         let time = self.node.security.quotas.charge(self.requester(caller), usage);
         if !time.is_zero() {
             self.node.monitoring.metrics.access.throttled(caller.principal().name(), time);
-            self.throttle(caller, time);
+            self.throttles.extend(caller.principal(), time);
         }
-    }
-
-    fn throttle(&self, caller: &Caller, time: Duration) {
-        self.throttles.extend(caller.principal(), time);
     }
 }
 

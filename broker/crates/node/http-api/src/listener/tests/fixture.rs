@@ -139,7 +139,9 @@ impl Api for FakeBroker {
             assert!(request.header(header::AUTHORIZATION).is_none() && !request.is_forwarded);
             match request.path.as_str() {
                 "/large" => return ApiResponse::ok("text/plain", vec![b'x'; 1 << 20]),
-                "/throttle" => caller.throttle(Duration::from_millis(2500)),
+                "/throttle" => {
+                    self.throttles.extend(caller.principal(), Duration::from_millis(2500));
+                }
                 "/slow" => {
                     tokio::time::sleep(LIMITS.idle_timeout * 2).await;
                     let event = format!("abandoned: {}", request.is_abandoned());
@@ -160,10 +162,6 @@ impl Api for FakeBroker {
 impl AccessControl for FakeBroker {
     fn allows(&self, _: &Caller, _: Operation, _: Resource<'_>) -> bool {
         true
-    }
-
-    fn throttle(&self, caller: &Caller, time: Duration) {
-        self.throttles.extend(caller.principal(), time);
     }
 }
 
