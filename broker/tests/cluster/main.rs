@@ -13,6 +13,7 @@ mod nodes;
 mod ports;
 mod quotas;
 mod rest_proxy;
+mod schema_registry;
 mod tls;
 mod tokens;
 mod upgrade;

@@ -2,7 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-mod fixture;
+pub(crate) mod fixture;
 
 use barnabas_records::{BatchOptions, Codec, ProducerFields};
 use barnabas_wire::ErrorCode;

@@ -137,7 +137,7 @@ impl Fixture {
     }
 }
 
-pub(super) fn request(
+pub(crate) fn request(
     topic: &str,
     options: BatchOptions,
     values: &[Option<&[u8]>],
@@ -179,7 +179,7 @@ fn topic(name: &str, broker: i32, configs: &[(&str, &str)]) -> CreatableTopic {
 }
 
 /// Returns the body of a successful response.
-fn http(port: u16, target: &str, body: &str) -> Option<String> {
+pub(crate) fn http(port: u16, target: &str, body: &str) -> Option<String> {
     let mut stream = TcpStream::connect(("127.0.0.1", port)).ok()?;
     stream.set_read_timeout(Some(TIMEOUT)).ok()?;
     let request = format!(
