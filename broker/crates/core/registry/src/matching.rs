@@ -47,12 +47,13 @@ impl Candidate {
         let name = self.schema.record_name().unwrap_or_default();
         let word = name.rsplit(|it: char| !it.is_ascii_alphanumeric()).next().unwrap_or_default();
         exact.or_else(|| {
+            let has_annotations = annotation_filter(content);
             image.imported(context).find(|entry| {
                 entry.content.text.contains(word)
                     && content.property(VERSION_PROPERTY)
                         == entry.content.property(VERSION_PROPERTY)
                     && self.is_same_schema(image, parser, entry)
-                    && has_annotations(entry, content)
+                    && has_annotations(entry)
             })
         })
     }
@@ -85,19 +86,23 @@ impl Candidate {
     }
 }
 
-/// Whether `entry` has the metadata and rules of `content`, which may omit `confluent:version`.
-pub(crate) fn has_annotations(entry: &Entry, content: &Content) -> bool {
-    let annotations = |content: &Content| {
-        let mut metadata: Metadata = content.metadata.clone().unwrap_or_default();
-        metadata.properties.remove(VERSION_PROPERTY);
-        (metadata, RuleSet::merge([content.rule_set.clone()]))
-    };
-    let is_own_version = |version: &str| {
-        entry.content.property(VERSION_PROPERTY) == Some(version)
-            || version.parse() == Ok(entry.version)
-    };
-    content.property(VERSION_PROPERTY).is_none_or(is_own_version)
-        && annotations(content) == annotations(&entry.content)
+/// Tests entries for the metadata and rules of `content`, which may omit `confluent:version`.
+/// `content` may be as large as a request, so it is processed once for all entries.
+pub(crate) fn annotation_filter(content: &Content) -> impl Fn(&Entry) -> bool {
+    let wanted = annotations(content);
+    let version = content.property(VERSION_PROPERTY).map(|text| (text, text.parse::<i32>().ok()));
+    move |entry: &Entry| {
+        let has_version = version.is_none_or(|(text, number)| {
+            entry.content.property(VERSION_PROPERTY) == Some(text) || number == Some(entry.version)
+        });
+        has_version && wanted == annotations(&entry.content)
+    }
+}
+
+fn annotations(content: &Content) -> (Metadata, Option<RuleSet>) {
+    let mut metadata = content.metadata.clone().unwrap_or_default();
+    metadata.properties.remove(VERSION_PROPERTY);
+    (metadata, RuleSet::merge([content.rule_set.clone()]))
 }
 
 /// The references of `content` as seen from `entry`, independent of order and spelling.

@@ -13,7 +13,7 @@ use crate::contract::{Metadata, RuleSet, VERSION_PROPERTY};
 use crate::error::{Code, Error};
 use crate::image::Image;
 use crate::limits::{CONTEXTS, RECORD_BYTES, VERSIONS};
-use crate::matching::{Candidate, has_annotations};
+use crate::matching::{Candidate, annotation_filter};
 use crate::plan::Plan;
 use crate::record::Key;
 use crate::references::{Dependencies, Parser, target};
@@ -225,7 +225,7 @@ impl<'a> Registration<'a> {
             return Ok(self.entry(version, id, Arc::new(content)));
         };
         if candidate.matches(image, self.parser, known)
-            && has_annotations(known, &candidate.content)
+            && annotation_filter(&candidate.content)(known)
         {
             return Ok(self.entry(version, id, Arc::clone(&known.content)));
         }
@@ -261,8 +261,9 @@ impl<'a> Registration<'a> {
         }
         for content in as_submitted.then_some(&submitted).into_iter().chain([&inherited]) {
             let versions = self.image.versions(self.subject).rev();
+            let has_annotations = annotation_filter(content);
             let eligible: Vec<_> =
-                versions.filter(|it| is_eligible(it) && has_annotations(it, content)).collect();
+                versions.filter(|it| is_eligible(it) && has_annotations(it)).collect();
             if eligible.is_empty() {
                 continue;
             }

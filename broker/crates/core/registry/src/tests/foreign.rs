@@ -107,3 +107,17 @@ fn only_known_schemas_may_have_invalid_defaults() {
     registry.foreign(&key("a"), &json!({ "id": 7, "schema": schema })).unwrap();
     assert_eq!(registry.register("b", &schema), Ok((7, 1)));
 }
+
+/// Copying the metadata for each version would take over 100 million allocations.
+#[test]
+fn compares_large_metadata_with_many_versions() {
+    let mut registry = Registry { takeover: true, ..Registry::default() };
+    for version in 1..=2_000 {
+        let mut key = key("a");
+        key["version"] = json!(version);
+        registry.foreign(&key, &json!({ "id": version, "schema": record("a") })).unwrap();
+    }
+    let names: Vec<String> = (0..50_000).map(|number| format!("{number:020}")).collect();
+    let body = json!({ "schema": record("a"), "metadata": { "sensitive": names } });
+    assert_eq!(registry.post("a", body), Err(Code::TooLarge));
+}
