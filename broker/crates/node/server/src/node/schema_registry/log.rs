@@ -9,7 +9,7 @@ use barnabas_metadata::Image;
 use barnabas_partitions::Partitions;
 use barnabas_partitions::follower::ReplicaSettings;
 use barnabas_records::EncodedBatch;
-use barnabas_registry_api::{Error, Fetched, Leader, LogBound, LogError, SchemaLog, TOPIC};
+use barnabas_registry_api::{Code, Error, Fetched, Leader, LogBound, LogError, SchemaLog, TOPIC};
 use barnabas_wire::api::create_topics::CreatableTopic;
 use barnabas_wire::api::fetch::FetchPartition;
 use futures::future::BoxFuture;
@@ -146,6 +146,31 @@ impl SchemaLog for PartitionLog {
         batch: EncodedBatch,
         timeout: Duration,
     ) -> BoxFuture<'_, Result<(), Error>> {
-        Box::pin(local::append(&self.partitions, leader, offset, batch, timeout))
+        let count = self.image.load().topics.by_name(TOPIC).map_or(0, |it| it.partitions.len());
+        Box::pin(async move {
+            check_partition_count(count)?;
+            local::append(&self.partitions, leader, offset, batch, timeout).await
+        })
+    }
+}
+
+/// Only partition 0 is replayed, so ids stored in other partitions would be assigned again.
+fn check_partition_count(count: usize) -> Result<(), Error> {
+    if count <= 1 {
+        return Ok(());
+    }
+    Err(Code::Store.with(format!(
+        "The topic _schemas has {count} partitions; back it up and restore it with one partition"
+    )))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn rejects_writes_to_a_topic_with_several_partitions() {
+        check_partition_count(1).unwrap();
+        assert_eq!(check_partition_count(2).unwrap_err().code, Code::Store);
     }
 }
