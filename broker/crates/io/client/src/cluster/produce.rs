@@ -83,20 +83,20 @@ impl Client {
             is_in_doubt |=
                 error.may_be_appended() || error.code() == Some(ErrorCode::NOT_LEADER_OR_FOLLOWER);
             match error.code() {
-                // Earlier attempts had the same content, so they were rejected too.
-                Some(ErrorCode::MESSAGE_TOO_LARGE | ErrorCode::INVALID_RECORD) => {
-                    return Err(error);
-                }
                 _ if Instant::now() >= deadline => break error,
                 // The leader has lost the producer's earlier batches, and does not have this one.
                 Some(ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER | ErrorCode::UNKNOWN_PRODUCER_ID) => {
-                    fields = self.begin_batch(slot, &mut sequence).await?;
+                    match self.begin_batch(slot, &mut sequence).await {
+                        Ok(next) => fields = next,
+                        Err(error) => break error,
+                    }
                 }
                 _ if error.is_retriable() => {}
                 _ => break error,
             }
             sleep(RETRY_BACKOFF).await;
         };
+        // Brokers validate before they deduplicate, and the rules can change between attempts.
         if is_in_doubt && !error.may_be_appended() {
             let message = format!("the batch was not acknowledged, and a retry failed: {error}");
             return Err(rejection(ErrorCode::REQUEST_TIMED_OUT, message));

@@ -92,3 +92,13 @@ async fn falls_back_where_idempotence_is_unavailable() {
     old_format.produce(&[Some(ErrorCode::UNSUPPORTED_FOR_MESSAGE_FORMAT), OK]).await.unwrap();
     assert_eq!(old_format.seen(), [(7, 0, 0), (-1, -1, -1)]);
 }
+
+#[tokio::test(start_paused = true)]
+async fn rejected_retry_leaves_the_outcome_unknown() {
+    for code in [ErrorCode::MESSAGE_TOO_LARGE, ErrorCode::INVALID_RECORD] {
+        let fixture = Fixture::new(ErrorCode::NONE);
+        let error = fixture.produce(&[None, Some(code)]).await.unwrap_err();
+        assert_eq!(error.code(), Some(ErrorCode::REQUEST_TIMED_OUT));
+        assert_eq!(fixture.produce(&[Some(code)]).await.unwrap_err().code(), Some(code));
+    }
+}
