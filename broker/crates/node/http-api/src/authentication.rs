@@ -16,7 +16,7 @@ use crate::{ApiError, ListenerEvents, UserStore};
 pub(crate) struct HttpAuthenticator {
     users: Arc<dyn UserStore>,
     events: Arc<dyn ListenerEvents>,
-    passwords: PasswordVerifier,
+    pub(crate) passwords: PasswordVerifier,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -31,6 +31,19 @@ enum Failure {
     Token(#[from] InvalidToken),
     #[error("too many password checks are pending")]
     Overloaded,
+}
+
+/// Audits a failure when dropped, so that a client cannot hide a guess by disconnecting.
+struct PendingCheck<'a> {
+    events: &'a dyn ListenerEvents,
+    connection: &'a ConnectionContext,
+}
+
+impl Drop for PendingCheck<'_> {
+    fn drop(&mut self) {
+        let reason = "the connection closed during the password check";
+        self.events.authentication_failed(self.connection, &reason);
+    }
 }
 
 impl HttpAuthenticator {
@@ -111,7 +124,10 @@ impl HttpAuthenticator {
             };
             mechanisms.iter().filter_map(credential).collect()
         };
-        match self.passwords.verify(password, connection.peer.ip(), lookup).await {
+        let pending = PendingCheck { events: &*self.events, connection };
+        let verified = self.passwords.verify(password, connection.peer.ip(), lookup).await;
+        std::mem::forget(pending);
+        match verified {
             Ok(true) => Ok(user.to_owned()),
             Ok(false) => Err(Failure::Password),
             Err(_) => Err(Failure::Overloaded),

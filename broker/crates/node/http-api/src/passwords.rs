@@ -2,8 +2,11 @@
 //!
 //! PBKDF2 takes milliseconds, so successes are cached. A cache entry is an HMAC of the password and
 //! of the credential that it matched. It stops matching when that credential changes or is deleted.
+//!
+//! The cache must not let clients test guesses without hashing. An entry therefore serves only the
+//! address that proved the password, and a wrong password from that address removes it.
 
-use std::collections::HashSet;
+use std::collections::HashMap;
 use std::net::IpAddr;
 use std::num::NonZero;
 use std::sync::Mutex;
@@ -30,8 +33,8 @@ type Fingerprint = [u8; 32];
 
 pub(crate) struct PasswordVerifier {
     key: hmac::Key,
-    /// The current and the previous generation.
-    verified: Mutex<[HashSet<Fingerprint>; 2]>,
+    /// The current and the previous generation, keyed by credential and address.
+    verified: Mutex<[HashMap<Fingerprint, Fingerprint>; 2]>,
     /// Queues by hashed client address, so that one client's guesses take one place in `hashing`.
     lanes: Vec<Semaphore>,
     hashing: Semaphore,
@@ -55,7 +58,7 @@ impl PasswordVerifier {
         address: IpAddr,
         lookup: impl Fn() -> UserCredentials,
     ) -> Result<bool, Elapsed> {
-        if self.is_cached(password, &lookup()) {
+        if self.check_cache(password, address, &lookup()) {
             return Ok(true);
         }
         let lane = &self.lanes[usize::from(self.sign(&[address.to_string().as_bytes()])[0])];
@@ -63,18 +66,33 @@ impl PasswordVerifier {
         let _permits = timeout(QUEUE_TIMEOUT, turn).await?;
         // The credentials and the cache may have changed during the wait.
         let credentials = lookup();
-        Ok(self.is_cached(password, &credentials)
-            || machine::wait_for_disk(|| self.hash(password, &credentials)))
+        Ok(self.check_cache(password, address, &credentials)
+            || machine::wait_for_disk(|| self.hash(password, address, &credentials)))
     }
 
-    fn is_cached(&self, password: &str, credentials: &UserCredentials) -> bool {
-        credentials.iter().filter_map(|(_, credential)| credential.as_ref()).any(|credential| {
-            let fingerprint = self.fingerprint(password, credential);
-            self.verified.lock().unpoisoned().iter().any(|set| set.contains(&fingerprint))
-        })
+    /// Makes all further hashing wait.
+    #[cfg(test)]
+    pub(crate) fn stall(&self) {
+        self.hashing.forget_permits(usize::MAX);
     }
 
-    fn hash(&self, password: &str, credentials: &UserCredentials) -> bool {
+    /// Whether the password is cached. If not, evicts the user's entries for this address.
+    fn check_cache(&self, password: &str, address: IpAddr, credentials: &UserCredentials) -> bool {
+        let known = credentials.iter().filter_map(|(_, credential)| credential.as_ref());
+        let entries: Vec<_> = known.map(|it| self.cache_entry(password, address, it)).collect();
+        let [current, previous] = &mut *self.verified.lock().unpoisoned();
+        if entries.iter().any(|(key, value)| current.get(key).or(previous.get(key)) == Some(value))
+        {
+            return true;
+        }
+        for (key, _) in &entries {
+            current.remove(key);
+            previous.remove(key);
+        }
+        false
+    }
+
+    fn hash(&self, password: &str, address: IpAddr, credentials: &UserCredentials) -> bool {
         let matching = credentials.iter().find_map(|(mechanism, credential)| {
             // Hash for unknown users too, or the response time would reveal which users exist.
             let credential = credential.as_ref();
@@ -86,18 +104,25 @@ impl PasswordVerifier {
                 .filter(|it| verify_slices_are_equal(&it.stored_key, &actual.stored_key).is_ok())
         });
         let Some(credential) = matching else { return false };
-        let fingerprint = self.fingerprint(password, credential);
+        let (key, value) = self.cache_entry(password, address, credential);
         let [current, previous] = &mut *self.verified.lock().unpoisoned();
         if current.len() >= GENERATION_MAX {
             *previous = std::mem::take(current);
         }
-        current.insert(fingerprint);
+        current.insert(key, value);
         true
     }
 
-    fn fingerprint(&self, password: &str, credential: &ScramCredential) -> Fingerprint {
+    fn cache_entry(
+        &self,
+        password: &str,
+        address: IpAddr,
+        credential: &ScramCredential,
+    ) -> (Fingerprint, Fingerprint) {
         let ScramCredential { salt, stored_key, iterations, .. } = credential;
-        self.sign(&[salt, stored_key, &iterations.to_be_bytes(), password.as_bytes()])
+        let address = address.to_string();
+        let key = self.sign(&[salt, stored_key, &iterations.to_be_bytes(), address.as_bytes()]);
+        (key, self.sign(&[key.as_slice(), password.as_bytes()]))
     }
 
     fn sign(&self, parts: &[&[u8]]) -> Fingerprint {
@@ -117,14 +142,18 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn cached_passwords_bypass_a_full_queue() {
+    async fn cache_serves_one_address_until_a_wrong_guess() {
         let (verifier, mechanism) = (PasswordVerifier::new(), ScramMechanism::Sha256);
         let credential = ScramCredential::new(mechanism, "right", b"salt", NonZero::<u32>::MIN);
         let lookup = || vec![(mechanism, Some(credential.clone()))];
-        let verify = |password| verifier.verify(password, [127, 0, 0, 1].into(), lookup);
-        assert_eq!((verify("right").await, verify("wrong").await), (Ok(true), Ok(false)));
-        verifier.hashing.forget_permits(usize::MAX);
-        assert_eq!(verify("right").await, Ok(true));
-        assert!(verify("wrong").await.is_err());
+        let verify =
+            |password, host: u8| verifier.verify(password, [127, 0, 0, host].into(), lookup);
+        assert_eq!((verify("wrong", 1).await, verify("right", 1).await), (Ok(false), Ok(true)));
+        verifier.stall();
+        assert!(verify("right", 2).await.is_err());
+        assert!(verify("wrong", 2).await.is_err());
+        assert_eq!(verify("right", 1).await, Ok(true));
+        assert!(verify("wrong", 1).await.is_err());
+        assert!(verify("right", 1).await.is_err());
     }
 }

@@ -217,3 +217,15 @@ async fn finishes_running_requests_at_shutdown() {
     server.stop.closed().await;
     assert_eq!(server.events(), ["abandoned: false"]);
 }
+
+#[tokio::test(start_paused = true)]
+async fn audits_abandoned_password_checks() {
+    let server = Server::new(Some(&Mechanism::ALL));
+    server.stall_hashing();
+    let mut client = server.connect("");
+    client.send("GET /", &[&basic("bob:x")], "").await;
+    sleep(SECOND).await;
+    drop(client);
+    sleep(SECOND).await;
+    assert_eq!(server.events(), ["the connection closed during the password check"]);
+}

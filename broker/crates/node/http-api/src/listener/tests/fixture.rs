@@ -74,6 +74,10 @@ impl Server {
         *self.broker.scram.lock().unwrap() = password.map(derive);
     }
 
+    pub(super) fn stall_hashing(&self) {
+        self.listener.authenticator.passwords.stall();
+    }
+
     pub(super) fn events(&self) -> Vec<String> {
         self.broker.events.lock().unwrap().clone()
     }
