@@ -19,6 +19,10 @@ use self::findings::Violation;
 const PAYLOAD_BYTES_MAX: usize = 8 << 20;
 /// Payload bytes checked per batch. Bounds CPU time.
 const BATCH_BYTES_MAX: usize = 64 << 20;
+/// Steps per batch. Bounds the CPU time that depends on the schemas.
+const BATCH_STEPS_MAX: usize = 16_000_000;
+const OUT_OF_STEPS: Violation = Violation::Limit(BATCH_STEPS_MAX, "steps per batch");
+const NAME_BYTES_PER_STEP: usize = 64;
 /// Parsed schemas per batch.
 const SCHEMAS_MAX: usize = 100;
 /// Covers the schema id and Protobuf's message indexes, which determine the record name.
@@ -44,6 +48,7 @@ pub struct BatchCheck<'a> {
     parts: [PartCheck; 2],
     schemas: BTreeMap<i32, Arc<Schema>>,
     payload_bytes: usize,
+    steps_left: usize,
     findings: Findings,
 }
 
@@ -84,8 +89,20 @@ impl<'a> BatchCheck<'a> {
             parts,
             schemas: BTreeMap::new(),
             payload_bytes: 0,
+            steps_left: BATCH_STEPS_MAX,
             findings: Findings::default(),
         }
+    }
+
+    /// Lowers the step budget for a first attempt, which the caller discards if it runs out.
+    pub fn limit_steps(&mut self, steps: usize) {
+        self.steps_left = self.steps_left.min(steps);
+    }
+
+    /// Whether the step budget is used up, so that further records fail unchecked.
+    #[must_use]
+    pub fn is_out_of_steps(&self) -> bool {
+        self.steps_left == 0
     }
 
     /// The violations of all inspected records.
@@ -97,6 +114,9 @@ impl<'a> BatchCheck<'a> {
     fn check(&mut self, part: RecordPart, prefix: &[u8], length: usize) -> Result<(), Violation> {
         let Some(rule) = self.parts[part as usize].rule else { return Ok(()) };
         let (id, payload) = framing::split(prefix).map_err(|_| Violation::MissingId)?;
+        if self.is_out_of_steps() {
+            return Err(OUT_OF_STEPS);
+        }
         self.check_subject(part, rule.strategy, id, payload)?;
         if !rule.checks_payload {
             return Ok(());
@@ -108,7 +128,13 @@ impl<'a> BatchCheck<'a> {
         if self.payload_bytes > BATCH_BYTES_MAX {
             return Err(Violation::Limit(BATCH_BYTES_MAX, "uncompressed bytes per batch"));
         }
-        self.schema(id, rule.strategy)?.validate(payload).map_err(|error| {
+        let mut steps = self.steps_left;
+        let result = self.schema(id, rule.strategy)?.validate_within(payload, &mut steps);
+        self.steps_left = steps;
+        result.map_err(|error| {
+            if self.is_out_of_steps() {
+                return OUT_OF_STEPS;
+            }
             let is_visible = rule.strategy == SubjectStrategy::Topic
                 || self.source.may_read(&self.parts[part as usize].subject);
             Violation::Payload { id, error, is_visible }
@@ -126,6 +152,8 @@ impl<'a> BatchCheck<'a> {
         if strategy != SubjectStrategy::Topic {
             let mut subject =
                 self.schema(id, strategy)?.record_name_of(payload).ok_or_else(unknown)?;
+            // The title of a JSON Schema can be as long as the schema.
+            self.steps_left = self.steps_left.saturating_sub(subject.len() / NAME_BYTES_PER_STEP);
             if strategy == SubjectStrategy::TopicRecord {
                 subject = [self.topic, &subject].join("-");
             }

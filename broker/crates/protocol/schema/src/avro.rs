@@ -67,7 +67,12 @@ impl ParsedSchema for AvroSchema {
     }
 
     fn validate(&self, payload: &[u8]) -> Result<(), DataError> {
-        self.validator.validate(&self.model, payload)
+        let mut unlimited = usize::MAX;
+        self.validate_within(payload, &mut unlimited)
+    }
+
+    fn validate_within(&self, payload: &[u8], steps: &mut usize) -> Result<(), DataError> {
+        self.validator.validate(&self.model, payload, steps)
     }
 
     fn encode(&self, value: &Json, _: Option<&str>) -> Result<Vec<u8>, DataError> {

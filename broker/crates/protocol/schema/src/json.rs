@@ -78,8 +78,13 @@ impl ParsedSchema for JsonSchema {
     }
 
     fn validate(&self, payload: &[u8]) -> Result<(), DataError> {
+        let mut unlimited = usize::MAX;
+        self.validate_within(payload, &mut unlimited)
+    }
+
+    fn validate_within(&self, payload: &[u8], steps: &mut usize) -> Result<(), DataError> {
         match self.validator.get_or_init(|| Validator::compile(&self.graph)) {
-            Ok(validator) => validator.validate(&self.graph, payload),
+            Ok(validator) => validator.validate(&self.graph, payload, steps),
             Err(error) => Err(DataError::new(format!("the schema cannot validate: {error}"))),
         }
     }

@@ -35,6 +35,11 @@ pub(crate) trait ParsedSchema: Any + Send + Sync {
 
     fn validate(&self, payload: &[u8]) -> Result<(), DataError>;
 
+    /// The default suits a format whose work per byte does not depend on the schema.
+    fn validate_within(&self, payload: &[u8], _steps: &mut usize) -> Result<(), DataError> {
+        self.validate(payload)
+    }
+
     fn encode(&self, value: &Json, message: Option<&str>) -> Result<Vec<u8>, DataError>;
 
     fn decode(&self, payload: &[u8]) -> Result<Json, DataError>;

@@ -103,6 +103,14 @@ impl Schema {
         self.parsed.validate(payload)
     }
 
+    /// Like [`Self::validate`], but subtracts the work from `steps`, a budget that several records
+    /// share. After an error that leaves no steps, the payload may still be valid.
+    pub fn validate_within(&self, payload: &[u8], steps: &mut usize) -> Result<(), DataError> {
+        let result = self.parsed.validate_within(payload, steps);
+        // The path can be much longer than the payload.
+        result.inspect_err(|error| *steps = steps.saturating_sub(error.path.len()))
+    }
+
     /// Encodes `value` as a payload. `message` names a Protobuf message; the default is the first.
     pub fn encode(&self, value: &Json, message: Option<&str>) -> Result<Vec<u8>, DataError> {
         self.parsed.encode(value, message)

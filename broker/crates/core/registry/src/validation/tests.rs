@@ -9,7 +9,7 @@ use super::*;
 const ORDER: &str = r#"{"type":"record","name":"shop.Order","fields":[{"name":"n","type":"int"}]}"#;
 const MESSAGES: &str = "syntax = 'proto3'; package shop; message Order {} message Refund {}";
 
-/// Ids 1 and 2 are `ORDER` and `MESSAGES`; ids from 10 are raw bytes. All are in the one subject.
+/// The one subject that has all schemas.
 struct Subject(&'static str);
 
 impl SchemaSource for Subject {
@@ -21,6 +21,7 @@ impl SchemaSource for Subject {
         let (format, text) = match id {
             1 => (Format::Avro, ORDER),
             2 => (Format::Protobuf, MESSAGES),
+            4 => (Format::Json, r#"{"type":"integer"}"#),
             10.. => (Format::Avro, "\"bytes\""),
             _ => return None,
         };
@@ -117,4 +118,20 @@ fn limits_only_payload_validation() {
         batch.inspect(index, RecordPart::Value, &large[..PAYLOAD_BYTES_MAX], PAYLOAD_BYTES_MAX);
     }
     assert_eq!(indexes(&batch.finish()), [allowed]);
+}
+
+#[test]
+fn records_of_a_batch_share_the_step_budget() {
+    for value in [frame(1, &[2]), frame(4, b"1")] {
+        let source = Subject("t-value");
+        let mut batch = BatchCheck::new("t", rules(true, SubjectStrategy::Topic), &source);
+        batch.limit_steps(20);
+        for index in 0..=20 {
+            batch.inspect(index, RecordPart::Value, &value, value.len());
+        }
+        assert!(batch.is_out_of_steps());
+        let findings = batch.finish();
+        assert!(matches!(indexes(&findings).first(), Some(1..)));
+        assert!(findings.counts.keys().all(|key| key.0 == Reason::TooLarge));
+    }
 }

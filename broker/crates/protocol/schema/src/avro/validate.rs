@@ -52,12 +52,12 @@ impl Validator {
         }
     }
 
-    pub(super) fn validate(&self, model: &Model, payload: &[u8]) -> Result<()> {
+    pub(super) fn validate(&self, model: &Model, payload: &[u8], steps: &mut usize) -> Result<()> {
         if model.is_raw_bytes() {
             return Ok(());
         }
         let mut reader = Reader(payload);
-        self.value(model, model.root, &mut reader, 0)?;
+        self.value(model, model.root, &mut reader, 0, steps)?;
         reader.finish()
     }
 
@@ -67,6 +67,7 @@ impl Validator {
         id: TypeId,
         reader: &mut Reader<'_>,
         depth: usize,
+        steps: &mut usize,
     ) -> Result<()> {
         check_depth(depth)?;
         match &model[id].kind {
@@ -80,21 +81,27 @@ impl Validator {
             Kind::String => reader.string().map(drop),
             Kind::Fixed(size) => reader.fixed(*size).map(drop),
             Kind::Enum { symbols, .. } => reader.index(symbols.len()).map(drop),
-            Kind::Union(ids) => self.value(model, ids[reader.index(ids.len())?], reader, depth),
+            Kind::Union(ids) => {
+                self.value(model, ids[reader.index(ids.len())?], reader, depth, steps)
+            }
             Kind::Array(items) if self.0[*items].is_empty => empty_items(reader),
             Kind::Array(items) => reader.blocks(|reader, count| {
-                (0..count).try_for_each(|_| self.value(model, *items, reader, depth + 1))
+                (0..count).try_for_each(|_| self.value(model, *items, reader, depth + 1, steps))
             }),
             Kind::Map(values) => reader.blocks(|reader, count| {
                 (0..count).try_for_each(|_| {
                     reader.string()?;
-                    self.value(model, *values, reader, depth + 1)
+                    self.value(model, *values, reader, depth + 1, steps)
                 })
             }),
-            Kind::Record(fields) => self.0[id].fields.iter().try_for_each(|&(position, id)| {
-                let result = self.value(model, id, reader, depth + 1);
-                result.map_err(|error| error.within(&fields.keys()[position]))
-            }),
+            Kind::Record(fields) => {
+                // Only records nest without consuming bytes.
+                *steps = steps.checked_sub(1).ok_or_else(|| DataError::new("too many records"))?;
+                self.0[id].fields.iter().try_for_each(|&(position, id)| {
+                    let result = self.value(model, id, reader, depth + 1, steps);
+                    result.map_err(|error| error.within(&fields.keys()[position]))
+                })
+            }
         }
     }
 }

@@ -52,13 +52,18 @@ impl Validator {
         Ok(Self { schemas, detailed, summary, costs })
     }
 
-    pub(super) fn validate(&self, graph: &Graph, payload: &[u8]) -> Result<(), DataError> {
+    pub(super) fn validate(
+        &self,
+        graph: &Graph,
+        payload: &[u8],
+        steps: &mut usize,
+    ) -> Result<(), DataError> {
         check_decoded_size(payload)?;
         let record: Value = serde_json::from_slice(payload)
             .map_err(|error| DataError::new(format!("invalid JSON: {error}")))?;
-        if self.costs.estimate(graph, &record, payload.len())?.allows_details() {
+        if self.costs.estimate(graph, &record, payload.len(), steps)?.allows_details() {
             let result = self.schemas.validate(&record, self.detailed);
-            return result.map_err(|error| explain::explain(graph, &error));
+            return result.map_err(|error| explain::explain(graph, &error, steps));
         }
         self.schemas.validate(&record, self.summary).map_err(|_| {
             DataError::new("the record violates the schema, and is too large to locate the field")

@@ -26,7 +26,8 @@ pub(super) struct Layout {
     pub(super) descriptor: MessageDescriptor,
     /// Sorted by number.
     fields: Vec<FieldLayout>,
-    required_count: usize,
+    /// The positions of the required fields.
+    required: Vec<usize>,
     nested: Vec<usize>,
     /// Memory of the decoded message with all fields at their defaults.
     empty_bytes: usize,
@@ -202,7 +203,7 @@ impl Layouts {
         let name_bytes: usize = descriptor.fields().map(|field| field.json_name().len()).sum();
         let nested = self.nested(&descriptor);
         Layout {
-            required_count: fields.iter().filter(|field| field.label == Label::Required).count(),
+            required: (0..fields.len()).filter(|it| fields[*it].label == Label::Required).collect(),
             empty_bytes: MESSAGE_BYTES + fields.len() * VALUE_BYTES + name_bytes,
             descriptor,
             fields,
@@ -215,10 +216,10 @@ impl Layout {
     fn check_required(&self, mut present: Vec<u32>) -> Result<(), DataError> {
         present.sort_unstable();
         present.dedup();
-        if present.len() == self.required_count {
+        if present.len() == self.required.len() {
             return Ok(());
         }
-        let mut required = self.fields.iter().filter(|field| field.label == Label::Required);
+        let mut required = self.required.iter().map(|position| &self.fields[*position]);
         let missing = required.find(|field| present.binary_search(&field.number).is_err());
         let name = missing.map_or("", |field| &field.name);
         Err(DataError::new("the required field is missing").within(name))

@@ -49,17 +49,21 @@ impl CostModel {
         pattern_sources(node).all(|source| self.patterns.contains_key(source))
     }
 
-    /// Fails if the work is out of proportion to the sizes of schema and record.
+    /// Fails if the work is out of proportion to the sizes of schema and record, or exceeds
+    /// `budget`. Subtracts the work from `budget` in either case.
     pub(super) fn estimate<'a>(
         &'a self,
         graph: &'a Graph,
         record: &Value,
         record_bytes: usize,
+        budget: &mut usize,
     ) -> Result<Estimate<'a>, DataError> {
         let limit = STEPS_MAX.min(self.allowance + STEPS_PER_RECORD_BYTE * record_bytes);
+        let limit = limit.min(*budget);
         let mut estimate = Estimate { model: self, graph, limit, steps: 0, deepest: 0 };
-        estimate.visit(ROOT, record, 0)?;
-        Ok(estimate)
+        let visited = estimate.visit(ROOT, record, 0);
+        *budget -= estimate.steps.min(limit);
+        visited.map(|()| estimate)
     }
 }
 

@@ -11,9 +11,9 @@ const PATH_CHARS_MAX: usize = 400;
 
 type Failure<'s, 'v> = ValidationError<'s, 'v>;
 
-pub(super) fn explain(graph: &Graph, error: &Failure<'_, '_>) -> DataError {
+pub(super) fn explain(graph: &Graph, error: &Failure<'_, '_>, steps: &mut usize) -> DataError {
     let error = most_specific(error);
-    let mut fields = declared_fields(graph, &error.instance_location.tokens);
+    let mut fields = declared_fields(graph, &error.instance_location.tokens, steps);
     let message = match &error.kind {
         ErrorKind::Required { want: missing } | ErrorKind::DependentRequired { missing, .. } => {
             fields.extend(missing.first());
@@ -75,13 +75,18 @@ fn limit(kind: &ErrorKind<'_, '_>) -> Option<String> {
 }
 
 /// The names in `location` that the schema declares there as properties. Others are record data.
-fn declared_fields<'a>(graph: &Graph, location: &'a [InstanceToken<'_>]) -> Vec<&'a str> {
+fn declared_fields<'a>(
+    graph: &Graph,
+    location: &'a [InstanceToken<'_>],
+    steps: &mut usize,
+) -> Vec<&'a str> {
     const MAP: [&str; 3] = ["patternProperties", "additionalProperties", "unevaluatedProperties"];
     const ARRAY: [&str; 4] = ["prefixItems", "items", "additionalItems", "unevaluatedItems"];
     let (mut fields, mut pending) = (Vec::new(), vec![ROOT]);
     for token in location {
         let mut applied = BTreeSet::<NodeId>::new();
         while let Some(id) = pending.pop() {
+            *steps = steps.saturating_sub(1);
             if applied.insert(id) {
                 pending.extend(graph[id].in_place());
             }

@@ -28,6 +28,8 @@ use crate::api::RequestContext;
 const CATCH_UP_TIMEOUT_MS: i64 = 5_000;
 /// Payloads of larger or compressed batches are checked without blocking other connections.
 const INLINE_BYTES_MAX: usize = 16 << 10;
+/// A batch that needs more steps is checked again in the same way.
+const INLINE_STEPS_PER_BYTE: usize = 4;
 /// The memory of a background check besides its batch.
 const RECHECK_OVERHEAD_BYTES: usize = 16 << 10;
 
@@ -62,10 +64,17 @@ pub(super) struct SchemaCheck<'a> {
 impl SchemaCheck<'_> {
     /// Validates the batch and its schemas in one pass. A malformed batch has no findings.
     pub(super) fn run(&self) -> (Result<Validated, ValidationError>, Findings) {
-        let mut check = BatchCheck::new(self.topic, self.schemas, self);
         let now_ms = self.ctx.node().clock.wall_ms();
-        let mut validate = || validate_with(self.records, &self.rules, now_ms, &mut check);
-        let validated = if self.is_slow() { machine::wait_for_disk(validate) } else { validate() };
+        let attempt = |steps: usize| {
+            let mut check = BatchCheck::new(self.topic, self.schemas, self);
+            check.limit_steps(steps);
+            let validated = validate_with(self.records, &self.rules, now_ms, &mut check);
+            (validated, check)
+        };
+        let inline = (!self.is_slow()).then(|| attempt(INLINE_STEPS_PER_BYTE * self.records.len()));
+        let (validated, check) = inline
+            .filter(|(_, check)| !check.is_out_of_steps())
+            .unwrap_or_else(|| machine::wait_for_disk(|| attempt(usize::MAX)));
         let findings = if validated.is_ok() { check.finish() } else { Findings::default() };
         (validated, findings)
     }
