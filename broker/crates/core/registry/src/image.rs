@@ -33,6 +33,8 @@ pub struct Image {
     modes: OrdMap<String, Mode>,
     /// Other encodings of a key that have a value in the log. Each needs its own tombstone.
     spellings: OrdMap<Key, Vec<Bytes>>,
+    /// The keys of foreign records that were skipped because another schema has their id.
+    duplicates: OrdSet<Key>,
     /// Whether another producer wrote the last record; `None` if there is no record.
     is_last_foreign: Option<bool>,
     /// `seq` minus offset of the last valid record from Redpanda.
@@ -44,6 +46,8 @@ pub struct Image {
 #[derive(Clone, Debug, Default)]
 struct IdSpace {
     max_id: i32,
+    /// The highest id in the log. Below `max_id` if the log has lost records.
+    logged_max_id: i32,
     /// The versions that have each id; never empty.
     entries: OrdMap<i32, Entries>,
     guids: OrdSet<(Guid, i32)>,
@@ -51,12 +55,19 @@ struct IdSpace {
 }
 
 impl Image {
-    /// An empty image that continues this one's ids, for replaying a log that has lost records.
+    /// An empty image with this one's ids and ownership, for replaying a log that has lost records.
     #[must_use]
     pub fn emptied(&self) -> Self {
         let space = |max_id| IdSpace { max_id, ..IdSpace::default() };
         let spaces = self.max_ids().map(|(context, max_id)| (context.to_owned(), space(max_id)));
-        Self { id_spaces: spaces.collect(), ..Self::default() }
+        let is_last_foreign = self.is_owned().then_some(false);
+        Self { id_spaces: spaces.collect(), is_last_foreign, ..Self::default() }
+    }
+
+    /// Whether the log has lost the highest id of a context, which a restart would then free.
+    #[must_use]
+    pub fn has_unlogged_ids(&self) -> bool {
+        self.id_spaces.values().any(|space| space.logged_max_id < space.max_id)
     }
 
     /// Whether another registry wrote the last record.
@@ -189,6 +200,10 @@ impl Image {
         let pairs = self.references.range((target.clone(), (Arc::from(""), i32::MIN))..);
         let pairs = pairs.take_while(move |(referenced, _)| *referenced == target);
         pairs.filter_map(|(_, (subject, version))| self.entry(subject, *version))
+    }
+
+    pub(crate) fn duplicates(&self) -> impl Iterator<Item = &Key> {
+        self.duplicates.iter()
     }
 
     pub(crate) fn spellings(&self, key: &Key) -> &[Bytes] {

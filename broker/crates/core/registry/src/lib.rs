@@ -27,7 +27,7 @@ pub use contract::{Metadata, RuleSet};
 pub use deletion::{delete_context, delete_subject, delete_version};
 pub use error::{Code, Error};
 pub use image::{Image, Skipped};
-pub use plan::Plan;
+pub use plan::{Plan, max_id_records};
 pub use record::{NewRecord, Provenance, StoredRecord};
 pub use references::{Dependencies, Parser};
 pub use registration::{Registration, SchemaRequest};

@@ -66,13 +66,14 @@ impl<T> Plan<T> {
             let message = "The change affects too many subjects; change them one at a time";
             return Err(Code::TooLarge.with(message));
         }
-        if !image.is_owned() {
+        let mut records = duplicate_removals(image);
+        records.append(&mut self.records);
+        if !image.is_owned() || image.has_unlogged_ids() {
             // Preserves the ids that the previous registry deleted, and leaves a record of the
             // takeover that compaction keeps.
-            let contexts = image.max_ids().map(|(context, _)| context);
-            self.reserve_ids(image, contexts.chain([DEFAULT_CONTEXT]).collect());
+            records.extend(max_id_records(image));
         }
-        Ok((self.records, self.result))
+        Ok((records, self.result))
     }
 
     pub(crate) fn bytes(&self) -> usize {
@@ -116,4 +117,29 @@ impl<T> Plan<T> {
         let (key, value) = (key.encode().into(), Some(value.to_string().into()));
         self.records.push(NewRecord { key, value, provenance });
     }
+}
+
+/// Records that store the highest id of every context.
+#[must_use]
+pub fn max_id_records(image: &Image) -> Vec<NewRecord> {
+    let contexts = image.max_ids().map(|(context, _)| context);
+    let mut plan = Plan::new(());
+    plan.reserve_ids(image, contexts.chain([DEFAULT_CONTEXT]).collect());
+    plan.records
+}
+
+/// Tombstones for schemas that were skipped because of their id. Such a schema would get the id
+/// once its holder is rewritten or deleted, and the log is compacted.
+fn duplicate_removals(image: &Image) -> Vec<NewRecord> {
+    let mut plan = Plan::new(());
+    for key in image.duplicates() {
+        plan.remove(image, key);
+        // A valid version may have the same key.
+        if let Key::Schema(subject, version) = key
+            && let Some(entry) = image.entry(subject, *version)
+        {
+            plan.put_entry(entry);
+        }
+    }
+    plan.records
 }

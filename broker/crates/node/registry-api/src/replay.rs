@@ -115,6 +115,12 @@ impl Replay {
         self.while_led_by(leader, reached).await
     }
 
+    /// Waits until the log is loaded and its image meets `condition`.
+    pub(crate) async fn wait_for(&self, condition: impl Fn(&Image) -> bool) {
+        let mut position = self.position.subscribe();
+        drop(position.wait_for(|it| it.is_some() && condition(&self.image.load_full())).await);
+    }
+
     /// Creates the topic if necessary and follows it forever.
     pub(crate) async fn run(&self) {
         let (mut cursor, mut backoff, mut quiet_since) = (None, BACKOFF, Instant::now());

@@ -1,6 +1,7 @@
 //! The registry of one broker.
 
 mod in_process;
+mod lost_ids;
 mod reading;
 mod writing;
 
@@ -12,7 +13,7 @@ use barnabas_http_api::header::{ACCEPT, CONTENT_TYPE};
 use barnabas_http_api::{Api, ApiRequest, ApiResponse, Caller, ClusterAccess};
 use barnabas_registry::{Image, Parser};
 use barnabas_runtime::Clock;
-use futures::future::BoxFuture;
+use futures::future::{BoxFuture, join};
 use tokio::sync::{Mutex, Semaphore};
 
 pub use self::in_process::Registered;
@@ -90,7 +91,7 @@ impl SchemaRegistry {
 
     /// Creates and follows `_schemas`. Never returns.
     pub async fn run(self) {
-        self.0.replay.run().await;
+        join(self.0.replay.run(), self.restore_lost_ids()).await;
     }
 
     /// Must be called whenever [`SchemaLog::leader`] may have changed.

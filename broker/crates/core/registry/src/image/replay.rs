@@ -37,6 +37,9 @@ impl Image {
         let drift = key_fields.seq.map(|seq| seq.saturating_sub(record.offset));
         let Some(key) = key_fields.into_key() else { return Ok(()) };
         self.track_spelling(&key, record);
+        if record.provenance != Provenance::Foreign {
+            self.duplicates.remove(&key);
+        }
         let Some(value) = record.value else {
             self.remove(&key);
             return Ok(());
@@ -67,7 +70,11 @@ impl Image {
         match key {
             Key::Schema(subject, version) => {
                 let entry = decode_entry(subject, *version, fields, provenance)?;
-                self.check_id(&entry)?;
+                let checked = self.check_id(&entry);
+                if checked.is_err() && provenance == Provenance::Foreign {
+                    self.duplicates.insert(key.clone());
+                }
+                checked?;
                 self.insert_entry(entry);
             }
             Key::Config(scope) => {
@@ -135,6 +142,7 @@ impl Image {
     fn reserve_ids(&mut self, context: &str, max_id: i32) {
         let space = self.id_spaces.entry(context.to_owned()).or_default();
         space.max_id = space.max_id.max(max_id);
+        space.logged_max_id = space.logged_max_id.max(max_id);
     }
 
     fn add_context(&mut self, context: &str) {

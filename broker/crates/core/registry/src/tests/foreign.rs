@@ -121,3 +121,18 @@ fn compares_large_metadata_with_many_versions() {
     let body = json!({ "schema": record("a"), "metadata": { "sensitive": names } });
     assert_eq!(registry.post("a", body), Err(Code::TooLarge));
 }
+
+#[test]
+fn duplicate_id_keeps_its_schema_after_compaction() {
+    let mut registry = Registry { takeover: true, ..Registry::default() };
+    registry.foreign(&key("a"), &json!({ "id": 1, "schema": record("a") })).unwrap();
+    registry.foreign(&key("b"), &json!({ "id": 2, "schema": record("b") })).unwrap();
+    for subject in ["b", "c"] {
+        registry.foreign(&key(subject), &json!({ "id": 1, "schema": record("c") })).unwrap_err();
+    }
+    registry.change(|it| delete_version(it, "a", Version::Latest, false)).unwrap();
+    assert_eq!(registry.compacted().by_id(".", 1)[0].content.text, record("a"));
+    registry.delete("a", true).unwrap();
+    assert!(registry.compacted().by_id(".", 1).is_empty());
+    assert_eq!(registry.register("b", &record("b")), Ok((2, 1)));
+}

@@ -60,12 +60,7 @@ async fn truncation_reloads_without_reusing_ids() {
 #[tokio::test(start_paused = true)]
 async fn mirror_of_other_cluster_is_read_only() {
     let cluster = Cluster::start();
-    let record = NewRecord {
-        key: r#"{"keytype":"SCHEMA","subject":"a","version":1,"magic":1}"#.into(),
-        value: Some(r#"{"id":7,"schema":"\"int\""}"#.into()),
-        provenance: Provenance::Native,
-    };
-    cluster.with(|log| log.push(batch::encode(&[record], "other", 0)));
+    cluster.with(|log| log.push(batch_of("other")));
     let script = r#"
         GET /mode => {"mode":"READONLY"}
         POST /subjects/a/versions {"schema":"{\"type\":\"int\"}"} => {"id":7}
@@ -74,4 +69,32 @@ async fn mirror_of_other_cluster_is_read_only() {
     "#;
     cluster.expect(&Caller::broker(), script).await;
     assert_eq!(cluster.registry(0).accepts_producers(), Some(true));
+}
+
+#[tokio::test(start_paused = true)]
+async fn restores_lost_ids_only_to_its_own_topic() {
+    for (writer, max_id) in [("this", 7), ("other", 0)] {
+        let cluster = Cluster::start();
+        cluster.with(|log| log.push(batch_of(writer)));
+        sleep(Duration::from_secs(1)).await;
+        cluster.with(|log| (log.batches, log.end) = (Vec::new(), 0));
+        sleep(Duration::from_secs(1)).await;
+
+        let restarted = Cluster::start();
+        for batch in cluster.with(|log| std::mem::take(&mut log.batches)) {
+            restarted.with(|log| log.push(batch));
+        }
+        assert_eq!(restarted.send(0, &registration("b", &[])).await["id"], max_id + 1);
+        assert_eq!(cluster.registry(0).accepts_producers(), Some(writer == "other"));
+    }
+}
+
+/// Schema 7, as written by the registry of that cluster.
+fn batch_of(cluster_id: &str) -> EncodedBatch {
+    let record = NewRecord {
+        key: r#"{"keytype":"SCHEMA","subject":"a","version":1,"magic":1}"#.into(),
+        value: Some(r#"{"id":7,"schema":"\"int\""}"#.into()),
+        provenance: Provenance::Native,
+    };
+    batch::encode(&[record], cluster_id, 0)
 }
