@@ -2,6 +2,9 @@
 
 use barnabas_records::{BatchBuilder, BatchOptions};
 use barnabas_wire::ErrorCode;
+use barnabas_wire::api::alter_configs::{AlterConfigsRequest, AlterConfigsResource};
+use barnabas_wire::api::create_partitions::{CreatePartitionsRequest, CreatePartitionsTopic};
+use barnabas_wire::api::delete_topics::{DeleteTopicState, DeleteTopicsRequest};
 
 use crate::TIMEOUT;
 use crate::nodes::{TestCluster, eventually};
@@ -32,6 +35,31 @@ fn takes_over_foreign_topic_and_fences_its_writer() {
         assert_eq!(register(port, &format!("new-{port}"), "long").as_deref(), Some(r#"{"id":8}"#));
     }
     assert_eq!(produce_foreign(&nodes), ErrorCode::INVALID_TOPIC_EXCEPTION);
+    for id in 0..3 {
+        assert_eq!(destructive_changes(&nodes, id), [ErrorCode::POLICY_VIOLATION; 4]);
+    }
+}
+
+/// Tries to delete the topic in both request formats, to add a partition and to reset its configs.
+fn destructive_changes(nodes: &TestCluster, id: i32) -> [ErrorCode; 4] {
+    let old = DeleteTopicsRequest { topic_names: vec![TOPIC.to_owned()], ..Default::default() };
+    let topic = DeleteTopicState { name: Some(TOPIC.to_owned()), ..Default::default() };
+    let new = DeleteTopicsRequest { topics: vec![topic], ..Default::default() };
+    let topic = CreatePartitionsTopic { name: TOPIC.to_owned(), count: 2, assignments: None };
+    let grow = CreatePartitionsRequest { topics: vec![topic], ..Default::default() };
+    let topic = AlterConfigsResource {
+        resource_type: 2,
+        resource_name: TOPIC.to_owned(),
+        configs: Vec::new(),
+    };
+    let reset = AlterConfigsRequest { resources: vec![topic], validate_only: false };
+    let mut client = nodes.client(id);
+    [
+        client.call(5, &old).responses[0].error_code,
+        client.call(6, &new).responses[0].error_code,
+        client.call(3, &grow).results[0].error_code,
+        client.call(2, &reset).responses[0].error_code,
+    ]
 }
 
 fn restart(nodes: &mut TestCluster, ports: [u16; 3], takeover: bool) {

@@ -1,11 +1,16 @@
 //! Record batches of `_schemas`, and the headers that identify their writer.
 
-use barnabas_records::{BatchBuilder, BatchOptions, EncodedBatch, Record, RecordHeader};
+use barnabas_records::{
+    BatchBuilder, BatchError, BatchOptions, Batches, EncodedBatch, Record, RecordHeader,
+};
 use barnabas_registry::{NewRecord, Provenance, StoredRecord};
+use bytes::Bytes;
 
 /// Holds the cluster id, so that a topic mirrored from another Barnabas cluster is foreign too.
 const WRITER: &[u8] = b"barnabas.cluster";
 const IMPORTED: &[u8] = b"barnabas.imported";
+/// The decompressed size of a Kafka client's batch. Replay accepts more.
+const PRODUCED_BYTES_MAX: usize = 32 << 20;
 
 pub(crate) fn encode(records: &[NewRecord], cluster_id: &str, now_ms: i64) -> EncodedBatch {
     let headers = [(WRITER, Some(cluster_id.as_bytes())), (IMPORTED, None)];
@@ -30,4 +35,18 @@ pub(crate) fn decode<'a>(record: &Record<'a>, cluster_id: &str) -> StoredRecord<
     };
     let key = record.key.unwrap_or_default();
     StoredRecord { offset: record.offset, key, value: record.value, provenance }
+}
+
+/// Whether replay would attribute all of `records` to other writers.
+pub(crate) fn is_foreign(records: &Bytes, cluster_id: &str) -> Result<bool, BatchError> {
+    for batch in Batches::new(records.clone()) {
+        let batch = batch?;
+        let payload = batch.decompress(PRODUCED_BYTES_MAX)?;
+        for record in batch.records(&payload) {
+            if decode(&record?, cluster_id).provenance != Provenance::Foreign {
+                return Ok(false);
+            }
+        }
+    }
+    Ok(true)
 }

@@ -12,12 +12,14 @@ use std::time::Duration;
 use barnabas_http_api::header::{ACCEPT, CONTENT_TYPE};
 use barnabas_http_api::{Api, ApiRequest, ApiResponse, Caller, ClusterAccess};
 use barnabas_registry::{Image, Parser};
-use barnabas_runtime::Clock;
+use barnabas_runtime::{Clock, machine};
+use bytes::Bytes;
 use futures::future::{BoxFuture, join};
 use tokio::sync::{Mutex, Semaphore};
 
 pub use self::in_process::Registered;
 use crate::access::Access;
+use crate::batch;
 use crate::cache::SchemaCache;
 use crate::log::SchemaLog;
 use crate::replay::Replay;
@@ -110,6 +112,21 @@ impl SchemaRegistry {
     #[must_use]
     pub fn accepts_producers(&self) -> Option<bool> {
         self.0.replay.offset().map(|_| !self.0.settings.takeover && !self.image().is_owned())
+    }
+
+    /// Checks the batches that a Kafka client produces to the topic.
+    ///
+    /// # Errors
+    ///
+    /// Returns a message if they are unreadable, or claim to come from this registry.
+    pub fn check_produced(&self, records: &Bytes) -> Result<(), String> {
+        let forged = "Only the Schema Registry may set the header barnabas.cluster to this \
+                      cluster's id. To restore a backup, disable the registry first.";
+        match machine::wait_for_disk(|| batch::is_foreign(records, &self.0.replay.cluster_id)) {
+            Ok(true) => Ok(()),
+            Ok(false) => Err(forged.to_owned()),
+            Err(error) => Err(format!("The Schema Registry cannot read the batch: {error}")),
+        }
     }
 
     /// The current state.

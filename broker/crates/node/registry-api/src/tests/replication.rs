@@ -89,6 +89,14 @@ async fn restores_lost_ids_only_to_its_own_topic() {
     }
 }
 
+#[tokio::test(start_paused = true)]
+async fn producers_cannot_claim_ownership() {
+    let registry = Cluster::start().registry(0);
+    registry.check_produced(&batch_of("other").to_bytes()).unwrap();
+    let message = registry.check_produced(&batch_of("this").to_bytes()).unwrap_err();
+    assert!(message.contains("barnabas.cluster"), "{message}");
+}
+
 /// Schema 7, as written by the registry of that cluster.
 fn batch_of(cluster_id: &str) -> EncodedBatch {
     let record = NewRecord {

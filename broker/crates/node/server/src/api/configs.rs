@@ -8,4 +8,5 @@ pub(super) mod describe_client_quotas;
 pub(super) mod describe_configs;
 pub(super) mod incremental_alter_configs;
 pub(super) mod list_config_resources;
+mod registry_topic;
 mod tls_change;

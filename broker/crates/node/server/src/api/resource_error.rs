@@ -19,3 +19,10 @@ impl ResourceError {
 pub(super) fn no_controller() -> ResourceError {
     ResourceError::new(ErrorCode::NOT_CONTROLLER, "No controller is active: try again.")
 }
+
+/// The error for a change that would lose schemas. Brokers return it instead of forwarding the
+/// change, because controllers do not know who owns `_schemas`.
+pub(super) fn owned_by_registry(action: &str) -> ResourceError {
+    let message = format!("The Schema Registry uses this topic. Disable the registry to {action}.");
+    ResourceError::new(ErrorCode::POLICY_VIOLATION, message)
+}

@@ -37,11 +37,27 @@ impl Node {
         topic == TOPIC && self.schema_registry().is_some()
     }
 
+    /// Whether the registry owns `topic`, or is still loading it and cannot tell.
+    pub(crate) fn is_owned_by_registry(&self, topic: &str) -> bool {
+        topic == TOPIC
+            && self.schema_registry().is_some_and(|it| it.accepts_producers() != Some(true))
+    }
+
     /// Fences other writers once the registry owns its topic, because they could duplicate ids.
-    pub(crate) fn check_schemas_producer(&self, topic: &str) -> Result<(), ErrorCode> {
-        let registry = self.schema_registry().filter(|_| topic == TOPIC);
-        match registry.map_or(Some(true), SchemaRegistry::accepts_producers) {
-            Some(true) => Ok(()),
+    pub(crate) fn check_schemas_producer(
+        &self,
+        topic: &str,
+        may_import: impl FnOnce() -> bool,
+    ) -> Result<(), ErrorCode> {
+        let Some(registry) = self.schema_registry().filter(|_| topic == TOPIC) else {
+            return Ok(());
+        };
+        match registry.accepts_producers() {
+            // The first foreign record chooses ids and makes the registry read-only.
+            Some(true) => {
+                let is_allowed = registry.image().is_foreign() || may_import();
+                is_allowed.then_some(()).ok_or(ErrorCode::TOPIC_AUTHORIZATION_FAILED)
+            }
             Some(false) => Err(ErrorCode::INVALID_TOPIC_EXCEPTION),
             None => Err(ErrorCode::LEADER_NOT_AVAILABLE),
         }

@@ -6,6 +6,7 @@ use barnabas_wire::api::alter_configs::{
 };
 
 use super::config_resource::alter;
+use super::registry_topic::take_policy_changes;
 use super::tls_change::{ConfigChange, take_rejected};
 use crate::api::RequestContext;
 use crate::api::forward::forward;
@@ -19,12 +20,13 @@ pub(crate) async fn handle(
     ctx: &RequestContext,
     mut request: AlterConfigsRequest,
 ) -> AlterConfigsResponse {
-    let rejected = take_rejected(cluster, security, ctx, &mut request.resources, id, change);
+    let mut rejected = take_policy_changes(ctx, &mut request.resources, id, change);
+    rejected.extend(take_rejected(cluster, security, ctx, &mut request.resources, id, change));
     let mut response = AlterConfigsResponse::default();
     if !request.resources.is_empty() {
         response = forward(ctx, request, |ctx, request| Box::pin(alter_shared(ctx, request))).await;
     }
-    response.responses.extend(rejected.map(|(resource, error)| error_response(&resource, error)));
+    response.responses.extend(rejected.into_iter().map(|(it, error)| error_response(&it, error)));
     response
 }
 

@@ -11,6 +11,7 @@ use barnabas_wire::api::incremental_alter_configs::{
 
 use super::broker_loggers::{self, BROKER_LOGGER};
 use super::config_resource::{alter, authorize};
+use super::registry_topic::take_policy_changes;
 use super::tls_change::{ConfigChange, take_rejected};
 use crate::access::Operation;
 use crate::api::RequestContext;
@@ -29,13 +30,14 @@ pub(crate) async fn handle(
     let IncrementalAlterConfigsRequest { resources, validate_only } = request;
     let (loggers, mut resources): (Vec<_>, Vec<_>) =
         resources.into_iter().partition(|resource| resource.resource_type == BROKER_LOGGER);
-    let rejected = take_rejected(cluster, security, ctx, &mut resources, id, change);
+    let mut rejected = take_policy_changes(ctx, &mut resources, id, change);
+    rejected.extend(take_rejected(cluster, security, ctx, &mut resources, id, change));
     let mut response = IncrementalAlterConfigsResponse::default();
     if !resources.is_empty() {
         let request = IncrementalAlterConfigsRequest { resources, validate_only };
         response = forward(ctx, request, |ctx, request| Box::pin(alter_shared(ctx, request))).await;
     }
-    response.responses.extend(rejected.map(|(resource, error)| error_response(&resource, error)));
+    response.responses.extend(rejected.into_iter().map(|(it, error)| error_response(&it, error)));
     let mut seen = BTreeSet::new();
     response.responses.extend(loggers.iter().map(|resource| {
         let allowed = authorize(ctx, Operation::AlterConfigs, id(resource));

@@ -91,7 +91,7 @@ async fn delete(
         return Err(ErrorCode::INVALID_TOPIC_EXCEPTION);
     }
     let policy = replica.log.config();
-    if policy.compact && !policy.delete {
+    if (policy.compact && !policy.delete) || ctx.node().is_owned_by_registry(topic) {
         return Err(ErrorCode::POLICY_VIOLATION);
     }
     let before = requested.offset;

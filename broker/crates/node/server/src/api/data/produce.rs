@@ -224,7 +224,8 @@ impl Appends<'_> {
         if is_internal(name) && self.ctx.client_id.as_deref() != Some(ADMIN_CLIENT) {
             return Err(ErrorCode::INVALID_TOPIC_EXCEPTION);
         }
-        self.ctx.node().check_schemas_producer(name)?;
+        let may_import = || self.ctx.allows(Operation::Alter, Resource::Cluster);
+        self.node.check_schemas_producer(name, may_import)?;
         found.map(|topic| topic.id)
     }
 
@@ -247,6 +248,13 @@ impl Appends<'_> {
             return failed(index, code);
         };
         let records = data.records.unwrap_or_default();
+        if let Some(registry) = self.node.schema_registry()
+            && self.node.is_schemas_topic(replica.topic())
+            && let Err(message) = registry.check_produced(&records)
+        {
+            let response = failed(index, ErrorCode::INVALID_RECORD);
+            return PartitionProduceResponse { error_message: Some(message), ..response };
+        }
         if !verified::must_defer(self, &replica, &records)
             && let Some(response) = self.try_append(&replica, &records, None)
         {

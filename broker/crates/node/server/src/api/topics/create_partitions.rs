@@ -7,14 +7,34 @@ use barnabas_wire::api::create_partitions::{
 
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
+use crate::api::forward::forward;
 use crate::api::mutations::Mutations;
-use crate::api::resource_error::no_controller;
+use crate::api::resource_error::{no_controller, owned_by_registry};
 use crate::node::ClusterState;
 
 /// From this version on, clients support THROTTLING_QUOTA_EXCEEDED.
 const THROTTLED_SINCE: i16 = 3;
 
+/// Forwards to the controller, except for the Schema Registry's topic.
 pub(crate) async fn handle(
+    ctx: &RequestContext,
+    mut request: CreatePartitionsRequest,
+) -> CreatePartitionsResponse {
+    let owned: Vec<_> =
+        request.topics.extract_if(.., |it| ctx.node().is_owned_by_registry(&it.name)).collect();
+    let forwarded = forward(ctx, request, |ctx, it| Box::pin(create(&ctx.node().cluster, ctx, it)));
+    let mut response = forwarded.await;
+    response.results.extend(owned.into_iter().map(|topic| {
+        if !ctx.allows(Operation::Alter, Resource::Topic(&topic.name)) {
+            return denied(topic.name);
+        }
+        let error = owned_by_registry("add partitions");
+        error_result(topic.name, error.code, &error.message)
+    }));
+    response
+}
+
+async fn create(
     cluster: &ClusterState,
     ctx: &RequestContext,
     request: CreatePartitionsRequest,
@@ -23,13 +43,7 @@ pub(crate) async fn handle(
         .topics
         .into_iter()
         .partition(|topic| ctx.allows(Operation::Alter, Resource::Topic(&topic.name)));
-    let mut results: Vec<_> = rejected
-        .into_iter()
-        .map(|topic| {
-            let code = ErrorCode::TOPIC_AUTHORIZATION_FAILED;
-            error_result(topic.name, code, "altering this topic is not allowed")
-        })
-        .collect();
+    let mut results: Vec<_> = rejected.into_iter().map(|topic| denied(topic.name)).collect();
     let mut mutations = Mutations::new(ctx, THROTTLED_SINCE);
     let image = cluster.image.load_full();
     accepted.retain(|topic| {
@@ -58,6 +72,10 @@ pub(crate) async fn handle(
     let failed = results.iter().filter(|topic| topic.error_code != ErrorCode::NONE);
     mutations.refund_topics(failed.map(|topic| &*topic.name));
     CreatePartitionsResponse { throttle_time_ms: mutations.throttle_time_ms(), results }
+}
+
+fn denied(name: String) -> CreatePartitionsTopicResult {
+    error_result(name, ErrorCode::TOPIC_AUTHORIZATION_FAILED, "altering this topic is not allowed")
 }
 
 fn error_result(name: String, error_code: ErrorCode, message: &str) -> CreatePartitionsTopicResult {

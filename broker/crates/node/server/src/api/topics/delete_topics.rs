@@ -8,14 +8,50 @@ use barnabas_wire::{ErrorCode, Uuid};
 
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
+use crate::api::forward::forward;
 use crate::api::mutations::Mutations;
-use crate::api::resource_error::{ResourceError, no_controller};
+use crate::api::resource_error::{ResourceError, no_controller, owned_by_registry};
 use crate::node::ClusterState;
 
 /// From this version on, clients support THROTTLING_QUOTA_EXCEEDED.
 const THROTTLED_SINCE: i16 = 5;
 
+/// Forwards to the controller, except for the Schema Registry's topic.
 pub(crate) async fn handle(
+    cluster: &ClusterState,
+    ctx: &RequestContext,
+    mut request: DeleteTopicsRequest,
+) -> DeleteTopicsResponse {
+    let rejected = take_registry_topic(ctx, &cluster.image.load_full(), &mut request);
+    let forwarded = forward(ctx, request, |ctx, it| Box::pin(delete(&ctx.node().cluster, ctx, it)));
+    let mut response = forwarded.await;
+    response.responses.extend(rejected);
+    response
+}
+
+/// Removes the Schema Registry's topic from the request, and returns its errors.
+fn take_registry_topic(
+    ctx: &RequestContext,
+    image: &Image,
+    request: &mut DeleteTopicsRequest,
+) -> Vec<DeletableTopicResult> {
+    let is_owned = |name: &str| ctx.node().is_owned_by_registry(name);
+    let names = request.topic_names.extract_if(.., |name| is_owned(name.as_str()));
+    let names = names.map(|name| DeleteTopicState { name: Some(name), topic_id: Uuid::ZERO });
+    let topics = request.topics.extract_if(.., |topic| {
+        let by_id = image.topics.by_id(topic.topic_id).map(|found| &*found.name);
+        by_id.is_some_and(is_owned) || topic.name.as_deref().is_some_and(is_owned)
+    });
+    let reject = |topic: DeleteTopicState| {
+        let all = ctx.allows_unaudited(Operation::Delete, Resource::Cluster);
+        let denial = if all { None } else { check(ctx, image, &topic).err() };
+        let error = denial.map_or_else(|| owned_by_registry("delete it"), |(_, error)| error);
+        error_result(topic, error.code, &error.message)
+    };
+    topics.chain(names).map(reject).collect()
+}
+
+async fn delete(
     cluster: &ClusterState,
     ctx: &RequestContext,
     request: DeleteTopicsRequest,
