@@ -15,6 +15,7 @@ mod service;
 #[cfg(test)]
 mod tests;
 mod view;
+mod workers;
 
 pub use barnabas_registry::{Code, Content, Entry, Error, Image, Level, Reference, TOPIC, Version};
 pub use log::{Fetched, Leader, LogBound, LogError, SchemaLog};

@@ -15,7 +15,7 @@ use barnabas_registry::{Image, Parser};
 use barnabas_runtime::{Clock, machine};
 use bytes::Bytes;
 use futures::future::{BoxFuture, join};
-use tokio::sync::{Mutex, Semaphore};
+use tokio::sync::Mutex;
 
 pub use self::in_process::Registered;
 use crate::access::Access;
@@ -25,11 +25,10 @@ use crate::log::SchemaLog;
 use crate::replay::Replay;
 use crate::route::{Call, Route, with_allowed_methods};
 use crate::view::{MEDIA_TYPE, View};
+use crate::workers::Workers;
 
 /// How long a change may wait for a leader and its replicas, or any request may compute.
 const TIMEOUT: Duration = Duration::from_secs(10);
-/// Reads that parse or scan at the same time.
-const WORKERS: usize = 2;
 
 /// The registry's broker configs.
 #[derive(Clone, Copy, Debug)]
@@ -66,7 +65,7 @@ struct Shared {
     cluster: Arc<dyn ClusterAccess>,
     clock: Arc<dyn Clock>,
     cache: SchemaCache,
-    workers: Semaphore,
+    workers: Workers,
     /// Held from planning a change until it is applied.
     writer: Mutex<()>,
 }
@@ -86,7 +85,7 @@ impl SchemaRegistry {
             cluster,
             clock,
             cache: SchemaCache::default(),
-            workers: Semaphore::new(WORKERS),
+            workers: Workers::new(),
             writer: Mutex::default(),
         }))
     }

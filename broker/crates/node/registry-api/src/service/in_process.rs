@@ -79,7 +79,7 @@ impl SchemaRegistry {
         let image = &*self.image();
         let mut entries = image.by_id(DEFAULT_CONTEXT, id).iter();
         let is_local = entries.any(|entry| Access { caller, image }.may(READ, &entry.subject));
-        let found = self.find(is_local, |image| {
+        let found = self.find(caller, is_local, |image| {
             Access { caller, image }.any_readable(image.by_id(DEFAULT_CONTEXT, id), id).cloned()
         });
         Ok(found.await?.schema)
@@ -97,7 +97,7 @@ impl SchemaRegistry {
         version: Version,
     ) -> Result<Registered, ApiError> {
         let name = subject::qualify(DEFAULT_CONTEXT, subject);
-        let found = self.find(false, |image| {
+        let found = self.find(caller, false, |image| {
             image.version(&Access { caller, image }.subject(READ, &name)?, version, false).cloned()
         });
         Ok(found.await?)
@@ -115,7 +115,7 @@ impl SchemaRegistry {
         id: i32,
     ) -> Result<Registered, ApiError> {
         let name = subject::qualify(DEFAULT_CONTEXT, subject);
-        let found = self.find(self.has_id(&name, id), |image| {
+        let found = self.find(caller, self.has_id(&name, id), |image| {
             let subject = Access { caller, image }.subject(READ, &name)?;
             image.version_with_id(&subject, id).cloned().ok_or_else(|| {
                 Code::SchemaNotFound.with(format!("Schema {id} not found in subject '{subject}'"))
@@ -149,17 +149,21 @@ impl SchemaRegistry {
 
     async fn find(
         &self,
+        caller: &Caller,
         is_local: bool,
         select: impl Fn(&Image) -> Result<Arc<Entry>, Error>,
     ) -> Outcome<Registered> {
         let entry = if is_local {
             select(&self.image())?
         } else {
-            self.read_recent(Cost::Light, |image, _| Ok(select(image)?)).await?
+            self.read_recent(caller, Cost::Light, |image, _| Ok(select(image)?)).await?
         };
         let schema = match self.0.cache.get(&entry.content) {
             Some(parsed) => parsed?,
-            None => self.read_local(Cost::Heavy, |image, it| Ok(it.parse(image, &entry)?)).await?,
+            None => {
+                self.read_local(caller, Cost::Heavy, |image, it| Ok(it.parse(image, &entry)?))
+                    .await?
+            }
         };
         Ok(Registered { id: entry.id, version: entry.version, schema })
     }

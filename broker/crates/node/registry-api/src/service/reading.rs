@@ -71,9 +71,9 @@ impl SchemaRegistry {
         let read =
             |image: &Image, parser: &dyn Parser| self.view(image, parser, caller, call).read(route);
         if is_recent_enough {
-            self.read_local(cost, read).await
+            self.read_local(caller, cost, read).await
         } else {
-            self.read_recent(cost, read).await
+            self.read_recent(caller, cost, read).await
         }
     }
 
@@ -81,12 +81,13 @@ impl SchemaRegistry {
     /// anything as missing.
     pub(super) async fn read_recent<T>(
         &self,
+        caller: &Caller,
         cost: Cost,
         read: impl Fn(&Image, &dyn Parser) -> Outcome<T>,
     ) -> Outcome<T> {
         if !self.try_refresh().await {
             if self.0.replay.offset().is_some() {
-                match self.read_local(cost, &read).await {
+                match self.read_local(caller, cost, &read).await {
                     Err(failure) if failure.0.status() == StatusCode::NOT_FOUND => {}
                     // A reference may be missing.
                     Err(failure) if failure.is(Code::InvalidSchema) => {}
@@ -95,7 +96,7 @@ impl SchemaRegistry {
             }
             self.catch_up().await?;
         }
-        self.read_local(cost, read).await
+        self.read_local(caller, cost, read).await
     }
 
     pub(super) async fn try_refresh(&self) -> bool {
@@ -104,6 +105,7 @@ impl SchemaRegistry {
 
     pub(super) async fn read_local<T>(
         &self,
+        caller: &Caller,
         cost: Cost,
         read: impl Fn(&Image, &dyn Parser) -> Outcome<T>,
     ) -> Outcome<T> {
@@ -111,7 +113,8 @@ impl SchemaRegistry {
             return read(&self.0.replay.image.load(), &self.0.cache);
         }
         let busy = |_| Code::Timeout.with("Retry later; the registry is busy with other requests");
-        let _permit = timeout(TIMEOUT, self.0.workers.acquire()).await.map_err(busy)?;
+        let worker = self.0.workers.acquire(caller.principal());
+        let _permits = timeout(TIMEOUT, worker).await.map_err(busy)?;
         self.compute(read)
     }
 

@@ -25,7 +25,7 @@ impl SchemaRegistry {
         let is_forwarded = call.request.is_forwarded;
         // Producers register their schema on every start, which must not depend on the leader.
         if route == Write::RegisterSchema && !is_forwarded {
-            let existing = self.read_recent(Cost::Heavy, |image, parser| {
+            let existing = self.read_recent(caller, Cost::Heavy, |image, parser| {
                 self.view(image, parser, caller, call).already_registered()
             });
             if let Some(response) = existing.await? {
