@@ -191,8 +191,9 @@ async fn import(to: &RegistryClient, entry: &SubjectVersion) -> Result<()> {
     body["id"] = json!(entry.id);
     body["version"] = json!(entry.version);
     let path = ["subjects", &entry.subject, "versions"];
+    let query = [("exact", "true")];
     let response: Value =
-        to.call(Method::POST, &path, &[], Some(body)).await.map_err(failed(label(entry)))?;
+        to.call(Method::POST, &path, &query, Some(body)).await.map_err(failed(label(entry)))?;
     if response["id"] == entry.id {
         return Ok(());
     }

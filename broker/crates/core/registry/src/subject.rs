@@ -125,6 +125,7 @@ mod tests {
     fn maps_subjects_to_topics() {
         let subjects = ["a-value", ":.c:a-key", "a-key-value", "com.acme.A", "-value"];
         assert_eq!(subjects.map(topic), ["a", "a", "a-key", "com.acme.A", "-value"]);
+        assert_eq!(topic("a-com.acme.A"), "a-com.acme.A");
     }
 
     #[test]

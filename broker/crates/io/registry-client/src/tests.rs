@@ -79,7 +79,7 @@ async fn escapes_subjects_and_reuses_open_connections() {
     }
     let request = &server.requests()[0];
     for part in [
-        "POST /api/subjects/a%2Fb%3Fc%20d.proto/versions?normalize=true HTTP/1.1",
+        "POST /api/subjects/a%2Fb%3Fc%20d.proto/versions?normalize=true&exact=true HTTP/1.1",
         "host: registry.test:8081",
         "authorization: Basic YXBwOnNlOmNyZXQ=",
         r#"{"schema":"1"}"#,

@@ -15,7 +15,7 @@ use serde_json::json;
 
 pub(crate) use self::render::MEDIA_TYPE;
 use self::render::{config_body, ok};
-use crate::access::{Access, Permission, READ_SETTINGS};
+use crate::access::{Access, DELETE, Permission, READ_SETTINGS};
 use crate::route::{Call, Read};
 
 /// An error response, converted from the errors of both the core and the HTTP layer.
@@ -124,12 +124,12 @@ impl View<'_> {
         code.with(format!("Subject '{scope}' does not have subject-level {setting} configured"))
     }
 
-    /// Authorizes the subject in the path and resolves its alias. With `exact=true` an alias is an
-    /// error, so that a privileged client that acts for a tenant cannot be redirected.
+    /// Authorizes the subject in the path and resolves its alias. For a deletion or with
+    /// `exact=true` an alias is an error, so that a tenant cannot redirect a privileged client.
     fn subject(&self, permission: Permission) -> Result<Cow<'_, str>, Error> {
         let name = &self.call.subject;
         let target = self.access.subject(permission, name)?;
-        if target != *name && self.call.query.flag("exact") {
+        if target != *name && (permission == DELETE || self.call.query.flag("exact")) {
             let message = format!("Subject '{name}' is an alias; remove the alias from its config");
             return Err(Code::NotPermitted.with(message));
         }

@@ -14,6 +14,9 @@ use crate::model::{
 
 type Result<T> = std::result::Result<T, RegistryError>;
 
+/// Makes Barnabas reject an alias, with which a tenant could redirect a change.
+const EXACT: (&str, &str) = ("exact", "true");
+
 #[derive(Deserialize)]
 struct Registered {
     id: i32,
@@ -76,7 +79,8 @@ impl RegistryClient {
         schema: &SchemaContent,
         normalize: bool,
     ) -> Result<i32> {
-        let (path, query) = (["subjects", subject, "versions"], [flag("normalize", normalize)]);
+        let path = ["subjects", subject, "versions"];
+        let query = [flag("normalize", normalize), EXACT];
         let Registered { id } = self.call(Method::POST, &path, &query, Some(json!(schema))).await?;
         Ok(id)
     }
@@ -97,7 +101,7 @@ impl RegistryClient {
 
     /// Deletes a subject and returns its versions. Soft deletion must precede permanent deletion.
     pub async fn delete_subject(&self, subject: &str, permanent: bool) -> Result<Vec<i32>> {
-        let query = [flag("permanent", permanent)];
+        let query = [flag("permanent", permanent), EXACT];
         self.call(Method::DELETE, &["subjects", subject], &query, None).await
     }
 
@@ -109,7 +113,7 @@ impl RegistryClient {
         permanent: bool,
     ) -> Result<i32> {
         let path = ["subjects", subject, "versions", &version.to_string()];
-        self.call(Method::DELETE, &path, &[flag("permanent", permanent)], None).await
+        self.call(Method::DELETE, &path, &[flag("permanent", permanent), EXACT], None).await
     }
 
     /// Reads a config. Returns `None` if the subject has none of its own.

@@ -53,6 +53,9 @@ async fn serves_settings_contexts_and_aliases() {
         PUT /config/x {"alias":"a"} => {"alias":"a"}
         GET /subjects/x/versions/latest/schema => "int"
         DELETE /subjects/x?exact=true => 42205
+        DELETE /subjects/x => 42205
+        DELETE /subjects/x/versions/1 => 42205
+        POST /subjects/x/versions?exact=true&exact=true {"schema":"\"int\""} => 42205
         GET /subjects/b/versions/1?exact=true => 40401
         PUT /config/x {"alias":null} => {}
         GET /schemas/guids/ef524ea1-b91e-7317-3d93-8ade36c1db32 => {"schema":"\"int\""}
@@ -64,6 +67,7 @@ async fn serves_settings_contexts_and_aliases() {
 async fn rejects_bad_requests_without_writing() {
     let script = r#"
         GET /associations => 404
+        GET /associations/resources/-/orders?resourceType=topic => 404
         PUT /subjects => 405
         GET /subjects?offset=-1 => 400
         GET /contexts/a:b/subjects => 400
