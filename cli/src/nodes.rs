@@ -251,8 +251,13 @@ impl ClusterHandle {
                 Err(error) => return Err(error),
             }
         }
-        Ok(true)
+        Ok(before.iter().all(|(pod, _)| is_reported_serving(cluster, pod)))
     }
+}
+
+/// The status lags behind the pods, and the next command picks its broker from the status.
+fn is_reported_serving(cluster: &Value, pod: &str) -> bool {
+    nodes(cluster).iter().any(|node| node.pod == pod && node.is_serving())
 }
 
 /// Returns the message of the `Ready` condition.
@@ -305,6 +310,13 @@ fn is_ready(pod: &Value) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn restart_is_complete_once_the_status_reports_it() {
+        let cluster = |state| json!({"status": {"nodes": [{"id": 0, "pod": "p", "state": state}]}});
+        assert!(!is_reported_serving(&cluster("Starting"), "p"));
+        assert!(is_reported_serving(&cluster("Running"), "p"));
+    }
 
     #[test]
     fn unknown_node_is_not_found() {
