@@ -106,7 +106,7 @@ fn rebuild(fixture: &Fixture<'_>, broker: &Broker) -> Result<()> {
     fixture.kubectl(&["delete", "node", &broker.node])?;
     // Pod garbage collection would do this after a minute. The operator may be among the pods.
     let on_node = format!("--field-selector=spec.nodeName={}", broker.node);
-    fixture.kubectl(&["delete", "pods", "-A", &on_node, "--force", "--wait=false"])?;
+    fixture.kubernetes.kubectl(&["delete", "pods", "-A", &on_node, "--force", "--wait=false"])?;
     await_message(fixture, &format!("{UNREPLICATED}-0 has no other in-sync replica"))?;
     std::thread::sleep(GRACE_PERIOD);
     ensure!(fixture.uid(&claim)? == uid, "the only replica of a partition was deleted");
