@@ -118,7 +118,10 @@ fn rebuild(fixture: &Fixture<'_>, broker: &Broker) -> Result<()> {
     brokers.await_healthy(3)?;
     fixture.log(&format!("rebuilt and in sync in {:.1} s", started_at.elapsed().as_secs_f64()));
     let quorum = brokers.query(Connection::quorum)?;
-    ensure!(quorum.voters.len() == 3 && quorum.observers.is_empty(), "the quorum is {quorum:?}");
+    // The leader still lists the lost directory as an observer, behind the one that now votes.
+    let voter = quorum.voters.iter().find(|it| it.0 == broker.id).context("it does not vote")?;
+    let is_replaced = quorum.observers.iter().all(|it| it.0 == voter.0 && it.1 < voter.1);
+    ensure!(quorum.voters.len() == 3 && is_replaced, "the quorum is {quorum:?}");
     Ok(())
 }
 
