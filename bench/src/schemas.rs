@@ -70,15 +70,30 @@ impl RegistryBroker {
         Ok(Self { broker, port, _dir: dir })
     }
 
-    /// Runs `work`, which returns its number of operations.
-    fn rate(&self, work: impl FnOnce() -> Result<u64>) -> Result<Rate> {
+    /// Runs `work`, which returns its number of operations, and adds it to `totals`.
+    fn measure(&self, totals: &mut Totals, work: impl FnOnce() -> Result<u64>) -> Result<()> {
         let pid = self.broker.pid().context("the broker is not running")?;
         let (cpu, started) = (usage::cpu_seconds(pid)?, Instant::now());
-        let count = as_f64(work()?);
-        Ok(Rate {
-            per_second: count / started.elapsed().as_secs_f64(),
-            per_cpu_second: count / (usage::cpu_seconds(pid)? - cpu),
-        })
+        totals.operations += as_f64(work()?);
+        totals.seconds += started.elapsed().as_secs_f64();
+        totals.cpu_seconds += usage::cpu_seconds(pid)? - cpu;
+        Ok(())
+    }
+}
+
+#[derive(Clone, Copy, Default)]
+struct Totals {
+    operations: f64,
+    seconds: f64,
+    cpu_seconds: f64,
+}
+
+impl Totals {
+    fn rate(self) -> Rate {
+        Rate {
+            per_second: self.operations / self.seconds,
+            per_cpu_second: self.operations / self.cpu_seconds,
+        }
     }
 }
 

@@ -14,7 +14,7 @@ use barnabas_testkit::{ensure, usage};
 use serde::Serialize;
 use serde_json::json;
 
-use super::{Rate, RegistryBroker, TIMEOUT};
+use super::{Rate, RegistryBroker, TIMEOUT, Totals};
 use crate::measurements::median;
 
 const SCHEMAS: u32 = 100_000;
@@ -51,7 +51,9 @@ pub(super) fn measure(binary: &Path) -> Result<RegistryReport> {
             RegistryConnection::open(port)?.schema(SCHEMAS).map(|_| None)
         })?;
         loads.push(started.elapsed().as_secs_f64());
-        lookups.push(server.rate(|| look_up(port, &schemas))?);
+        let mut totals = Totals::default();
+        server.measure(&mut totals, || look_up(port, &schemas))?;
+        lookups.push(totals.rate());
     }
     Ok(RegistryReport {
         schemas: SCHEMAS,

@@ -10,16 +10,19 @@ use barnabas_testkit::kafka::{self, Connection, PRODUCE_VERSION};
 use barnabas_testkit::progress::step;
 use barnabas_testkit::registry::RegistryConnection;
 use barnabas_wire::ErrorCode;
+use bytes::Bytes;
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use super::{Rate, RegistryBroker, TIMEOUT};
+use super::{Rate, RegistryBroker, TIMEOUT, Totals};
 use crate::load::{self, PARTITIONS};
 use crate::measurements::median;
 
-const TOPIC: &str = "orders";
-const ROUNDS: usize = 5;
-const PRODUCE_TIME: Duration = Duration::from_secs(1);
+const ROUNDS: usize = 7;
+/// Short turns expose both topics to the same changes in machine load.
+const TURN_TIME: Duration = Duration::from_millis(100);
+/// Turns per topic and round. Even, so that each topic goes first equally often.
+const TURNS: usize = 6;
 const CONNECTIONS: usize = 2;
 const BATCH_BYTES: usize = 64 << 10;
 /// Every record has this many string fields.
@@ -34,11 +37,12 @@ enum Format {
     Json,
 }
 
-/// The first level of each format is its baseline. Id validation is the same for all formats.
-const CASES: [(Format, &[&str]); 3] = [
-    (Format::Avro, &["off", "id", "payload"]),
-    (Format::Protobuf, &["off", "payload"]),
-    (Format::Json, &["off", "payload"]),
+/// Id validation is the same for all formats.
+const CASES: [(Format, &str); 4] = [
+    (Format::Avro, "id"),
+    (Format::Avro, "payload"),
+    (Format::Protobuf, "payload"),
+    (Format::Json, "payload"),
 ];
 
 #[derive(Serialize)]
@@ -47,6 +51,7 @@ pub(super) struct ProduceReport {
     pub(super) record_bytes: usize,
     pub(super) validation: &'static str,
     records: Rate,
+    unvalidated_records: Rate,
     /// Relative to no validation in the same round.
     pub(super) throughput_loss_percent: f64,
     /// The loss in each round, which shows the noise.
@@ -56,10 +61,10 @@ pub(super) struct ProduceReport {
 pub(super) fn measure(binary: &Path) -> Result<Vec<ProduceReport>> {
     let mut reports = Vec::new();
     for field_bytes in FIELD_BYTES {
-        for (format, levels) in CASES {
+        for (format, level) in CASES {
             let payload = format.payload(field_bytes);
-            let what = format!("produce {format:?} payloads of {} bytes", payload.len());
-            reports.extend(step(&what, || compare(binary, format, levels, &payload))?);
+            let what = format!("{level} validation of {} bytes of {format:?}", payload.len());
+            reports.push(step(&what, || compare(binary, format, level, &payload))?);
         }
     }
     Ok(reports)
@@ -68,62 +73,86 @@ pub(super) fn measure(binary: &Path) -> Result<Vec<ProduceReport>> {
 fn compare(
     binary: &Path,
     format: Format,
-    levels: &[&'static str],
+    level: &'static str,
     payload: &[u8],
-) -> Result<Vec<ProduceReport>> {
-    let mut rates = vec![Vec::new(); levels.len()];
-    for round in 0..ROUNDS {
-        for index in (0..levels.len()).cycle().skip(round).take(levels.len()) {
-            rates[index].push(produce(binary, format, levels[index], payload)?);
-        }
+) -> Result<ProduceReport> {
+    let (mut unvalidated, mut validated, mut rounds_percent) = (Vec::new(), Vec::new(), Vec::new());
+    for _ in 0..ROUNDS {
+        let [off, on] = round(binary, format, level, payload)?;
+        rounds_percent.push((1e3 - 1e3 * on.per_second / off.per_second).round() / 10.0);
+        unvalidated.push(off);
+        validated.push(on);
     }
-    let loss =
-        |(on, off): (&Rate, &Rate)| (1e3 - 1e3 * on.per_second / off.per_second).round() / 10.0;
-    let reports = levels.iter().zip(&rates).map(|(validation, rounds)| {
-        let rounds_percent: Vec<_> = rounds.iter().zip(&rates[0]).map(loss).collect();
-        ProduceReport {
-            format: format.name(),
-            record_bytes: frame(0, payload).len(),
-            validation,
-            records: Rate::median(rounds),
-            throughput_loss_percent: median(&rounds_percent),
-            rounds_percent,
-        }
-    });
-    Ok(reports.collect())
-}
-
-/// Uses a new broker, so that no run competes with the disk writes of the previous one.
-fn produce(binary: &Path, format: Format, level: &str, payload: &[u8]) -> Result<Rate> {
-    let server = RegistryBroker::start(binary)?;
-    let mut id = 0;
-    until("the schema is registered", TIMEOUT, || {
-        let mut registry = RegistryConnection::open(server.port)?;
-        id = registry.register(&format!("{TOPIC}-value"), format.name(), &format.schema())?;
-        Ok(None)
-    })?;
-    let mut connection = Connection::open(&server.broker.bootstrap())?;
-    connection.create_topic(TOPIC, PARTITIONS, &[("value.schema.validation", level)])?;
-    let record = frame(id, payload);
-    let count = BATCH_BYTES / record.len();
-    let batch = kafka::batch(kafka::now_ms(), vec![record.as_slice(); count]);
-    let mut frames = Vec::new();
-    for partition in 0..PARTITIONS {
-        connection.produce(TOPIC, partition, batch.clone())?;
-        let request = kafka::produce_request(TOPIC, partition, batch.clone());
-        frames.push(kafka::frame(&request, PRODUCE_VERSION)?);
-    }
-    expect_verdict(&mut connection, &frame(id + 1, payload), level != "off")?;
-    expect_verdict(&mut connection, &record[..record.len() - 1], level == "payload")?;
-    let routes = load::plaintext_routes(&server.broker.bootstrap());
-    server.rate(|| {
-        Ok(load::send_unthrottled(&routes, &[frames], CONNECTIONS, PRODUCE_TIME)? * count as u64)
+    Ok(ProduceReport {
+        format: format.name(),
+        record_bytes: frame(0, payload).len(),
+        validation: level,
+        records: Rate::median(&validated),
+        unvalidated_records: Rate::median(&unvalidated),
+        throughput_loss_percent: median(&rounds_percent),
+        rounds_percent,
     })
 }
 
+/// Produces in turns to a topic without validation and one with it. Uses a new broker, so that no
+/// round competes with the disk writes of the previous one.
+fn round(binary: &Path, format: Format, level: &str, payload: &[u8]) -> Result<[Rate; 2]> {
+    let server = RegistryBroker::start(binary)?;
+    let frames =
+        [prepare(&server, format, "off", payload)?, prepare(&server, format, level, payload)?];
+    let routes = load::plaintext_routes(&server.broker.bootstrap());
+    let mut totals = [Totals::default(); 2];
+    for index in [0, 1, 1, 0].repeat(TURNS / 2) {
+        server.measure(&mut totals[index], || {
+            let frames = std::slice::from_ref(&frames[index]);
+            let batches = load::send_unthrottled(&routes, frames, CONNECTIONS, TURN_TIME)?;
+            Ok(batches * batch_records(payload) as u64)
+        })?;
+    }
+    Ok(totals.map(Totals::rate))
+}
+
+/// Creates a topic with this level of validation. Returns a Produce frame for each partition.
+fn prepare(
+    server: &RegistryBroker,
+    format: Format,
+    level: &str,
+    payload: &[u8],
+) -> Result<Vec<Bytes>> {
+    let topic = &format!("orders-{level}");
+    let mut id = 0;
+    until("the schema is registered", TIMEOUT, || {
+        let mut registry = RegistryConnection::open(server.port)?;
+        id = registry.register(&format!("{topic}-value"), format.name(), &format.schema())?;
+        Ok(None)
+    })?;
+    let mut connection = Connection::open(&server.broker.bootstrap())?;
+    connection.create_topic(topic, PARTITIONS, &[("value.schema.validation", level)])?;
+    let record = frame(id, payload);
+    let batch = kafka::batch(kafka::now_ms(), vec![record.as_slice(); batch_records(payload)]);
+    let mut frames = Vec::new();
+    for partition in 0..PARTITIONS {
+        connection.produce(topic, partition, batch.clone())?;
+        let request = kafka::produce_request(topic, partition, batch.clone());
+        frames.push(kafka::frame(&request, PRODUCE_VERSION)?);
+    }
+    expect_verdict(&mut connection, topic, &frame(id + 1, payload), level != "off")?;
+    expect_verdict(&mut connection, topic, &record[..record.len() - 1], level == "payload")?;
+    Ok(frames)
+}
+
+fn batch_records(payload: &[u8]) -> usize {
+    BATCH_BYTES / frame(0, payload).len()
+}
+
 /// Proves that the measured level of validation is in effect.
-fn expect_verdict(connection: &mut Connection, record: &[u8], is_rejected: bool) -> Result<()> {
-    let request = kafka::produce_request(TOPIC, 0, kafka::batch(kafka::now_ms(), [record]));
+fn expect_verdict(
+    connection: &mut Connection,
+    topic: &str,
+    record: &[u8],
+    is_rejected: bool,
+) -> Result<()> {
+    let request = kafka::produce_request(topic, 0, kafka::batch(kafka::now_ms(), [record]));
     let found = kafka::acknowledged(&connection.request(&request, PRODUCE_VERSION)?).err();
     let expected = is_rejected.then_some(ErrorCode::INVALID_RECORD);
     ensure!(found == expected, "an invalid record got the error {found:?}, not {expected:?}");
