@@ -5,9 +5,9 @@ use clap::{ArgGroup, Args};
 use serde_json::json;
 
 use crate::changes::Changes;
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::output::{Report, Table};
-use crate::registry::Setting;
+use crate::registry::{Setting, context, qualify};
 
 const LEVELS: [&str; 7] = [
     "BACKWARD",
@@ -19,6 +19,8 @@ const LEVELS: [&str; 7] = [
     "NONE",
 ];
 const MODES: [&str; 4] = ["READWRITE", "READONLY", "READONLY_OVERRIDE", "IMPORT"];
+/// The scope that contains all contexts.
+const ALL_CONTEXTS: &str = ":.__GLOBAL:";
 
 #[derive(Debug, Args)]
 pub(crate) struct Config {
@@ -43,7 +45,7 @@ pub(crate) struct Mode {
     /// Remove the mode, so that the default applies.
     #[arg(long, requires = "target", conflicts_with = "set")]
     unset: bool,
-    /// Enter IMPORT mode even if schemas exist, and keep soft-deleted versions.
+    /// Enter IMPORT mode even if schemas exist. They are kept, including soft-deleted ones.
     #[arg(long, requires = "set")]
     force: bool,
 }
@@ -82,6 +84,13 @@ impl Mode {
     pub(super) async fn run(&self, client: &RegistryClient) -> Result<Report> {
         let subject = self.scope.subject.as_deref();
         let current = Setting::Mode.effective(client, subject).await;
+        let is_import = |mode: &str| mode.eq_ignore_ascii_case("IMPORT");
+        if self.set.as_deref().is_some_and(is_import)
+            && !self.force
+            && !current.as_deref().is_ok_and(is_import)
+        {
+            require_empty(client, &qualify("", subject.unwrap_or_default())).await?;
+        }
         match &self.set {
             None if !self.unset => return Ok(self.scope.show(&["subject", "mode"], &current?)),
             _ if self.scope.dry_run => drop(current?),
@@ -103,5 +112,46 @@ impl Scope {
         let mut changes = Changes::new("altered", self.dry_run);
         changes.record(self.subject.as_deref().unwrap_or("(global)"), Ok(()));
         changes.report()
+    }
+}
+
+/// Without `force`, a registry that enters import mode erases the scope's soft-deleted versions.
+async fn require_empty(client: &RegistryClient, scope: &str) -> Result<()> {
+    let subjects = client.subjects(true).await?;
+    match subjects.iter().find(|it| [it.as_str(), context(it), ALL_CONTEXTS].contains(&scope)) {
+        Some(subject) => Err(Error::Failed(format!(
+            "subject {subject} has live or soft-deleted versions: use --force to keep them and \
+             enter IMPORT mode"
+        ))),
+        None => Ok(()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::registry::mock::Mock;
+
+    #[tokio::test]
+    async fn import_mode_needs_force_unless_scope_is_empty() {
+        for (subject, force, is_sent) in [
+            (None, false, false),
+            (Some("a"), false, false),
+            (Some(":.:a"), false, false),
+            (Some(":.x:"), false, false),
+            (Some(ALL_CONTEXTS), false, false),
+            (Some("a"), true, true),
+            (Some("b"), false, true),
+        ] {
+            let (client, mock) = Mock::start(
+                json!({"GET /subjects": ["a", ":.x:b"], "PUT /mode/a": {}, "PUT /mode/b": {}}),
+            );
+            let global = subject.is_none();
+            let scope = Scope { subject: subject.map(str::to_owned), global, dry_run: false };
+            let mode = Mode { scope, set: Some("import".to_owned()), unset: false, force };
+            assert_eq!(mode.run(&client).await.is_ok(), is_sent, "{subject:?}");
+            let has_put = mock.requests.lock().unwrap().iter().any(|it| it.starts_with("PUT"));
+            assert_eq!(has_put, is_sent, "{subject:?}");
+        }
     }
 }

@@ -32,6 +32,7 @@ const STEPS: &[(&str, u8, &str)] = &[
     ("barnabas schema config json --set full", 0, "altered"),
     ("barnabas schema delete proto --permanent", 1, "not soft-deleted"),
     ("barnabas schema delete proto", 0, "soft-deleted"),
+    ("barnabas schema mode proto --set IMPORT", 1, "--force"),
     ("barnabas consume orders --decode -e", 0, RECORDS),
     ("second schema copy --from-properties barnabas.properties", 0, "copied"),
     ("second schema get --id 2", 0, "message Order"),
