@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 
 use self::configs::Difference;
 use self::plan::{Plan, label};
-use super::progress::run_all;
+use super::progress::{READS, run_all};
 use crate::connection::ConnectionArguments;
 use crate::error::{Error, Result};
 use crate::interrupt::Interrupts;
@@ -60,7 +60,7 @@ impl CopySchemas {
             return Err(Error::NotFound(text.to_owned()));
         }
         let plan = plan::plan(&source, &destination);
-        check_conflicts(from, &plan).await?;
+        check_conflicts(from, to, &plan).await?;
         let configs = configs::differences((from, &source), (to, &destination)).await?;
         let (configs, kept): (Vec<_>, Vec<_>) = configs.into_iter().partition(|it| it.is_copied);
         let mut table = Table::new(&["versions", "softDeleted", "configs", "unchanged", "result"]);
@@ -105,8 +105,25 @@ fn still_importing(scope: Option<&str>) -> String {
     format!("to end IMPORT mode, run `barnabas schema mode {scope} --set READWRITE`")
 }
 
-async fn check_conflicts(from: &RegistryClient, plan: &Plan<'_>) -> Result<()> {
+/// A subject's own mode overrides the import mode of its context, and would stop the copy midway.
+async fn mode_conflicts(to: &RegistryClient, plan: &Plan<'_>) -> Result<Vec<String>> {
+    let subjects: BTreeSet<&str> = plan.imports.iter().map(|it| it.subject.as_str()).collect();
+    let steps = subjects.into_iter().map(|subject| async move {
+        let own = to.mode(Some(subject)).await?.filter(|mode| mode != "IMPORT");
+        Ok(own.map(|mode| {
+            format!("{subject} is {mode} in the destination: see `barnabas schema mode --unset`")
+        }))
+    });
+    Ok(run_all("modes read", READS, steps).await?.into_iter().flatten().collect())
+}
+
+async fn check_conflicts(
+    from: &RegistryClient,
+    to: &RegistryClient,
+    plan: &Plan<'_>,
+) -> Result<()> {
     let mut conflicts = plan.conflicts.clone();
+    conflicts.extend(mode_conflicts(to, plan).await?);
     for &(ours, theirs) in &plan.to_compare {
         let (a, b) = (&ours.content, &theirs.content);
         let is_same = a.format() == b.format()
@@ -215,15 +232,16 @@ mod tests {
             "GET /config": {"compatibilityLevel": subject},
             "GET /config/a": {"error_code": 40408},
             "GET /mode": {"mode": "READWRITE"},
+            "GET /mode/a": {"error_code": 40409},
             "PUT /mode": {},
             "POST /subjects/a/versions": import,
         })
     }
 
     /// Returns whether the copy succeeded, and the destination's writes.
-    async fn copy(existing: &str, import: &Value) -> (bool, Vec<String>) {
-        let (from, _) = Mock::start(registry("a", r#"{"type": "int"}"#, import));
-        let (to, mock) = Mock::start(registry("b", existing, import));
+    async fn copy(destination: Value) -> (bool, Vec<String>) {
+        let (from, _) = Mock::start(registry("a", r#"{"type": "int"}"#, &Value::Null));
+        let (to, mock) = Mock::start(destination);
         let is_ok = Box::pin(CopySchemas::default().copy(&from, &to)).await.is_ok();
         let requests = mock.requests.lock().unwrap().clone();
         (is_ok, requests.into_iter().filter(|it| !it.starts_with("GET")).collect())
@@ -231,15 +249,22 @@ mod tests {
 
     #[tokio::test]
     async fn writes_nothing_if_id_is_taken() {
-        assert_eq!(copy("\"long\"", &json!({"id": 7})).await, (false, Vec::new()));
+        assert_eq!(copy(registry("b", "\"long\"", &json!({"id": 7}))).await, (false, Vec::new()));
     }
 
     #[tokio::test]
     async fn verifies_id_and_always_restores_mode() {
         for response in [json!({"id": 7}), json!({"id": 8}), json!({"error_code": 42201})] {
-            let (is_ok, writes) = copy("\"int\"", &response).await;
+            let (is_ok, writes) = copy(registry("b", "\"int\"", &response)).await;
             assert_eq!(is_ok, response["id"] == 7);
             assert_eq!(writes[2..], [r#"PUT /mode{"mode":"READWRITE"}"#]);
         }
+    }
+
+    #[tokio::test]
+    async fn writes_nothing_if_subject_has_own_mode() {
+        let mut destination = registry("b", "\"int\"", &json!({"id": 7}));
+        destination["GET /mode/a"] = json!({"mode": "READWRITE"});
+        assert_eq!(copy(destination).await, (false, Vec::new()));
     }
 }
