@@ -68,6 +68,13 @@ pub(crate) fn unescape(rest: &mut Chars<'_>) -> Result<u8, &'static str> {
 /// Decodes a JSON or Protobuf file in UTF-8 or UTF-16. Guessing a legacy encoding could store the
 /// wrong characters.
 pub(crate) fn decode_document(bytes: &[u8]) -> Result<String, String> {
+    if bytes.starts_with(b"Obj\x01") {
+        return Err(
+            "this is an Avro data file: extract its schema with `avro-tools getschema`, or \
+             its records with `avro-tools tojson`"
+                .to_owned(),
+        );
+    }
     if let (Err(error), false) = (str::from_utf8(bytes), bytes.contains(&0)) {
         let line = bytes[..error.valid_up_to()].split(|byte| *byte == b'\n').count();
         return Err(format!(
@@ -137,6 +144,7 @@ mod tests {
             assert_eq!(decode_document(bytes).unwrap(), "é\n");
         }
         assert!(decode_document(b"a\n\xe9").unwrap_err().starts_with("line 2 is not UTF-8"));
+        assert!(decode_document(b"Obj\x01\x02\0").unwrap_err().contains("Avro data file"));
     }
 
     #[test]

@@ -155,4 +155,12 @@ mod tests {
         assert_eq!(selector("a@b"), Ok(Selector::Version("a@b".into(), Version::Latest)));
         assert!(selector("").is_err() && selector("id:x").is_err());
     }
+
+    #[test]
+    fn warns_about_decoded_input_without_encoder() {
+        let options = InputOptions { is_json: true, ..InputOptions::default() };
+        let mut notes = String::new();
+        options.entry(1, br#"{"value": 1, "valueSchemaId": 1}"#, |it| notes.push_str(it)).unwrap();
+        assert!(notes.contains("use --encode"), "{notes}");
+    }
 }

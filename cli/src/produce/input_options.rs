@@ -131,6 +131,9 @@ impl InputOptions {
         let Envelope { mut entry, timestamp, partition, ignored } = Envelope::parse(line, encodes)?;
         if let Some(member) = ignored {
             note(&format!("extra members are ignored: {member}"));
+            if ["\"keySchemaId\"", "\"valueSchemaId\""].iter().any(|it| member.contains(it)) {
+                note("decoded data is sent as plain text: use --encode or --encode-key");
+            }
         }
         entry.headers.extend(self.headers.iter().cloned());
         match timestamp {
