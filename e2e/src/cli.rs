@@ -35,6 +35,8 @@ const PROPERTIES: &[(&str, &str)] = &[
     ("super.users", "User:ANONYMOUS"),
 ];
 type Check = fn(&Cli<'_>) -> Result<()>;
+/// A check that starts its own brokers. Takes the paths of the CLI and the broker.
+type StandaloneCheck = fn(&Path, &Path) -> Result<()>;
 
 const CHECKS: &[(&str, Check)] = &[
     ("version", version),
@@ -68,6 +70,12 @@ const CHECKS: &[(&str, Check)] = &[
     ("partition move, interrupted", reassignments::interruptions),
     ("partition move, with other throttles", reassignments::foreign_throttles),
 ];
+const STANDALONE_CHECKS: &[(&str, StandaloneCheck)] = &[
+    ("local broker quickstart", doc_examples::run_quickstart),
+    ("user config, accepted by clients", client_config::clients_accept),
+    ("TLS and SASL errors, new users", authentication::check),
+    ("schema, --encode, --decode", schemas::check),
+];
 /// Timeout for a change to become visible, generous for busy machines.
 const VISIBLE_TIMEOUT: Duration = Duration::from_secs(60);
 /// Maximum number of attempts to start within the limit.
@@ -87,17 +95,14 @@ struct Cli<'a> {
 pub fn run(program: &Path, broker: &Path, only: &[String]) -> Tally {
     let is_selected = |name: &str| only.is_empty() || only.iter().any(|it| name.starts_with(it));
     let mut tally = Tally::default();
-    if only.is_empty() {
-        tally.check("local broker quickstart", || doc_examples::run_quickstart(program, broker));
-        tally.check("user config, accepted by clients", || {
-            client_config::clients_accept(program, broker)
-        });
-        tally.check("TLS and SASL errors, new users", || authentication::check(program, broker));
-        tally.check("schema, --encode, --decode", || schemas::check(program, broker));
-    } else {
+    for (name, check) in STANDALONE_CHECKS.iter().filter(|(name, _)| is_selected(name)) {
+        tally.check(name, || check(program, broker));
+    }
+    if !CHECKS.iter().any(|it| is_selected(it.0)) {
         tally.check("--only", || {
-            CHECKS.iter().find(|it| is_selected(it.0)).context("no such check")
+            STANDALONE_CHECKS.iter().find(|it| is_selected(it.0)).context("no such check")
         });
+        return tally;
     }
     for system in [System::Barnabas(broker.to_owned()), System::Apache] {
         let start =
