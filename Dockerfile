@@ -36,10 +36,12 @@ COPY broker/crates/io broker/crates/io
 RUN sh /scripts/compile.sh broker/crates
 
 FROM libraries AS build-tools
+# The operator sends registry requests in this crate's envelope format.
+COPY broker/crates/node/http-api broker/crates/node/http-api
 COPY crds crds
 COPY operator operator
 COPY cli cli
-RUN sh /scripts/compile.sh crds operator cli
+RUN sh /scripts/compile.sh broker/crates/node/http-api crds operator cli
 
 FROM libraries AS build-broker
 COPY broker/crates/node broker/crates/node

@@ -266,6 +266,25 @@ fn container_build_matches_workspace() {
     }
 }
 
+/// The stage starts with placeholders for the crates of the node layer.
+#[test]
+fn tools_stage_compiles_its_node_crates() {
+    let read = |name: &str| fs::read_to_string(repository().join(name)).unwrap();
+    let dockerfile = read("Dockerfile");
+    let stage = dockerfile.split("\nFROM ").find(|it| it.contains("AS build-tools")).unwrap();
+    let (copied, compiled) = stage.split_once("compile.sh").unwrap();
+    let mut pending = Vec::from(["cli", "crds", "operator"].map(str::to_owned));
+    while let Some(dir) = pending.pop() {
+        assert_contains(copied, &[&format!("COPY {dir} {dir}\n")]);
+        assert_contains(compiled, &[&dir]);
+        let manifest = read(&format!("{dir}/Cargo.toml"));
+        let shipped = manifest.lines().take_while(|line| *line != "[dev-dependencies]");
+        let names = shipped.filter_map(|it| it.strip_prefix("barnabas-")?.split(['.', ' ']).next());
+        let dirs = names.map(|name| format!("broker/crates/node/{name}"));
+        pending.extend(dirs.filter(|it| repository().join(it).exists()));
+    }
+}
+
 #[test]
 fn up_checks_cluster_before_building() {
     let laptop = Laptop::without(&["minikube"]);
