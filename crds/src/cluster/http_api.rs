@@ -12,8 +12,9 @@ pub const SCHEMAS_TOPIC: &str = "_schemas";
 /// Configures the Schema Registry.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct SchemaRegistry {
-    /// The listener whose TLS, authentication and `networkPolicy` apply. Defaults to the first
-    /// internal listener with authentication, then the first internal one, then the first.
+    /// The listener whose TLS, authentication and `networkPolicy` apply. The default prefers
+    /// internal listeners, then those with authentication, then the first. Required if a change of
+    /// `listeners` would change the default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 15))]
     pub listener: Option<String>,
@@ -136,8 +137,7 @@ fn rules(HttpApiKind { field, port, port_name, .. }: HttpApiKind) -> [Value; 3] 
         let rule = format!("!has(self.{field}) || {test}");
         json!({"rule": rule, "message": message})
     };
-    let has_preferred =
-        "listeners.exists(l, has(l.authentication) && (!has(l.type) || l.type == 'internal'))";
+    let [old, new] = ["oldSelf", "self"].map(default_port);
     [
         rule(
             format!(
@@ -156,14 +156,25 @@ fn rules(HttpApiKind { field, port, port_name, .. }: HttpApiKind) -> [Value; 3] 
         rule(
             format!(
                 "has(self.{field}.listener) || !has(oldSelf.{field}) || \
-                 has(oldSelf.{field}.listener) || oldSelf.{has_preferred} || !self.{has_preferred}"
+                 has(oldSelf.{field}.listener) || {old} == {new}"
             ),
             format!(
-                "the new listener would change how clients authenticate to {field}: set \
+                "this change would move {field} to another listener and its authentication: set \
                  {field}.listener to the listener that it should use"
             ),
         ),
     ]
+}
+
+/// A CEL expression for the port of the default listener, as [`HttpApi::all`] chooses it. The port
+/// identifies a listener across updates.
+fn default_port(spec: &str) -> String {
+    let (internal, secured) = ("(!has(l.type) || l.type == 'internal')", "has(l.authentication)");
+    let both = format!("{internal} && {secured}");
+    let choices = [both.as_str(), internal, secured].map(|test| {
+        format!("{spec}.listeners.exists(l, {test}) ? {spec}.listeners.filter(l, {test})[0].port")
+    });
+    format!("({} : {spec}.listeners[0].port)", choices.join(" : "))
 }
 
 #[cfg(test)]
