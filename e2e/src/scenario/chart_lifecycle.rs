@@ -137,7 +137,7 @@ fn upgrade_team_operator(inner: &Fixture<'_>) -> Result<()> {
     Ok(())
 }
 
-/// An operator in `owner` manages a topic and a user in `shop`, where it may not touch workloads.
+/// An operator in `owner` manages the resources in `shop`, where it may not touch workloads.
 fn with_tenant_namespaces(owner: &Fixture<'_>, shop: &Fixture<'_>) -> Result<()> {
     let (home, tenant) = (owner.namespace.as_str(), shop.namespace.as_str());
     let chart = repository().join("charts/barnabas-operator").display().to_string();
@@ -148,7 +148,7 @@ fn with_tenant_namespaces(owner: &Fixture<'_>, shop: &Fixture<'_>) -> Result<()>
     for resource in ["statefulsets", "pods", "persistentvolumeclaims", "networkpolicies"] {
         ensure!(!rules.contains(resource), "the Role in {tenant} covers {resource}");
     }
-    owner.apply(&scram_cluster("shared"))?;
+    owner.apply(&(scram_cluster("shared") + "  schemaRegistry: {}\n"))?;
     owner.apply(&format!(
         "apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaTenant
@@ -174,14 +174,25 @@ spec:
   clusterRef: {{name: shared, namespace: {home}}}
   authentication: {{type: scram-sha-512}}
   acls: [{{topics: [shop.orders], operations: [Read]}}]
+---
+apiVersion: kafka.barnabas.dev/v1alpha1
+kind: KafkaSchema
+metadata: {{name: shop.orders-key}}
+spec:
+  clusterRef: {{name: shared, namespace: {home}}}
+  schemaFrom: {{configMapKeyRef: {{name: schemas, key: key}}}}
+  deletionPolicy: Delete
 "
     ))?;
+    shop.kubectl(&["create", "configmap", "schemas", r#"--from-literal=key={"type": "long"}"#])?;
     owner.await_ready("kafkacluster/shared")?;
     shop.await_ready("kafkatopic/shop.orders")?;
     shop.await_ready("kafkauser/app")?;
+    shop.await_ready("kafkaschema/shop.orders-key")?;
     shop.get("secret/app")?;
     // The finalizers must be removed before the Role is deleted with the namespace.
-    shop.kubectl(&["delete", "kafkatopic/shop.orders", "kafkauser/app", "--timeout=60s"]).map(drop)
+    let kinds = "kafkatopics,kafkausers,kafkaschemas";
+    shop.kubectl(&["delete", kinds, "--all", "--timeout=60s"]).map(drop)
 }
 
 /// Checks that the operator reconciles the cluster, using a change that needs no restart.

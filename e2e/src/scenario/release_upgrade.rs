@@ -53,7 +53,23 @@ pub(super) fn from_0_2_0(fixture: &Fixture<'_>) -> Result<()> {
     fixture.await_reconciled(CLUSTER, ROLLOUT_TIMEOUT)?;
     let user = create_user_and_produce(fixture)?;
     upgrade(fixture, 1..=1, || Ok(()))?;
-    verify_record(&user)
+    verify_record(&user)?;
+    enable_registry(fixture)
+}
+
+/// The upgraded chart must provide the CRD and its RBAC rules, and old Secrets must get the URL.
+fn enable_registry(fixture: &Fixture<'_>) -> Result<()> {
+    let schema = json!({
+        "apiVersion": "kafka.barnabas.dev/v1alpha1", "kind": "KafkaSchema",
+        "metadata": {"name": "orders-key"},
+        "spec": {"clusterRef": {"name": CLUSTER}, "schema": "\"long\""},
+    });
+    fixture.apply(&schema.to_string())?;
+    fixture.patch_spec(CLUSTER, &json!({"schemaRegistry": {}}))?;
+    fixture.await_reconciled(CLUSTER, ROLLOUT_TIMEOUT)?;
+    fixture.await_ready("kafkaschema/orders-key")?;
+    let has_url = || Ok(fixture.get("secret/app")?["data"]["schema.registry.url"].is_string());
+    fixture.kubernetes.until("the Secret has the registry's URL", READY_TIMEOUT, has_url).map(drop)
 }
 
 fn accepts_manifests_of(fixture: &Fixture<'_>, release: &EarlierRelease) -> Result<()> {
