@@ -28,7 +28,7 @@ mod template;
 
 pub use balancing::{Balancing, BalancingMode, BalancingStatus, Imbalance, MovesStatus};
 pub(crate) use http_api::declare_http_api_rules;
-pub use http_api::{HttpApi, HttpApiKind, HttpApiStatus, RestProxy, SCHEMAS_TOPIC, SchemaRegistry};
+pub use http_api::{HttpApi, HttpApiKind, HttpApiStatus, RestProxy, SchemaRegistry};
 pub(crate) use listener::declare_listener_rules;
 pub use listener::{
     Listener, ListenerAuthentication, ListenerAuthenticationType, ListenerBootstrap, ListenerOauth,

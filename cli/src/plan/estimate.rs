@@ -5,9 +5,7 @@ use std::sync::Arc;
 
 use barnabas_balancer::{Broker, Infeasible, Model, Move, Plan, Reason, Scope, plan};
 use barnabas_crds::cluster::{ActionType, BalancingMode, NodePool, PlannedAction, Role};
-use barnabas_crds::config::defaults::{
-    OFFSETS_REPLICAS, SHARES_REPLICAS, TRANSACTIONS_REPLICAS, with_defaults,
-};
+use barnabas_crds::config::defaults::{OFFSETS_REPLICAS, internal_factor_config, with_defaults};
 use barnabas_crds::{KafkaCluster, KafkaTopic, Placement};
 
 use crate::quantity;
@@ -94,12 +92,7 @@ impl Change<'_> {
     /// Internal topics follow the broker count, but are not lowered if `spec.config` sets their
     /// replication factor. `open` is the number of brokers that accept replicas.
     fn internal_factor(&self, topic: &str, current: usize, open: usize) -> Option<usize> {
-        let name = match topic {
-            "__consumer_offsets" => OFFSETS_REPLICAS,
-            "__share_group_state" => SHARES_REPLICAS,
-            "__transaction_state" => TRANSACTIONS_REPLICAS,
-            _ => return None,
-        };
+        let name = internal_factor_config(topic, self.new.spec.schema_registry.is_some())?;
         let (own, count) = (&self.new.spec.config, brokers(self.new).len());
         if count < current && !own.contains_key(name) && !own.contains_key(OFFSETS_REPLICAS) {
             return Some(count);

@@ -6,9 +6,6 @@ use serde_json::{Value, json};
 
 use super::listener::{Listener, ListenerType};
 
-/// The topic in which the Schema Registry stores its state.
-pub const SCHEMAS_TOPIC: &str = "_schemas";
-
 /// Configures the Schema Registry.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct SchemaRegistry {

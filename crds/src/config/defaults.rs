@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+/// The topic in which the Schema Registry stores its state.
+pub const SCHEMAS_TOPIC: &str = "_schemas";
 /// Minimum ISR size for `acks=all`.
 pub const MIN_ISR: &str = "min.insync.replicas";
 /// Replication factor of the offsets topic.
@@ -14,6 +16,19 @@ pub const TRANSACTIONS_REPLICAS: &str = "transaction.state.log.replication.facto
 const REPLICAS: &str = "default.replication.factor";
 /// All replication factor configs.
 pub const FACTORS: [&str; 4] = [OFFSETS_REPLICAS, SHARES_REPLICAS, TRANSACTIONS_REPLICAS, REPLICAS];
+
+/// The replication factor config of an internal topic. Without the built-in registry, `_schemas` is
+/// an ordinary topic.
+#[must_use]
+pub fn internal_factor_config(topic: &str, has_registry: bool) -> Option<&'static str> {
+    match topic {
+        "__consumer_offsets" => Some(OFFSETS_REPLICAS),
+        "__share_group_state" => Some(SHARES_REPLICAS),
+        "__transaction_state" => Some(TRANSACTIONS_REPLICAS),
+        SCHEMAS_TOPIC if has_registry => Some(OFFSETS_REPLICAS),
+        _ => None,
+    }
+}
 
 /// Merges the user's configs over replication factor 3 and min ISR 2. Reduces these defaults and
 /// the user's replication factors in smaller clusters, so that topics can be created.

@@ -3,8 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use barnabas_crds::cluster::{NodePool, Role, SCHEMAS_TOPIC};
+use barnabas_crds::cluster::{NodePool, Role};
 use barnabas_crds::condition::READY;
+use barnabas_crds::config::defaults::SCHEMAS_TOPIC;
 use barnabas_crds::{KafkaTopic, KafkaTopicStatus};
 use futures::StreamExt;
 use futures::future::join;

@@ -65,6 +65,15 @@ fn scale_in_needs_lower_factor_except_for_internal_topics() {
 }
 
 #[test]
+fn schemas_topic_follows_scale_in_only_with_registry() {
+    let mut new = cluster(0, 2, "99Gi");
+    let shortage = Shortage::Brokers { needed: 3, available: 2 };
+    assert_eq!(rows("_schemas", &new, &[], &[]), Err(shortage));
+    new.spec.schema_registry = serde_json::from_value(json!({})).unwrap();
+    assert_eq!(rows("_schemas", &new, &[], &[]), Ok(vec![(6, 0)]));
+}
+
+#[test]
 fn scale_out_moves_only_for_auto_mode_or_a_topic() {
     let mut new = cluster(0, 6, "99Gi");
     assert_eq!(rows("t", &new, &[], &[]), Ok(Vec::new()));

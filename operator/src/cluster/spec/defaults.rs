@@ -7,9 +7,7 @@
 use std::collections::BTreeMap;
 
 use barnabas_crds::config::defaults::with_defaults;
-pub(crate) use barnabas_crds::config::defaults::{
-    MIN_ISR, OFFSETS_REPLICAS, SHARES_REPLICAS, TRANSACTIONS_REPLICAS,
-};
+pub(crate) use barnabas_crds::config::defaults::{MIN_ISR, OFFSETS_REPLICAS};
 use barnabas_crds::config::dynamic::is_dynamic;
 
 use super::{Cluster, Pool};

@@ -4,25 +4,16 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use barnabas_balancer::{Broker, Model, Partition};
-use barnabas_crds::cluster::{HttpApiKind, SCHEMAS_TOPIC};
+use barnabas_crds::cluster::HttpApiKind;
+use barnabas_crds::config::defaults::internal_factor_config;
 
 use super::cordons;
 use super::view::MoveView;
-use crate::cluster::spec::defaults::{
-    self, OFFSETS_REPLICAS, SHARES_REPLICAS, TRANSACTIONS_REPLICAS,
-};
+use crate::cluster::spec::defaults::{self, OFFSETS_REPLICAS};
 use crate::cluster::spec::rollout::PROBE_TOPIC;
 use crate::cluster::spec::{Cluster, Pool};
 use crate::kafka;
 use crate::placement::EligibleBrokers;
-
-/// The internal topics and their replication factor configs.
-const INTERNAL_TOPICS: [(&str, &str); 4] = [
-    ("__consumer_offsets", OFFSETS_REPLICAS),
-    ("__share_group_state", SHARES_REPLICAS),
-    ("__transaction_state", TRANSACTIONS_REPLICAS),
-    (SCHEMAS_TOPIC, OFFSETS_REPLICAS),
-];
 
 pub(super) fn model(view: &MoveView<'_>) -> Model {
     let topics = view.live.partitions.chunk_by(|a, b| a.topic == b.topic);
@@ -55,15 +46,13 @@ fn internal_maximum(cluster: &Cluster, topic: &str) -> Option<usize> {
     (!is_set && !cluster.leaving.is_empty()).then(|| staying.count().max(1))
 }
 
-/// Without the built-in registry, `_schemas` is an ordinary topic.
 fn replicas_config(cluster: &Cluster, topic: &str) -> Option<&'static str> {
-    let (_, config) = INTERNAL_TOPICS.iter().find(|(name, _)| *name == topic)?;
     let has_registry = cluster.http_apis.iter().any(|api| api.kind == HttpApiKind::REGISTRY);
-    (has_registry || topic != SCHEMAS_TOPIC).then_some(config)
+    internal_factor_config(topic, has_registry)
 }
 
 pub(super) fn is_internal(topic: &str) -> bool {
-    INTERNAL_TOPICS.iter().any(|(name, _)| *name == topic)
+    internal_factor_config(topic, true).is_some()
 }
 
 fn brokers(view: &MoveView<'_>) -> Vec<Broker> {
@@ -127,6 +116,8 @@ fn topic(view: &MoveView<'_>, partitions: &[kafka::Partition]) -> Vec<Partition>
 
 #[cfg(test)]
 mod tests {
+    use barnabas_crds::config::defaults::SCHEMAS_TOPIC;
+
     use super::*;
     use crate::cluster::fixtures::{cluster, three_node_cluster};
 
