@@ -1,12 +1,13 @@
 """Round-trips records between Confluent's serializers, through topics that validate payloads.
 
-The environment has BOOTSTRAP, REGISTRY_URLS (comma-separated), KAFKA_USER, KAFKA_PASSWORD, CA_FILE
-and SERIALIZERS, a JSON object that maps each language other than Python to a command.
+Besides the variables of rest.py, the environment has BOOTSTRAP and SERIALIZERS, a JSON object that
+maps each language other than Python to a command.
 
 Such a command reads one JSON request per line, and prints `{"result": ...}` or `{"error": ...}`.
 A request has `url`, `password`, `topic`, `type`, `schema` and `reference`, and either a `record` to
-serialize (registering its schema if `register` is true) or base64 `data` to deserialize. Each
-request uses a new registry client, so that no cache hides a response.
+serialize (registering its schema if `register` is true) or base64 `data` to deserialize. With
+`derive`, the serializer derives the schema from the record. Each request uses a new registry
+client, so that no cache hides a response.
 """
 
 import base64
@@ -18,10 +19,14 @@ import unittest
 import uuid
 
 import orders
+import rest
 import serde
 from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
+from confluent_kafka.schema_registry import Schema, header_schema_id_serializer
+from confluent_kafka.schema_registry.avro import AvroDeserializer, AvroSerializer
 from confluent_kafka.schema_registry.error import SchemaRegistryError
+from confluent_kafka.serialization import MessageField, SerializationContext
 
 TIMEOUT = 60
 PASSWORD = os.environ["KAFKA_PASSWORD"]
@@ -34,7 +39,7 @@ KAFKA = {
     "sasl.password": PASSWORD,
 }
 # Consecutive requests go to different brokers.
-URLS = itertools.cycle(os.environ["REGISTRY_URLS"].split(","))
+URLS = itertools.cycle(rest.REGISTRIES)
 COMMANDS = json.loads(os.environ["SERIALIZERS"])
 LANGUAGES = ["python", *COMMANDS]
 
@@ -46,6 +51,9 @@ class SerializerError(Exception):
 class RoundTrip(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
+        # Waits until each broker can serve a write.
+        for url in rest.REGISTRIES:
+            rest.call("POST", f"{url}/subjects/ready/versions", {"schema": '"null"'})
         cls.admin, cls.producer = AdminClient(KAFKA), Producer(KAFKA)
         cls.consumer = Consumer(KAFKA | {"group.id": "orders", "enable.auto.commit": False})
         cls.addClassCleanup(cls.consumer.close)
@@ -62,11 +70,52 @@ class RoundTrip(unittest.TestCase):
                 self.type, self.topic = schema_type, f"orders-{uuid.uuid4()}"
                 values = self.send_through_kafka(self.evolve(writer))
                 expected = [orders.record(schema_type, version) for version in (1, 2)]
+                self.assertEqual([self.read_through_proxy(offset) for offset in (0, 1)], expected)
                 if schema_type == "AVRO":
                     expected[0]["note"] = "none"
                 for reader in LANGUAGES:
                     with self.subTest(reader=reader):
                         self.assertEqual([self.read(reader, value) for value in values], expected)
+
+    @unittest.skipUnless(COMMANDS, "the Python serializers do not derive schemas")
+    def test_registers_derived_schemas(self):
+        for schema_type, writer in itertools.product(["AVRO", "JSON"], COMMANDS):
+            with self.subTest(type=schema_type, writer=writer):
+                self.type, self.topic = schema_type, f"orders-{uuid.uuid4()}"
+                [value] = self.send_through_kafka([self.write(writer, 1, derive=True)])
+                self.assertEqual(self.read(writer, value), orders.record(schema_type, 1))
+                self.assertEqual(self.read_through_proxy(0), orders.record(schema_type, 1))
+
+    def test_resolves_guid_from_header(self):
+        context = SerializationContext("notes", MessageField.VALUE, [])
+        conf = {"schema.id.serializer": header_schema_id_serializer}
+        with serde.connect(next(URLS), PASSWORD) as client:
+            value = AvroSerializer(client, '"string"', conf=conf)("fragile", context)
+        self.assertEqual(value, b"\x0efragile")
+        with serde.connect(next(URLS), PASSWORD) as client:
+            self.assertEqual(AvroDeserializer(client)(value, context), "fragile")
+
+    def test_administers_subject(self):
+        subject = f"counts/{uuid.uuid4()}"
+        narrow, wide = Schema('"int"', "AVRO"), Schema('"long"', "AVRO")
+        with serde.connect(next(URLS), PASSWORD) as client:
+            schema_id = client.register_schema(subject, wide)
+            self.assertIn(subject, client.get_subjects_by_schema_id(schema_id))
+            self.assertFalse(client.test_compatibility(subject, narrow))
+            client.set_compatibility(subject, "FORWARD")
+            self.assertEqual(client.get_compatibility(subject), "FORWARD")
+            self.assertTrue(client.test_compatibility_all_versions(subject, narrow))
+            client.update_mode(subject, "READONLY")
+            with self.assertRaisesRegex(SchemaRegistryError, "42205"):
+                client.register_schema(subject, narrow)
+            client.delete_mode(subject)
+            client.register_schema(subject, narrow)
+            self.assertEqual(client.delete_version(subject, 1), 1)
+            self.assertEqual(client.get_versions(subject), [2])
+            self.assertEqual(client.delete_subject(subject), [2])
+            self.assertIn(subject, client.get_subjects(deleted=True))
+            self.assertEqual(client.delete_subject(subject, permanent=True), [1, 2])
+            self.assertNotIn(subject, client.get_subjects(deleted=True))
 
     def test_rejects_wrong_password(self):
         self.type, self.topic = "AVRO", "orders"
@@ -95,9 +144,16 @@ class RoundTrip(unittest.TestCase):
             self.producer.produce(self.topic, value, on_delivery=lambda e, _: errors.append(e))
             self.producer.flush(TIMEOUT)
         codes = [error and error.code() for error in errors]
-        self.assertEqual(codes, [None, None, KafkaError.INVALID_RECORD])
+        self.assertEqual(codes, [None] * len(values) + [KafkaError.INVALID_RECORD])
         self.consumer.assign([TopicPartition(self.topic, 0, 0)])
         return [message.value() for message in self.consumer.consume(len(values), TIMEOUT)]
+
+    def read_through_proxy(self, offset):
+        name = "jsonschema" if self.type == "JSON" else self.type.lower()
+        query = f"offset={offset}&count=1&timeout=30000"
+        url = f"{rest.PROXIES[offset]}/topics/{self.topic}/partitions/0/records?{query}"
+        [record] = rest.call("GET", url, media=f"vnd.kafka.{name}.v2+json")
+        return record["value"]
 
     def write(self, language, version, **overrides):
         request = {"record": orders.record(self.type, version), "register": True} | overrides

@@ -25,14 +25,24 @@ type request struct {
 	URL, Password, Topic, Type, Schema string
 	Reference                          struct{ Name, Schema string }
 	Record                             json.RawMessage
-	Register                           bool
+	Register, Derive                   bool
 	Data                               []byte
 }
 
-// order stands in for generated code, whose descriptor the serializer would find by itself.
-type order struct{ *dynamicpb.Message }
+// Order is the type from which the serializers derive a schema.
+type Order struct {
+	Quantity float64  `avro:"quantity" json:"quantity"`
+	Customer Customer `avro:"customer" json:"customer"`
+}
 
-func (o order) GetMessageDescriptor() *desc.MessageDescriptor {
+type Customer struct {
+	Name string `avro:"name" json:"name"`
+}
+
+// dynamicOrder stands in for generated code, whose descriptor the serializer would find by itself.
+type dynamicOrder struct{ *dynamicpb.Message }
+
+func (o dynamicOrder) GetMessageDescriptor() *desc.MessageDescriptor {
 	return must(desc.WrapMessage(o.Descriptor()))
 }
 
@@ -47,6 +57,8 @@ func main() {
 		handle := write
 		if r.Data != nil {
 			handle = read
+		} else if r.Derive {
+			handle = writeDerived
 		}
 		if result, err := handle(client, r); err != nil {
 			check(output.Encode(map[string]any{"error": err.Error()}))
@@ -64,7 +76,7 @@ func write(client registry.Client, r request) (any, error) {
 		conf := protobuf.NewSerializerConfig()
 		conf.AutoRegisterSchemas = r.Register
 		serializer := must(protobuf.NewSerializer(client, serde.ValueSerde, conf))
-		return serializer.Serialize(r.Topic, order{message})
+		return serializer.Serialize(r.Topic, dynamicOrder{message})
 	}
 	id, err := schemaID(client, r)
 	if err != nil {
@@ -82,6 +94,17 @@ func write(client registry.Client, r request) (any, error) {
 	conf.AutoRegisterSchemas, conf.UseSchemaID, conf.EnableValidation = false, id, true
 	serializer := must(jsonschema.NewSerializer(client, serde.ValueSerde, conf))
 	return serializer.Serialize(r.Topic, &record)
+}
+
+func writeDerived(client registry.Client, r request) (any, error) {
+	var order Order
+	check(json.Unmarshal(r.Record, &order))
+	if r.Type == "AVRO" {
+		conf := avrov2.NewSerializerConfig()
+		return must(avrov2.NewSerializer(client, serde.ValueSerde, conf)).Serialize(r.Topic, &order)
+	}
+	conf := jsonschema.NewSerializerConfig()
+	return must(jsonschema.NewSerializer(client, serde.ValueSerde, conf)).Serialize(r.Topic, &order)
 }
 
 func schemaID(client registry.Client, r request) (int, error) {

@@ -31,18 +31,21 @@ function orderType(schema) {
   return protobuf.createFileRegistry(files).getMessage("shop.Order");
 }
 
-async function write(client, { type, topic, schema, reference, record, register }) {
+async function write(client, { type, topic, schema, reference, record, register, derive }) {
   if (type === "PROTOBUF") {
     const order = orderType(schema);
     const conf = { autoRegisterSchemas: register, registry: protobuf.createMutableRegistry(order) };
     const serializer = new confluent.ProtobufSerializer(client, VALUE, conf);
     return serializer.serialize(topic, protobuf.fromJson(order, record));
   }
+  const Serializer = type === "AVRO" ? confluent.AvroSerializer : confluent.JsonSerializer;
+  if (derive) {
+    return new Serializer(client, VALUE, { autoRegisterSchemas: true }).serialize(topic, record);
+  }
   const { name } = reference;
   await client.register(name, { schemaType: type, schema: reference.schema });
   const info = { schemaType: type, schema, references: [{ name, subject: name, version: 1 }] };
   const useSchemaId = await client[register ? "register" : "getId"](`${topic}-value`, info);
-  const Serializer = type === "AVRO" ? confluent.AvroSerializer : confluent.JsonSerializer;
   return new Serializer(client, VALUE, { useSchemaId, validate: true }).serialize(topic, record);
 }
 
