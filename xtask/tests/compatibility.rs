@@ -13,6 +13,7 @@ const RDKAFKA: &str = "e2e/clients/rdkafka/Cargo.lock";
 const LIBRDKAFKA: &str = "e2e/clients/librdkafka/Cargo.lock";
 const TESTCONTAINERS: &str = "e2e/clients/testcontainers/pom.xml";
 const GO: &str = "e2e/clients/go/go.mod";
+const SERIALIZERS_JS: &str = "e2e/clients/schemas/package.json";
 const PYTHON: &str = "e2e/clients/python/requirements.txt";
 
 /// Entries are `(row prefix, (file with the version, text before the version))`.
@@ -25,6 +26,9 @@ const VERSIONS: &[(&str, (&str, &str))] = &[
     ("KafkaJS", ("e2e/clients/node/package.json", "\"kafkajs\": \"")),
     ("sarama", (GO, "github.com/IBM/sarama v")),
     ("kafka-go of segmentio", (GO, "github.com/segmentio/kafka-go v")),
+    ("Confluent's serializers for Python", ("e2e/clients/schemas/requirements.txt", "protobuf]==")),
+    ("Confluent's serializers for Go", ("e2e/clients/schemas/go.mod", "confluent-kafka-go/v2 v")),
+    ("Confluent's serializers for JavaScript", (SERIALIZERS_JS, "/schemaregistry\": \"")),
     ("Kafka Streams, exactly once", POM),
     ("Kafka Connect", POM),
     ("MirrorMaker 2", POM),
@@ -97,7 +101,7 @@ fn every_check_has_a_row() {
         .chain(frameworks::names().map(|name| format!("frameworks {name}")))
         .chain(tools::names().map(|name| format!("tools {name}")))
         .chain(suites)
-        .chain(["scenarios", "test kind", "test drop-in"].map(str::to_owned))
+        .chain(["scenarios", "test kind", "test drop-in", "test serializers"].map(str::to_owned))
         .collect();
     let documented: BTreeSet<String> = rows().into_iter().flat_map(|row| row.checks).collect();
     assert_eq!(documented, expected);
