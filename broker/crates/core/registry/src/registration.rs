@@ -150,6 +150,7 @@ impl<'a> Registration<'a> {
                 "The stored schema would exceed {RECORD_BYTES} bytes; split it with references"
             )));
         }
+        self.check_stored_text(&entry)?;
         let superseded = image.versions(subject).filter(|old| {
             old.is_deleted
                 && old.id == entry.id
@@ -158,6 +159,19 @@ impl<'a> Registration<'a> {
         });
         plan.remove_entries(image, &superseded.collect::<Vec<_>>());
         Ok(plan)
+    }
+
+    /// Printing can lose information, and an id whose text does not parse is unusable.
+    fn check_stored_text(&self, entry: &Entry) -> Result<(), Error> {
+        let (image, content) = (self.image, &entry.content);
+        let is_parsed = self.normalize || self.request.schema.as_ref() == Some(&content.text);
+        if is_parsed || !image.by_id(subject::context(self.subject), entry.id).is_empty() {
+            return Ok(());
+        }
+        let dependencies = Dependencies::resolve(image, self.subject, &content.references)?;
+        dependencies.parse(content).map(drop).map_err(|error| {
+            error.code.with(format!("The schema's canonical form cannot be stored. {error}"))
+        })
     }
 
     fn check_subject(&self) -> Result<(), Error> {

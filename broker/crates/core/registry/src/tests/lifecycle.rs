@@ -152,3 +152,17 @@ fn full_registry_accepts_deletions() {
     registry.delete("a", true).unwrap();
     assert_eq!(registry.register("b", &record("b")), Ok((2, 1)));
 }
+
+/// Within the namespace `n`, Avro prints both `.A` and `n.A` as `A`.
+#[test]
+fn rejects_schema_whose_canonical_text_does_not_parse() {
+    let fixed =
+        |namespace| json!({"type": "fixed", "name": "A", "namespace": namespace, "size": 1});
+    let fields = json!([
+        { "name": "a", "type": [fixed(""), fixed("n")] },
+        { "name": "b", "type": [".A", "n.A"] },
+    ]);
+    let schema = json!({ "type": "record", "name": "n.R", "fields": fields }).to_string();
+    Schema::parse(barnabas_schema::Format::Avro, &schema, &[]).unwrap();
+    assert_eq!(Registry::default().register("a", &schema), Err(Code::InvalidSchema));
+}
