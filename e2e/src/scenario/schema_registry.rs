@@ -108,11 +108,12 @@ fn isolates(owner: &Fixture<'_>, client: &HttpClient<'_>) -> Result<()> {
     for response in [
         client.send(REGISTRY, "POST", "/subjects/salaries-value/versions", &long)?,
         client.get(REGISTRY, "/subjects/salaries-value/versions/1")?,
+        client.send(REGISTRY, "PUT", "/config/shop.alias", &json!({"alias": "public.size"}))?,
         client.get(PROXY, "/topics/_schemas/partitions/0/records?offset=earliest")?,
     ] {
         ensure!(response["error_code"].to_string().starts_with("403"), "not denied: {response}");
     }
-    let alias = json!({"alias": "public.size"});
+    let alias = json!({"alias": "shop.target"});
     let response = client.send(REGISTRY, "PUT", "/config/shop.alias", &alias)?;
     ensure!(response == alias, "setting an alias returned {response}");
     let references = json!([{"name": "Salary", "subject": "salaries-value"}]);

@@ -15,7 +15,6 @@ use barnabas_registry::{Image, Parser};
 use barnabas_runtime::{Clock, machine};
 use bytes::Bytes;
 use futures::future::{BoxFuture, join};
-use tokio::sync::Mutex;
 
 pub use self::in_process::Registered;
 use crate::access::Access;
@@ -29,6 +28,8 @@ use crate::workers::Workers;
 
 /// How long a change may wait for a leader and its replicas, or any request may compute.
 const TIMEOUT: Duration = Duration::from_secs(10);
+/// Concurrent reads that parse schemas or scan the image.
+const HEAVY_READS_MAX: usize = 2;
 
 /// The registry's broker configs.
 #[derive(Clone, Copy, Debug)]
@@ -67,7 +68,7 @@ struct Shared {
     cache: SchemaCache,
     workers: Workers,
     /// Held from planning a change until it is applied.
-    writer: Mutex<()>,
+    writer: Workers,
 }
 
 impl SchemaRegistry {
@@ -85,8 +86,8 @@ impl SchemaRegistry {
             cluster,
             clock,
             cache: SchemaCache::default(),
-            workers: Workers::new(),
-            writer: Mutex::default(),
+            workers: Workers::new(HEAVY_READS_MAX),
+            writer: Workers::new(1),
         }))
     }
 

@@ -1,4 +1,4 @@
-//! Admits the reads that parse schemas or scan the image.
+//! Limits concurrent work, and shares it fairly between users.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -7,18 +7,17 @@ use barnabas_http_api::Principal;
 use barnabas_runtime::Unpoisoned;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-const WORKERS: usize = 2;
-
-/// A limit on concurrent reads that one authenticated user cannot exhaust.
+/// Each user waits in its own queue first, so that its backlog cannot starve other users.
 #[derive(Debug)]
 pub(crate) struct Workers {
+    count: usize,
     all: Arc<Semaphore>,
     by_user: Mutex<BTreeMap<String, Arc<Semaphore>>>,
 }
 
 impl Workers {
-    pub(crate) fn new() -> Self {
-        Self { all: Arc::new(Semaphore::new(WORKERS)), by_user: Mutex::default() }
+    pub(crate) fn new(count: usize) -> Self {
+        Self { count, all: Arc::new(Semaphore::new(count)), by_user: Mutex::default() }
     }
 
     /// Waits for a worker. Dropping the permits releases it.
@@ -29,7 +28,7 @@ impl Workers {
 
     fn share(&self, user: &Principal) -> Arc<Semaphore> {
         // Without authentication, all clients have the same principal.
-        let permits = if *user == Principal::anonymous() { WORKERS } else { WORKERS - 1 };
+        let permits = if *user == Principal::anonymous() { self.count } else { 1 };
         let mut by_user = self.by_user.lock().unpoisoned();
         by_user.retain(|_, share| Arc::strong_count(share) > 1);
         let share = by_user.entry(user.name().to_owned());
@@ -45,7 +44,7 @@ mod tests {
 
     #[test]
     fn one_user_leaves_a_worker_for_others() {
-        let workers = Workers::new();
+        let workers = Workers::new(2);
         let [a, b, c] = [Principal::user("a"), Principal::user("b"), Principal::user("c")];
         let first = workers.acquire(&a).now_or_never().unwrap();
         assert!(workers.acquire(&a).now_or_never().is_none());
@@ -53,5 +52,18 @@ mod tests {
         assert!(workers.acquire(&c).now_or_never().is_none());
         drop(first);
         assert!(workers.acquire(&a).now_or_never().is_some());
+    }
+
+    #[test]
+    fn other_user_overtakes_a_backlog() {
+        let workers = Workers::new(1);
+        let [a, b] = [Principal::user("a"), Principal::user("b")];
+        let first = workers.acquire(&a).now_or_never().unwrap();
+        let [mut backlog, mut other] = [&a, &b].map(|user| Box::pin(workers.acquire(user)));
+        assert!(backlog.as_mut().now_or_never().is_none());
+        assert!(other.as_mut().now_or_never().is_none());
+        drop(first);
+        assert!(backlog.as_mut().now_or_never().is_none());
+        assert!(other.now_or_never().is_some());
     }
 }

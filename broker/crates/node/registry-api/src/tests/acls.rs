@@ -101,3 +101,25 @@ async fn each_change_needs_its_operation() {
     "#;
     cluster.expect(&owner(), script).await;
 }
+
+#[tokio::test(start_paused = true)]
+async fn alias_needs_write_on_its_target() {
+    let (cluster, line) = (Cluster::start(), r#"PUT /config/m {"alias":"m2"}"#);
+    let consumer = tenant(&[Operation::Read, Operation::AlterConfigs]);
+    assert_eq!(cluster.send_as(&consumer, 1, line).await, 40301);
+    assert_eq!(cluster.send_as(&owner(), 1, line).await["alias"], "m2");
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_administrators_end_an_import() {
+    let cluster = Cluster::start();
+    cluster.send(0, r#"PUT /mode/m {"mode":"IMPORT"}"#).await;
+    let script = r#"
+        PUT /mode/m {"mode":"READWRITE"} => 40301
+        DELETE /mode/m => 40301
+        PUT /mode/m2 {"mode":"READONLY"} => {"mode":"READONLY"}
+        DELETE /mode/m2 => {"mode":"READONLY"}
+    "#;
+    cluster.expect(&owner(), script).await;
+    assert_eq!(cluster.send(0, "DELETE /mode/m").await["mode"], "IMPORT");
+}

@@ -96,3 +96,20 @@ async fn openapi_document_lists_every_route() {
         ROUTES.iter().map(|(method, path, _)| format!("{} /{path}", method.to_lowercase()));
     assert_eq!(documented.collect::<BTreeSet<_>>(), served.collect());
 }
+
+#[tokio::test(start_paused = true)]
+async fn lookup_by_id_and_subject_returns_version_to_new_clients() {
+    let cluster = Cluster::start();
+    let script = r#"
+        POST /subjects/a/versions {"schema":"\"long\""} => {"id":1}
+        POST /subjects/b/versions {"schema":"\"int\""} => {"id":2}
+        POST /subjects/b/versions {"schema":"\"long\""} => {"id":1}
+        GET /schemas/ids/1?subject=b => {"schema":"\"long\""}
+    "#;
+    cluster.expect(&Caller::broker(), script).await;
+    let mut request = ApiRequest::new("GET".parse().unwrap(), "/schemas/ids/1?subject=b", "");
+    request.headers.insert("confluent-accept-unknown-properties", "true".parse().unwrap());
+    let response = cluster.registry(1).handle(Caller::broker(), request).await;
+    let body: Value = serde_json::from_slice(&response.body).unwrap();
+    assert_eq!(json!([body["subject"], body["version"]]), json!(["b", 2]));
+}

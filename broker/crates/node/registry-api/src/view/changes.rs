@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 use super::render::{config_body, ok};
 use super::{Outcome, View};
-use crate::access::{CONFIGURE, DELETE, READ, REGISTER};
+use crate::access::{CONFIGURE, DELETE, REGISTER};
 use crate::route::Write;
 
 /// The response to a change, and its target for the audit log.
@@ -51,6 +51,9 @@ impl View<'_> {
             }
             Write::DeleteMode => {
                 self.access.require_configure(scope)?;
+                if image.own_mode(scope) == Some(Mode::Import) {
+                    self.access.require_admin("end an import")?;
+                }
                 delete_mode(image, scope, query.flag("recursive"))?.map(mode_body)
             }
             Write::DeleteContext => {
@@ -90,7 +93,10 @@ impl View<'_> {
         let update = self.call.fields()?;
         if let Some(alias) = update.get("alias").and_then(Value::as_str).filter(|it| !it.is_empty())
         {
-            self.access.require(READ, &subject::qualify(subject::context(scope), alias))?;
+            // The alias also redirects the registrations of more privileged users.
+            let target = subject::qualify(subject::context(scope), alias);
+            self.access.require(REGISTER, &target)?;
+            self.access.require(CONFIGURE, &target)?;
         }
         let plan = update_config(self.image, scope, &update)?;
         Ok(plan.map(|config| config_body(config, "compatibility", None)))
@@ -103,8 +109,9 @@ impl View<'_> {
         let mode = mode.ok_or_else(|| Code::InvalidMode.with(message))?;
         // Leaving an import early would assign ids that the import still needs.
         let context = subject::join(subject::context(scope), "");
-        if mode == Mode::Import || self.image.mode(&context) != Mode::ReadWrite {
-            self.access.require_admin("import schemas or override the mode of a context")?;
+        let affects_import = mode == Mode::Import || self.image.mode(scope) == Mode::Import;
+        if affects_import || self.image.mode(&context) != Mode::ReadWrite {
+            self.access.require_admin("start or end an import, or override a context's mode")?;
         }
         Ok(set_mode(self.image, scope, mode, self.call.query.flag("force"))?)
     }

@@ -38,7 +38,8 @@ pub(super) struct SchemaBody<'a> {
 struct Position<'a> {
     subject: &'a str,
     version: i32,
-    id: i32,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    id: Option<i32>,
 }
 
 pub(super) fn ok(body: &impl Serialize) -> ApiResponse {
@@ -61,7 +62,11 @@ impl View<'_> {
         let max_id = || self.image.max_id(subject::context(&entry.subject));
         let max_id = self.call.query.flag("fetchMaxId").then(max_id);
         let schema = self.text(entry)?;
-        Ok(ok(&SchemaBody { position: None, schema, deleted: None, max_id, ..self.body(entry) }))
+        let has_position =
+            self.call.accepts_new_fields() && self.call.query.get("subject").is_some();
+        let position = Position { subject: &entry.subject, version: entry.version, id: None };
+        let position = has_position.then_some(position);
+        Ok(ok(&SchemaBody { position, schema, deleted: None, max_id, ..self.body(entry) }))
     }
 
     pub(super) fn render_text(&self, entry: &Entry) -> Outcome {
@@ -87,7 +92,7 @@ impl View<'_> {
         }
         let has_new_fields = self.call.accepts_new_fields();
         SchemaBody {
-            position: Some(Position { subject, version: *version, id: *id }),
+            position: Some(Position { subject, version: *version, id: Some(*id) }),
             guid: has_new_fields.then(|| content.guid().to_string()),
             schema_type: (has_new_fields || !content.is_avro()).then_some(&content.schema_type),
             references,
