@@ -1,50 +1,103 @@
 //! The Schema Registry's topic: creation, another registry's records, and takeover.
 
+use std::io::{Read, Write};
+use std::net::TcpStream;
+
 use barnabas_records::{BatchBuilder, BatchOptions};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::alter_configs::{AlterConfigsRequest, AlterConfigsResource};
+use barnabas_wire::api::create_acls::CreateAclsRequest;
 use barnabas_wire::api::create_partitions::{CreatePartitionsRequest, CreatePartitionsTopic};
+use barnabas_wire::api::delete_records::{
+    DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic,
+};
 use barnabas_wire::api::delete_topics::{DeleteTopicState, DeleteTopicsRequest};
+use barnabas_wire::api::incremental_alter_configs as incremental;
+use barnabas_wire::api::metadata::MetadataRequest;
+use base64::prelude::{BASE64_STANDARD, Engine};
+use serde_json::{Value, json};
+use tempfile::TempDir;
 
 use crate::TIMEOUT;
+use crate::acls::{grant, settings_with_users};
+use crate::client::Client;
 use crate::nodes::{TestCluster, eventually};
 use crate::ports::reserved_address;
-use crate::validation::fixture::{http, request};
+use crate::tls::write_certificates;
+use crate::validation::fixture::request;
 
 const TOPIC: &str = "_schemas";
 
 #[test]
 fn takes_over_foreign_topic_and_fences_its_writer() {
-    let mut nodes = TestCluster::start("offsets.topic.replication.factor=3\n");
+    let dir = TempDir::new().unwrap();
+    write_certificates(dir.path());
+    let settings = settings_with_users(dir.path()) + "offsets.topic.replication.factor=3\n";
+    let mut nodes = TestCluster::with_user("node", &settings);
+    let acls = CreateAclsRequest { creations: vec![grant(TOPIC)] };
+    assert_eq!(nodes.client(0).call(3, &acls).results[0].error_code, ErrorCode::NONE);
     let ports = [(); 3].map(|()| reserved_address().port());
-    let register = |port, subject: &str, name: &str| {
-        let body = format!(r#"{{"schema":"\"{name}\""}}"#);
-        http(port, &format!("POST /subjects/{subject}/versions"), &body)
-    };
 
     restart(&mut nodes, ports, false);
     eventually(TIMEOUT, || (0..3).all(|id| nodes.has_log(id, "_schemas-0")));
-    eventually(TIMEOUT, || produce_foreign(&nodes) == ErrorCode::NONE);
+    // Only the first record needs Alter on the cluster.
+    let produce_as = |user| produce_foreign(&mut nodes.client_of(user, leader(&nodes)));
+    assert_eq!(produce_as("app"), ErrorCode::TOPIC_AUTHORIZATION_FAILED);
+    eventually(TIMEOUT, || produce_as("node") == ErrorCode::NONE);
+    eventually(TIMEOUT, || produce_as("app") == ErrorCode::NONE);
+    assert_eq!(produce_as("guest"), ErrorCode::TOPIC_AUTHORIZATION_FAILED);
     for port in ports {
-        assert_eq!(register(port, "old", "int").as_deref(), Some(r#"{"id":7}"#));
-        assert_eq!(register(port, "new", "long"), None);
+        assert_eq!(register(port, "old", "int"), json!({"id": 7}));
+        assert_eq!(register(port, "new", "long")["error_code"], 42205);
     }
 
     restart(&mut nodes, ports, true);
     for port in ports {
-        assert_eq!(register(port, &format!("new-{port}"), "long").as_deref(), Some(r#"{"id":8}"#));
+        assert_eq!(register(port, &format!("new-{port}"), "long"), json!({"id": 8}));
+        let parts = ["User:node", "RegisterSchema", &format!("new-{port} version 1 id 8")];
+        let is_audit = |line: &str| parts.iter().all(|part| line.contains(part));
+        eventually(TIMEOUT, || (0..3).any(|id| nodes.stderr(id).lines().any(is_audit)));
     }
-    assert_eq!(produce_foreign(&nodes), ErrorCode::INVALID_TOPIC_EXCEPTION);
+    let fenced = produce_foreign(&mut nodes.client(leader(&nodes)));
+    assert_eq!(fenced, ErrorCode::INVALID_TOPIC_EXCEPTION);
     for id in 0..3 {
-        assert_eq!(destructive_changes(&nodes, id), [ErrorCode::POLICY_VIOLATION; 4]);
+        assert_eq!(destructive_changes(&mut nodes.client(id)), [ErrorCode::POLICY_VIOLATION; 7]);
     }
 }
 
-/// Tries to delete the topic in both request formats, to add a partition and to reset its configs.
-fn destructive_changes(nodes: &TestCluster, id: i32) -> [ErrorCode; 4] {
-    let old = DeleteTopicsRequest { topic_names: vec![TOPIC.to_owned()], ..Default::default() };
-    let topic = DeleteTopicState { name: Some(TOPIC.to_owned()), ..Default::default() };
-    let new = DeleteTopicsRequest { topics: vec![topic], ..Default::default() };
+#[test]
+fn writes_only_to_a_topic_with_its_own_compaction() {
+    let mut nodes = TestCluster::start("log.cleanup.policy=compact\nlog.retention.ms=-1\n");
+    // Without the registry, the topic is an ordinary one.
+    assert_eq!(nodes.client(0).create(TOPIC), ErrorCode::NONE);
+    eventually(TIMEOUT, || produce_foreign(&mut nodes.client(leader(&nodes))) == ErrorCode::NONE);
+    assert_eq!(delete_topic(&mut nodes.client(0)), ErrorCode::NONE);
+    assert_eq!(nodes.client(0).create(TOPIC), ErrorCode::NONE);
+    let ports = [(); 3].map(|()| reserved_address().port());
+
+    restart(&mut nodes, ports, false);
+    assert_eq!(register(ports[0], "a", "int")["error_code"], 50001);
+    // Unlike `compact`, this policy allows DeleteRecords.
+    assert_eq!(set_config(&mut nodes.client(0), "cleanup.policy", "delete"), ErrorCode::NONE);
+
+    restart(&mut nodes, ports, true);
+    assert_eq!(register(ports[0], "a", "int")["error_code"], 50001);
+    let partitions = vec![DeleteRecordsPartition { partition_index: 0, offset: -1 }];
+    let topics = vec![DeleteRecordsTopic { name: TOPIC.to_owned(), partitions }];
+    let truncate = DeleteRecordsRequest { topics, timeout_ms: 30_000 };
+    let response = nodes.client(leader(&nodes)).call(2, &truncate);
+    assert_eq!(response.topics[0].partitions[0].error_code, ErrorCode::POLICY_VIOLATION);
+    assert_eq!(set_config(&mut nodes.client(0), "cleanup.policy", "compact"), ErrorCode::NONE);
+    eventually(TIMEOUT, || register(ports[0], "a", "int")["id"] == 1);
+}
+
+/// Tries to delete the topic in each request format, to add a partition and to change its configs.
+fn destructive_changes(client: &mut Client) -> [ErrorCode; 7] {
+    let topics = client.call(12, &MetadataRequest { topics: None, ..Default::default() }).topics;
+    let topic_id = topics.iter().find(|it| it.name.as_deref() == Some(TOPIC)).unwrap().topic_id;
+    let delete = |topic| DeleteTopicsRequest { topics: vec![topic], ..Default::default() };
+    let by_id = delete(DeleteTopicState { name: None, topic_id });
+    let by_name = delete(DeleteTopicState { name: Some(TOPIC.to_owned()), ..Default::default() });
     let topic = CreatePartitionsTopic { name: TOPIC.to_owned(), count: 2, assignments: None };
     let grow = CreatePartitionsRequest { topics: vec![topic], ..Default::default() };
     let topic = AlterConfigsResource {
@@ -53,13 +106,57 @@ fn destructive_changes(nodes: &TestCluster, id: i32) -> [ErrorCode; 4] {
         configs: Vec::new(),
     };
     let reset = AlterConfigsRequest { resources: vec![topic], validate_only: false };
-    let mut client = nodes.client(id);
     [
-        client.call(5, &old).responses[0].error_code,
-        client.call(6, &new).responses[0].error_code,
+        delete_topic(client),
+        client.call(6, &by_name).responses[0].error_code,
+        client.call(6, &by_id).responses[0].error_code,
         client.call(3, &grow).results[0].error_code,
         client.call(2, &reset).responses[0].error_code,
+        set_config(client, "cleanup.policy", "delete"),
+        set_config(client, "unclean.leader.election.enable", "true"),
     ]
+}
+
+fn delete_topic(client: &mut Client) -> ErrorCode {
+    let topic_names = vec![TOPIC.to_owned()];
+    let delete = DeleteTopicsRequest { topic_names, topics: Vec::new(), timeout_ms: 30_000 };
+    client.call(5, &delete).responses[0].error_code
+}
+
+fn set_config(client: &mut Client, name: &str, value: &str) -> ErrorCode {
+    let (name, value) = (name.to_owned(), Some(value.to_owned()));
+    let resources = vec![incremental::AlterConfigsResource {
+        resource_type: 2,
+        resource_name: TOPIC.to_owned(),
+        configs: vec![incremental::AlterableConfig { name, config_operation: 0, value }],
+    }];
+    let alter = incremental::IncrementalAlterConfigsRequest { resources, validate_only: false };
+    client.call(1, &alter).responses[0].error_code
+}
+
+fn leader(nodes: &TestCluster) -> i32 {
+    nodes.client(0).leader(TOPIC).unwrap_or(0)
+}
+
+fn register(port: u16, subject: &str, primitive: &str) -> Value {
+    let body = format!(r#"{{"schema":"\"{primitive}\""}}"#);
+    http(port, &format!("POST /subjects/{subject}/versions"), &body).unwrap()
+}
+
+/// Sends a request as the super user, and returns the body of any response.
+fn http(port: u16, target: &str, body: &str) -> Option<Value> {
+    let mut stream = TcpStream::connect(("127.0.0.1", port)).ok()?;
+    stream.set_read_timeout(Some(TIMEOUT)).ok()?;
+    let text = format!(
+        "{target} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nAuthorization: Basic {}\r\n\
+         Content-Type: application/json\r\nContent-Length: {}\r\n\r\n{body}",
+        BASE64_STANDARD.encode("node:node"),
+        body.len()
+    );
+    stream.write_all(text.as_bytes()).ok()?;
+    let mut response = String::new();
+    stream.read_to_string(&mut response).ok()?;
+    response.split_once("\r\n\r\n")?.1.parse().ok()
 }
 
 fn restart(nodes: &mut TestCluster, ports: [u16; 3], takeover: bool) {
@@ -69,17 +166,16 @@ fn restart(nodes: &mut TestCluster, ports: [u16; 3], takeover: bool) {
         nodes.run_overriding(id, &[&listener, &format!("schema.registry.takeover={takeover}")]);
     }
     for port in ports {
-        eventually(TIMEOUT, || http(port, "GET /subjects", "").is_some());
+        eventually(TIMEOUT, || http(port, "GET /subjects", "").is_some_and(|it| it.is_array()));
     }
 }
 
-fn produce_foreign(nodes: &TestCluster) -> ErrorCode {
+fn produce_foreign(client: &mut Client) -> ErrorCode {
     let key = br#"{"keytype":"SCHEMA","subject":"old","version":1,"magic":1}"#;
     let value = br#"{"subject":"old","version":1,"id":7,"schema":"{\"type\": \"int\"}"}"#;
     let mut batch = BatchBuilder::new(BatchOptions::default());
     batch.append(0, Some(key), Some(value));
     let mut produce = request(TOPIC, BatchOptions::default(), &[None]);
     produce.topic_data[0].partition_data[0].records = Some(batch.build().to_bytes());
-    let leader = nodes.client(0).leader(TOPIC).unwrap_or(0);
-    nodes.client(leader).call(12, &produce).responses[0].partition_responses[0].error_code
+    client.call(12, &produce).responses[0].partition_responses[0].error_code
 }

@@ -11,6 +11,7 @@ mod http_apis;
 mod metadata;
 #[path = "../support/ports.rs"]
 mod ports;
+mod schema_registry;
 
 use std::io::{BufRead, BufReader};
 use std::net::{TcpListener, TcpStream};

@@ -1,4 +1,4 @@
-//! Keeps the Schema Registry's topic compacted, because retention would delete schemas.
+//! Keeps retention and unclean elections from losing records of the Schema Registry's topic.
 
 use barnabas_metadata::config::AlterOp;
 use barnabas_metadata::image::ConfigResourceType;
@@ -10,8 +10,9 @@ use crate::api::RequestContext;
 use crate::api::resource_error::{ResourceError, owned_by_registry};
 
 const POLICY: &str = "cleanup.policy";
+const UNCLEAN: &str = "unclean.leader.election.enable";
 
-/// Removes changes of the topic's cleanup policy from a request, and returns them with errors.
+/// Removes unsafe changes of the topic's configs from a request, and returns them with errors.
 pub(super) fn take_policy_changes<R>(
     ctx: &RequestContext,
     resources: &mut Vec<R>,
@@ -22,11 +23,12 @@ pub(super) fn take_policy_changes<R>(
         let (resource_type, name) = id(resource);
         resource_type == ConfigResourceType::Topic.value()
             && ctx.node().is_owned_by_registry(name)
-            && !keeps_compaction(&change(resource))
+            && !(keeps_compaction(&change(resource)) && keeps_clean_elections(&change(resource)))
     });
     let reject = |resource: R| {
         let denial = authorize(ctx, Operation::AlterConfigs, id(&resource)).err();
-        (resource, denial.unwrap_or_else(|| owned_by_registry("change cleanup.policy=compact")))
+        let action = format!("change or remove {POLICY}=compact or {UNCLEAN}=false");
+        (resource, denial.unwrap_or_else(|| owned_by_registry(&action)))
     };
     taken.map(reject).collect()
 }
@@ -44,9 +46,31 @@ fn keeps_compaction(change: &ConfigChange<'_>) -> bool {
     })
 }
 
+fn keeps_clean_elections(change: &ConfigChange<'_>) -> bool {
+    let mut edits = change.edits.iter().filter(|edit| edit.0 == UNCLEAN).peekable();
+    if edits.peek().is_none() {
+        return !change.replaces_all;
+    }
+    edits.all(|edit| matches!(edit, (_, Some(AlterOp::Set), Some("false"))))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn allows_only_changes_that_keep_clean_elections() {
+        for (name, op, value, replaces_all, expected) in [
+            (UNCLEAN, AlterOp::Set, Some("false"), true, true),
+            (UNCLEAN, AlterOp::Set, Some("true"), false, false),
+            (UNCLEAN, AlterOp::Delete, Some("false"), false, false),
+            (POLICY, AlterOp::Set, Some("compact"), false, true),
+            (POLICY, AlterOp::Set, Some("compact"), true, false),
+        ] {
+            let change = ConfigChange { edits: vec![(name, Some(op), value)], replaces_all };
+            assert_eq!(keeps_clean_elections(&change), expected, "{op:?} {name} {value:?}");
+        }
+    }
 
     #[test]
     fn allows_only_changes_that_keep_compaction() {

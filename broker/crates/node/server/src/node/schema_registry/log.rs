@@ -6,6 +6,7 @@ use std::time::Duration;
 use arc_swap::ArcSwap;
 use barnabas_client::{PeerAddress, Peers};
 use barnabas_metadata::Image;
+use barnabas_metadata::image::ConfigResource;
 use barnabas_partitions::Partitions;
 use barnabas_partitions::follower::ReplicaSettings;
 use barnabas_records::EncodedBatch;
@@ -149,9 +150,18 @@ impl SchemaLog for PartitionLog {
         let count = self.image.load().topics.by_name(TOPIC).map_or(0, |it| it.partitions.len());
         Box::pin(async move {
             check_partition_count(count)?;
+            check_own_policy(&self.image.load_full())?;
             local::append(&self.partitions, leader, offset, batch, timeout).await
         })
     }
+}
+
+/// An inherited policy would follow a later change of `log.cleanup.policy`.
+fn check_own_policy(image: &Image) -> Result<(), Error> {
+    let policy = image.configs.value(&ConfigResource::topic(TOPIC), "cleanup.policy");
+    let message =
+        "Retention could delete schemas; set cleanup.policy=compact on the topic _schemas";
+    policy.map(|_| ()).ok_or_else(|| Code::Store.with(message))
 }
 
 /// Only partition 0 is replayed, so ids stored in other partitions would be assigned again.
