@@ -1,6 +1,7 @@
 //! Basic (RFC 7617) and Bearer (RFC 6750) authentication, checked on every request.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use barnabas_net::ConnectionContext;
 use barnabas_security::Principal;
@@ -10,7 +11,7 @@ use base64::engine::general_purpose::STANDARD;
 use hyper::HeaderMap;
 use hyper::header::{AUTHORIZATION, HeaderValue};
 
-use crate::passwords::PasswordVerifier;
+use crate::passwords::{PasswordVerifier, UserCredentials};
 use crate::{ApiError, ListenerEvents, UserStore};
 
 pub(crate) struct HttpAuthenticator {
@@ -113,19 +114,19 @@ impl HttpAuthenticator {
         if user.is_empty() || password.is_empty() {
             return Err(Failure::Password);
         }
-        let plain = self.users.password(user).filter(|_| mechanisms.contains(&Mechanism::Plain));
-        if plain.is_some_and(|expected| expected.is(password)) {
-            return Ok(user.to_owned());
-        }
+        let has_plain = mechanisms.contains(&Mechanism::Plain);
+        let plain = self.users.password(user).filter(|_| has_plain);
+        let delay = if has_plain { self.users.failure_delay() } else { Duration::ZERO };
         let lookup = || {
             let credential = |mechanism: &Mechanism| match *mechanism {
                 Mechanism::Scram(scram) => Some((scram, self.users.credential(scram, user))),
                 _ => None,
             };
-            mechanisms.iter().filter_map(credential).collect()
+            let scram = mechanisms.iter().filter_map(credential).collect();
+            UserCredentials { user, plain, scram }
         };
         let pending = PendingCheck { events: &*self.events, connection };
-        let verified = self.passwords.verify(password, connection.peer.ip(), lookup).await;
+        let verified = self.passwords.verify(password, connection.peer.ip(), delay, lookup).await;
         std::mem::forget(pending);
         match verified {
             Ok(true) => Ok(user.to_owned()),

@@ -1,10 +1,11 @@
-//! Verifies passwords against SCRAM credentials.
+//! Verifies passwords against PLAIN passwords and SCRAM credentials.
 //!
 //! PBKDF2 takes milliseconds, so successes are cached. A cache entry is an HMAC of the password and
 //! of the credential that it matched. It stops matching when that credential changes or is deleted.
 //!
 //! The cache must not let clients test guesses without hashing. An entry therefore serves only the
-//! address that proved the password, and a wrong password from that address removes it.
+//! address that proved the password, and a wrong password from that address removes it. A PLAIN
+//! guess costs no hashing, so it delays the address's next check instead.
 
 use std::collections::HashMap;
 use std::net::IpAddr;
@@ -16,18 +17,24 @@ use std::time::Duration;
 use aws_lc_rs::constant_time::verify_slices_are_equal;
 use aws_lc_rs::hmac;
 use barnabas_runtime::{Unpoisoned, machine};
-use barnabas_security::sasl::{ITERATIONS_MIN, ScramCredential, ScramMechanism};
-use tokio::sync::Semaphore;
+use barnabas_security::sasl::{ITERATIONS_MIN, ScramCredential, ScramMechanism, Secret};
+use tokio::sync::{Mutex as AsyncMutex, Semaphore};
 use tokio::time::error::Elapsed;
-use tokio::time::timeout;
+use tokio::time::{Instant, sleep_until, timeout_at};
 
 /// Entries in each of the cache's two generations.
 const GENERATION_MAX: usize = 10_000;
 /// How long a request may wait for its turn to hash.
 const QUEUE_TIMEOUT: Duration = Duration::from_secs(5);
+/// Keeps the delay after one wrong password from making the next check time out.
+const DELAY_MAX: Duration = Duration::from_secs(1);
 
 /// A user's credential for each enabled mechanism.
-pub(crate) type UserCredentials = Vec<(ScramMechanism, Option<ScramCredential>)>;
+pub(crate) struct UserCredentials<'a> {
+    pub user: &'a str,
+    pub plain: Option<&'a Secret>,
+    pub scram: Vec<(ScramMechanism, Option<ScramCredential>)>,
+}
 
 type Fingerprint = [u8; 32];
 
@@ -36,7 +43,8 @@ pub(crate) struct PasswordVerifier {
     /// The current and the previous generation, keyed by credential and address.
     verified: Mutex<[HashMap<Fingerprint, Fingerprint>; 2]>,
     /// Queues by hashed client address, so that one client's guesses take one place in `hashing`.
-    lanes: Vec<Semaphore>,
+    /// Each holds the earliest time of its next check.
+    lanes: Vec<AsyncMutex<Option<Instant>>>,
     hashing: Semaphore,
 }
 
@@ -46,28 +54,45 @@ impl PasswordVerifier {
         Self {
             key: hmac::Key::new(hmac::HMAC_SHA256, &machine::random::<[u8; 32]>()),
             verified: Mutex::default(),
-            lanes: (0..=u8::MAX).map(|_| Semaphore::new(1)).collect(),
+            lanes: (0..=u8::MAX).map(|_| AsyncMutex::default()).collect(),
             hashing: Semaphore::new((cores / 4).max(1)),
         }
     }
 
-    /// Whether `password` matches one of the credentials. Fails if the queue is too long.
-    pub(crate) async fn verify(
+    /// Whether `password` matches one of the credentials. Fails if the queue is too long. A
+    /// mismatch postpones the address's next check by `delay`, even if this future is dropped.
+    pub(crate) async fn verify<'a>(
         &self,
         password: &str,
         address: IpAddr,
-        lookup: impl Fn() -> UserCredentials,
+        delay: Duration,
+        lookup: impl Fn() -> UserCredentials<'a>,
     ) -> Result<bool, Elapsed> {
         if self.check_cache(password, address, &lookup()) {
             return Ok(true);
         }
         let lane = &self.lanes[usize::from(self.sign(&[address.to_string().as_bytes()])[0])];
-        let turn = async { (lane.acquire().await, self.hashing.acquire().await) };
-        let _permits = timeout(QUEUE_TIMEOUT, turn).await?;
+        let deadline = Instant::now() + QUEUE_TIMEOUT;
+        let mut not_before = timeout_at(deadline, lane.lock()).await?;
+        if let Some(time) = not_before.filter(|time| *time > Instant::now()) {
+            timeout_at(deadline, sleep_until(time)).await?;
+        }
+        let _permit = timeout_at(deadline, self.hashing.acquire()).await?;
         // The credentials and the cache may have changed during the wait.
         let credentials = lookup();
-        Ok(self.check_cache(password, address, &credentials)
-            || machine::wait_for_disk(|| self.hash(password, address, &credentials)))
+        if self.check_cache(password, address, &credentials) {
+            return Ok(true);
+        }
+        let key = match credentials.plain.filter(|expected| expected.is(password)) {
+            Some(expected) => Some(self.plain_key(address, credentials.user, expected)),
+            None => machine::wait_for_disk(|| hash(password, &credentials))
+                .map(|credential| self.scram_key(address, credential)),
+        };
+        match key {
+            Some(key) => self.remember(key, password),
+            None => *not_before = Some(Instant::now() + delay.min(DELAY_MAX)),
+        }
+        Ok(key.is_some())
     }
 
     /// Makes all further hashing wait.
@@ -77,9 +102,16 @@ impl PasswordVerifier {
     }
 
     /// Whether the password is cached. If not, evicts the user's entries for this address.
-    fn check_cache(&self, password: &str, address: IpAddr, credentials: &UserCredentials) -> bool {
-        let known = credentials.iter().filter_map(|(_, credential)| credential.as_ref());
-        let entries: Vec<_> = known.map(|it| self.cache_entry(password, address, it)).collect();
+    fn check_cache(
+        &self,
+        password: &str,
+        address: IpAddr,
+        credentials: &UserCredentials<'_>,
+    ) -> bool {
+        let scram = credentials.scram.iter().filter_map(|(_, credential)| credential.as_ref());
+        let plain = credentials.plain.map(|it| self.plain_key(address, credentials.user, it));
+        let keys = scram.map(|it| self.scram_key(address, it)).chain(plain);
+        let entries: Vec<_> = keys.map(|key| (key, self.cache_value(key, password))).collect();
         let [current, previous] = &mut *self.verified.lock().unpoisoned();
         if entries.iter().any(|(key, value)| current.get(key).or(previous.get(key)) == Some(value))
         {
@@ -92,37 +124,26 @@ impl PasswordVerifier {
         false
     }
 
-    fn hash(&self, password: &str, address: IpAddr, credentials: &UserCredentials) -> bool {
-        let matching = credentials.iter().find_map(|(mechanism, credential)| {
-            // Hash for unknown users too, or the response time would reveal which users exist.
-            let credential = credential.as_ref();
-            let (salt, iterations) =
-                credential.map_or((&[0; 26][..], ITERATIONS_MIN), |it| (&it.salt, it.iterations));
-            let actual =
-                ScramCredential::new(*mechanism, password, salt, NonZero::new(iterations)?);
-            credential
-                .filter(|it| verify_slices_are_equal(&it.stored_key, &actual.stored_key).is_ok())
-        });
-        let Some(credential) = matching else { return false };
-        let (key, value) = self.cache_entry(password, address, credential);
+    fn remember(&self, key: Fingerprint, password: &str) {
+        let value = self.cache_value(key, password);
         let [current, previous] = &mut *self.verified.lock().unpoisoned();
         if current.len() >= GENERATION_MAX {
             *previous = std::mem::take(current);
         }
         current.insert(key, value);
-        true
     }
 
-    fn cache_entry(
-        &self,
-        password: &str,
-        address: IpAddr,
-        credential: &ScramCredential,
-    ) -> (Fingerprint, Fingerprint) {
+    fn scram_key(&self, address: IpAddr, credential: &ScramCredential) -> Fingerprint {
         let ScramCredential { salt, stored_key, iterations, .. } = credential;
-        let address = address.to_string();
-        let key = self.sign(&[salt, stored_key, &iterations.to_be_bytes(), address.as_bytes()]);
-        (key, self.sign(&[key.as_slice(), password.as_bytes()]))
+        self.sign(&[salt, stored_key, &iterations.to_be_bytes(), address.to_string().as_bytes()])
+    }
+
+    fn plain_key(&self, address: IpAddr, user: &str, expected: &Secret) -> Fingerprint {
+        self.sign(&[user.as_bytes(), expected.reveal().as_bytes(), address.to_string().as_bytes()])
+    }
+
+    fn cache_value(&self, key: Fingerprint, password: &str) -> Fingerprint {
+        self.sign(&[key.as_slice(), password.as_bytes()])
     }
 
     fn sign(&self, parts: &[&[u8]]) -> Fingerprint {
@@ -137,6 +158,18 @@ impl PasswordVerifier {
     }
 }
 
+/// Returns the SCRAM credential that `password` matches.
+fn hash<'a>(password: &str, credentials: &'a UserCredentials<'_>) -> Option<&'a ScramCredential> {
+    credentials.scram.iter().find_map(|(mechanism, credential)| {
+        // Hash for unknown users too, or the response time would reveal which users exist.
+        let credential = credential.as_ref();
+        let (salt, iterations) =
+            credential.map_or((&[0; 26][..], ITERATIONS_MIN), |it| (&it.salt, it.iterations));
+        let actual = ScramCredential::new(*mechanism, password, salt, NonZero::new(iterations)?);
+        credential.filter(|it| verify_slices_are_equal(&it.stored_key, &actual.stored_key).is_ok())
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -145,9 +178,14 @@ mod tests {
     async fn cache_serves_one_address_until_a_wrong_guess() {
         let (verifier, mechanism) = (PasswordVerifier::new(), ScramMechanism::Sha256);
         let credential = ScramCredential::new(mechanism, "right", b"salt", NonZero::<u32>::MIN);
-        let lookup = || vec![(mechanism, Some(credential.clone()))];
-        let verify =
-            |password, host: u8| verifier.verify(password, [127, 0, 0, host].into(), lookup);
+        let lookup = || UserCredentials {
+            user: "a",
+            plain: None,
+            scram: vec![(mechanism, Some(credential.clone()))],
+        };
+        let verify = |password, host: u8| {
+            verifier.verify(password, [127, 0, 0, host].into(), Duration::ZERO, lookup)
+        };
         assert_eq!((verify("wrong", 1).await, verify("right", 1).await), (Ok(false), Ok(true)));
         verifier.stall();
         assert!(verify("right", 2).await.is_err());

@@ -229,3 +229,19 @@ async fn audits_abandoned_password_checks() {
     sleep(SECOND).await;
     assert_eq!(server.events(), ["the connection closed during the password check"]);
 }
+
+#[tokio::test(start_paused = true)]
+async fn reconnecting_does_not_skip_the_delay_after_a_wrong_plain_password() {
+    let server = Server::new(Some(&[Mechanism::Plain]));
+    let right = basic("bob:pä:ss");
+    assert_eq!(server.connect("").get(&[&right]).await.status, 200);
+    // Another user's failure does not delay a password that this address has proven.
+    for (wrong, is_delayed) in [("bob:x", true), ("eve:x", false)] {
+        let (mut client, start) = (server.connect(""), Instant::now());
+        client.send("GET /", &[&basic(wrong)], "").await;
+        sleep(FAILURE_DELAY / 10).await;
+        drop(client);
+        assert_eq!(server.connect("").get(&[&right]).await.status, 200);
+        assert_eq!(start.elapsed() >= FAILURE_DELAY, is_delayed, "{wrong}");
+    }
+}
