@@ -230,7 +230,8 @@ impl Membership {
             }
             if !self.owned.is_subset(&target) {
                 let since = *self.revoking_since.get_or_insert_with(Instant::now);
-                if self.positions().is_processing() && since.elapsed() < REVOCATION_GRACE {
+                // Records that a poll delivered during the commit would go to the next owner too.
+                if !self.positions().prepare_revocation() && since.elapsed() < REVOCATION_GRACE {
                     break;
                 }
                 self.commit_automatically().await;

@@ -43,10 +43,6 @@ impl Positions {
         self.version
     }
 
-    pub(super) fn is_processing(&self) -> bool {
-        self.is_processing
-    }
-
     pub(super) fn assigned(&self) -> Vec<Partition> {
         self.partitions.keys().cloned().collect()
     }
@@ -105,6 +101,13 @@ impl Positions {
         is_current
     }
 
+    /// Rejects the receipts of all polls in progress. Returns whether the client has finished with
+    /// its records, which then stays true until a later poll.
+    pub(super) fn prepare_revocation(&mut self) -> bool {
+        self.version += 1;
+        !self.is_processing
+    }
+
     /// Records that the client has finished with everything that was delivered.
     pub(super) fn acknowledge(&mut self) {
         self.is_processing = false;
@@ -148,7 +151,8 @@ mod tests {
 
     #[test]
     fn rejects_receipts_of_overtaken_polls() {
-        let changes: [fn(&mut Positions); 3] = [
+        let changes: [fn(&mut Positions); 4] = [
+            |it| assert!(it.prepare_revocation()),
             |it| assert!(it.confirm(poll(it, 3))),
             |it| it.seek([(partition(), 0)]),
             |it| it.assign([]),
