@@ -54,6 +54,9 @@ pub(crate) fn check_quota(client: &Client) -> Result<()> {
     }
 }
 
+/// The principal, or `None` for a broker, whose clients bypass ACLs, and the client address.
+type SessionKey = (Option<String>, IpAddr);
+
 #[derive(Debug)]
 struct Entry {
     session: Arc<Session>,
@@ -62,11 +65,12 @@ struct Entry {
 }
 
 #[derive(Debug, Default)]
-pub(crate) struct Sessions(Mutex<BTreeMap<(String, IpAddr), Entry>>);
+pub(crate) struct Sessions(Mutex<BTreeMap<SessionKey, Entry>>);
 
 impl Sessions {
     pub(crate) fn of(&self, caller: &Caller, cluster: &dyn ClusterAccess) -> Arc<Session> {
-        let (key, now) = ((caller.principal().to_string(), caller.address()), Instant::now());
+        let principal = (!caller.is_broker()).then(|| caller.principal().to_string());
+        let (key, now) = ((principal, caller.address()), Instant::now());
         let mut entries = self.0.lock().unpoisoned();
         if let Some(entry) = entries.get_mut(&key) {
             entry.used_at = now;
