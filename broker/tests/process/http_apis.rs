@@ -5,7 +5,7 @@ use std::net::{SocketAddr, TcpListener};
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::sync::Arc;
-use std::time::UNIX_EPOCH;
+use std::time::{Duration, UNIX_EPOCH};
 
 use barnabas_runtime::network::{Dialer, TcpDialer};
 use barnabas_tls::{TlsConnector, TlsDialer, TlsSettings};
@@ -17,8 +17,9 @@ use rcgen::{
 };
 use tempfile::TempDir;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::time::{sleep, timeout};
 
-use crate::dev::DevBroker;
+use crate::dev::{DevBroker, get};
 use crate::ports::reserved_address;
 use crate::{CLUSTER, expect_failure, output, properties};
 
@@ -26,8 +27,12 @@ const SUBJECT: &str = "/subjects/t-value/versions";
 
 /// Returns `None` without an HTTP response.
 async fn status(dialer: &dyn Dialer, to: SocketAddr, path: &str, header: &str) -> Option<u16> {
+    send(dialer, to, &format!("GET {path} HTTP/1.1\r\n{header}\r\n\r\n")).await
+}
+
+async fn send(dialer: &dyn Dialer, to: SocketAddr, request: &str) -> Option<u16> {
     let mut stream = dialer.dial("127.0.0.1", to.port()).await.ok()?;
-    stream.write_all(format!("GET {path} HTTP/1.1\r\n{header}\r\n\r\n").as_bytes()).await.ok()?;
+    stream.write_all(request.as_bytes()).await.ok()?;
     let mut line = [0; 12];
     stream.read_exact(&mut line).await.ok()?;
     str::from_utf8(&line).ok()?.strip_prefix("HTTP/1.1 ")?.parse().ok()
@@ -45,12 +50,29 @@ async fn dev_serves_both_apis_but_not_to_web_pages() {
     let mut dev = DevBroker::start_as(command, dir.path(), &[], Stdio::inherit());
     for (to, path) in [(registry, "/subjects"), (proxy, "/topics")] {
         assert_eq!(status(&TcpDialer, to, path, "Host: localhost").await, Some(200));
+        assert!(get(to, "/openapi.json").contains(&format!("\"{path}\":")));
         for header in ["Host: page.example", "Origin: http://page.example"] {
             assert_eq!(status(&TcpDialer, to, path, header).await, Some(403), "{header}");
         }
     }
-    let line = r#"barnabas_http_requests_total{api="rest-proxy",method="GET",status="403"} 2"#;
-    assert!(dev.get("/metrics").contains(line));
+    for (path, body) in [("/topics/t", r#"{"records":[{},{}]}"#), ("/consumers/g", "{}")] {
+        let request = format!(
+            "POST {path} HTTP/1.1\r\nContent-Type: application/vnd.kafka.v2+json\r\n\
+             Content-Length: {}\r\n\r\n{body}",
+            body.len()
+        );
+        assert_eq!(send(&TcpDialer, proxy, &request).await, Some(200), "{path}");
+    }
+    assert!(get(proxy, "/topics/t/partitions/0/records?count=1").contains(r#""offset":0"#));
+    let metrics = dev.get("/metrics");
+    for line in [
+        r#"barnabas_http_requests_total{api="rest-proxy",method="GET",status="403"} 2"#,
+        "barnabas_rest_proxy_produced_records_total 2",
+        "barnabas_rest_proxy_consumed_records_total 1",
+        "barnabas_rest_proxy_consumer_instances 1",
+    ] {
+        assert!(metrics.lines().any(|it| it == line), "{line}");
+    }
     assert_eq!(dev.terminate(), Some(0));
 }
 
@@ -74,6 +96,23 @@ async fn maps_client_certificate_to_principal() {
     assert_eq!(dev.terminate(), Some(0));
     let log = fs::read_to_string(dir.path().join("log")).unwrap();
     assert!(log.contains("User:APP"), "{log}");
+}
+
+#[tokio::test]
+async fn reloads_certificate_and_trust_store() {
+    let dir = TempDir::new().unwrap();
+    let (_dev, to) = start_secured(dir.path(), "SSL", "ssl.client.auth=required");
+    let old = tls(dir.path(), true);
+    assert_eq!(status(&old, to, SUBJECT, "Host: a").await, Some(403));
+    write_certificates(dir.path()).unwrap();
+    let new = tls(dir.path(), true);
+    let reloaded = async {
+        while status(&new, to, SUBJECT, "Host: a").await != Some(403) {
+            sleep(Duration::from_millis(200)).await;
+        }
+    };
+    timeout(Duration::from_secs(60), reloaded).await.unwrap();
+    assert_eq!(status(&old, to, SUBJECT, "Host: a").await, None);
 }
 
 #[tokio::test]
