@@ -13,10 +13,12 @@ use crate::nodes::eventually;
 
 #[test]
 fn instances_work_through_random_brokers() {
-    let fixture = Fixture::start("");
-    for (topic, partitions) in [("shared", 6), ("manual", 1), ("quiet", 1)] {
+    let fixture =
+        Fixture::start("http.api.max.request.bytes=240000\nhttp.api.max.buffered.bytes=1048576\n");
+    for (topic, partitions) in [("shared", 6), ("manual", 1), ("quiet", 1), ("large", 1)] {
         fixture.create_topic(topic, partitions);
     }
+    polls_without_memory_lose_nothing(&fixture.http);
     members_receive_each_record_once(&fixture.http);
     commits_and_seeks(&fixture.http);
     assigns_partitions_and_matches_patterns(&fixture.http);
@@ -25,6 +27,31 @@ fn instances_work_through_random_brokers() {
 
 fn assigned(http: &Http, instance: &str) -> usize {
     http.get(&format!("{instance}/assignments")).ok()["partitions"].as_array().unwrap().len()
+}
+
+/// Covers the broker that holds the instance, and those that relay its records.
+fn polls_without_memory_lose_nothing(http: &Http) {
+    let instance = http.subscribe("large", "large", json!({}));
+    for broker in 0..3 {
+        let http = http.via(broker);
+        let record = json!({"key": "x".repeat(100_000), "value": broker});
+        http.post("/topics/large", &json!({"records": [record]})).ok();
+        let uploads = [230_000; 2].map(|bytes| http.stall_upload(bytes));
+        for source in ["/topics/large/partitions/0", &instance] {
+            eventually(TIMEOUT, || {
+                let response = http.get(&format!("{source}/records?timeout=1"));
+                assert!(response.status == 503 || response.numbers().is_empty());
+                response.body.contains("http.api.max.buffered.bytes")
+            });
+        }
+        http.post("/topics/large", &json!({"records": vec![json!({}); 1000]})).assert_error(503);
+        for mut upload in uploads {
+            upload.shutdown(Shutdown::Write).unwrap();
+            // Returns once the broker has dropped the request.
+            let _ = upload.read_to_end(&mut Vec::new());
+        }
+        assert_eq!(http.take(&instance, 1), [i64::from(broker)]);
+    }
 }
 
 fn members_receive_each_record_once(http: &Http) {

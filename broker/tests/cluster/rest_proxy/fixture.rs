@@ -86,6 +86,20 @@ impl Http {
 
     /// Sends a request without reading the response.
     pub(super) fn send(&self, method: &str, path: &str, body: &str) -> TcpStream {
+        self.connect(method, path, &format!("Content-Length: {}\r\n\r\n{body}", body.len()))
+    }
+
+    /// Holds `bytes` of the user's memory with an upload that never starts.
+    pub(super) fn stall_upload(&self, bytes: usize) -> TcpStream {
+        let rest = format!("Content-Length: {bytes}\r\nExpect: 100-continue\r\n\r\n");
+        let (mut stream, mut status) = (self.connect("POST", "/topics/t", &rest), [0; 12]);
+        stream.read_exact(&mut status).unwrap();
+        assert_eq!(&status, b"HTTP/1.1 100");
+        stream
+    }
+
+    /// `rest` has the remaining headers and the body.
+    fn connect(&self, method: &str, path: &str, rest: &str) -> TcpStream {
         let port = self.ports[machine::random::<u32>() as usize % self.ports.len()];
         let mut stream = TcpStream::connect(("127.0.0.1", port)).unwrap();
         stream.set_read_timeout(Some(TIMEOUT * 2)).unwrap();
@@ -94,8 +108,7 @@ impl Http {
         let request = format!(
             "{method} {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\
              Authorization: Basic {credentials}\r\nAccept: {media_type}\r\n\
-             Content-Type: {media_type}\r\nContent-Length: {}\r\n\r\n{body}",
-            body.len()
+             Content-Type: {media_type}\r\n{rest}"
         );
         stream.write_all(request.as_bytes()).unwrap();
         stream

@@ -39,6 +39,7 @@ pub use json::{check_json, parse_json};
 pub use limits::HttpLimits;
 pub use links::BrokerLinks;
 pub use listener::HttpListener;
+pub use memory::MemoryShare;
 pub use request::{Abandonment, ApiRequest, Query, encode_segment};
 pub use response::ApiResponse;
 pub use service::ApiService;

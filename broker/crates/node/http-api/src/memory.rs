@@ -36,9 +36,39 @@ pub(crate) struct Reservation {
     bytes: usize,
 }
 
+/// A running request's share of `http.api.max.buffered.bytes`. The default is unlimited.
+#[derive(Clone, Debug, Default)]
+pub struct MemoryShare(Option<Arc<Mutex<Reservation>>>);
+
 struct AccountedBody {
     body: Bytes,
-    _reservation: Reservation,
+    _share: MemoryShare,
+}
+
+impl MemoryShare {
+    pub(crate) fn new(reservation: Option<Reservation>) -> Self {
+        Self(reservation.map(|it| Arc::new(Mutex::new(it))))
+    }
+
+    /// Grows or shrinks the share. It is capped, so that any single request can complete.
+    pub(crate) fn resize(&self, bytes: usize) -> Result<(), ApiError> {
+        let Some(reservation) = &self.0 else { return Ok(()) };
+        let mut reservation = reservation.lock().unpoisoned();
+        // Rounding avoids locking the pool for every record.
+        let bytes = bytes.min(reservation.pool.capacity / 4) / REQUEST_BYTES * REQUEST_BYTES;
+        if bytes + REQUEST_BYTES < reservation.bytes {
+            reservation.resize_if(bytes + REQUEST_BYTES, |_, _| true);
+        }
+        reservation.grow_to(bytes)
+    }
+
+    /// Counts a response body until it is dropped. This may exceed the limits, because the request
+    /// has already taken effect; further requests are then rejected.
+    pub(crate) fn attach(self, body: Bytes) -> Bytes {
+        let Some(reservation) = &self.0 else { return body };
+        reservation.lock().unpoisoned().resize_if(body.len(), |_, _| true);
+        Bytes::from_owner(AccountedBody { body, _share: self })
+    }
 }
 
 impl MemoryPool {
@@ -71,13 +101,6 @@ impl Reservation {
             "Too much data is in flight (http.api.max.buffered.bytes). Retry with fewer \
              concurrent requests.",
         ))
-    }
-
-    /// Counts a response body until it is dropped. This may exceed the limits, because the request
-    /// has already taken effect; further requests are then rejected.
-    pub(crate) fn attach(mut self, body: Bytes) -> Bytes {
-        self.resize_if(body.len(), |_, _| true);
-        Bytes::from_owner(AccountedBody { body, _reservation: self })
     }
 
     /// `fits` receives the resulting usage of the principal and of the pool.
@@ -125,5 +148,19 @@ mod tests {
         drop((first, second));
         let usage = pool.usage.lock().unwrap();
         assert_eq!((usage.total, usage.by_principal.len()), (0, 0));
+    }
+
+    #[test]
+    fn running_requests_compete_for_their_principals_half() {
+        let pool = MemoryPool::new(1 << 20);
+        let share = |user| MemoryShare::new(Some(pool.reserve(&Principal::user(user), 0).unwrap()));
+        let [first, second, other] = ["a", "a", "b"].map(share);
+        first.resize(usize::MAX).unwrap();
+        assert_eq!(second.resize(256 << 10).unwrap_err().error_code, 503);
+        other.resize(256 << 10).unwrap();
+        first.resize(0).unwrap();
+        second.resize(256 << 10).unwrap();
+        drop((first, second, other));
+        assert_eq!(pool.usage.lock().unwrap().total, 0);
     }
 }

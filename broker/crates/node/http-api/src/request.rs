@@ -11,7 +11,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_perc
 use serde::Deserialize;
 use tokio::sync::watch;
 
-use crate::{ApiError, parse_json};
+use crate::{ApiError, MemoryShare, parse_json};
 
 /// Everything but the unreserved characters of RFC 3986.
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
@@ -35,6 +35,8 @@ pub struct ApiRequest {
     pub is_forwarded: bool,
     /// Set by the listener. See [`ApiRequest::is_abandoned`].
     pub abandonment: Abandonment,
+    /// Set by the listener. See [`ApiRequest::reserve`].
+    pub memory: MemoryShare,
 }
 
 impl ApiRequest {
@@ -106,6 +108,16 @@ impl ApiRequest {
             Some(mut client) => while client.changed().await.is_ok() {},
             None => std::future::pending().await,
         }
+    }
+
+    /// Counts the request as `bytes` from now on, or as its body if that is larger. A handler calls
+    /// this as it accumulates data, before the request has any effect.
+    ///
+    /// # Errors
+    ///
+    /// 503 if the principal or the API has too much data in flight.
+    pub fn reserve(&self, bytes: usize) -> Result<(), ApiError> {
+        self.memory.resize(bytes.max(self.body.len()))
     }
 
     /// Parses the body.

@@ -10,7 +10,7 @@ use barnabas_security::Principal;
 use futures::FutureExt;
 use hyper::Method;
 
-use crate::memory::{MemoryPool, Reservation};
+use crate::memory::{MemoryPool, MemoryShare, Reservation};
 use crate::response::JSON;
 use crate::{
     Abandonment, AccessControl, Api, ApiError, ApiRequest, ApiResponse, Caller, HttpLimits,
@@ -85,13 +85,12 @@ impl ApiService {
         let (_waiting, abandonment) = Abandonment::guarded();
         let api = Arc::clone(&self.api);
         let mut handling = Box::pin(async move {
-            let (busy, request) = (BusyTime::default(), ApiRequest { abandonment, ..request });
+            let (busy, memory) = (BusyTime::default(), MemoryShare::new(reservation));
+            let request = ApiRequest { abandonment, memory: memory.clone(), ..request };
             let mut handler = busy.measure(|| api.handle(caller.clone(), request));
             let mut response = poll_fn(|cx| busy.measure(|| handler.poll_unpin(cx))).await;
             caller.charge(busy.take());
-            if let Some(reservation) = reservation {
-                response.body = reservation.attach(response.body);
-            }
+            response.body = memory.attach(response.body);
             response
         });
         // Lookups complete at once. Other requests get a task, so a disconnect cannot cancel them.

@@ -4,12 +4,14 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use barnabas_client::ResponseBudget;
 use barnabas_http_api::{ApiError, ApiRequest, Caller, ClusterAccess, Operation, Resource};
 use barnabas_metrics::RestProxyMetrics;
 use barnabas_registry_api::SchemaRegistry;
 use barnabas_runtime::Clock;
 use tokio::sync::Semaphore;
 
+use crate::cpu::ConversionTime;
 use crate::error::{FORBIDDEN, Result, SERIALIZATION_FAILED, TOPIC_NOT_FOUND};
 use crate::sessions::Session;
 
@@ -53,8 +55,11 @@ pub(crate) struct Context<'a> {
     pub session: &'a Arc<Session>,
     /// Limits the number of decompressed batches in memory.
     pub decoders: &'a Semaphore,
-    /// Limits the number of large produce requests that are held as parsed JSON.
+    /// Limits the number of large or expensive produce requests that are being encoded.
     pub encoders: &'a Semaphore,
+    pub conversions: &'a ConversionTime,
+    /// Limits the memory of Fetch responses that are being received.
+    pub fetch_budget: &'a ResponseBudget,
     pub is_stopping: &'a AtomicBool,
 }
 

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use barnabas_client::ResponseBudget;
 use barnabas_http_api::{Api, ApiError, ApiRequest, ApiResponse, Caller};
 use barnabas_runtime::machine;
 use futures::FutureExt;
@@ -13,6 +14,7 @@ use tokio::time::{sleep, timeout};
 
 use crate::consumer::{self, Instances};
 use crate::context::{Context, Services};
+use crate::cpu::ConversionTime;
 use crate::error::Result;
 use crate::format::{JSON, V2};
 use crate::route::{Route, unmatched};
@@ -35,6 +37,7 @@ pub struct RestProxy {
     instances: Arc<Instances>,
     decoders: Semaphore,
     encoders: Semaphore,
+    fetch_budget: ResponseBudget,
     is_stopping: AtomicBool,
 }
 
@@ -48,6 +51,7 @@ impl RestProxy {
             sessions: Sessions::default(),
             decoders: Semaphore::new(DECODERS),
             encoders: Semaphore::new(ENCODERS),
+            fetch_budget: read::Reader::budget(),
             is_stopping: AtomicBool::new(false),
         });
         let weak = Arc::downgrade(&proxy);
@@ -67,9 +71,19 @@ impl RestProxy {
         let Some(route) = Route::find(request.method.as_str(), &path, request.is_forwarded) else {
             return Ok(unmatched(&path));
         };
-        let Self { services, decoders, encoders, is_stopping, .. } = self;
+        let Self { services, decoders, encoders, fetch_budget, is_stopping, .. } = self;
         let session = &self.sessions.of(caller, &*services.cluster);
-        let ctx = Context { services, caller, request, session, decoders, encoders, is_stopping };
+        let ctx = Context {
+            services,
+            caller,
+            request,
+            session,
+            decoders,
+            encoders,
+            conversions: &ConversionTime::default(),
+            fetch_budget,
+            is_stopping,
+        };
         timeout(REQUEST_TIMEOUT, self.dispatch(ctx, route)).await.map_err(|_| {
             ApiError::unavailable("The request timed out. It may have taken effect.")
         })?

@@ -156,6 +156,7 @@ impl<'a> Router<'a> {
         if receipt.trim_ascii().is_empty() || self.ctx.request.is_abandoned() {
             return Ok(empty(response));
         }
+        self.ctx.request.reserve(response.body.len())?;
         let target =
             format!("{}/{DELIVERY}?owner={}", self.path, encode_segment(&self.id.principal));
         let request = ApiRequest::new(Method::POST, &target, receipt);

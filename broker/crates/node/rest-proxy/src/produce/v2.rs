@@ -9,7 +9,6 @@ use super::fields::{self, Fields};
 use super::selector::{Selector, Source, Subject};
 use super::writer::{NewRecord, Stored, Writer};
 use crate::context::Context;
-use crate::cpu::compute;
 use crate::error::{FORBIDDEN, KAFKA_ERROR, KAFKA_RETRIABLE, Result, invalid, within};
 use crate::format::{Embedded, V2};
 
@@ -68,7 +67,8 @@ pub(crate) async fn produce(
     let values = encoder(ctx, topic, body, format, Part::Value).await?;
     let average_bytes = ctx.request.body.len() / records.len();
     for (number, json) in records.iter().enumerate() {
-        let record = compute(average_bytes, || record(json, partition, &keys, &values));
+        let record =
+            ctx.conversions.measure(average_bytes, || record(json, partition, &keys, &values));
         let record = record.map_err(|error| within(&format!("records[{number}]"), error))?;
         record.partition.map_or(Ok(()), |index| writer.check_partition(index))?;
         writer.push(Ok(record)).await?;

@@ -184,7 +184,8 @@ impl<'a> Converter<'a> {
         let Some(json) = record.get(part.name()) else { return Ok(None) };
         let fields = Fields::new(json, DATA).map_err(|error| within(part.name(), error))?;
         let encoder = self.encoder(fields, part).await.map_err(|it| within(part.name(), it))?;
-        let data = compute(self.average_bytes, || encoder.encode(fields.get("data")))?;
+        let encode = || encoder.encode(fields.get("data"));
+        let data = self.ctx.conversions.measure(self.average_bytes, encode)?;
         parts.push((encoder, data.as_ref().map_or(0, Vec::len)));
         Ok(data)
     }

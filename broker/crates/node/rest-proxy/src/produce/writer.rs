@@ -25,6 +25,8 @@ use crate::sessions::check_quota;
 pub(super) const RECORDS_MAX: usize = 10_000;
 /// Schema defaults can make records larger than the request: by this factor, plus 1 MiB.
 const EXPANSION_MAX: usize = 4;
+/// The approximate memory of an empty record and its result.
+const RECORD_OVERHEAD_BYTES: usize = 256;
 /// Smaller requests are parsed without waiting for a permit.
 const LARGE_BODY_BYTES: usize = 8 << 10;
 /// Below the default `max.message.bytes`. A larger record is sent alone.
@@ -104,6 +106,11 @@ impl<'a> Writer<'a> {
             return Err(ApiError::new(413, message));
         }
         self.records.push(record.map_err(shorten));
+        self.ctx.request.reserve(self.bytes + self.records.len() * RECORD_OVERHEAD_BYTES)?;
+        self.ctx.conversions.check_limit()?;
+        if self.permit.is_none() && self.ctx.conversions.is_expensive() {
+            self.permit = self.ctx.encoders.acquire().await.ok();
+        }
         self.slice.yield_if_used().await;
         Ok(())
     }

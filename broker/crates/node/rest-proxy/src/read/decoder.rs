@@ -71,7 +71,8 @@ impl<'a> Decoder<'a> {
             Embedded::Schema(_) => {
                 let (id, payload) = framing::split(data).map_err(undecodable)?;
                 let schema = self.schema(id).await?;
-                compute(data.len(), || schema.decode(payload)).map_err(undecodable)
+                let decoded = self.ctx.conversions.measure(data.len(), || schema.decode(payload));
+                decoded.map_err(undecodable)
             }
         }
     }

@@ -25,6 +25,10 @@ impl Page {
         format!("[{}]", self.records)
     }
 
+    pub(super) fn size(&self) -> usize {
+        self.records.len()
+    }
+
     pub(super) fn is_ready(&self, options: &ReadOptions) -> bool {
         self.is_full || self.records.len() >= options.min_bytes
     }

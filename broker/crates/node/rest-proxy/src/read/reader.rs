@@ -3,13 +3,17 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use barnabas_client::PeerAddress;
-use barnabas_client::cluster::{Client, ClientError, FetchedBatches, Partition, Rejection};
+use barnabas_client::cluster::{
+    Client, ClientConfig, ClientError, FetchedBatches, Partition, Rejection,
+};
+use barnabas_client::{PeerAddress, ResponseBudget};
+use barnabas_http_api::ApiError;
 use barnabas_runtime::machine;
 use barnabas_wire::api::FetchRequest;
 use barnabas_wire::api::fetch::{FetchPartition, FetchTopic, PartitionData};
 use barnabas_wire::{ErrorCode, Records, VersionRange};
-use futures::future::join_all;
+use futures::StreamExt;
+use futures::stream::FuturesUnordered;
 use tokio::time::{Instant, sleep_until};
 
 use super::decoder::{Decoder, unreadable};
@@ -21,11 +25,14 @@ use crate::error::{Result, from_kafka, within};
 use crate::metadata;
 use crate::sessions::check_quota;
 
-/// Later versions identify topics by ID.
-const VERSIONS: VersionRange = VersionRange { min: 4, max: 12 };
+/// Followers serve later versions (KIP-392). A former leader that lags would report a valid offset
+/// as out of range, and `auto.offset.reset` would then skip or repeat records.
+const VERSIONS: VersionRange = VersionRange { min: 4, max: 10 };
 /// The size of a round, divided among its leaders. A larger batch is still returned whole.
 const ROUND_BYTES: usize = 1 << 20;
 const DECOMPRESSED_BYTES_MAX: usize = 32 << 20;
+/// The default `socket.request.max.bytes`, so that every stored batch can at least be reported.
+const FETCH_BYTES_MAX: u32 = 100 << 20;
 const WAIT: Duration = Duration::from_millis(500);
 /// A round ends when all leaders have responded, so an idle leader delays records by this much.
 const WAIT_WITH_SEVERAL_LEADERS: Duration = Duration::from_millis(100);
@@ -61,14 +68,37 @@ pub(crate) struct Reader<'a> {
     deadline: Instant,
     /// False for the first round, so that idle leaders do not delay records that already exist.
     may_wait: bool,
+    /// The size of the batches that the current round holds.
+    fetched_bytes: usize,
+    /// Set if the last round dropped data for lack of memory.
+    shortage: Option<ApiError>,
 }
 
 impl<'a> Reader<'a> {
+    /// Creates the budget that all readers of a broker share.
+    pub(crate) fn budget() -> ResponseBudget {
+        ResponseBudget::new(FETCH_BYTES_MAX, FETCH_TIMEOUT)
+    }
+
     pub(crate) fn new(ctx: Context<'a>, options: ReadOptions) -> Result<Self> {
         let idle = ctx.session.take_fetcher()?;
-        let client = idle.unwrap_or_else(|| ctx.services.cluster.client(ctx.caller));
+        let client = idle.unwrap_or_else(|| {
+            let (cluster, budget) = (&ctx.services.cluster, Some(ctx.fetch_budget.clone()));
+            let config = ClientConfig { budget, ..cluster.client_config() };
+            Client::new(cluster.dialer(ctx.caller), config)
+        });
         let (decoder, deadline) = (Decoder::new(ctx, options), Instant::now() + options.timeout);
-        Ok(Self { page: Page::default(), ctx, options, client, decoder, deadline, may_wait: false })
+        Ok(Self {
+            page: Page::default(),
+            ctx,
+            options,
+            client,
+            decoder,
+            deadline,
+            may_wait: false,
+            fetched_bytes: 0,
+            shortage: None,
+        })
     }
 
     pub(crate) fn is_done(&self) -> bool {
@@ -78,23 +108,28 @@ impl<'a> Reader<'a> {
             || check_quota(&self.client).is_err()
     }
 
-    /// Returns the page, or 429 if a quota kept it empty.
+    /// Returns the page, or an error if a quota or the memory limit kept it empty.
     pub(crate) fn finish(self) -> Result<Page> {
-        let quota = if self.page.count == 0 { check_quota(&self.client) } else { Ok(()) };
+        let error = check_quota(&self.client).err().or(self.shortage);
         self.ctx.session.return_fetcher(self.client);
-        quota.map(|()| self.page)
+        error.filter(|_| self.page.count == 0).map_or(Ok(self.page), Err)
     }
 
     /// Fetches from the page's positions. Records before a failure are kept, and the failure is
     /// left to the next request.
     pub(crate) async fn round(&mut self) -> Result<Round> {
         let (mut round, retry_at) = (Round::default(), Instant::now() + RETRY_BACKOFF);
+        (self.fetched_bytes, self.shortage) = (0, None);
         match Box::pin(self.fill(&mut round)).await {
             Err(error) if self.page.count == 0 => return Err(error),
             Err(_) => self.page.is_full = true,
             Ok(()) => {}
         }
-        let has_failed = round.unavailable.is_some() || !round.out_of_range.is_empty();
+        self.ctx.request.reserve(self.page.size())?;
+        self.page.is_full |= self.shortage.is_some() && self.page.count > 0;
+        let has_failed = self.shortage.is_some()
+            || round.unavailable.is_some()
+            || !round.out_of_range.is_empty();
         if (has_failed || self.page.positions.is_empty()) && !self.is_done() {
             sleep_until(retry_at.min(self.deadline)).await;
         }
@@ -121,7 +156,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Returns the partitions that have data.
-    async fn fetch(&self, round: &mut Round) -> Result<Vec<(Partition, PartitionData)>> {
+    async fn fetch(&mut self, round: &mut Round) -> Result<Vec<(Partition, PartitionData)>> {
         let positions = &self.page.positions;
         let metadata = metadata::of_partitions(&self.ctx.session.control, positions.keys()).await?;
         let mut leaders: BTreeMap<&PeerAddress, Vec<_>> = BTreeMap::new();
@@ -131,17 +166,25 @@ impl<'a> Reader<'a> {
                 Err(error) => round.tolerate(error)?,
             }
         }
-        let (count, mut sends, mut fetched) = (leaders.len(), Vec::new(), Vec::new());
+        let (count, mut sends, mut fetched) = (leaders.len(), FuturesUnordered::new(), Vec::new());
         for (leader, positions) in leaders {
             let request = self.request(positions, count);
             sends.push(self.client.send_with_timeout(leader, VERSIONS, request, FETCH_TIMEOUT));
         }
-        for response in join_all(sends).await {
+        while let Some(response) = sends.next().await {
             let topics = response.and_then(|response| {
                 Rejection::check("Fetch", response.error_code, None)?;
                 Ok(response.responses)
             });
-            for topic in topics.or_else(|error| round.tolerate(error).map(|()| Vec::new()))? {
+            let topics = topics.or_else(|error| round.tolerate(error).map(|()| Vec::new()))?;
+            let bytes: usize = topics.iter().flat_map(|it| &it.partitions).map(size).sum();
+            let held = self.fetched_bytes + self.page.size();
+            if let Err(error) = self.ctx.request.reserve(held + bytes) {
+                self.shortage = Some(error);
+                continue;
+            }
+            self.fetched_bytes += bytes;
+            for topic in topics {
                 for data in topic.partitions {
                     let partition = (topic.topic.clone(), data.partition_index);
                     if data.error_code == ErrorCode::OFFSET_OUT_OF_RANGE {
@@ -215,6 +258,11 @@ impl<'a> Reader<'a> {
                 }
                 let json = self.decoder.record(from, &record).await;
                 let json = json.map_err(|error| at(record.offset, error))?;
+                let held = self.fetched_bytes + self.page.size();
+                if let Err(error) = self.ctx.request.reserve(held + json.len() + ",".len()) {
+                    self.shortage = Some(error);
+                    return Ok(());
+                }
                 if self.page.push(&json, &self.options) {
                     self.page.advance(from, record.offset + 1);
                 }
