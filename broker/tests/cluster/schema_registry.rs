@@ -94,7 +94,8 @@ fn writes_only_to_a_topic_with_its_own_compaction() {
 /// Tries to delete the topic in each request format, to add a partition and to change its configs.
 fn destructive_changes(client: &mut Client) -> [ErrorCode; 7] {
     let topics = client.call(12, &MetadataRequest { topics: None, ..Default::default() }).topics;
-    let topic_id = topics.iter().find(|it| it.name.as_deref() == Some(TOPIC)).unwrap().topic_id;
+    let found = topics.iter().find(|it| it.name.as_deref() == Some(TOPIC));
+    let topic_id = found.expect("topic should exist").topic_id;
     let delete = |topic| DeleteTopicsRequest { topics: vec![topic], ..Default::default() };
     let by_id = delete(DeleteTopicState { name: None, topic_id });
     let by_name = delete(DeleteTopicState { name: Some(TOPIC.to_owned()), ..Default::default() });
@@ -140,7 +141,7 @@ fn leader(nodes: &TestCluster) -> i32 {
 
 fn register(port: u16, subject: &str, primitive: &str) -> Value {
     let body = format!(r#"{{"schema":"\"{primitive}\""}}"#);
-    http(port, &format!("POST /subjects/{subject}/versions"), &body).unwrap()
+    http(port, &format!("POST /subjects/{subject}/versions"), &body).expect("broker should respond")
 }
 
 /// Sends a request as the super user, and returns the body of any response.
