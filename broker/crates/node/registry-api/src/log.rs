@@ -70,6 +70,8 @@ pub enum LogBound {
     Start,
     /// The last stable offset. A new leader withholds it until it covers all earlier commits.
     Committed,
+    /// Like `Committed`, if the in-sync replicas confirm that the leader has not been replaced.
+    Confirmed,
 }
 
 /// The result of a `read_committed` fetch.

@@ -164,7 +164,7 @@ impl Replay {
             return query.result.clone();
         }
         let number = self.queries.fetch_add(1, Ordering::SeqCst) + 1;
-        let result = self.log.offset(leader, LogBound::Committed).await;
+        let result = self.log.offset(leader, LogBound::Confirmed).await;
         last.insert(OffsetQuery { number, leader, result }).result.clone()
     }
 

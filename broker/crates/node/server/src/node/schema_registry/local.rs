@@ -19,8 +19,7 @@ use barnabas_wire::ErrorCode;
 use barnabas_wire::api::fetch::{AbortedTransaction, FetchPartition};
 
 pub(super) fn replica(partitions: &Partitions, leader: Leader) -> Result<Arc<Replica>, LogError> {
-    let replica = partitions.get(&PartitionKey { topic: leader.topic_id, partition: 0 });
-    let replica = replica.ok_or_else(|| unavailable("its log is not open"))?;
+    let replica = open_replica(partitions, leader)?;
     replica.check_leader(leader.epoch).map_err(unavailable)?;
     Ok(replica)
 }
@@ -33,9 +32,17 @@ pub(super) fn offset(
     let replica = replica(partitions, leader)?;
     let found = match bound {
         LogBound::Start => Some(replica.earliest()),
-        LogBound::Committed => replica.latest(ReadKind::Committed),
+        LogBound::Committed | LogBound::Confirmed => replica.latest(ReadKind::Committed),
     };
     Ok(found.ok_or_else(|| unavailable("its new leader is waiting for replicas"))?.offset)
+}
+
+/// Fails if this broker's replica knows a later epoch than that of `leader`.
+pub(super) fn confirm(partitions: &Partitions, leader: Leader) -> Result<(), LogError> {
+    match open_replica(partitions, leader)?.check_leader(leader.epoch) {
+        Ok(()) | Err(PartitionError::NotLeader) => Ok(()),
+        Err(error) => Err(unavailable(error)),
+    }
 }
 
 pub(super) async fn fetch(
@@ -125,6 +132,11 @@ pub(super) async fn append(
         _ => Err(Code::Timeout
             .with("The change may have been applied; the replicas of _schemas did not confirm it")),
     }
+}
+
+fn open_replica(partitions: &Partitions, leader: Leader) -> Result<Arc<Replica>, LogError> {
+    let replica = partitions.get(&PartitionKey { topic: leader.topic_id, partition: 0 });
+    replica.ok_or_else(|| unavailable("its log is not open"))
 }
 
 fn unavailable(cause: impl Display) -> LogError {

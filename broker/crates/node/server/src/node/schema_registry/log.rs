@@ -13,7 +13,7 @@ use barnabas_records::EncodedBatch;
 use barnabas_registry_api::{Code, Error, Fetched, Leader, LogBound, LogError, SchemaLog, TOPIC};
 use barnabas_wire::api::create_topics::CreatableTopic;
 use barnabas_wire::api::fetch::FetchPartition;
-use futures::future::BoxFuture;
+use futures::future::{BoxFuture, try_join, try_join_all};
 
 use super::{local, remote};
 use crate::controller_link::ControllerHandle;
@@ -66,6 +66,40 @@ impl PartitionLog {
         (active < needed).then(|| {
             format!("offsets.topic.replication.factor needs {needed} active brokers, not {active}")
         })
+    }
+
+    async fn leader_offset(&self, leader: Leader, bound: LogBound) -> Result<i64, LogError> {
+        if leader.node_id == self.node_id {
+            return local::offset(&self.partitions, leader, bound);
+        }
+        let address = self.address(&self.queries, leader.node_id)?;
+        remote::offset(&self.queries, &address, leader, bound).await
+    }
+
+    /// A leader that was paused or cut off does not know that it was replaced, and would report its
+    /// successor's schemas as missing. The successor is one of its in-sync followers.
+    async fn confirm(&self, leader: Leader) -> Result<(), LogError> {
+        let confirmations = self.in_sync_followers(leader)?.into_iter().map(|id| async move {
+            if id == self.node_id {
+                return local::confirm(&self.partitions, leader);
+            }
+            remote::confirm(&self.queries, &self.address(&self.queries, id)?, leader).await
+        });
+        try_join_all(confirmations).await.map(drop)
+    }
+
+    fn in_sync_followers(&self, leader: Leader) -> Result<Vec<i32>, LogError> {
+        let image = self.image.load();
+        let partition = image.topics.by_name(TOPIC).and_then(|topic| topic.partition(0));
+        let partition = partition
+            .filter(|partition| partition.leader_epoch == leader.epoch)
+            .ok_or_else(|| LogError::Unavailable("its leader changed".into()))?;
+        // Two other replicas could have rejoined and committed without the leader's knowledge.
+        let replicas = partition.replicas.len().saturating_sub(partition.adding_replicas.len());
+        if partition.isr.len() < 2 && replicas >= 3 {
+            return Err(LogError::Unavailable("it has only one in-sync replica".into()));
+        }
+        Ok(partition.isr.iter().copied().filter(|id| *id != leader.node_id).collect())
     }
 
     fn address(&self, peers: &Peers, id: i32) -> Result<PeerAddress, LogError> {
@@ -128,11 +162,11 @@ impl SchemaLog for PartitionLog {
 
     fn offset(&self, leader: Leader, bound: LogBound) -> BoxFuture<'_, Result<i64, LogError>> {
         Box::pin(async move {
-            if leader.node_id == self.node_id {
-                return local::offset(&self.partitions, leader, bound);
+            let offset = self.leader_offset(leader, bound);
+            if bound == LogBound::Confirmed {
+                return Ok(try_join(offset, self.confirm(leader)).await?.0);
             }
-            let address = self.address(&self.queries, leader.node_id)?;
-            remote::offset(&self.queries, &address, leader, bound).await
+            offset.await
         })
     }
 

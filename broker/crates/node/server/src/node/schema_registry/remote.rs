@@ -1,4 +1,4 @@
-//! Reads `_schemas-0` from its leader, as a `read_committed` consumer.
+//! Reads `_schemas-0` from other brokers, as a `read_committed` consumer.
 
 use std::fmt::Display;
 use std::time::Duration;
@@ -8,7 +8,7 @@ use barnabas_client::{PeerAddress, Peers};
 use barnabas_registry_api::{Fetched, Leader, LogBound, LogError, TOPIC};
 use barnabas_wire::api::fetch::{FetchPartition, FetchRequest, FetchTopic};
 use barnabas_wire::api::list_offsets::{
-    ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic,
+    ListOffsetsPartition, ListOffsetsPartitionResponse, ListOffsetsRequest, ListOffsetsTopic,
 };
 use barnabas_wire::{ErrorCode, Records};
 
@@ -37,13 +37,13 @@ pub(super) async fn fetch(
         ..FetchRequest::default()
     };
     let response = peers.call(address, request, FETCH_TIMEOUT).await;
-    let response = response.map_err(|error| unavailable(leader, error))?;
-    check(leader, response.error_code)?;
+    let response = response.map_err(|error| unavailable(address, error))?;
+    check(address, response.error_code)?;
     // A throttled response has no partitions.
     let Some(data) = response.responses.into_iter().flat_map(|it| it.partitions).next() else {
         return Ok(Fetched::default());
     };
-    check(leader, data.error_code)?;
+    check(address, data.error_code)?;
     if data.diverging_epoch.end_offset >= 0 {
         return Err(LogError::Truncated);
     }
@@ -59,6 +59,29 @@ pub(super) async fn offset(
     leader: Leader,
     bound: LogBound,
 ) -> Result<i64, LogError> {
+    let found = list_offset(peers, address, leader, bound).await?;
+    check(address, found.error_code).map(|()| found.offset)
+}
+
+/// Fails if the follower at `address` is unreachable, or knows a later epoch than that of `leader`.
+pub(super) async fn confirm(
+    peers: &Peers,
+    address: &PeerAddress,
+    leader: Leader,
+) -> Result<(), LogError> {
+    // A replica checks the epoch before its role.
+    match list_offset(peers, address, leader, LogBound::Start).await?.error_code {
+        ErrorCode::NOT_LEADER_OR_FOLLOWER | ErrorCode::UNKNOWN_LEADER_EPOCH => Ok(()),
+        code => check(address, code),
+    }
+}
+
+async fn list_offset(
+    peers: &Peers,
+    address: &PeerAddress,
+    leader: Leader,
+    bound: LogBound,
+) -> Result<ListOffsetsPartitionResponse, LogError> {
     let partition = ListOffsetsPartition {
         partition_index: 0,
         current_leader_epoch: leader.epoch,
@@ -71,23 +94,22 @@ pub(super) async fn offset(
         ..ListOffsetsRequest::default()
     };
     let response = peers.call(address, request, OFFSET_TIMEOUT).await;
-    let topics = response.map_err(|error| unavailable(leader, error))?.topics;
+    let topics = response.map_err(|error| unavailable(address, error))?.topics;
     let found = topics.into_iter().flat_map(|topic| topic.partitions).next();
-    let found = found.ok_or_else(|| unavailable(leader, "empty response"))?;
-    check(leader, found.error_code).map(|()| found.offset)
+    found.ok_or_else(|| unavailable(address, "empty response"))
 }
 
-fn check(leader: Leader, code: ErrorCode) -> Result<(), LogError> {
+fn check(address: &PeerAddress, code: ErrorCode) -> Result<(), LogError> {
     match code {
         ErrorCode::NONE => Ok(()),
         ErrorCode::OFFSET_OUT_OF_RANGE => Err(LogError::Truncated),
         ErrorCode::TOPIC_AUTHORIZATION_FAILED => {
-            Err(unavailable(leader, "the inter-broker principal needs Read on the topic"))
+            Err(unavailable(address, "the inter-broker principal needs Read on the topic"))
         }
-        _ => Err(unavailable(leader, format!("{code:?}"))),
+        _ => Err(unavailable(address, format!("{code:?}"))),
     }
 }
 
-fn unavailable(leader: Leader, cause: impl Display) -> LogError {
-    LogError::Unavailable(format!("broker {}: {cause}", leader.node_id))
+fn unavailable(address: &PeerAddress, cause: impl Display) -> LogError {
+    LogError::Unavailable(format!("broker {}: {cause}", address.id))
 }
