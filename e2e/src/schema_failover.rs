@@ -34,7 +34,7 @@ struct Registration {
 ///
 /// # Errors
 ///
-/// Fails if a schema is lost, an id is reused, or registration does not resume.
+/// Fails if a schema is lost or reported as missing, an id is reused, or registration stops.
 pub fn run(broker: &Path) -> Result<()> {
     let system = System::Barnabas(broker.to_owned());
     let mut cluster = Cluster::start(&ClusterOptions::three_nodes(&system))?;
@@ -53,7 +53,10 @@ pub fn run(broker: &Path) -> Result<()> {
         let mut history = History { attempts, by_id: BTreeMap::new() };
         inject_faults(&mut cluster, &mut history).map(|()| history.by_id)
     });
-    acknowledged.and_then(|it| verify(ports, &it)).map_err(|error| cluster.with_log_tails(&error))
+    acknowledged
+        .and_then(|it| verify(ports, &it))
+        .and_then(|()| query_replaced_leader(&mut cluster, ports))
+        .map_err(|error| cluster.with_log_tails(&error))
 }
 
 /// Reports each attempt, until the receiver is dropped. A failed one is repeated on another broker.
@@ -145,5 +148,35 @@ fn verify(ports: [u16; 3], acknowledged: &BTreeMap<u32, Registration>) -> Result
         }
         println!("  the broker on port {port} has all {} schemas", acknowledged.len());
     }
+    Ok(())
+}
+
+/// A leader that cannot learn of its successor must not report the successor's schemas as missing.
+fn query_replaced_leader(cluster: &mut Cluster, ports: [u16; 3]) -> Result<()> {
+    cluster.await_in_sync(TOPIC, TIMEOUT)?;
+    let leader = cluster.topic(TOPIC)?.first().context("no partition")?.leader;
+    let mut others: BTreeMap<_, _> = cluster.brokers().into_iter().zip(ports).collect();
+    let leader_port = others.remove(&leader).context("no leader")?;
+    let other_port = *others.values().next().context("no other broker")?;
+    cluster.node_mut(leader)?.suspend()?;
+    let mut id = 0;
+    until("another broker leads", TIMEOUT, || {
+        id = RegistryConnection::open(other_port)?.register("successor", FORMAT, "{}")?;
+        Ok(None)
+    })?;
+    for other in others.keys() {
+        cluster.node_mut(*other)?.suspend()?;
+    }
+    cluster.node_mut(leader)?.resume();
+    let found = RegistryConnection::open(leader_port)?.schema(id);
+    let is_retriable = found.as_ref().is_err_and(|it| it.to_string().contains("Retry later"));
+    ensure!(is_retriable, "the replaced leader responded with {found:?}");
+    for other in others.keys() {
+        cluster.node_mut(*other)?.resume();
+    }
+    until("the replaced leader has the schema", TIMEOUT, || {
+        RegistryConnection::open(leader_port)?.schema(id).map(|_| None)
+    })?;
+    println!("  the replaced leader {leader} returned a retriable error until it had caught up");
     Ok(())
 }

@@ -5,7 +5,7 @@ use barnabas_sim::{Scenario, simulate};
 
 #[test]
 fn registry_guarantees_hold_under_faults() {
-    let scenario = Scenario::new(FIRST_REGISTRY_SEED, Scale { nodes: Some(3), ..Scale::default() });
+    let scenario = Scenario::new(FIRST_REGISTRY_SEED, Scale { nodes: Some(3), seconds: 10 });
     let result = simulate(&scenario, false);
     assert_eq!(result.violations, []);
     assert!(result.counts.schemas > 10, "{:?}", result.counts);
