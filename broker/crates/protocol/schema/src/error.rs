@@ -1,5 +1,7 @@
 //! Errors in schemas and in records.
 
+use std::fmt::Display;
+
 const EXCERPT_CHARS_MAX: usize = 100;
 
 /// Why a schema cannot be parsed or compared.
@@ -31,6 +33,11 @@ impl DataError {
     /// An error with an empty path.
     pub fn new(message: impl Into<String>) -> Self {
         Self { path: String::new(), message: message.into() }
+    }
+
+    /// Converts the error of a library, which may quote a whole value.
+    pub(crate) fn shortened(error: impl Display) -> Self {
+        Self::new(format!("{:.500}", error.to_string()))
     }
 
     /// Prepends the enclosing `field` to the path.

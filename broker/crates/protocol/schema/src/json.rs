@@ -77,6 +77,10 @@ impl ParsedSchema for JsonSchema {
         compatibility::check(&self.graph, &writer.graph, policy)
     }
 
+    fn is_compiled(&self) -> bool {
+        self.validator.get().is_some()
+    }
+
     fn validate(&self, payload: &[u8]) -> Result<(), DataError> {
         let mut unlimited = usize::MAX;
         self.validate_within(payload, &mut unlimited)

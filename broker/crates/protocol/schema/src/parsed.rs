@@ -33,6 +33,10 @@ pub(crate) trait ParsedSchema: Any + Send + Sync {
     where
         Self: Sized;
 
+    fn is_compiled(&self) -> bool {
+        true
+    }
+
     fn validate(&self, payload: &[u8]) -> Result<(), DataError>;
 
     /// The default suits a format whose work per byte does not depend on the schema.

@@ -3,8 +3,9 @@
 //! All text forms are printed from a syntax [`tree`]. Compatibility checks and records use the
 //! descriptors that [`link`] builds from it.
 
-mod codec;
 mod compatibility;
+mod decode;
+mod encode;
 mod from_descriptor;
 mod link;
 mod normalize;
@@ -135,19 +136,15 @@ impl ParsedSchema for ProtobufSchema {
     }
 
     fn validate(&self, payload: &[u8]) -> Result<(), DataError> {
-        let (layout, data) = self.layouts.select(payload)?;
-        self.layouts.check(layout, data, 0).map(drop)
+        self.layouts.validate(payload)
     }
 
     fn encode(&self, value: &Json, message: Option<&str>) -> Result<Vec<u8>, DataError> {
-        let payload = codec::encode(&self.message(message)?, value)?;
-        // prost-reflect does not enforce required fields.
-        self.validate(&payload)?;
-        Ok(payload)
+        encode::encode(&self.layouts, &self.message(message)?, value)
     }
 
     fn decode(&self, payload: &[u8]) -> Result<Json, DataError> {
-        codec::decode(&self.layouts, payload)
+        decode::decode(&self.layouts, payload)
     }
 }
 

@@ -35,7 +35,6 @@ impl Schema {
         let parsed: Box<dyn AnySchema> = match format {
             Format::Avro => Box::new(AvroSchema::parse(text, dependencies)?),
             Format::Protobuf => Box::new(ProtobufSchema::parse(text, dependencies)?),
-
             Format::Json => Box::new(JsonSchema::parse(text, dependencies)?),
         };
         Ok(Self { format, parsed })
@@ -96,6 +95,11 @@ impl Schema {
         let mut found = found?;
         found.truncate(INCOMPATIBILITIES_MAX);
         Ok(found)
+    }
+
+    /// False if the next validation or encoding must first compile the schema, which can be slow.
+    pub fn is_compiled(&self) -> bool {
+        self.parsed.is_compiled()
     }
 
     /// Checks that `payload` is exactly one value of this schema.

@@ -128,6 +128,7 @@ impl Encoder<'_> {
         let mut first_error = None;
         if let Some((index, inner)) = self.tagged(branches, value) {
             let Err(error) = self.branch(branches, index, inner, depth) else { return Ok(()) };
+            self.size.add(error.path.len() + error.message.len())?;
             first_error = Some(error);
         }
         let mut matched = None;

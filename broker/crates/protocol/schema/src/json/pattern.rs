@@ -66,6 +66,9 @@ fn translate(source: &str) -> Option<String> {
             },
             // Set operators in the `regex` crate.
             '[' | '&' | '~' if is_in_class => text.extend(['\\', character]),
+            '-' if is_in_class && rest.as_str().starts_with('-') => return None,
+            // A class such as `\d` cannot end a range.
+            '-' if is_in_class && starts_with_class(rest.as_str()) => text.push_str(r"\-"),
             // The crate would read this bracket as a member of the class.
             '[' if ["]", "^]"].iter().any(|it| rest.as_str().starts_with(it)) => return None,
             '[' | ']' => {
@@ -78,6 +81,10 @@ fn translate(source: &str) -> Option<String> {
         }
     }
     Some(text)
+}
+
+fn starts_with_class(text: &str) -> bool {
+    text.strip_prefix('\\').is_some_and(|it| it.starts_with(['d', 'D', 's', 'S', 'w', 'W']))
 }
 
 fn is_special_group(content: &str) -> bool {

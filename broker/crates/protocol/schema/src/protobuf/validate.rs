@@ -20,6 +20,8 @@ pub(super) struct Layouts {
     messages: Vec<Layout>,
     positions: BTreeMap<String, usize>,
     top_level: Vec<usize>,
+    /// The highest number of fields in a oneof.
+    pub(super) largest_oneof: usize,
 }
 
 pub(super) struct Layout {
@@ -42,13 +44,18 @@ struct FieldLayout {
     requires_utf8: bool,
     /// An upper bound on the name that an enum value decodes to.
     symbol_bytes: usize,
+    /// Charged per occurrence, for which prost-reflect copies the default and clears the oneof.
+    overhead_bytes: usize,
 }
 
 impl Layouts {
     pub(super) fn new(file: &FileDescriptor) -> Self {
         let all = || file.parent_pool().all_messages();
         let positions = all().map(|message| message.full_name().to_owned()).zip(0..).collect();
-        let mut layouts = Self { messages: Vec::new(), positions, top_level: Vec::new() };
+        let oneofs = all().filter_map(|it| it.oneofs().map(|oneof| oneof.fields().len()).max());
+        let largest_oneof = oneofs.max().unwrap_or(0);
+        let mut layouts =
+            Self { messages: Vec::new(), positions, top_level: Vec::new(), largest_oneof };
         layouts.top_level = file.messages().filter_map(|it| layouts.position(&it)).collect();
         layouts.messages = all().map(|message| layouts.layout(message)).collect();
         layouts
@@ -77,6 +84,11 @@ impl Layouts {
         let layout = find()
             .ok_or_else(|| DataError::new("the message indexes select no message of the schema"))?;
         Ok((layout, data))
+    }
+
+    pub(super) fn validate(&self, payload: &[u8]) -> Result<(), DataError> {
+        let (layout, data) = self.select(payload)?;
+        self.check(layout, data, 0).map(drop)
     }
 
     /// Checks a message at `depth`, and returns the approximate memory of its decoded form.
@@ -116,6 +128,7 @@ impl Layouts {
             bytes += self.value(field, (number, wire_type), data, depth).map_err(|error| {
                 if let Some(field) = field { error.within(&field.name) } else { error }
             })?;
+            bytes += field.map_or(0, |field| field.overhead_bytes);
             if field.is_some_and(|field| field.label == Label::Required) {
                 required.push(number);
             }
@@ -180,7 +193,7 @@ impl Layouts {
 
     fn layout(&self, descriptor: MessageDescriptor) -> Layout {
         let is_proto3 = descriptor.parent_file().syntax() == Syntax::Proto3;
-        let describe = |field: &FieldDescriptorProto, kind: Kind| FieldLayout {
+        let describe = |field: &FieldDescriptorProto, kind: Kind, overhead: usize| FieldLayout {
             number: field.number().unsigned_abs(),
             name: field.name().to_owned(),
             label: field.label(),
@@ -191,14 +204,17 @@ impl Layouts {
             message: kind.as_message().and_then(|message| self.position(message)),
             requires_utf8: is_proto3 && kind == Kind::String,
             symbol_bytes: kind.as_enum().map_or(0, |_| NAME_BYTES_MAX),
+            overhead_bytes: overhead + field.default_value().len(),
         };
-        let mut fields: Vec<_> = descriptor
-            .fields()
-            .map(|it| describe(it.field_descriptor_proto(), it.kind()))
-            .chain(
-                descriptor.extensions().map(|it| describe(it.field_descriptor_proto(), it.kind())),
-            )
-            .collect();
+        let mut fields = Vec::new();
+        for field in descriptor.fields() {
+            let siblings = field.containing_oneof().map_or(0, |oneof| oneof.fields().len());
+            fields.push(describe(field.field_descriptor_proto(), field.kind(), siblings));
+        }
+        for field in descriptor.extensions() {
+            let name_bytes = field.json_name().len();
+            fields.push(describe(field.field_descriptor_proto(), field.kind(), name_bytes));
+        }
         fields.sort_by_key(|field| field.number);
         let name_bytes: usize = descriptor.fields().map(|field| field.json_name().len()).sum();
         let nested = self.nested(&descriptor);

@@ -41,11 +41,15 @@ fn divides_decimals_exactly() {
 fn reads_patterns_as_ecma_262() {
     check(&json!({"pattern": r"^\d+$"}), r#""12""#, r#""١٢""#);
     check(&json!({"pattern": r"^[\w-.[]+\s\<\/$"}), r#""a-.[ </""#, r#""é </""#);
+    check(&json!({"pattern": r"^[+-\d]+$"}), r#""-1""#, r#""A]""#);
+    let alike = json!({"patternProperties": {r"\d": {"minimum": 1}, "[0-9]": {"maximum": 1}}});
+    check(&alike, r#"{"7":1}"#, r#"{"7":0}"#);
+    check(&alike, r#"{"7":1}"#, r#"{"7":2}"#);
 }
 
 #[test]
 fn unsupported_patterns_reject_no_valid_record() {
-    for pattern in ["^(?!a)", r"(b)\1", "(b{1000}){1000}"] {
+    for pattern in ["^(?!a)", r"(b)\1", "(b{1000}){1000}", "[b+--b]"] {
         let other = json!({"pattern": pattern});
         check(&json!({"type": "string", "pattern": pattern}), r#""bb""#, "1");
         check(&json!({"type": "string", "not": other}), r#""a""#, "1");

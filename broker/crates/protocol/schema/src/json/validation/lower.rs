@@ -158,7 +158,14 @@ impl Lowering<'_> {
         let mut members = Map::new();
         for (source, id) in node.members("patternProperties") {
             match self.costs.pattern(source) {
-                Some(it) => _ = members.insert(it.regex.to_string(), self.subschema(id)),
+                Some(pattern) => {
+                    let mut text = pattern.regex.to_string();
+                    // `\d` and `[0-9]` have one translation. The suffix matches the empty string.
+                    while members.contains_key(&text) {
+                        text = format!("{text}(?:{id}){{0}}");
+                    }
+                    members.insert(text, self.subschema(id));
+                }
                 // Any name might match, so no property counts as additional.
                 None => _ = members.entry("").or_insert(true.into()),
             }

@@ -99,3 +99,51 @@ fn limits_expansion_by_defaults() {
     assert_eq!(schema.validate(&payload), Ok(()));
     assert!(schema.decode(&payload).unwrap_err().message.contains("exceeds"));
 }
+
+#[test]
+fn limits_work_for_large_defaults_and_oneofs() {
+    let text = "x".repeat(20_000);
+    let fields: String = (3..1000).map(|number| format!("bool f{number} = {number};")).collect();
+    let schema = parse(&format!(
+        "message M {{
+           repeated M m = 1; optional string s = 2 [default = '{text}']; oneof o {{ {fields} }}
+         }}"
+    ));
+    for data in [[18, 0].repeat(4000), [24, 1].repeat(70_000)] {
+        assert!(schema.decode(&[vec![0], data].concat()).unwrap_err().message.contains("exceeds"));
+    }
+    let value = Json::object([("m", Json::Array(vec![json(r#"{"f3":true}"#); 35_000]))]);
+    assert!(schema.encode(&value, None).unwrap_err().message.contains("largest oneof"));
+}
+
+#[test]
+fn never_rounds_integers() {
+    let schema = proto3("message M { int64 i = 1; uint64 u = 2; double d = 3; }");
+    let encode = |field, number| schema.encode(&json(&format!(r#"{{"{field}":{number}}}"#)), None);
+    for (field, number) in [
+        ("i", "-9223372036854775809"),
+        ("i", "9007199254740993.0"),
+        ("i", "1e-999"),
+        ("u", "18446744073709551616"),
+    ] {
+        assert!(encode(field, number).is_err(), "{number}");
+        assert!(encode("d", number).is_ok(), "{number}");
+    }
+    for (number, plain) in [("1e18", "1000000000000000000"), ("-20.0", "-20"), ("0.0", "0")] {
+        assert_eq!(encode("i", number).unwrap(), encode("i", plain).unwrap());
+    }
+    assert!(encode("d", "1e999").unwrap_err().message.contains("out of range"));
+}
+
+#[test]
+fn encodes_maps_deterministically() {
+    let schema = proto3("message M { repeated string list = 1; map<int32, M> map = 2; }");
+    let wrap = |inner: Json| {
+        let map = Json::object((0..8).map(|key| (key.to_string(), inner.clone())));
+        Json::object([("list", json(r#"["b","a"]"#)), ("map", map)])
+    };
+    let value = wrap(wrap(json(r#"{"list":[],"map":{}}"#)));
+    let payload = schema.encode(&value, None).unwrap();
+    assert_eq!(schema.encode(&value, None).unwrap(), payload);
+    assert_eq!(schema.decode(&payload), Ok(value));
+}
