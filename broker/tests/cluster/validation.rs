@@ -6,6 +6,7 @@ pub(crate) mod fixture;
 
 use barnabas_records::{BatchOptions, Codec, ProducerFields};
 use barnabas_wire::ErrorCode;
+use serde_json::json;
 
 use self::fixture::{Fixture, REGISTRY, request};
 use crate::TIMEOUT;
@@ -25,12 +26,14 @@ fn validates_produced_records() {
     accepts_new_ids_in_order(&cluster);
     reports_without_rejecting(&cluster);
     validates_transactions(&cluster, &valid);
+    checks_expensive_small_batches(&cluster);
     cluster.nodes.kill(REGISTRY);
     keeps_order_while_registry_is_unavailable(&cluster, &valid);
     cluster.run(REGISTRY);
     eventually(TIMEOUT, || {
         cluster.send("enforce", &[UNKNOWN]).error_code == ErrorCode::INVALID_RECORD
     });
+    limits_the_work_of_a_request(&cluster, &valid);
 }
 
 fn rejects_whole_batches_with_record_errors(cluster: &Fixture, valid: &[u8]) {
@@ -106,4 +109,30 @@ fn keeps_order_while_registry_is_unavailable(cluster: &Fixture, valid: &[u8]) {
     assert_eq!(queued.base_offset, other.base_offset + 1, "only the same producer waits");
     assert_eq!(second.error_code, ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER);
     eventually(TIMEOUT, || cluster.violations(&["unchecked"]) == 3);
+}
+
+/// Each byte takes 20 steps, more than the attempt on the network thread allows.
+fn checks_expensive_small_batches(cluster: &Fixture) {
+    let items = (0..20).fold(json!("boolean"), |inner, level| {
+        let fields = [json!({"name": "f", "type": inner})];
+        json!({"type": "record", "name": format!("R{level}"), "fields": fields})
+    });
+    let fields =
+        [json!({"name": "list", "type": {"type": "array", "items": items}, "default": []})];
+    let schema = json!({"type": "record", "name": "Order", "fields": fields});
+    let prefix = cluster.register_schema("enforce-value", &schema);
+    for (last, expected) in [(1, ErrorCode::NONE), (2, ErrorCode::INVALID_RECORD)] {
+        let value = [&prefix[..], &[2 * 60], &[0; 59], &[last, 0]].concat();
+        assert_eq!(cluster.send("enforce", &[Some(&value)]).error_code, expected);
+    }
+}
+
+fn limits_the_work_of_a_request(cluster: &Fixture, valid: &[u8]) {
+    let padded = [valid, &vec![0; 7 << 20]].concat();
+    let options = BatchOptions { codec: Codec::Zstd, ..BatchOptions::default() };
+    let mut request = request("enforce", options, &[Some(&padded)]);
+    request.topic_data = vec![request.topic_data[0].clone(); 10];
+    let mut expected = [ErrorCode::INVALID_RECORD; 10];
+    expected[9] = ErrorCode::NOT_ENOUGH_REPLICAS;
+    assert_eq!(cluster.error_codes(&request), expected);
 }

@@ -84,11 +84,16 @@ impl Fixture {
     pub(super) fn register(&self, subject: &str, doc: &str) -> Vec<u8> {
         let fields = [json!({"name": "amount", "type": "int"})];
         let schema = json!({"type": "record", "name": "Order", "doc": doc, "fields": fields});
+        [self.register_schema(subject, &schema), vec![2]].concat()
+    }
+
+    /// Returns the magic byte and the id.
+    pub(super) fn register_schema(&self, subject: &str, schema: &Value) -> Vec<u8> {
         let body = json!({"schema": schema.to_string()}).to_string();
         let port = self.registry_ports[REGISTRY as usize];
         let response = http(port, &format!("POST /subjects/{subject}/versions"), &body);
         let id = response.unwrap().parse::<Value>().unwrap()["id"].as_i64().unwrap();
-        [&[0][..], &(id as i32).to_be_bytes(), &[2]].concat()
+        [&[0][..], &(id as i32).to_be_bytes()].concat()
     }
 
     pub(super) fn transactional_producer(&self) -> ProducerFields {
@@ -124,6 +129,12 @@ impl Fixture {
     ) -> [PartitionProduceResponse; N] {
         let responses = self.nodes.client(LEADER).call_all(PRODUCE_VERSION, requests);
         responses.map(|mut response| response.responses.remove(0).partition_responses.remove(0))
+    }
+
+    /// The result of each topic's first partition.
+    pub(super) fn error_codes(&self, request: &ProduceRequest) -> Vec<ErrorCode> {
+        let topics = self.nodes.client(LEADER).call(PRODUCE_VERSION, request).responses;
+        topics.iter().map(|topic| topic.partition_responses[0].error_code).collect()
     }
 
     /// The sum of the violation counters that have all these label values.

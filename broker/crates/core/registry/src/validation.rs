@@ -23,6 +23,9 @@ const BATCH_BYTES_MAX: usize = 64 << 20;
 const BATCH_STEPS_MAX: usize = 16_000_000;
 const OUT_OF_STEPS: Violation = Violation::Limit(BATCH_STEPS_MAX, "steps per batch");
 const NAME_BYTES_PER_STEP: usize = 64;
+const PAYLOAD_BYTES_PER_STEP: usize = 4;
+/// What each byte of a request adds to its budget.
+const STEPS_PER_REQUEST_BYTE: usize = 16;
 /// Parsed schemas per batch.
 const SCHEMAS_MAX: usize = 100;
 /// Covers the schema id and Protobuf's message indexes, which determine the record name.
@@ -40,6 +43,36 @@ pub trait SchemaSource {
     fn may_read(&self, subject: &str) -> bool;
 }
 
+/// The validation work of one request.
+///
+/// A batch is checked in full or not at all, so its verdict does not depend on the other batches.
+#[derive(Debug, Default)]
+pub struct RequestBudget {
+    bytes: usize,
+    steps: usize,
+}
+
+impl RequestBudget {
+    /// Adds a checked batch that occupies `batch_bytes` in the request.
+    pub fn charge(&mut self, batch_bytes: usize, check: &BatchCheck<'_>) {
+        self.bytes += batch_bytes;
+        self.steps += check.steps_max - check.steps_left;
+        self.steps += check.payload_bytes / PAYLOAD_BYTES_PER_STEP;
+    }
+
+    /// The size of the checked batches.
+    #[must_use]
+    pub fn bytes(&self) -> usize {
+        self.bytes
+    }
+
+    /// Whether the request's remaining batches must not be checked.
+    #[must_use]
+    pub fn is_exhausted(&self) -> bool {
+        self.steps > BATCH_STEPS_MAX + STEPS_PER_REQUEST_BYTE * self.bytes
+    }
+}
+
 /// Collects the violations of one batch.
 pub struct BatchCheck<'a> {
     topic: &'a str,
@@ -48,6 +81,7 @@ pub struct BatchCheck<'a> {
     parts: [PartCheck; 2],
     schemas: BTreeMap<i32, Arc<Schema>>,
     payload_bytes: usize,
+    steps_max: usize,
     steps_left: usize,
     findings: Findings,
 }
@@ -89,6 +123,7 @@ impl<'a> BatchCheck<'a> {
             parts,
             schemas: BTreeMap::new(),
             payload_bytes: 0,
+            steps_max: BATCH_STEPS_MAX,
             steps_left: BATCH_STEPS_MAX,
             findings: Findings::default(),
         }
@@ -96,7 +131,8 @@ impl<'a> BatchCheck<'a> {
 
     /// Lowers the step budget for a first attempt, which the caller discards if it runs out.
     pub fn limit_steps(&mut self, steps: usize) {
-        self.steps_left = self.steps_left.min(steps);
+        self.steps_max = BATCH_STEPS_MAX.min(steps);
+        self.steps_left = self.steps_max;
     }
 
     /// Whether the step budget is used up, so that further records fail unchecked.
@@ -109,6 +145,14 @@ impl<'a> BatchCheck<'a> {
     #[must_use]
     pub fn finish(self) -> Findings {
         self.findings
+    }
+
+    /// Kept out of line, so that the test for a repeated id is inlined into the scan.
+    #[inline(never)]
+    fn check_and_count(&mut self, index: i32, part: RecordPart, prefix: &[u8], length: usize) {
+        if let Err(violation) = self.check(part, prefix, length) {
+            self.findings.add(self.topic, index, part, violation);
+        }
     }
 
     fn check(&mut self, part: RecordPart, prefix: &[u8], length: usize) -> Result<(), Violation> {
@@ -194,11 +238,8 @@ impl Inspector for BatchCheck<'_> {
         let state = &self.parts[part as usize];
         let repeats_id =
             framing::split(prefix).is_ok_and(|(id, _)| state.registered_id == Some(id));
-        if state.is_id_sufficient && repeats_id {
-            return;
-        }
-        if let Err(violation) = self.check(part, prefix, length) {
-            self.findings.add(self.topic, index, part, violation);
+        if !(state.is_id_sufficient && repeats_id) {
+            self.check_and_count(index, part, prefix, length);
         }
     }
 }

@@ -135,3 +135,15 @@ fn records_of_a_batch_share_the_step_budget() {
         assert!(findings.counts.keys().all(|key| key.0 == Reason::TooLarge));
     }
 }
+
+#[test]
+fn request_budget_grows_with_the_request() {
+    let value = frame(10, &vec![0; 1 << 20]);
+    let mut batch = BatchCheck::new("t", rules(true, SubjectStrategy::Topic), &Subject("t-value"));
+    batch.inspect(0, RecordPart::Value, &value, value.len());
+    for (batch_bytes, is_exhausted) in [(value.len() / 20, false), (100, true)] {
+        let mut budget = RequestBudget::default();
+        (0..100).for_each(|_| budget.charge(batch_bytes, &batch));
+        assert_eq!(budget.is_exhausted(), is_exhausted);
+    }
+}

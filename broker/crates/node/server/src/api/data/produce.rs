@@ -13,6 +13,7 @@ use barnabas_metadata::image::is_internal;
 use barnabas_partitions::{PartitionError, PartitionKey, Produced, Replica, VerificationGuard};
 use barnabas_records::validation::validate;
 use barnabas_records::{Validated, ValidationError};
+use barnabas_registry::validation::RequestBudget;
 use barnabas_replication::{AckOutcome, WaitingProduce};
 use barnabas_wire::api::produce::{
     BatchIndexAndErrorMessage, LeaderIdAndEpoch, NodeEndpoint, PartitionProduceData,
@@ -61,6 +62,7 @@ pub(crate) async fn handle(
         notified: 0,
         deferred,
         registry: None,
+        budget: RequestBudget::default(),
     };
     let mut response = PendingResponse::default();
     // Append before the first await, so that pipelined batches keep their order. Only the first
@@ -71,6 +73,7 @@ pub(crate) async fn handle(
     appends.notify_waiters();
     if !appends.deferred.is_empty() {
         ctx.mark_waiting();
+        appends.budget = RequestBudget::default();
         Box::pin(verified::append(&mut appends, &mut response)).await;
         appends.notify_waiters();
     }
@@ -173,6 +176,8 @@ struct Appends<'a> {
     deferred: Vec<Deferred>,
     /// Set once the request has tried to catch up with the Schema Registry.
     registry: Option<RegistryState>,
+    /// Renewed before deferred batches are checked again, so that one always gets a verdict.
+    budget: RequestBudget,
 }
 
 impl Appends<'_> {
@@ -278,6 +283,7 @@ impl Appends<'_> {
             }
             self.notify_waiters();
             self.registry = Some(schemas::catch_up(self.ctx).await);
+            self.budget = RequestBudget::default();
         }
     }
 
@@ -289,13 +295,19 @@ impl Appends<'_> {
         guard: Option<VerificationGuard>,
     ) -> Option<PartitionProduceResponse> {
         let (rules, schemas) = replica.produce_rules(self.ctx.version >= ZSTD_SINCE);
-        let Some(schemas) = schemas else {
+        let (ctx, topic) = (self.ctx, replica.topic());
+        let mut check = schemas.map(|schemas| SchemaCheck { ctx, topic, records, rules, schemas });
+        if let Some(skipped) = check.take_if(|_| self.budget.is_exhausted())
+            && let Some(response) = skipped.skip(replica)
+        {
+            return Some(response);
+        }
+        let Some(check) = check else {
             let validated = validate(records, &rules, self.node.clock.wall_ms());
             return Some(self.append_validated(replica, records, validated, guard));
         };
-        let check = SchemaCheck { ctx: self.ctx, topic: replica.topic(), records, rules, schemas };
-        let (validated, findings) = check.run();
-        if schemas.is_enforced && !findings.errors.is_empty() {
+        let (validated, findings) = check.run(&mut self.budget);
+        if check.schemas.is_enforced && !findings.errors.is_empty() {
             let registry =
                 if findings.has_unknown_id() { self.registry? } else { RegistryState::Current };
             return Some(check.reject(replica, findings, registry));
