@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use barnabas_http_api::ApiError;
+use barnabas_runtime::machine;
 use barnabas_schema::{Json, Schema, framing};
 
 use super::fields::decode_base64;
@@ -51,7 +52,10 @@ impl Encoder {
             (Embedded::Json, _) => data.to_string().into_bytes(),
             (Embedded::Text, _) => data.as_str().ok_or_else(|| expected("a string"))?.into(),
             (Embedded::Schema(_), Some(SubjectSchema { id, schema, .. })) => {
-                let payload = schema.encode(data, None).map_err(|error| {
+                let encode = || schema.encode(data, None);
+                let payload =
+                    if schema.is_compiled() { encode() } else { machine::wait_for_disk(encode) };
+                let payload = payload.map_err(|error| {
                     let message = format!("the {part} does not match schema {id}: {error}");
                     ApiError::new(CONVERSION_FAILED, message)
                 })?;
