@@ -246,9 +246,15 @@ impl TestCluster {
 }
 
 impl Drop for TestCluster {
+    #[allow(clippy::print_stderr, reason = "shows the logs of a failed test")]
     fn drop(&mut self) {
         for id in 0..3 {
             self.kill(id);
+            if std::thread::panicking() {
+                let log = fs::read_to_string(self.stderr_path(id)).unwrap_or_default();
+                let lines: Vec<_> = log.lines().collect();
+                eprintln!("node {id}:\n{}", lines[lines.len().saturating_sub(30)..].join("\n"));
+            }
         }
     }
 }
@@ -258,6 +264,7 @@ fn index(id: i32) -> usize {
 }
 
 /// Polls until the condition holds.
+#[track_caller]
 pub(crate) fn eventually(timeout: Duration, mut condition: impl FnMut() -> bool) {
     let start = Instant::now();
     while !condition() {
