@@ -10,6 +10,9 @@ use crate::contract::{Metadata, RuleSet, VERSION_PROPERTY};
 use crate::image::Image;
 use crate::references::{Dependencies, Parser, target};
 
+/// The start of every Protobuf schema in the `serialized` format: the file name `default`.
+const SERIALIZED_PREFIX: &str = "CgdkZWZhdWx0";
+
 /// A submitted schema, parsed.
 #[derive(Debug)]
 pub(crate) struct Candidate {
@@ -84,6 +87,20 @@ impl Candidate {
         stored.normalized_hash.get() == Some(&Some(*hash))
             && parser.parse(image, entry).is_ok_and(|schema| schema.normalized() == *text)
     }
+}
+
+/// Whether `content` is `entry` in the `serialized` format, which deserializers fetch by id and
+/// then look up. A descriptor prints differently: it has full type names and no custom options.
+pub(crate) fn is_serialized_form(
+    image: &Image,
+    parser: &dyn Parser,
+    content: &Content,
+    entry: &Entry,
+) -> bool {
+    content.text.starts_with(SERIALIZED_PREFIX)
+        && content.schema_type == entry.content.schema_type
+        && targets(image, entry, content) == targets(image, entry, &entry.content)
+        && parser.parse(image, entry).is_ok_and(|it| it.formatted("serialized") == content.text)
 }
 
 /// Tests entries for the metadata and rules of `content`, which may omit `confluent:version`.

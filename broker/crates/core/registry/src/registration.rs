@@ -13,7 +13,7 @@ use crate::contract::{Metadata, RuleSet, VERSION_PROPERTY};
 use crate::error::{Code, Error};
 use crate::image::Image;
 use crate::limits::{CONTEXTS, RECORD_BYTES, VERSIONS};
-use crate::matching::{Candidate, annotation_filter};
+use crate::matching::{Candidate, annotation_filter, is_serialized_form};
 use crate::plan::Plan;
 use crate::record::Key;
 use crate::references::{Dependencies, Parser, target};
@@ -295,7 +295,10 @@ impl<'a> Registration<'a> {
             }
             let candidate = self.candidate()?;
             let found = verbatim(&candidate.content).or_else(|| {
-                eligible.iter().copied().find(|it| candidate.matches(self.image, self.parser, it))
+                eligible.iter().copied().find(|entry| {
+                    candidate.matches(self.image, self.parser, entry)
+                        || is_serialized_form(self.image, self.parser, content, entry)
+                })
             });
             if found.is_some() {
                 return Ok(found);

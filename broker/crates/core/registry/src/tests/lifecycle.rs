@@ -166,3 +166,20 @@ fn rejects_schema_whose_canonical_text_does_not_parse() {
     Schema::parse(barnabas_schema::Format::Avro, &schema, &[]).unwrap();
     assert_eq!(Registry::default().register("a", &schema), Err(Code::InvalidSchema));
 }
+
+#[test]
+fn finds_protobuf_schema_by_its_serialized_form() {
+    let body = |text: &str| json!({ "schemaType": "PROTOBUF", "schema": text });
+    let mut registry = Registry::default();
+    for (subject, field) in [("a", ""), ("a", "M next = 2;"), ("b", "M other = 2;")] {
+        let text = format!("syntax = 'proto3'; message M {{ map<int32, M> m = 1; {field} }}");
+        registry.post(subject, body(&text)).unwrap();
+    }
+    let image = &registry.image;
+    for (subject, version, expected) in [("a", 1, Some(1)), ("a", 2, Some(2)), ("b", 1, None)] {
+        let schema = Uncached.parse(image, image.entry(subject, version).unwrap()).unwrap();
+        let request = serde_json::from_value(body(&schema.formatted("serialized"))).unwrap();
+        let found = Registration::new(image, &Uncached, "a", &request, false).look_up(false);
+        assert_eq!(found.unwrap().map(|entry| entry.id), expected);
+    }
+}
