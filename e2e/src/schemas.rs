@@ -4,9 +4,8 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::time::Duration;
 
-use barnabas_testkit::cluster::{Cluster, ClusterOptions};
+use barnabas_testkit::cluster::{Cluster, ClusterOptions, Node};
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::security_config::{ADMIN, SecurityConfig};
 use barnabas_testkit::system::System;
@@ -16,7 +15,6 @@ use serde_json::json;
 use tempfile::TempDir;
 
 const PASSWORD: &str = "schemas-secret";
-const START_TIMEOUT: Duration = Duration::from_secs(60);
 /// The time limit of a test program, in the syntax of `timeout`.
 const RUN_TIMEOUT: &str = "25m";
 
@@ -45,7 +43,8 @@ pub fn serializers(broker: &Path) -> Result<()> {
 ///
 /// # Errors
 ///
-/// Fails if a response is a server error or contradicts its document.
+/// Fails if a response is a server error or contradicts its document, or an operation never
+/// succeeds.
 pub fn schemathesis(broker: &Path) -> Result<()> {
     run(broker, &mut python("requirements-schemathesis.txt", "openapi.py")?)
 }
@@ -55,8 +54,11 @@ fn run(broker: &Path, program: &mut Command) -> Result<()> {
     let dir = TempDir::with_prefix("barnabas-schemas-")?;
     let security = SecurityConfig::create(dir.path(), PASSWORD)?;
     let system = System::Barnabas(broker.to_owned());
-    let mut cluster = Cluster::start(&ClusterOptions::three_nodes(&system))?;
-    let ports = add_listeners(&mut cluster, &security)?;
+    let mut ports = Vec::new();
+    let mut cluster = Cluster::start_with(&ClusterOptions::three_nodes(&system), |node| {
+        ports.push(add_listeners(node, &security)?);
+        Ok(())
+    })?;
     let variables = [("BOOTSTRAP", ""), ("REGISTRY_URLS", "https://"), ("PROXY_URLS", "https://")];
     for (index, (name, scheme)) in variables.into_iter().enumerate() {
         let addresses = ports.iter().map(|ports| format!("{scheme}127.0.0.1:{}", ports[index]));
@@ -68,32 +70,24 @@ fn run(broker: &Path, program: &mut Command) -> Result<()> {
     cluster.brokers().into_iter().try_for_each(|id| cluster.node_mut(id)?.ensure_alive())
 }
 
-/// Restarts the brokers with a SASL_SSL listener, the registry and the proxy. Returns their ports.
-fn add_listeners(cluster: &mut Cluster, security: &SecurityConfig) -> Result<Vec<[u16; 3]>> {
-    cluster.kill_all();
-    let mut all = Vec::new();
-    for node in cluster.nodes() {
-        let ports @ [kafka, registry, proxy] = ports::free()?;
-        let internal = node.address().context("the node is not a broker")?;
-        let controller = node.controller().context("the node is not a controller")?;
-        let listeners = format!("PLAINTEXT://{internal},CLIENTS://127.0.0.1:{kafka}");
-        let protocols = "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,CLIENTS:SASL_SSL";
-        let lines = security.lines("PLAINTEXT").into_iter();
-        let mut lines: Vec<_> =
-            lines.map(|line| line.replace(".plaintext.", ".clients.")).collect();
-        lines.extend([
-            format!("listeners={listeners},CONTROLLER://{controller}"),
-            format!("advertised.listeners={listeners}"),
-            format!("listener.security.protocol.map={protocols}"),
-            format!("schema.registry.listener=CLIENTS://127.0.0.1:{registry}"),
-            format!("rest.proxy.listener=CLIENTS://127.0.0.1:{proxy}"),
-        ]);
-        node.append_configs(&lines)?;
-        all.push(ports);
-    }
-    cluster.start_all()?;
-    cluster.await_brokers(all.len(), START_TIMEOUT).map_err(|e| cluster.with_log_tails(&e))?;
-    Ok(all)
+/// Configures a SASL_SSL listener, the registry and the proxy. Returns their ports.
+fn add_listeners(node: &Node, security: &SecurityConfig) -> Result<[u16; 3]> {
+    let ports @ [kafka, registry, proxy] = ports::free()?;
+    let internal = node.address().context("the node is not a broker")?;
+    let controller = node.controller().context("the node is not a controller")?;
+    let listeners = format!("PLAINTEXT://{internal},CLIENTS://127.0.0.1:{kafka}");
+    let protocols = "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,CLIENTS:SASL_SSL";
+    let lines = security.lines("PLAINTEXT").into_iter();
+    let mut lines: Vec<_> = lines.map(|line| line.replace(".plaintext.", ".clients.")).collect();
+    lines.extend([
+        format!("listeners={listeners},CONTROLLER://{controller}"),
+        format!("advertised.listeners={listeners}"),
+        format!("listener.security.protocol.map={protocols}"),
+        format!("schema.registry.listener=CLIENTS://127.0.0.1:{registry}"),
+        format!("rest.proxy.listener=CLIENTS://127.0.0.1:{proxy}"),
+    ]);
+    node.append_configs(&lines)?;
+    Ok(ports)
 }
 
 fn python(requirements: &str, script: &str) -> Result<Command> {

@@ -77,8 +77,21 @@ impl Cluster {
     ///
     /// Fails if the cluster does not start. The error includes the log tails.
     pub fn start(plan: &ClusterOptions<'_>) -> Result<Self> {
+        Self::start_with(plan, |_| Ok(()))
+    }
+
+    /// Like [`Cluster::start`], but first calls `configure` for each node.
+    ///
+    /// # Errors
+    ///
+    /// Also fails if `configure` does.
+    pub fn start_with(
+        plan: &ClusterOptions<'_>,
+        configure: impl FnMut(&Node) -> Result<()>,
+    ) -> Result<Self> {
         let dir = TempDir::with_prefix("barnabas-cluster-")?;
         let mut nodes = node::plan(plan, dir.path())?;
+        nodes.iter().try_for_each(configure)?;
         node::format(&mut nodes)?;
         for node in &mut nodes {
             node.start()?;

@@ -6,11 +6,12 @@ maps each language other than Python to a command.
 Such a command reads one JSON request per line, and prints `{"result": ...}` or `{"error": ...}`.
 A request has `url`, `password`, `topic`, `type`, `schema` and `reference`, and either a `record` to
 serialize (registering its schema if `register` is true) or base64 `data` to deserialize. With
-`derive`, the serializer derives the schema from the record. Each request uses a new registry
-client, so that no cache hides a response.
+`derive`, the serializer derives the schema from the record, and with `normalize`, it has a Protobuf
+schema normalized. Each request uses a new registry client, so that no cache hides a response.
 """
 
 import base64
+import contextlib
 import itertools
 import json
 import os
@@ -49,6 +50,8 @@ class SerializerError(Exception):
 
 
 class RoundTrip(unittest.TestCase):
+    normalize = False
+
     @classmethod
     def setUpClass(cls):
         # Waits until each broker can serve a write.
@@ -65,16 +68,18 @@ class RoundTrip(unittest.TestCase):
             cls.processes[language] = process
 
     def test_round_trips_with_references_and_evolution(self):
-        for schema_type, writer in itertools.product(["AVRO", "JSON", "PROTOBUF"], LANGUAGES):
-            with self.subTest(type=schema_type, writer=writer):
+        formats = [("AVRO", False), ("JSON", False), ("PROTOBUF", False), ("PROTOBUF", True)]
+        for (schema_type, normalize), writer in itertools.product(formats, LANGUAGES):
+            with self.subTest(type=schema_type, normalize=normalize, writer=writer):
                 self.type, self.topic = schema_type, f"orders-{uuid.uuid4()}"
+                self.normalize = normalize
                 values = self.send_through_kafka(self.evolve(writer))
                 expected = [orders.record(schema_type, version) for version in (1, 2)]
                 self.assertEqual([self.read_through_proxy(offset) for offset in (0, 1)], expected)
                 if schema_type == "AVRO":
                     expected[0]["note"] = "none"
                 for reader in LANGUAGES:
-                    with self.subTest(reader=reader):
+                    with self.subTest(reader=reader), self.known_failure(writer, reader):
                         self.assertEqual([self.read(reader, value) for value in values], expected)
 
     @unittest.skipUnless(COMMANDS, "the Python serializers do not derive schemas")
@@ -123,6 +128,12 @@ class RoundTrip(unittest.TestCase):
             with self.subTest(language), self.assertRaisesRegex(SerializerError, "401"):
                 self.write(language, 1, password="wrong")
 
+    def known_failure(self, writer, reader):
+        """Go cannot parse the canonical text of a descriptor's maps: see docs/compatibility.md."""
+        if self.type == "PROTOBUF" and not self.normalize and reader == "go" and writer != "go":
+            return self.assertRaisesRegex(SerializerError, "map_entry option should not be set")
+        return contextlib.nullcontext()
+
     def evolve(self, language):
         values = [self.write(language, 1), self.write(language, 2)]
         ids = [value[1:5] for value in values]
@@ -156,7 +167,8 @@ class RoundTrip(unittest.TestCase):
         return record["value"]
 
     def write(self, language, version, **overrides):
-        request = {"record": orders.record(self.type, version), "register": True} | overrides
+        record = orders.record(self.type, version)
+        request = {"record": record, "register": True, "normalize": self.normalize} | overrides
         return base64.b64decode(self.call(language, version, request))
 
     def read(self, language, value):

@@ -25,7 +25,7 @@ type request struct {
 	URL, Password, Topic, Type, Schema string
 	Reference                          struct{ Name, Schema string }
 	Record                             json.RawMessage
-	Register, Derive                   bool
+	Register, Derive, Normalize        bool
 	Data                               []byte
 }
 
@@ -74,7 +74,7 @@ func write(client registry.Client, r request) (any, error) {
 		message := newOrder(r)
 		check(protojson.Unmarshal(r.Record, message))
 		conf := protobuf.NewSerializerConfig()
-		conf.AutoRegisterSchemas = r.Register
+		conf.AutoRegisterSchemas, conf.NormalizeSchemas = r.Register, r.Normalize
 		serializer := must(protobuf.NewSerializer(client, serde.ValueSerde, conf))
 		return serializer.Serialize(r.Topic, dynamicOrder{message})
 	}

@@ -31,10 +31,12 @@ function orderType(schema) {
   return protobuf.createFileRegistry(files).getMessage("shop.Order");
 }
 
-async function write(client, { type, topic, schema, reference, record, register, derive }) {
+async function write(client, request) {
+  const { type, topic, schema, reference, record, register, derive, normalize } = request;
   if (type === "PROTOBUF") {
     const order = orderType(schema);
-    const conf = { autoRegisterSchemas: register, registry: protobuf.createMutableRegistry(order) };
+    const registry = protobuf.createMutableRegistry(order);
+    const conf = { autoRegisterSchemas: register, normalizeSchemas: normalize, registry };
     const serializer = new confluent.ProtobufSerializer(client, VALUE, conf);
     return serializer.serialize(topic, protobuf.fromJson(order, record));
   }

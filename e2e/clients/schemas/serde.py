@@ -32,6 +32,7 @@ def handle(request: dict) -> object:
 def write(client: SchemaRegistryClient, request: dict, context: SerializationContext) -> bytes:
     schema_type, conf = request["type"], {"auto.register.schemas": request["register"]}
     if schema_type == "PROTOBUF":
+        conf["normalize.schemas"] = request["normalize"]
         order = order_class(request)
         message = json_format.ParseDict(request["record"], order())
         return ProtobufSerializer(order, client, conf)(message, context)
