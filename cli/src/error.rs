@@ -12,7 +12,7 @@ use crate::advice::Cause;
 use crate::text::printable;
 
 /// An `error_code` of the schema registry.
-const INVALID_SCHEMA: u32 = 42201;
+pub(crate) const INVALID_SCHEMA: u32 = 42201;
 
 pub(crate) type Result<T> = std::result::Result<T, Error>;
 
@@ -124,7 +124,9 @@ fn describe(Rejection { resource, code, message }: &Rejection) -> String {
     if !message.is_empty() {
         text = format!("{text}: {}", printable(message.trim_end()));
     }
-    match hint_for(*code) {
+    let needs_schema = *code == ErrorCode::INVALID_RECORD && message.contains("schema id");
+    let encode = "To encode JSON with a schema, use `barnabas produce --encode` or --encode-key.";
+    match needs_schema.then_some(encode).or(hint_for(*code)) {
         Some(hint) => format!("{text}\n{hint}"),
         None => text,
     }
@@ -135,6 +137,12 @@ fn registry_hint(error: &RegistryError) -> &'static str {
         RegistryError::Connection(cause) if cause.to_ascii_lowercase().contains("certificate") => {
             "\nThe registry has its own TLS configs: check schema.registry.ssl.truststore.* and \
              schema.registry.ssl.keystore.*."
+        }
+        RegistryError::Connection(cause) if cause.contains("InvalidContentType") => {
+            "\nThe server does not use TLS on this port: check the URL's scheme and port."
+        }
+        RegistryError::Api { code: 404 | 405, .. } => {
+            "\nCheck that the URL is the base URL of a schema registry."
         }
         RegistryError::Connection(_) | RegistryError::Timeout(_) => {
             "\nCheck that the registry is running, and its URL (--registry or schema.registry.url)."
@@ -213,5 +221,13 @@ mod tests {
         let partition = ClientError::UnknownPartition { topic: "t".to_owned(), partition: 2 };
         let broker = ClientError::UnknownBroker { id: 3, known: String::new() };
         assert_eq!([partition, broker].map(|error| Error::from(error).exit_code()), [3, 3]);
+    }
+
+    #[test]
+    fn explains_wrong_registry_url() {
+        let plaintext = RegistryError::Connection("message of type InvalidContentType".to_owned());
+        assert!(registry_hint(&plaintext).contains("does not use TLS"));
+        let (status, message) = (StatusCode::NOT_FOUND, String::new());
+        assert!(registry_hint(&RegistryError::Api { status, code: 404, message }).contains("URL"));
     }
 }

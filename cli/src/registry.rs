@@ -3,11 +3,13 @@
 mod cache;
 mod endpoint;
 mod failover;
+mod lookup;
 #[cfg(test)]
 pub(crate) mod mock;
 
 pub(crate) use self::cache::SchemaCache;
 pub(crate) use self::endpoint::{Endpoint, URL};
+pub(crate) use self::lookup::{find_version, read_version};
 
 use std::collections::BTreeMap;
 

@@ -7,7 +7,9 @@ use barnabas_schema::{Format, Json, Schema, framing};
 use clap::Args;
 
 use crate::error::{Error, Result};
-use crate::registry::{Part, dependencies, optional, parse, split_version};
+use crate::registry::{Part, dependencies, parse, read_version, split_version};
+
+const ARRAY_HINT: &str = "; if this is an array of records, split it with `jq -c '.[]'`";
 
 #[derive(Debug, Args)]
 pub(crate) struct EncodeArguments {
@@ -65,13 +67,7 @@ impl EncodeArguments {
             Some(Selector::Id(id)) => (String::new(), *id, client.schema(*id, None).await?),
             Some(Selector::Version(subject, version)) => {
                 let subject = if subject.is_empty() { &part.subject(topic) } else { subject };
-                let found = optional(client.version(subject, *version, false).await)?;
-                let found = found.ok_or_else(|| {
-                    Error::NotFound(format!(
-                        "schema {subject}@{version} not found: see `barnabas schema list` and \
-                         `barnabas schema register`"
-                    ))
-                })?;
+                let found = read_version(client, subject, *version, false).await?;
                 (found.subject, found.id, found.content)
             }
         };
@@ -92,15 +88,19 @@ impl Encoder {
         let (part, id) = (self.part.name(), self.id);
         let json = Json::from_slice(text).map_err(|error| {
             let hint = match text.trim_ascii() {
-                [b'{' | b'['] => "; use `jq -c` or --file for JSON that spans lines",
+                [b'{'] => "; use `jq -c` or --file for JSON that spans lines",
+                [b'['] => ARRAY_HINT,
                 [b'{' | b'[' | b'"', ..] => "",
                 _ => "; a string needs double quotes",
             };
             format!("{part}: {}{hint}", error.to_string().replace(" at line 1, ", " at "))
         })?;
         let payload = self.schema.encode(&json, self.message.as_deref());
-        let payload =
-            payload.map_err(|error| format!("{part} does not match schema {id}: {error}"))?;
+        let payload = payload.map_err(|error| {
+            let hint =
+                if json.as_array().is_some() && error.path.is_empty() { ARRAY_HINT } else { "" };
+            format!("{part} does not match schema {id}: {error}{hint}")
+        })?;
         Ok(framing::frame(id, &payload))
     }
 }
@@ -134,7 +134,13 @@ mod tests {
         let schema = r#"{"type":"record","name":"A","fields":[{"name":"count","type":"int"}]}"#;
         let line = "\u{feff}{\"count\": 1} \r";
         assert_eq!(value(schema, false, line), Ok(Some(framing::frame(1, &[2]))));
-        for (line, expected) in [(r#"{"count": "x"}"#, "count"), ("{", "jq -c"), (" ", "skipped")] {
+        for (line, expected) in [
+            (r#"{"count": "x"}"#, "count"),
+            ("{", "jq -c"),
+            ("[", ".[]"),
+            ("[{}]", ".[]"),
+            (" ", "skipped"),
+        ] {
             assert!(value(schema, false, line).unwrap_err().contains(expected), "{line}");
         }
     }

@@ -7,7 +7,7 @@ use serde_json::json;
 use super::submission::Submission;
 use crate::error::{Error, Result};
 use crate::output::{Report, Table};
-use crate::registry::{Setting, dependencies, optional, parse};
+use crate::registry::{Setting, dependencies, find_version, optional, parse};
 use crate::text::printable;
 
 #[derive(Debug, Args)]
@@ -42,15 +42,20 @@ impl Register {
         if self.dry_run {
             return check(client, &self.schema, None, true).await;
         }
+        self.register(client).await.map_err(|error| self.schema.explain(error))
+    }
+
+    async fn register(&self, client: &RegistryClient) -> Result<Report> {
         let (subject, normalize) = (&self.schema.subject, self.schema.normalize);
         let content = self.schema.load(client).await?;
         let (id, version, result) =
-            if let Some(it) = client.look_up(subject, &content, normalize).await? {
+            if let Some(it) = find_version(client, subject, &content, normalize).await? {
                 (it.id, Some(it.version), "unchanged")
             } else {
                 let id = client.register(subject, &content, normalize).await?;
                 // The schema is stored, so a failed lookup only leaves its version unknown.
-                let found = client.look_up(subject, &content, normalize).await.unwrap_or_default();
+                let found =
+                    find_version(client, subject, &content, normalize).await.unwrap_or_default();
                 (id, found.map(|it| it.version), "registered")
             };
         let mut table = Table::new(&["subject", "version", "id", "result"]);
@@ -81,7 +86,10 @@ async fn check(
         }
         "new subject"
     } else if version.is_none()
-        && client.look_up(subject, &content, schema.normalize).await?.is_some()
+        && find_version(client, subject, &content, schema.normalize)
+            .await
+            .map_err(|error| schema.explain(error))?
+            .is_some()
     {
         "already registered"
     } else {

@@ -1,6 +1,6 @@
 //! `barnabas schema delete`.
 
-use barnabas_registry_client::{RegistryClient, Version};
+use barnabas_registry_client::{Method, RegistryClient, Version};
 use clap::Args;
 use serde_json::json;
 
@@ -26,7 +26,10 @@ pub(crate) struct Delete {
 impl Delete {
     pub(super) async fn run(&self, client: &RegistryClient) -> Result<Report> {
         let (subject, permanent) = (&self.subject, self.permanent);
-        let mut versions = client.versions(subject, permanent).await?;
+        // With `exact`, a dry run rejects an alias as the deletion would.
+        let query = [("deleted", if permanent { "true" } else { "" }), ("exact", "true")];
+        let path = ["subjects", subject.as_str(), "versions"];
+        let mut versions: Vec<i32> = client.call(Method::GET, &path, &query, None).await?;
         let selected = match self.version {
             Some(Version::Latest) if permanent => {
                 return Err(Error::Usage("--permanent requires a version number".to_owned()));

@@ -28,6 +28,9 @@ pub(super) fn interpret(
         Err(_) if format.map_or_else(|| is_protobuf(text), |it| it == Format::Protobuf) => {
             return Ok(bare(Format::Protobuf));
         }
+        Err(_) if ["yaml", "yml"].iter().any(|it| extension.eq_ignore_ascii_case(it)) => {
+            return Err("YAML is not supported: convert it, e.g. with `yq -o json`".to_owned());
+        }
         Err(error) => return Err(error.to_string()),
     };
     // `jq .schema` without -r prints the schema as a string.
@@ -94,6 +97,7 @@ mod tests {
 
     #[test]
     fn explains_unusable_files() {
+        assert!(interpret("type: object", "yml", None).unwrap_err().contains("YAML"));
         for (text, expected) in
             [(" \n", "empty"), ("{\n\"a\": 1,}", "line 2"), (r#"{"type": "string"}"#, "--type")]
         {

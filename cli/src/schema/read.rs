@@ -10,7 +10,7 @@ use serde_json::json;
 use super::progress::{READS, run_all};
 use crate::error::Result;
 use crate::output::{Report, Table};
-use crate::registry::{optional, some_latest_versions};
+use crate::registry::{optional, read_version, some_latest_versions};
 use crate::text::printable_bytes;
 
 #[derive(Debug, Args)]
@@ -93,7 +93,7 @@ impl Get {
             (id, None, client.schema(id, None).await?)
         } else {
             let subject = self.subject.as_deref().unwrap_or_default();
-            let found = client.version(subject, self.version, self.deleted).await?;
+            let found = read_version(client, subject, self.version, self.deleted).await?;
             (found.id, Some(found.version), found.content)
         };
         let mut table = Table::new(&[

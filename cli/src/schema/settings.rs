@@ -76,7 +76,7 @@ impl Config {
             Some(level) => client.set_compatibility(subject, &level.to_ascii_uppercase()).await?,
             None => client.delete_config(subject).await?,
         }
-        Ok(self.scope.changed())
+        Ok(self.scope.changed(client, self.set.is_some()).await)
     }
 }
 
@@ -97,7 +97,7 @@ impl Mode {
             Some(mode) => client.set_mode(subject, &mode.to_ascii_uppercase(), self.force).await?,
             None => client.delete_mode(subject).await?,
         }
-        Ok(self.scope.changed())
+        Ok(self.scope.changed(client, self.set.is_some()).await)
     }
 }
 
@@ -108,10 +108,17 @@ impl Scope {
         Report::from_table("settings", table)
     }
 
-    fn changed(&self) -> Report {
+    async fn changed(&self, client: &RegistryClient, is_set: bool) -> Report {
         let mut changes = Changes::new("altered", self.dry_run);
         changes.record(self.subject.as_deref().unwrap_or("(global)"), Ok(()));
-        changes.report()
+        let mut report = changes.report();
+        // A setting may precede the first version, so registries accept a misspelled subject.
+        if let Some(subject) = self.subject.as_deref().filter(|it| is_set && !it.ends_with(':'))
+            && client.versions(subject, true).await.is_err_and(|error| error.is_not_found())
+        {
+            report.warnings.push(format!("subject {subject} has no versions yet: check its name"));
+        }
+        report
     }
 }
 

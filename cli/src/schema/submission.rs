@@ -10,11 +10,13 @@ use barnabas_schema::Format;
 use clap::Args;
 
 use super::file::interpret;
-use crate::error::{Error, Result};
-use crate::registry::{qualify, split_version};
+use crate::error::{Error, INVALID_SCHEMA, Result};
+use crate::registry::{qualify, read_version, split_version};
 use crate::text::decode_document;
 
 const FILE_MAX: u64 = 16 << 20;
+const REFERENCE_HINT: &str =
+    "\nRegister each referenced schema first, then add --reference NAME=SUBJECT.";
 
 #[derive(Debug, Default, Args)]
 pub(crate) struct Submission {
@@ -42,7 +44,8 @@ impl Submission {
         let content = decode_document(&bytes).and_then(|it| interpret(&it, extension, self.format));
         let mut content = content.map_err(|reason| self.invalid(reason))?;
         for (name, subject, version) in self.references.iter().cloned() {
-            let target = client.version(&qualify(&self.subject, &subject), version, false).await?;
+            let target =
+                read_version(client, &qualify(&self.subject, &subject), version, false).await?;
             content.references.retain(|it| it.name != name);
             content.references.push(Reference { name, subject, version: target.version });
         }
@@ -51,7 +54,17 @@ impl Submission {
 
     pub(super) fn invalid(&self, reason: impl std::fmt::Display) -> Error {
         let name = if self.file == Path::new("-") { Path::new("stdin") } else { &self.file };
-        Error::Usage(format!("{}: {reason}", name.display()))
+        let reason = reason.to_string();
+        let hint = if reason.contains("reference") { REFERENCE_HINT } else { "" };
+        Error::Usage(format!("{}: {reason}{hint}", name.display()))
+    }
+
+    /// Names the file if the registry found the schema invalid.
+    pub(super) fn explain(&self, error: Error) -> Error {
+        match error {
+            Error::Registry(it) if it.code() == Some(INVALID_SCHEMA) => self.invalid(it),
+            other => other,
+        }
     }
 }
 

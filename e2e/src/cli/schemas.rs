@@ -40,6 +40,13 @@ const STEPS: &[(&str, u8, &str)] = &[
     ("second schema config json", 0, "FULL"),
     ("second schema mode", 0, "READWRITE"),
     ("echo plain | barnabas produce orders; barnabas consume orders --decode -e", 1, "offset 3"),
+    ("barnabas schema register :.x:orders-value bad.avsc", 0, "registered"),
+    ("barnabas schema check orders-value bad.avsc", 3, "tax"),
+    ("barnabas schema register orders-value bad.avsc", 3, "tax"),
+    (r#"echo '"Money"' | barnabas schema register total -"#, 2, "--reference"),
+    ("barnabas schema config orders --set full", 0, "no versions yet"),
+    ("barnabas topic create strict --set value.schema.validation=id", 0, "created"),
+    ("echo plain | barnabas produce strict", 1, "--encode"),
     ("sed -i /SASL_INHERIT/d second.properties; second schema list", 1, "basic.auth.user.info"),
 ];
 
