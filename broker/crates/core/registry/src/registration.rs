@@ -4,7 +4,7 @@ use std::cell::OnceCell;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use serde::Deserialize;
+use serde::{Deserialize, Deserializer, de};
 use serde_json::{Map, json};
 
 use crate::compatibility::conflicts;
@@ -25,6 +25,7 @@ use crate::subject;
 #[serde(rename_all = "camelCase")]
 pub struct SchemaRequest {
     /// May be omitted to change only the metadata or rules of the latest version.
+    #[serde(default, deserialize_with = "schema_text")]
     pub schema: Option<String>,
     /// Avro by default.
     pub schema_type: Option<String>,
@@ -46,6 +47,11 @@ impl SchemaRequest {
     pub fn imported_id(&self) -> Option<i32> {
         self.id.filter(|id| *id >= 0)
     }
+}
+
+fn schema_text<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<String>, D::Error> {
+    let message = "the field 'schema' must be a string that contains the escaped schema";
+    Option::deserialize(deserializer).map_err(|_| de::Error::custom(message))
 }
 
 /// A schema submitted to a subject. It is parsed at most once, and only when necessary.
@@ -355,6 +361,14 @@ impl<'a> Registration<'a> {
         self.candidate.get_or_init(|| self.parse()).as_ref().map_err(Error::clone)
     }
 
+    fn with_type_hint(&self, mut error: Error) -> Error {
+        let SchemaRequest { schema, schema_type, .. } = self.request;
+        if error.code == Code::InvalidSchema && schema.is_some() && schema_type.is_none() {
+            error.message.push_str(" (parsed as AVRO; for PROTOBUF or JSON, set schemaType)");
+        }
+        error
+    }
+
     fn parse(&self) -> Result<Candidate, Error> {
         let mut content = self.submitted()?;
         let mut seen = BTreeSet::new();
@@ -362,7 +376,7 @@ impl<'a> Registration<'a> {
             reference.version = target(self.image, self.subject, reference, true)?.version;
         }
         let dependencies = Dependencies::resolve(self.image, self.subject, &content.references)?;
-        let mut schema = dependencies.parse(&content)?;
+        let mut schema = dependencies.parse(&content).map_err(|it| self.with_type_hint(it))?;
         if self.normalize {
             // The normalized text may be longer, and must itself be within the limits.
             content.text = schema.normalized();

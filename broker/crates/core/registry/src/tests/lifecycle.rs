@@ -183,3 +183,15 @@ fn finds_protobuf_schema_by_its_serialized_form() {
         assert_eq!(found.unwrap().map(|entry| entry.id), expected);
     }
 }
+
+#[test]
+fn explains_unescaped_schema_and_missing_type() {
+    let error = serde_json::from_str::<SchemaRequest>(r#"{"schema":{"type":"int"}}"#).unwrap_err();
+    assert!(error.to_string().contains("'schema' must be a string"), "{error}");
+    for (schema_type, has_hint) in [(None, true), (Some("AVRO"), false)] {
+        let body = json!({ "schema": "message M {}", "schemaType": schema_type });
+        let (image, request) = (Image::default(), serde_json::from_value(body).unwrap());
+        let plan = Registration::new(&image, &Uncached, "a", &request, false).plan(false);
+        assert_eq!(plan.unwrap_err().message.contains("set schemaType"), has_hint);
+    }
+}
