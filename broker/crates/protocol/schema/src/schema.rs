@@ -32,6 +32,7 @@ impl Schema {
         dependencies: &[Dependency],
     ) -> Result<Self, SchemaError> {
         check_sizes(text, dependencies)?;
+        let text = text.trim_start_matches('\u{feff}');
         let parsed: Box<dyn AnySchema> = match format {
             Format::Avro => Box::new(AvroSchema::parse(text, dependencies)?),
             Format::Protobuf => Box::new(ProtobufSchema::parse(text, dependencies)?),

@@ -16,6 +16,7 @@ use crate::error::excerpt;
 const ROOT: &str = "<schema>";
 /// prost-reflect searches the extensions of a message linearly.
 const EXTENSIONS_MAX: usize = 1000;
+const LISTED_IMPORTS_MAX: usize = 10;
 
 /// Links `root` with its `references`, which are keyed by import path.
 pub(super) fn link(
@@ -36,7 +37,7 @@ pub(super) fn link(
         let file = compile(path, tree, is_standalone);
         files.insert(path.to_owned(), file.map_err(|error| in_file(path, &error))?);
     }
-    let mut missing = None;
+    let mut missing = BTreeSet::new();
     while let Some(path) = imports.pop() {
         if files.contains_key(&path) {
             continue;
@@ -46,14 +47,15 @@ pub(super) fn link(
                 imports.append(&mut file.dependency);
                 files.insert(path, file);
             }
-            None => missing = Some(path),
+            None => _ = missing.insert(path),
         }
     }
-    let pool = resolve(files).map_err(|error| match missing {
-        Some(path) if error.contains("not defined") => {
-            format!("{error}; add a reference for the import {}", excerpt(&path))
+    let pool = resolve(files).map_err(|error| {
+        if missing.is_empty() || !error.contains("not defined") {
+            return error;
         }
-        _ => error,
+        let paths: Vec<_> = missing.iter().take(LISTED_IMPORTS_MAX).map(|it| excerpt(it)).collect();
+        format!("{error}; add a reference for the import {}", paths.join(" and "))
     })?;
     check_extensions(&pool)?;
     check_map_entries(&pool)?;

@@ -66,7 +66,11 @@ impl<'a> Parser<'a> {
     fn document(mut self) -> Result<Json, JsonError> {
         let value = self.value(0)?;
         self.skip_whitespace();
-        if self.rest().is_empty() { Ok(value) } else { Err(self.error("text after the value")) }
+        if self.rest().is_empty() {
+            Ok(value)
+        } else {
+            Err(self.unexpected("text after the value"))
+        }
     }
 
     fn value(&mut self, depth: usize) -> Result<Json, JsonError> {
@@ -82,7 +86,7 @@ impl<'a> Parser<'a> {
             _ if self.eat("null") => Ok(Json::Null),
             _ if self.eat("true") => Ok(Json::Bool(true)),
             _ if self.eat("false") => Ok(Json::Bool(false)),
-            _ => Err(self.error("expected a value")),
+            _ => Err(self.unexpected("expected a value")),
         }
     }
 
@@ -90,7 +94,7 @@ impl<'a> Parser<'a> {
         let mut items = Vec::new();
         while !self.eat_token("]") {
             if !items.is_empty() && !self.eat(",") {
-                return Err(self.error("expected ',' or ']'"));
+                return Err(self.unexpected("expected ',' or ']'"));
             }
             items.push(self.value(depth)?);
         }
@@ -102,11 +106,11 @@ impl<'a> Parser<'a> {
         let mut members = Object::new();
         while !self.eat_token("}") {
             if !members.is_empty() && !self.eat(",") {
-                return Err(self.error("expected ',' or '}'"));
+                return Err(self.unexpected("expected ',' or '}'"));
             }
             let key = self.string()?;
             if !self.eat_token(":") {
-                return Err(self.error("expected ':'"));
+                return Err(self.unexpected("expected ':'"));
             }
             members.insert(key, self.value(depth)?);
         }
@@ -115,7 +119,7 @@ impl<'a> Parser<'a> {
 
     fn string(&mut self) -> Result<String, JsonError> {
         if !self.eat_token("\"") {
-            return Err(self.error("expected a string in double quotes"));
+            return Err(self.unexpected("expected a string in double quotes"));
         }
         let (rest, mut end, mut is_plain) = (self.rest(), 0, true);
         loop {
@@ -194,6 +198,16 @@ impl<'a> Parser<'a> {
 
     fn rest(&self) -> &'a str {
         &self.text[self.position..]
+    }
+
+    /// Like [`Self::error`] between tokens, where it names two common mistakes.
+    fn unexpected(&self, problem: &str) -> JsonError {
+        let follows_comma = self.text[..self.position].trim_end().ends_with(',');
+        self.error(match self.rest().as_bytes() {
+            [b']' | b'}', ..] if follows_comma => "trailing commas are not allowed",
+            [b'/', b'/' | b'*', ..] if !self.allows_comments => "comments are not allowed",
+            _ => problem,
+        })
     }
 
     fn error(&self, problem: &str) -> JsonError {

@@ -63,3 +63,10 @@ fn converts_to_and_from_serde_json() {
     let value = serde_json::json!({"a": [u64::MAX, i64::MIN, 0.1, "x", null, false]});
     assert_eq!(Json::from(value.clone()).to_value(), value);
 }
+
+#[test]
+fn names_trailing_commas_and_comments() {
+    for (text, cause) in [("[1, ]", "comma"), (r#"{"a":1,}"#, "comma"), ("[1 // x", "comments")] {
+        assert!(Json::parse(text).unwrap_err().to_string().contains(cause), "{text}");
+    }
+}

@@ -100,3 +100,8 @@ fn never_loads_references() {
     assert!(errors.iter().all(|it| it.contains("never loaded")), "{errors:?}");
     assert_eq!(schema.decode(b"1"), Ok(1.into()));
 }
+
+#[test]
+fn ignores_a_byte_order_mark() {
+    assert_eq!(Schema::parse(Format::Json, "\u{feff}{}", &[]).unwrap().canonical(), "{}");
+}

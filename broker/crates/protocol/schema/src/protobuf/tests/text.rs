@@ -142,6 +142,7 @@ fn explains_invalid_schemas() {
         ("edition = '2023';", "editions"),
         ("message M { int32 a = 1; }", "'int32 a = 1;'"),
         ("import 'x.proto'; message M { optional X x = 1; }", "reference for the import 'x.proto'"),
+        ("import 'a'; import 'b'; message M { optional X x = 1; }", "import 'a' and 'b'"),
         ("message M { optional bool a = 1; optional bool b = 1; }", "already used"),
         ("message M { reserved 1 to 5, 3; }", "overlap at 3"),
         (&format!("message E {{ {entry} }}"), "not a valid map entry"),
