@@ -35,7 +35,7 @@ const STEPS: &[(&str, u8, &str)] = &[
     ("barnabas schema mode proto --set IMPORT", 1, "--force"),
     ("barnabas consume orders --decode -e", 0, RECORDS),
     ("second schema copy --from-properties barnabas.properties", 0, "copied"),
-    ("second schema get --id 2", 0, "message Order"),
+    ("second schema get --id 3", 0, "message Order"),
     ("second schema list --output name", 0, "json\norders-value\nexit"),
     ("second schema config json", 0, "FULL"),
     ("second schema mode", 0, "READWRITE"),
@@ -45,8 +45,7 @@ const STEPS: &[(&str, u8, &str)] = &[
     ("barnabas schema register orders-value bad.avsc", 3, "tax"),
     (r#"echo '"Money"' | barnabas schema register total -"#, 2, "--reference"),
     ("barnabas schema config orders --set full", 0, "no versions yet"),
-    ("barnabas topic create strict --set value.schema.validation=id", 0, "created"),
-    ("echo plain | barnabas produce strict", 1, "--encode"),
+    ("echo 42 | barnabas produce counts", 1, "--encode"),
     ("sed -i /SASL_INHERIT/d second.properties; second schema list", 1, "basic.auth.user.info"),
 ];
 
@@ -66,6 +65,8 @@ pub(super) fn check(program: &Path, broker: &Path) -> Result<()> {
     let mut page = Page::open("docs/how-to/cli/schemas.md", DocTest::Commands)?;
     page.run(&shell, "--encode")?;
     page.run_last(&shell, "schema check")?;
+    let validation = Page::open("docs/how-to/validate-records.md", DocTest::Commands)?;
+    validation.run_last(&shell, "produce counts")?;
     for (line, code, text) in STEPS {
         let output = shell.run(&format!("({line}) 2>&1 && echo exit 0 || echo exit $?"))?;
         let has_code = output.trim_end().ends_with(&format!("exit {code}"));

@@ -214,6 +214,7 @@ const HOW_TO: Section = &[
         "docs/how-to/upgrade.md",
         &[("helm upgrade", RunBy(Release)), ("plaintext-nodes=true", RunBy(Kubernetes))],
     ),
+    ("docs/how-to/validate-records.md", &[("produce counts", RunBy(Commands))]),
 ];
 
 const CLI: Section = &[
