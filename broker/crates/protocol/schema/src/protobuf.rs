@@ -33,6 +33,8 @@ use crate::limits::SCHEMA_BYTES_MAX;
 use crate::parsed::ParsedSchema;
 use crate::tree::Json;
 
+const EMPTY: &str = "the schema is empty";
+
 pub(crate) struct ProtobufSchema {
     tree: File,
     canonical: String,
@@ -48,6 +50,9 @@ impl ProtobufSchema {
         let mut elements = 0;
         let tree = read(text, &mut elements).map_err(SchemaError::Invalid)?;
         let canonical = printer::print(&tree);
+        if canonical.trim().is_empty() {
+            return Err(SchemaError::Invalid(EMPTY.to_owned()));
+        }
         if canonical.len() > SCHEMA_BYTES_MAX {
             return Err(SchemaError::TooLarge(format!(
                 "the formatted schema exceeds {SCHEMA_BYTES_MAX} bytes: move types to references"
@@ -103,7 +108,9 @@ impl ParsedSchema for ProtobufSchema {
     fn normalized(&self) -> String {
         let mut tree = self.tree.clone();
         normalize::normalize(&mut tree, self.linked.parent_pool());
-        printer::print(&tree)
+        let text = printer::print(&tree);
+        // Normalization removes `syntax = "proto2"`, which may be the only statement.
+        if text.trim().is_empty() { self.canonical.clone() } else { text }
     }
 
     fn formatted(&self, name: &str) -> Option<String> {
@@ -151,7 +158,7 @@ impl ParsedSchema for ProtobufSchema {
 /// Parses text or a base64 descriptor. The latter is printed first, so both pass the same checks.
 fn read(text: &str, elements: &mut usize) -> Result<File, String> {
     if text.trim().is_empty() {
-        return Err("the schema is empty".to_owned());
+        return Err(EMPTY.to_owned());
     }
     match from_descriptor::decode(text) {
         Some(file) => parser::parse(&printer::print(&from_descriptor::convert(&file)?), elements),

@@ -6,18 +6,22 @@ use barnabas_fuzz::{TARGETS, input};
 
 /// Inputs for each target.
 const INPUTS: u64 = 4_000;
+/// Failures that are reported for each target.
+const FAILURES_MAX: usize = 5;
 
 /// A single test, because the memory limit counts allocations process-wide.
 #[test]
 fn targets_survive_mutated_inputs() {
+    let mut failures = Vec::new();
     for target in TARGETS {
-        for seed in 0..INPUTS {
+        let failed = (0..INPUTS).filter_map(|seed| {
             let input = input(target, seed);
-            if catch_unwind(AssertUnwindSafe(|| (target.run)(&input))).is_err() {
-                panic!("target {}, seed {seed}, input {}", target.name, hex(&input));
-            }
-        }
+            catch_unwind(AssertUnwindSafe(|| (target.run)(&input))).err()?;
+            Some(format!("target {}, seed {seed}, input {}", target.name, hex(&input)))
+        });
+        failures.extend(failed.take(FAILURES_MAX));
     }
+    assert!(failures.is_empty(), "{}", failures.join("\n"));
 }
 
 #[test]

@@ -193,3 +193,11 @@ fn rejects_descriptors_with_syntax_in_names_or_deep_nesting() {
         assert!(error(&BASE64_STANDARD.encode(file.encode_to_vec())).contains(expected));
     }
 }
+
+#[test]
+fn never_stores_empty_text() {
+    for text in [";", "// A comment.", "import weak 'a';"] {
+        assert!(ProtobufSchema::parse(text, &[]).is_err(), "{text}");
+    }
+    assert!(parse("syntax = 'proto2';").normalized().contains("proto2"));
+}
