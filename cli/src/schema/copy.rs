@@ -59,6 +59,7 @@ impl CopySchemas {
             let text = "the source has no subjects, or none that its ACLs let you list";
             return Err(Error::NotFound(text.to_owned()));
         }
+        let destination = inventory::without_url_context(to, destination, &source).await?;
         let plan = plan::plan(&source, &destination);
         check_conflicts(from, to, &plan).await?;
         let configs = configs::differences((from, &source), (to, &destination)).await?;

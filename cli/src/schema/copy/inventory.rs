@@ -7,7 +7,7 @@ use barnabas_registry_client::{RegistryClient, SubjectVersion};
 use serde_json::json;
 
 use crate::error::{Error, Result};
-use crate::registry::optional;
+use crate::registry::{context, optional};
 use crate::schema::progress::{READS, run_all};
 
 /// Maximum size of one registry's versions as JSON.
@@ -28,6 +28,30 @@ pub(super) async fn read(client: &RegistryClient) -> Result<Inventory> {
     let steps = subjects.iter().map(|subject| versions(client, subject, &bytes));
     let all = run_all("subjects read", READS, steps).await?.into_iter().flatten();
     Ok(all.map(|it| ((it.entry.subject.clone(), it.entry.version), it)).collect())
+}
+
+/// Gives the destination's subjects the names under which the source's are imported. With
+/// `/contexts/.NAME` in its URL, a registry qualifies each subject with that context.
+pub(super) async fn without_url_context(
+    client: &RegistryClient,
+    destination: Inventory,
+    source: &Inventory,
+) -> Result<Inventory> {
+    let Some((first, _)) = destination.keys().next().cloned() else { return Ok(destination) };
+    let prefix = context(&first);
+    let is_inside = |(subject, _): &(String, i32)| context(subject) == prefix;
+    if prefix.is_empty()
+        || !destination.keys().all(is_inside)
+        || source.keys().any(is_inside)
+        || optional(client.versions(&first[prefix.len()..], true).await)?.is_none()
+    {
+        return Ok(destination);
+    }
+    let renamed = destination.into_values().map(|mut stored| {
+        stored.entry.subject.replace_range(..prefix.len(), "");
+        ((stored.entry.subject.clone(), stored.entry.version), stored)
+    });
+    Ok(renamed.collect())
 }
 
 async fn versions(
