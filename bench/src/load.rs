@@ -349,7 +349,7 @@ fn fetch_round(
     Ok(fetched)
 }
 
-fn expect_acknowledged(connection: &mut Connection) -> Result<()> {
+pub(super) fn expect_acknowledged(connection: &mut Connection) -> Result<()> {
     let response = connection.receive::<ProduceRequest>(PRODUCE_VERSION)?;
     match kafka::acknowledged(&response) {
         Ok(_) => Ok(()),

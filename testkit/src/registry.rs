@@ -62,6 +62,15 @@ impl RegistryConnection {
         Ok(response["schema"].as_str().context("the response has no schema")?.to_owned())
     }
 
+    /// The names of all subjects.
+    ///
+    /// # Errors
+    ///
+    /// Fails until the registry has loaded its topic.
+    pub fn subjects(&mut self) -> Result<Vec<String>> {
+        Ok(serde_json::from_value(self.request("GET", "/subjects", "")?)?)
+    }
+
     fn post_schema(&mut self, path: &str, format: &str, schema: &str) -> Result<u32> {
         let body = json!({"schemaType": format, "schema": schema}).to_string();
         let id = self.request("POST", path, &body)?["id"].as_u64();

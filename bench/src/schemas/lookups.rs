@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use barnabas_records::{BatchBuilder, BatchOptions};
 use barnabas_testkit::cluster::until;
 use barnabas_testkit::error::{Context, Failure, Result};
-use barnabas_testkit::kafka::{self, Connection};
+use barnabas_testkit::kafka::{self, Connection, PRODUCE_VERSION};
 use barnabas_testkit::progress::{Gauge, step};
 use barnabas_testkit::registry::{RegistryConnection, TOPIC};
 use barnabas_testkit::{ensure, usage};
@@ -15,10 +15,13 @@ use serde::Serialize;
 use serde_json::json;
 
 use super::{Rate, RegistryBroker, TIMEOUT, Totals};
+use crate::load::expect_acknowledged;
 use crate::measurements::median;
 
 const SCHEMAS: u32 = 100_000;
 const VERSIONS_PER_SUBJECT: u32 = 5;
+/// Produce requests in flight while the schemas are stored. Divides [`SCHEMAS`].
+const PIPELINED: u32 = 100;
 const ROUNDS: usize = 3;
 /// Each has one request in flight.
 const CONNECTIONS: u32 = 16;
@@ -76,7 +79,9 @@ fn schema(index: u32) -> String {
 /// Writes one batch per schema to the topic, as a registry does.
 fn store(server: &RegistryBroker, schemas: &[String]) -> Result<()> {
     let mut connection = Connection::open(&server.broker.bootstrap())?;
-    until("the registry has a topic", TIMEOUT, || connection.end_offset(TOPIC, 0).map(|_| None))?;
+    until("the registry has loaded", TIMEOUT, || {
+        RegistryConnection::open(server.port)?.subjects().map(|_| None)
+    })?;
     let mut gauge = Gauge::new(schemas.len());
     for (index, schema) in (0..SCHEMAS).zip(schemas) {
         let subject = format!("topic-{}-value", index / VERSIONS_PER_SUBJECT);
@@ -89,7 +94,11 @@ fn store(server: &RegistryBroker, schemas: &[String]) -> Result<()> {
         });
         let mut batch = BatchBuilder::new(BatchOptions::default());
         batch.append(kafka::now_ms(), Some(key.as_bytes()), Some(value.to_string().as_bytes()));
-        connection.produce(TOPIC, 0, batch.build().to_bytes())?;
+        let request = kafka::produce_request(TOPIC, 0, batch.build().to_bytes());
+        connection.send(&kafka::frame(&request, PRODUCE_VERSION)?)?;
+        if id.is_multiple_of(PIPELINED) {
+            (0..PIPELINED).try_for_each(|_| expect_acknowledged(&mut connection))?;
+        }
         gauge.advance();
     }
     Ok(())
