@@ -117,7 +117,10 @@ fn read_only_mode_still_returns_registered_schemas() {
 #[test]
 fn metadata_is_inherited_and_groups_versions() {
     let mut registry = Registry::default();
-    let body = |fields, major| json!({ "schema": record(fields), "metadata": { "properties": { "major": major } } });
+    let body = |fields, major| {
+        let metadata = json!({ "properties": { "major": major } });
+        json!({ "schema": record(fields), "metadata": metadata })
+    };
     registry.configure("a", &json!({ "compatibilityGroup": "major" })).unwrap();
     registry.post("a", body("a", "1")).unwrap();
     assert_eq!(registry.register("a", &record("a")), Ok((1, 1)));
