@@ -1,10 +1,20 @@
-"""Resources for Schemathesis to operate on. Each function restores them and returns their names."""
+"""Resources for Schemathesis. `registry` and `proxy` restore them and return their names."""
 
 from rest import call
 
 SUBJECT = "orders-value"
 PARTITION = {"topic": "orders", "partition": 0}
 MEDIA = "vnd.kafka.binary.v2+json"
+
+
+def topic_schemas(url: str) -> None:
+    """Registers the ids 1 to 3, one per format, for the keys and values of the proxy's topic."""
+    schemas = {"AVRO": '"string"', "PROTOBUF": "message M { optional int32 a = 1; }", "JSON": "{}"}
+    for subject in ["orders-key", SUBJECT]:
+        call("PUT", f"{url}/config/{subject}", {"compatibility": "NONE"})
+        for schema_type, schema in schemas.items():
+            body = {"schemaType": schema_type, "schema": schema}
+            call("POST", f"{url}/subjects/{subject}/versions", body)
 
 
 def registry(url: str, operation: str = "") -> dict:

@@ -20,6 +20,11 @@ SOURCES = Path(__file__).parent
 
 
 class OpenApi(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        # Until its first write, the registry yields `_schemas` to any admin that produces to it.
+        fixtures.topic_schemas(rest.REGISTRIES[2])
+
     def test_proxy_with_existing_names(self):
         self.check_every_operation_succeeds(rest.PROXIES[0], fixtures.proxy)
 
