@@ -1383,7 +1383,7 @@ spec:
                 description: Enables the Schema Registry at `<cluster>-bootstrap.<namespace>.svc:8081`; `{}` uses the defaults. A change restarts the brokers. Removing the field keeps the stored schemas.
                 properties:
                   listener:
-                    description: The listener whose TLS, authentication and `networkPolicy` apply. Defaults to the first internal listener with authentication, then the first internal one, then the first.
+                    description: The listener whose TLS, authentication and `networkPolicy` apply. The default prefers internal listeners, then those with authentication, then the first. Required if a change of `listeners` would change the default.
                     maxLength: 15
                     minLength: 1
                     type: string
