@@ -1,10 +1,12 @@
 //! Keys and values that fail schema validation.
 
 use std::collections::BTreeMap;
-use std::sync::Mutex;
+use std::sync::{Arc, Mutex};
 
 use barnabas_bugs::Unpoisoned;
-use prometheus::{IntCounter, IntCounterVec, Opts, Registry};
+use prometheus::core::{Collector, Desc};
+use prometheus::proto::MetricFamily;
+use prometheus::{IntCounterVec, Opts, Registry};
 
 use crate::register::register;
 
@@ -36,18 +38,18 @@ pub struct ViolationLabels<'a> {
 }
 
 /// Counts schema violations in a bounded number of series.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct ViolationMetrics {
     family: IntCounterVec,
-    series: Mutex<BTreeMap<Labels, IntCounter>>,
+    series: Arc<Mutex<BTreeMap<Labels, u64>>>,
 }
 
 impl ViolationMetrics {
     pub(super) fn new(registry: &Registry) -> Self {
         let help = "Record keys and values that failed schema validation.";
         let options = Opts::new("barnabas_schema_violations_total", help);
-        let family = register(registry, IntCounterVec::new(options, &LABELS));
-        Self { family, series: Mutex::default() }
+        let family = IntCounterVec::new(options, &LABELS);
+        register(registry, family.map(|family| Self { family, series: Arc::default() }))
     }
 
     /// Adds `count` violations. Returns whether they start a new series.
@@ -67,17 +69,31 @@ impl ViolationMetrics {
             }
         }
         let before = series.len();
-        let create = |labels: &Labels| self.family.with_label_values(labels);
-        series.entry(labels).or_insert_with_key(create).inc_by(count);
+        *series.entry(labels).or_default() += count;
         series.len() > before
     }
 
     /// Removes the series of a deleted topic.
     pub fn remove(&self, topic: &str) {
-        let mut series = self.series.lock().unpoisoned();
-        for (labels, _) in series.extract_if(.., |labels, _| labels[0] == topic) {
-            let _ = self.family.remove_label_values(&labels);
-        }
+        self.series.lock().unpoisoned().retain(|labels, _| labels[0] != topic);
+    }
+}
+
+impl Collector for ViolationMetrics {
+    fn desc(&self) -> Vec<&Desc> {
+        self.family.desc()
+    }
+
+    /// Exports one series at a time, and the registry merges them. `IntCounterVec` hashes the
+    /// concatenated label values, so it would confuse `["a", "bc"]` with `["ab", "c"]`.
+    fn collect(&self) -> Vec<MetricFamily> {
+        let series = self.series.lock().unpoisoned();
+        let export = |(labels, count): (&Labels, &u64)| {
+            self.family.reset();
+            self.family.with_label_values(labels).inc_by(*count);
+            self.family.collect()
+        };
+        series.iter().flat_map(export).collect()
     }
 }
 
@@ -100,7 +116,9 @@ mod tests {
         assert_eq!(exported(), TOPIC_SERIES_MAX + 1);
         (1..30).for_each(|topic| add(&topic.to_string()));
         assert_eq!(exported(), SERIES_MAX + 1);
-        let total: u64 = metrics.series.lock().unwrap().values().map(IntCounter::get).sum();
+        let text = prometheus::TextEncoder::new().encode_to_string(&registry.gather()).unwrap();
+        let count = |line: &str| line.rsplit(' ').next()?.parse::<u64>().ok();
+        let total: u64 = text.lines().filter_map(count).sum();
         assert_eq!(total, 30 * 150);
         metrics.remove("first");
         assert_eq!(exported(), SERIES_MAX - TOPIC_SERIES_MAX);
