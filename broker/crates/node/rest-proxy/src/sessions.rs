@@ -57,6 +57,10 @@ pub(crate) fn check_quota(client: &Client) -> Result<()> {
 /// The principal, or `None` for a broker, whose clients bypass ACLs, and the client address.
 type SessionKey = (Option<String>, IpAddr);
 
+fn session_key(caller: &Caller) -> SessionKey {
+    ((!caller.is_broker()).then(|| caller.principal().to_string()), caller.address())
+}
+
 #[derive(Debug)]
 struct Entry {
     session: Arc<Session>,
@@ -69,8 +73,7 @@ pub(crate) struct Sessions(Mutex<BTreeMap<SessionKey, Entry>>);
 
 impl Sessions {
     pub(crate) fn of(&self, caller: &Caller, cluster: &dyn ClusterAccess) -> Arc<Session> {
-        let principal = (!caller.is_broker()).then(|| caller.principal().to_string());
-        let (key, now) = ((principal, caller.address()), Instant::now());
+        let (key, now) = (session_key(caller), Instant::now());
         let mut entries = self.0.lock().unpoisoned();
         if let Some(entry) = entries.get_mut(&key) {
             entry.used_at = now;
@@ -91,5 +94,28 @@ impl Sessions {
         self.0.lock().unpoisoned().retain(|_, entry| {
             entry.used_at.elapsed() < IDLE_TIMEOUT && entry.created_at.elapsed() < LIFETIME
         });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use barnabas_http_api::{AccessControl, Operation, Resource};
+
+    use super::*;
+
+    #[derive(Debug)]
+    struct DenyAll;
+
+    impl AccessControl for DenyAll {
+        fn allows(&self, _: &Caller, _: Operation, _: Resource<'_>) -> bool {
+            false
+        }
+    }
+
+    #[test]
+    fn anonymous_client_does_not_share_the_brokers_session() {
+        let broker = Caller::broker();
+        let client = Caller::new(broker.principal().clone(), broker.address(), Arc::new(DenyAll));
+        assert_ne!(session_key(&client), session_key(&broker));
     }
 }

@@ -178,8 +178,7 @@ impl<'a> Reader<'a> {
             });
             let topics = topics.or_else(|error| round.tolerate(error).map(|()| Vec::new()))?;
             let bytes: usize = topics.iter().flat_map(|it| &it.partitions).map(size).sum();
-            let held = self.fetched_bytes + self.page.size();
-            if let Err(error) = self.ctx.request.reserve(held + bytes) {
+            if let Err(error) = self.reserve(bytes) {
                 self.shortage = Some(error);
                 continue;
             }
@@ -199,6 +198,11 @@ impl<'a> Reader<'a> {
             }
         }
         Ok(fetched)
+    }
+
+    /// Reserves `bytes` in addition to the page and the current round's batches.
+    fn reserve(&self, bytes: usize) -> Result<()> {
+        self.ctx.request.reserve(self.fetched_bytes + self.page.size() + bytes)
     }
 
     fn request(&self, mut positions: Vec<(&Partition, i64)>, leaders: usize) -> FetchRequest {
@@ -258,8 +262,7 @@ impl<'a> Reader<'a> {
                 }
                 let json = self.decoder.record(from, &record).await;
                 let json = json.map_err(|error| at(record.offset, error))?;
-                let held = self.fetched_bytes + self.page.size();
-                if let Err(error) = self.ctx.request.reserve(held + json.len() + ",".len()) {
+                if let Err(error) = self.reserve(json.len() + ",".len()) {
                     self.shortage = Some(error);
                     return Ok(());
                 }
