@@ -18,6 +18,8 @@ pub(crate) use heartbeat::check_request;
 
 use std::collections::BTreeMap;
 
+use barnabas_wire::Uuid;
+
 use crate::assignment::Partitions;
 use crate::cluster::Cluster;
 use crate::context::GroupContext;
@@ -26,6 +28,9 @@ use crate::record::{ShareGroupEpoch, ShareRecord, TargetEpoch};
 use crate::share_states::{ShareStates, subtract};
 use crate::timers::{Timer, Timers};
 use member::Member;
+
+/// Sentinel start offset: the partition leader applies `share.auto.offset.reset`.
+const UNINITIALIZED_OFFSET: i64 = -1;
 
 /// The changes that an operation produces.
 #[derive(Debug, Default)]
@@ -56,6 +61,8 @@ pub(crate) struct Group {
     /// Subscriber count per topic.
     topics: Counts,
     states: ShareStates,
+    /// The partition count of each topic when it was new to the group. Empty right after loading.
+    original_partitions: BTreeMap<Uuid, i32>,
     /// When state initialization was last requested. `None` right after loading.
     initializing_since_ms: Option<i64>,
     /// The topics version at which the group was last found up to date. Cleared by any record.
@@ -76,6 +83,7 @@ impl Group {
             targets: BTreeMap::new(),
             topics: Counts::default(),
             states: ShareStates::default(),
+            original_partitions: BTreeMap::new(),
             initializing_since_ms: None,
             checked_topics_version: None,
         }
@@ -97,11 +105,23 @@ impl Group {
         &self.states
     }
 
+    /// The start offset of a partition without state. As in Apache Kafka 4.4, a partition that was
+    /// added to one of the group's topics starts at 0, so that its first records are not skipped.
+    pub(crate) fn initial_offset(&self, topic: Uuid, partition: i32) -> i64 {
+        let is_added = self.original_partitions.get(&topic).is_none_or(|count| partition >= *count);
+        if is_added { 0 } else { UNINITIALIZED_OFFSET }
+    }
+
     /// Applies the changes of an operation.
     pub(crate) fn execute(&mut self, changes: GroupUpdate, context: GroupContext<'_>) {
         let is_unchanged = changes.records.is_empty();
         if !changes.uninitialized.is_empty() {
             self.initializing_since_ms = Some(context.now_ms);
+            let known = &self.states.initialized;
+            let new = changes.uninitialized.keys().filter(|topic| !known.contains_key(*topic));
+            let new = new.filter_map(|topic| context.cluster.topic(*topic));
+            self.original_partitions.retain(|topic, _| self.states.names.contains_key(topic));
+            self.original_partitions.extend(new.map(|topic| (topic.id, topic.partitions)));
         }
         for record in changes.records {
             self.apply(record);

@@ -2,7 +2,7 @@
 
 mod offsets;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use barnabas_wire::Uuid;
 use barnabas_wire::api::share_group_heartbeat::{
@@ -17,9 +17,6 @@ use crate::group::Group;
 use crate::output::{Client, GroupOutput};
 use crate::record::{self, Record, ShareRecord};
 use crate::share::{self, GroupUpdate};
-
-/// Sentinel start offset: the partition leader applies `share.auto.offset.reset`.
-const UNINITIALIZED_OFFSET: i64 = -1;
 
 /// The result of a ShareGroupHeartbeat.
 #[derive(Debug, Default)]
@@ -139,14 +136,16 @@ impl Coordinator {
         } else {
             find(&self.groups, name)?.heartbeat(request, client, context, &mut changes)?
         };
-        let uninitialized = changes.uninitialized.iter();
-        let start_offsets =
-            uninitialized.map(|(topic, it)| (*topic, uninitialized_offsets(it))).collect();
+        let uninitialized = changes.uninitialized.clone();
         self.execute_share(name, changes, now_ms, output)?;
         let context = GroupContext { config: &self.config, cluster: &*self.cluster, now_ms };
         let group = find(&self.groups, name)?;
         group.renew_session(&request.member_id, context, &mut self.timers);
-        let uninitialized = InitialStates { epoch: group.epoch(), start_offsets };
+        let offsets = uninitialized.into_iter().map(|(topic, partitions)| {
+            (topic, partitions.iter().map(|it| (*it, group.initial_offset(topic, *it))).collect())
+        });
+        let uninitialized =
+            InitialStates { epoch: group.epoch(), start_offsets: offsets.collect() };
         Ok(ShareHeartbeat { response, uninitialized })
     }
 
@@ -194,8 +193,4 @@ fn find<'a>(
     name: &str,
 ) -> Result<&'a share::Group, GroupError> {
     groups.get(name).and_then(Group::as_share).ok_or(GroupError::GroupIdNotFound)
-}
-
-fn uninitialized_offsets(partitions: &BTreeSet<i32>) -> BTreeMap<i32, i64> {
-    partitions.iter().map(|number| (*number, UNINITIALIZED_OFFSET)).collect()
 }

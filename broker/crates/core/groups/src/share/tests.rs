@@ -208,12 +208,25 @@ fn retries_initialization_after_rejection_or_timeout() {
 }
 
 #[test]
-fn initializes_added_partitions() {
+fn retry_of_original_partition_keeps_offset_reset() {
+    let mut fixture = start();
+    let epoch = join_group(&mut fixture, "a").response.member_epoch;
+    for (partition, is_granted) in [(0, true), (1, false)] {
+        let part = InitialStates { epoch, start_offsets: start_offsets(&[(partition, -1)]) };
+        initialize(&mut fixture, &part, is_granted);
+    }
+    set_topics(&mut fixture, 2, &[("t", 3)]);
+    let retried = send(&mut fixture, &request("a", epoch)).uninitialized;
+    assert_eq!(retried.start_offsets, start_offsets(&[(1, -1), (2, 0)]));
+}
+
+#[test]
+fn starts_added_partitions_at_first_record() {
     let mut fixture = start();
     let epoch = with_one_member(&mut fixture);
     set_topics(&mut fixture, 2, &[("t", 3)]);
     let extended = send(&mut fixture, &request("a", epoch));
-    assert_eq!(extended.uninitialized.start_offsets, start_offsets(&[(2, -1)]));
+    assert_eq!(extended.uninitialized.start_offsets, start_offsets(&[(2, 0)]));
     initialize(&mut fixture, &extended.uninitialized, true);
     let response = heartbeat(&mut fixture, "a", extended.response.member_epoch);
     assert_eq!(partition_ids(response.assignment.as_ref()), [0, 1, 2]);
