@@ -260,10 +260,14 @@ impl SharePartitions {
 
     /// Spawns tasks to write pending state and dead letters, unless they are already running.
     fn flush(self: &Arc<Self>, leading: &Arc<LedSharePartition>) {
-        if let Some(write) = leading.next_write() {
+        if let Some(write) = self.next_write(leading) {
             machine::spawn(Arc::clone(self).write_all(Arc::clone(leading), write));
         }
         self.flush_dead_letters(leading);
+    }
+
+    fn next_write(&self, leading: &LedSharePartition) -> Option<Write> {
+        leading.next_write(|it| dead_letters::may_write(&self.image(), &leading.key.group_id, it))
     }
 
     async fn write_all(self: Arc<Self>, leading: Arc<LedSharePartition>, first: Write) {
@@ -288,7 +292,7 @@ impl SharePartitions {
                 }
             }
             self.flush_dead_letters(&leading);
-            next = leading.next_write();
+            next = self.next_write(&leading);
         }
         self.evict_idle(group_id);
     }

@@ -3,10 +3,11 @@
 //! A record is persisted as archiving, then written to the topic, and only then archived. A new
 //! leader repeats the write for every archiving record, so dead letters are written at least once.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::runs::{DeadLetterCause, Delivery, RecordState, Run};
-use super::{Limits, SharePartition, state_batch};
+use super::{Limits, SharePartition, Write, state_batch};
 
 /// Maximum dead letters per write.
 const LETTERS_MAX: usize = 1_000;
@@ -45,6 +46,32 @@ impl SharePartition {
         });
         let letters: Vec<_> = letters.take_while(|it| it.offset < end).take(LETTERS_MAX).collect();
         (!letters.is_empty()).then_some(DeadLetters { holder, letters })
+    }
+
+    /// Makes `write` persist archiving records as available unless their holder `may_write` dead
+    /// letters. Holders are not persisted, so a new leader must redeliver these records rather than
+    /// write their dead letters as another user.
+    pub fn withhold_unauthorized(&self, write: &mut Write, may_write: impl Fn(&str) -> bool) {
+        let archiving = RecordState::Archiving(None);
+        if write.batches.iter().all(|batch| batch.delivery_state != archiving.id()) {
+            return;
+        }
+        let mut verdicts = BTreeMap::new();
+        for batch in std::mem::take(&mut write.batches) {
+            if batch.delivery_state != archiving.id() {
+                write.batches.push(batch);
+                continue;
+            }
+            for (first, run) in self.runs.within(batch.first_offset, batch.last_offset) {
+                let is_allowed = run
+                    .holder()
+                    .is_some_and(|it| *verdicts.entry(it).or_insert_with(|| may_write(it)));
+                let state = if is_allowed { archiving } else { RecordState::Available };
+                let (first, last) =
+                    (first.max(batch.first_offset), run.last.min(batch.last_offset));
+                write.batches.push(state_batch(first, last, batch.delivery_count, state));
+            }
+        }
     }
 
     /// Whether any record awaits its dead letter.

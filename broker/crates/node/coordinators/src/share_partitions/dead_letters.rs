@@ -115,6 +115,12 @@ impl SharePartitions {
     }
 }
 
+/// Whether a member may write to the group's dead-letter topic.
+pub(super) fn may_write(image: &Image, group: &str, access: &dyn MemberAccess) -> bool {
+    let config = DeadLetterConfig::of(image, &ConfigResource::group(group));
+    config.is_some_and(|config| access.authorize_write(config.topic).is_ok())
+}
+
 /// Warns if the group has a dead-letter topic that the cluster's `share.version` ignores.
 pub(super) fn warn_if_inactive(image: &Image, group: &str) {
     let config = DeadLetterConfig::of(image, &ConfigResource::group(group));

@@ -197,12 +197,17 @@ impl LedSharePartition {
         }
     }
 
-    /// Starts the next state write, if any.
-    pub(super) fn next_write(&self) -> Option<Write> {
-        match &mut *self.state() {
-            LeaderState::Active(active) => active.core.next_write(),
-            LeaderState::Loading | LeaderState::Lost(_) => None,
-        }
+    /// Starts the next state write, if any. `may_write` authorizes the holders of dead letters.
+    pub(super) fn next_write(
+        &self,
+        may_write: impl Fn(&dyn MemberAccess) -> bool,
+    ) -> Option<Write> {
+        let LeaderState::Active(active) = &mut *self.state() else { return None };
+        let mut write = active.core.next_write()?;
+        active.core.withhold_unauthorized(&mut write, |holder| {
+            active.holders.get(holder).is_some_and(|access| may_write(access.as_ref()))
+        });
+        Some(write)
     }
 
     /// Completes the in-flight write and resolves its acknowledgements.

@@ -84,3 +84,20 @@ fn retention_keeps_pending_and_acquired_records() {
     assert_eq!(drain(&mut fixture), [(0, Rejected), (1, Rejected)]);
     assert_eq!(fixture.partition.start_offset(), 45);
 }
+
+#[test]
+fn persists_records_of_unauthorized_holder_as_available() {
+    let mut fixture = holding(1);
+    fixture.fetch("b", 10, &read(2));
+    fixture.acknowledge("a", 0, 8, 1).unwrap();
+    fixture.acknowledge("a", 9, 9, 3).unwrap();
+    fixture.partition.expire(&fixture.limits, 60_000);
+    let write = fixture.partition.next_write().unwrap();
+    for (allowed, a, b) in [("a", 3, 0), ("b", 0, 3)] {
+        let mut write = write.clone();
+        fixture.partition.withhold_unauthorized(&mut write, |holder| holder == allowed);
+        let batches = write.batches.iter();
+        let states = batches.map(|it| (it.first_offset, it.last_offset, it.delivery_state));
+        assert_eq!(states.collect::<Vec<_>>(), [(0, 8, 2), (9, 9, a), (10, 19, b)]);
+    }
+}

@@ -189,6 +189,17 @@ async fn waits_for_write_acl_and_valid_prefix() {
 }
 
 #[tokio::test]
+async fn new_leader_redelivers_records_of_unauthorized_holder() {
+    let broker = prepare(Broker::with_acls().await, 2).await;
+    reject(&broker).await;
+    await_failure(&broker).await;
+    // The restarted broker enforces no ACLs, so the next member may write dead letters.
+    let broker = broker.crash_and_restart().await;
+    assert_eq!(acquired(&fetch(&broker, "b", 0, &[]).await), [(0, 2, 2)]);
+    assert_eq!(counter(&broker, WRITTEN), 0);
+}
+
+#[tokio::test]
 async fn creates_topic_only_with_create_acl() {
     let (broker, topic) = (prepare(Broker::with_acls().await, 2).await, "dlq.new");
     let grant =
