@@ -223,7 +223,8 @@ impl SharePartitions {
     }
 
     /// Returns the share partition, starting a load if needed.
-    fn get_or_load(self: &Arc<Self>, group_id: &str, partition: TopicPartition) -> LookupResult {
+    fn get_or_load(self: &Arc<Self>, fetch: &ShareFetch<'_>, partition: TopicPartition) -> LookupResult {
+        let group_id = fetch.group_id;
         let (replica, epoch) = self.leader(partition).ok_or(ErrorCode::NOT_LEADER_OR_FOLLOWER)?;
         let key = key(group_id, partition);
         let mut led = self.led();
@@ -243,9 +244,13 @@ impl SharePartitions {
         drop(led);
         dead_letters::warn_if_inactive(&self.image(), group_id);
         let (partitions, loading) = (Arc::clone(self), Arc::clone(&leading));
+        let fetcher = Arc::clone(&fetch.access);
         machine::spawn(async move {
             match partitions.load(&loading).await {
-                Ok(core) => loading.activate(core),
+                Ok(core) => {
+                    loading.activate(core, fetcher);
+                    partitions.flush_dead_letters(&loading);
+                }
                 Err(error) => {
                     // Back off, because members retry immediately.
                     tokio::time::sleep(LOAD_BACKOFF).await;
@@ -283,8 +288,11 @@ impl SharePartitions {
             };
             let outcome = self.write(&leading, &update).await;
             let now_ms = self.partitions.clock().monotonic_ms();
-            leading.complete_write(outcome, &self.rules(group_id).limits, now_ms);
+            let limits = self.rules(group_id).limits;
+            leading.complete_write(outcome, &limits, now_ms);
             if let Err(error) = outcome {
+                // The acknowledged records are locked again.
+                self.start_lock_timer(&leading, &limits);
                 tracing::warn!(share_partition = %leading.key, %error, "state write failed");
                 if error != ErrorCode::COORDINATOR_NOT_AVAILABLE {
                     // This leader was fenced, or the state was deleted.

@@ -10,7 +10,7 @@ mod writer;
 
 pub(super) use self::writer::DeadLetterWriter;
 
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use barnabas_bugs::{Bug, is_seeded};
@@ -18,7 +18,7 @@ use barnabas_metadata::Image;
 use barnabas_metadata::config::DeadLetterConfig;
 use barnabas_metadata::image::ConfigResource;
 use barnabas_runtime::machine;
-use barnabas_shares::DeadLetter;
+use barnabas_shares::{DeadLetter, Limits};
 use barnabas_wire::ErrorCode;
 
 use self::error::DeadLetterError;
@@ -36,6 +36,31 @@ impl SharePartitions {
     pub(super) fn flush_dead_letters(self: &Arc<Self>, leading: &Arc<LedSharePartition>) {
         if leading.claim_dead_letters() {
             machine::spawn(Arc::clone(self).drain_dead_letters(Arc::clone(leading)));
+        }
+    }
+
+    /// Expires locks on time if that can produce dead letters. Otherwise an expiry only matters to
+    /// the next request, which applies it.
+    pub(super) fn start_lock_timer(
+        self: &Arc<Self>,
+        leading: &Arc<LedSharePartition>,
+        limits: &Limits,
+    ) {
+        if limits.has_dead_letter_queue && leading.claim_lock_timer() {
+            machine::spawn(Arc::clone(self).run_lock_timer(Arc::downgrade(leading)));
+        }
+    }
+
+    async fn run_lock_timer(self: Arc<Self>, leading: Weak<LedSharePartition>) {
+        while let Some(leading) = leading.upgrade() {
+            let now_ms = self.partitions.clock().monotonic_ms();
+            self.expire(&leading, &self.rules(&leading.key.group_id).limits, now_ms);
+            self.flush(&leading);
+            let Some(deadline_ms) = leading.next_timer_deadline() else { return };
+            // A sleeping timer must not keep the log of a deleted partition open.
+            drop(leading);
+            let wait_ms = (deadline_ms - now_ms).max(1).unsigned_abs();
+            tokio::time::sleep(Duration::from_millis(wait_ms)).await;
         }
     }
 

@@ -108,7 +108,7 @@ impl SharePartitions {
         loop {
             let led: Vec<LookupResult> = partitions
                 .iter()
-                .map(|partition| self.get_or_load(request.group_id, *partition))
+                .map(|partition| self.get_or_load(request, *partition))
                 .collect();
             // Subscribe before reading, so that no change is missed.
             let changes = led.iter().flatten().map(|leading| Box::pin(leading.changed())).collect();
@@ -232,7 +232,7 @@ impl SharePartitions {
 
     /// Acquires the records that were read.
     fn acquire_all(
-        &self,
+        self: &Arc<Self>,
         request: &ShareFetch<'_>,
         rules: &GroupRules,
         led: &[LookupResult],
@@ -250,6 +250,7 @@ impl SharePartitions {
                     }
                 };
                 let fetched = self.acquire(request, rules, leading, (offset, &read), remaining)?;
+                self.start_lock_timer(leading, &rules.limits);
                 remaining -=
                     fetched.acquired.iter().map(|run| run.last - run.first + 1).sum::<i64>();
                 Ok(fetched)

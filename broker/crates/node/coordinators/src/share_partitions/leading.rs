@@ -49,8 +49,9 @@ struct Active {
     /// The members whose records may still need dead letters, and some that no longer have any.
     holders: BTreeMap<Arc<str>, Arc<dyn MemberAccess>>,
     /// The member that fetched last, which stands in for the unknown holders of reloaded records.
-    last_fetcher: Option<Arc<dyn MemberAccess>>,
+    last_fetcher: Arc<dyn MemberAccess>,
     is_writing_dead_letters: bool,
+    has_lock_timer: bool,
 }
 
 impl Active {
@@ -93,7 +94,7 @@ impl LedSharePartition {
         self.changed.notified()
     }
 
-    pub(super) fn activate(&self, core: SharePartition) {
+    pub(super) fn activate(&self, core: SharePartition, last_fetcher: Arc<dyn MemberAccess>) {
         let mut state = self.state();
         // Leadership may have moved during the load.
         if matches!(*state, LeaderState::Loading) {
@@ -101,8 +102,9 @@ impl LedSharePartition {
                 core,
                 waiting: BTreeMap::new(),
                 holders: BTreeMap::new(),
-                last_fetcher: None,
+                last_fetcher,
                 is_writing_dead_letters: false,
+                has_lock_timer: false,
             };
             *state = LeaderState::Active(Box::new(active));
         }
@@ -147,6 +149,21 @@ impl LedSharePartition {
             LeaderState::Active(active) => active.core.next_deadline(),
             LeaderState::Loading | LeaderState::Lost(_) => None,
         }
+    }
+
+    /// Returns whether the caller becomes the lock timer, which must call
+    /// [`Self::next_timer_deadline`] until it returns `None`.
+    pub(super) fn claim_lock_timer(&self) -> bool {
+        let LeaderState::Active(active) = &mut *self.state() else { return false };
+        active.core.next_deadline().is_some()
+            && !std::mem::replace(&mut active.has_lock_timer, true)
+    }
+
+    pub(super) fn next_timer_deadline(&self) -> Option<i64> {
+        let LeaderState::Active(active) = &mut *self.state() else { return None };
+        let deadline_ms = active.core.next_deadline();
+        active.has_lock_timer = deadline_ms.is_some();
+        deadline_ms
     }
 
     pub(super) fn acquire(
@@ -243,7 +260,7 @@ impl LedSharePartition {
 
     pub(super) fn set_last_fetcher(&self, access: &Arc<dyn MemberAccess>) {
         if let LeaderState::Active(active) = &mut *self.state() {
-            active.last_fetcher = Some(Arc::clone(access));
+            active.last_fetcher = Arc::clone(access);
         }
     }
 
@@ -264,10 +281,10 @@ impl LedSharePartition {
         let next =
             active.core.next_dead_letters(limits).and_then(|DeadLetters { holder, letters }| {
                 let access = match holder {
-                    Some(holder) => active.holders.get(&holder),
-                    None => active.last_fetcher.as_ref(),
+                    Some(holder) => active.holders.get(&holder)?,
+                    None => &active.last_fetcher,
                 };
-                Some((letters, Arc::clone(access?)))
+                Some((letters, Arc::clone(access)))
             });
         active.is_writing_dead_letters = next.is_some();
         next

@@ -165,6 +165,29 @@ async fn pending_letters_survive_restart_and_deletion_of_source() {
 }
 
 #[tokio::test]
+async fn resumes_pending_letters_after_fetch_that_does_not_wait() {
+    let broker = prepare(Broker::start().await, 2).await;
+    set_topic(&broker, ENABLE, "false").await;
+    reject(&broker).await;
+    await_failure(&broker).await;
+    let broker = broker.crash_and_restart().await;
+    set_topic(&broker, ENABLE, "true").await;
+    let brief = ShareFetchRequest { max_wait_ms: 0, ..request("b", 0, &[]) };
+    broker.call(newest::<ShareFetchRequest>(), &brief).await;
+    assert_eq!(dead_letters(&broker, 2).await, [rejected(0, " value"), rejected(1, " value")]);
+}
+
+#[tokio::test]
+async fn expired_lock_writes_letter_without_further_request() {
+    let broker = Broker::start().await;
+    set_group(&broker, "share.record.lock.duration.ms", "100").await;
+    set_group(&broker, "share.delivery.count.limit", "2").await;
+    let broker = prepare(broker, 2).await;
+    assert_eq!(acquired(&fetch(&broker, "b", 0, &[]).await), [(0, 2, 2)]);
+    assert_eq!(dead_letters(&broker, 3).await.len(), 3);
+}
+
+#[tokio::test]
 async fn oversized_records_get_only_headers() {
     let broker = prepare(Broker::start().await, 2).await;
     set_topic(&broker, "max.message.bytes", &(250 + GROUP.len()).to_string()).await;
