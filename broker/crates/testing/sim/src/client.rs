@@ -38,7 +38,7 @@ pub use committed_consumer::{CommittedConsumer, read_committed};
 pub use committer::Committer;
 pub use connection::NoResponse;
 pub use consumer::{Consumer, read_all};
-pub use dead_letter_reader::{DEAD_LETTERS_ENABLE, DeadLetterReader};
+pub use dead_letter_reader::DeadLetterReader;
 pub use deleter::Deleter;
 pub use hanging_producer::HangingProducer;
 pub use keyed::KeyedProducer;

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use barnabas_metadata::image::ConfigResource;
 use barnabas_records::{Batches, Record};
+use barnabas_wire::ErrorCode;
 use tokio::sync::watch;
 
 use super::admin::alter_configs;
@@ -14,25 +15,22 @@ use super::{Router, ShareGroup, TopicSpec, configure_group, create_topics};
 use crate::history::{History, Partition, Value};
 
 const TOPIC: &str = "dlq.queue";
-/// The topic config that the reader toggles.
-pub const DEAD_LETTERS_ENABLE: &str = "errors.deadletterqueue.group.enable";
+const ENABLE: &str = "errors.deadletterqueue.group.enable";
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// Reads dead letters. Also disables their topic at times, so that leaders change while dead
+/// Reads dead letters. Enables their topic at a random time, so that leaders change while dead
 /// letters are pending.
 #[derive(Debug)]
 pub struct DeadLetterReader {
     router: Router,
     history: Arc<History>,
-    group: ShareGroup,
     offset: i64,
 }
 
 impl DeadLetterReader {
     /// Creates a dead-letter topic with the settings of `source`, and assigns it to the group.
     pub async fn prepare(router: &mut Router, group: &ShareGroup, source: &TopicSpec) {
-        let mut topic = TopicSpec { name: TOPIC.to_owned(), partitions: 1, ..source.clone() };
-        topic.configs.push((DEAD_LETTERS_ENABLE.to_owned(), "true".to_owned()));
+        let topic = TopicSpec { name: TOPIC.to_owned(), partitions: 1, ..source.clone() };
         create_topics(router, &[topic]).await;
         let group = &group.name;
         configure_group(router, group, "errors.deadletterqueue.topic.name", TOPIC).await;
@@ -41,27 +39,23 @@ impl DeadLetterReader {
 
     /// Creates a reader, and makes the history expect the group's dead letters.
     #[must_use]
-    pub fn new(router: Router, history: Arc<History>, group: ShareGroup) -> Self {
+    pub fn new(router: Router, history: Arc<History>, group: &ShareGroup) -> Self {
         for partition in &group.partitions {
             history.expect_dead_letters(partition);
         }
-        Self { router, history, group, offset: 0 }
+        Self { router, history, offset: 0 }
     }
 
-    /// Runs until aborted. After `stop`, keeps the topic enabled.
+    /// Runs until aborted. Enables the topic at `stop` at the latest.
     pub async fn run(mut self, stop: watch::Receiver<bool>) {
+        while !*stop.borrow() && !self.router.random().chance(0.1) {
+            tokio::time::sleep(PAUSE).await;
+        }
+        while !self.try_enable().await {
+            tokio::time::sleep(PAUSE).await;
+        }
         let partition = Partition::new(TOPIC, 0);
         loop {
-            if *stop.borrow() {
-                // A request that timed out may still disable the topic.
-                let mut sources = self.group.partitions.iter();
-                if sources.any(|source| self.history.first_undelivered(source, false).is_some()) {
-                    self.set_enabled("true").await;
-                }
-            } else if self.router.random().chance(0.3) {
-                let value = self.router.random().pick(&["true", "false"]);
-                self.set_enabled(value).await;
-            }
             if self.read(&partition).await.is_none() {
                 self.router.invalidate_leader(&partition);
             }
@@ -69,12 +63,10 @@ impl DeadLetterReader {
         }
     }
 
-    async fn set_enabled(&mut self, value: &str) {
+    async fn try_enable(&mut self) -> bool {
         let broker = self.router.random().pick(self.router.bootstrap());
-        let topic = ConfigResource::topic(TOPIC);
-        let _ =
-            alter_configs(&mut self.router, broker, &topic, &[(DEAD_LETTERS_ENABLE, Some(value))])
-                .await;
+        let (topic, configs) = (ConfigResource::topic(TOPIC), [(ENABLE, Some("true"))]);
+        alter_configs(&mut self.router, broker, &topic, &configs).await == Ok(ErrorCode::NONE)
     }
 
     /// Reads up to the high watermark. Returns `None` on any error.

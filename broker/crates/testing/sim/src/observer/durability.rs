@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use barnabas_metadata::Image;
 
 use super::Finding;
-use crate::client::{DEAD_LETTERS_ENABLE, FETCHERS, RECREATED_TOPIC};
+use crate::client::{FETCHERS, RECREATED_TOPIC};
 use crate::history::{MetadataFact, ViolationKind};
 
 #[derive(Debug, Default)]
@@ -64,5 +64,5 @@ fn facts(image: &Image) -> Vec<MetadataFact> {
 
 /// Whether clients set a config more than once.
 fn is_changed(config: &str) -> bool {
-    config.contains(".throttled.") || [FETCHERS, DEAD_LETTERS_ENABLE].contains(&config)
+    config.contains(".throttled.") || config == FETCHERS
 }

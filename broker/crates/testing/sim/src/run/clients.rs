@@ -104,7 +104,7 @@ impl Run<'_> {
             let (members, router) = (self.scenario.share_consumers, || self.router(cluster));
             sharing::start(&group, members, self.history, router, stop, &mut clients.workers);
             if group.has_dead_letters {
-                let reader = DeadLetterReader::new(router(), Arc::clone(self.history), group);
+                let reader = DeadLetterReader::new(router(), Arc::clone(self.history), &group);
                 clients.background.spawn(reader.run(stop.clone()));
             }
         }
