@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use barnabas_partitions::{PartitionError, ReadKind, ReadParams, Reader, Replica};
-use barnabas_records::RecordBatch;
-use barnabas_runtime::Clock;
+use barnabas_records::{Codec, RecordBatch};
+use barnabas_runtime::{Clock, machine};
 use barnabas_shares::DeadLetter;
 use barnabas_wire::ErrorCode;
 use bytes::Bytes;
@@ -65,8 +65,17 @@ async fn batch_from(
     Ok(RecordBatch::parse(&range.read()?).ok())
 }
 
-/// Returns the content of each letter, and the number of bytes that were decoded.
+/// Returns the content of each letter, and the number of bytes that were decoded. Other tasks move
+/// to another thread unless the batch is small and uncompressed.
 fn extract(batch: &RecordBatch, letters: &[DeadLetter]) -> (Vec<Option<Content>>, usize) {
+    if matches!(batch.header.codec(), Ok(Codec::None)) && batch.payload().len() <= ROUND_BYTES {
+        decode(batch, letters)
+    } else {
+        machine::wait_for_disk(|| decode(batch, letters))
+    }
+}
+
+fn decode(batch: &RecordBatch, letters: &[DeadLetter]) -> (Vec<Option<Content>>, usize) {
     let mut contents = vec![None; letters.len()];
     let Ok(payload) = batch.verify().and_then(|()| batch.decompress(BATCH_BYTES_MAX)) else {
         return (contents, BATCH_BYTES_MAX);
@@ -83,10 +92,23 @@ fn extract(batch: &RecordBatch, letters: &[DeadLetter]) -> (Vec<Option<Content>>
 
 #[cfg(test)]
 mod tests {
-    use barnabas_records::{BatchBuilder, BatchOptions, Codec};
+    use barnabas_records::{BatchBuilder, BatchOptions};
     use barnabas_shares::DeadLetterCause;
 
     use super::*;
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+    async fn other_tasks_run_during_decompression() {
+        let mut builder =
+            BatchBuilder::new(BatchOptions { codec: Codec::Gzip, ..BatchOptions::default() });
+        builder.append(0, None, Some(&vec![0; ROUND_BYTES]));
+        let batch = RecordBatch::parse(&builder.build().to_bytes()).unwrap();
+        let never_yields = machine::spawn(async move {
+            let other = machine::spawn(async {});
+            (0..10_000).any(|_| extract(&batch, &[]).1 > ROUND_BYTES && other.is_finished())
+        });
+        assert!(never_yields.await.unwrap());
+    }
 
     #[test]
     fn finds_no_content_for_compacted_or_corrupt_records() {
