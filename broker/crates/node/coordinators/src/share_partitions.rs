@@ -223,7 +223,11 @@ impl SharePartitions {
     }
 
     /// Returns the share partition, starting a load if needed.
-    fn get_or_load(self: &Arc<Self>, fetch: &ShareFetch<'_>, partition: TopicPartition) -> LookupResult {
+    fn get_or_load(
+        self: &Arc<Self>,
+        fetch: &ShareFetch<'_>,
+        partition: TopicPartition,
+    ) -> LookupResult {
         let group_id = fetch.group_id;
         let (replica, epoch) = self.leader(partition).ok_or(ErrorCode::NOT_LEADER_OR_FOLLOWER)?;
         let key = key(group_id, partition);

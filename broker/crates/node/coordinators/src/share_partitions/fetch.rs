@@ -106,10 +106,8 @@ impl SharePartitions {
             .map(|partition| self.is_loaded(request.group_id, *partition))
             .collect();
         loop {
-            let led: Vec<LookupResult> = partitions
-                .iter()
-                .map(|partition| self.get_or_load(request, *partition))
-                .collect();
+            let led: Vec<LookupResult> =
+                partitions.iter().map(|partition| self.get_or_load(request, *partition)).collect();
             // Subscribe before reading, so that no change is missed.
             let changes = led.iter().flatten().map(|leading| Box::pin(leading.changed())).collect();
             for leading in led.iter().flatten() {

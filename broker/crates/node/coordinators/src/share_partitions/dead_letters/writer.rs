@@ -148,7 +148,9 @@ impl DeadLetterWriter {
         };
         let result = response.responses.first().and_then(|topic| topic.partition_responses.first());
         let result = result.ok_or("the response is empty")?;
-        match (result.error_code, &result.error_message) {
+        let record_error =
+            result.record_errors.first().and_then(|it| it.batch_index_error_message.as_ref());
+        match (result.error_code, record_error.or(result.error_message.as_ref())) {
             (ErrorCode::NONE, _) => Ok(()),
             (code, Some(message)) => Err(format!("{code}: {message}")),
             (code, None) => Err(code.to_string()),

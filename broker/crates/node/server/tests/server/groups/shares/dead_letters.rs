@@ -259,10 +259,15 @@ async fn offset_reset_or_disabled_queue_ends_retries() {
 }
 
 #[tokio::test]
-async fn choosing_topic_requires_write_acl() {
+async fn choosing_topic_requires_write_acl_and_legal_name() {
     let broker = prepare(Broker::with_acls().await, 2).await;
     let (allowed, denied) = (ErrorCode::NONE, ErrorCode::TOPIC_AUTHORIZATION_FAILED);
-    for (topic, expected) in [(DLQ, allowed), (TOPIC, allowed), (DLQ, denied), ("", allowed)] {
+    let illegal = ("dlq.a b", ErrorCode::INVALID_CONFIG);
+    let grant = records::grant(4, Operation::Write, ResourceType::Topic, illegal.0);
+    broker.apply(vec![grant.into()]).await;
+    for (topic, expected) in
+        [(DLQ, allowed), (TOPIC, allowed), (DLQ, denied), illegal, ("", allowed)]
+    {
         let (name, value) = (DEAD_LETTER_TOPIC.to_owned(), Some(topic.to_owned()));
         let resources = vec![AlterConfigsResource {
             resource_type: GROUPS,
