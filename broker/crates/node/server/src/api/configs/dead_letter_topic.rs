@@ -34,7 +34,7 @@ pub(super) fn authorize(
             return Err(ResourceError::new(ErrorCode::TOPIC_AUTHORIZATION_FAILED, message));
         }
         if let Err(error) = validate_topic_name(topic) {
-            let message = format!("{DEAD_LETTER_TOPIC}: {error}");
+            let message = format!("{DEAD_LETTER_TOPIC}: {}", error.message);
             return Err(ResourceError::new(ErrorCode::INVALID_CONFIG, message));
         }
         is_changed = true;
