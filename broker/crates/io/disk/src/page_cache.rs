@@ -5,7 +5,7 @@ use std::fs::File;
 use std::io;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
-use std::sync::Mutex;
+use std::sync::{Mutex, OnceLock};
 
 use barnabas_bugs::Unpoisoned;
 
@@ -36,6 +36,36 @@ impl Readahead {
     }
 }
 
+/// Reads an open file from the page cache.
+#[derive(Debug, Default)]
+pub(super) struct CacheReader {
+    /// Set once the file system has rejected `RWF_NOWAIT`.
+    is_tmpfs: OnceLock<bool>,
+}
+
+impl CacheReader {
+    /// Fails with `Unsupported` if the file system cannot tell whether the read would wait.
+    pub(super) fn read(&self, file: &File, buffer: &mut [u8], position: u64) -> io::Result<usize> {
+        if self.is_tmpfs.get().is_none() {
+            match read(file, buffer, position) {
+                Err(error) if error.kind() == io::ErrorKind::Unsupported => {}
+                result => return result,
+            }
+        }
+        if *self.is_tmpfs.get_or_init(|| is_tmpfs(file)) {
+            file.read_at(buffer, position)
+        } else {
+            Err(io::ErrorKind::Unsupported.into())
+        }
+    }
+}
+
+/// Only memory-backed files have seals. `fstatfs` could wait for a file server.
+#[cfg(target_os = "linux")]
+fn is_tmpfs(file: &File) -> bool {
+    rustix::fs::fcntl_get_seals(file).is_ok()
+}
+
 #[cfg(target_os = "linux")]
 fn advise(file: &File, is_random: bool) {
     use rustix::fs::{Advice, fadvise};
@@ -45,7 +75,7 @@ fn advise(file: &File, is_random: bool) {
 
 /// Reads from the page cache. Fails with `Unsupported` if the file system lacks `RWF_NOWAIT`.
 #[cfg(target_os = "linux")]
-pub(super) fn read(file: &File, buffer: &mut [u8], position: u64) -> io::Result<usize> {
+fn read(file: &File, buffer: &mut [u8], position: u64) -> io::Result<usize> {
     use rustix::io::{Errno, ReadWriteFlags, preadv2};
     match preadv2(file, &mut [io::IoSliceMut::new(buffer)], position, ReadWriteFlags::NOWAIT) {
         // Linux 5.9 and 5.10 may report a miss as the end of the file.
@@ -68,11 +98,32 @@ pub(super) fn has_path(path: &Path) -> bool {
 fn advise(_: &File, _: bool) {}
 
 #[cfg(not(target_os = "linux"))]
-pub(super) fn read(_: &File, _: &mut [u8], _: u64) -> io::Result<usize> {
+fn is_tmpfs(_: &File) -> bool {
+    false
+}
+
+#[cfg(not(target_os = "linux"))]
+fn read(_: &File, _: &mut [u8], _: u64) -> io::Result<usize> {
     Err(io::ErrorKind::Unsupported.into())
 }
 
 #[cfg(not(target_os = "linux"))]
 pub(super) fn has_path(_: &Path) -> bool {
     false
+}
+
+#[cfg(test)]
+#[cfg(target_os = "linux")]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn tmpfs_counts_as_cached() {
+        let file = tempfile::tempfile_in("/dev/shm").unwrap();
+        file.write_all_at(b"records", 0).unwrap();
+        let mut buffer = [0; 5];
+        assert_eq!(CacheReader::default().read(&file, &mut buffer, 2).unwrap(), 5);
+        assert_eq!(&buffer, b"cords");
+        assert!(!is_tmpfs(&File::open("/proc/self/stat").unwrap()));
+    }
 }

@@ -10,7 +10,7 @@ use rustix::fs::{AtFlags, Dir, FileType, FlockOperation, Mode, OFlags, Stat};
 use rustix::io::{Errno, retry_on_intr};
 
 use super::error::{READ_CACHED, is_fd_exhaustion};
-use super::page_cache::{self, Readahead};
+use super::page_cache::{self, CacheReader, Readahead};
 use super::{
     Capacity, Disk, DiskError, DiskFile, Entry, Lock, LockGuard, Metadata, OpenFiles, OpenMode,
     ReadMode,
@@ -75,6 +75,7 @@ impl Disk for RealDisk {
             path: path.to_path_buf(),
             file: Arc::new(file),
             readahead: Readahead::default(),
+            cache: CacheReader::default(),
         }))
     }
 
@@ -170,6 +171,7 @@ struct RealFile {
     path: PathBuf,
     file: Arc<File>,
     readahead: Readahead,
+    cache: CacheReader,
 }
 
 impl RealFile {
@@ -196,7 +198,7 @@ impl DiskFile for RealFile {
         self.readahead.set_disabled(&self.file, mode != ReadMode::Sequential);
         if mode == ReadMode::Cached {
             // Any failure counts as a miss. The blocking retry reports real errors.
-            let read = page_cache::read(&self.file, buffer, position);
+            let read = self.cache.read(&self.file, buffer, position);
             return read.map_err(|error| self.failed(READ_CACHED, error));
         }
         loop {
