@@ -9,6 +9,8 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures::future::BoxFuture;
 
+use crate::handoff;
+
 /// Brings the bytes of a [`FileSlice`] into the page cache, so that sending them does not block.
 pub trait Pager: Debug + Send + Sync {
     /// Whether the whole slice is known to be cached. Makes no system call.
@@ -51,7 +53,9 @@ impl FileSlice {
     /// See [`FileSlice::read`].
     pub fn read_into(&self, skip: usize, buf: &mut [u8]) -> io::Result<usize> {
         let count = buf.len().min(self.len - skip);
-        match self.file.read_at(&mut buf[..count], self.position + skip as u64)? {
+        let position = self.position + skip as u64;
+        // Probes of the page cache can be wrong.
+        match handoff::if_stalled(|| self.file.read_at(&mut buf[..count], position))? {
             0 => Err(io::ErrorKind::UnexpectedEof.into()),
             read => Ok(read),
         }

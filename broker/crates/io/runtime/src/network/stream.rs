@@ -74,7 +74,9 @@ impl Stream for TcpStream {
             let mut position = slice.position + skip as u64;
             let sent = self.try_io(Interest::WRITABLE, || {
                 let count = slice.len - skip;
-                Ok(rustix::fs::sendfile(&*self, &slice.file, Some(&mut position), count)?)
+                // Probes of the page cache can be wrong, and `sendfile` has no `RWF_NOWAIT`.
+                let send = || rustix::fs::sendfile(&*self, &slice.file, Some(&mut position), count);
+                Ok(crate::handoff::if_stalled(send)?)
             });
             match sent {
                 Ok(0) => return Poll::Ready(Err(io::ErrorKind::UnexpectedEof.into())),
@@ -142,5 +144,38 @@ impl Stream for DuplexStream {
         slices: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
         Pin::new(self).poll_write_vectored(cx, slices)
+    }
+}
+
+#[cfg(test)]
+#[cfg(target_os = "linux")]
+mod tests {
+    use std::fs::File;
+    use std::future::poll_fn;
+    use std::sync::Arc;
+    use std::time::Duration;
+
+    use rustix::fs::{MemfdFlags, memfd_create};
+    use tokio::net::TcpListener;
+
+    use super::*;
+    use crate::machine;
+
+    /// A blocking socket stands in for the disk. Its peer needs the only worker to drain it.
+    #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+    async fn other_tasks_run_while_sendfile_blocks() {
+        const LEN: usize = 32 << 20;
+        let file = File::from(memfd_create("records", MemfdFlags::CLOEXEC).unwrap());
+        file.set_len(LEN as u64).unwrap();
+        let slice = FileSlice { file: Arc::new(file), position: 0, len: LEN, pager: None };
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let mut peer = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
+        let (mut stream, _) = listener.accept().await.unwrap();
+        let socket = socket2::SockRef::from(&stream);
+        socket.set_nonblocking(false).unwrap();
+        socket.set_write_timeout(Some(Duration::from_secs(30))).unwrap();
+        machine::spawn(async move { tokio::io::copy(&mut peer, &mut tokio::io::sink()).await });
+        let sent = machine::spawn(poll_fn(move |cx| stream.poll_send_file(cx, &slice, 0)));
+        assert_eq!(sent.await.unwrap().unwrap(), Some(LEN));
     }
 }

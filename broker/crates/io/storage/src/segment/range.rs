@@ -100,15 +100,12 @@ impl FileRange {
     pub fn is_cached(&self) -> bool {
         static PROBES: AtomicUsize = AtomicUsize::new(0);
         let Source::File(file) = &self.source else { return true };
-        let Some(last) = self.len.checked_sub(1) else { return true };
         // A miss makes the kernel read the sampled page, so the next probe must sample others.
-        let shift = PROBES.fetch_add(PAGE, Ordering::Relaxed) % PROBE_STRIDE;
+        let shift = PROBES.fetch_add(PAGE, Ordering::Relaxed);
         // A sample also succeeds if the device returns its page before the system call ends.
         let requested = || file.os_file().and_then(|_| thread_read_bytes());
         let before = requested();
-        let mut samples =
-            (0..self.len).step_by(PROBE_STRIDE).map(|at| last.min(at + shift)).chain([last]);
-        samples
+        samples(self.len, shift)
             .all(|at| file.read_with(ReadMode::Cached, &mut [0], self.position + at as u64).is_ok())
             && requested() == before
     }
@@ -158,5 +155,23 @@ impl FileRange {
             }
             read => read.map(Some),
         }
+    }
+}
+
+/// The positions to probe in `len` bytes: one in each stride, chosen by `shift`, and the last.
+fn samples(len: usize, shift: usize) -> impl Iterator<Item = usize> {
+    let strides = (0..len).step_by(PROBE_STRIDE);
+    strides.map(move |at| at + shift % PROBE_STRIDE.min(len - at)).chain(len.checked_sub(1))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn samples_the_inside_of_a_short_range() {
+        // The last page proves little: appends and lookups of the log end keep it cached.
+        assert_eq!(samples(9 * PAGE, 12 * PAGE).collect::<Vec<_>>(), [3 * PAGE, 9 * PAGE - 1]);
+        assert_eq!(samples(0, PAGE).count(), 0);
     }
 }
