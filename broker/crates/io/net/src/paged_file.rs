@@ -53,6 +53,9 @@ impl PagedFile {
             loaded?;
             self.cached_at = Some(Instant::now());
         }
+        if let Some(pager) = &self.slice.pager {
+            pager.check()?;
+        }
         Poll::Ready(Ok((&self.slice, self.sent)))
     }
 
@@ -86,9 +89,14 @@ mod tests {
     #[derive(Debug)]
     struct SlowPager {
         is_live: bool,
+        is_truncated: bool,
     }
 
     impl Pager for SlowPager {
+        fn check(&self) -> io::Result<()> {
+            if self.is_truncated { Err(io::Error::other("truncated")) } else { Ok(()) }
+        }
+
         fn is_live(&self) -> bool {
             self.is_live
         }
@@ -103,7 +111,7 @@ mod tests {
 
     fn paged(is_live: bool) -> PagedFile {
         let file = Arc::new(File::open("/dev/null").unwrap());
-        let pager: Arc<dyn Pager> = Arc::new(SlowPager { is_live });
+        let pager: Arc<dyn Pager> = Arc::new(SlowPager { is_live, is_truncated: false });
         PagedFile::new(FileSlice { file, position: 0, len: 2 * WINDOW, pager: Some(pager) })
     }
 
@@ -112,6 +120,15 @@ mod tests {
         let start = Instant::now();
         let end = poll_fn(|cx| file.poll_window(cx).map_ok(|(slice, _)| slice.len)).await;
         (end.unwrap(), !start.elapsed().is_zero())
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn stops_within_a_window_after_a_truncation() {
+        let mut file = paged(false);
+        window(&mut file).await;
+        assert!(!file.advance(10));
+        file.slice.pager = Some(Arc::new(SlowPager { is_live: false, is_truncated: true }));
+        assert!(poll_fn(|cx| file.poll_window(cx).map_ok(|_| ())).await.is_err());
     }
 
     #[tokio::test(start_paused = true)]

@@ -131,9 +131,12 @@ struct RangePager {
 }
 
 impl Pager for RangePager {
+    fn check(&self) -> io::Result<()> {
+        self.replica.check_not_truncated(self.truncations).map_err(io::Error::other)
+    }
+
     fn is_live(&self) -> bool {
         self.range.is_live(self.clock.wall_ms())
-            && self.replica.log.truncations() == self.truncations
     }
 
     fn page_in(self: Arc<Self>, skip: usize, len: usize) -> BoxFuture<'static, io::Result<()>> {

@@ -13,14 +13,21 @@ use crate::handoff;
 
 /// Brings the bytes of a [`FileSlice`] into the page cache, so that sending them does not block.
 pub trait Pager: Debug + Send + Sync {
-    /// Whether the whole slice is known to be cached. Makes no system call.
+    /// Checks that the file still holds the slice's bytes. Makes no system call.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the file may have been truncated and rewritten.
+    fn check(&self) -> io::Result<()>;
+
+    /// Whether the whole slice is assumed to be cached. Makes no system call.
     fn is_live(&self) -> bool;
 
     /// Completes when `len` bytes, starting `skip` bytes into the slice, are cached.
     fn page_in(self: Arc<Self>, skip: usize, len: usize) -> BoxFuture<'static, io::Result<()>>;
 }
 
-/// A range of an open file. Its contents do not change while the slice exists.
+/// A range of an open file.
 #[derive(Clone, Debug)]
 pub struct FileSlice {
     /// The open file that holds the bytes, shared with its other readers.
