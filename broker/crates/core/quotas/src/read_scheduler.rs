@@ -3,7 +3,7 @@
 //! The reader that has been served the fewest bytes goes next. That alone would favor readers with
 //! many connections, which fill the device's queue whenever another reader is between two fetches.
 //! So a reader is remembered for a while after its last read, and one that is ahead of it may only
-//! use an otherwise idle device. Time is measured in bytes served, which scales with the device.
+//! run one read at a time. Time is measured in bytes served, which scales with the device.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -101,17 +101,15 @@ impl<T> ReadScheduler<T> {
     }
 
     fn choose(&self) -> Option<&Reader> {
-        let waiting = self.accounts.iter().filter(|(_, account)| !account.queue.is_empty());
-        let (reader, next) = waiting
-            .min_by_key(|(reader, account)| (**reader != Reader::Replication, account.served))?;
-        let trails = |(other, account): (&Reader, &Account<T>)| {
-            *other != Reader::Replication && account.served + LEAD_MAX < next.served
-        };
-        let depth = match reader {
-            Reader::Replication => self.depth + 1,
-            _ if self.accounts.iter().any(trails) => 1,
-            _ => self.depth,
-        };
+        let is_shared = |reader: &Reader| *reader != Reader::Replication;
+        let shared = self.accounts.iter().filter(|(reader, _)| is_shared(reader));
+        let least = shared.map(|(_, account)| account.served).min().unwrap_or(0);
+        let ready = self.accounts.iter().filter(|(reader, account)| {
+            let is_ahead = is_shared(reader) && account.served > least + LEAD_MAX;
+            !account.queue.is_empty() && (!is_ahead || account.running == 0)
+        });
+        let (reader, _) = ready.min_by_key(|(reader, next)| (is_shared(reader), next.served))?;
+        let depth = self.depth + usize::from(!is_shared(reader));
         (self.running < depth).then_some(reader)
     }
 }
@@ -164,6 +162,18 @@ mod tests {
     fn gives_unused_share_to_others() {
         let [busy, slow] = shares(&[(0, CHUNK, 0), (1, CHUNK, 24)]);
         assert!(slow > 0 && busy > 5 * slow, "{busy} and {slow}");
+    }
+
+    #[test]
+    fn one_long_read_does_not_stop_other_readers() {
+        let mut scheduler = ReadScheduler::new(4);
+        for number in std::iter::once(0).chain([1; 100]) {
+            scheduler.push(user(number), CHUNK, ()).unwrap();
+            assert_eq!(scheduler.start_next(), Some((user(number), ())));
+            if number == 1 {
+                scheduler.finish(&user(1));
+            }
+        }
     }
 
     #[test]
