@@ -60,6 +60,20 @@ impl Replica {
         Ok(())
     }
 
+    /// Runs a timestamp search, such as [`Replica::at_timestamp`], without blocking the thread.
+    ///
+    /// # Errors
+    ///
+    /// Fails if `search` does, or with `ReadQueueFull`.
+    pub async fn search<T: Send + 'static>(
+        self: &Arc<Self>,
+        reader: &Reader,
+        search: impl FnOnce(&Self) -> Result<T, PartitionError> + Send + 'static,
+    ) -> Result<T, PartitionError> {
+        let (dir, replica) = (self.dir(), Arc::clone(self));
+        dir.reads.search(reader, move || search(&replica)).await
+    }
+
     /// Located records as a slice that is paged in while it is sent. `None` unless they are in a
     /// file of the operating system.
     #[must_use]

@@ -1,5 +1,6 @@
 //! Runs the reads of a slow device in the order that [`ReadScheduler`] decides.
 
+use std::fmt::{self, Debug, Formatter};
 use std::io;
 use std::sync::{Arc, Mutex};
 
@@ -12,12 +13,27 @@ use crate::PartitionError;
 
 /// Concurrent reads. More would wait in the device's own queue, which is not fair.
 const DEPTH: usize = 4;
+/// Concurrent timestamp searches.
+const SEARCHES: usize = 2;
 
 /// The read queue of one device.
 #[derive(Debug)]
 pub struct ReadQueue {
-    scheduler: Mutex<ReadScheduler<oneshot::Sender<ReadPermit>>>,
+    scheduler: Mutex<ReadScheduler<Waiter>>,
     threads: DiskThreads,
+    searches: DiskThreads,
+}
+
+enum Waiter {
+    Turn(oneshot::Sender<ReadPermit>),
+    /// Starts and ends without its caller, whose task may be blocked in a stalled write.
+    Read(Box<dyn FnOnce() + Send>),
+}
+
+impl Debug for Waiter {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Waiter").finish_non_exhaustive()
+    }
 }
 
 /// A turn at the device. Dropping it starts the next read.
@@ -31,7 +47,8 @@ impl ReadQueue {
     pub(crate) fn start() -> io::Result<Arc<Self>> {
         // One thread is reserved for replication.
         let threads = DiskThreads::start("read", DEPTH + 1)?;
-        Ok(Arc::new(Self { scheduler: Mutex::new(ReadScheduler::new(DEPTH)), threads }))
+        let searches = DiskThreads::start("search", SEARCHES)?;
+        Ok(Arc::new(Self { scheduler: Mutex::new(ReadScheduler::new(DEPTH)), threads, searches }))
     }
 
     /// Waits for the turn of `reader` to read `bytes`. Cancel safe.
@@ -45,9 +62,7 @@ impl ReadQueue {
         bytes: usize,
     ) -> Result<ReadPermit, PartitionError> {
         let (grant, granted) = oneshot::channel();
-        let queued = self.scheduler.lock().unpoisoned().push(reader.clone(), bytes as u64, grant);
-        queued.map_err(|_| PartitionError::ReadQueueFull)?;
-        self.dispatch();
+        self.push(reader, bytes, Waiter::Turn(grant))?;
         granted.await.map_err(|_| PartitionError::ReadQueueFull)
     }
 
@@ -58,22 +73,59 @@ impl ReadQueue {
         bytes: usize,
         read: impl FnOnce() -> Result<T, PartitionError> + Send + 'static,
     ) -> Result<T, PartitionError> {
-        let permit = self.admit(reader, bytes).await?;
-        // The job owns the permit, because it keeps running if the caller is cancelled.
-        let done = self.threads.run(move || (read(), permit)).await;
-        done.map_err(|_| PartitionError::ReadQueueFull)?.0
+        let (result, done) = oneshot::channel();
+        let job = move || {
+            if !result.is_closed() {
+                let _ = result.send(read());
+            }
+        };
+        self.push(reader, bytes, Waiter::Read(Box::new(job)))?;
+        done.await.map_err(|_| PartitionError::ReadQueueFull)?
+    }
+
+    /// Starts a search in the turn of `reader`. A search can scan whole segments, so it keeps
+    /// neither the turn nor a thread that other work needs.
+    pub(crate) async fn search<T: Send + 'static>(
+        self: &Arc<Self>,
+        reader: &Reader,
+        search: impl FnOnce() -> Result<T, PartitionError> + Send + 'static,
+    ) -> Result<T, PartitionError> {
+        self.run(reader, 0, || Ok(())).await?;
+        self.searches.run(search).await.map_err(|_| PartitionError::ReadQueueFull)?
+    }
+
+    fn push(
+        self: &Arc<Self>,
+        reader: &Reader,
+        bytes: usize,
+        waiter: Waiter,
+    ) -> Result<(), PartitionError> {
+        let queued = self.scheduler.lock().unpoisoned().push(reader.clone(), bytes as u64, waiter);
+        queued.map_err(|_| PartitionError::ReadQueueFull)?;
+        self.dispatch();
+        Ok(())
     }
 
     fn dispatch(self: &Arc<Self>) {
         loop {
             let mut scheduler = self.scheduler.lock().unpoisoned();
-            let Some((reader, grant)) = scheduler.start_next() else { return };
-            if grant.is_closed() {
+            let Some((reader, waiter)) = scheduler.start_next() else { return };
+            if matches!(&waiter, Waiter::Turn(grant) if grant.is_closed()) {
                 scheduler.finish(&reader);
-            } else {
-                // An undelivered permit takes the lock when it is dropped.
-                drop(scheduler);
-                let _ = grant.send(ReadPermit { queue: Arc::clone(self), reader });
+                continue;
+            }
+            // An undelivered permit takes the lock when it is dropped.
+            drop(scheduler);
+            let permit = ReadPermit { queue: Arc::clone(self), reader };
+            match waiter {
+                Waiter::Turn(grant) => drop(grant.send(permit)),
+                Waiter::Read(read) => {
+                    // A rejected job is dropped, which its caller sees.
+                    let _ = self.threads.submit(move || {
+                        read();
+                        drop(permit);
+                    });
+                }
             }
         }
     }
@@ -91,6 +143,18 @@ mod tests {
     use futures::FutureExt;
 
     use super::*;
+
+    #[tokio::test]
+    async fn callers_that_are_not_polled_hold_no_turn() {
+        let (queue, reader) = (ReadQueue::start().unwrap(), Reader::Background);
+        let admit = |_| queue.admit(&reader, 1).now_or_never();
+        let busy: Vec<_> = (0..DEPTH).filter_map(admit).collect();
+        let read = || Box::pin(queue.run(&reader, 1, || Ok(())));
+        let mut blocked: Vec<_> = (0..DEPTH).map(|_| read()).collect();
+        assert!(blocked.iter_mut().all(|read| read.now_or_never().is_none()));
+        drop(busy);
+        read().await.unwrap();
+    }
 
     #[test]
     fn cancelled_reads_free_their_turn() {

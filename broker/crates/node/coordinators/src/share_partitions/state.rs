@@ -1,11 +1,10 @@
 //! Reads and writes share partition state through the share coordinator.
 
 use std::future::Future;
-use std::sync::Arc;
 use std::time::Duration;
 
 use barnabas_metadata::config::OffsetReset;
-use barnabas_partitions::{FoundOffset, ReadKind, Replica};
+use barnabas_partitions::{FoundOffset, ReadKind, Reader, Replica};
 use barnabas_shares::{PersistedShareState, SharePartition, StateBatch, StateUpdate};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::{
@@ -132,10 +131,8 @@ impl SharePartitions {
             OffsetReset::ByDuration(ago_ms) => ago_ms,
         };
         let since_ms = self.partitions.clock().wall_ms().saturating_sub(ago_ms).max(0);
-        let replica = Arc::clone(&leading.replica);
-        let threads = replica.dir().threads.clone();
-        let found = threads.run(move || replica.at_timestamp(since_ms, ReadKind::Uncommitted));
-        let found = found.await.map_err(|_| ErrorCode::REQUEST_TIMED_OUT)?;
+        let search = move |replica: &Replica| replica.at_timestamp(since_ms, ReadKind::Uncommitted);
+        let found = leading.replica.search(&Reader::Background, search).await;
         match found.map_err(|error| error.code())? {
             // All records are older.
             Some(FoundOffset::NONE) => latest(&leading.replica),

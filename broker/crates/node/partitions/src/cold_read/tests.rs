@@ -1,5 +1,5 @@
 use barnabas_records::{BatchBuilder, BatchOptions};
-use barnabas_runtime::SystemClock;
+use barnabas_runtime::{SystemClock, machine};
 use barnabas_storage::{Origin, SimDisk};
 use futures::FutureExt;
 
@@ -59,6 +59,25 @@ async fn busy_disk_delays_only_cold_reads_of_clients() {
     assert_eq!(fetch(&replica, &Reader::Replication).await, cached);
     drop(busy);
     assert_eq!(cold.await, cached);
+}
+
+#[tokio::test]
+async fn long_searches_delay_neither_reads_nor_the_opening_of_logs() {
+    let disk = SimDisk::new(0);
+    let replica = filled(&disk).await;
+    disk.set_cache_misses(1);
+    let (started, mut running) = tokio::sync::mpsc::channel(8);
+    let mut releases = Vec::new();
+    for _ in 0..8 {
+        let (release, released) = std::sync::mpsc::channel::<()>();
+        releases.push(release);
+        let (replica, started) = (Arc::clone(&replica), started.clone());
+        let search = move |_: &Replica| Ok((started.try_send(()), released.recv()));
+        machine::spawn(async move { replica.search(&Reader::Background, search).await });
+    }
+    running.recv().await.unwrap();
+    assert!(!fetch(&replica, &Reader::Background).await.is_empty());
+    replica.dir().threads.run(|| ()).await.unwrap();
 }
 
 #[tokio::test]

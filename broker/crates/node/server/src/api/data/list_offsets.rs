@@ -118,8 +118,6 @@ impl OffsetLookup<'_> {
         }
     }
 
-    /// Timestamp searches read the log and may block on I/O. They start in the principal's turn,
-    /// but do not keep it: a search can scan whole segments.
     async fn on_disk_thread<F>(
         &self,
         replica: Arc<Replica>,
@@ -128,13 +126,8 @@ impl OffsetLookup<'_> {
     where
         F: FnOnce(&Replica) -> Result<Option<FoundOffset>, PartitionError> + Send + 'static,
     {
-        let (dir, reader) = (replica.dir(), Reader::Principal(self.ctx.principal.shared_name()));
-        drop(dir.reads.admit(&reader, 0).await.map_err(|error| error.code())?);
-        match dir.threads.run(move || search(&replica)).await {
-            Ok(found) => found.map_err(|error| error.code()),
-            // Retriable: the disk threads are overloaded.
-            Err(_) => Err(ErrorCode::REQUEST_TIMED_OUT),
-        }
+        let reader = Reader::Principal(self.ctx.principal.shared_name());
+        replica.search(&reader, search).await.map_err(|error| error.code())
     }
 }
 
