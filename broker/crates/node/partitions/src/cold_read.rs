@@ -12,6 +12,7 @@ use barnabas_storage::FileRange;
 use barnabas_storage::disk::ReadMode;
 use futures::future::{BoxFuture, try_join_all};
 
+use crate::prefetch::{Claim, Extent};
 use crate::{PartitionError, Prefetch, ReadParams, ReadQueue, ReadResult, Replica};
 
 /// Bytes paged in by one scheduled read.
@@ -95,22 +96,59 @@ impl Replica {
         Some(FileSlice { file, position: range.position(), len: range.len(), pager: Some(pager) })
     }
 
-    /// Pages in cold records for `follower` in the background. Returns `None` if they should be
-    /// sent now: they are cached, or the previous call's read has ended.
-    #[must_use]
-    pub fn prefetch(&self, range: &FileRange, follower: NodeId) -> Option<Prefetch> {
-        let (dir, key) = (self.dir(), (self.key, follower));
-        if let Some(started) = dir.prefetches.claim(&key) {
-            return (!started.is_done()).then_some(started);
-        }
-        if range.is_cached() {
-            return None;
-        }
-        let (queue, range) = (Arc::clone(&dir.reads), range.clone());
-        Some(dir.prefetches.start(key, async move {
+    /// Like [`Replica::locate`], for a follower that is catching up. Its response also carries live
+    /// records of other partitions, so cold records are left out and read in the background. The
+    /// first call after that read returns them.
+    ///
+    /// # Errors
+    ///
+    /// See [`Replica::locate`].
+    pub async fn locate_or_prefetch(
+        self: &Arc<Self>,
+        params: &ReadParams,
+        follower: NodeId,
+    ) -> Result<(ReadResult, Option<Prefetch>), PartitionError> {
+        let prefetch = match self.dir().prefetches.claim(&(self.key, follower)) {
+            Some(Claim::Running(prefetch)) => prefetch,
+            Some(Claim::Done(done)) if done.offset == params.offset => {
+                let max_bytes = params.max_bytes.min(done.max_bytes);
+                let params = ReadParams { max_bytes, ..*params };
+                let mut read = self.locate(&params, &Reader::Replication).await?;
+                // After a wait the records would be probed again.
+                read.is_final |= read.range.is_some();
+                return Ok((read, None));
+            }
+            _ => match self.read_cached(params)? {
+                Some(read) if read.range.as_ref().is_none_or(FileRange::is_cached) => {
+                    return Ok((read, None));
+                }
+                cold => {
+                    let len = cold.and_then(|read| read.range).map(|range| range.len());
+                    self.prefetch(params, follower, len)
+                }
+            },
+        };
+        let empty = ReadParams { max_bytes: 0, min_one: false, ..*params };
+        Ok((self.locate(&empty, &Reader::Replication).await?, Some(prefetch)))
+    }
+
+    /// Locates and pages in records in the background. `len` is their size, if known.
+    fn prefetch(
+        self: &Arc<Self>,
+        params: &ReadParams,
+        follower: NodeId,
+        len: Option<usize>,
+    ) -> Prefetch {
+        let bytes = len.unwrap_or_else(|| self.log.size().min(params.max_bytes as u64) as usize);
+        let (replica, params) = (Arc::clone(self), ReadParams { min_one: true, ..*params });
+        let extent = Extent { offset: params.offset, max_bytes: params.max_bytes };
+        self.dir().prefetches.start((self.key, follower), extent, bytes, async move {
             // The fetch that sends the records reports any error.
-            let _ = page_in(&queue, &range, &Reader::Background).await;
-        }))
+            let located = replica.locate(&params, &Reader::Background).await;
+            if let Some(range) = located.ok().and_then(|read| read.range) {
+                let _ = page_in(&replica.dir().reads, &range, &Reader::Background).await;
+            }
+        })
     }
 
     /// After a truncation, a located range may hold another leader's records.

@@ -16,35 +16,57 @@ type Key = (PartitionKey, NodeId);
 
 /// A background read.
 #[derive(Clone, Debug)]
-pub struct Prefetch(watch::Receiver<()>);
+pub struct Prefetch {
+    /// The estimated size of the read.
+    pub bytes: usize,
+    done: watch::Receiver<()>,
+}
+
+/// The state of a follower's background read.
+pub(crate) enum Claim {
+    Running(Prefetch),
+    Done(Extent),
+}
+
+/// The records that a background read covers.
+#[derive(Debug)]
+pub(crate) struct Extent {
+    pub(crate) offset: i64,
+    pub(crate) max_bytes: usize,
+}
 
 impl Prefetch {
     /// Completes when the read has ended, successfully or not.
     pub async fn done(mut self) {
         // Nothing is sent: the sender is dropped.
-        let _ = self.0.changed().await;
+        let _ = self.done.changed().await;
     }
 
-    pub(crate) fn is_done(&self) -> bool {
-        self.0.has_changed().is_err()
+    fn is_done(&self) -> bool {
+        self.done.has_changed().is_err()
     }
 }
 
 /// The background reads of a log directory: at most one per partition and follower.
 #[derive(Debug, Default)]
-pub(crate) struct Prefetches(Mutex<BTreeMap<Key, Prefetch>>);
+pub(crate) struct Prefetches(Mutex<BTreeMap<Key, (Prefetch, Extent)>>);
 
 impl Prefetches {
     /// The read that was started for `key`. A finished read is returned once.
-    pub(crate) fn claim(&self, key: &Key) -> Option<Prefetch> {
+    pub(crate) fn claim(&self, key: &Key) -> Option<Claim> {
         let mut reads = self.0.lock().unpoisoned();
-        let read = reads.get(key)?;
-        if read.is_done() { reads.remove(key) } else { Some(read.clone()) }
+        let (read, _) = reads.get(key)?;
+        if !read.is_done() {
+            return Some(Claim::Running(read.clone()));
+        }
+        reads.remove(key).map(|(_, extent)| Claim::Done(extent))
     }
 
     pub(crate) fn start(
         &self,
         key: Key,
+        extent: Extent,
+        bytes: usize,
         read: impl Future<Output = ()> + Send + 'static,
     ) -> Prefetch {
         let (running, done) = watch::channel(());
@@ -54,9 +76,10 @@ impl Prefetches {
         });
         let mut reads = self.0.lock().unpoisoned();
         if reads.len() >= RETAINED_MAX {
-            reads.retain(|_, read| !read.is_done());
+            reads.retain(|_, (read, _)| !read.is_done());
         }
-        reads.insert(key, Prefetch(done.clone()));
-        Prefetch(done)
+        let prefetch = Prefetch { bytes, done };
+        reads.insert(key, (prefetch.clone(), extent));
+        prefetch
     }
 }

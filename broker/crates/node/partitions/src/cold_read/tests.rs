@@ -91,16 +91,35 @@ async fn rejects_records_that_were_replaced_after_the_lookup() {
 }
 
 #[tokio::test]
-async fn prefetched_records_are_sent_even_if_probes_keep_missing() {
+async fn catching_up_never_waits_for_the_disk() {
     let disk = SimDisk::new(0);
     let replica = filled(&disk).await;
-    let range = replica.read(&PARAMS).unwrap().range.unwrap();
-    let prefetch = || replica.prefetch(&range, NodeId(2));
-    assert!(prefetch().is_none());
+    let locate = || replica.locate_or_prefetch(&PARAMS, NodeId(2)).now_or_never().unwrap().unwrap();
+    assert!(matches!(locate(), (ReadResult { range: Some(_), .. }, None)));
     disk.set_cache_misses(1);
-    let started = prefetch().unwrap();
-    assert!(prefetch().is_some());
-    started.done().await;
-    assert!(prefetch().is_none());
-    assert!(prefetch().is_some());
+    let dir = replica.dir();
+    let _busy = (saturate(&replica), dir.reads.admit(&Reader::Replication, 0).await);
+    for _ in 0..2 {
+        assert!(matches!(locate(), (ReadResult { range: None, is_final: false, .. }, Some(_))));
+    }
+}
+
+#[tokio::test]
+async fn only_prefetched_records_are_sent_while_probes_miss() {
+    let disk = SimDisk::new(0);
+    let replica = filled(&disk).await;
+    disk.set_cache_misses(1);
+    let sent = async |offset: i64, max_bytes: usize| {
+        let params = ReadParams { offset, max_bytes, ..PARAMS };
+        let (read, prefetch) = replica.locate_or_prefetch(&params, NodeId(2)).await.unwrap();
+        if let Some(prefetch) = prefetch {
+            prefetch.done().await;
+        }
+        read.range.map(|range| range.len())
+    };
+    assert_eq!(sent(0, 3_000).await, None);
+    assert_eq!(sent(0, 9_000).await, Some(3_000));
+    assert_eq!(sent(2, 3_000).await, None);
+    assert_eq!(sent(9, 3_000).await, None);
+    assert_eq!(sent(9, 3_000).await, Some(3_000));
 }

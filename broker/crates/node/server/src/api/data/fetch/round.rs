@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use barnabas_metadata::Image;
 use barnabas_partitions::{
-    ImageBrokers, PartitionKey, Prefetch, ReadKind, ReadParams, ReadResult, Reader, Replica,
+    ImageBrokers, PartitionKey, ReadKind, ReadParams, ReadResult, Reader, Replica,
 };
 use barnabas_replication::{
     BrokerEpoch, FetchBound, FetchPartition, FollowerFetch, FollowerFetchError, NodeId,
@@ -14,7 +14,7 @@ use barnabas_replication::{
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::fetch::FetchRequest;
 
-use super::budget::{INLINE_MAX, InlineBudget, ResponseBudget};
+use super::budget::{InlineBudget, ResponseBudget};
 use super::outcome::{FetchedPartition, read_error};
 use super::plan;
 use crate::access::{Operation, Resource, Usage};
@@ -131,7 +131,7 @@ impl<'a> Fetch<'a> {
             }
             let mut outcome = self.resolve(&image, key, requested);
             self.read_one(&image, requested, &budget, &mut outcome).await;
-            if budget.charge(outcome.bytes(), outcome.prefetch.is_some()) {
+            if budget.charge(outcome.bytes(), outcome.prefetch.as_ref().map(|read| read.bytes)) {
                 outcome.load(&self.reader, &*self.node.clock).await;
             }
             round.push(outcome);
@@ -255,9 +255,10 @@ impl<'a> Fetch<'a> {
             return;
         }
         let offset = requested.fetch_offset;
-        let throttled = self.is_throttled(replica, offset);
+        let is_catching_up = self.is_catching_up(replica, offset);
+        let throttled = is_catching_up && self.is_throttled(replica);
         let held_back = (throttled && !self.node.replicas.throttles.may_send())
-            || (!budget.may_prefetch() && self.is_catching_up(replica, offset));
+            || (is_catching_up && !budget.may_prefetch());
         outcome.is_throttled = held_back;
         let left = if held_back { 0 } else { budget.left() };
         let params = ReadParams {
@@ -269,7 +270,17 @@ impl<'a> Fetch<'a> {
             current_leader_epoch: requested.current_leader_epoch,
             last_fetched_epoch: requested.last_fetched_epoch,
         };
-        let located = replica.locate(&params, &self.reader).await;
+        let has_room = params.max_bytes > 0 || params.min_one;
+        let located = match self.follower {
+            Some((follower, _)) if is_catching_up && has_room && self.may_wait => {
+                let located = Box::pin(replica.locate_or_prefetch(&params, follower)).await;
+                located.map(|(read, prefetch)| {
+                    outcome.prefetch = prefetch;
+                    read
+                })
+            }
+            _ => replica.locate(&params, &self.reader).await,
+        };
         outcome.result =
             located.map_err(|error| read_error(replica, &error)).and_then(|mut read| {
                 if read.diverging.is_none() && !self.is_position_reported {
@@ -281,7 +292,6 @@ impl<'a> Fetch<'a> {
                         &mut read,
                     )?;
                 }
-                outcome.prefetch = self.withhold_cold(replica, offset, &mut read);
                 if throttled {
                     let bytes = read.range.as_ref().map_or(0, barnabas_storage::FileRange::len);
                     self.node.replicas.throttles.record_sent(bytes as u64);
@@ -292,31 +302,10 @@ impl<'a> Fetch<'a> {
             });
     }
 
-    /// Removes the cold records of a follower that is catching up and reads them in the background,
-    /// because the same response carries live records of other partitions.
-    fn withhold_cold(
-        &self,
-        replica: &Replica,
-        offset: i64,
-        read: &mut ReadResult,
-    ) -> Option<Prefetch> {
-        let (follower, _) = self.follower.filter(|_| self.may_wait)?;
-        let range = read.range.as_ref().filter(|range| range.len() > INLINE_MAX)?;
-        if range.is_live(self.node.clock.wall_ms()) || !self.is_catching_up(replica, offset) {
-            return None;
-        }
-        let prefetch = replica.prefetch(range, follower);
-        read.is_final = prefetch.is_none();
-        read.range.take_if(|_| prefetch.is_some());
-        prefetch
-    }
-
-    /// Whether `leader.replication.throttled.rate` applies.
-    fn is_throttled(&self, replica: &Replica, fetch_offset: i64) -> bool {
+    /// Whether `leader.replication.throttled.rate` applies to followers that are catching up.
+    fn is_throttled(&self, replica: &Replica) -> bool {
         let local_id = self.node.cluster.identity.node_id;
-        self.follower.is_some()
-            && replica.settings().leader_throttled.contains(replica.key.partition, local_id)
-            && self.is_catching_up(replica, fetch_offset)
+        replica.settings().leader_throttled.contains(replica.key.partition, local_id)
     }
 
     /// Whether the fetch is from a follower that appends do not wait for.
