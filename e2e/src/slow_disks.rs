@@ -1,6 +1,7 @@
 //! Brokers with one CPU and a disk that is throttled or frozen. Needs root.
 
 mod reads;
+mod volume;
 mod writes;
 
 use std::path::Path;

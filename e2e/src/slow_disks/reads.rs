@@ -14,12 +14,12 @@ use barnabas_testkit::kafka::{self, ClientSecurity, Connection};
 use barnabas_testkit::security_config::SecurityConfig;
 use barnabas_testkit::system::System;
 
+use super::volume::LoopVolume;
 use crate::latency::Latencies;
 
 const DISK_BYTES_PER_SECOND: u64 = 16 << 20;
-/// Live records share responses with the copied ones, so waiting for the disk must take far longer
-/// than copying for the two to be told apart.
-const CATCH_UP_BYTES_PER_SECOND: u64 = 1 << 20;
+/// One page takes minutes, so a request that waits for any read times out on any machine.
+const STOPPED_BYTES_PER_SECOND: u64 = 16;
 const FETCH_BYTES: u64 = 1 << 20;
 /// Maximum ratio of the bytes of two principals. Sharing by connection gives 4.
 const IMBALANCE_MAX: f64 = 1.5;
@@ -56,8 +56,9 @@ fn replay(system: &System, protocol: &str) -> Result<()> {
     let (setup, scram) = (&mut producers[0].0, ScramMechanism::Sha512);
     setup.add_user(scram, "single", PASSWORD)?;
     setup.create_topic(OLD, 5, &[])?;
-    fill_and_evict(&loaded, setup, 5)?;
-    throttle(&loaded, DISK_BYTES_PER_SECOND)?;
+    let logs = loaded.node(0)?.data();
+    fill_and_evict(&logs, setup, 5)?;
+    throttle(&loaded, &logs, DISK_BYTES_PER_SECOND)?;
     let single = security.access(protocol, Mechanism::Scram(scram), "single", PASSWORD);
     let users = [&single, &admin, &admin, &admin, &admin];
     let consumers = users.map(|user| connect(&loaded, user));
@@ -67,7 +68,7 @@ fn replay(system: &System, protocol: &str) -> Result<()> {
             scope.spawn(move || consume(connection?, partition, is_over))
         };
         let threads: Vec<_> = (0..).zip(consumers).map(start).collect();
-        check_latency(&mut producers, DISK_BYTES_PER_SECOND)?;
+        check_latency(&mut producers)?;
         let joined =
             threads.into_iter().map(|thread| thread.join().ok().context("a consumer panicked")?);
         joined.collect::<Result<Vec<i64>>>()
@@ -80,7 +81,15 @@ fn replay(system: &System, protocol: &str) -> Result<()> {
 
 /// A follower copies cold partitions while a producer waits for it on another partition.
 fn catch_up(system: &System) -> Result<()> {
-    let cluster = launch(system, 2, &[])?;
+    // A device of its own, so that stopping it blocks neither page faults nor the host's journal.
+    let dir = tempfile::tempdir()?;
+    let volume = LoopVolume::mount(dir.path())?;
+    let logs = volume.path().join("logs");
+    let configs = [
+        format!("log.dirs={}", logs.display()),
+        format!("metadata.log.dir={}", dir.path().join("metadata").display()),
+    ];
+    let cluster = launch(system, 2, &configs)?;
     cluster.await_brokers(2, TIMEOUT)?;
     let assign = |topic: &str, partitions: i32, replicas: &[i32]| {
         let moves: Vec<_> = (0..partitions).map(|index| (index, replicas.to_vec())).collect();
@@ -107,30 +116,58 @@ fn catch_up(system: &System) -> Result<()> {
     assign(LIVE, 1, &[0, 1])?;
     await_replicas(LIVE, &[0, 1])?;
     let mut producers = [(cluster.connect(0)?, LIVE), (cluster.connect(0)?, UNREPLICATED)];
-    fill_and_evict(&cluster, &mut producers[0].0, 2)?;
-    throttle(&cluster, CATCH_UP_BYTES_PER_SECOND)?;
-    assign(OLD, 2, &[0, 1])?;
+    fill_and_evict(&logs, &mut producers[0].0, 2)?;
     let copy = cluster.node(1)?.data().join(format!("{OLD}-0/{:020}.log", 0));
-    until("the follower copies records", TIMEOUT, || {
-        Ok((copy.metadata()?.len() == 0).then(|| "its log is empty".to_owned()))
+    let await_copied = |bytes: u64| {
+        until("the follower copies records", TIMEOUT, || {
+            Ok((copy.metadata()?.len() < bytes).then(|| "its log is too short".to_owned()))
+        })
+    };
+    // The disk stops first during the offset lookups, then amid the records.
+    with_stopped_disk(&cluster, &logs, || {
+        assign(OLD, 2, &[0, 1])?;
+        await_copied(0)?;
+        check_live_replication(&cluster, &mut producers)
     })?;
-    check_latency(&mut producers, CATCH_UP_BYTES_PER_SECOND)?;
-    let is_copying = cluster.topic(OLD)?.iter().all(|partition| partition.in_sync.len() == 1);
-    ensure!(is_copying, "the follower caught up before the latency was measured");
-    throttle(&cluster, DISK_BYTES_PER_SECOND)?;
+    await_copied(1)?;
+    with_stopped_disk(&cluster, &logs, || check_live_replication(&cluster, &mut producers))?;
     let started_at = Instant::now();
     await_replicas(OLD, &[0, 1])?;
     println!("    in sync {:.1?} after the limit was raised", started_at.elapsed());
     Ok(())
 }
 
+/// Resumes the disk even if `check` fails, because a process that waits for it may be unkillable.
+fn with_stopped_disk(
+    cluster: &Cluster,
+    logs: &Path,
+    check: impl FnOnce() -> Result<()>,
+) -> Result<()> {
+    throttle(cluster, logs, STOPPED_BYTES_PER_SECOND)?;
+    let checked = check();
+    throttle(cluster, logs, DISK_BYTES_PER_SECOND).and(checked)
+}
+
+fn check_live_replication(
+    cluster: &Cluster,
+    producers: &mut [(Connection, &str); 2],
+) -> Result<()> {
+    check_latency(producers)?;
+    let is_in_sync = cluster.topic(LIVE)?.iter().all(|partition| partition.in_sync.len() == 2);
+    ensure!(is_in_sync, "live replication waited for the disk, and the follower left the ISR");
+    let is_copying = cluster.topic(OLD)?.iter().all(|partition| partition.in_sync.len() == 1);
+    ensure!(is_copying, "the follower caught up although the disk was stopped");
+    Ok(())
+}
+
+/// Starts brokers with one CPU each. `configs` apply to broker 0.
 fn launch(system: &System, brokers: usize, configs: &[String]) -> Result<Cluster> {
     let options = ClusterOptions { brokers, ..ClusterOptions::three_nodes(system) };
     Cluster::launch(&options, &std::env::temp_dir(), |node| {
         let cgroup = Cgroup::create()?;
         cgroup.limit_cpus(1.0)?;
         node.set_cgroup(cgroup);
-        node.append_configs(configs)
+        if node.id() == 0 { node.append_configs(configs) } else { Ok(()) }
     })
 }
 
@@ -145,23 +182,22 @@ fn connect(cluster: &Cluster, user: &ClientSecurity) -> Result<Connection> {
 }
 
 /// Fills [`OLD`] on broker 0 and evicts it from the page cache.
-fn fill_and_evict(cluster: &Cluster, connection: &mut Connection, partitions: i32) -> Result<()> {
-    let node = cluster.node(0)?;
+fn fill_and_evict(logs: &Path, connection: &mut Connection, partitions: i32) -> Result<()> {
     let batch = kafka::batch(kafka::now_ms() - 3_600_000, [vec![7; RECORD_BYTES].as_slice()]);
     for partition in 0..partitions {
         for _ in 0..RECORDS {
             connection.produce(OLD, partition, batch.clone())?;
         }
-        evict_from_page_cache(&node.data().join(format!("{OLD}-{partition}")))?;
+        evict_from_page_cache(&logs.join(format!("{OLD}-{partition}")))?;
     }
     Ok(())
 }
 
 /// Limits the reads of broker 0.
-fn throttle(cluster: &Cluster, bytes_per_second: u64) -> Result<()> {
+fn throttle(cluster: &Cluster, logs: &Path, bytes_per_second: u64) -> Result<()> {
     let node = cluster.node(0)?;
     let limits = DiskLimits { read_bytes_per_second: Some(bytes_per_second), ..Default::default() };
-    node.cgroup().context("the broker has no cgroup")?.limit_disk(&node.data(), limits)
+    node.cgroup().context("the broker has no cgroup")?.limit_disk(logs, limits)
 }
 
 /// Reads and verifies records until any consumer is at its end. Returns their number.
@@ -181,14 +217,14 @@ fn produce(connection: &mut Connection, topic: &str) -> Result<()> {
 
 /// Compares a producer beside the cold reads (0) with an unaffected one (1). The p99 may grow by a
 /// quarter of the time that the disk needs for one fetch.
-fn check_latency(producers: &mut [(Connection, &str); 2], bytes_per_second: u64) -> Result<()> {
+fn check_latency(producers: &mut [(Connection, &str); 2]) -> Result<()> {
     let latencies = Latencies::interleaved("produce", 500, Duration::from_millis(2), |at| {
         let (connection, topic) = &mut producers[at];
         produce(connection, topic)
     })?;
     println!("    {}", latencies.summary());
     let delay = latencies.added_delay(100);
-    let limit = Duration::from_millis(1000 * FETCH_BYTES / bytes_per_second / 4);
+    let limit = Duration::from_millis(1000 * FETCH_BYTES / DISK_BYTES_PER_SECOND / 4);
     ensure!(delay <= limit, "cold reads add {delay:?} to the p99, over {limit:?}");
     Ok(())
 }

@@ -1,7 +1,5 @@
 //! Freezes the log directory of one of three brokers, each with a single worker thread.
 
-mod volume;
-
 use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::path::Path;
@@ -22,7 +20,7 @@ use barnabas_wire::api::offset_commit::{
 use barnabas_wire::api::produce::ProduceRequest;
 use bytes::Bytes;
 
-use self::volume::LoopVolume;
+use super::volume::LoopVolume;
 
 const TOPIC: &str = "stalled";
 /// The broker whose log directory is frozen.
