@@ -7,7 +7,7 @@ use barnabas_security::acl::{Host, is_range};
 use barnabas_wire::api::create_acls::AclCreation;
 use barnabas_wire::api::delete_acls::DeleteAclsFilter;
 use barnabas_wire::api::{
-    ApiVersionsRequest, CreateAclsRequest, DeleteAclsRequest, DescribeAclsRequest,
+    CreateAclsRequest, DeleteAclsRequest, DescribeAclsRequest,
 };
 use clap::{Args, Subcommand};
 use serde_json::json;
@@ -16,7 +16,9 @@ use self::pattern::{ANY, OPERATIONS, Pattern, name_of};
 use crate::changes::Changes;
 use crate::cluster::Cluster;
 use crate::error::{Error, Rejection, Result};
+use crate::feature;
 use crate::output::{Report, Table};
+use crate::text::printable;
 
 /// `AclPermissionType`.
 const DENY: i8 = 2;
@@ -136,7 +138,7 @@ async fn create(cluster: &Cluster, rule: &AclArguments, deny: bool) -> Result<Re
         for operation in &rule.operation {
             // CreateAcls has no validate-only mode. DescribeAcls at least detects a missing
             // authorizer.
-            let listed = count(cluster, rule, *operation).await;
+            let listed = hosts(cluster, rule, *operation).await;
             changes.record(&title(rule, *operation), listed.map(drop));
         }
         return Ok(changes.report());
@@ -154,29 +156,21 @@ async fn create(cluster: &Cluster, rule: &AclArguments, deny: bool) -> Result<Re
 async fn check_host(cluster: &Cluster, host: &str) -> Result<()> {
     if Host::parse(host).is_none() {
         return Err(Error::Usage(format!(
-            "--host {host} would never match: use an IP address, a CIDR range such as \
+            "--host {host:?} would never match: use one IP address, one CIDR range such as \
              10.0.0.0/16, or *"
         )));
     }
     if is_range(host) && !supports_ranges(cluster).await? {
         return Err(Error::Unsupported(format!(
-            "--host {host} requires metadata.version 4.4-IV1 or later: raise it, or create an ACL \
-             for each address"
+            "--host {host} requires metadata.version 4.4-IV1 or later: see `barnabas feature \
+             upgrade --help`, or create an ACL for each address"
         )));
     }
     Ok(())
 }
 
 async fn supports_ranges(cluster: &Cluster) -> Result<bool> {
-    let request = ApiVersionsRequest {
-        client_software_name: "barnabas".to_owned(),
-        client_software_version: env!("CARGO_PKG_VERSION").to_owned(),
-        ..ApiVersionsRequest::default()
-    };
-    let response = cluster.admin(request).await?;
-    Rejection::check("features", response.error_code, None)?;
-    let finalized = response.finalized_features.iter().find(|it| it.name == METADATA_VERSION);
-    let version = finalized.and_then(|it| MetadataVersion::at_most(it.max_version_level));
+    let version = MetadataVersion::at_most(feature::level(cluster, METADATA_VERSION).await?);
     Ok(version.is_some_and(MetadataVersion::supports_cidr_acls))
 }
 
@@ -184,34 +178,49 @@ async fn delete(cluster: &Cluster, rule: &AclArguments) -> Result<Report> {
     let mut changes = Changes::new("deleted", rule.dry_run);
     for operation in &rule.operation {
         let title = title(rule, *operation);
-        let count = if rule.dry_run {
-            count(cluster, rule, *operation).await
+        let is_found = if rule.dry_run {
+            hosts(cluster, rule, *operation).await.map(|all| all.contains(&rule.host))
         } else {
-            delete_one(cluster, rule, *operation).await
+            delete_one(cluster, rule, *operation).await.map(|count| count > 0)
         };
-        let deleted = count.and_then(|count| match count {
-            0 => Err(Error::NotFound(format!("{title}: ACL not found"))),
-            _ => Ok(()),
-        });
+        let deleted = match is_found {
+            Ok(false) => {
+                let others = hosts(cluster, rule, *operation).await.unwrap_or_default();
+                Err(not_found(&title, &rule.host, &others))
+            }
+            outcome => outcome.map(drop),
+        };
         changes.record(&title, deleted);
     }
     Ok(changes.report())
 }
 
-/// Counts the matching ACLs.
-async fn count(cluster: &Cluster, rule: &AclArguments, operation: i8) -> Result<usize> {
+/// `others` are the hosts for which the ACL exists, and so remains in effect.
+fn not_found(title: &str, host: &str, others: &[String]) -> Error {
+    Error::NotFound(match others.iter().find(|other| *other != host) {
+        Some(other) => format!(
+            "{title}: ACL not found for host {host}, but it exists with --host {}: run \
+             `barnabas acl list` to see all hosts",
+            printable(other)
+        ),
+        None => format!("{title}: ACL not found"),
+    })
+}
+
+/// Returns the hosts of the ACLs that match `rule` in all other fields.
+async fn hosts(cluster: &Cluster, rule: &AclArguments, operation: i8) -> Result<Vec<String>> {
     let request = DescribeAclsRequest {
         resource_type_filter: rule.on.resource_type,
         resource_name_filter: Some(rule.on.name.clone()),
         pattern_type_filter: rule.on.pattern_type,
         principal_filter: Some(principal(&rule.principal)),
-        host_filter: Some(rule.host.clone()),
+        host_filter: None,
         operation,
         permission_type: ANY,
     };
     let response = cluster.admin(request).await?;
     Rejection::check("ACLs", response.error_code, response.error_message)?;
-    Ok(response.resources.iter().map(|resource| resource.acls.len()).sum())
+    Ok(response.resources.into_iter().flat_map(|it| it.acls).map(|acl| acl.host).collect())
 }
 
 async fn delete_one(cluster: &Cluster, rule: &AclArguments, operation: i8) -> Result<usize> {

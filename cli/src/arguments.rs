@@ -7,6 +7,7 @@ use crate::bench::BenchCommand;
 use crate::config::ConfigCommand;
 use crate::connection::ConnectionArguments;
 use crate::consume::Consume;
+use crate::feature::FeatureCommand;
 use crate::forward::Forward;
 use crate::group::GroupCommand;
 use crate::nodes::{Drain, Restart, Uncordon};
@@ -87,6 +88,9 @@ pub(crate) enum Command {
     /// Manage client quotas.
     #[command(subcommand)]
     Quota(QuotaCommand),
+    /// List and raise feature levels, such as `metadata.version`.
+    #[command(subcommand)]
+    Feature(FeatureCommand),
     /// Benchmark throughput and latency.
     #[command(subcommand)]
     Bench(BenchCommand),

@@ -4,14 +4,15 @@ use barnabas_wire::api::describe_configs::DescribeConfigsResourceResult;
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 
-use crate::assignment;
 use crate::changes::Changes;
 use crate::cluster::{Cluster, ConfigChange, Resource, ResourceKind};
 use crate::error::{Error, Result};
 use crate::output::{Report, Table};
+use crate::{assignment, feature};
 
 /// `ConfigSource.DEFAULT_CONFIG`.
 const DEFAULT: i8 = 5;
+const DEAD_LETTER_TOPIC: &str = "errors.deadletterqueue.topic.name";
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ConfigCommand {
@@ -68,9 +69,23 @@ pub(crate) async fn run(cluster: &Cluster, command: &ConfigCommand) -> Result<Re
             cluster.change_configs(&resource, &change, *dry_run).await?;
             let mut changes = Changes::new("changed", *dry_run);
             changes.record(&resource.to_string(), Ok(()));
-            Ok(changes.report())
+            let mut report = changes.report();
+            report.warnings.extend(dead_letter_warning(cluster, &change).await);
+            Ok(report)
         }
     }
+}
+
+/// Below `share.version` 2, brokers accept a dead-letter topic but discard the records.
+async fn dead_letter_warning(cluster: &Cluster, change: &ConfigChange) -> Option<String> {
+    change.set.iter().find(|(name, topic)| name == DEAD_LETTER_TOPIC && !topic.is_empty())?;
+    let level = feature::level(cluster, "share.version").await.ok()?;
+    (level < 2).then(|| {
+        format!(
+            "no dead letters are written at share.version {level}: run \
+             `barnabas feature upgrade share.version=2`"
+        )
+    })
 }
 
 /// Lists the configs of a resource. Defaults are included only if `all` is set.

@@ -35,6 +35,7 @@ mod consume;
 mod documents;
 mod envelope;
 mod error;
+mod feature;
 mod forward;
 mod group;
 mod interrupt;
@@ -172,6 +173,7 @@ async fn execute(arguments: &Arguments) -> Result<Report> {
             Box::pin(partition::run(&cluster().await?, command, arguments.output)).await
         }
         Command::Rebalance(command) => Box::pin(rebalance::run(&cluster().await?, command)).await,
+        Command::Feature(command) => feature::run(&cluster().await?, command).await,
         Command::Quota(command) => quota::run(&cluster().await?, command).await,
         Command::Produce(command) => {
             let registry = registry_if(command.encoding.is_enabled()).await?;

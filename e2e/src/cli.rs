@@ -5,6 +5,7 @@ mod client_config;
 mod copy;
 mod doc_examples;
 mod dry_runs;
+mod features;
 mod input;
 mod members;
 mod output_formats;
@@ -66,6 +67,7 @@ const CHECKS: &[(&str, Check)] = &[
     ("produce, with a bad line", input::bad_line),
     ("--properties, in other encodings", input::properties),
     ("quota", quotas::check),
+    ("feature", features::check),
     ("partition move, rebalance", reassignments::rebalance),
     ("partition move, interrupted", reassignments::interruptions),
     ("partition move, with other throttles", reassignments::foreign_throttles),
@@ -75,6 +77,7 @@ const STANDALONE_CHECKS: &[(&str, StandaloneCheck)] = &[
     ("user config, accepted by clients", client_config::clients_accept),
     ("TLS and SASL errors, new users", authentication::check),
     ("schema, --encode, --decode", schemas::check),
+    ("upgrade guide", features::follow_guides),
 ];
 /// Timeout for a change to become visible, generous for busy machines.
 const VISIBLE_TIMEOUT: Duration = Duration::from_secs(60);

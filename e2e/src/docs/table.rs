@@ -144,6 +144,7 @@ const HOW_TO: Section = &[
             ("minikube start", Skipped("it needs minikube, which Debian does not have")),
         ],
     ),
+    ("docs/how-to/dead-letter-queues.md", &[("barnabas config alter", RunBy(Commands))]),
     ("docs/how-to/enable-tls.md", &[("get secret events-tls", RunBy(Kubernetes))]),
     (
         "docs/how-to/kafka-tools.md",
@@ -253,7 +254,7 @@ const STANDALONE: Section = &[
         "docs/how-to/standalone/acls.md",
         &[
             ("kafka-acls.sh", RunBy(Security)),
-            ("barnabas acl create", Skipped("the stage `cli` creates an ACL for the same range")),
+            ("barnabas acl create", RunBy(Commands)),
         ],
     ),
     (
@@ -284,7 +285,7 @@ const STANDALONE: Section = &[
     ),
     (
         "docs/how-to/standalone/upgrade.md",
-        &[("kafka-features.sh", Skipped("it needs a cluster that an earlier release formatted"))],
+        &[("feature upgrade", RunBy(Commands))],
     ),
     ("docs/how-to/standalone/voters.md", &[("kafka-features.sh", RunBy(Configuration))]),
 ];

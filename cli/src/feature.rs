@@ -1,0 +1,150 @@
+//! `barnabas feature`: cluster-wide feature levels (KIP-584).
+
+use barnabas_crds::cluster::{METADATA_VERSION, MetadataVersion};
+use barnabas_wire::api::update_features::FeatureUpdateKey;
+use barnabas_wire::api::{ApiVersionsRequest, ApiVersionsResponse, UpdateFeaturesRequest};
+use clap::Subcommand;
+use serde_json::json;
+
+use crate::assignment;
+use crate::changes::Changes;
+use crate::cluster::{Cluster, OPERATION_TIMEOUT_MS};
+use crate::error::{Error, Rejection, Result};
+use crate::output::{Report, Table};
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum FeatureCommand {
+    /// List the cluster's feature levels, and the highest that the bootstrap broker supports.
+    List,
+    /// Raise feature levels.
+    ///
+    /// Nodes that do not support a level can no longer join the cluster. Raising
+    /// `metadata.version` or `kraft.version` cannot be undone.
+    Upgrade {
+        /// New levels, such as `share.version=2` or `metadata.version=4.4-IV2`.
+        #[arg(required = true, value_name = "NAME=LEVEL", value_parser = parse_update)]
+        levels: Vec<FeatureUpdateKey>,
+        /// Validate the changes without applying them.
+        #[arg(long)]
+        dry_run: bool,
+    },
+}
+
+pub(crate) async fn run(cluster: &Cluster, command: &FeatureCommand) -> Result<Report> {
+    match command {
+        FeatureCommand::List => Ok(list(&describe(cluster).await?)),
+        FeatureCommand::Upgrade { levels, dry_run } => upgrade(cluster, levels, *dry_run).await,
+    }
+}
+
+/// Returns the finalized level of a feature, or 0 if it is disabled or unknown.
+pub(crate) async fn level(cluster: &Cluster, name: &str) -> Result<i16> {
+    Ok(finalized(&describe(cluster).await?, name))
+}
+
+async fn describe(cluster: &Cluster) -> Result<ApiVersionsResponse> {
+    let request = ApiVersionsRequest {
+        client_software_name: "barnabas".to_owned(),
+        client_software_version: env!("CARGO_PKG_VERSION").to_owned(),
+        ..ApiVersionsRequest::default()
+    };
+    let mut response = cluster.admin(request).await?;
+    Rejection::check("features", response.error_code, None)?;
+    response.supported_features.sort_by(|a, b| a.name.cmp(&b.name));
+    Ok(response)
+}
+
+fn finalized(features: &ApiVersionsResponse, name: &str) -> i16 {
+    let feature = features.finalized_features.iter().find(|it| it.name == name);
+    feature.map_or(0, |it| it.max_version_level)
+}
+
+fn list(features: &ApiVersionsResponse) -> Report {
+    let mut table = Table::new(&["name", "level", "maxLevel", "version"]);
+    for feature in &features.supported_features {
+        let level = finalized(features, &feature.name);
+        let version = MetadataVersion::from_level(level).map(MetadataVersion::name);
+        let version = version.filter(|_| feature.name == METADATA_VERSION);
+        table.push([json!(feature.name), json!(level), json!(feature.max_version), json!(version)]);
+    }
+    Report::from_table("features", table)
+}
+
+async fn upgrade(cluster: &Cluster, levels: &[FeatureUpdateKey], dry_run: bool) -> Result<Report> {
+    for (index, update) in levels.iter().enumerate() {
+        if levels.iter().take(index).any(|it| it.feature == update.feature) {
+            return Err(Error::Usage(format!("{} is repeated: specify one level", update.feature)));
+        }
+    }
+    let request = UpdateFeaturesRequest {
+        timeout_ms: OPERATION_TIMEOUT_MS,
+        feature_updates: levels.to_vec(),
+        validate_only: dry_run,
+    };
+    // Version 0 has no `validate_only`.
+    let response = cluster.admin_in(1, 2, request).await?;
+    Rejection::check("features", response.error_code, response.error_message)?;
+    let mut changes = Changes::new("upgraded", dry_run);
+    for update in levels {
+        let title = format!("{}={}", update.feature, update.max_version_level);
+        // Before Apache Kafka 4.0, each update succeeds or fails separately.
+        let result = response.results.iter().find(|it| it.feature == update.feature);
+        let outcome = result
+            .map_or(Ok(()), |it| Rejection::check(&title, it.error_code, it.error_message.clone()));
+        changes.record(&title, outcome.map_err(Error::from));
+    }
+    Ok(changes.report())
+}
+
+fn parse_update(text: &str) -> std::result::Result<FeatureUpdateKey, &'static str> {
+    let (feature, value) = assignment::parse(text).or(Err("expected NAME=LEVEL"))?;
+    let named = MetadataVersion::from_name(&value).filter(|_| feature == METADATA_VERSION);
+    let level = named.map(MetadataVersion::level).or_else(|| value.parse().ok());
+    let max_version_level =
+        level.ok_or("expected an integer level, or a known metadata.version such as 4.4-IV2")?;
+    Ok(FeatureUpdateKey { feature, max_version_level, ..FeatureUpdateKey::default() })
+}
+
+#[cfg(test)]
+mod tests {
+    use barnabas_wire::api::api_versions::{FinalizedFeatureKey, SupportedFeatureKey};
+    use serde_json::Value;
+
+    use super::*;
+    use crate::output::Format;
+
+    #[test]
+    fn accepts_names_only_for_metadata_version() {
+        let parsed = |text: &str| parse_update(text).ok().map(|it| it.max_version_level);
+        assert_eq!(parsed("metadata.version=4.4-IV1"), Some(32));
+        assert_eq!(parsed("metadata.version=4.4"), Some(33));
+        assert_eq!(parsed("metadata.version=99"), Some(99), "the broker may be newer");
+        for text in ["share.version=4.4", "metadata.version=9.9", "share.version"] {
+            assert_eq!(parsed(text), None, "{text}");
+        }
+    }
+
+    #[test]
+    fn lists_disabled_features_at_level_zero() {
+        let supported = |name: &str, max_version| SupportedFeatureKey {
+            name: name.to_owned(),
+            min_version: 0,
+            max_version,
+        };
+        let features = ApiVersionsResponse {
+            supported_features: vec![supported(METADATA_VERSION, 33), supported("other", 2)],
+            finalized_features: vec![FinalizedFeatureKey {
+                name: METADATA_VERSION.to_owned(),
+                max_version_level: 30,
+                min_version_level: 30,
+            }],
+            ..ApiVersionsResponse::default()
+        };
+        let shown: Value = serde_json::from_str(&list(&features).render(Format::Json)).unwrap();
+        let expected = json!([
+            {"name": "metadata.version", "level": 30, "maxLevel": 33, "version": "4.3-IV0"},
+            {"name": "other", "level": 0, "maxLevel": 2, "version": null},
+        ]);
+        assert_eq!(shown, expected);
+    }
+}
