@@ -6,9 +6,7 @@ use barnabas_crds::cluster::{METADATA_VERSION, MetadataVersion};
 use barnabas_security::acl::{Host, is_range};
 use barnabas_wire::api::create_acls::AclCreation;
 use barnabas_wire::api::delete_acls::DeleteAclsFilter;
-use barnabas_wire::api::{
-    CreateAclsRequest, DeleteAclsRequest, DescribeAclsRequest,
-};
+use barnabas_wire::api::{CreateAclsRequest, DeleteAclsRequest, DescribeAclsRequest};
 use clap::{Args, Subcommand};
 use serde_json::json;
 

@@ -252,10 +252,7 @@ const CLI: Section = &[
 const STANDALONE: Section = &[
     (
         "docs/how-to/standalone/acls.md",
-        &[
-            ("kafka-acls.sh", RunBy(Security)),
-            ("barnabas acl create", RunBy(Commands)),
-        ],
+        &[("kafka-acls.sh", RunBy(Security)), ("barnabas acl create", RunBy(Commands))],
     ),
     (
         "docs/how-to/standalone/delegation-tokens.md",
@@ -283,10 +280,7 @@ const STANDALONE: Section = &[
         "docs/how-to/standalone/tls.md",
         &[("openssl req -x509", RunBy(Security)), ("-noout -subject", RunBy(Security))],
     ),
-    (
-        "docs/how-to/standalone/upgrade.md",
-        &[("feature upgrade", RunBy(Commands))],
-    ),
+    ("docs/how-to/standalone/upgrade.md", &[("feature upgrade", RunBy(Commands))]),
     ("docs/how-to/standalone/voters.md", &[("kafka-features.sh", RunBy(Configuration))]),
 ];
 
