@@ -16,7 +16,6 @@ use crate::cluster::Cluster;
 use crate::error::{Error, Rejection, Result};
 use crate::feature;
 use crate::output::{Report, Table};
-use crate::text::printable;
 
 /// `AclPermissionType`.
 const DENY: i8 = 2;
@@ -197,9 +196,8 @@ async fn delete(cluster: &Cluster, rule: &AclArguments) -> Result<Report> {
 fn not_found(title: &str, host: &str, others: &[String]) -> Error {
     Error::NotFound(match others.iter().find(|other| *other != host) {
         Some(other) => format!(
-            "{title}: ACL not found for host {host}, but it exists with --host {}: run \
-             `barnabas acl list` to see all hosts",
-            printable(other)
+            "{title}: ACL not found for host {host}, but it exists with --host {other}: run \
+             `barnabas acl list` to see all hosts"
         ),
         None => format!("{title}: ACL not found"),
     })
