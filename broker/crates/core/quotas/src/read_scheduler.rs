@@ -100,6 +100,12 @@ impl<T> ReadScheduler<T> {
         });
     }
 
+    /// The number of queued and running reads.
+    #[must_use]
+    pub fn pending(&self) -> usize {
+        self.accounts.values().map(|account| account.queue.len() + account.running).sum()
+    }
+
     fn choose(&self) -> Option<&Reader> {
         let is_shared = |reader: &Reader| *reader != Reader::Replication;
         let shared = self.accounts.iter().filter(|(reader, _)| is_shared(reader));
@@ -185,6 +191,7 @@ mod tests {
         assert_eq!(scheduler.start_next(), Some((Reader::Replication, 2)));
         assert_eq!(scheduler.start_next(), None);
         scheduler.finish(&user(0));
+        assert_eq!(scheduler.pending(), 3);
         assert_eq!(scheduler.start_next(), Some((Reader::Replication, 3)));
     }
 

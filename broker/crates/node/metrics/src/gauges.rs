@@ -34,6 +34,8 @@ pub struct Gauges {
     pub offline_log_dirs: IntGauge,
     /// Log directories that reject writes because they are full.
     pub full_log_dirs: IntGauge,
+    /// Reads that missed the page cache and wait for a disk.
+    pub cold_reads: IntGauge,
     /// `MemoryPoolUsed`: bytes held by unfinished client requests.
     pub request_memory: IntGauge,
     connections: IntGaugeVec,
@@ -59,6 +61,7 @@ impl Gauges {
         let connections = "kafka_server_socket_server_metrics_connection_count";
         let connections = Opts::new(connections, "Open connections.");
         let under_min_isr = "server_replicamanager_underminisrpartitioncount";
+        let cold_reads = IntGauge::new("barnabas_cold_reads_pending", "Reads waiting for a disk.");
         Self {
             broker_state: gauge(
                 "server_kafkaserver_brokerstate",
@@ -77,6 +80,7 @@ impl Gauges {
                 "log_logmanager_fulllogdirectorycount",
                 "Log directories that reject writes because their volume is full.",
             ),
+            cold_reads: register(registry, cold_reads),
             request_memory: gauge(
                 "network_socketserver_memorypoolused",
                 "Memory of unfinished requests, bytes.",

@@ -51,6 +51,12 @@ impl ReadQueue {
         Ok(Arc::new(Self { scheduler: Mutex::new(ReadScheduler::new(DEPTH)), threads, searches }))
     }
 
+    /// The number of queued and running reads.
+    #[must_use]
+    pub fn pending(&self) -> usize {
+        self.scheduler.lock().unpoisoned().pending()
+    }
+
     /// Waits for the turn of `reader` to read `bytes`. Cancel safe.
     ///
     /// # Errors

@@ -31,6 +31,7 @@ impl HttpServer for Node {
         gauges.set_brokers(&image, self.monitoring.metrics.controller.active.get() == 1);
         let dirs = self.replicas.partitions.dirs();
         gauges.offline_log_dirs.set(count(self.replicas.partitions.offline_dir_count()));
+        gauges.cold_reads.set(count(dirs.iter().map(|dir| dir.reads.pending()).sum()));
         gauges.full_log_dirs.set(count(dirs.iter().filter(|dir| dir.is_full()).count()));
         let replicas = self.replicas.partitions.all();
         let lags = replicas
