@@ -1,6 +1,9 @@
 //! Benchmark cases under the resource limits of a pod. Each case runs alone and writes a report.
 
 mod deployment;
+mod java_client;
+mod jit;
+mod librdkafka;
 mod memory;
 mod openmessaging;
 mod partitions;
@@ -84,18 +87,19 @@ pub fn render() -> Result<()> {
 }
 
 fn run_case((name, measure): Case, options: &Options, selection: &Selection) -> Result<()> {
-    let mut session = Session::new(name, options, selection.barnabas_only)?;
+    let dir = artifacts::target().join("bench");
+    let mut session = Session::new(name, options, selection.barnabas_only, &dir)?;
     let outcome = measure(&mut session);
     let report = session.finish(outcome.is_ok());
-    let dir = artifacts::target().join("bench");
     println!("\n{}", markdown::section(&report));
     files::save_with_chart(&report, &dir)?;
     println!("wrote {name}.json and {name}.svg to {}", dir.display());
     outcome?;
-    if selection.publish {
+    if selection.publish && !report.rows.is_empty() {
         files::save(&report, &repository().join(files::PUBLISHED))?;
         render()?;
     }
+    ensure!(report.failures.is_empty(), "{}", report.failures.join("; "));
     Ok(())
 }
 

@@ -63,6 +63,7 @@ impl Workload {
 #[derive(Debug, Deserialize)]
 pub(super) struct ClientReport {
     pub records_per_second: f64,
+    pub records_per_request: f64,
     /// The median, the 99th and the 99.9th percentile.
     pub publish_ms: [f64; 3],
     pub end_to_end_ms: [f64; 3],
@@ -194,13 +195,27 @@ impl Client {
         self.runs += 1;
         let topic = format!("workload-{}", self.runs);
         cluster.create_topic_with_replicas(&topic, workload.partitions, workload.replicas, &[])?;
+        let outcome = self.run_on(cluster, &topic, workload.record_bytes, rate, durations)?;
+        // Delete the topic so that its writeback does not disturb later runs.
+        cluster.query(|connection| connection.delete_topic(&topic))?;
+        Ok(outcome)
+    }
+
+    /// Like [`Client::run`], on an existing topic.
+    pub(super) fn run_on(
+        &mut self,
+        cluster: &Cluster,
+        topic: &str,
+        record_bytes: u32,
+        rate: f64,
+        durations: Durations,
+    ) -> Result<(ClientReport, f64)> {
         let Durations { warm_up, measure } = durations;
         let ms = |time: Duration| time.as_millis();
         writeln!(
             self.input,
-            "{} {topic} {} {rate:.0} {} {}",
+            "{} {topic} {record_bytes} {rate:.0} {} {}",
             cluster.bootstrap().join(","),
-            workload.record_bytes,
             ms(warm_up),
             ms(measure)
         )
@@ -210,8 +225,6 @@ impl Client {
         self.expect("end")?;
         let cpu = cluster.cpu_seconds()? - before;
         let report: ClientReport = serde_json::from_str(&self.line()?)?;
-        // Delete the topic so that its writeback does not disturb later runs.
-        cluster.query(|connection| connection.delete_topic(&topic))?;
         Ok((report, cpu))
     }
 
@@ -249,7 +262,8 @@ mod tests {
 
     #[test]
     fn parses_client_report() -> Result<()> {
-        let line = r#"{"records_per_second":9.5,"publish_ms":[1,2,3.0],"end_to_end_ms":[4,5,6]}"#;
+        let line = r#"{"records_per_second":9.5,"records_per_request":2,
+            "publish_ms":[1,2,3.0],"end_to_end_ms":[4,5,6]}"#;
         let report: ClientReport = serde_json::from_str(line)?;
         assert!((report.records_per_second - 9.5).abs() < f64::EPSILON);
         assert!((report.publish_ms[2] + report.end_to_end_ms[0] - 7.0).abs() < f64::EPSILON);

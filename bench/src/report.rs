@@ -28,7 +28,7 @@ pub(crate) enum Side {
 pub(crate) struct Report {
     pub case: String,
     pub is_quick: bool,
-    /// False if the case failed part-way.
+    /// False if the case did not reach its end.
     pub is_complete: bool,
     pub seconds: u64,
     pub environment: Environment,
@@ -37,6 +37,8 @@ pub(crate) struct Report {
     pub rows: Vec<Row>,
     pub warm_ups: Vec<WarmUp>,
     pub trials: Vec<Trial>,
+    /// The steps that failed, with their causes.
+    pub failures: Vec<String>,
 }
 
 /// One metric of one workload, with a sample per turn.
@@ -62,6 +64,7 @@ pub(crate) struct Metric {
 pub(crate) enum Better {
     Lower,
     Higher,
+    Equal,
     Neither,
 }
 
@@ -82,6 +85,8 @@ pub(crate) struct WarmUp {
     pub is_stable: bool,
     /// One value per window.
     pub cpu_seconds_per_gb: Vec<f64>,
+    /// The JIT compiler's part of the CPU time in the last window.
+    pub jit_percent: f64,
 }
 
 /// One step of the search for the smallest memory limit.
@@ -137,12 +142,12 @@ impl Row {
 
     /// Whether a [`Metric::check`] differs between the systems.
     fn shows_unequal_load(&self) -> bool {
-        self.metric.better == Better::Neither
+        self.metric.better == Better::Equal
             && self.ratio().is_some_and(|ratio| ratio.max(ratio.recip()) > MARGIN)
     }
 
     fn is_compared(&self) -> bool {
-        !self.baseline.is_empty() && self.metric.better != Better::Neither
+        !self.baseline.is_empty() && matches!(self.metric.better, Better::Lower | Better::Higher)
     }
 
     /// Whether the baseline is as good or better. To lead, the candidate must beat every sample of
@@ -150,7 +155,7 @@ impl Row {
     fn baseline_keeps_up(&self) -> bool {
         let (low, high) = match self.metric.better {
             Better::Higher => (&self.baseline, &self.candidate),
-            Better::Lower | Better::Neither => (&self.candidate, &self.baseline),
+            Better::Lower | Better::Equal | Better::Neither => (&self.candidate, &self.baseline),
         };
         let candidate_leads = highest(low) < lowest(high) && median(low) * MARGIN < median(high);
         self.is_compared() && !candidate_leads
@@ -171,6 +176,11 @@ impl Metric {
 
     /// A metric that shows whether both systems carried the same load.
     pub(crate) fn check(name: &str, unit: &str) -> Self {
+        Self { better: Better::Equal, ..Self::cost(name, unit) }
+    }
+
+    /// A metric that explains others and is not judged.
+    pub(crate) fn context(name: &str, unit: &str) -> Self {
         Self { better: Better::Neither, ..Self::cost(name, unit) }
     }
 

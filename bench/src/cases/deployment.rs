@@ -30,11 +30,13 @@ pub(super) struct Resources {
     pub cpus: f64,
     pub memory_mib: u32,
     pub heap_mib: u32,
+    /// Whether the file system has a journal.
+    pub has_journal: bool,
 }
 
 impl Resources {
     pub(super) const ONE_BROKER: Self =
-        Self { brokers: 1, cpus: 2.0, memory_mib: 3_072, heap_mib: 1_024 };
+        Self { brokers: 1, cpus: 2.0, memory_mib: 3_072, heap_mib: 1_024, has_journal: true };
     pub(super) const THREE_BROKERS: Self = Self { brokers: 3, ..Self::ONE_BROKER };
 }
 
@@ -55,8 +57,8 @@ impl Deployment {
         resources: Resources,
         deadline: Instant,
     ) -> Result<Self> {
-        let Resources { brokers, cpus, memory_mib, heap_mib } = resources;
-        let volume = Volume::create()?;
+        let Resources { brokers, cpus, memory_mib, heap_mib, has_journal } = resources;
+        let volume = Volume::create(has_journal)?;
         let plan = ClusterOptions { brokers, ..ClusterOptions::three_nodes(system) };
         let plan = plan.with_properties(PROPERTIES);
         let mut cluster = Cluster::launch(&plan, volume.path(), |node| {
@@ -86,9 +88,12 @@ impl Deployment {
 
     /// Runs `work`, at most until the deadline.
     pub(super) fn supervise<T>(&self, work: impl FnOnce() -> Result<T>) -> Result<T> {
-        let pids: Vec<u32> = self.cluster.nodes().iter().filter_map(Node::pid).collect();
-        watchdog::run_until(self.deadline, &pids, work)
+        watchdog::run_until(self.deadline, &self.pids(), work)
             .map_err(|error| self.cluster.with_log_tails(&error))
+    }
+
+    pub(super) fn pids(&self) -> Vec<u32> {
+        self.cluster.nodes().iter().filter_map(Node::pid).collect()
     }
 
     /// The cgroup of the first broker.

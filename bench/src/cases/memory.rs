@@ -21,6 +21,8 @@ const LIMITS_MIB: &[u32] =
 const QUICK_LIMITS_MIB: &[u32] = &[768];
 const MB_PER_SECOND: f64 = 50.0;
 const P99_MAX_MS: f64 = 50.0;
+/// Unmeasured windows of either system, including the warm-up.
+const WINDOWS_MIN: u32 = 4;
 /// Ends the trial of a thrashing broker.
 const TRIAL_TIMEOUT: Duration = Duration::from_secs(150);
 /// cgroup v1 starts no writeback for a cgroup's dirty pages until it is out of memory. Without
@@ -58,7 +60,11 @@ pub(super) fn run(session: &mut Session) -> Result<()> {
     while searches.iter().any(|(_, search)| search.candidate().is_some()) {
         for ((side, system), search) in &mut searches {
             if let Some(limit_mib) = search.candidate() {
-                search.record(trial(session, *side, system, limit_mib)?);
+                let what = format!("{limit_mib} MiB");
+                match session.attempt(*side, &what, |it| trial(it, *side, system, limit_mib)) {
+                    Some(has_passed) => search.record(has_passed),
+                    None => search.undecided = &[],
+                }
             }
         }
         searches.reverse();
@@ -67,6 +73,9 @@ pub(super) fn run(session: &mut Session) -> Result<()> {
         if let Some(limit) = search.sufficient {
             let metric = Metric::cost("smallest memory limit", "MiB").charted();
             session.report.record(side, "50 MB/s, p99 under 50 ms", metric, f64::from(limit))?;
+        } else {
+            let failure = format!("{}: no trial passed", session.report.name(side));
+            session.report.failures.push(failure);
         }
     }
     Ok(())
@@ -76,7 +85,8 @@ pub(super) fn run(session: &mut Session) -> Result<()> {
 fn trial(session: &mut Session, side: Side, system: &System, memory_mib: u32) -> Result<bool> {
     // Leaves room for the JVM's native memory and the page cache.
     let heap_mib = (memory_mib.saturating_sub(192) / 2).max(64);
-    let resources = Resources { memory_mib, heap_mib, ..Resources::ONE_BROKER };
+    // With a journal, each flush would force a commit, which stalls appends at any memory limit.
+    let resources = Resources { memory_mib, heap_mib, has_journal: false, ..Resources::ONE_BROKER };
     let deadline = session.deadline().min(Instant::now() + TRIAL_TIMEOUT);
     let mut deployment = Deployment::launch(side, system, resources, deadline)?;
     let outcome = deployment.await_ready().and_then(|()| {
@@ -93,7 +103,7 @@ fn trial(session: &mut Session, side: Side, system: &System, memory_mib: u32) ->
         Err(error) => (false, error.to_string().lines().next().unwrap_or_default().to_owned()),
     };
     let system = session.report.name(side).to_owned();
-    println!("  {system}: {memory_mib} MiB: {detail}");
+    println!("    {detail}");
     session.report.trials.push(Trial { system, memory_mib, has_passed, detail });
     Ok(has_passed)
 }
@@ -104,17 +114,24 @@ fn sustain(session: &mut Session, deployment: &Deployment, limit_mib: u32) -> Re
     deployment.supervise(|| ready_topic(&deployment.cluster, LIVE))?;
     let mut consumers = Consumer::group(&deployment.address()?, LIVE, 1)?;
     let mut windows = 0;
-    session.warm_up(deployment, &format!("{limit_mib} MiB"), Duration::from_secs(75), || {
+    session.warm_up(deployment, &format!("{limit_mib} MiB"), Duration::from_secs(60), || {
         windows += 1;
         Ok(traffic.run(deployment, &mut consumers)?.cpu_seconds_per_gb)
     })?;
     // The limit takes effect only once the page cache has filled it.
     let window_mib = MB_PER_SECOND * 1e6 * traffic.time.as_secs_f64() / f64::from(1 << 20);
-    while f64::from(windows) * window_mib < f64::from(session.scaled(limit_mib, 0)) {
+    while windows < session.scaled(WINDOWS_MIN, 0)
+        || f64::from(windows) * window_mib < f64::from(session.scaled(limit_mib, 0))
+    {
         traffic.run(deployment, &mut consumers)?;
         windows += 1;
     }
-    (0..session.scaled(3, 1)).map(|_| traffic.run(deployment, &mut consumers)).collect()
+    let mut measure = || -> Result<Vec<Outcome>> {
+        (0..session.scaled(3, 1)).map(|_| traffic.run(deployment, &mut consumers)).collect()
+    };
+    // A failure rules out all smaller limits, so it must occur twice.
+    let first = measure()?;
+    if judge(&first).0 { Ok(first) } else { measure() }
 }
 
 /// Judges by medians, so that one disturbed window does not misdirect the search.

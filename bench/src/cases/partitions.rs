@@ -4,7 +4,6 @@ use std::time::{Duration, Instant};
 
 use barnabas_testkit::error::Result;
 use barnabas_testkit::kafka::{Connection, bulk};
-use barnabas_testkit::progress::step;
 
 use super::deployment::{Deployment, Resources};
 use super::session::{Samples, Session};
@@ -23,34 +22,34 @@ struct Topics {
 
 pub(super) fn run(session: &mut Session) -> Result<()> {
     let partitions_each = session.scaled(1_000, 25);
-    measure(session, Topics { count: 4, partitions_each }, 3)?;
+    let all = session.systems.clone();
     // Apache Kafka needs a file descriptor and two memory maps per partition, which exceeds the
     // usual kernel limits.
     session.systems.retain(|(_, system)| system.is_barnabas());
     let count = session.scaled(LARGE / partitions_each, 40);
-    measure(session, Topics { count, partitions_each }, 1)
+    measure(session, Topics { count, partitions_each }, 2)?;
+    session.systems = all;
+    measure(session, Topics { count: 4, partitions_each }, 1)
 }
 
 /// Takes turns for one of `parts` parts of the remaining time.
 fn measure(session: &mut Session, topics: Topics, parts: usize) -> Result<()> {
     let total = topics.count * topics.partitions_each;
     let workload = format!("{} partitions", format_number(f64::from(total)));
-    let mut deployments = session.deploy(RESOURCES)?;
-    for deployment in &deployments {
-        step(&format!("{}: create {workload}", session.report.name(deployment.side)), || {
-            topics.for_each(deployment, |connection, topic| {
-                connection.create_topic(topic, topics.partitions_each, &[])?;
-                bulk::produce(connection, topic, topics.partitions_each, 0)
-            })?;
-            deployment.volume.flush()
-        })?;
-    }
+    let mut deployments = session.deploy(RESOURCES, |deployment| {
+        topics.for_each(deployment, |connection, topic| {
+            connection.create_topic(topic, topics.partitions_each, &[])?;
+            bulk::produce(connection, topic, topics.partitions_each, 0)?;
+            bulk::read(connection, topic, (0..topics.partitions_each).collect(), 1)
+        })
+    })?;
     let idle = session.window(10);
     let mut records = [1, 1];
     session.take_turns(&mut deployments, &workload, 3, session.time_share(parts), |deployment| {
         let records = &mut records[deployment.side as usize];
         cycle(deployment, topics, records, idle)
-    })
+    });
+    Ok(())
 }
 
 /// Restarts the broker cleanly and after a crash, each time with a new record in every partition.
@@ -85,10 +84,11 @@ fn cycle(
 
 impl Topics {
     fn append(self, deployment: &Deployment, records: &mut i64) -> Result<()> {
-        *records += 1;
         self.for_each(deployment, |connection, topic| {
             bulk::produce(connection, topic, self.partitions_each, *records)
-        })
+        })?;
+        *records += 1;
+        Ok(())
     }
 
     fn start_and_read(self, deployment: &mut Deployment, records: i64) -> Result<Duration> {

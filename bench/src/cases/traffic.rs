@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use barnabas_testkit::error::{Failure, Result};
 use barnabas_testkit::kafka::Connection;
+use bytes::Bytes;
 
 use super::deployment::Deployment;
 use crate::cluster;
@@ -16,6 +17,9 @@ use crate::measurements::{GB, as_f64};
 pub(super) const LIVE: &str = "live";
 /// How long producers may catch up after a window. Bounds the turn of an overloaded broker.
 const GRACE: Duration = Duration::from_secs(1);
+
+/// A partition, the connection to its leader, and the request to repeat.
+type Producer = (i32, Connection, Bytes);
 
 /// A consumer with the Java client's fetch sizes. Its positions persist between windows.
 pub(super) struct Consumer {
@@ -80,7 +84,7 @@ impl Traffic {
         consumers: &mut [Consumer],
     ) -> Result<Outcome> {
         let cluster = &deployment.cluster;
-        let routes = cluster::routes(cluster, LIVE)?;
+        let producers = self.connect(&cluster::routes(cluster, LIVE)?)?;
         let cpu_before = cluster.cpu_seconds()?;
         deployment.supervise(|| {
             thread::scope(|scope| {
@@ -89,7 +93,7 @@ impl Traffic {
                     .map(|consumer| scope.spawn(move || consumer.consume(self.time)))
                     .collect();
                 let started_at = Instant::now();
-                let Latencies { histogram, batches } = self.produce(&routes)?;
+                let Latencies { histogram, batches } = self.produce(producers)?;
                 let requests_per_second = as_f64(batches) / started_at.elapsed().as_secs_f64();
                 let (mut consumed, mut longest) = (0.0, Duration::from_nanos(1));
                 for consumer in consumers {
@@ -110,14 +114,22 @@ impl Traffic {
         })
     }
 
-    fn produce(self, routes: &[Route]) -> Result<Latencies> {
+    /// Precedes the window, so that encoding and connecting do not lower the achieved rate.
+    fn connect(self, routes: &[Route]) -> Result<Vec<Producer>> {
         let mut producers = Vec::new();
         for route in routes {
             let frames = self.shape.frames(LIVE, &route.partitions)?;
             for (partition, frame) in route.partitions.iter().zip(frames) {
-                producers.push((*partition, Connection::open(&route.address)?, frame));
+                let mut connection = Connection::open(&route.address)?;
+                // Waits until the broker has accepted the connection.
+                connection.brokers()?;
+                producers.push((*partition, connection, frame));
             }
         }
+        Ok(producers)
+    }
+
+    fn produce(self, producers: Vec<Producer>) -> Result<Latencies> {
         let start = Instant::now();
         let end = start + self.time;
         let due = move |index: i32| {

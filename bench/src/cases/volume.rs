@@ -9,7 +9,7 @@ use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::{cache, process};
 use tempfile::{NamedTempFile, TempDir};
 
-const SIZE: &str = "16GiB";
+const SIZE: &str = "10GiB";
 
 /// A mounted volume, discarded on drop.
 pub(super) struct Volume {
@@ -17,7 +17,7 @@ pub(super) struct Volume {
 }
 
 impl Volume {
-    pub(super) fn create() -> Result<Self> {
+    pub(super) fn create(has_journal: bool) -> Result<Self> {
         process::require(&[("mkfs.ext4", "e2fsprogs"), ("losetup", "mount")])?;
         // The temporary directory may be in memory.
         let parent = cache::root().join("bench-volumes");
@@ -27,8 +27,10 @@ impl Volume {
         let image = NamedTempFile::with_prefix_in(&owner, &parent)?;
         process::output(Command::new("fallocate").args(["-l", SIZE]).arg(image.path()))
             .context(format!("a volume needs {SIZE}: free space or set XDG_CACHE_HOME"))?;
-        let options = "-q -b 4096 -i 8192 -m 0 -E nodiscard,lazy_itable_init=1,lazy_journal_init=1";
-        process::output(Command::new("mkfs.ext4").args(options.split(' ')).arg(image.path()))?;
+        let options = "-q -b 4096 -i 4096 -m 0 -E nodiscard,lazy_itable_init=1,lazy_journal_init=1";
+        let journal = if has_journal { ["-J", "size=256"] } else { ["-O", "^has_journal"] };
+        let mut format = Command::new("mkfs.ext4");
+        process::output(format.args(options.split(' ')).args(journal).arg(image.path()))?;
         let volume = Self { mount_point: TempDir::with_prefix_in(&owner, &parent)?.keep() };
         // Direct I/O avoids a second page cache below the volume.
         let attach = ["--find", "--show", "--direct-io=on", "--sector-size=4096"];

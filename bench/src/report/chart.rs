@@ -24,11 +24,12 @@ pub(super) fn svg(reports: &[Report]) -> String {
         }
     }
     let mut y = 46;
-    for report in reports {
+    let is_drawn = |row: &Row| row.metric.is_charted && row.ratio().is_some();
+    for report in reports.iter().filter(|report| report.rows.iter().any(is_drawn)) {
         body += &format!("<path d=\"M{MARGIN} {y}H{}\" stroke=\"#d1d9e0\"/>\n", WIDTH - MARGIN);
-        body += &text(left, y + 20, BOLD, &report.case);
+        body += &text(left, y + 20, BOLD, title(&report.case));
         y += 28;
-        for row in report.rows.iter().filter(|it| it.metric.is_charted && it.ratio().is_some()) {
+        for row in report.rows.iter().filter(|row| is_drawn(row)) {
             body += &pair(row, remark(report, row), y);
             y += ROW_HEIGHT;
         }
@@ -46,11 +47,22 @@ pub(super) fn svg(reports: &[Report]) -> String {
     )
 }
 
+fn title(case: &str) -> &str {
+    match case {
+        "replay" => "Producing beside a replay from a 40 MB/s disk",
+        "small-requests" => "Small requests, three replicas",
+        "openmessaging" => "OpenMessaging workloads",
+        "partitions" => "Restart",
+        "memory" => "Memory",
+        other => other,
+    }
+}
+
 fn remark(report: &Report, row: &Row) -> &'static str {
     if report.rows.iter().any(|it| it.workload == row.workload && it.shows_unequal_load()) {
         " (unequal load)"
     } else if row.baseline_keeps_up() {
-        " (Barnabas does not lead)"
+        " (no lead)"
     } else {
         ""
     }

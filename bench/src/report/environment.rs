@@ -26,9 +26,12 @@ pub(crate) struct Environment {
 impl Environment {
     pub(crate) fn detect() -> Self {
         let is_v2 = Path::new("/sys/fs/cgroup/cgroup.controllers").exists();
+        // Publishing one case changes the documentation, which must not mark the next as dirty.
+        let changes = first_line("git", &["status", "-s", "broker", "bench/src", "Cargo.lock"]);
+        let suffix = if changes == UNKNOWN { "" } else { "-dirty" };
         Self {
             date: first_line("date", &["-u", "+%F"]),
-            commit: first_line("git", &["describe", "--always", "--dirty"]),
+            commit: first_line("git", &["describe", "--always"]) + suffix,
             cpu: field("/proc/cpuinfo", "model name"),
             cores: std::thread::available_parallelism().map_or(0, usize::from),
             memory: field("/proc/meminfo", "MemTotal"),

@@ -5,7 +5,15 @@ use crate::measurements::{highest, lowest, median};
 
 /// The tables of a case, the rows in which the baseline keeps up, and the conditions of the run.
 pub(crate) fn section(report: &Report) -> String {
-    let mut parts = [results(report), verdict(report), trials(report), conditions(report)].to_vec();
+    let mut parts = [
+        results(report),
+        verdict(report),
+        trials(report),
+        warm_ups(report),
+        failures(report),
+        conditions(report),
+    ]
+    .to_vec();
     parts.retain(|part| !part.is_empty());
     parts.join("\n")
 }
@@ -20,7 +28,12 @@ fn results(report: &Report) -> String {
         };
         [
             format!("{}, {}", row.label(), row.metric.unit),
-            row.baseline.len().max(row.candidate.len()).to_string(),
+            match (row.baseline.len(), row.candidate.len()) {
+                (left, right) if left == right || left.min(right) == 0 => {
+                    left.max(right).to_string()
+                }
+                (left, right) => format!("{left} / {right}"),
+            },
             spread(&row.baseline),
             spread(&row.candidate),
             ratio,
@@ -74,6 +87,26 @@ fn trials(report: &Report) -> String {
     table(["System", "Limit, MiB", "Sustained", "Result"], rows)
 }
 
+fn warm_ups(report: &Report) -> String {
+    let rows = report.warm_ups.iter().map(|warm_up| {
+        let costs = &warm_up.cpu_seconds_per_gb;
+        let last: Vec<_> =
+            costs[costs.len().saturating_sub(3)..].iter().copied().map(format_number).collect();
+        [
+            warm_up.workload.clone(),
+            warm_up.seconds.to_string(),
+            last.join(", "),
+            format!("{:.0} %", warm_up.jit_percent),
+            if warm_up.is_stable { "yes" } else { "**no**" }.to_owned(),
+        ]
+    });
+    table(["JVM warm-up", "Seconds", "Last windows, CPU s/GB", "JIT compiler", "Stable"], rows)
+}
+
+fn failures(report: &Report) -> String {
+    table(["Failed step"], report.failures.iter().map(|failure| [failure.clone()]))
+}
+
 fn conditions(report: &Report) -> String {
     let Environment { date, commit, cpu, cores, kernel, cgroup_version, java, .. } =
         &report.environment;
@@ -86,13 +119,7 @@ fn conditions(report: &Report) -> String {
         text += &format!("**Unequal load** ({}): one system fell behind.\n", row.workload);
     }
     if report.is_quick {
-        return text + "This quick run had no proper warm-up. Do not compare its values.\n";
-    }
-    for warm_up in report.warm_ups.iter().filter(|warm_up| !warm_up.is_stable) {
-        text += &format!(
-            "The CPU per GB of {} was not stable after {} s of warm-up ({}).\n",
-            warm_up.system, warm_up.seconds, warm_up.workload
-        );
+        text += "This quick run had no proper warm-up. Do not compare its values.\n";
     }
     text
 }

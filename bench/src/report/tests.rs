@@ -34,7 +34,7 @@ fn baseline_keeps_up_unless_clearly_beaten() {
 #[test]
 fn table_shows_median_range_and_goal() {
     let text = markdown::section(&report(Metric::cost, &[10.0, 30.0], &[6.0]));
-    let row = "| a<b: p99, ms | 2 | 20.0 (10.0–30.0) | 6.00 | 0.30 | ≤ 0.25×: **missed** |";
+    let row = "| a<b: p99, ms | 2 / 1 | 20.0 (10.0–30.0) | 6.00 | 0.30 | ≤ 0.25×: **missed** |";
     assert!(text.contains(row), "{text}");
 }
 
@@ -53,6 +53,30 @@ fn flags_unequal_load() {
         assert_eq!(markdown::section(&report).contains("Unequal load"), is_flagged);
         assert_eq!(chart::svg(&[report]).contains("unequal load"), is_flagged);
     }
+}
+
+#[test]
+fn does_not_judge_context() {
+    let text = markdown::section(&report(Metric::context, &[1.0], &[9.0]));
+    assert!(!text.contains("Unequal load") && !text.contains("as good"), "{text}");
+}
+
+#[test]
+fn discloses_failures_and_unfinished_warm_ups() {
+    let mut report = report(Metric::cost, &[], &[1.0]);
+    report.failures.push("turn 2: no leader".to_owned());
+    report.warm_ups.push(WarmUp {
+        system: "Apache Kafka".to_owned(),
+        workload: "load".to_owned(),
+        seconds: 60,
+        is_stable: false,
+        cpu_seconds_per_gb: vec![400.0, 300.0, 200.0, 100.0],
+        jit_percent: 12.0,
+    });
+    let text = markdown::section(&report);
+    assert!(text.contains("| turn 2: no leader |"), "{text}");
+    assert!(text.contains("| load | 60 | 300, 200, 100 | 12 % | **no** |"), "{text}");
+    assert!(!chart::svg(&[report]).contains("replay"), "a heading without bars");
 }
 
 #[test]

@@ -18,6 +18,7 @@ import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
+import org.apache.kafka.server.util.ThroughputThrottler;
 
 /**
  * One producer and one consumer of a topic, as in the workloads of the OpenMessaging Benchmark,
@@ -29,8 +30,8 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
  * of 0 is as fast as the cluster takes it. The run prints "begin" and "end" around what counts,
  * and then its figures as JSON.
  *
- * <p>-Dproducer.only=true runs no consumer, and leaves the producer its default batch size and
- * requests in flight. -Dlinger.ms sets that config.
+ * <p>-Dproducer.only=true imitates ProducerPerformance: no consumer, five requests in flight, and
+ * that tool's throttler. -Dlinger.ms and -Dbatch.size set those configs.
  */
 public final class Workload {
     private static final boolean PRODUCER_ONLY = Boolean.getBoolean("producer.only");
@@ -69,7 +70,7 @@ public final class Workload {
                 "enable.idempotence", "true",
                 "max.in.flight.requests.per.connection", PRODUCER_ONLY ? "5" : "1",
                 "linger.ms", System.getProperty("linger.ms", "1"),
-                "batch.size", PRODUCER_ONLY ? "16384" : "131072")),
+                "batch.size", System.getProperty("batch.size", "131072"))),
                 new ByteArraySerializer(), new ByteArraySerializer());
         consumer = new KafkaConsumer<>(with(settings, Map.of(
                 "group.id", "of-" + run[1],
@@ -101,13 +102,16 @@ public final class Workload {
     private String run() throws Exception {
         var consuming = new Thread(this::consume, "consumer");
         consuming.start();
+        double recordsPerRequest;
         try (producer) {
-            send(PROBE);
+            // Waits until every partition of a new topic is replicating.
+            producer.partitionsFor(topic).forEach(info -> send(info.partition(), PROBE));
             producer.flush();
             if (!consumerIsReady.await(CONSUMER_READY_MAX_S, TimeUnit.SECONDS)) {
                 throw new IllegalStateException("the consumer gets nothing");
             }
             produce();
+            recordsPerRequest = total("record-send-total") / total("request-total");
             producer.flush();
         } finally {
             lastSent = System.nanoTime();
@@ -117,8 +121,18 @@ public final class Workload {
             throw failure.get();
         }
         return String.format(Locale.ROOT,
-                "{\"records_per_second\":%.1f,\"publish_ms\":%s,\"end_to_end_ms\":%s}",
-                acknowledged * 1e9 / measureNanos, percentiles(published), percentiles(received));
+                "{\"records_per_second\":%.1f,\"records_per_request\":%.2f,"
+                        + "\"publish_ms\":%s,\"end_to_end_ms\":%s}",
+                acknowledged * 1e9 / measureNanos, recordsPerRequest,
+                percentiles(published), percentiles(received));
+    }
+
+    private double total(String name) {
+        return producer.metrics().entrySet().stream()
+                .filter(metric -> metric.getKey().group().equals("producer-metrics"))
+                .filter(metric -> metric.getKey().name().equals(name))
+                .mapToDouble(metric -> (Double) metric.getValue().metricValue())
+                .sum();
     }
 
     /** Sends each record when it is due, or as soon as the producer has room for it. */
@@ -129,9 +143,13 @@ public final class Workload {
         countUntil = until;
         countFrom = from;
         boolean hasBegun = false;
+        var throttler = new ThroughputThrottler(rate > 0 ? rate : -1, System.currentTimeMillis());
         for (long sent = 0; ; sent++) {
+            if (PRODUCER_ONLY && throttler.shouldThrottle(sent, System.currentTimeMillis())) {
+                throttler.throttle();
+            }
             long now = System.nanoTime();
-            if (rate > 0) {
+            if (rate > 0 && !PRODUCER_ONLY) {
                 long due = start + (long) (sent * 1e9 / rate);
                 while (now < due) {
                     LockSupport.parkNanos(due - now);
@@ -146,14 +164,14 @@ public final class Workload {
                 System.out.println("end");
                 return;
             }
-            send(now);
+            send(null, now);
         }
     }
 
-    private void send(long now) {
+    private void send(Integer partition, long now) {
         // The producer copies it before it returns.
         ByteBuffer.wrap(value).putLong(now);
-        producer.send(new ProducerRecord<>(topic, value), (metadata, exception) -> {
+        producer.send(new ProducerRecord<>(topic, partition, null, value), (metadata, exception) -> {
             if (exception != null) {
                 failure.compareAndSet(null, exception);
                 return;
