@@ -1,11 +1,8 @@
 //! The client addresses that an ACL applies to.
 
-use std::net::IpAddr;
+use std::net::{IpAddr, Ipv6Addr};
 
 use ipnet::IpNet;
-
-/// Length of the prefix `::ffff:0:0` of IPv4-mapped addresses, in bits.
-const MAPPED_PREFIX_LEN: u8 = 96;
 
 /// The host of an ACL in canonical form, so that equivalent notations are equal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -33,16 +30,13 @@ impl Host {
         let Some((address, prefix_len)) = text.split_once('/') else {
             return Some(Self::Address(text.parse::<IpAddr>().ok()?.to_canonical()));
         };
-        // Like Apache Kafka, `IpNet` also accepts leading zeros in an IPv4 range.
-        let address: IpAddr =
-            address.parse().or_else(|_| text.parse::<IpNet>().map(|range| range.addr())).ok()?;
-        let prefix_len: u8 = prefix_len.parse().ok()?;
-        match prefix_len.checked_sub(MAPPED_PREFIX_LEN) {
-            Some(rest) if address != address.to_canonical() => {
-                Self::range(address.to_canonical(), rest)
-            }
-            _ => Self::range(address, prefix_len),
-        }
+        let address = if address.contains(':') {
+            ipv6_network(address)?.into()
+        } else {
+            // Like Apache Kafka, `IpNet` accepts leading zeros in an IPv4 range.
+            text.parse::<IpNet>().ok()?.addr()
+        };
+        Self::range(address, prefix_len.parse().ok()?)
     }
 
     /// The range around `address`, unless the prefix is longer than the address.
@@ -55,4 +49,12 @@ impl Host {
 #[must_use]
 pub fn is_range(host: &str) -> bool {
     host.contains('/')
+}
+
+/// Accepts brackets and a zone, but no IPv4-mapped address, as Apache Kafka does. A range that only
+/// one of the systems understands would disable its Deny in a migration.
+fn ipv6_network(text: &str) -> Option<Ipv6Addr> {
+    let text = text.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).unwrap_or(text);
+    let address: Ipv6Addr = text.split('%').next()?.parse().ok()?;
+    address.to_ipv4_mapped().is_none().then_some(address)
 }
