@@ -269,3 +269,16 @@ fn rejects_locked_log_dir() {
     assert!(second.contains("another process uses the log directory"), "{second}");
     assert_eq!(dev.terminate(), Some(0));
 }
+
+#[test]
+fn rejects_invalid_streams_group_settings() {
+    let dir = TempDir::new().expect("temp dir should be created");
+    for (setting, expected) in [
+        ("group.streams.rack.aware.assignment.tags=zone,zone\n", "list zone only once"),
+        ("group.streams.task.offset.interval.ms=14999\n", "14999 must be at least"),
+    ] {
+        let config = properties(dir.path(), setting);
+        let message = expect_failure(&["format", "--config", &config, "--cluster-id", CLUSTER]);
+        assert!(message.contains(expected), "{message}");
+    }
+}

@@ -1,8 +1,8 @@
 //! Validates group configs against the brokers' limits.
 
-use super::Value;
 use super::describe::Layers;
 use super::error::ConfigError;
+use super::{Value, repeated_items};
 use crate::image::ResourceConfigs;
 
 /// The kinds of groups with configs of their own.
@@ -26,6 +26,7 @@ const BOUNDED: [(&str, &str); 12] = [
     ("streams", SESSION),
 ];
 
+const TAGS: &str = "streams.rack.aware.assignment.tags";
 const STANDBYS: &str = "streams.num.standby.replicas";
 const STANDBYS_MAX: &str = "group.streams.max.standby.replicas";
 const OFFSET_INTERVAL: &str = "streams.task.offset.interval.ms";
@@ -36,7 +37,7 @@ const OFFSET_INTERVAL_MIN: &str = "group.streams.min.task.offset.interval.ms";
 /// # Errors
 ///
 /// Fails if a value is outside the brokers' bounds, if the heartbeat interval is not below the
-/// session timeout, or if the dead-letter topic is invalid.
+/// session timeout, if a tag is repeated, or if the dead-letter topic is invalid.
 pub fn check_group(overrides: &ResourceConfigs, layers: Layers<'_>) -> Result<(), ConfigError> {
     super::dead_letters::check(overrides)?;
     let broker_value = |name: &str| match layers.value(name) {
@@ -71,6 +72,11 @@ pub fn check_group(overrides: &ResourceConfigs, layers: Layers<'_>) -> Result<()
     if let Some(value) = group_value(OFFSET_INTERVAL).filter(|value| *value < min_interval_ms) {
         let (name, value) = (OFFSET_INTERVAL.to_owned(), value.to_string());
         let expected = format!("at least {min_interval_ms} ({OFFSET_INTERVAL_MIN})");
+        return Err(ConfigError::OutOfBounds { name, value, expected });
+    }
+    if let Some(tags) = overrides.get(TAGS).filter(|tags| !repeated_items(tags).is_empty()) {
+        let (name, value) = (TAGS.to_owned(), tags.to_owned());
+        let expected = "a list without duplicates".to_owned();
         return Err(ConfigError::OutOfBounds { name, value, expected });
     }
     let max_standbys = broker_value(STANDBYS_MAX);

@@ -269,6 +269,8 @@ fn validates_group_configs_against_broker_bounds() {
     assert!(check("streams.heartbeat.interval.ms", "1").is_err());
     assert_eq!(check("streams.task.offset.interval.ms", "15000"), Ok(()));
     assert!(check("streams.task.offset.interval.ms", "14999").is_err());
+    assert_eq!(check("streams.rack.aware.assignment.tags", "zone,rack"), Ok(()));
+    assert!(check("streams.rack.aware.assignment.tags", "zone, zone").is_err());
     assert_eq!(check("streams.num.standby.replicas", "2"), Ok(()));
     let error = check("streams.num.standby.replicas", "3").unwrap_err().to_string();
     assert!(error.contains("at most 2 (group.streams.max.standby.replicas)"), "{error}");

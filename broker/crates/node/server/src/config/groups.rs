@@ -10,6 +10,9 @@ const SHARE_SESSION: &str = "group.share.session.timeout.ms";
 const STREAMS_HEARTBEAT: &str = "group.streams.heartbeat.interval.ms";
 const STREAMS_SESSION: &str = "group.streams.session.timeout.ms";
 
+const TAGS: &str = "group.streams.rack.aware.assignment.tags";
+const OFFSET_INTERVAL: &str = "group.streams.task.offset.interval.ms";
+const OFFSET_INTERVAL_MIN: &str = "group.streams.min.task.offset.interval.ms";
 const STANDBYS: &str = "group.streams.num.standby.replicas";
 const STANDBYS_MAX: &str = "group.streams.max.standby.replicas";
 
@@ -90,6 +93,15 @@ pub(super) fn check_groups(settings: &Settings) -> Result<(), SettingsError> {
             let reason = format!("{session_ms} must be greater than {heartbeat} ({heartbeat_ms})");
             return Err(SettingsError::invalid(session, reason));
         }
+    }
+    if let Some((_, tags)) = settings.repeated().find(|(name, _)| *name == TAGS) {
+        return Err(SettingsError::invalid(TAGS, format!("list {} only once", tags.join(", "))));
+    }
+    let interval_ms = settings.integer(OFFSET_INTERVAL)?;
+    let min_ms = settings.integer(OFFSET_INTERVAL_MIN)?;
+    if interval_ms < min_ms {
+        let reason = format!("{interval_ms} must be at least {OFFSET_INTERVAL_MIN} ({min_ms})");
+        return Err(SettingsError::invalid(OFFSET_INTERVAL, reason));
     }
     let (standbys, most) = (settings.integer(STANDBYS)?, settings.integer(STANDBYS_MAX)?);
     if standbys > most {
