@@ -129,3 +129,12 @@ fn enabling_elr_makes_min_isr_cluster_wide() {
     assert_eq!(configs.value(&ConfigResource::default_broker(), "min.insync.replicas"), Some("1"));
     assert_eq!(configs.value(&ConfigResource::broker(0), "min.insync.replicas"), None);
 }
+
+#[test]
+fn reports_misspelled_feature() {
+    let feature = "shares.version".to_owned();
+    let update = FeatureUpdateKey { feature, max_version_level: 2, ..Default::default() };
+    let request = UpdateFeaturesRequest { feature_updates: vec![update], ..Default::default() };
+    let response = Cluster::new(1).controller.update_features(&request).response;
+    assert!(response.error_message.unwrap().ends_with("there is no such feature"));
+}

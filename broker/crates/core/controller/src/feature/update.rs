@@ -161,11 +161,8 @@ impl Controller {
                 None => format!("{node} does not support this feature"),
             })
         };
-        let local_range = supported_range(name);
-        check(&format!("controller {}", self.config.node_id), local_range)?;
-        if local_range.is_none() {
-            return Err("there is no such feature".to_owned());
-        }
+        let local_range = supported_range(name).ok_or("there is no such feature")?;
+        check(&format!("controller {}", self.config.node_id), Some(local_range))?;
         for broker in self.state.cluster.brokers() {
             let range = broker.features.iter().find(|feature| feature.name == name);
             let range = range.map(|f| (f.min_supported_version, f.max_supported_version));
