@@ -59,6 +59,31 @@ pub struct TransactionTotals {
     pub timed_out: BTreeMap<ShardEpoch, u64>,
 }
 
+/// Outcomes of topology description requests (KIP-1331).
+#[derive(Debug)]
+pub struct TopologyDescriptionCounters {
+    /// Stored uploads.
+    pub stored: IntCounter,
+    /// Uploads that exceeded a memory limit.
+    pub rejected: IntCounter,
+    /// Descriptions returned to clients.
+    pub served: IntCounter,
+}
+
+impl TopologyDescriptionCounters {
+    fn new(registry: &Registry) -> Self {
+        let prefix = "kafka_server_group_coordinator_metrics_streams_group_topology_description";
+        let counter = |name: &str, help: &str| {
+            register(registry, IntCounter::new(format!("{prefix}_{name}_count"), help))
+        };
+        Self {
+            stored: counter("set_success", "Stored topology descriptions."),
+            rejected: counter("set_error", "Topology descriptions that exceeded a memory limit."),
+            served: counter("get_success", "Topology descriptions returned to clients."),
+        }
+    }
+}
+
 /// Metrics of the group, transaction and share coordinators.
 #[derive(Debug)]
 pub struct CoordinatorMetrics {
@@ -68,6 +93,8 @@ pub struct CoordinatorMetrics {
     pub transaction_shards: ShardGauges,
     /// `__share_group_state`.
     pub share_shards: ShardGauges,
+    /// Topology descriptions of streams groups.
+    pub topology_descriptions: TopologyDescriptionCounters,
     groups: IntGaugeVec,
     /// Groups by state, in the order of [`TYPES`].
     states: Vec<IntGaugeVec>,
@@ -118,6 +145,7 @@ impl CoordinatorMetrics {
             group_shards: shards("group", "__consumer_offsets"),
             transaction_shards: shards("transaction", "__transaction_state"),
             share_shards: shards("share", "__share_group_state"),
+            topology_descriptions: TopologyDescriptionCounters::new(registry),
             groups: gauges(registry, "group_count", "Groups by protocol.", "protocol"),
             states: states(registry),
             num_groups: num_groups.into(),

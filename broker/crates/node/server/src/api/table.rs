@@ -165,7 +165,8 @@ pub const ROUTES: &[Route] = &[
         StreamsGroupDescribeRequest,
         groups::streams_group_describe::handle,
         cluster,
-        coordinators
+        coordinators,
+        monitoring
     ),
     route!(DescribeShareGroupOffsetsRequest, groups::describe_share_group_offsets::handle, node),
     route!(AlterShareGroupOffsetsRequest, groups::alter_share_group_offsets::handle, node),
@@ -174,7 +175,8 @@ pub const ROUTES: &[Route] = &[
         StreamsGroupTopologyDescriptionUpdateRequest,
         groups::streams_group_topology_description_update::handle,
         cluster,
-        coordinators
+        coordinators,
+        monitoring
     ),
     forwarded!(UnregisterControllerRequest, cluster::unregister_controller::handle),
 ];

@@ -12,11 +12,12 @@ use super::group;
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::api::queries::distinct;
-use crate::node::{ClusterState, Coordinators};
+use crate::node::{ClusterState, Coordinators, Monitoring};
 
 pub(crate) async fn handle(
     cluster: &ClusterState,
     coordinators: &Coordinators,
+    monitoring: &Monitoring,
     ctx: &RequestContext,
     request: StreamsGroupDescribeRequest,
 ) -> StreamsGroupDescribeResponse {
@@ -32,6 +33,9 @@ pub(crate) async fn handle(
         });
         if request.include_authorized_operations && described.error_code == ErrorCode::NONE {
             described.authorized_operations = ctx.authorized_operations(Resource::Group(&group_id));
+        }
+        if described.topology_description.is_some() {
+            monitoring.metrics.coordinators.topology_descriptions.served.inc();
         }
         response.groups.push(described);
     }

@@ -9,11 +9,12 @@ use barnabas_wire::api::{
 use super::group;
 use crate::access::Operation;
 use crate::api::RequestContext;
-use crate::node::{ClusterState, Coordinators};
+use crate::node::{ClusterState, Coordinators, Monitoring};
 
 pub(crate) async fn handle(
     cluster: &ClusterState,
     coordinators: &Coordinators,
+    monitoring: &Monitoring,
     ctx: &RequestContext,
     request: StreamsGroupTopologyDescriptionUpdateRequest,
 ) -> StreamsGroupTopologyDescriptionUpdateResponse {
@@ -27,5 +28,11 @@ pub(crate) async fn handle(
         Ok(Err(error)) => (error.code(), Some(error.to_string())),
         Err(error_code) => (error_code, None),
     };
+    let counters = &monitoring.metrics.coordinators.topology_descriptions;
+    match error_code {
+        ErrorCode::NONE => counters.stored.inc(),
+        ErrorCode::STREAMS_TOPOLOGY_DESCRIPTION_UPDATE_FAILED => counters.rejected.inc(),
+        _ => {}
+    }
     StreamsGroupTopologyDescriptionUpdateResponse { throttle_time_ms: 0, error_code, error_message }
 }

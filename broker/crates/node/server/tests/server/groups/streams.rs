@@ -231,6 +231,10 @@ async fn asks_for_topology_description_again_after_restart() {
     assert_eq!(broker.call(0, &update).await.error_code, ErrorCode::NONE);
     assert_eq!(status(&broker, false).await, (0, false));
     assert_eq!(status(&broker, true).await, (3, true));
+    let metrics = broker.node.metrics();
+    for count in ["set_success_count 1", "set_error_count 0", "get_success_count 1"] {
+        assert!(metrics.contains(&format!("topology_description_{count}\n")), "{count}");
+    }
     let broker = broker.crash_and_restart().await;
     wait_until_loaded(&broker).await;
     assert_eq!(status(&broker, true).await, (1, false));
