@@ -17,8 +17,6 @@ use crate::cli::BootstrapArguments;
 use crate::error::StartError;
 use crate::scram;
 
-/// The level of `metadata.version` 3.9-IV0, the first with dynamic quorums (KIP-853).
-const DYNAMIC_QUORUM_LEVEL: i16 = 21;
 /// The snapshot that formatting writes.
 const BOOTSTRAP_SNAPSHOT: &str = "00000000000000000000-0000000000.checkpoint";
 
@@ -181,7 +179,7 @@ fn check_kraft_version(
             "{KRAFT_VERSION} must be {expected}, not {level}, if controller.quorum.voters {voters}"
         ));
     }
-    if is_dynamic && version.level() < DYNAMIC_QUORUM_LEVEL {
+    if is_dynamic && !version.supports_dynamic_quorum() {
         return Err(format!(
             "a dynamic quorum needs {METADATA_VERSION} 3.9-IV0 or later, not {version}: choose a \
              later release, or set controller.quorum.voters"

@@ -60,6 +60,10 @@ pub(crate) struct RunArguments {
     pub(crate) cluster_id: Option<String>,
     #[command(flatten)]
     pub(crate) voters: VoterArguments,
+    /// When formatting, use the feature levels of this Apache Kafka release, such as 4.3. Defaults
+    /// to the latest.
+    #[arg(long, env = "BARNABAS_RELEASE_VERSION", value_name = "VERSION")]
+    pub(crate) release_version: Option<String>,
     /// Read broker.rack from this file (`-` in the file means no rack). Startup waits up to 60
     /// seconds for content. Can be repeated; the first non-empty file is used.
     #[arg(long = "rack-file", value_name = "FILE")]

@@ -13,7 +13,7 @@ use tokio::runtime::{Builder, Runtime};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
 use crate::bootstrap::{self, Bootstrap};
-use crate::cli::{ContainerArguments, DevArguments, LogArguments, RunArguments};
+use crate::cli::{BootstrapArguments, ContainerArguments, DevArguments, LogArguments, RunArguments};
 use crate::environment::Container;
 use crate::error::StartError;
 use crate::service::Service;
@@ -34,7 +34,10 @@ pub(crate) fn command(
     let config = format::read(&arguments.source)?;
     let voters = InitialVoters::new(&arguments.voters, &config)?;
     let cluster_id = arguments.cluster_id.as_deref();
-    execute(&machine, &config, cluster_id, &voters, &Bootstrap::default(), async |_| {
+    let release_version = arguments.release_version;
+    let levels = BootstrapArguments { release_version, ..BootstrapArguments::default() };
+    let bootstrap = Bootstrap::new(&levels, config.quorum.voters.is_empty())?;
+    execute(&machine, &config, cluster_id, &voters, &bootstrap, async |_| {
         announce_ready(log_arguments, &config);
     })
 }

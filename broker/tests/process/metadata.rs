@@ -211,6 +211,28 @@ fn starts_with_formatted_feature_levels() {
     let levels = ["--release-version", "4.0", "--feature", "transaction.version=1"];
     let format = output(&[&["format", "-c", &config, "-t", CLUSTER][..], &levels].concat());
     assert!(String::from_utf8_lossy(&format.stdout).contains("4.0-IV3"), "{format:?}");
+    let level = feature_levels(&dir);
+    assert_eq!(level("metadata.version"), Some(25));
+    assert_eq!(level("transaction.version"), Some(1));
+    assert_eq!(level("share.version"), None);
+}
+
+#[test]
+fn run_formats_with_release_version() {
+    let dir = TempDir::new().expect("temp dir should be created");
+    let config = properties(dir.path(), "");
+    let mut run = broker(&["run", "--config", &config, "--cluster-id", CLUSTER]);
+    run.env("BARNABAS_RELEASE_VERSION", "4.3").stderr(Stdio::null());
+    let (child, unknown) = (run.spawn().expect("broker should start"), ([0; 4], 0).into());
+    let node = DevBroker { child, kafka: unknown, http: unknown, page: None };
+    eventually("startup", || dir.path().join("data").join(LOG).join(FIRST_SEGMENT).exists());
+    drop(node);
+    let levels = ["metadata.version", "share.version"].map(feature_levels(&dir));
+    assert_eq!(levels, [Some(30), Some(1)]);
+}
+
+/// Starts a formatted node, and returns its finalized levels by name.
+fn feature_levels(dir: &TempDir) -> impl Fn(&str) -> Option<i16> {
     let node = DevBroker::start(&dir.path().join("data"));
     let request = ApiVersionsRequest {
         client_software_name: "test".to_owned(),
@@ -218,11 +240,7 @@ fn starts_with_formatted_feature_levels() {
         ..ApiVersionsRequest::default()
     };
     let features = Client::new(&node).call(&request).finalized_features;
-    let level =
-        |name: &str| features.iter().find(|it| it.name == name).map(|it| it.max_version_level);
-    assert_eq!(level("metadata.version"), Some(25));
-    assert_eq!(level("transaction.version"), Some(1));
-    assert_eq!(level("share.version"), None);
+    move |name: &str| features.iter().find(|it| it.name == name).map(|it| it.max_version_level)
 }
 
 #[test]

@@ -178,6 +178,8 @@ pub(crate) struct Cluster {
     pub self_healing: SelfHealing,
     /// The requested `metadata.version`.
     pub metadata_version: Option<String>,
+    /// The `metadata.version` that was requested when the cluster was created.
+    pub initial_metadata_version: Option<String>,
     /// Label of Kubernetes nodes that names the rack of brokers on them.
     pub topology_key: String,
     /// Whether `spec.rack` is set.
@@ -448,6 +450,7 @@ pub(super) fn validate(
         approved_plan: raw.annotations().get(APPROVE).cloned(),
         self_healing: spec.self_healing.clone().unwrap_or_default(),
         metadata_version: spec.metadata_version.clone(),
+        initial_metadata_version: None,
         topology_key: spec.rack.as_ref().map_or(ZONE, |rack| &rack.topology_key).to_owned(),
         rack_configured: spec.rack.is_some(),
         network_policy: spec.network_policy != Some(NetworkPolicyMode::Unmanaged),

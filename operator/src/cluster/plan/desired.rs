@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use super::nodes::nodes;
 use super::step::{KubeAction, PlanStep};
 use super::{
-    addresses, config_files, healing, http_apis, image_history, pools, quorum, racks, roll, scale,
+    addresses, config_files, healing, http_apis, image_history, metadata_version, pools, quorum, racks, roll, scale,
     scaling, tls_migration, unbound_claims,
 };
 use crate::cluster::conflict::Conflict;
@@ -105,6 +105,7 @@ fn feasible(
     let mut cluster = spec.cluster().clone();
     cluster.stage = tls_migration::stage(&cluster, observed, live);
     image_history::carry_over(&mut cluster, observed);
+    cluster.initial_metadata_version = metadata_version::initial(&cluster, observed);
     let (abandoned, abandoned_conflict) = unbound_claims::abandoned(&cluster, observed)?;
     let excluded = if abandoned.is_empty() {
         pools::exclude_conflicting(&mut cluster, observed)?

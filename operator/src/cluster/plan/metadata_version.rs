@@ -2,12 +2,15 @@
 
 use barnabas_crds::cluster::{ActionType, MetadataVersion, MetadataVersionStatus};
 
+use super::quorum;
 use super::roll::Node;
 use super::schedule::{Operation, Proposal, action};
 use super::step::{AdminRequest, PlanStep};
+use crate::cluster::resources::initial_version_of;
 use crate::cluster::spec::Cluster;
 use crate::cluster::spec::rollout::{RolloutGate, RolloutOutcome};
 use crate::cluster::state::live::KafkaState;
+use crate::cluster::state::observed::Observed;
 use crate::condition::Health;
 use crate::k8s::pods::PodState;
 use crate::kafka::MetadataLevels;
@@ -21,6 +24,18 @@ enum Request {
     Unsupported(MetadataVersion, String),
     /// A condition reason and message.
     Invalid(&'static str, String),
+}
+
+/// Returns the version that empty volumes are formatted with, unless it is the image's highest.
+/// It is fixed once the quorum has formed, so that raising the version restarts no pod.
+#[must_use]
+pub(super) fn initial(cluster: &Cluster, observed: &Observed) -> Option<String> {
+    if cluster.quorum_formed || quorum::formed_before(observed) {
+        let mut maps = observed.objects.iter().filter(|((kind, _), _)| kind == "ConfigMap");
+        return maps.find_map(|(_, map)| initial_version_of(map)).map(str::to_owned);
+    }
+    let version = MetadataVersion::from_name(cluster.metadata_version.as_ref()?)?;
+    version.supports_dynamic_quorum().then(|| version.to_string())
 }
 
 /// Proposes the upgrade. It cannot be undone, so it waits until every node runs the spec and no
@@ -136,6 +151,23 @@ mod tests {
         let nodes = nodes(&cluster, &running(&cluster));
         let levels = MetadataLevels { current: 27, supported: 29, limit: None };
         (cluster, nodes, KafkaState { metadata_levels: Some(levels), ..healthy() })
+    }
+
+    #[test]
+    fn formats_with_the_version_requested_at_creation() {
+        for (requested, expected) in
+            [(None, None), (Some("4.3"), Some("4.3-IV0")), (Some("3.8"), None), (Some("9.9"), None)]
+        {
+            let (mut cluster, ..) = upgradable(requested);
+            cluster.initial_metadata_version = initial(&cluster, &Observed::default());
+            let observed = running(&cluster);
+            let (_, set) = observed.objects.iter().find(|(key, _)| key.0 == "StatefulSet").unwrap();
+            let env = set["spec"]["template"]["spec"]["containers"][0]["env"].as_array().unwrap();
+            let variable = env.iter().find(|it| it["name"] == "BARNABAS_RELEASE_VERSION");
+            assert_eq!(variable.and_then(|it| it["value"].as_str()), expected);
+            let raised = Cluster { quorum_formed: true, ..upgradable(Some("4.4")).0 };
+            assert_eq!(initial(&raised, &observed).as_deref(), expected);
+        }
     }
 
     #[test]

@@ -12,12 +12,17 @@ use crate::cluster::spec::{Cluster, Pool};
 pub(super) const CONTROLLERS: &str = "controllers";
 /// Key of the initial voters. Empty once the quorum has formed.
 pub(super) const INITIAL_CONTROLLERS: &str = "initial-controllers";
+/// Key that records the `metadata.version` with which the cluster was created.
+const INITIAL_VERSION: &str = "initial-metadata-version";
 
 /// The ConfigMap of a pool.
 pub(super) fn build(cluster: &Cluster, pool: &Pool) -> ConfigMap {
     let mut data = BTreeMap::from([(CONTROLLERS.to_owned(), quorum::bootstrap_servers(cluster))]);
     if pool.controller {
         data.insert(INITIAL_CONTROLLERS.to_owned(), quorum::initial_controllers(cluster));
+    }
+    if let Some(version) = &cluster.initial_metadata_version {
+        data.insert(INITIAL_VERSION.to_owned(), version.clone());
     }
     ConfigMap {
         metadata: super::metadata(cluster, &pool.full_name, Some(pool)),
@@ -30,4 +35,9 @@ pub(super) fn build(cluster: &Cluster, pool: &Pool) -> ConfigMap {
 pub(crate) fn voters_of(config_map: &Value) -> Vec<&str> {
     let text = config_map["data"][INITIAL_CONTROLLERS].as_str().unwrap_or_default();
     text.split(',').filter_map(|voter| voter.split_once('@')?.1.split('.').next()).collect()
+}
+
+/// Returns the initial `metadata.version` in a pool's ConfigMap.
+pub(crate) fn initial_version_of(config_map: &Value) -> Option<&str> {
+    config_map["data"][INITIAL_VERSION].as_str()
 }

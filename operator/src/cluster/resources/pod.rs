@@ -195,7 +195,7 @@ fn container(cluster: &Cluster, pool: &Pool) -> Container {
         image: Some(cluster.image.clone()),
         image_pull_policy: Some(cluster.image_pull_policy.to_owned()),
         args: Some(arguments(cluster, pool)),
-        env: Some(environment(pool)),
+        env: Some(environment(cluster, pool)),
         ports: Some(ports(cluster, pool)),
         resources: Some(ResourceRequirements {
             requests: quantities(&pool.resources.requests),
@@ -244,7 +244,7 @@ fn arguments(cluster: &Cluster, pool: &Pool) -> Vec<String> {
 }
 
 /// Builds the environment, which is resolved at each container start.
-fn environment(pool: &Pool) -> Vec<EnvVar> {
+fn environment(cluster: &Cluster, pool: &Pool) -> Vec<EnvVar> {
     let from_map = |name: &str, key: &str| EnvVar {
         name: name.to_owned(),
         value_from: Some(EnvVarSource {
@@ -263,6 +263,12 @@ fn environment(pool: &Pool) -> Vec<EnvVar> {
         from_map(CONTROLLERS, config_map::CONTROLLERS),
     ];
     variables.extend(pool.controller.then(|| from_map(VOTERS, config_map::INITIAL_CONTROLLERS)));
+    // Not an argument, which earlier images would reject.
+    variables.extend(cluster.initial_metadata_version.clone().map(|version| EnvVar {
+        name: "BARNABAS_RELEASE_VERSION".to_owned(),
+        value: Some(version),
+        ..EnvVar::default()
+    }));
     variables
 }
 

@@ -39,6 +39,12 @@ impl MetadataVersion {
         self.level() >= 17
     }
 
+    /// The voters of the quorum can change (KIP-853, from 3.9-IV0).
+    #[must_use]
+    pub fn supports_dynamic_quorum(self) -> bool {
+        self.level() >= 21
+    }
+
     /// Cordoned log directories (KIP-1066).
     #[must_use]
     pub fn supports_cordoned_log_dirs(self) -> bool {
