@@ -1,6 +1,6 @@
 //! Reads and raises the `metadata.version` feature (KIP-778).
 
-use barnabas_crds::cluster::{METADATA_VERSION, MetadataVersion};
+use barnabas_crds::cluster::{METADATA_VERSION, MetadataVersion, SHARE_VERSION};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::update_features::{FeatureUpdateKey, UpdateFeaturesRequest};
 
@@ -32,7 +32,7 @@ impl Admin {
         let highest = range.max_version.min(MetadataVersion::LATEST_PRODUCTION.level());
         let lowest = current.saturating_add(1).max(MetadataVersion::OLDEST.level());
         for level in (lowest..=highest).rev() {
-            match self.update_metadata_version(level, true).await? {
+            match self.update_features(&[(METADATA_VERSION, level)], true).await? {
                 Ok(()) => return Ok(Some(MetadataLevels { supported: level, ..levels })),
                 Err(error) if error.code == ErrorCode::INVALID_UPDATE_VERSION => {
                     levels.limit = Some(error.message);
@@ -45,10 +45,7 @@ impl Admin {
 
     /// Whether ACLs can have CIDR ranges. Older brokers store a range, but ignore it.
     pub(crate) async fn supports_cidr_acls(&self) -> Result<bool, Error> {
-        let response = self.send(api_versions_request()).await?;
-        response.error_code.ok().map_err(Error::Rejected)?;
-        let finalized = response.finalized_features.iter().find(|it| it.name == METADATA_VERSION);
-        let version = finalized.and_then(|it| MetadataVersion::at_most(it.max_version_level));
+        let version = MetadataVersion::at_most(self.finalized_level(METADATA_VERSION).await?);
         Ok(version.is_some_and(MetadataVersion::supports_cidr_acls))
     }
 
@@ -57,25 +54,55 @@ impl Admin {
         &self,
         version: MetadataVersion,
     ) -> Result<Result<(), ApiError>, Error> {
-        self.update_metadata_version(version.level(), false).await
+        let share_level = self.finalized_level(SHARE_VERSION).await?;
+        self.update_features(&upgrades(version, share_level), false).await
     }
 
-    async fn update_metadata_version(
+    async fn finalized_level(&self, feature: &str) -> Result<i16, Error> {
+        let response = self.send(api_versions_request()).await?;
+        response.error_code.ok().map_err(Error::Rejected)?;
+        let finalized = response.finalized_features.iter().find(|it| it.name == feature);
+        Ok(finalized.map_or(0, |it| it.max_version_level))
+    }
+
+    async fn update_features(
         &self,
-        level: i16,
+        levels: &[(&str, i16)],
         validate_only: bool,
     ) -> Result<Result<(), ApiError>, Error> {
-        let update = FeatureUpdateKey {
-            feature: METADATA_VERSION.to_owned(),
-            max_version_level: level,
+        let updates = levels.iter().map(|&(feature, max_version_level)| FeatureUpdateKey {
+            feature: feature.to_owned(),
+            max_version_level,
             ..FeatureUpdateKey::default()
-        };
+        });
         let request = UpdateFeaturesRequest {
-            feature_updates: vec![update],
+            feature_updates: updates.collect(),
             validate_only,
             ..UpdateFeaturesRequest::default()
         };
         let response = self.send(request).await?;
         Ok(ApiError::check(response.error_code, response.error_message))
+    }
+}
+
+/// The levels to set atomically. Kafka 4.4 adds dead-letter queues, unless share groups are off.
+fn upgrades(version: MetadataVersion, share_level: i16) -> Vec<(&'static str, i16)> {
+    let mut levels = vec![(METADATA_VERSION, version.level())];
+    if version >= MetadataVersion::V4_4_IV0 && share_level == 1 {
+        levels.push((SHARE_VERSION, 2));
+    }
+    levels
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn kafka_4_4_raises_share_version_if_enabled() {
+        let levels = |name, share| upgrades(MetadataVersion::from_name(name).unwrap(), share);
+        assert_eq!(levels("4.3", 1), [(METADATA_VERSION, 30)]);
+        assert_eq!(levels("4.4", 0), [(METADATA_VERSION, 33)]);
+        assert_eq!(levels("4.4", 1), [(METADATA_VERSION, 33), (SHARE_VERSION, 2)]);
     }
 }
