@@ -27,6 +27,7 @@ mod throttler;
 mod topic_recreator;
 mod tuner;
 mod txn_producer;
+mod unregistration;
 mod upgrader;
 mod user;
 mod voter_admin;
@@ -57,6 +58,7 @@ pub use throttler::Throttler;
 pub use topic_recreator::{RECREATED_TOPIC, TopicRecreator};
 pub use tuner::{FETCHERS, tune_fetchers};
 pub use txn_producer::{DelayedRequests, TxnProducer, TxnProfile};
+pub use unregistration::unregister_controllers;
 pub use upgrader::Upgrader;
 pub use voter_admin::{MIN_VOTERS, VoterAdmin};
 

@@ -48,6 +48,9 @@ pub fn address_of(id: i32) -> IpAddr {
     IpAddr::from([10, 0, 0, u8::try_from(id).unwrap_or(u8::MAX)])
 }
 
+/// The CIDR range of the nodes. No client is in it.
+pub const NODE_RANGE: &str = "10.0.0.0/24";
+
 /// Port of the controller listener, whose traffic is inspected.
 pub const CONTROLLER_PORT: u16 = 9093;
 

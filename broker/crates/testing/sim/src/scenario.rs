@@ -25,6 +25,8 @@ pub use mix::{FaultMix, FaultTarget, Traffic};
 /// Seeds from this one on run the Schema Registry. Its traffic would change the runs of the lower
 /// seeds, which are known to find particular bugs.
 pub const FIRST_REGISTRY_SEED: u64 = 1_000_000;
+/// Seeds whose ACLs have CIDR ranges, and in which controllers are unregistered.
+pub const KAFKA_4_4_SEEDS: std::ops::Range<u64> = 250..350;
 /// Seeds in which appends stall.
 pub const STALL_SEEDS: std::ops::Range<u64> = 500_000..600_000;
 /// The seeds whose share group has a dead-letter queue.

@@ -40,6 +40,8 @@ pub struct AclAdmin {
     history: Arc<History>,
     trace: Trace,
     topic: String,
+    /// Whether the hosts of ACLs are CIDR ranges.
+    has_ranges: bool,
     users: Vec<User>,
     /// Number of users created.
     users_created: u32,
@@ -50,10 +52,10 @@ pub struct AclAdmin {
 impl AclAdmin {
     /// Creates a client whose ACLs apply to `topic`.
     #[must_use]
-    pub fn new(router: Router, history: Arc<History>, trace: Trace, topic: String) -> Self {
+    pub fn new(router: Router, history: Arc<History>, trace: Trace, topic: String, has_ranges: bool) -> Self {
         let (users, users_created, sentinel_updates) = (Vec::new(), 0, 0);
         let mut acl_admin =
-            Self { router, history, trace, topic, users, users_created, sentinel_updates };
+            Self { router, history, trace, topic, has_ranges, users, users_created, sentinel_updates };
         acl_admin.users = (0..USERS).map(|_| acl_admin.new_user()).collect();
         acl_admin
     }
@@ -103,7 +105,8 @@ impl AclAdmin {
 
     fn new_user(&mut self) -> User {
         self.users_created += 1;
-        User::new(format!("user{}", self.users_created))
+        let user = User::new(format!("user{}", self.users_created));
+        if self.has_ranges { user.with_ranges(self.router.random()) } else { user }
     }
 
     async fn change(&mut self, user: &User, change: UserChange) -> Result<(), NoResponse> {

@@ -14,6 +14,7 @@ use barnabas_wire::api::create_acls::AclCreation;
 use barnabas_wire::api::delete_acls::DeleteAclsFilter;
 
 use crate::history::Access;
+use crate::network::NODE_RANGE;
 use crate::random::Random;
 
 pub(super) const MECHANISM: ScramMechanism = ScramMechanism::Sha256;
@@ -21,6 +22,8 @@ pub(super) const MECHANISM: ScramMechanism = ScramMechanism::Sha256;
 const ITERATIONS: NonZeroU32 = NonZeroU32::MIN.saturating_add(ITERATIONS_MIN - 1);
 /// `PatternType.LITERAL`.
 const LITERAL: i8 = 3;
+/// All ranges except the last contain every client.
+const RANGES: [&str; 4] = ["0.0.0.0/0", "10.0.0.0/23", "10.0.1.9/24", NODE_RANGE];
 
 /// The expected state of a user.
 #[derive(Clone, Debug)]
@@ -31,6 +34,8 @@ pub(super) struct User {
     has_password: bool,
     /// The user's ACLs on the topic.
     permissions: BTreeSet<Permission>,
+    allowed_host: &'static str,
+    denied_host: &'static str,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -44,7 +49,12 @@ pub(super) enum UserChange {
 impl User {
     /// Creates a user with no password and no ACLs.
     pub(super) fn new(name: String) -> Self {
-        Self { name, passwords: 0, has_password: false, permissions: BTreeSet::new() }
+        Self { name, passwords: 0, has_password: false, permissions: BTreeSet::new(), allowed_host: "*", denied_host: "*" }
+    }
+
+    /// Restricts the user's ACLs to random CIDR ranges.
+    pub(super) fn with_ranges(self, random: &Random) -> Self {
+        Self { allowed_host: random.pick(&RANGES), denied_host: random.pick(&RANGES), ..self }
     }
 
     /// Picks a random valid change.
@@ -81,7 +91,7 @@ impl User {
     pub(super) fn expected_access(&self, password: u32) -> Access {
         if !self.has_password || password != self.passwords {
             Access::Unauthenticated
-        } else if self.permissions.iter().eq([&Permission::Allow]) {
+        } else if self.applies(Permission::Allow) && !self.applies(Permission::Deny) {
             Access::Allowed
         } else {
             Access::Unauthorized
@@ -120,7 +130,7 @@ impl User {
             resource_name: topic.to_owned(),
             resource_pattern_type: LITERAL,
             principal: self.principal(),
-            host: "*".to_owned(),
+            host: self.host(permission).to_owned(),
             operation: Operation::Describe.code().cast_signed(),
             permission_type: code(permission),
         }
@@ -137,6 +147,17 @@ impl User {
             host_filter: Some(acl.host),
             operation: acl.operation,
             permission_type: acl.permission_type,
+        }
+    }
+
+    fn applies(&self, permission: Permission) -> bool {
+        self.permissions.contains(&permission) && self.host(permission) != NODE_RANGE
+    }
+
+    fn host(&self, permission: Permission) -> &'static str {
+        match permission {
+            Permission::Allow => self.allowed_host,
+            Permission::Deny => self.denied_host,
         }
     }
 

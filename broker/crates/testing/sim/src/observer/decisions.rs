@@ -9,6 +9,7 @@ use barnabas_server::access::{Authorizer, Operation, Principal, Requester, Resou
 
 use super::Finding;
 use crate::history::ViolationKind;
+use crate::network::NODE_RANGE;
 
 /// `AclPermissionType.ALLOW`.
 const ALLOW: i8 = 3;
@@ -56,7 +57,7 @@ fn check(
     authorizer: &dyn Authorizer,
 ) -> impl Iterator<Item = Finding> {
     let mut permissions = BTreeMap::new();
-    for acl in acls.iter() {
+    for acl in acls.iter().filter(|acl| acl.host != NODE_RANGE) {
         let expected = permissions.entry((&*acl.principal, &*acl.resource_name)).or_insert(true);
         *expected &= acl.permission_type == ALLOW;
     }

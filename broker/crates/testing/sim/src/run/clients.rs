@@ -12,11 +12,11 @@ use crate::client::{
     AclAdmin, Administrator, Committer, Consumer, DeadLetterReader, Deleter, HangingProducer,
     LeaderRotator, LeavingMember, MarkerReplayer, Member, Membership, Producer, Protocol,
     RECREATED_TOPIC, Reassigner, Registrar, Subscriber, Subscription, Throttler, TopicRecreator,
-    TopicSpec, Upgrader, VoterAdmin, tune_fetchers,
+    TopicSpec, Upgrader, VoterAdmin, tune_fetchers, unregister_controllers,
 };
 use crate::cluster::Cluster;
 use crate::history::{Guarantee, Partition};
-use crate::scenario::SCHEMAS_TOPIC;
+use crate::scenario::{KAFKA_4_4_SEEDS, SCHEMAS_TOPIC};
 use crate::{compaction, hanging, sharing, transfers};
 
 /// Lower bound of the mean heartbeat interval, so that heartbeats do not dominate the run time.
@@ -115,15 +115,31 @@ impl Run<'_> {
         clients
     }
 
+    fn access_and_registrations(
+        &self,
+        cluster: &Cluster,
+        clients: &mut Clients,
+        stop: &watch::Receiver<bool>,
+    ) {
+        let (router, history) = (|| self.router(cluster), || Arc::clone(self.history));
+        let is_kafka_4_4 = KAFKA_4_4_SEEDS.contains(&self.scenario.seed);
+        if self.scenario.faults.access {
+            let (trace, topic) = (self.world.trace.clone(), self.scenario.topics[0].name.clone());
+            let acl_admin = AclAdmin::new(router(), history(), trace, topic, is_kafka_4_4);
+            clients.acl_admins.spawn(acl_admin.run(stop.clone()));
+        }
+        // A controller whose metadata log stays broken cannot register again.
+        if is_kafka_4_4 && !self.scenario.faults.lasting_metadata_failure {
+            let ids = self.scenario.voters().iter().map(|voter| voter.key.id.0).collect();
+            clients.workers.spawn(unregister_controllers(router(), history(), ids, stop.clone()));
+        }
+    }
+
     fn workloads(&self, cluster: &Cluster, clients: &mut Clients, stop: &watch::Receiver<bool>) {
         let (workload, router) = (self.scenario.workload, || self.router(cluster));
         let (history, first) = (|| Arc::clone(self.history), &self.scenario.topics[0]);
         let brokers = self.scenario.brokers();
-        if self.scenario.faults.access {
-            let trace = self.world.trace.clone();
-            let acl_admin = AclAdmin::new(router(), history(), trace, first.name.clone());
-            clients.acl_admins.spawn(acl_admin.run(stop.clone()));
-        }
+        self.access_and_registrations(cluster, clients, stop);
         if workload.compaction {
             compaction::start(self.history, router, stop, &mut clients.workers);
         }

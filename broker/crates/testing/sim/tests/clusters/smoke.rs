@@ -1,6 +1,6 @@
 //! A few short simulations; `barnabas-sim` runs more.
 
-use barnabas_sim::scenario::{Faults, Scale};
+use barnabas_sim::scenario::{Faults, KAFKA_4_4_SEEDS, Scale};
 use barnabas_sim::{Scenario, simulate};
 
 #[test]
@@ -17,8 +17,8 @@ fn acks_and_reads_all_records_without_faults() {
 
 #[test]
 fn brokers_enforce_credentials_and_acls() {
-    for nodes in [1, 3] {
-        let mut scenario = Scenario::new(0, Scale { nodes: Some(nodes), seconds: 10 });
+    for (seed, nodes) in [(0, 1), (0, 3), (KAFKA_4_4_SEEDS.start, 3)] {
+        let mut scenario = Scenario::new(seed, Scale { nodes: Some(nodes), seconds: 10 });
         scenario.faults = Faults { access: true, ..Faults::default() };
         let outcome = simulate(&scenario, false);
         assert_eq!(outcome.violations, []);
