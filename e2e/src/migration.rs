@@ -1,11 +1,12 @@
 //! Migrates a node's log directories from Apache Kafka to Barnabas and back. Clients must see the
 //! same data after each switch.
 
+mod cluster_state;
 mod old_records;
 mod outputs;
 mod server;
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
@@ -13,7 +14,7 @@ use barnabas_testkit::error::{Context, Failure, Result};
 use barnabas_testkit::system::System;
 use barnabas_testkit::{clients, ensure, fail, progress};
 
-use self::server::{Running, Server};
+use self::server::{Release, Running, Server};
 
 /// Timeout for a client command, which may wait for a transaction to expire.
 const CLIENT_TIMEOUT: Duration = Duration::from_secs(1_800);
@@ -31,19 +32,20 @@ const LINES_SHOWN: usize = 20;
 pub fn run(binary: &Path) -> Result<()> {
     let system = System::Barnabas(binary.to_owned());
     println!("  The current release of Apache Kafka:");
-    round_trip(&system, clients::kafka_libs()?).context("current release")?;
+    round_trip(&system, Release::Current).context("current release")?;
     println!("  The previous release of Apache Kafka:");
-    round_trip(&system, clients::previous_kafka_libs()?).context("previous release")?;
+    round_trip(&system, Release::Previous).context("previous release")?;
     outputs::run(&system)
 }
 
 /// Alternates between one release of Apache Kafka and `system` on the same log directories.
-fn round_trip(system: &System, kafka_libs: PathBuf) -> Result<()> {
+fn round_trip(system: &System, release: Release) -> Result<()> {
     let dir = tempfile::tempdir()?;
-    let server = Server::format(dir.path(), kafka_libs)?;
+    let server = Server::format(dir.path(), release)?;
 
     let mut kafka = server.start(&System::Apache)?;
     progress::step("Apache Kafka: topics, transactions, offsets", || client(&server, &["fill"]))?;
+    cluster_state::add(&server, 0)?;
     kafka.terminate()?;
     old_records::put(&server, "old-0")?;
     let mut kafka = server.start(&System::Apache)?;
@@ -54,11 +56,13 @@ fn round_trip(system: &System, kafka_libs: PathBuf) -> Result<()> {
     let what = "Barnabas: the open transactions end";
     check_aborted(&progress::step(what, || client(&server, &["settled"]))?, 1)?;
     progress::step("Barnabas: more of everything", || client(&server, &["add"]))?;
+    cluster_state::add(&server, 1)?;
     let before = leave_open(&server, &mut barnabas)?;
 
     let mut kafka = server.start(&System::Apache)?;
     compare("taken back by Apache Kafka", &before, &dump(&server)?)?;
     progress::step("Apache Kafka: more of everything", || client(&server, &["add"]))?;
+    cluster_state::add(&server, 2)?;
     let what = "Apache Kafka: the open transactions end";
     check_aborted(&progress::step(what, || client(&server, &["settled"]))?, 2)?;
     let before = dump(&server)?;
@@ -96,7 +100,7 @@ fn check_aborted(settled: &str, times: usize) -> Result<()> {
 fn dump(server: &Server) -> Result<String> {
     let dump = client(server, &["dump"])?;
     ensure!(dump.lines().count() > 1_000, "the dump is too short:\n{dump}");
-    Ok(dump)
+    Ok(dump + &cluster_state::dump(server)?)
 }
 
 /// Runs `Takeover.java` and returns what it printed.

@@ -4,7 +4,7 @@ use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::system::System;
 use barnabas_testkit::{clients, ensure, progress};
 
-use super::server::Server;
+use super::server::{Release, Server};
 use super::{compare, run_with_timeout};
 
 /// Prefix of the hanging transaction's row.
@@ -13,7 +13,7 @@ const HANGING: &str = "find-hanging --topic hanging --max-transaction-timeout 0:
 /// Compares tool output between Apache Kafka and `system`, starting from identical directories.
 pub(super) fn run(system: &System) -> Result<()> {
     let dir = tempfile::tempdir()?;
-    let server = Server::format(dir.path(), clients::kafka_libs()?)?;
+    let server = Server::format(dir.path(), Release::Current)?;
     let mut kafka = server.start(&System::Apache)?;
     progress::step("Apache Kafka: groups and transactions", || tools(&server, "fill"))?;
     kafka.terminate()?;

@@ -8,22 +8,32 @@ use std::time::{Duration, Instant};
 
 use barnabas_testkit::error::{Context, Failure, Result};
 use barnabas_testkit::system::System;
-use barnabas_testkit::{ensure, fail, ports, process};
+use barnabas_testkit::{clients, ensure, fail, ports, process};
 use rustix::process::Signal;
 
 /// Startup and shutdown timeout.
 const TIMEOUT: Duration = Duration::from_secs(120);
 const CLUSTER_ID: &str = "MkU3OEVBNTcwNTJENDM2Qg";
+const AUTHORIZER: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 const LOG_LINES_SHOWN: usize = 15;
 /// The log directories.
 const DIRECTORIES: [&str; 2] = ["first", "second"];
 /// The backup directory.
 const SAVED: &str = "saved";
 
-/// The node's directory and port.
+/// A minor release of Apache Kafka.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Release {
+    Current,
+    Previous,
+}
+
+/// The node's directory and ports.
 pub(super) struct Server {
     dir: PathBuf,
     port: u16,
+    controller_port: u16,
+    release: Release,
     /// The jars of the Apache Kafka release that runs this node.
     kafka_libs: PathBuf,
 }
@@ -37,7 +47,11 @@ pub(super) struct Running {
 
 impl Server {
     /// Writes the settings, and has Apache Kafka format the directories.
-    pub(super) fn format(dir: &Path, kafka_libs: PathBuf) -> Result<Self> {
+    pub(super) fn format(dir: &Path, release: Release) -> Result<Self> {
+        let kafka_libs = match release {
+            Release::Current => clients::kafka_libs()?,
+            Release::Previous => clients::previous_kafka_libs()?,
+        };
         let [port, controller] = ports::free()?;
         let [first, second] = DIRECTORIES.map(|name| dir.join(name));
         let lines = [
@@ -59,10 +73,15 @@ impl Server {
             "share.coordinator.state.topic.min.isr=1".to_owned(),
             "share.coordinator.state.topic.num.partitions=5".to_owned(),
             "group.initial.rebalance.delay.ms=0".to_owned(),
+            "group.streams.initial.rebalance.delay.ms=0".to_owned(),
+            "group.streams.session.timeout.ms=86400000".to_owned(),
+            "group.streams.max.session.timeout.ms=86400000".to_owned(),
+            format!("authorizer.class.name={AUTHORIZER}"),
+            "super.users=User:ANONYMOUS".to_owned(),
             "log.retention.check.interval.ms=300".to_owned(),
             "log.cleaner.backoff.ms=100".to_owned(),
         ];
-        let server = Self { dir: dir.to_owned(), port, kafka_libs };
+        let server = Self { dir: dir.to_owned(), port, controller_port: controller, release, kafka_libs };
         fs::write(server.properties(), lines.join("\n") + "\n")?;
         let mut format = server.java("kafka.tools.StorageTool");
         format.args(["format", "-t", CLUSTER_ID, "-c"]).arg(server.properties());
@@ -114,6 +133,14 @@ impl Server {
 
     pub(super) fn bootstrap(&self) -> String {
         format!("127.0.0.1:{}", self.port)
+    }
+
+    pub(super) fn controller(&self) -> String {
+        format!("127.0.0.1:{}", self.controller_port)
+    }
+
+    pub(super) fn release(&self) -> Release {
+        self.release
     }
 
     /// Returns the directory of a partition, such as `topic-0`.

@@ -11,6 +11,7 @@
 //! * a SCRAM credential, an ACL and a quota for `alice`
 
 use barnabas_wire::ErrorCode;
+use barnabas_wire::api::api_versions::ApiVersionsRequest;
 use barnabas_wire::api::consumer_group_describe::ConsumerGroupDescribeRequest;
 use barnabas_wire::api::describe_acls::DescribeAclsRequest;
 use barnabas_wire::api::describe_client_quotas::DescribeClientQuotasRequest;
@@ -59,6 +60,7 @@ fn assert_intact(name: &str) {
         assert_eq!(values(&broker, "state", 0), ["new", "null", "last"]);
         assert_groups(&broker);
         assert_user(&broker);
+        assert_feature_levels(&broker);
         assert_eq!(broker.terminate(), Some(0));
     }
 }
@@ -138,4 +140,17 @@ fn assert_user(broker: &Broker) {
     assert_eq!(quotas[0].entity[0].entity_name.as_deref(), Some("alice"));
     let quota = &quotas[0].values[0];
     assert_eq!(format!("{}={}", quota.key, quota.value), "producer_byte_rate=1024");
+}
+
+/// Higher levels would rule out a rollback.
+fn assert_feature_levels(broker: &Broker) {
+    let request = ApiVersionsRequest {
+        client_software_name: "test".to_owned(),
+        client_software_version: "1".to_owned(),
+        ..ApiVersionsRequest::default()
+    };
+    let features = broker.call(&request).finalized_features;
+    let level =
+        |name: &str| features.iter().find(|it| it.name == name).map(|it| it.max_version_level);
+    assert_eq!(["metadata.version", "share.version"].map(level), [Some(30), Some(1)]);
 }
