@@ -13,7 +13,9 @@ use tokio::runtime::{Builder, Runtime};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
 use crate::bootstrap::{self, Bootstrap};
-use crate::cli::{BootstrapArguments, ContainerArguments, DevArguments, LogArguments, RunArguments};
+use crate::cli::{
+    BootstrapArguments, ContainerArguments, DevArguments, LogArguments, RunArguments,
+};
 use crate::environment::Container;
 use crate::error::StartError;
 use crate::service::Service;

@@ -38,7 +38,9 @@ pub use maintenance::{
     APPROVE, ActionType, Approval, Maintenance, MaintenanceWindow, PlanStatus, PlannedAction,
     Weekday,
 };
-pub use metadata_version::{METADATA_VERSION, MetadataVersion, MetadataVersionStatus, SHARE_VERSION};
+pub use metadata_version::{
+    METADATA_VERSION, MetadataVersion, MetadataVersionStatus, SHARE_VERSION,
+};
 pub use pool::{AutoExpand, NodePool, Resources, Role, Storage};
 pub use quotas::{DefaultUserQuotas, DefaultUserQuotasStatus};
 pub use rack::{Rack, ZONE};

@@ -81,7 +81,8 @@ impl Server {
             "log.retention.check.interval.ms=300".to_owned(),
             "log.cleaner.backoff.ms=100".to_owned(),
         ];
-        let server = Self { dir: dir.to_owned(), port, controller_port: controller, release, kafka_libs };
+        let server =
+            Self { dir: dir.to_owned(), port, controller_port: controller, release, kafka_libs };
         fs::write(server.properties(), lines.join("\n") + "\n")?;
         let mut format = server.java("kafka.tools.StorageTool");
         format.args(["format", "-t", CLUSTER_ID, "-c"]).arg(server.properties());

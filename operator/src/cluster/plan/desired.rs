@@ -8,8 +8,8 @@ use std::collections::BTreeSet;
 use super::nodes::nodes;
 use super::step::{KubeAction, PlanStep};
 use super::{
-    addresses, config_files, healing, http_apis, image_history, metadata_version, pools, quorum, racks, roll, scale,
-    scaling, tls_migration, unbound_claims,
+    addresses, config_files, healing, http_apis, image_history, metadata_version, pools, quorum,
+    racks, roll, scale, scaling, tls_migration, unbound_claims,
 };
 use crate::cluster::conflict::Conflict;
 use crate::cluster::resources::{build, egress};

@@ -44,7 +44,9 @@ pub use cleaner::CleanerMetrics;
 pub use clients::ClientMetrics;
 pub use controller::ControllerMetrics;
 pub use controller::unclean_elections;
-pub use coordinators::{CoordinatorMetrics, GroupTotals, ShardEpoch, TopologyDescriptionCounters, TransactionTotals};
+pub use coordinators::{
+    CoordinatorMetrics, GroupTotals, ShardEpoch, TopologyDescriptionCounters, TransactionTotals,
+};
 pub use gauges::Gauges;
 pub use http_api::HttpApiMetrics;
 pub use lag::{GroupLag, HighWatermarks, LagMeter, LagMetrics, PartitionLag, TopicLag};

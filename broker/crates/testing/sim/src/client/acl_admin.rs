@@ -52,10 +52,24 @@ pub struct AclAdmin {
 impl AclAdmin {
     /// Creates a client whose ACLs apply to `topic`.
     #[must_use]
-    pub fn new(router: Router, history: Arc<History>, trace: Trace, topic: String, has_ranges: bool) -> Self {
+    pub fn new(
+        router: Router,
+        history: Arc<History>,
+        trace: Trace,
+        topic: String,
+        has_ranges: bool,
+    ) -> Self {
         let (users, users_created, sentinel_updates) = (Vec::new(), 0, 0);
-        let mut acl_admin =
-            Self { router, history, trace, topic, has_ranges, users, users_created, sentinel_updates };
+        let mut acl_admin = Self {
+            router,
+            history,
+            trace,
+            topic,
+            has_ranges,
+            users,
+            users_created,
+            sentinel_updates,
+        };
         acl_admin.users = (0..USERS).map(|_| acl_admin.new_user()).collect();
         acl_admin
     }

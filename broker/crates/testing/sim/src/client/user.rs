@@ -49,7 +49,14 @@ pub(super) enum UserChange {
 impl User {
     /// Creates a user with no password and no ACLs.
     pub(super) fn new(name: String) -> Self {
-        Self { name, passwords: 0, has_password: false, permissions: BTreeSet::new(), allowed_host: "*", denied_host: "*" }
+        Self {
+            name,
+            passwords: 0,
+            has_password: false,
+            permissions: BTreeSet::new(),
+            allowed_host: "*",
+            denied_host: "*",
+        }
     }
 
     /// Restricts the user's ACLs to random CIDR ranges.
