@@ -10,9 +10,12 @@
 //!
 //! A job resumes one particular worker. Each worker therefore has its own pools, so that a thread
 //! never serves two workers. Tokio does not document these details; the tests cover each of them.
+//! When upgrading Tokio, also read `maybe_move_runtime` and `run` in its `multi_thread/worker.rs`.
 
+mod os_thread;
 mod pool;
 mod standby;
+mod timer;
 
 use std::cell::OnceCell;
 use std::io;
@@ -132,4 +135,5 @@ impl Drop for Worker {
 }
 
 #[cfg(test)]
+#[cfg(target_os = "linux")]
 mod tests;

@@ -1,6 +1,6 @@
 //! Tracks the writes that request threads make to one disk, and limits them while it is slow.
 
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -12,6 +12,8 @@ use crate::{Unpoisoned, backpressure};
 
 /// Requests that may block a thread each on a slow disk.
 const TURNS: u32 = 4;
+/// Consecutive slow writes that make a disk slow. A single one may only have been preempted.
+const SLOW_STREAK: u32 = 2;
 /// A write that takes this long is stalled, not just slow.
 const STALLED: Duration = Duration::from_millis(300);
 
@@ -19,7 +21,8 @@ const STALLED: Duration = Duration::from_millis(300);
 #[derive(Debug)]
 pub struct DiskWrites {
     started: Mutex<Vec<Instant>>,
-    was_last_slow: AtomicBool,
+    /// Consecutive slow writes, up to [`SLOW_STREAK`].
+    streak: AtomicU32,
     turns: Arc<Semaphore>,
 }
 
@@ -33,7 +36,7 @@ impl Default for DiskWrites {
         barnabas_disk::set_contention_hook(handoff::wait_for_lock);
         Self {
             started: Mutex::default(),
-            was_last_slow: AtomicBool::new(false),
+            streak: AtomicU32::new(0),
             turns: Arc::new(Semaphore::new(TURNS as usize)),
         }
     }
@@ -50,10 +53,10 @@ impl DiskWrites {
         if self.is_slow() { handoff::immediately(tracked) } else { handoff::if_stalled(tracked) }
     }
 
-    /// Whether the last write was slow, or a running one is.
+    /// Whether the last writes were slow, or a running one is.
     #[must_use]
     pub fn is_slow(&self) -> bool {
-        self.was_last_slow.load(Ordering::Relaxed) || self.longest() >= SLOW
+        self.streak.load(Ordering::Relaxed) == SLOW_STREAK || self.longest() >= SLOW
     }
 
     /// How long the oldest running write has taken, if it is stalled.
@@ -92,8 +95,10 @@ impl DiskWrites {
 
 impl Drop for RunningWrite<'_> {
     fn drop(&mut self) {
-        self.writes.was_last_slow.store(self.started.elapsed() >= SLOW, Ordering::Relaxed);
+        let is_slow = self.started.elapsed() >= SLOW;
         let mut running = self.writes.started.lock().unpoisoned();
+        let streak = if is_slow { self.writes.streak.load(Ordering::Relaxed) + 1 } else { 0 };
+        self.writes.streak.store(streak.min(SLOW_STREAK), Ordering::Relaxed);
         if let Some(index) = running.iter().position(|started| *started == self.started) {
             running.swap_remove(index);
         }
@@ -109,7 +114,8 @@ mod tests {
     #[tokio::test]
     async fn limits_turns_and_pauses_connection_on_slow_disk() {
         let writes = DiskWrites::default();
-        assert!(writes.turn().await.is_none(), "a healthy disk needs no turns");
+        writes.run(|| std::thread::sleep(SLOW));
+        assert!(writes.turn().await.is_none(), "one slow write does not make the disk slow");
         writes.run(|| std::thread::sleep(SLOW));
         let mut turns = futures::future::join_all((0..TURNS).map(|_| writes.turn())).await;
         let attempt = || backpressure::detect(|| writes.turn().now_or_never().is_some());

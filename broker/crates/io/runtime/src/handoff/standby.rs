@@ -1,22 +1,29 @@
 //! A thread that watches a worker's blocking calls, and resumes the worker if one stalls.
+//!
+//! The thread sleeps on a timer that the calls keep postponing, so fast calls rarely wake it.
 
 use std::cell::Cell;
 use std::io;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::sync::{Arc, Condvar, Mutex, OnceLock, Weak};
+use std::sync::{Arc, Mutex, OnceLock, Weak};
 use std::time::{Duration, Instant};
 
 use tokio::runtime::Handle;
 
+use super::os_thread::OsThread;
 use super::pool::Pool;
+use super::timer::Timer;
 use crate::Unpoisoned;
 
 /// A call that takes this long is not served by the page cache.
 pub(crate) const SLOW: Duration = Duration::from_millis(5);
-/// The interval between checks. A stall holds up a worker for at most this plus [`SLOW`].
-const TICK: Duration = Duration::from_millis(25);
-/// Checks without a new call after which the thread sleeps until the next call.
-const IDLE_TICKS: u32 = 8;
+/// The delay of the timer, and so the longest time for which a blocked call holds up its worker.
+const CHECK_DELAY: Duration = Duration::from_millis(20);
+/// Frequent calls postpone the timer at most this often, since that takes a system call.
+const POSTPONE_INTERVAL: Duration = Duration::from_millis(10);
+/// Another thread cannot help a call that lacks CPU time, so such a call keeps its worker for this
+/// long. The limit is for sandboxes that report blocked threads as runnable.
+pub(super) const RUNNABLE_MAX: Duration = Duration::from_millis(250);
 
 static STALLED_CALLS: AtomicUsize = AtomicUsize::new(0);
 
@@ -37,25 +44,36 @@ pub(super) struct Standby {
     /// Changes only while `calls` is locked.
     is_spent: AtomicBool,
     calls: Mutex<Calls>,
-    wake: Condvar,
+    timer: Timer,
 }
 
 #[derive(Default)]
 struct Calls {
     /// Calls can nest, and a thread that has lost the worker finishes its task's poll.
-    started: Vec<Instant>,
-    idle_ticks: u32,
+    running: Vec<Call>,
+    last_started: Option<Instant>,
+    /// Invariant: while a call is running, the timer is armed or a check is due.
+    armed: Option<Instant>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct Call {
+    started: Instant,
+    thread: Option<OsThread>,
 }
 
 /// A running call.
 pub(super) struct Watched<'a> {
     standby: &'a Standby,
-    started: Instant,
+    call: Call,
+    /// Calls are too rare to postpone the timer in time, so this one disarms it.
+    is_isolated: bool,
 }
 
 impl Standby {
     /// The thread starts with the first job, and calls `on_takeover` before it runs that job.
     pub(super) fn new(on_takeover: impl Fn() + Send + Sync + 'static) -> io::Result<Arc<Self>> {
+        let timer = Timer::new()?;
         let weak = Arc::new(OnceLock::<Weak<Self>>::new());
         let shared = Arc::clone(&weak);
         let pool = Pool::new(1, Duration::ZERO, move || {
@@ -70,7 +88,7 @@ impl Standby {
             has_job: AtomicBool::new(false),
             is_spent: AtomicBool::new(false),
             calls: Mutex::default(),
-            wake: Condvar::new(),
+            timer,
         });
         weak.get_or_init(|| Arc::downgrade(&standby));
         Ok(standby)
@@ -87,52 +105,70 @@ impl Standby {
 
     /// Watches a call until the result is dropped. `None` if the standby is spent.
     pub(super) fn watch(&self) -> Option<Watched<'_>> {
-        let started = Instant::now();
+        let thread = OsThread::current();
         let mut calls = self.calls.lock().unpoisoned();
         if self.is_spent() {
             return None;
         }
-        calls.started.push(started);
-        let is_asleep = std::mem::take(&mut calls.idle_ticks) > IDLE_TICKS;
-        drop(calls);
-        if is_asleep {
-            self.wake.notify_one();
+        // Read under the lock, or the timer could have expired since.
+        let started = Instant::now();
+        let is_old = |at: Option<Instant>| at.is_none_or(|at| started - at >= POSTPONE_INTERVAL);
+        if calls.running.is_empty() && is_old(calls.armed) {
+            self.arm(&mut calls, started);
         }
-        Some(Watched { standby: self, started })
+        let call = Call { started, thread };
+        calls.running.push(call);
+        let is_isolated = is_old(calls.last_started.replace(started));
+        Some(Watched { standby: self, call, is_isolated })
     }
 
     /// Ends the thread. No call may be running.
     pub(super) fn dismiss(&self) {
         let _calls = self.calls.lock().unpoisoned();
         self.is_spent.store(true, Ordering::Release);
-        self.wake.notify_one();
+        self.timer.set(Duration::from_nanos(1));
     }
 
-    fn wait_for_stall(&self) {
-        let mut calls = self.calls.lock().unpoisoned();
+    fn arm(&self, calls: &mut Calls, now: Instant) {
+        calls.armed = Some(now);
+        self.timer.set(CHECK_DELAY);
+    }
+
+    pub(super) fn wait_for_stall(&self) {
         while !self.is_spent() {
-            if calls.started.iter().any(|started| started.elapsed() >= SLOW) {
-                STALLED_CALLS.fetch_add(calls.started.len(), Ordering::Relaxed);
-                return self.is_spent.store(true, Ordering::Release);
+            self.timer.wait();
+            // Check without the lock: a call that waited for it would look blocked.
+            let running = self.calls.lock().unpoisoned().running.clone();
+            let stalled = running.into_iter().find(Call::is_stalled);
+            let mut calls = self.calls.lock().unpoisoned();
+            if stalled.is_some_and(|call| calls.running.contains(&call)) {
+                STALLED_CALLS.fetch_add(calls.running.len(), Ordering::Relaxed);
+                self.is_spent.store(true, Ordering::Release);
+            } else if !calls.running.is_empty() {
+                self.arm(&mut calls, Instant::now());
             }
-            calls.idle_ticks += u32::from(calls.started.is_empty());
-            calls = if calls.idle_ticks > IDLE_TICKS {
-                self.wake.wait(calls).unpoisoned()
-            } else {
-                self.wake.wait_timeout(calls, TICK).unpoisoned().0
-            };
         }
+    }
+}
+
+impl Call {
+    fn is_stalled(&self) -> bool {
+        let age = self.started.elapsed();
+        age >= RUNNABLE_MAX || (age >= SLOW && !self.thread.is_some_and(OsThread::is_runnable))
     }
 }
 
 impl Drop for Watched<'_> {
     fn drop(&mut self) {
         let mut calls = self.standby.calls.lock().unpoisoned();
-        if let Some(index) = calls.started.iter().position(|started| *started == self.started) {
-            calls.started.swap_remove(index);
+        if let Some(index) = calls.running.iter().position(|call| *call == self.call) {
+            calls.running.swap_remove(index);
         }
         if self.standby.is_spent() {
             STALLED_CALLS.fetch_sub(1, Ordering::Relaxed);
+        } else if self.is_isolated && calls.running.is_empty() {
+            calls.armed = None;
+            self.standby.timer.set(Duration::ZERO);
         }
     }
 }

@@ -2,10 +2,14 @@
 
 use std::sync::mpsc;
 use std::thread;
+use std::time::Instant;
 
 use barnabas_disk::{DiskMutex, set_contention_hook};
+use futures::FutureExt;
 use tokio::net::{TcpListener, TcpStream};
 
+use super::os_thread::OsThread;
+use super::standby::RUNNABLE_MAX;
 use super::*;
 
 /// Reached only by a failing test.
@@ -73,7 +77,7 @@ fn keeps_worker_on_its_thread_during_fast_calls() {
     on_worker(1, async {
         let (mut moves, mut slow_calls) = (0, 0);
         for _ in 0..200 {
-            let (before, started) = (thread::current().id(), std::time::Instant::now());
+            let (before, started) = (thread::current().id(), Instant::now());
             // Long enough for an immediate handoff to complete.
             if_stalled(|| thread::sleep(Duration::from_micros(200)));
             slow_calls += usize::from(started.elapsed() >= SLOW);
@@ -82,6 +86,63 @@ fn keeps_worker_on_its_thread_during_fast_calls() {
         }
         assert!(moves <= 2 * slow_calls, "{moves} moves for {slow_calls} slow calls");
     });
+}
+
+/// Spins inside a watched call until `limit` or a takeover. Returns the time of the takeover.
+fn spin(limit: Duration) -> Option<Duration> {
+    let other = tokio::spawn(async {});
+    let started = Instant::now();
+    if_stalled(|| while started.elapsed() < limit && !other.is_finished() {});
+    other.is_finished().then(|| started.elapsed())
+}
+
+#[test]
+fn takes_over_from_runnable_thread_only_as_last_resort() {
+    on_worker(1, async {
+        let mut latest = Duration::ZERO;
+        // A page fault can block even a spinning thread.
+        for _ in 0..3 {
+            latest = latest.max(spin(TIMEOUT).unwrap());
+            tokio::task::yield_now().await;
+        }
+        assert!(latest >= RUNNABLE_MAX, "took over after {latest:?}");
+    });
+}
+
+#[test]
+fn fast_calls_do_not_wake_standby() {
+    for (calls, pause_ms) in [(500, 1), (12, 40)] {
+        let standby = Standby::new(|| ()).unwrap();
+        let mut delays = 0;
+        let switches = thread::scope(|scope| {
+            let watcher = scope.spawn(|| {
+                let own = OsThread::current().unwrap();
+                let count = || own.status("voluntary_ctxt_switches:").unwrap().parse::<usize>();
+                let before = count().unwrap();
+                standby.wait_for_stall();
+                count().unwrap() - before
+            });
+            let pause = Duration::from_millis(pause_ms);
+            for _ in 0..calls {
+                let started = Instant::now();
+                drop(standby.watch());
+                thread::sleep(pause);
+                delays += ((started.elapsed() - pause).as_millis() / SLOW.as_millis()) as usize;
+            }
+            standby.dismiss();
+            watcher.join().unwrap()
+        });
+        assert!(switches <= 8 + delays, "{switches} context switches with {delays} delays");
+    }
+}
+
+#[test]
+fn closed_pool_drops_jobs() {
+    let held = Arc::new(());
+    let moved = Arc::clone(&held);
+    let job = Worker::new().unwrap().closed.spawn_blocking(move || drop(moved));
+    assert_eq!(Arc::strong_count(&held), 1);
+    assert!(job.now_or_never().unwrap().unwrap_err().is_cancelled());
 }
 
 #[test]
