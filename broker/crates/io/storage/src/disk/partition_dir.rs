@@ -1,7 +1,7 @@
 //! A partition's directory.
 
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 
 use barnabas_bugs::Unpoisoned;
@@ -31,6 +31,8 @@ struct EntryChanges {
     entries_changed_at: AtomicU64,
     /// Last change to the directory's own name or its `partition.metadata`.
     identity_changed_at: AtomicU64,
+    /// Nothing has changed since a clean shutdown.
+    is_clean: AtomicBool,
     /// Held during a sync, so that a concurrent caller does not return before it completes.
     syncing: Mutex<()>,
     volume: Arc<Volume>,
@@ -44,6 +46,7 @@ impl PartitionDir {
         let changes = EntryChanges {
             entries_changed_at,
             identity_changed_at,
+            is_clean: AtomicBool::new(false),
             syncing: Mutex::default(),
             volume,
         };
@@ -107,8 +110,23 @@ impl PartitionDir {
         let mut dir = self.disk.dir.lock().unpoisoned();
         self.disk.disk.rename(&dir, to)?;
         *dir = to.to_path_buf();
+        self.disk.changes.is_clean.store(false, Ordering::Release);
         self.disk.changes.identity_changed_at.store(self.volume().now(), Ordering::Release);
         Ok(())
+    }
+
+    /// Declares that the directory is as a clean shutdown left it. The first
+    /// [`PartitionDir::sync`] still syncs it, because earlier releases did not always do so.
+    pub(crate) fn assume_clean(&self) {
+        self.disk.changes.is_clean.store(true, Ordering::Release);
+    }
+
+    /// Whether a clean shutdown has to sync the directory.
+    pub(crate) fn is_unsynced(&self) -> bool {
+        let changes = &self.disk.changes;
+        let is_due = |at: &AtomicU64| !changes.volume.covers(at.load(Ordering::Acquire));
+        !changes.is_clean.load(Ordering::Acquire)
+            && (is_due(&changes.entries_changed_at) || is_due(&changes.identity_changed_at))
     }
 
     /// Syncs the directory and its parent, each only if changed, because a directory sync may flush
@@ -159,6 +177,7 @@ impl TrackingDisk {
     /// Records a change, even a failed and possibly partial one. Must follow the operation, or a
     /// concurrent sync could miss it.
     fn track<T>(&self, result: Result<T, DiskError>) -> Result<T, DiskError> {
+        self.changes.is_clean.store(false, Ordering::Release);
         self.changes.entries_changed_at.store(self.changes.volume.now(), Ordering::Release);
         result
     }

@@ -103,6 +103,7 @@ impl Log {
         self.recovery_point() < self.end_offset()
             || self.unsynced_snapshot(&writer).is_some()
             || active.is_unsynced()
+            || self.partition_dir().is_unsynced()
             || !self.are_epochs_synced(&self.epochs.lock().unpoisoned())
     }
 
@@ -123,6 +124,9 @@ impl Log {
         active.sync()?;
         self.sync_newest_snapshot()?;
         self.sync_epochs()?;
+        if self.partition_dir().is_unsynced() {
+            self.partition_dir().sync()?;
+        }
         drop(flushing);
         self.release()?;
         Ok(())

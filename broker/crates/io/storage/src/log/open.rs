@@ -40,6 +40,10 @@ impl Log {
         scanned: &ScannedDir,
     ) -> Result<Self, LogError> {
         let partition_dir = Arc::new(PartitionDir::new(Arc::clone(disk), options.dir.clone()));
+        let adds_topic_id = scanned.metadata.is_none() && options.topic_id.is_some();
+        if options.clean_shutdown && !adds_topic_id {
+            partition_dir.assume_clean();
+        }
         let found = clean_up(&partition_dir, &scanned.entries)?;
         let topic_id = open_metadata(disk.as_ref(), &options, scanned.metadata)?;
         let mut recovery = Recovery::new(&partition_dir, &options, found)?;

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use super::*;
+use crate::directory::PartitionMetadata;
 use crate::disk::{CrashKind, Fault, FaultKind, read_file, write_atomically};
 use crate::epoch::{EPOCH_FILE, EpochEntry};
 
@@ -12,10 +13,15 @@ fn file(disk: &SimDisk, name: &str) -> Option<Vec<u8>> {
     read_file(disk, &Path::new(DIR).join(name), 1 << 20).unwrap()
 }
 
-fn closed_with(batch: EncodedBatch) -> SimDisk {
+fn formatted() -> SimDisk {
     let disk = SimDisk::new(0);
     disk.create_dir(Path::new("/d")).unwrap();
     disk.sync_all();
+    disk
+}
+
+fn closed_with(batch: EncodedBatch) -> SimDisk {
+    let disk = formatted();
     let log = open_sim(&disk, options(DIR));
     append(&log, batch);
     log.close().unwrap();
@@ -88,4 +94,28 @@ fn reads_reopened_small_log_without_its_indexes() {
     }
     assert_eq!(read_all(&open_sim(&disk, options(DIR)), 0), [(0, 2)]);
     assert_eq!(disk.failures(), 0);
+}
+
+/// Apache Kafka fails a log directory that has a torn `partition.metadata`.
+#[test]
+fn topic_id_of_empty_log_survives_power_failure() {
+    for seed in 0..16 {
+        let (disk, topic_id) = (formatted(), Some(barnabas_wire::Uuid([9; 16])));
+        open_sim(&disk, OpenOptions { topic_id, ..options(DIR) }).close().unwrap();
+        let stored = PartitionMetadata::load(&disk.restart(CrashKind::Power, seed), Path::new(DIR));
+        assert_eq!(stored.unwrap().map(|stored| stored.topic_id), topic_id, "seed {seed}");
+    }
+}
+
+/// Without the snapshot, Apache Kafka would forget the producers and their open transactions.
+#[test]
+fn snapshot_of_flushed_log_survives_power_failure() {
+    for seed in 0..16 {
+        let disk = formatted();
+        let log = open_sim(&disk, options(DIR));
+        append(&log, produced(3, 50, ProducerFields { id: 7, epoch: 0, base_sequence: 0 }));
+        log.flush_all().and_then(|()| log.close()).unwrap();
+        let disk = disk.restart(CrashKind::Power, seed);
+        assert!(file(&disk, "00000000000000000003.snapshot").is_some(), "seed {seed}");
+    }
 }
