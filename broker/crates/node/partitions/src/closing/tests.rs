@@ -205,3 +205,21 @@ async fn survives_power_failure_during_stop() {
         }
     }
 }
+
+#[tokio::test]
+async fn stop_during_recovery_skips_rest_of_each_job() {
+    // Two logs per job, of which 64 are queued at a time.
+    let (disk, count) = (SimDisk::new(0), 256);
+    drop(lead(&disk, count, 0).await);
+    let disk = disk.restart(CrashKind::Kill, 0);
+    let partitions = start(&disk);
+    let (resume, paused) = std::sync::mpsc::channel();
+    partitions.dirs()[0].threads.submit(move || paused.recv().unwrap()).unwrap();
+    let (image, changes) = metadata(count, 1);
+    let resume = async { resume.send(()).unwrap() };
+    let ((), closed, ()) =
+        tokio::join!(partitions.apply(&image, &changes), partitions.close(-1), resume);
+    closed.unwrap();
+    assert!((1..=64).contains(&partitions.all().len()));
+    assert_eq!(marker(&disk), None);
+}

@@ -131,8 +131,8 @@ impl Partitions {
         }
         let jobs = Arc::new(jobs);
         let outcomes = loop {
-            let jobs = Arc::clone(&jobs);
-            match dir.threads.run(move || open_logs(&jobs)).await {
+            let (partitions, jobs) = (Arc::clone(self), Arc::clone(&jobs));
+            match dir.threads.run(move || open_logs(&partitions, &jobs)).await {
                 Ok(outcomes) => break outcomes,
                 // The thread pool's queue is full; let it drain.
                 Err(_) => tokio::time::sleep(Duration::from_millis(1)).await,
@@ -397,8 +397,17 @@ impl Partitions {
     }
 }
 
-fn open_logs(jobs: &[OpenJob]) -> Vec<Result<Log, OpenError>> {
-    jobs.iter().map(open_log).collect()
+/// Opens the logs in order. Ends early if a shutdown would have to wait for further recoveries.
+fn open_logs(partitions: &Partitions, jobs: &[OpenJob]) -> Vec<Result<Log, OpenError>> {
+    let mut outcomes = Vec::with_capacity(jobs.len());
+    for job in jobs {
+        outcomes.push(open_log(job));
+        // A skipped log stays claimed, which would cost a clean directory its marker.
+        if partitions.is_closing() && job.dir.clean_shutdown().is_none() {
+            break;
+        }
+    }
+    outcomes
 }
 
 /// Opens or creates a log.
