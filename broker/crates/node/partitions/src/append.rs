@@ -272,7 +272,7 @@ impl Replica {
         self.check_online()?;
         self.leading_epoch().ok_or(PartitionError::NotLeader)?;
         let producer = self.known_producer(batch.id);
-        let mut verifications = self.verifications.lock().unpoisoned();
+        let mut verifications = self.verifications();
         let guard = verifications.begin(producer, batch, has_epoch_per_transaction);
         Ok(guard.map_err(AppendError::from)?)
     }
@@ -294,7 +294,7 @@ impl Replica {
         let headers = batches.iter().map(EncodedBatch::header);
         for batch in headers.filter(|batch| batch.is_transactional() && !batch.is_control()) {
             let producer = self.known_producer(batch.producer_id);
-            let verifications = self.verifications.lock().unpoisoned();
+            let verifications = self.verifications();
             let checked = verifications.check(producer, ProducerFields::from(&batch), guard);
             checked.map_err(AppendError::from)?;
         }
@@ -336,7 +336,7 @@ impl Replica {
         }
         let headers = batches.iter().map(EncodedBatch::header);
         for batch in headers.filter(BatchHeader::is_transactional) {
-            self.verifications.lock().unpoisoned().appended(&batch);
+            self.verifications().appended(&batch);
         }
         let advanced = self.appended(&mut core, &info, now_ms)?;
         let high_watermark = core.high_watermark();

@@ -122,6 +122,12 @@ impl Partitions {
         self.get(&PartitionKey { topic, partition })
     }
 
+    /// The number of local replicas.
+    #[must_use]
+    pub fn count(&self) -> usize {
+        self.replicas.read().unpoisoned().len()
+    }
+
     /// All local replicas, sorted by key.
     #[must_use]
     pub fn all(&self) -> Vec<Arc<Replica>> {

@@ -1,7 +1,7 @@
 //! One partition's replica on this broker: its log and its replication state.
 
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 
 use arc_swap::ArcSwap;
 use barnabas_bugs::{Bug, invariant, is_seeded};
@@ -34,8 +34,8 @@ pub struct Replica {
     pub(super) core: DiskMutex<Partition>,
     /// The fetch sessions that do not read the partition until it changes.
     pub(super) watchers: Mutex<Vec<Watcher>>,
-    /// Transactions that clients are about to write to.
-    pub(super) verifications: Mutex<Verifications>,
+    /// Transactions that clients are about to write to. Allocated on first use.
+    verifications: OnceLock<Box<Mutex<Verifications>>>,
     /// Idempotent producers whose first batch was rejected.
     pub(super) first_batches: Mutex<FirstBatches>,
     /// The topic's metrics.
@@ -78,7 +78,7 @@ impl Replica {
             appending: DiskMutex::new(()),
             core: DiskMutex::new(core),
             watchers: Mutex::default(),
-            verifications: Mutex::default(),
+            verifications: OnceLock::new(),
             first_batches: Mutex::default(),
             counters,
             unflushed: AtomicI64::new(0),
@@ -227,6 +227,10 @@ impl Replica {
         }
     }
 
+    pub(super) fn verifications(&self) -> MutexGuard<'_, Verifications> {
+        self.verifications.get_or_init(Box::default).lock().unpoisoned()
+    }
+
     pub(super) fn step_down(&self) {
         let _appending = self.appending.lock().unpoisoned();
         self.lock_and_notify().step_down();
@@ -237,9 +241,9 @@ impl Replica {
         let _appending = self.appending.lock().unpoisoned();
         let mut core = self.lock_and_notify();
         let change = core.apply_metadata(metadata, now_ms);
-        if matches!(change, RoleChange::Leader | RoleChange::Follower) {
+        if matches!(change, RoleChange::Leader | RoleChange::Follower) && let Some(verifications) = self.verifications.get() {
             // Another leader may have ended the transactions meanwhile.
-            self.verifications.lock().unpoisoned().clear();
+            verifications.lock().unpoisoned().clear();
         }
         let starts_epoch = matches!(change, RoleChange::Leader | RoleChange::StillLeader);
         if starts_epoch || change == RoleChange::Follower {
@@ -335,5 +339,17 @@ impl Delete for Replica {
         if let Err(error) = self.log.delete() {
             tracing::error!(partition = %self.key, %error, "failed to remove a partition");
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The allocator's next size class costs 12 MiB more at 100,000 partitions.
+    #[test]
+    fn shared_replica_fits_in_896_bytes() {
+        let bytes = size_of::<Replica>() + 2 * size_of::<usize>();
+        assert!(bytes <= 896, "{bytes} bytes");
     }
 }

@@ -13,7 +13,8 @@ const PRODUCERS_MAX: usize = 65_536;
 /// State up to (excluding) an offset.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Producers {
-    entries: BTreeMap<i64, ProducerEntry>,
+    /// Boxed, because a tree node has room for 11 values and many partitions have one producer.
+    entries: BTreeMap<i64, Box<ProducerEntry>>,
     /// Open transactions: first offset → producer id.
     ongoing: BTreeMap<i64, i64>,
     /// Ended transactions whose marker is not known to be replicated: first offset → marker's.
@@ -42,17 +43,17 @@ impl Producers {
             } else if has_expired(&entry, now_ms, expiration_ms) {
                 continue;
             }
-            state.entries.insert(entry.producer_id, entry);
+            state.entries.insert(entry.producer_id, Box::new(entry));
         }
         state
     }
 
     pub(crate) fn get(&self, producer_id: i64) -> Option<&ProducerEntry> {
-        self.entries.get(&producer_id)
+        self.entries.get(&producer_id).map(Box::as_ref)
     }
 
     pub(crate) fn entries(&self) -> impl Iterator<Item = &ProducerEntry> {
-        self.entries.values()
+        self.entries.values().map(Box::as_ref)
     }
 
     /// Offset up to which batches are accounted for.
@@ -70,7 +71,7 @@ impl Producers {
         for first in append.started {
             self.ongoing.insert(first, producer_id);
         }
-        self.entries.insert(producer_id, append.updated);
+        self.entries.insert(producer_id, Box::new(append.updated));
         self.active.insert(producer_id);
         if self.entries.len() > PRODUCERS_MAX {
             self.evict_least_recent();
@@ -94,7 +95,7 @@ impl Producers {
 
     /// The producers with an open transaction.
     pub(crate) fn in_transaction(&self) -> impl Iterator<Item = &ProducerEntry> {
-        self.ongoing.values().filter_map(|id| self.entries.get(id))
+        self.ongoing.values().filter_map(|id| self.get(*id))
     }
 
     /// First offset of a transaction that is open, or whose marker is not replicated.

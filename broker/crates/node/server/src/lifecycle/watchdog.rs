@@ -84,7 +84,7 @@ impl Watchdog {
             heartbeats: self.health.heartbeats(),
             applied,
             append_stall_ms: append_stall.map_or(0, |stall| stall.as_millis() as u64),
-            replicas: self.node.upgrade().map_or(0, |node| node.replicas.partitions.all().len()),
+            replicas: self.node.upgrade().map_or(0, |node| node.replicas.partitions.count()),
         });
         let is_loading = stall == Some(Stall::Loading);
         self.health.set_loading(is_loading);
