@@ -313,7 +313,10 @@ impl Replica {
         let bytes = batches.iter().map(|batch| batch.size() as u64).sum();
         // Check before locking: a follower truncation can hold the lock for a long time.
         self.may_append(source)?;
-        let appending = self.appending.lock().unpoisoned();
+        let appending = self.appending.try_lock().ok().unwrap_or_else(|| {
+            // The holder may be a stalled move, which is not counted as a write.
+            self.dir().writes.run(|| self.appending.lock().unpoisoned())
+        });
         let leader_epoch = self.may_append(source)?;
         if !condition() {
             return Err(PartitionError::Outdated);
@@ -385,5 +388,35 @@ impl Replica {
             let upto = if due { info.log_end_offset } else { info.first_offset };
             self.dir().flush_soon(self.key, upto);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::thread;
+    use std::time::Duration;
+
+    use barnabas_records::{BatchBuilder, BatchOptions};
+    use barnabas_storage::SimDisk;
+
+    use crate::fixture::{self, DIR_ID, KEY};
+
+    #[tokio::test]
+    async fn wait_for_append_lock_counts_as_slow_write() {
+        let partitions = fixture::start(&SimDisk::new(1), Vec::new());
+        partitions.set_started();
+        fixture::apply(&partitions, DIR_ID, &[1]).await;
+        let (replica, clock) = (partitions.get(&KEY).unwrap(), partitions.clock().as_ref());
+        let mut builder = BatchBuilder::new(BatchOptions::default());
+        builder.append(clock.wall_ms(), None, None);
+        let records = builder.build().parts().concat().into();
+        thread::scope(|scope| {
+            let _held = replica.appending.lock().unwrap();
+            scope.spawn(|| assert!(replica.produce(&records, false, true, clock).is_ok()));
+            assert!((0..6_000).any(|_| {
+                thread::sleep(Duration::from_millis(10));
+                replica.has_slow_disk()
+            }));
+        });
     }
 }

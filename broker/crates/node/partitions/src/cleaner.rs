@@ -8,7 +8,7 @@ use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
 
 use barnabas_replication::Throttle;
-use barnabas_runtime::{Unpoisoned, machine};
+use barnabas_runtime::{DiskMutex, Unpoisoned, machine};
 use barnabas_storage::Pace;
 use tokio::sync::watch;
 
@@ -25,7 +25,7 @@ pub struct Cleaner {
     throttle: Mutex<Throttle>,
     /// Held while the next log is chosen.
     pub(super) choosing: Mutex<()>,
-    logs: Mutex<CleanerState>,
+    logs: DiskMutex<CleanerState>,
     is_stopping: AtomicBool,
 }
 
@@ -52,7 +52,7 @@ impl Cleaner {
             settings: watch::Sender::new(settings),
             throttle: Mutex::default(),
             choosing: Mutex::new(()),
-            logs: Mutex::default(),
+            logs: DiskMutex::default(),
             is_stopping: AtomicBool::new(false),
         };
         cleaner.throttle().set_rate(settings.max_bytes_per_second, 0);

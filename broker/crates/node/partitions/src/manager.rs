@@ -137,15 +137,16 @@ impl Partitions {
         all
     }
 
-    /// Hashes one offset per partition of a log directory, to detect changes without building a
-    /// list.
+    /// Hashes one offset per partition of a log directory, to detect changes without sorting
+    /// or naming them.
     pub(super) fn digest(
         &self,
         dir: &Arc<LogDir>,
         offset_of: impl Fn(&Replica) -> Option<i64>,
     ) -> u64 {
-        let replicas = self.replicas.read().unpoisoned();
-        let here = replicas.values().filter(|replica| replica.is_in(dir));
+        // `offset_of` may wait for a stalled replica, and every request needs the map's lock.
+        let replicas: Vec<_> = self.replicas.read().unpoisoned().values().cloned().collect();
+        let here = replicas.iter().filter(|replica| replica.is_in(dir));
         let digests = here.map(|replica| {
             let mut hasher = DefaultHasher::new();
             (replica.key, offset_of(replica)).hash(&mut hasher);
@@ -478,5 +479,24 @@ fn role_of(partition: &PartitionImage) -> Metadata {
             LeaderRecoveryState::Recovered => RecoveryState::Recovered,
             LeaderRecoveryState::Recovering => RecoveryState::Recovering,
         },
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use barnabas_storage::SimDisk;
+
+    use crate::fixture::{self, DIR_ID};
+
+    #[tokio::test]
+    async fn digest_reads_offsets_without_locking_replica_map() {
+        let partitions = fixture::start(&SimDisk::new(1), Vec::new());
+        partitions.set_started();
+        fixture::apply(&partitions, DIR_ID, &[1]).await;
+        assert_eq!(partitions.count(), 1);
+        partitions.digest(&partitions.dirs[0], |_| {
+            assert!(partitions.replicas.try_write().is_ok());
+            None
+        });
     }
 }

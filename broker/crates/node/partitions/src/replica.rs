@@ -241,7 +241,9 @@ impl Replica {
         let _appending = self.appending.lock().unpoisoned();
         let mut core = self.lock_and_notify();
         let change = core.apply_metadata(metadata, now_ms);
-        if matches!(change, RoleChange::Leader | RoleChange::Follower) && let Some(verifications) = self.verifications.get() {
+        if matches!(change, RoleChange::Leader | RoleChange::Follower)
+            && let Some(verifications) = self.verifications.get()
+        {
             // Another leader may have ended the transactions meanwhile.
             verifications.lock().unpoisoned().clear();
         }
