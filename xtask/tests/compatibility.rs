@@ -31,7 +31,7 @@ const VERSIONS: &[(&str, (&str, &str))] = &[
     ("Confluent's serializers for Go", ("e2e/clients/schemas/go.mod", "confluent-kafka-go/v2 v")),
     ("Confluent's serializers for JavaScript", (SERIALIZERS_JS, "/schemaregistry\": \"")),
     ("Kafka Streams, exactly once", POM),
-    ("Kafka Connect", POM),
+    ("Kafka Connect", PREVIOUS_POM),
     ("MirrorMaker 2", PREVIOUS_POM),
     ("Flink with its connector", ("e2e/clients/flink/pom.xml", "<connector.version>")),
     ("command line tools of Apache Kafka", POM),

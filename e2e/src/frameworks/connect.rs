@@ -5,16 +5,15 @@ use std::fs::{self, File};
 use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::path::Path;
-use std::process::Command;
 use std::slice::from_mut;
 
 use barnabas_testkit::cluster::{Cluster, until};
 use barnabas_testkit::error::Result;
-use barnabas_testkit::{clients, ensure, ports};
+use barnabas_testkit::{ensure, ports};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use super::jvm::{self, Jvm};
+use super::jvm::Jvm;
 use super::reader::Reader;
 use super::{TIMEOUT, start_single_broker};
 use crate::faults::RunOptions;
@@ -44,7 +43,7 @@ fn copy(cluster: &Cluster, kills: usize) -> Result<()> {
     fs::write(&settings, worker_settings(&cluster.bootstrap().join(","), port))?;
     let class = "org.apache.kafka.connect.cli.ConnectDistributed";
     let settings = settings.display().to_string();
-    let mut worker = Jvm::start_with(java, dir.path(), "connect", class, &[&settings])?;
+    let mut worker = Jvm::start_worker(dir.path(), "connect", class, &settings)?;
     let mut reader = Reader::start(cluster, dir.path(), TOPIC)?;
     configure(&mut worker, port, "source", &source_connector(&source))?;
     configure(&mut worker, port, "sink", &sink_connector(&sink))?;
@@ -70,18 +69,6 @@ fn copy(cluster: &Cluster, kills: usize) -> Result<()> {
     ensure!(is_equal, "{} records of {written} lines, or in another order", found.len());
     println!("    {written} lines delivered exactly once");
     Ok(())
-}
-
-/// Runs the current release of Kafka Connect with the file connectors of the previous one.
-fn java(_: &Path, class: &str) -> Result<Command> {
-    let mut class_path = vec![clients::kafka_libs()?.join("*")];
-    for jar in fs::read_dir(clients::previous_kafka_libs()?)? {
-        let jar = jar?;
-        if jar.file_name().to_string_lossy().starts_with("connect-file-") {
-            class_path.push(jar.path());
-        }
-    }
-    jvm::worker(&class_path, class)
 }
 
 fn worker_settings(bootstrap: &str, port: u16) -> String {

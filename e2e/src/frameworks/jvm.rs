@@ -18,14 +18,6 @@ const PAUSE: Duration = Duration::from_secs(5);
 /// Builds the JVM command from the clients directory and a class name.
 type Java = fn(&Path, &str) -> Result<Command>;
 
-/// Builds the command for a worker of Kafka Connect or MirrorMaker 2.
-pub(super) fn worker(class_path: &[PathBuf], class: &str) -> Result<Command> {
-    let class_path = std::env::join_paths(class_path).context("class path")?;
-    let mut java = Command::new("java");
-    java.args(["-XX:TieredStopAtLevel=1", "-Xmx512m", "-cp"]).arg(class_path).arg(class);
-    Ok(java)
-}
-
 /// A Java process, killed on drop.
 pub(super) struct Jvm {
     java: Java,
@@ -43,6 +35,17 @@ impl Jvm {
     /// Starts a class of Apache Kafka or `e2e/clients/java` and saves its output in `dir`.
     pub(super) fn start(dir: &Path, name: &str, class: &str, arguments: &[&str]) -> Result<Self> {
         Self::start_with(clients::jvm, dir, name, class, arguments)
+    }
+
+    /// Starts a class of Kafka Connect or MirrorMaker 2 with a properties file.
+    pub(super) fn start_worker(dir: &Path, name: &str, class: &str, file: &str) -> Result<Self> {
+        let java: Java = |_, class| {
+            let libs = clients::previous_kafka_libs()?.join("*");
+            let mut java = Command::new("java");
+            java.args(["-XX:TieredStopAtLevel=1", "-Xmx512m", "-cp"]).arg(libs).arg(class);
+            Ok(java)
+        };
+        Self::start_with(java, dir, name, class, &[file])
     }
 
     /// Like [`Jvm::start`], with a custom JVM command.

@@ -4,14 +4,13 @@
 use std::fs;
 use std::path::Path;
 
-use barnabas_testkit::clients::previous_kafka_libs;
 use barnabas_testkit::cluster::{Cluster, until};
 use barnabas_testkit::ensure;
 use barnabas_testkit::error::{Failure, Result};
 use barnabas_testkit::system::System;
 use tempfile::TempDir;
 
-use super::jvm::{self, Jvm};
+use super::jvm::Jvm;
 use super::reader::{END, Reader};
 use super::{TIMEOUT, start_single_broker, write};
 use crate::faults::RunOptions;
@@ -59,8 +58,7 @@ fn mirror(flows: [Flow<'_>; 2]) -> Result<()> {
     fs::write(&settings, properties(flows))?;
     let settings = settings.display().to_string();
     let class = "org.apache.kafka.connect.mirror.MirrorMaker";
-    let java = |_: &Path, class: &str| jvm::worker(&[previous_kafka_libs()?.join("*")], class);
-    let mut maker = Jvm::start_with(java, dir.path(), "mirror-maker", class, &[&settings])?;
+    let mut maker = Jvm::start_worker(dir.path(), "mirror-maker", class, &settings)?;
     for flow in flows {
         follow(flow, &mut maker, dir.path())?;
     }
