@@ -6,6 +6,7 @@ use barnabas_metadata::record::{
     RegisterBrokerRecord,
 };
 use barnabas_server::access::{Operation, ResourceType};
+use barnabas_server::http::HttpServer;
 use barnabas_wire::api::StreamsGroupTopologyDescriptionUpdateRequest;
 use barnabas_wire::api::streams_group_describe::StreamsGroupDescribeRequest;
 use barnabas_wire::api::streams_group_heartbeat::{
