@@ -51,10 +51,20 @@ pub fn is_range(host: &str) -> bool {
     host.contains('/')
 }
 
-/// Accepts brackets and a zone, but no IPv4-mapped address, as Apache Kafka does. A range that only
-/// one of the systems understands would disable its Deny in a migration.
+/// Accepts brackets, a zone and extra leading zeros, but no IPv4-mapped address, as Apache Kafka
+/// does. A range that only one of the systems understands would disable its Deny in a migration.
 fn ipv6_network(text: &str) -> Option<Ipv6Addr> {
     let text = text.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).unwrap_or(text);
-    let address: Ipv6Addr = text.split('%').next()?.parse().ok()?;
+    let groups = text.split('%').next()?.split_inclusive([':', '.']);
+    let address: Ipv6Addr = groups.map(without_padding).collect::<String>().parse().ok()?;
     address.to_ipv4_mapped().is_none().then_some(address)
+}
+
+fn without_padding(mut group: &str) -> &str {
+    while let Some(rest) = group.strip_prefix('0')
+        && rest.starts_with(|next: char| next.is_ascii_hexdigit())
+    {
+        group = rest;
+    }
+    group
 }
