@@ -51,7 +51,7 @@ impl Log {
         if has_file {
             recovery.epochs = epoch::load(disk.as_ref(), &options.dir)?;
         }
-        let opened = recovery.run()?;
+        let opened = recovery.run(scanned.entries.is_empty())?;
         let high_watermark = opened.start;
         tracing::debug!(
             dir = %options.dir.display(),

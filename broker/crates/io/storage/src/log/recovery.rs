@@ -88,7 +88,8 @@ impl<'a> Recovery<'a> {
         })
     }
 
-    pub(super) fn run(mut self) -> Result<RecoveredLog, LogError> {
+    /// If `is_new`, the directory was empty, so the only segment has just been created.
+    pub(super) fn run(mut self, is_new: bool) -> Result<RecoveredLog, LogError> {
         self.convert_messages()?;
         let rebuild_epochs = self.epochs.is_none();
         let mut epochs = self.epochs.take().unwrap_or_default();
@@ -101,7 +102,11 @@ impl<'a> Recovery<'a> {
             self.rebuild_epochs(&mut epochs, recover_from)?;
         }
         self.rebuild_txn_indexes(recover_from)?;
-        let mut end = self.recover_segments(recover_from, &mut epochs)?;
+        let mut end = if is_new {
+            self.segments[0].base()
+        } else {
+            self.recover_segments(recover_from, &mut epochs)?
+        };
         let mut start = self.options.log_start_offset.max(self.segments[0].base());
         if end < start {
             self.restart_at(start)?;

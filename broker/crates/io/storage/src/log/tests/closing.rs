@@ -119,3 +119,15 @@ fn snapshot_of_flushed_log_survives_power_failure() {
         assert!(file(&disk, "00000000000000000003.snapshot").is_some(), "seed {seed}");
     }
 }
+
+#[test]
+fn new_log_touches_its_offset_index_only_to_create_it() {
+    let disk = formatted();
+    let log = open_sim(&disk, OpenOptions { clean_shutdown: false, ..options(DIR) });
+    append(&log, batch(3, 50));
+    log.close().unwrap();
+    let trace = disk.trace();
+    assert_eq!(trace.iter().filter(|line| line.contains(".index")).count(), 1, "{trace:?}");
+    let log = open_sim(&disk.restart(CrashKind::Power, 0), options(DIR));
+    assert_eq!(read_all(&log, 0), [(0, 2)]);
+}
