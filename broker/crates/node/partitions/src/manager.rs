@@ -6,7 +6,7 @@ mod removal;
 mod resolve;
 mod unopened;
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -44,7 +44,7 @@ pub struct Partitions {
     dirs: Vec<Arc<LogDir>>,
     /// Log directories that could not be opened.
     pub(super) absent: Vec<PathBuf>,
-    replicas: RwLock<HashMap<PartitionKey, Arc<Replica>>>,
+    replicas: RwLock<BTreeMap<PartitionKey, Arc<Replica>>>,
     /// Settings shared by all topics without config overrides.
     shared_settings: Mutex<Option<Arc<Settings>>>,
     /// The broker's metrics.
@@ -131,29 +131,22 @@ impl Partitions {
     /// All local replicas, sorted by key.
     #[must_use]
     pub fn all(&self) -> Vec<Arc<Replica>> {
-        let replicas = self.replicas.read().unpoisoned();
-        let mut all: Vec<Arc<Replica>> = replicas.values().cloned().collect();
-        all.sort_unstable_by_key(|replica| replica.key);
-        all
+        self.replicas.read().unpoisoned().values().cloned().collect()
     }
 
-    /// Hashes one offset per partition of a log directory, to detect changes without sorting
-    /// or naming them.
+    /// Hashes one offset per partition of a log directory, to detect changes without naming them.
     pub(super) fn digest(
         &self,
         dir: &Arc<LogDir>,
         offset_of: impl Fn(&Replica) -> Option<i64>,
     ) -> u64 {
         // `offset_of` may wait for a stalled replica, and every request needs the map's lock.
-        let replicas: Vec<_> = self.replicas.read().unpoisoned().values().cloned().collect();
-        let here = replicas.iter().filter(|replica| replica.is_in(dir));
-        let digests = here.map(|replica| {
-            let mut hasher = DefaultHasher::new();
+        let replicas = self.all();
+        let mut hasher = DefaultHasher::new();
+        for replica in replicas.iter().filter(|replica| replica.is_in(dir)) {
             (replica.key, offset_of(replica)).hash(&mut hasher);
-            hasher.finish()
-        });
-        // Order-independent.
-        digests.fold(0, u64::wrapping_add)
+        }
+        hasher.finish()
     }
 
     /// The log directories.

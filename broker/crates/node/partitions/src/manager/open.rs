@@ -64,8 +64,8 @@ struct OpenJob {
     found: Option<Claim>,
     settings: Arc<Settings>,
     now_ms: i64,
-    /// An earlier process had a log of the partition.
-    had_log: bool,
+    /// No log was found, although an earlier process had one.
+    is_missing: bool,
     /// The metadata assigns the replica to the lost directory.
     is_reported: bool,
     loss_action: LossAction,
@@ -380,10 +380,10 @@ impl Partitions {
             key: opening.key,
             partition,
             dir: Arc::clone(dir),
+            is_missing: found.is_none() && self.had_log(opening, dir),
             found,
             settings: Arc::clone(&opening.settings),
             now_ms: self.clock.wall_ms(),
-            had_log: self.had_log(opening, dir),
             is_reported: opening.directory == Some(Uuid::LOST_DIR),
             loss_action: self.loss_action(opening),
         }
@@ -413,7 +413,7 @@ fn open_logs(partitions: &Partitions, jobs: &[OpenJob]) -> Vec<Result<Log, OpenE
 /// Opens or creates a log.
 fn open_log(job: &OpenJob) -> Result<Log, OpenError> {
     job.dir.remove_shutdown_marker()?;
-    if job.found.is_none() && job.had_log {
+    if job.is_missing {
         check_loss_allowed(job, Loss::Directory)?;
     }
     let dir = job.dir.path_of(&job.partition);
@@ -445,7 +445,7 @@ fn open_log(job: &OpenJob) -> Result<Log, OpenError> {
         if job.loss_action == LossAction::Replicate {
             // A follower fetches from its log end only, so the gap would stay.
             remove(job, &options.dir)?;
-            return open_log(&OpenJob { found: None, had_log: false, ..job.clone() });
+            return open_log(&OpenJob { found: None, is_missing: false, ..job.clone() });
         }
     }
     let log = match &found {
