@@ -106,6 +106,9 @@ fn convert(documents: Vec<Value>) -> Result<Conversion> {
     let all = documents.into_iter().map(Object::read);
     let all = all.filter(|object| !object.version.starts_with(INTERNAL));
     let (mut all, others): (Vec<Object>, Vec<Object>) = all.partition(is_convertible);
+    if let Some(Object { kind, .. }) = all.iter().find(|object| object.name.is_empty()) {
+        return Err(Error::Usage(format!("a {kind} has no name: set `metadata.name` to a string")));
+    }
     let namespaces: BTreeSet<&str> = all.iter().map(|object| object.namespace.as_str()).collect();
     let namespaces: Vec<&str> = namespaces.into_iter().filter(|name| !name.is_empty()).collect();
     if namespaces.len() > 1 {

@@ -252,6 +252,14 @@ fn skips_and_reports_unsupported_kinds() {
 }
 
 #[test]
+fn rejects_resource_without_name() {
+    let mut all = documents::read(EXTERNAL).unwrap();
+    all[0]["metadata"]["name"].take();
+    let message = convert(all).err().unwrap().to_string();
+    assert!(message.contains("a Kafka has no name"), "{message}");
+}
+
+#[test]
 fn rejects_multiple_namespaces() {
     let other = CLUSTER.replace("namespace: messaging", "namespace: other");
     let all = [CLUSTER, &other].into_iter().flat_map(|text| documents::read(text).unwrap());
