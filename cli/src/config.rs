@@ -1,5 +1,6 @@
 //! `barnabas config`.
 
+use barnabas_crds::cluster::SHARE_VERSION;
 use barnabas_wire::api::describe_configs::DescribeConfigsResourceResult;
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
@@ -79,7 +80,7 @@ pub(crate) async fn run(cluster: &Cluster, command: &ConfigCommand) -> Result<Re
 /// Below `share.version` 2, brokers accept a dead-letter topic but discard the records.
 async fn dead_letter_warning(cluster: &Cluster, change: &ConfigChange) -> Option<String> {
     change.set.iter().find(|(name, topic)| name == DEAD_LETTER_TOPIC && !topic.is_empty())?;
-    let level = feature::level(cluster, "share.version").await.ok()?;
+    let level = feature::level(cluster, SHARE_VERSION).await.ok()?;
     (level < 2).then(|| {
         format!(
             "no dead letters are written at share.version {level}: run \

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
+use barnabas_testkit::clients::security::AUTHORIZER;
 use barnabas_testkit::error::{Context, Failure, Result};
 use barnabas_testkit::system::System;
 use barnabas_testkit::{clients, ensure, fail, ports, process};
@@ -14,7 +15,6 @@ use rustix::process::Signal;
 /// Startup and shutdown timeout.
 const TIMEOUT: Duration = Duration::from_secs(120);
 const CLUSTER_ID: &str = "MkU3OEVBNTcwNTJENDM2Qg";
-const AUTHORIZER: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 const LOG_LINES_SHOWN: usize = 15;
 /// The log directories.
 const DIRECTORIES: [&str; 2] = ["first", "second"];

@@ -1,17 +1,16 @@
 //! Cordons brokers, which excludes them from new replica assignments (KIP-1066).
 
+use barnabas_crds::cluster::METADATA_VERSION;
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::create_topics::CreateTopicsRequest;
 
 use super::admin::{creatable, operation_timeout_ms};
-use super::config::api_versions_request;
 use super::{Admin, ApiError, ConfigChange, Configs, Error, NewTopic};
 
 /// The config that lists a broker's cordoned log directories.
 const CORDONED: &str = "cordoned.log.dirs";
 /// Matches all log directories.
 const ALL: &str = "*";
-const METADATA_VERSION: &str = "metadata.version";
 /// The first `metadata.version` with cordons, 4.3-IV0. Earlier levels ignore the config.
 const CORDONS_FROM: i16 = 30;
 /// A topic name used only in validate-only requests.
@@ -36,9 +35,7 @@ impl Admin {
     /// A broker reports its cordon before the controller has applied it. This method therefore
     /// checks the controller, by validating a topic with one more replica.
     pub(crate) async fn places_on_at_most(&self, brokers: usize) -> Result<bool, Error> {
-        let features = self.send(api_versions_request()).await?.finalized_features;
-        let version = features.iter().find(|feature| feature.name == METADATA_VERSION);
-        if version.is_none_or(|version| version.max_version_level < CORDONS_FROM) {
+        if self.finalized_level(METADATA_VERSION).await? < CORDONS_FROM {
             return Ok(true);
         }
         let topic = NewTopic {

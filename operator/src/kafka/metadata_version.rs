@@ -58,7 +58,7 @@ impl Admin {
         self.update_features(&upgrades(version, share_level), false).await
     }
 
-    async fn finalized_level(&self, feature: &str) -> Result<i16, Error> {
+    pub(super) async fn finalized_level(&self, feature: &str) -> Result<i16, Error> {
         let response = self.send(api_versions_request()).await?;
         response.error_code.ok().map_err(Error::Rejected)?;
         let finalized = response.finalized_features.iter().find(|it| it.name == feature);
