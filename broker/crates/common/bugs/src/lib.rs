@@ -51,6 +51,8 @@ pub enum Bug {
     ArchiveReleased,
     /// A consumer group member is assigned partitions that other members still own.
     AssignTaken,
+    /// A replica that starts at the end of the remote log gets no producer state.
+    BootstrapWithoutProducers,
     /// Compaction removes tombstones and markers that an assigned replica does not have.
     CleanMarkersEarly,
     /// The offsets of an aborted transaction are committed.
@@ -65,6 +67,8 @@ pub enum Bug {
     CreditLateMarkers,
     /// A new follower truncates its log to the high watermark instead of the divergence point.
     CutToHighWatermark,
+    /// Local retention deletes segments that are not in the bucket.
+    DeleteBeforeUpload,
     /// A record is archived although its dead letter could not be written.
     DropFailedDeadLetters,
     /// The controller elects replicas that are not in sync.
@@ -75,6 +79,8 @@ pub enum Bug {
     EndLocksEarly,
     /// A leader adds replicas to the ISR that are behind.
     ExpandBehind,
+    /// Retention deletes one more remote segment than the limit allows.
+    ExpireRemoteEarly,
     /// A quorum follower has two Fetch requests in flight and applies both responses.
     FetchMetadataTwice,
     /// A follower does not track producer state.
@@ -95,6 +101,8 @@ pub enum Bug {
     ForgetShareUpdates,
     /// A leader does not report to a follower that their logs diverge.
     HideDivergence,
+    /// A remote read lists no aborted transactions.
+    HideRemoteAborts,
     /// A consumer group member is not notified of revoked partitions.
     HideRevocations,
     /// The high watermark is the end of the leader's log.
@@ -133,6 +141,10 @@ pub enum Bug {
     KeepLostReplicaEligible,
     /// A transaction has no timeout.
     KeepOpenTransactions,
+    /// The sweeper deletes no segments.
+    KeepOrphans,
+    /// A restore does not abort the transactions that are open in the backup.
+    KeepRestoredTransactions,
     /// A group member is not removed when its session expires.
     KeepSilentMembers,
     /// A fixed timeout covers the whole transfer of a replica Fetch response.
@@ -149,6 +161,8 @@ pub enum Bug {
     LowerLogStart,
     /// A marker is acknowledged before it is replicated.
     MarkWithoutReplicas,
+    /// A partition manifest is written without its condition.
+    OverwriteManifest,
     /// Consumers read up to the end of the log.
     ReadUncommitted,
     /// The last stable offset is the high watermark.
@@ -161,6 +175,8 @@ pub enum Bug {
     ReuseEpochs,
     /// The controller allocates the same producer id block twice.
     ReuseProducerIds,
+    /// A restored cluster allocates the producer ids of its source again.
+    ReuseRestoredProducerIds,
     /// The Schema Registry assigns an id before it has applied its whole log.
     ReuseSchemaIds,
     /// A re-elected controller reuses topic ids.
@@ -169,6 +185,8 @@ pub enum Bug {
     ShowPastMetadata,
     /// A consumer resumes from an offset that a pending transaction will replace.
     ShowUnstableOffsets,
+    /// A backup leaves out the records that follow the segments it reuses.
+    SkipBackupTail,
     /// A new share partition leader treats acquired records as completed.
     SkipHeldRecords,
     /// Metadata is committed before it is synced.
@@ -183,8 +201,16 @@ pub enum Bug {
     SkipVerification,
     /// A broker appends to partitions that it no longer leads.
     StaleLeaderAppends,
+    /// The sweeper treats a manifest that it cannot read as empty.
+    SweepAfterReadError,
+    /// The sweeper ignores the references of backups.
+    SweepBackups,
+    /// The sweeper deletes segments that can still be committed.
+    SweepPendingUploads,
     /// Consumer group partitions are reassigned before their owner has revoked them.
     TakeWithoutWaiting,
+    /// A segment is committed although its upload failed.
+    TrustFailedUploads,
     /// A controller grants its vote to every candidate.
     VoteTwice,
 }
@@ -202,6 +228,7 @@ impl Bug {
         Self::AnswerOffsetZero,
         Self::ArchiveReleased,
         Self::AssignTaken,
+        Self::BootstrapWithoutProducers,
         Self::CleanMarkersEarly,
         Self::CommitAbortedOffsets,
         Self::CommitWithoutReplicas,
@@ -209,11 +236,13 @@ impl Bug {
         Self::CompleteWithoutMarkers,
         Self::CreditLateMarkers,
         Self::CutToHighWatermark,
+        Self::DeleteBeforeUpload,
         Self::DropFailedDeadLetters,
         Self::ElectAnybody,
         Self::EndLaterTransaction,
         Self::EndLocksEarly,
         Self::ExpandBehind,
+        Self::ExpireRemoteEarly,
         Self::FetchMetadataTwice,
         Self::FollowWithoutProducers,
         Self::ForgetAbortedTransactions,
@@ -224,6 +253,7 @@ impl Bug {
         Self::ForgetProducers,
         Self::ForgetShareUpdates,
         Self::HideDivergence,
+        Self::HideRemoteAborts,
         Self::HideRevocations,
         Self::HighWatermarkAlone,
         Self::IgnoreBrokerEpochs,
@@ -243,6 +273,8 @@ impl Bug {
         Self::KeepLocks,
         Self::KeepLostReplicaEligible,
         Self::KeepOpenTransactions,
+        Self::KeepOrphans,
+        Self::KeepRestoredTransactions,
         Self::KeepSilentMembers,
         Self::LimitWholeFetch,
         Self::LoadOffsetsInPart,
@@ -251,16 +283,19 @@ impl Bug {
         Self::LoseRecordOfSnapshot,
         Self::LowerLogStart,
         Self::MarkWithoutReplicas,
+        Self::OverwriteManifest,
         Self::ReadUncommitted,
         Self::ReadUnstable,
         Self::RejectMarkersWhenFull,
         Self::ReplayWithoutSnapshot,
         Self::ReuseEpochs,
         Self::ReuseProducerIds,
+        Self::ReuseRestoredProducerIds,
         Self::ReuseSchemaIds,
         Self::ReuseTopicIds,
         Self::ShowPastMetadata,
         Self::ShowUnstableOffsets,
+        Self::SkipBackupTail,
         Self::SkipHeldRecords,
         Self::SkipMetadataSync,
         Self::SkipStoppedBrokers,
@@ -268,7 +303,11 @@ impl Bug {
         Self::SkipSyncBeforeAck,
         Self::SkipVerification,
         Self::StaleLeaderAppends,
+        Self::SweepAfterReadError,
+        Self::SweepBackups,
+        Self::SweepPendingUploads,
         Self::TakeWithoutWaiting,
+        Self::TrustFailedUploads,
         Self::VoteTwice,
     ];
 }
