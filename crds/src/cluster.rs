@@ -25,6 +25,7 @@ mod rules;
 mod self_healing;
 mod status;
 mod template;
+mod tiered_storage;
 
 pub use balancing::{Balancing, BalancingMode, BalancingStatus, Imbalance, MovesStatus};
 pub(crate) use http_api::declare_http_api_rules;
@@ -51,6 +52,11 @@ pub use status::{
     ListenerStatus, NodePoolStatus, NodeState, NodeStatus, PartitionsStatus, QuorumStatus,
 };
 pub use template::{PodMetadata, PodTemplate};
+pub(crate) use tiered_storage::declare_bucket_rules;
+pub use tiered_storage::{
+    Backup, BackupStatus, BucketAccess, RestoreFrom, RestorePhase, RestoreStatus, TieredStorage,
+    TieredStorageStatus, WorkloadIdentity,
+};
 
 /// KafkaCluster annotation that disables TLS between nodes, to prepare a downgrade to a release
 /// without it.
@@ -114,6 +120,13 @@ pub const DRAIN: &str = "kafka.barnabas.dev/drain-";
         priority = 1,
         json_path = ".status.quorum.leaderId",
         description = "Node ID of the active controller"
+    ),
+    printcolumn(
+        name = "Last-Backup",
+        type_ = "date",
+        priority = 1,
+        json_path = ".status.tieredStorage.lastBackup.time",
+        description = "Age of the last complete backup"
     ),
     printcolumn(
         name = "Bootstrap",
@@ -259,6 +272,16 @@ pub struct KafkaClusterSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rest_proxy: Option<RestProxy>,
 
+    /// The bucket for backups and for topics with `remote.storage.enable`. A change is checked
+    /// against the bucket, and then restarts the brokers.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tiered_storage: Option<TieredStorage>,
+
+    /// Creates the cluster from another cluster's backup. Requires `tieredStorage`, whose endpoint
+    /// and credentials apply unless this field has its own.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub restore_from: Option<RestoreFrom>,
+
     /// Name of a Secret in this namespace with your CA certificate and key (`tls.crt` and
     /// `tls.key`, as cert-manager writes them). Certificates that the operator issues for listeners
     /// and KafkaUsers chain to this CA. Requires a listener with `tls: true`.
@@ -358,6 +381,13 @@ impl KafkaClusterSpec {
 }
 
 impl KafkaCluster {
+    /// Whether the cluster is being restored and has not reached `phase`.
+    #[must_use]
+    pub fn is_restoring_before(&self, phase: RestorePhase) -> bool {
+        let status = self.status.as_ref().and_then(|status| status.restore.as_ref());
+        status.is_some_and(|restore| restore.phase < phase)
+    }
+
     /// IDs of the brokers annotated for draining: their replicas move away and they get no new
     /// ones.
     #[must_use]
@@ -428,6 +458,14 @@ pub struct KafkaClusterStatus {
     /// The address of the REST proxy, once all brokers are configured to serve it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rest_proxy: Option<HttpApiStatus>,
+
+    /// The bucket in use, and the last backup.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tiered_storage: Option<TieredStorageStatus>,
+
+    /// The progress of `restoreFrom`, once its backup has passed the check.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub restore: Option<RestoreStatus>,
 
     /// The quotas that apply to users without their own.
     #[serde(default, skip_serializing_if = "Option::is_none")]

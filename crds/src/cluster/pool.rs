@@ -166,7 +166,7 @@ fn memory() -> Value {
     bytes(0, "isQuantity(self) && !self.startsWith('-')", "is not a number of bytes")
 }
 
-fn disk_size(_: &mut SchemaGenerator) -> Schema {
+pub(super) fn disk_size(_: &mut SchemaGenerator) -> Schema {
     let enough = format!("quantity(self).compareTo(quantity('{DISK_MIN}Mi')) >= 0");
     let message = format!("a broker needs a volume of {DISK_MIN}Mi or more");
     Schema::try_from(bytes(DISK_MIN << 20, &enough, &message)).unwrap_or_default()
