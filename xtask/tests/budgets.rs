@@ -43,6 +43,7 @@ const DEPENDS_ON: &[(&str, &[&str])] = &[
     ("barnabas-transactions", &["bugs", "wire"]),
     ("barnabas-shares", &["bugs", "wire"]),
     ("barnabas-telemetry", &["metadata", "quotas", "wire"]),
+    ("barnabas-tiering", &["bugs", "wire"]),
     ("barnabas-registry", &["metadata", "records", "schema"]),
     ("barnabas-controller", &["wire", "metadata", "bugs", "security"]),
     ("barnabas-runtime", &["bugs", "disk"]),

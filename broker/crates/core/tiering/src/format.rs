@@ -1,0 +1,67 @@
+//! Versioned JSON, the format of the metadata objects in a bucket.
+
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+/// The format version that this release reads and writes.
+pub const VERSION: u32 = 1;
+
+/// An object cannot be decoded. Callers must not treat such an object as empty.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum FormatError {
+    /// A later release wrote the object.
+    #[error("format version {0} is not supported; upgrade to the release that wrote the object")]
+    Version(u32),
+    /// The object is not valid.
+    #[error("the object is corrupt: {0}")]
+    Corrupt(String),
+}
+
+/// Encodes a struct as a JSON object with an additional `version` field.
+#[expect(clippy::expect_used, reason = "see the message")]
+pub fn encode<T: Serialize>(content: &T) -> Vec<u8> {
+    #[derive(Serialize)]
+    struct Versioned<'a, T> {
+        version: u32,
+        #[serde(flatten)]
+        content: &'a T,
+    }
+    serde_json::to_vec(&Versioned { version: VERSION, content })
+        .expect("stored types are structs whose maps have string keys")
+}
+
+/// Decodes the output of [`encode`].
+pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, FormatError> {
+    #[derive(Deserialize)]
+    struct Header {
+        version: u32,
+    }
+    let corrupt = |error: serde_json::Error| FormatError::Corrupt(error.to_string());
+    match serde_json::from_slice::<Header>(bytes).map_err(corrupt)?.version {
+        VERSION => serde_json::from_slice(bytes).map_err(corrupt),
+        other => Err(FormatError::Version(other)),
+    }
+}
+
+/// Stores a field in its text form, for `#[serde(with = "text")]`.
+pub mod text {
+    use std::fmt::Display;
+    use std::str::FromStr;
+
+    use serde::de::Error;
+    use serde::{Deserialize, Deserializer, Serializer};
+
+    /// Serializes with [`Display`].
+    pub fn serialize<T: Display, S: Serializer>(value: &T, to: S) -> Result<S::Ok, S::Error> {
+        to.collect_str(value)
+    }
+
+    /// Deserializes with [`FromStr`].
+    pub fn deserialize<'de, T, D>(from: D) -> Result<T, D::Error>
+    where
+        T: FromStr<Err: Display>,
+        D: Deserializer<'de>,
+    {
+        String::deserialize(from)?.parse().map_err(D::Error::custom)
+    }
+}

@@ -1,0 +1,18 @@
+//! Tiered storage without I/O: the formats in the bucket, and what to upload and to expire.
+//!
+//! See `docs/internals/tiered-storage.md`.
+
+mod claim;
+pub mod format;
+pub mod layout;
+mod lineage;
+mod manifest;
+mod segment;
+pub mod status;
+
+pub use claim::{Claim, ClaimError};
+pub use format::FormatError;
+pub use layout::{Committer, ObjectId, ObjectKind, PartitionId};
+pub use lineage::Lineage;
+pub use manifest::{Manifest, ManifestError, ManifestRoot, Page, PageRef};
+pub use segment::{EpochStart, RemoteSegment};

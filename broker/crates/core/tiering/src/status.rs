@@ -1,0 +1,57 @@
+//! The JSON that a broker serves on its probe and metrics port, for the operator and for users.
+
+use serde::{Deserialize, Serialize};
+
+/// The HTTP path of [`TieringStatus`]. A node without a bucket responds with 404.
+pub const PATH: &str = "/tiered-storage";
+
+/// The maximum length of [`TieringStatus::stalled`].
+pub const STALLED_LISTED_MAX: usize = 20;
+
+/// The state of tiered storage on one broker. Serving it makes no request to the store.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct TieringStatus {
+    /// Whether the broker may write to the bucket.
+    pub bucket: BucketState,
+    /// Why the bucket is not ready.
+    pub message: Option<String>,
+    /// The size of the remote segments of the partitions that the broker leads.
+    pub remote_bytes: u64,
+    /// The size of the segments that are due for upload.
+    pub pending_bytes: u64,
+    /// The number of partitions whose pending work has made no progress for a minute.
+    pub stalled_partitions: usize,
+    /// The partitions that have been stalled the longest, longest first.
+    pub stalled: Vec<StalledPartition>,
+}
+
+/// Whether a broker may write to its bucket.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum BucketState {
+    /// The first check has not finished.
+    #[default]
+    Connecting,
+    /// The prefix belongs to this cluster.
+    Ready,
+    /// The check failed and is being retried.
+    Unavailable,
+    /// The prefix belongs to another cluster.
+    ClaimedByOtherCluster,
+}
+
+/// A partition whose uploads make no progress.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct StalledPartition {
+    /// The topic name.
+    pub topic: String,
+    /// The index within the topic.
+    pub partition: i32,
+    /// The time since the last progress.
+    pub stalled_ms: i64,
+    /// The size of the segments that are due for upload.
+    pub pending_bytes: u64,
+    /// The last error, if an attempt has failed.
+    pub error: Option<String>,
+}
