@@ -122,7 +122,9 @@ pub struct KafkaTenantSpec {
     /// Limits per namespace, as integers or quantities such as `10Gi`. Omitted keys are unlimited.
     /// `topics` limits the number of KafkaTopics. `partitions` limits their total partitions; each
     /// KafkaTopic must then set `partitions`. `storageBytes` limits the sum of `partitions` times
-    /// `retention.bytes`, before replication; each KafkaTopic must then set both.
+    /// `retention.bytes`, before replication; each KafkaTopic must then set both. For a tiered
+    /// topic, `local.retention.bytes` counts instead, if set. `remoteStorageBytes` limits the sum
+    /// of `partitions` times `retention.bytes` over tiered topics, which must then set both.
     /// `producerByteRate`, `consumerByteRate` (bytes per second per broker) and `requestPercentage`
     /// (percent of one thread per broker) limit the sum of that quota over all KafkaUsers; each
     /// must then set it in `quotas`.
@@ -191,8 +193,11 @@ pub struct TenantUsage {
     pub topics: i64,
     /// The total number of partitions that the KafkaTopics specify.
     pub partitions: i64,
-    /// The total retention that the KafkaTopics specify, in bytes.
+    /// The total retention on the brokers' volumes that the KafkaTopics specify, in bytes.
     pub storage_bytes: i64,
+    /// The total retention in the bucket that the tiered KafkaTopics specify, in bytes.
+    #[serde(default)]
+    pub remote_storage_bytes: i64,
     /// The sum of the KafkaUsers' produce quotas, in bytes per second per broker.
     pub producer_byte_rate: i64,
     /// The sum of the KafkaUsers' consume quotas, in bytes per second per broker.

@@ -11,6 +11,7 @@ mod reconciler;
 mod requirements;
 mod status;
 mod step;
+mod storage;
 mod tenancy;
 mod unmanaged;
 mod usage;

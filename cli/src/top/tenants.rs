@@ -10,10 +10,11 @@ use crate::output::{Report, Table};
 use crate::watch::Watch;
 
 /// Field names of the resources that can be limited.
-const RESOURCES: [&str; 6] = [
+const RESOURCES: [&str; 7] = [
     "topics",
     "partitions",
     "storageBytes",
+    "remoteStorageBytes",
     "producerByteRate",
     "consumerByteRate",
     "requestPercentage",

@@ -19,9 +19,13 @@ pub struct TenantLimits {
     #[serde(deserialize_with = "limit", skip_serializing_if = "Option::is_none")]
     pub partitions: Option<i64>,
 
-    /// The sum of `partitions` times `retention.bytes` over all topics.
+    /// The sum of `partitions` times the local retention size over all topics.
     #[serde(deserialize_with = "limit", skip_serializing_if = "Option::is_none")]
     pub storage_bytes: Option<i64>,
+
+    /// The sum of `partitions` times `retention.bytes` over all tiered topics.
+    #[serde(deserialize_with = "limit", skip_serializing_if = "Option::is_none")]
+    pub remote_storage_bytes: Option<i64>,
 
     /// Bytes per second and broker that all users together may produce.
     #[serde(deserialize_with = "limit", skip_serializing_if = "Option::is_none")]
@@ -38,11 +42,12 @@ pub struct TenantLimits {
 
 impl TenantLimits {
     /// Every limit with its key in the spec.
-    pub(super) fn by_key(self) -> [(&'static str, Option<i64>); 6] {
+    pub(super) fn by_key(self) -> [(&'static str, Option<i64>); 7] {
         [
             ("topics", self.topics),
             ("partitions", self.partitions),
             ("storageBytes", self.storage_bytes),
+            ("remoteStorageBytes", self.remote_storage_bytes),
             ("producerByteRate", self.producer_byte_rate),
             ("consumerByteRate", self.consumer_byte_rate),
             ("requestPercentage", self.request_percentage),

@@ -63,7 +63,7 @@ fn effective_grant_includes_all_fields() {
         "limits": {
             "topics": "unlimited", "partitions": 10, "storageBytes": 1024,
             "producerByteRate": "unlimited", "consumerByteRate": "unlimited",
-            "requestPercentage": "unlimited",
+            "requestPercentage": "unlimited", "remoteStorageBytes": "unlimited",
         },
     });
     assert_eq!(install(TENANT), Ok(tenant));

@@ -12,6 +12,7 @@ spec:
     topics: 20
     partitions: 100
     storageBytes: 100000000000
+    remoteStorageBytes: 10Ti
     producerByteRate: 10000000
     requestPercentage: 200
 ---

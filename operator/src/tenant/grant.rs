@@ -190,7 +190,14 @@ impl Grant {
     #[must_use]
     pub(crate) fn has_limits_for_topics(&self) -> bool {
         let limits = self.limits();
-        [limits.topics, limits.partitions, limits.storage_bytes].iter().any(Option::is_some)
+        limits.topics.is_some() || limits.partitions.is_some() || self.has_storage_limit()
+    }
+
+    /// Whether local or remote storage is limited.
+    #[must_use]
+    pub(crate) fn has_storage_limit(&self) -> bool {
+        let limits = self.limits();
+        limits.storage_bytes.is_some() || limits.remote_storage_bytes.is_some()
     }
 
     /// The namespace's limits.

@@ -14,8 +14,10 @@ pub(crate) struct Amounts {
     /// KafkaTopics.
     pub topics: i64,
     pub partitions: i64,
-    /// Total retention in bytes.
+    /// Total retention on the brokers' volumes, in bytes.
     pub storage_bytes: i64,
+    /// Total retention in the bucket, in bytes.
+    pub remote_storage_bytes: i64,
     /// Bytes per second that users may produce.
     pub producer_byte_rate: i64,
     /// Bytes per second that users may consume.
@@ -58,6 +60,9 @@ impl Amounts {
             topics: self.topics.saturating_add(other.topics),
             partitions: self.partitions.saturating_add(other.partitions),
             storage_bytes: self.storage_bytes.saturating_add(other.storage_bytes),
+            remote_storage_bytes: self
+                .remote_storage_bytes
+                .saturating_add(other.remote_storage_bytes),
             producer_byte_rate: self.producer_byte_rate.saturating_add(other.producer_byte_rate),
             consumer_byte_rate: self.consumer_byte_rate.saturating_add(other.consumer_byte_rate),
             request_percentage: self.request_percentage.saturating_add(other.request_percentage),
@@ -72,6 +77,7 @@ impl Amounts {
             topics: self.topics,
             partitions: self.partitions,
             storage_bytes: self.storage_bytes,
+            remote_storage_bytes: self.remote_storage_bytes,
             producer_byte_rate: self.producer_byte_rate,
             consumer_byte_rate: self.consumer_byte_rate,
             request_percentage: self.request_percentage,
@@ -162,6 +168,13 @@ fn exceeded(limits: &TenantLimits, requested: &Amounts, after: &Amounts) -> Vec<
             after.storage_bytes,
         ),
         (
+            "RemoteStorageLimit",
+            "bytes of remote storage",
+            limits.remote_storage_bytes,
+            requested.remote_storage_bytes,
+            after.remote_storage_bytes,
+        ),
+        (
             "ProducerLimit",
             "bytes per second to produce",
             limits.producer_byte_rate,
@@ -217,6 +230,7 @@ mod tests {
         topics: None,
         partitions: Some(10),
         storage_bytes: None,
+        remote_storage_bytes: None,
         producer_byte_rate: None,
         consumer_byte_rate: None,
         request_percentage: None,
@@ -296,6 +310,19 @@ mod tests {
         let expected = "limited to 100 percent of a thread for requests, others use 60, and \
              this resource requests 50";
         assert!(violation.message.contains(expected), "{}", violation.message);
+    }
+
+    #[test]
+    fn limits_local_and_remote_storage_separately() {
+        let topic = |uid: &str, storage_bytes: i64, remote_storage_bytes: i64| Claim {
+            requested: Amounts { storage_bytes, remote_storage_bytes, ..Amounts::default() },
+            ..claim(uid, 0, ClaimState::New)
+        };
+        let limits =
+            TenantLimits { storage_bytes: Some(10), remote_storage_bytes: Some(100), ..TEN };
+        let claims = [topic("a", 5, 60), topic("b", 1, 41), topic("c", 6, 0), topic("d", 5, 40)];
+        let expected = [("b".to_owned(), "RemoteStorageLimit"), ("c".to_owned(), "StorageLimit")];
+        assert_eq!(rejected(limits, &claims).1, expected);
     }
 
     #[test]

@@ -6,6 +6,7 @@ use barnabas_crds::{KafkaTopic, KafkaTopicStatus, config};
 use kube::ResourceExt;
 
 use super::step::TopicStep;
+use super::storage::Retention;
 use super::validate::{Intent, Topic};
 use crate::tenant::{Admissions, Amounts, ClaimState, Grant, GrantRequest, Violation, name_list};
 
@@ -20,9 +21,9 @@ pub(super) fn grant_request(topic: &KafkaTopic, grant: &Grant, actual: &Amounts)
     // Messages must not reveal the size of another team's topic.
     let actual = if is_foreign { Amounts::default() } else { *actual };
     let partitions = i64::from(topic.spec.partitions.unwrap_or_default()).max(actual.partitions);
-    let bytes = partitions.saturating_mul(retention_bytes(topic).unwrap_or_default());
-    let storage_bytes = bytes.max(actual.storage_bytes);
-    let amounts = Amounts { topics: 1, partitions, storage_bytes, ..Amounts::default() };
+    let mut amounts = retention(topic).usage(partitions);
+    amounts.storage_bytes = amounts.storage_bytes.max(actual.storage_bytes);
+    amounts.remote_storage_bytes = amounts.remote_storage_bytes.max(actual.remote_storage_bytes);
     GrantRequest { amounts, violations: violations(topic, grant), is_foreign }
 }
 
@@ -48,29 +49,37 @@ fn violations(topic: &KafkaTopic, grant: &Grant) -> Vec<Violation> {
         );
         violations.push(Violation { rule: "TopicConfig", message });
     }
-    if spec.partitions.is_none() && (limits.partitions.is_some() || limits.storage_bytes.is_some())
-    {
+    let retention = retention(topic);
+    let is_storage_limited = limits.storage_bytes.is_some()
+        || limits.remote_storage_bytes.is_some() && retention.remote != Some(0);
+    if spec.partitions.is_none() && (limits.partitions.is_some() || is_storage_limited) {
         let message = "this namespace has a partition or storage limit: set partitions";
         violations.push(Violation { rule: "PartitionsRequired", message: message.to_owned() });
     }
-    if limits.storage_bytes.is_some() && retention_bytes(topic).is_none() {
+    if limits.storage_bytes.is_some() && retention.local.is_none() {
         let message = format!(
             "this namespace has a storage limit, so topics need size-based retention: set \
              {RETENTION} in config, and omit {POLICY} or include delete in it"
+        );
+        violations.push(Violation { rule: "RetentionRequired", message });
+    } else if limits.remote_storage_bytes.is_some() && retention.remote.is_none() {
+        let message = format!(
+            "this namespace has a remote storage limit, so tiered topics need size-based \
+             retention: set {RETENTION} in config"
         );
         violations.push(Violation { rule: "RetentionRequired", message });
     }
     violations
 }
 
-/// Retention per partition in bytes, or `None` if unlimited.
-fn retention_bytes(topic: &KafkaTopic) -> Option<i64> {
+/// The retention that the spec requests. Size limits need the `delete` policy.
+fn retention(topic: &KafkaTopic) -> Retention {
     let value = |name: &str| {
         let value = topic.spec.config.get(name)?;
         Some(config::topic::canonical(name, value))
     };
     let deletes = value(POLICY).is_none_or(|policy| policy.split(',').any(|it| it == "delete"));
-    value(RETENTION)?.parse().ok().filter(|bytes| deletes && *bytes >= 0)
+    Retention::new(|name| value(name).filter(|_| deletes || !name.ends_with(RETENTION)))
 }
 
 /// Derives the claim state from the status. `exists` is whether Kafka has a topic of this name.
@@ -161,6 +170,22 @@ mod tests {
         assert_eq!(check(&storage, &both), (300, ""));
         let unlimited = sized(json!({"retention.bytes": -1}));
         assert_eq!(check(&storage, &unlimited), (0, "RetentionRequired"));
+    }
+
+    #[test]
+    fn remote_limit_applies_to_tiered_topics_only() {
+        let local = json!({"limits": {"storageBytes": 1000}});
+        let remote = json!({"limits": {"remoteStorageBytes": 1000}});
+        assert_eq!(check(&remote, &json!({})), (0, ""));
+        let mut tiered =
+            json!({"config": {"remote.storage.enable": "true", "local.retention.bytes": 10}});
+        assert_eq!(check(&remote, &tiered), (0, "PartitionsRequired"));
+        tiered["partitions"] = json!(3);
+        assert_eq!(check(&local, &tiered), (30, ""));
+        assert_eq!(check(&remote, &tiered), (30, "RetentionRequired"));
+        tiered["config"]["retention.bytes"] = json!(100);
+        assert_eq!(check(&remote, &tiered), (30, ""));
+        assert_eq!(request(&remote, &tiered).amounts.remote_storage_bytes, 300);
     }
 
     #[test]

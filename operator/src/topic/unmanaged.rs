@@ -6,11 +6,11 @@ use std::sync::Arc;
 
 use barnabas_crds::{DeletionPolicy, KafkaTopic};
 
-use crate::kafka::{Admin, Configs, Error};
+use super::storage::Retention;
+use crate::kafka::{Admin, Error};
 use crate::managed::ManagedResource;
 use crate::tenant::{Amounts, Grant, Grants};
 
-const RETENTION: &str = "retention.bytes";
 /// Maximum number of topics per DescribeConfigs request, to bound the response size.
 const CONFIGS_MAX: usize = 500;
 
@@ -35,16 +35,15 @@ impl TenantTopics {
                 topics.insert(name, Amounts { topics: 1, partitions, ..Amounts::default() });
             }
         }
-        let limits_storage = |grant: &Grant| grant.limits().storage_bytes.is_some();
-        if !grants.values().flatten().any(limits_storage) {
+        if !grants.values().flatten().any(Grant::has_storage_limit) {
             return Ok(Self { topics });
         }
         let names: Vec<String> = topics.keys().cloned().collect();
         for names in names.chunks(CONFIGS_MAX) {
             for (name, configs) in admin.configs(names).await? {
                 if let (Some(amounts), Ok(configs)) = (topics.get_mut(&name), configs) {
-                    let bytes = retention_bytes(&configs);
-                    amounts.storage_bytes = amounts.partitions.saturating_mul(bytes);
+                    let retention = Retention::new(|name| configs.get(name).cloned());
+                    *amounts = retention.usage(amounts.partitions);
                 }
             }
         }
@@ -64,12 +63,6 @@ impl TenantTopics {
         let unclaimed = self.topics.iter().filter(|(name, _)| is_unclaimed(name));
         unclaimed.fold(Amounts::default(), |sum, (_, amounts)| sum.plus(*amounts))
     }
-}
-
-/// Retention per partition in bytes. Unlimited retention predates the limit and counts as zero.
-fn retention_bytes(configs: &Configs) -> i64 {
-    let bytes = configs.get(RETENTION).and_then(|bytes| bytes.parse().ok());
-    bytes.unwrap_or(0_i64).max(0)
 }
 
 /// The topics that are charged to a KafkaTopic or are being deleted with it.
@@ -128,13 +121,5 @@ mod tests {
         assert_eq!(claimed.iter().collect::<Vec<_>>(), ["shop.a", "shop.b", "shop.d"]);
         let unclaimed = TenantTopics { topics }.unclaimed(&shop, &claimed);
         assert_eq!((unclaimed.topics, unclaimed.partitions), (2, 6), "c and e");
-    }
-
-    #[test]
-    fn reads_retention_of_unclaimed_topic() {
-        let bytes =
-            |value: &str| retention_bytes(&[(RETENTION.to_owned(), value.to_owned())].into());
-        assert_eq!([bytes("100"), bytes("-1")], [100, 0]);
-        assert_eq!(retention_bytes(&Configs::new()), 0);
     }
 }

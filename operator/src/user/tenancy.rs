@@ -502,6 +502,7 @@ mod tests {
             json!({"limits": {"topics": 5}}),
             json!({"limits": {"partitions": 5}}),
             json!({"limits": {"storageBytes": 5}}),
+            json!({"limits": {"remoteStorageBytes": 5}}),
             json!({"topicConfigs": ["retention.ms"]}),
         ];
         for operation in ["All", "Create", "Alter", "AlterConfigs"] {
