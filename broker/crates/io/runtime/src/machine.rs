@@ -13,6 +13,7 @@ use std::thread;
 use std::time::Duration;
 
 use barnabas_disk::{Disk, RealDisk};
+use barnabas_objects::{LocalStores, Stores};
 use rand::distr::{Distribution, StandardUniform};
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
@@ -34,12 +35,14 @@ pub struct Machine {
     pub network: Arc<dyn Network>,
     /// Outbound connections.
     pub dialer: Arc<dyn Dialer>,
+    /// Object stores.
+    pub stores: Arc<dyn Stores>,
     /// Log levels of the process.
     pub loggers: Arc<Loggers>,
 }
 
 impl Machine {
-    /// The real machine, with logging disabled.
+    /// The real machine, with logging disabled and without cloud stores.
     #[must_use]
     pub fn real() -> Self {
         Self {
@@ -47,6 +50,7 @@ impl Machine {
             disk: Arc::new(RealDisk),
             network: Arc::new(TcpNetwork),
             dialer: Arc::new(TcpDialer),
+            stores: Arc::new(LocalStores),
             loggers: Arc::default(),
         }
     }

@@ -3,6 +3,7 @@
 mod access;
 mod bounds;
 mod broker;
+mod bucket;
 mod error;
 mod groups;
 mod http_api;
@@ -24,6 +25,7 @@ mod tests;
 pub use barnabas_properties::{Property, SyntaxError, parse};
 pub use bounds::RequestBounds;
 pub use broker::{BrokerConfig, Quorum};
+pub use bucket::{BackupConfig, BucketConfig, RestoreConfig};
 pub use error::{Origin, SettingsError};
 pub use http_api::HttpApiConfig;
 pub use listener::{AdvertisedListener, Listener};

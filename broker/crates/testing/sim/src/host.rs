@@ -179,6 +179,7 @@ impl Host {
             disk: Arc::new(self.disk.for_next_process()),
             network: Arc::new(self.world.network.host(self.address)),
             dialer: Arc::new(self.world.network.host(self.address)),
+            stores: Machine::real().stores,
             loggers: Arc::default(),
         };
         let (stop, stopped) = oneshot::channel();

@@ -13,6 +13,7 @@ use barnabas_security::SecurityProtocol;
 use barnabas_security::acl::AccessRules;
 
 use super::access::access;
+use super::bucket::BucketConfig;
 use super::error::SettingsError;
 use super::groups::check_groups;
 use super::http_api::{HttpApiConfig, http_apis};
@@ -69,6 +70,8 @@ pub struct BrokerConfig {
     pub schema_registry: barnabas_registry_api::Settings,
     /// `barnabas.telemetry.otlp.*`: the collector for client metrics.
     pub collector: Option<CollectorSettings>,
+    /// The bucket for tiered storage and backups, if one is set.
+    pub bucket: Option<BucketConfig>,
     /// Access rules, if an authorizer is configured.
     pub access: Option<AccessRules>,
     protocols: BTreeMap<String, SecurityProtocol>,
@@ -134,6 +137,7 @@ impl BrokerConfig {
             buffers: buffers(&settings)?,
             http: http(&settings)?,
             collector: collector(&settings)?,
+            bucket: BucketConfig::read(&settings)?,
             access: access(&settings)?,
             settings: Arc::new(settings),
         })

@@ -1,5 +1,6 @@
 //! Broker configs, one table per subject.
 
+mod bucket;
 mod coordinator;
 mod general;
 mod http_api;
@@ -21,6 +22,7 @@ use super::ConfigDef;
 
 /// Every broker config.
 pub(super) const TABLES: &[&[ConfigDef]] = &[
+    bucket::DEFINITIONS,
     coordinator::DEFINITIONS,
     general::DEFINITIONS,
     http_api::DEFINITIONS,

@@ -249,7 +249,6 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "remote.log.storage.system.enable",
         ConfigType::Boolean,
         "false",
-        "Whether tiered storage is on.",
-    )
-    .default_only(reason::TIERED),
+        "Whether topics can enable tiered storage. Needs `barnabas.bucket.url`.",
+    ),
 ];
