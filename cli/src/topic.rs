@@ -227,6 +227,7 @@ async fn create_topics(cluster: &Cluster, create: &Create) -> Result<Report> {
         replication_factor: create.replicas,
         assignments: Vec::new(),
         configs: create.set.iter().map(config).collect(),
+        ..CreatableTopic::default()
     };
     let request = CreateTopicsRequest {
         topics: create.topics.iter().map(topic).collect(),

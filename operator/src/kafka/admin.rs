@@ -338,6 +338,7 @@ pub(super) fn creatable(topic: &NewTopic) -> CreatableTopic {
         replication_factor: if topic.assignment.is_empty() { topic.replicas } else { -1 },
         assignments: (0..).zip(&topic.assignment).map(replicas).collect(),
         configs: topic.configs.iter().map(config).collect(),
+        ..CreatableTopic::default()
     }
 }
 

@@ -188,6 +188,7 @@ fn topic(name: &str, broker: i32, configs: &[(&str, &str)]) -> CreatableTopic {
             broker_ids: vec![broker],
         }],
         configs: configs.iter().map(config).collect(),
+        ..CreatableTopic::default()
     }
 }
 

@@ -110,6 +110,7 @@ impl Controller {
                 self.list_partition_reassignments(request).map(Response::ListPartitionReassignments)
             }
             Request::RenewDelegationToken(request) => self.renew_token(request).map(Into::into),
+            Request::Restore(request) => self.restore(request).map(Response::Restore),
             Request::UnregisterBroker(request) => self.unregister_broker(request).map(Into::into),
             Request::UnregisterController(request) => {
                 self.unregister_controller(request).map(Into::into)

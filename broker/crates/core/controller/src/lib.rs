@@ -28,6 +28,7 @@ mod producer_ids;
 mod record_budget;
 mod request;
 pub mod resend;
+mod restore;
 mod schedule;
 mod scram;
 mod session;
@@ -48,6 +49,7 @@ pub use error::{ApiError, FatalControllerError};
 pub use failure_detector::{BrokerProbe, FailureDetector, ProbeAction, ProbeEvent};
 pub use outcome::ControllerResult;
 pub use request::{Request, Response, TypedRequest, WithPrincipal};
+pub use restore::{RestoreRequest, RestoreResponse, RestoredCluster, RestoredTopic};
 pub use tokens::TokenPrincipal;
 pub use topic::validate_name as validate_topic_name;
 

@@ -26,6 +26,10 @@ impl Controller {
         if let Err(error) = self.check_broker_epoch(request.broker_id, request.broker_epoch) {
             return reject(error.code);
         }
+        // Restored logs contain the producer ids of their source.
+        if let Err(error) = self.check_not_restoring() {
+            return reject(error.code);
+        }
         let start = self.state.producer_ids.next_producer_id.max(0);
         let Some(next_producer_id) = start.checked_add(i64::from(BLOCK_LEN)) else {
             return reject(ErrorCode::UNKNOWN_SERVER_ERROR);

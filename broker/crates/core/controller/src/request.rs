@@ -20,6 +20,8 @@ use barnabas_wire::api::{
     UpdateFeaturesRequest, UpdateFeaturesResponse,
 };
 
+use crate::restore::{RestoreRequest, RestoreResponse};
+
 type CreateToken = WithPrincipal<CreateDelegationTokenRequest>;
 type ExpireToken = WithPrincipal<ExpireDelegationTokenRequest>;
 type RenewToken = WithPrincipal<RenewDelegationTokenRequest>;
@@ -85,6 +87,8 @@ pub enum Request {
     ListPartitionReassignments(ListPartitionReassignmentsRequest),
     /// Renews a delegation token.
     RenewDelegationToken(WithPrincipal<RenewDelegationTokenRequest>),
+    /// A step of a restore from a backup.
+    Restore(RestoreRequest),
     /// Removes a broker's registration.
     UnregisterBroker(UnregisterBrokerRequest),
     /// Removes a controller's registration.
@@ -140,6 +144,8 @@ pub enum Response {
     ListPartitionReassignments(ListPartitionReassignmentsResponse),
     /// Response to RenewDelegationToken.
     RenewDelegationToken(RenewDelegationTokenResponse),
+    /// Response to Restore.
+    Restore(RestoreResponse),
     /// Response to UnregisterBroker.
     UnregisterBroker(UnregisterBrokerResponse),
     /// Response to UnregisterController.
@@ -216,6 +222,7 @@ typed_requests! {
     IncrementalAlterConfigs(IncrementalAlterConfigsRequest) -> IncrementalAlterConfigsResponse,
     ListPartitionReassignments(ListPartitionReassignmentsRequest) -> ListPartitionReassignmentsResponse,
     RenewDelegationToken(RenewToken) -> RenewDelegationTokenResponse,
+    Restore(RestoreRequest) -> RestoreResponse,
     UnregisterBroker(UnregisterBrokerRequest) -> UnregisterBrokerResponse,
     UnregisterController(UnregisterControllerRequest) -> UnregisterControllerResponse,
     UpdateFeatures(UpdateFeaturesRequest) -> UpdateFeaturesResponse,

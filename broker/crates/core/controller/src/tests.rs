@@ -212,6 +212,7 @@ pub(crate) fn topic(name: &str, partitions: i32, replication_factor: i16) -> Cre
         replication_factor,
         assignments: Vec::new(),
         configs: Vec::new(),
+        ..CreatableTopic::default()
     }
 }
 

@@ -8,6 +8,7 @@ pub mod image;
 pub mod live;
 pub mod quota;
 pub mod record;
+pub mod restore;
 
 pub use image::Image;
 pub use live::LiveConfig;

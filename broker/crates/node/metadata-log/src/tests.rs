@@ -74,6 +74,7 @@ fn create(names: impl Iterator<Item = String>) -> Request {
         replication_factor: 1,
         assignments: Vec::new(),
         configs: Vec::new(),
+        ..CreatableTopic::default()
     };
     let topics = names.map(topic).collect();
     Request::CreateTopics(CreateTopicsRequest { topics, timeout_ms: 0, validate_only: false })

@@ -51,7 +51,8 @@ impl Controller {
         let isr = proposed_isr(data);
         let recovery = check(broker, partition, data, &isr)?;
         if !isr.iter().all(|member| self.is_eligible(partition, member)) {
-            if isr.iter().any(|member| !partition.isr.contains(&member.broker_id)) {
+            let expands = isr.iter().any(|member| !partition.isr.contains(&member.broker_id));
+            if expands && !partition.is_restoring() {
                 // The leader stops waiting for the replica now. An earlier attempt of this request
                 // may still be in flight, and must not add it later: raise the partition epoch.
                 let partition_id = data.partition_index;
@@ -129,7 +130,9 @@ fn check(
     if data.leader_epoch < partition.leader_epoch {
         return Err(ErrorCode::FENCED_LEADER_EPOCH);
     }
-    if broker != partition.leader {
+    // A replica that has loaded a restored partition proposes itself as the only ISR member.
+    let has_loaded = partition.is_restoring() && isr.len() == 1;
+    if broker != partition.leader && !has_loaded {
         return Err(ErrorCode::INVALID_REQUEST);
     }
     let older = data.partition_epoch < partition.partition_epoch;
@@ -141,7 +144,7 @@ fn check(
     let distinct =
         (1..isr.len()).all(|n| isr[..n].iter().all(|member| member.broker_id != isr[n].broker_id));
     let subset = isr.iter().all(|member| partition.replicas.contains(&member.broker_id));
-    let with_leader = isr.iter().any(|member| member.broker_id == partition.leader);
+    let with_leader = isr.iter().any(|member| member.broker_id == broker);
     let recovering = recovery == LeaderRecoveryState::Recovering;
     let restarts_recovery =
         recovering && partition.leader_recovery_state == LeaderRecoveryState::Recovered;

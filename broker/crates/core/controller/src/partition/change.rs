@@ -217,6 +217,9 @@ impl<'a> PartitionChangeBuilder<'a> {
 
     fn find_leader(&self) -> Elected {
         let clean = |leader| Elected { leader, unclean: false };
+        if self.partition.is_restoring() && self.target_isr.is_empty() {
+            return clean(NO_LEADER);
+        }
         let preferred = self.target_replicas.first().copied().unwrap_or(NO_LEADER);
         if self.election == Election::Preferred && self.is_valid(preferred) {
             return clean(preferred);

@@ -13,7 +13,7 @@ use crate::{ApiError, Controller};
 
 impl Controller {
     /// The load of each broker across all topics.
-    pub(super) fn total_loads(&self) -> BTreeMap<i32, Load> {
+    pub(crate) fn total_loads(&self) -> BTreeMap<i32, Load> {
         let mut total = BTreeMap::new();
         for topic in self.state.topics.iter() {
             topic.partitions.values().for_each(|p| Loads::count(&mut total, &p.replicas));
@@ -23,7 +23,7 @@ impl Controller {
 
     /// Places new partitions on usable brokers, taking the existing partitions of `topic` into
     /// account.
-    pub(super) fn place(
+    pub(crate) fn place(
         &self,
         total: &BTreeMap<i32, Load>,
         topic: Option<&TopicImage>,
@@ -94,7 +94,7 @@ impl Controller {
     }
 
     /// The record that creates a partition. The initial ISR consists of the active replicas.
-    pub(super) fn partition_record(
+    pub(crate) fn partition_record(
         &self,
         topic_id: Uuid,
         partition_id: i32,

@@ -6,6 +6,7 @@ use barnabas_metadata::METADATA_TOPIC;
 use barnabas_metadata::config::{self, ConfigDef};
 use barnabas_metadata::image::ResourceConfigs;
 use barnabas_metadata::record::{MetadataRecord, TopicRecord};
+use barnabas_metadata::restore::awaits_metadata;
 use barnabas_wire::api::create_topics::{
     CreatableTopic, CreatableTopicConfigs, CreatableTopicResult, CreateTopicsRequest,
     CreateTopicsResponse,
@@ -67,6 +68,7 @@ impl Controller {
         partitions: &mut usize,
         budget: &RecordBudget,
     ) -> Result<(Vec<MetadataRecord>, CreatableTopicResult), ApiError> {
+        self.check_not_restoring()?;
         self.check_name(&topic.name)?;
         let configs: Vec<(&str, Option<&str>)> = topic
             .configs
@@ -104,7 +106,16 @@ impl Controller {
         Ok((records, result))
     }
 
-    fn check_name(&self, name: &str) -> Result<(), ApiError> {
+    /// A new topic could take the name of one in the backup. The error code is retriable.
+    pub(crate) fn check_not_restoring(&self) -> Result<(), ApiError> {
+        if awaits_metadata(&self.state, &self.config.file) {
+            let message = "the cluster is being restored from a backup: retry later";
+            return Err(ApiError::new(ErrorCode::REQUEST_TIMED_OUT, message));
+        }
+        Ok(())
+    }
+
+    pub(crate) fn check_name(&self, name: &str) -> Result<(), ApiError> {
         if name == METADATA_TOPIC {
             return Err(invalid_request("__cluster_metadata is the metadata log, not a topic"));
         }
@@ -192,7 +203,7 @@ impl Controller {
     }
 
     /// Generates an unused random id that is also valid in Kafka.
-    fn new_topic_id(&mut self) -> Uuid {
+    pub(crate) fn new_topic_id(&mut self) -> Uuid {
         loop {
             let mut bytes = [0; 16];
             self.random.fill_bytes(&mut bytes);

@@ -217,6 +217,7 @@ fn creatable(topic: &TopicInfo, num_partitions: i32) -> CreatableTopic {
         replication_factor: if replicas == 0 { DEFAULT_REPLICAS } else { replicas },
         assignments: Vec::new(),
         configs: configs.collect(),
+        ..CreatableTopic::default()
     }
 }
 

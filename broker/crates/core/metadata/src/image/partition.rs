@@ -57,6 +57,18 @@ impl PartitionImage {
         self.leader != NO_LEADER
     }
 
+    /// Whether the partition waits for a replica to load it from a backup. Only a restore starts
+    /// the leader epoch above the partition epoch, and an earlier leader would be in one of the
+    /// three sets.
+    #[must_use]
+    pub fn is_restoring(&self) -> bool {
+        self.leader_recovery_state == LeaderRecoveryState::Recovering
+            && self.leader_epoch > self.partition_epoch
+            && self.isr.is_empty()
+            && self.elr.is_empty()
+            && self.last_known_elr.is_empty()
+    }
+
     /// Whether replicas are being added or removed.
     #[must_use]
     pub fn is_reassigning(&self) -> bool {

@@ -205,6 +205,12 @@ impl TopicImage {
         self.partitions.get(&id)
     }
 
+    /// Whether any partition [is restoring](PartitionImage::is_restoring).
+    #[must_use]
+    pub fn is_restoring(&self) -> bool {
+        self.partitions.values().any(|partition| partition.is_restoring())
+    }
+
     fn has_elr(&self) -> bool {
         self.partitions.values().any(|partition| has_elr(partition))
     }

@@ -27,6 +27,7 @@ pub(super) fn definition(settings: &GroupSettings) -> CreatableTopic {
             config("compression.type", "producer".to_owned()),
             config("segment.bytes", settings.topic_segment_bytes.to_string()),
         ],
+        ..CreatableTopic::default()
     }
 }
 

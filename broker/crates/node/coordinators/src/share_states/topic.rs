@@ -31,6 +31,7 @@ pub(super) fn definition(settings: &ShareSettings) -> CreatableTopic {
             config("retention.ms", "-1".to_owned()),
             config("segment.bytes", settings.topic_segment_bytes.to_string()),
         ],
+        ..CreatableTopic::default()
     }
 }
 

@@ -27,6 +27,7 @@ pub(super) fn definition(settings: &TransactionSettings) -> CreatableTopic {
             config("segment.bytes", settings.topic_segment_bytes.to_string()),
             config("unclean.leader.election.enable", "false".to_owned()),
         ],
+        ..CreatableTopic::default()
     }
 }
 

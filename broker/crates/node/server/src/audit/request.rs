@@ -1,7 +1,7 @@
 //! Formats controller requests and their errors for the audit log. Config values may be secret, so
 //! only names are logged.
 
-use barnabas_controller::{Request, Response, TokenPrincipal, acl_filter};
+use barnabas_controller::{Request, Response, RestoreRequest, TokenPrincipal, acl_filter};
 use barnabas_metadata::image::{AclFilter, ConfigResourceType};
 use barnabas_security::ResourceType;
 use barnabas_security::acl::{AclOperation, PatternType, Permission};
@@ -65,6 +65,9 @@ pub(crate) fn describe(request: &Request) -> Option<String> {
         Request::ExpireDelegationToken(_) | Request::RenewDelegationToken(_) => {
             Some("delegation token".to_owned())
         }
+        Request::Restore(RestoreRequest::Topic { topic, generation, validate_only: false }) => {
+            Some(format!("{} from topic {} of backup {generation}", name(&topic.name), topic.id))
+        }
         Request::UnregisterBroker(body) => Some(format!("broker {}", body.broker_id)),
         Request::UnregisterController(body) => Some(format!("controller {}", body.controller_id)),
         Request::UpdateFeatures(body) if !body.validate_only => {
@@ -104,6 +107,7 @@ pub(crate) fn errors(response: &Response) -> String {
         Response::CreateDelegationToken(body) => vec![body.error_code],
         Response::ExpireDelegationToken(body) => vec![body.error_code],
         Response::RenewDelegationToken(body) => vec![body.error_code],
+        Response::Restore(Err(error)) => vec![error.code],
         Response::UnregisterBroker(body) => vec![body.error_code],
         Response::UnregisterController(body) => vec![body.error_code],
         Response::UpdateFeatures(body) => vec![body.error_code],

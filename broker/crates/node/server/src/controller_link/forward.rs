@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use barnabas_client::{PeerAddress, PeerError, Peers};
-use barnabas_controller::{Request, Response};
+use barnabas_controller::{ApiError, Request, Response};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::{
     CreateDelegationTokenResponse, ExpireDelegationTokenResponse, RenewDelegationTokenResponse,
@@ -41,6 +41,10 @@ pub(super) async fn send(
                 }
                 // Only sent by a controller to itself.
                 Request::BrokerUnreachable { .. } => Ok(Response::BrokerUnreachable(false)),
+                Request::Restore(_) => {
+                    let message = "the active controller has changed: retry";
+                    Ok(Response::Restore(Err(ApiError::new(ErrorCode::NOT_CONTROLLER, message))))
+                }
             }
         };
     }
@@ -80,6 +84,7 @@ pub(super) fn is_not_controller(response: &Response) -> bool {
         Response::CreateDelegationToken(_)
         | Response::ExpireDelegationToken(_)
         | Response::RenewDelegationToken(_)
+        | Response::Restore(_)
         | Response::BrokerUnreachable(_) => false,
         Response::BrokerHeartbeat(response) => is_inactive(response.error_code),
         Response::BrokerRegistration(response) => is_inactive(response.error_code),

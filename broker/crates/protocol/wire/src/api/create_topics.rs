@@ -23,6 +23,10 @@ pub struct CreatableTopic {
     pub replication_factor: i16,
     pub assignments: Vec<CreatableReplicaAssignment>,
     pub configs: Vec<CreatableTopicConfig>,
+    /// Barnabas extension: restores this topic of a backup, as `TOPIC` or `TOPIC@GENERATION`.
+    /// Send 0 partitions with it, so that a broker that skips the tag rejects the request.
+    #[field(versions = "5+", tag = 20_000)]
+    pub restore_from: String,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Message)]

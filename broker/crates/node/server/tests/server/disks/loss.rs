@@ -85,6 +85,7 @@ async fn stopped(replicas: &[i32]) -> SimDisk {
         replication_factor: -1,
         assignments: vec![CreatableReplicaAssignment { partition_index: 0, broker_ids }],
         configs: Vec::new(),
+        ..CreatableTopic::default()
     }];
     let request = CreateTopicsRequest { topics, timeout_ms: 0, validate_only: false };
     broker.node.cluster.controller.call(request).await.unwrap();

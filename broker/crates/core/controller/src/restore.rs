@@ -1,0 +1,151 @@
+//! Restores metadata from a backup.
+//!
+//! Restored partitions are created without a leader. The first replica that reports a complete log
+//! is elected.
+
+mod records;
+#[cfg(test)]
+mod tests;
+mod topics;
+
+use std::sync::Arc;
+
+use barnabas_metadata::image::{Image, ResourceConfigs};
+use barnabas_metadata::record::MetadataRecord;
+use barnabas_metadata::restore::{ClusterRestore, RestorePhase, TopicRestore, holds_listeners};
+use barnabas_wire::{ErrorCode, Uuid};
+
+use crate::{ApiError, Controller, ControllerResult};
+
+/// A step of a restore. Sent within the process of the active controller; not a Kafka API.
+#[derive(Clone, Debug, PartialEq)]
+pub enum RestoreRequest {
+    /// Writes the next batch of a cluster's metadata. Repeat until the phase is past
+    /// [`RestorePhase::Metadata`].
+    Cluster(Arc<RestoredCluster>),
+    /// Stores a later phase.
+    Advance(RestorePhase),
+    /// Creates one topic with a new id.
+    Topic {
+        /// The topic under its new name.
+        topic: RestoredTopic,
+        /// The generation that has its records.
+        generation: u64,
+        /// Only checks the request.
+        validate_only: bool,
+    },
+}
+
+/// The outcome of a [`RestoreRequest`]: the new id if a single topic was created.
+pub type RestoreResponse = Result<Option<Uuid>, ApiError>;
+
+/// The metadata of a backup.
+#[derive(Debug, PartialEq)]
+pub struct RestoredCluster {
+    /// The backup.
+    pub source: ClusterRestore,
+    /// The source of ACLs, credentials, quotas, producer ids and configs other than those of
+    /// topics.
+    pub image: Image,
+    /// The topics whose records are in the backup.
+    pub topics: Vec<RestoredTopic>,
+    /// The number of active brokers that placement waits for.
+    pub brokers: usize,
+}
+
+/// A topic of a backup.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RestoredTopic {
+    /// The name to create.
+    pub name: String,
+    /// The id in the backup.
+    pub id: Uuid,
+    /// Config overrides.
+    pub configs: ResourceConfigs,
+    /// Capped at the number of registered brokers.
+    pub replication_factor: i16,
+    /// The last leader epoch of each partition.
+    pub leader_epochs: Vec<i32>,
+}
+
+impl Controller {
+    pub(crate) fn restore(
+        &mut self,
+        request: &RestoreRequest,
+    ) -> ControllerResult<RestoreResponse> {
+        let outcome = match request {
+            RestoreRequest::Cluster(backup) => {
+                self.restore_cluster(backup).map(|records| (records, None))
+            }
+            RestoreRequest::Advance(phase) => Ok((self.advance_restore(*phase), None)),
+            RestoreRequest::Topic { topic, generation, validate_only } => {
+                let source = TopicRestore { generation: *generation, source_topic_id: topic.id };
+                self.restore_topic(topic, source).map(|(records, id)| {
+                    if *validate_only { (Vec::new(), None) } else { (records, Some(id)) }
+                })
+            }
+        };
+        match outcome {
+            Ok((records, id)) => ControllerResult::new(records, Ok(id)),
+            Err(error) => ControllerResult::new(Vec::new(), Err(error)),
+        }
+    }
+
+    /// Each batch follows from the state alone, so a new controller resumes where this one stops.
+    fn restore_cluster(&self, backup: &RestoredCluster) -> Result<Vec<MetadataRecord>, ApiError> {
+        let phase = RestorePhase::of(&self.state, &self.config.file);
+        if phase.is_none_or(|phase| phase > RestorePhase::Metadata) {
+            return Ok(Vec::new());
+        }
+        self.check_restorable(backup)?;
+        if phase == Some(RestorePhase::Pending) {
+            return Ok([backup.source.records(), vec![RestorePhase::Metadata.record()]].concat());
+        }
+        let is_held = holds_listeners(&self.state, &self.config.file);
+        // No topic exists before the ACLs that protect it.
+        let mut batch = records::missing(&self.state, &backup.image, is_held);
+        if batch.is_empty() {
+            batch = self.missing_topics(&backup.topics)?;
+        }
+        if batch.is_empty() {
+            batch.push(if is_held { RestorePhase::Held } else { RestorePhase::Serving }.record());
+        }
+        Ok(batch)
+    }
+
+    fn check_restorable(&self, backup: &RestoredCluster) -> Result<(), ApiError> {
+        let version = backup.image.features.metadata_version_or_oldest();
+        let active = self.state.cluster.brokers().filter(|broker| broker.is_active()).count();
+        let pinned = ClusterRestore::of(&self.state);
+        let message = if let Some(pinned) = pinned.filter(|pinned| *pinned != backup.source) {
+            format!(
+                "the restore started with generation {} of cluster {}: revert the changes to the \
+                 source and the key, or start again with empty volumes",
+                pinned.generation, pinned.source_cluster_id
+            )
+        } else if self.metadata_version().level() < version.level() {
+            format!("the backup needs metadata.version {version}: format the cluster with it")
+        } else if active < backup.brokers {
+            format!(
+                "waiting for brokers: {active} of {} are active; start the others or lower \
+                 barnabas.restore.brokers",
+                backup.brokers
+            )
+        } else {
+            return Ok(());
+        };
+        Err(ApiError::new(ErrorCode::INVALID_REQUEST, message))
+    }
+
+    fn advance_restore(&self, next: RestorePhase) -> Vec<MetadataRecord> {
+        let is_allowed = match (RestorePhase::stored(&self.state), next) {
+            (None, RestorePhase::Refused) => !self.state.topics.is_empty(),
+            (Some(RestorePhase::Held), RestorePhase::Serving) => {
+                !holds_listeners(&self.state, &self.config.file)
+            }
+            (Some(RestorePhase::Serving), RestorePhase::Independent) => true,
+            _ => false,
+        };
+        if is_allowed { vec![next.record()] } else { Vec::new() }
+    }
+}

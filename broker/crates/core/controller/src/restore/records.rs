@@ -1,0 +1,71 @@
+//! Selects the records of a backup that a restore copies, apart from topics.
+
+use barnabas_bugs::{Bug, is_seeded};
+use barnabas_metadata::feature::MetadataVersion;
+use barnabas_metadata::image::{ConfigResource, ConfigResourceType, Image, QuotaEntity};
+use barnabas_metadata::record::{ConfigRecord, MetadataRecord, ProducerIdsRecord};
+use barnabas_metadata::restore::HOLD_CONFIG;
+
+use crate::RECORDS_PER_OPERATION_MAX;
+use crate::record_budget::BYTES_PER_OPERATION_MAX;
+
+/// Producers that outlive the source may hold ids that it allocated after the backup.
+const PRODUCER_ID_GAP: i64 = 1 << 32;
+
+/// The next batch of records that `state` lacks.
+///
+/// A held restore omits delegation tokens: the tool that reviews users cannot know which tokens
+/// were revoked after the backup.
+pub(super) fn missing(state: &Image, backup: &Image, is_held: bool) -> Vec<MetadataRecord> {
+    let is_missing = |record: &MetadataRecord| match record {
+        MetadataRecord::AccessControlEntry(entry) => !state.acls.contains(entry),
+        // The credentials that this cluster was formatted with are in use.
+        MetadataRecord::UserScramCredential(credential) => {
+            state.scram.get(credential.mechanism, &credential.name).is_none()
+        }
+        MetadataRecord::DelegationToken(token) => {
+            !is_held && state.tokens.get(&token.token_id).is_none()
+        }
+        MetadataRecord::ClientQuota(quota) => {
+            let parts = quota.entity.iter();
+            let entity: QuotaEntity =
+                parts.map(|part| (part.entity_type.clone(), part.entity_name.clone())).collect();
+            state.quotas.get(&entity).is_none_or(|quotas| !quotas.contains_key(&quota.key))
+        }
+        MetadataRecord::Config(config) => is_missing_config(state, config),
+        _ => false,
+    };
+    let mut bytes = 0;
+    let fits = |record: &MetadataRecord| {
+        let has_room = bytes < BYTES_PER_OPERATION_MAX / 2;
+        bytes += record.encode(MetadataVersion::LATEST_PRODUCTION).map_or(0, |value| value.len());
+        has_room
+    };
+    let copied = backup.records().into_iter().filter(is_missing);
+    let all = producer_ids(state, backup).into_iter().chain(copied);
+    all.take_while(fits).take(RECORDS_PER_OPERATION_MAX).collect()
+}
+
+fn is_missing_config(state: &Image, config: &ConfigRecord) -> bool {
+    let Some(resource_type) = ConfigResourceType::from_value(config.resource_type) else {
+        return false;
+    };
+    let is_copied = match resource_type {
+        ConfigResourceType::Topic => false,
+        // Configs of single brokers refer to the source's listeners, files and volumes.
+        ConfigResourceType::Broker => config.resource_name.is_empty() && config.name != HOLD_CONFIG,
+        ConfigResourceType::ClientMetrics | ConfigResourceType::Group => true,
+    };
+    let resource = ConfigResource { resource_type, name: config.resource_name.clone() };
+    let current = state.configs.get(&resource).and_then(|configs| configs.get(&config.name));
+    is_copied && current != config.value.as_ref()
+}
+
+fn producer_ids(state: &Image, backup: &Image) -> Option<MetadataRecord> {
+    let next_producer_id =
+        backup.producer_ids.next_producer_id.max(0).saturating_add(PRODUCER_ID_GAP);
+    let is_behind = state.producer_ids.next_producer_id < next_producer_id
+        && !is_seeded(Bug::ReuseRestoredProducerIds);
+    is_behind
+        .then(|| ProducerIdsRecord { broker_id: -1, broker_epoch: -1, next_producer_id }.into())
+}

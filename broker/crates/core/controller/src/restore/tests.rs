@@ -1,0 +1,193 @@
+use barnabas_metadata::image::{ConfigResource, NO_LEADER};
+use barnabas_metadata::record::{
+    AccessControlEntryRecord, DelegationTokenRecord, ProducerIdsRecord, UserScramCredentialRecord,
+};
+use barnabas_metadata::restore::{HOLD_CONFIG, SOURCE_CONFIG};
+use barnabas_wire::api::alter_partition::{
+    AlterPartitionRequest, RequestPartitionData, RequestTopicData,
+};
+
+use super::*;
+use crate::tests::{Cluster, topic};
+use crate::{RECORDS_PER_OPERATION_MAX, Request, Response};
+
+const TOPIC_ID: Uuid = Uuid([7; 16]);
+
+fn saved_topic(partitions: usize) -> RestoredTopic {
+    let configs = [
+        ("unclean.leader.election.enable", "true"),
+        ("leader.replication.throttled.replicas", "0:1"),
+    ];
+    RestoredTopic {
+        name: "t".to_owned(),
+        id: TOPIC_ID,
+        configs: configs.map(|(name, value)| (name.to_owned(), value.to_owned())).into(),
+        replication_factor: 3,
+        leader_epochs: vec![5; partitions],
+    }
+}
+
+fn credential(name: &str, iterations: i32) -> MetadataRecord {
+    let name = name.to_owned();
+    UserScramCredentialRecord { name, mechanism: 1, iterations, ..Default::default() }.into()
+}
+
+fn backup(partitions: usize) -> RestoredCluster {
+    let mut old = Cluster::new(1);
+    old.configure(4, "", "log.retention.ms", Some("5"));
+    old.configure(4, "", HOLD_CONFIG, Some("false"));
+    old.configure(4, "0", "log.retention.ms", Some("6"));
+    let records = [
+        AccessControlEntryRecord { id: Uuid([1; 16]), ..Default::default() }.into(),
+        ProducerIdsRecord { next_producer_id: 3_000, ..Default::default() }.into(),
+        DelegationTokenRecord { token_id: "token".to_owned(), ..Default::default() }.into(),
+        credential("admin", 4096),
+        credential("app", 4096),
+    ];
+    let source = ClusterRestore {
+        source_cluster_id: "old".to_owned(),
+        generation: 4,
+        backup_time_ms: 1,
+        has_credentials: true,
+    };
+    let image = old.controller.preview(&records).unwrap();
+    RestoredCluster { source, image, topics: vec![saved_topic(partitions)], brokers: 2 }
+}
+
+fn with_source(mut cluster: Cluster) -> Cluster {
+    cluster.controller.config.file.insert(SOURCE_CONFIG.to_owned(), "file:///old".to_owned());
+    cluster
+}
+
+fn send(cluster: &mut Cluster, request: RestoreRequest) -> RestoreResponse {
+    match cluster.send(&Request::Restore(request)) {
+        Response::Restore(response) => response,
+        other => panic!("{other:?}"),
+    }
+}
+
+fn phase(cluster: &Cluster) -> RestorePhase {
+    RestorePhase::of(cluster.controller.state(), &cluster.controller.config.file).unwrap()
+}
+
+fn restore_all(cluster: &mut Cluster, backup: RestoredCluster) {
+    let request = RestoreRequest::Cluster(Arc::new(backup));
+    while phase(cluster) <= RestorePhase::Metadata {
+        send(cluster, request.clone()).unwrap();
+        assert!((1..=RECORDS_PER_OPERATION_MAX).contains(&cluster.records.len()));
+        let state = cluster.controller.state();
+        assert!(state.topics.is_empty() || state.acls.iter().count() == 1);
+    }
+}
+
+fn report_loaded(cluster: &mut Cluster, broker_id: i32, leader_epoch: i32) -> ErrorCode {
+    let new_isr = vec![broker_id];
+    let partitions = vec![RequestPartitionData { leader_epoch, new_isr, ..Default::default() }];
+    let topic_id = cluster.controller.state().topics.by_name("t").unwrap().id;
+    let request = AlterPartitionRequest {
+        broker_id,
+        broker_epoch: cluster.broker(broker_id).epoch,
+        topics: vec![RequestTopicData { topic_id, partitions }],
+    };
+    match cluster.send(&Request::AlterPartition(request)) {
+        Response::AlterPartition(response) => response.topics[0].partitions[0].error_code,
+        other => panic!("{other:?}"),
+    }
+}
+
+#[test]
+fn restores_metadata_in_bounded_batches() {
+    let mut cluster = with_source(Cluster::new(2));
+    cluster.controller.apply(&[credential("admin", 8192)]).unwrap();
+    restore_all(&mut cluster, backup(10_050));
+    assert_eq!(phase(&cluster), RestorePhase::Serving);
+    let state = cluster.controller.state();
+    assert_eq!(ClusterRestore::of(state), Some(backup(1).source));
+    assert_eq!(state.topics.by_id(TOPIC_ID).unwrap().partitions.len(), 10_050);
+    assert_eq!(cluster.partition("t").replicas.len(), 2);
+    assert_eq!(state.configs.get(&ConfigResource::topic("t")).unwrap().len(), 1);
+    let defaults = ConfigResource::default_broker();
+    assert_eq!(state.configs.value(&defaults, "log.retention.ms"), Some("5"));
+    assert_eq!(state.configs.get(&ConfigResource::broker(0)), None);
+    assert_eq!(state.scram.get(1, "admin").unwrap().iterations, 8192);
+    assert!(state.scram.get(1, "app").is_some() && state.tokens.get("token").is_some());
+    assert!(state.producer_ids.next_producer_id > 3_000);
+}
+
+#[test]
+fn elects_only_first_replica_that_has_loaded() {
+    let mut cluster = with_source(Cluster::new(2));
+    restore_all(&mut cluster, backup(1));
+    cluster.expire_session(0);
+    let epoch = cluster.partition("t").leader_epoch;
+    assert_eq!(report_loaded(&mut cluster, 0, epoch), ErrorCode::INELIGIBLE_REPLICA);
+    cluster.restart(0, false);
+    assert_eq!(cluster.elect_preferred(), NO_LEADER);
+    assert_eq!(cluster.controller.activate().unwrap(), []);
+    assert!(cluster.partition("t").is_restoring(), "even with unclean elections");
+    assert_eq!(report_loaded(&mut cluster, 1, epoch), ErrorCode::NONE);
+    assert_eq!(report_loaded(&mut cluster, 0, epoch), ErrorCode::FENCED_LEADER_EPOCH);
+    let partition = cluster.partition("t");
+    assert_eq!((partition.leader, &partition.isr[..]), (1, &[1][..]));
+    assert!(partition.leader_epoch > epoch && epoch > 5);
+}
+
+#[test]
+fn holds_until_released_and_omits_tokens() {
+    let mut cluster = with_source(Cluster::new(2));
+    cluster.controller.config.file.insert(HOLD_CONFIG.to_owned(), "true".to_owned());
+    restore_all(&mut cluster, backup(1));
+    for early in [RestorePhase::Serving, RestorePhase::Independent, RestorePhase::Refused] {
+        send(&mut cluster, RestoreRequest::Advance(early)).unwrap();
+        assert_eq!(phase(&cluster), RestorePhase::Held);
+    }
+    assert!(cluster.controller.state().tokens.is_empty());
+    cluster.configure(4, "", HOLD_CONFIG, Some("false"));
+    send(&mut cluster, RestoreRequest::Advance(RestorePhase::Serving)).unwrap();
+    cluster.configure(4, "", HOLD_CONFIG, None);
+    assert_eq!(phase(&cluster), RestorePhase::Serving);
+}
+
+#[test]
+fn waits_for_brokers_and_keeps_pinned_generation() {
+    let mut cluster = with_source(Cluster::new(2));
+    assert_eq!(cluster.create(topic("t", 1, 1)).error_code, ErrorCode::REQUEST_TIMED_OUT);
+    let mut step = |backup| send(&mut cluster, RestoreRequest::Cluster(Arc::new(backup)));
+    let error = step(RestoredCluster { brokers: 3, ..backup(1) }).unwrap_err();
+    assert!(error.message.contains("2 of 3"), "{error}");
+    step(backup(1)).unwrap();
+    let mut later = backup(1);
+    later.source.generation = 5;
+    assert!(step(later).unwrap_err().message.contains("started with generation 4"));
+}
+
+#[test]
+fn leaves_cluster_with_topics_unchanged() {
+    let mut cluster = Cluster::new(2);
+    cluster.create_on("mine", &[0]);
+    let mut cluster = with_source(cluster);
+    send(&mut cluster, RestoreRequest::Cluster(Arc::new(backup(1)))).unwrap();
+    assert_eq!(cluster.records, []);
+    assert_eq!(phase(&cluster), RestorePhase::Refused);
+    cluster.create_on("another", &[0]);
+}
+
+#[test]
+fn restores_single_topic_with_new_id() {
+    let mut cluster = Cluster::new(1);
+    let request = |name: &str| RestoreRequest::Topic {
+        topic: RestoredTopic { name: name.to_owned(), ..saved_topic(1) },
+        generation: 4,
+        validate_only: false,
+    };
+    let id = send(&mut cluster, request("t")).unwrap().unwrap();
+    let source = TopicRestore { generation: 4, source_topic_id: TOPIC_ID };
+    assert_ne!(id, TOPIC_ID);
+    assert_eq!(TopicRestore::all(cluster.controller.state()), [(id, source)].into());
+    assert_eq!(send(&mut cluster, request("t")).unwrap_err().code, ErrorCode::TOPIC_ALREADY_EXISTS);
+    assert!(send(&mut cluster, request("__consumer_offsets")).is_err());
+    let epoch = cluster.partition("t").leader_epoch;
+    assert_eq!(report_loaded(&mut cluster, 0, epoch), ErrorCode::NONE);
+    let next = send(&mut cluster, request("u")).unwrap().unwrap();
+    assert_eq!(TopicRestore::all(cluster.controller.state()), [(next, source)].into());
+}

@@ -1,0 +1,137 @@
+//! Creates the topics of a backup.
+
+use std::collections::BTreeMap;
+
+use barnabas_metadata::image::{ConfigResourceType, LeaderRecoveryState, NO_LEADER, is_internal};
+use barnabas_metadata::record::{ConfigRecord, MetadataRecord, PartitionRecord, TopicRecord};
+use barnabas_metadata::restore::TopicRestore;
+use barnabas_wire::{ErrorCode, Uuid};
+
+use super::RestoredTopic;
+use crate::placement::{Load, Loads};
+use crate::record_budget::RecordBudget;
+use crate::{ApiError, Controller, RECORDS_PER_OPERATION_MAX};
+
+/// Clients that outlive the source ignore leader epochs below those they have seen, including
+/// epochs that began after the backup.
+const LEADER_EPOCH_GAP: i32 = 10_000;
+/// Maximum single-topic restores in progress.
+const TOPIC_RESTORES_MAX: usize = 100;
+
+impl Controller {
+    /// The next batch of the topics and partitions that do not exist yet.
+    pub(super) fn missing_topics(
+        &self,
+        topics: &[RestoredTopic],
+    ) -> Result<Vec<MetadataRecord>, ApiError> {
+        let (mut budget, mut loads) = (RecordBudget::default(), self.total_loads());
+        for topic in topics {
+            let existing = self.state.topics.by_id(topic.id).map(|it| it.partitions.len());
+            if existing.is_some_and(|count| count >= topic.leader_epochs.len()) {
+                continue;
+            }
+            let mut records = Vec::new();
+            if existing.is_none() {
+                self.check_name(&topic.name)?;
+                records = topic_records(topic, topic.id);
+            }
+            let room = RECORDS_PER_OPERATION_MAX.saturating_sub(budget.len() + records.len());
+            if room == 0 || budget.check_bytes(&records).is_err() {
+                break;
+            }
+            records.extend(self.restoring_partitions(topic, topic.id, room, &mut loads)?);
+            budget.push(records);
+        }
+        let records = budget.finish(false, ()).records;
+        // A backup that names a topic twice must not stop the controller.
+        match self.preview(&records) {
+            Ok(_) => Ok(records),
+            Err(error) => {
+                let message = format!("the backup is inconsistent: {}", error.0);
+                Err(ApiError::new(ErrorCode::INVALID_REQUEST, message))
+            }
+        }
+    }
+
+    /// The records of a single restored topic, and its new id.
+    pub(super) fn restore_topic(
+        &mut self,
+        topic: &RestoredTopic,
+        source: TopicRestore,
+    ) -> Result<(Vec<MetadataRecord>, Uuid), ApiError> {
+        self.check_not_restoring()?;
+        self.check_name(&topic.name)?;
+        if is_internal(&topic.name) {
+            let message = format!("{} is an internal topic: choose another name", topic.name);
+            return Err(ApiError::new(ErrorCode::INVALID_TOPIC_EXCEPTION, message));
+        }
+        let configs: Vec<_> = kept_configs(topic).map(|(name, it)| (name, Some(it))).collect();
+        self.new_topic_configs(&topic.name, &configs)?;
+        let is_running =
+            |id: &Uuid| self.state.topics.by_id(*id).is_some_and(|topic| topic.is_restoring());
+        let (running, finished): (Vec<Uuid>, Vec<Uuid>) =
+            TopicRestore::all(&self.state).into_keys().partition(is_running);
+        if running.len() >= TOPIC_RESTORES_MAX {
+            let message = format!("{TOPIC_RESTORES_MAX} topics are being restored: retry later");
+            return Err(ApiError::new(ErrorCode::POLICY_VIOLATION, message));
+        }
+        let id = self.new_topic_id();
+        let mut records: Vec<_> = finished.into_iter().map(TopicRestore::removal).collect();
+        records.push(source.record(id));
+        records.extend(topic_records(topic, id));
+        let room = RECORDS_PER_OPERATION_MAX.saturating_sub(records.len());
+        if topic.leader_epochs.len() > room {
+            let message = format!("the topic has over {room} partitions: restore a whole cluster");
+            return Err(ApiError::new(ErrorCode::POLICY_VIOLATION, message));
+        }
+        records.extend(self.restoring_partitions(topic, id, room, &mut self.total_loads())?);
+        Ok((records, id))
+    }
+
+    /// Places up to `limit` missing partitions.
+    fn restoring_partitions(
+        &self,
+        topic: &RestoredTopic,
+        id: Uuid,
+        limit: usize,
+        loads: &mut BTreeMap<i32, Load>,
+    ) -> Result<Vec<MetadataRecord>, ApiError> {
+        let existing = self.state.topics.by_id(id).map(|topic| &**topic);
+        let first = existing.map_or(0, |topic| topic.partitions.len());
+        let count = topic.leader_epochs.len().saturating_sub(first).min(limit);
+        let brokers = i16::try_from(self.state.cluster.broker_count()).unwrap_or(i16::MAX);
+        let replication_factor = topic.replication_factor.min(brokers).max(1);
+        let placed = self.place(loads, existing, count, replication_factor)?;
+        let mut records = Vec::with_capacity(count);
+        for ((number, epoch), replicas) in (0..).zip(&topic.leader_epochs).skip(first).zip(placed) {
+            Loads::count(loads, &replicas);
+            records.push(MetadataRecord::Partition(PartitionRecord {
+                isr: Vec::new(),
+                leader: NO_LEADER,
+                leader_recovery_state: LeaderRecoveryState::Recovering.value(),
+                leader_epoch: epoch.saturating_add(LEADER_EPOCH_GAP),
+                ..self.partition_record(id, number, replicas)?
+            }));
+        }
+        Ok(records)
+    }
+}
+
+fn topic_records(topic: &RestoredTopic, topic_id: Uuid) -> Vec<MetadataRecord> {
+    let configs = kept_configs(topic).map(|(name, value)| {
+        MetadataRecord::Config(ConfigRecord {
+            resource_type: ConfigResourceType::Topic.value(),
+            resource_name: topic.name.clone(),
+            name: name.to_owned(),
+            value: Some(value.to_owned()),
+        })
+    });
+    let created = MetadataRecord::Topic(TopicRecord { name: topic.name.clone(), topic_id });
+    std::iter::once(created).chain(configs).collect()
+}
+
+/// Replication throttles refer to the old placement.
+fn kept_configs(topic: &RestoredTopic) -> impl Iterator<Item = (&str, &str)> {
+    let configs = topic.configs.iter().map(|(name, value)| (name.as_str(), value.as_str()));
+    configs.filter(|(name, _)| !name.ends_with(".replication.throttled.replicas"))
+}

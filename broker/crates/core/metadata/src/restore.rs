@@ -1,0 +1,176 @@
+//! The durable state of restores from a backup.
+//!
+//! The state is stored as configs of broker resources whose names are not node ids. Clients can
+//! neither read nor alter these, and the metadata log needs no record type that Kafka lacks.
+
+use std::collections::BTreeMap;
+
+use barnabas_wire::Uuid;
+
+use crate::image::{ConfigResource, ConfigResourceType, Image, ResourceConfigs};
+use crate::record::{ConfigRecord, MetadataRecord};
+
+/// The broker config that names the source of a cluster restore.
+pub const SOURCE_CONFIG: &str = "barnabas.restore.url";
+/// The broker config that keeps a restore in [`RestorePhase::Held`].
+pub const HOLD_CONFIG: &str = "barnabas.restore.hold.listeners";
+
+const CLUSTER_RESOURCE: &str = "restore";
+const TOPICS_RESOURCE: &str = "restore.topics";
+
+/// The progress of a cluster restore. Never decreases.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum RestorePhase {
+    /// The source is configured, but no generation is chosen yet.
+    Pending,
+    /// ACLs, credentials, configs and topics are being created.
+    Metadata,
+    /// The metadata is complete. Clients are rejected until [`HOLD_CONFIG`] is false.
+    Held,
+    /// Clients are served. Partitions may still load, and some records are only in the source.
+    Serving,
+    /// The source is no longer needed.
+    Independent,
+    /// The cluster already had topics, so nothing is restored.
+    Refused,
+}
+
+/// The backup that a cluster is restored from.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ClusterRestore {
+    /// The cluster that wrote the backup.
+    pub source_cluster_id: String,
+    /// The generation of the backup.
+    pub generation: u64,
+    /// The recovery point, in milliseconds since the Unix epoch.
+    pub backup_time_ms: i64,
+    /// Whether credentials are restored.
+    pub has_credentials: bool,
+}
+
+/// The backup of its own cluster that a single topic is restored from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct TopicRestore {
+    /// The generation of the backup.
+    pub generation: u64,
+    /// The id of the topic in that generation.
+    pub source_topic_id: Uuid,
+}
+
+/// Whether a cluster restore has yet to create topics or ACLs. `file` has the static configs.
+#[must_use]
+pub fn awaits_metadata(image: &Image, file: &BTreeMap<String, String>) -> bool {
+    RestorePhase::of(image, file).is_some_and(|phase| phase <= RestorePhase::Metadata)
+}
+
+/// The effective value of [`HOLD_CONFIG`] for the whole cluster.
+#[must_use]
+pub fn holds_listeners(image: &Image, file: &BTreeMap<String, String>) -> bool {
+    let dynamic = image.configs.value(&ConfigResource::default_broker(), HOLD_CONFIG);
+    let value = dynamic.or_else(|| file.get(HOLD_CONFIG).map(|text| text.trim()));
+    value.is_some_and(|text| text.eq_ignore_ascii_case("true"))
+}
+
+impl RestorePhase {
+    const STORED: [Self; 5] =
+        [Self::Metadata, Self::Held, Self::Serving, Self::Independent, Self::Refused];
+
+    /// The current phase, or `None` if no restore was requested. `file` has the static configs.
+    #[must_use]
+    pub fn of(image: &Image, file: &BTreeMap<String, String>) -> Option<Self> {
+        let is_requested = file.get(SOURCE_CONFIG).is_some_and(|url| !url.trim().is_empty());
+        let initial = if image.topics.is_empty() { Self::Pending } else { Self::Refused };
+        Self::stored(image).or(is_requested.then_some(initial))
+    }
+
+    /// The phase in the metadata log.
+    #[must_use]
+    pub fn stored(image: &Image) -> Option<Self> {
+        let name = entries(image, CLUSTER_RESOURCE)?.get("phase")?;
+        Self::STORED.into_iter().find(|phase| phase.name() == name)
+    }
+
+    /// The record that stores this phase.
+    #[must_use]
+    pub fn record(self) -> MetadataRecord {
+        record(CLUSTER_RESOURCE, "phase", Some(self.name().to_owned()))
+    }
+
+    fn name(self) -> &'static str {
+        match self {
+            Self::Pending => "pending",
+            Self::Metadata => "metadata",
+            Self::Held => "held",
+            Self::Serving => "serving",
+            Self::Independent => "independent",
+            Self::Refused => "refused",
+        }
+    }
+}
+
+impl ClusterRestore {
+    /// The pinned backup, from [`RestorePhase::Metadata`] on.
+    #[must_use]
+    pub fn of(image: &Image) -> Option<Self> {
+        let entries = entries(image, CLUSTER_RESOURCE)?;
+        Some(Self {
+            source_cluster_id: entries.get("source.cluster.id")?.clone(),
+            generation: entries.get("generation")?.parse().ok()?,
+            backup_time_ms: entries.get("backup.time.ms")?.parse().ok()?,
+            has_credentials: entries.get("credentials")?.parse().ok()?,
+        })
+    }
+
+    /// The records that pin this backup.
+    #[must_use]
+    pub fn records(&self) -> Vec<MetadataRecord> {
+        let entries = [
+            ("source.cluster.id", self.source_cluster_id.clone()),
+            ("generation", self.generation.to_string()),
+            ("backup.time.ms", self.backup_time_ms.to_string()),
+            ("credentials", self.has_credentials.to_string()),
+        ];
+        entries.map(|(name, value)| record(CLUSTER_RESOURCE, name, Some(value))).into()
+    }
+}
+
+impl TopicRestore {
+    /// Topic restores by the id of the new topic. Finished ones remain until the next one starts.
+    #[must_use]
+    pub fn all(image: &Image) -> BTreeMap<Uuid, Self> {
+        let parse = |(topic_id, value): (&String, &String)| {
+            let (generation, source) = value.split_once(' ')?;
+            let (generation, source_topic_id) = (generation.parse().ok()?, source.parse().ok()?);
+            Some((topic_id.parse::<Uuid>().ok()?, Self { generation, source_topic_id }))
+        };
+        entries(image, TOPICS_RESOURCE).into_iter().flatten().filter_map(parse).collect()
+    }
+
+    /// The record that stores this restore for the new topic.
+    #[must_use]
+    pub fn record(self, topic_id: Uuid) -> MetadataRecord {
+        let value = format!("{} {}", self.generation, self.source_topic_id);
+        record(TOPICS_RESOURCE, &topic_id.to_string(), Some(value))
+    }
+
+    /// The record that removes the restore of a topic.
+    #[must_use]
+    pub fn removal(topic_id: Uuid) -> MetadataRecord {
+        record(TOPICS_RESOURCE, &topic_id.to_string(), None)
+    }
+}
+
+fn entries<'a>(image: &'a Image, resource: &str) -> Option<&'a ResourceConfigs> {
+    let resource_type = ConfigResourceType::Broker;
+    let resource = ConfigResource { resource_type, name: resource.to_owned() };
+    image.configs.get(&resource).map(AsRef::as_ref)
+}
+
+fn record(resource: &str, name: &str, value: Option<String>) -> MetadataRecord {
+    MetadataRecord::Config(ConfigRecord {
+        resource_type: ConfigResourceType::Broker.value(),
+        resource_name: resource.to_owned(),
+        name: name.to_owned(),
+        value,
+    })
+}
