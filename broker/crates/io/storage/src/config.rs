@@ -24,9 +24,11 @@ pub struct LogConfig {
     pub delete: bool,
     /// `cleanup.policy` contains `compact`.
     pub compact: bool,
-    /// `remote.storage.enable`, from Apache Kafka. Such a log keeps the leader epochs below its
-    /// start: Apache Kafka deletes the records in remote storage whose epochs it does not find.
+    /// `remote.storage.enable`, which Apache Kafka may have set.
     pub is_tiered: bool,
+    /// Set while the log is copied to the bucket. The log then leaves `retention_ms` and
+    /// `retention_bytes` to the caller, which knows the remote segments.
+    pub local_retention: Option<LocalRetention>,
     /// `min.compaction.lag.ms`.
     pub min_compaction_lag_ms: i64,
     /// `max.compaction.lag.ms`; `i64::MAX` no limit.
@@ -35,6 +37,23 @@ pub struct LogConfig {
     pub delete_retention_ms: i64,
     /// `producer.id.expiration.ms` of the broker.
     pub producer_id_expiration_ms: i64,
+}
+
+/// Limits on the local copies of uploaded segments.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct LocalRetention {
+    /// The effective `local.retention.ms`; -1 no limit.
+    pub ms: i64,
+    /// The effective `local.retention.bytes`; -1 no limit.
+    pub bytes: i64,
+}
+
+impl LogConfig {
+    /// Whether to keep the leader epochs below the log start. After a rollback, Apache Kafka
+    /// deletes the records in its remote storage whose epochs it does not find.
+    pub(crate) fn keeps_old_epochs(&self) -> bool {
+        self.is_tiered && self.local_retention.is_none()
+    }
 }
 
 impl Default for LogConfig {
@@ -50,6 +69,7 @@ impl Default for LogConfig {
             delete: true,
             compact: false,
             is_tiered: false,
+            local_retention: None,
             min_compaction_lag_ms: 0,
             max_compaction_lag_ms: i64::MAX,
             delete_retention_ms: 24 * 3600 * 1000,

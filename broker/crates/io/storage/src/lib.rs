@@ -6,7 +6,7 @@
 //! * [`directory`]: the files and directory names of a log directory.
 //!
 //! All I/O is blocking and belongs on dedicated threads. The caller supplies the time. The formats
-//! match Apache Kafka 4.3 byte for byte.
+//! match Apache Kafka 4.3 byte for byte. Only [`SliceIndex`], for data in a bucket, is our own.
 
 mod cleaner;
 mod config;
@@ -18,15 +18,17 @@ mod index;
 pub mod log;
 mod producer;
 mod segment;
+mod slice;
 
 pub use self::cleaner::Cleanable;
 pub use self::disk::{Disk, DiskError, DiskFile, RealDisk, ReserveDisk, Severity, SimDisk};
 pub use self::epoch::{EpochEnd, EpochEntry};
 pub use self::index::AbortedTxn;
 pub use self::log::{
-    AppendError, AppendInfo, Appended, CleanError, CleanOptions, Cleaned, Copied, CopyError, Log,
-    LogConfig, LogError, LogStats, OpenOptions, Pace, ReadError, ReadRequest, ReadResult,
-    ScannedDir, TimestampOffset,
+    AppendError, AppendInfo, Appended, CleanError, CleanOptions, Cleaned, Copied, CopyError,
+    ExportRequest, LocalRetention, Log, LogConfig, LogError, LogSlice, LogStats, OpenOptions, Pace,
+    ReadError, ReadRequest, ReadResult, ScannedDir, SegmentInfo, TimestampOffset,
 };
 pub use self::producer::{BatchMeta, OpenTransaction, Origin, ProducerEntry, ProducerError};
 pub use self::segment::FileRange;
+pub use self::slice::{SliceChunk, SliceIndex, SliceIndexError};

@@ -80,7 +80,10 @@ impl Replica {
 
     /// Lowers the checkpoints to the log's end. Otherwise crash recovery would trust unsynced
     /// records appended later, or drop them.
-    fn after_truncation(&self, result: Result<(), PartitionError>) -> Result<(), PartitionError> {
+    pub(super) fn after_truncation(
+        &self,
+        result: Result<(), PartitionError>,
+    ) -> Result<(), PartitionError> {
         let lowered = result.and_then(|()| {
             let (dir, log) = (self.dir(), &self.log);
             for (kind, offset) in [

@@ -9,7 +9,7 @@ use barnabas_replication::{
     FetchPosition, LeaderEpoch, LogEpochs, NodeId, OutOfRangeAction, truncation,
 };
 use barnabas_runtime::{Clock, Unpoisoned, machine};
-use barnabas_storage::{AppendError, AppendInfo, EpochEnd, Log};
+use barnabas_storage::{AppendError, AppendInfo, EpochEnd, Log, SliceIndex};
 use bytes::Bytes;
 
 use crate::{PartitionError, Replica, Waiters};
@@ -131,6 +131,26 @@ impl Replica {
         Ok(self.position(requested.leader_epoch))
     }
 
+    /// Skips the records that are in the bucket, up to the end of the slice `last`, and returns the
+    /// new fetch position. Blocks on the disk.
+    ///
+    /// # Errors
+    ///
+    /// See [`Replica::truncate_diverging`].
+    pub fn skip_uploaded(
+        &self,
+        requested: FetchPosition,
+        log_start: i64,
+        last: &SliceIndex,
+        clock: &dyn Clock,
+    ) -> Result<FetchPosition, PartitionError> {
+        let _appending = self.lock_as_follower(requested.leader_epoch)?;
+        if !self.has_grown_since(requested) && self.log.end_offset() < last.end_offset {
+            self.install_locked(log_start, last, clock)?;
+        }
+        Ok(self.position(requested.leader_epoch))
+    }
+
     /// Whether another fetcher has appended since, as after a change of `num.replica.fetchers`. The
     /// leader relies on those records, so a late response must not remove them.
     fn has_grown_since(&self, requested: FetchPosition) -> bool {
@@ -177,10 +197,12 @@ impl Replica {
     ///
     /// After an unclean election, `offset` can be below the cleaner checkpoint. Compaction may then
     /// have removed values that are now the latest, so the whole log is refetched. An ISR member
-    /// keeps its records, because it could be elected before catching up.
+    /// keeps its records, because it could be elected before catching up. A log cannot end inside
+    /// its remote part either.
     fn truncation_point(&self, offset: i64) -> i64 {
         let cleaned = self.dir().checkpoints.offsets_for(self.log.partition()).cleaned;
-        if offset < cleaned.min(self.log.end_offset()) && !self.core().is_in_isr() {
+        let is_compacted = offset < cleaned.min(self.log.end_offset()) && !self.core().is_in_isr();
+        if is_compacted || offset < self.log.local_start_offset() {
             offset.min(self.log.start_offset())
         } else {
             offset

@@ -36,6 +36,7 @@ mod replica;
 mod settings;
 mod space;
 mod space_report;
+mod tiering;
 mod verification;
 mod waiters;
 mod watch;

@@ -250,6 +250,8 @@ impl Replica {
         let starts_epoch = matches!(change, RoleChange::Leader | RoleChange::StillLeader);
         if starts_epoch || change == RoleChange::Follower {
             self.has_readers.store(false, Ordering::Relaxed);
+            // A new leader drops the remote segments that are outside its lineage.
+            self.log.forget_uploaded();
         }
         if starts_epoch {
             let (epoch, start) = (core.leader_epoch().0, core.end_offset());
@@ -316,8 +318,12 @@ impl Replica {
         Ok(self.log.start_offset())
     }
 
-    /// Deletes the segments that exceed retention.
-    pub(super) fn apply_retention(&self, now_ms: i64) -> Result<usize, LogError> {
+    /// Deletes the segments that exceed retention and returns their number. Blocks on the disk.
+    ///
+    /// # Errors
+    ///
+    /// Fails on a disk error.
+    pub fn apply_retention(&self, now_ms: i64) -> Result<usize, LogError> {
         let deleted = self.move_start(|log| log.apply_retention(now_ms))?.deleted();
         self.log.remove_deleted(now_ms)?;
         Ok(deleted)

@@ -55,6 +55,7 @@ impl Settings {
             delete: config.cleanup_policy.delete,
             compact,
             is_tiered: config.is_tiered,
+            local_retention: None,
             min_compaction_lag_ms: config.min_compaction_lag_ms,
             max_compaction_lag_ms: config.max_compaction_lag_ms,
             delete_retention_ms: config.delete_retention_ms,

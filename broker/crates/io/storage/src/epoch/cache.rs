@@ -30,6 +30,25 @@ pub(crate) struct EpochCache {
 }
 
 impl EpochCache {
+    pub(crate) fn from_entries(entries: &[EpochEntry]) -> Self {
+        let mut cache = Self::default();
+        for entry in entries {
+            cache.assign(entry.epoch, entry.start_offset);
+        }
+        cache
+    }
+
+    /// Replaces the epochs of the offsets below `end`. Returns whether anything changed.
+    pub(crate) fn replace_head(&mut self, head: &[EpochEntry], end: i64) -> bool {
+        let old = std::mem::replace(self, Self::from_entries(head));
+        for entry in old.entries.iter().filter(|entry| entry.start_offset >= end) {
+            if self.latest().is_none_or(|latest| latest.epoch < entry.epoch) {
+                self.assign(entry.epoch, entry.start_offset);
+            }
+        }
+        *self != old
+    }
+
     pub(crate) fn entries(&self) -> &[EpochEntry] {
         &self.entries
     }

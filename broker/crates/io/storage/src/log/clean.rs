@@ -70,7 +70,8 @@ pub struct Cleaned {
 
 impl Log {
     /// The currently cleanable range. `cleaned` is the cleaner checkpoint; if it is outside the
-    /// log, the whole log is dirty.
+    /// log, the whole log is dirty. Nothing is cleanable while older records are only in the
+    /// bucket, because they need the local tombstones and markers.
     ///
     /// # Errors
     ///
@@ -89,6 +90,9 @@ impl Log {
         let config = self.config();
         let checkpoint = cleaned.filter(|offset| (view.start..=view.end).contains(offset));
         let from = checkpoint.unwrap_or(view.start);
+        if view.has_remote() {
+            return Ok(Cleanable { from, upto: from, ..Cleanable::default() });
+        }
         let high_watermark = self.high_watermark();
         let bounds = CleaningBounds {
             from,
@@ -133,7 +137,8 @@ impl Log {
     ) -> Result<Cleaned, CleanError> {
         let _cleaning = self.cleaning.lock().unpoisoned();
         let (truncations, view) = self.versioned_view();
-        if self.has_failed() || options.truncations.is_some_and(|before| before != truncations) {
+        let is_stale = options.truncations.is_some_and(|before| before != truncations);
+        if self.has_failed() || is_stale || view.has_remote() {
             return Err(CleanError::Interrupted);
         }
         let cleanable = self.cleanable_in(&view, cleaned, options.now_ms)?;

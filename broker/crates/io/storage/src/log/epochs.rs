@@ -3,7 +3,7 @@
 use barnabas_bugs::Unpoisoned;
 use barnabas_records::BatchHeader;
 
-use super::{Epochs, Log};
+use super::{Epochs, Log, UP_TO_DATE};
 use crate::disk::{DiskError, Severity, create_file, stage, write_atomically};
 use crate::epoch::{EPOCH_FILE, EpochCache, EpochEnd, EpochEntry, render};
 
@@ -17,13 +17,13 @@ impl Epochs {
     }
 
     fn outdate(&mut self, offset: i64) {
-        self.outdated_from = Some(self.outdated_from.map_or(offset, |from| from.min(offset)));
+        self.outdated_from = self.outdated_from.min(offset);
     }
 
     /// Whether the file is wrong about a record below `end`. Epochs without records need no write,
     /// because opening a log drops them, as in Apache Kafka.
     fn needs_write(&self, end: i64) -> bool {
-        self.outdated_from.is_some_and(|from| from < end)
+        self.outdated_from < end
     }
 }
 
@@ -61,10 +61,10 @@ impl Log {
         self.epochs.lock().unpoisoned().cache.epoch_of(offset)
     }
 
-    /// Drops the epochs below the log start offset, unless the log is tiered.
+    /// Drops the epochs below the log start offset, unless Apache Kafka may need them.
     pub(super) fn truncate_epochs_below(&self, start: i64) -> Result<(), DiskError> {
-        let is_tiered = self.config().is_tiered;
-        self.change_epochs(|epochs| !is_tiered && epochs.truncate_head(start))
+        let are_kept = self.config().keeps_old_epochs();
+        self.change_epochs(|epochs| !are_kept && epochs.truncate_head(start))
     }
 
     /// Records the epochs of appended batches. As with [`Log::assign_epoch`], the next flush writes
@@ -116,7 +116,7 @@ impl Log {
             if render(&epochs.cache) == content {
                 epochs.has_file = true;
                 partition_dir.disk().rename(&staged, &path)?;
-                (epochs.outdated_from, epochs.written) = (None, 0);
+                (epochs.outdated_from, epochs.written) = (UP_TO_DATE, 0);
                 drop(epochs);
                 return partition_dir.sync();
             }
@@ -139,7 +139,7 @@ impl Log {
             Err(error) if error.severity() == Severity::Full => Ok(()),
             Err(error) => Err(error),
             Ok(()) => {
-                (epochs.outdated_from, epochs.written) = (None, partition_dir.volume().now());
+                (epochs.outdated_from, epochs.written) = (UP_TO_DATE, partition_dir.volume().now());
                 Ok(())
             }
         }

@@ -100,6 +100,14 @@ pub enum ReadError {
         /// The log end offset.
         end: i64,
     },
+    /// The offset is in the log, but only in the bucket.
+    #[error("offset {offset} is in tiered storage; the local log starts at {local_start}")]
+    Remote {
+        /// The requested offset.
+        offset: i64,
+        /// The local start offset.
+        local_start: i64,
+    },
 }
 
 /// A log was not cleaned, or only in part.

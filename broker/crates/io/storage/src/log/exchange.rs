@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering;
 
 use barnabas_bugs::Unpoisoned;
 
-use super::{Log, LogError, ReadRequest};
+use super::{Log, LogError, ReadError, ReadRequest};
 
 /// The result of [`Log::copy_from`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -37,18 +37,38 @@ impl Log {
         }
         self.increment_start_offset(start)?;
         self.drop_divergence(source, now_ms)?;
+        self.skip_remote(source, now_ms)?;
         let before = self.size();
         let offset = self.end_offset();
         if offset < end {
             let request =
                 ReadRequest { offset, max_bytes, upper: end, min_one: true, aborted: false };
-            if let Some(range) = source.read(&request).map_err(CopyError::Source)?.range {
+            let range = match source.read(&request) {
+                // Local retention overtook the copy; the next call skips ahead.
+                Err(ReadError::Remote { .. }) => None,
+                read => read.map_err(CopyError::Source)?.range,
+            };
+            if let Some(range) = range {
                 let bytes = range.read().map_err(|error| CopyError::Source(error.into()))?;
                 self.append_as_follower(&bytes, i32::MAX, now_ms).map_err(CopyError::Target)?;
             }
         }
         let bytes = self.size().saturating_sub(before);
         Ok(Copied { bytes, caught_up: self.end_offset() >= end })
+    }
+
+    /// Continues at the local start of `source` if the next records are only in the bucket.
+    fn skip_remote(&self, source: &Self, now_ms: i64) -> Result<(), CopyError> {
+        if !source.has_remote() || self.end_offset() >= source.local_start_offset() {
+            return Ok(());
+        }
+        // Keeps retention from removing the snapshot at the local start.
+        let writer = source.writer.lock().unpoisoned();
+        let view = source.view.lock().unpoisoned().clone();
+        let state = source.state_below(&view, view.segments[0].base());
+        drop(writer);
+        let state = state.map_err(|error| CopyError::Source(error.into()))?;
+        Ok(self.install(state.base_offset, &state, now_ms)?)
     }
 
     /// Truncates where the copy diverges from `source`. Every epoch must end at the same offset in
@@ -119,9 +139,12 @@ impl Log {
         let point = other.recovery_point.load(Ordering::Acquire);
         let point = self.recovery_point.swap(point, Ordering::AcqRel);
         other.recovery_point.store(point, Ordering::Release);
-        let failed = other.failed.load(Ordering::Acquire);
-        let failed = self.failed.swap(failed, Ordering::AcqRel);
-        other.failed.store(failed, Ordering::Release);
+        for (own, others) in
+            [(&self.failed, &other.failed), (&self.has_remote_file, &other.has_remote_file)]
+        {
+            let flag = own.swap(others.load(Ordering::Acquire), Ordering::AcqRel);
+            others.store(flag, Ordering::Release);
+        }
     }
 }
 
@@ -131,7 +154,7 @@ impl Log {
 pub enum CopyError {
     /// The log that is copied cannot be read.
     #[error("failed to read the source log: {0}")]
-    Source(super::ReadError),
+    Source(ReadError),
     /// The copy cannot be written.
     #[error("failed to write the copy: {0}")]
     Target(super::AppendError),

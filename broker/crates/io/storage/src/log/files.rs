@@ -116,6 +116,23 @@ impl FoundFiles {
         }
     }
 
+    /// Completes an interrupted deletion of the segments below the local start offset.
+    pub(super) fn remove_below(
+        &mut self,
+        partition_dir: &PartitionDir,
+        local_start: i64,
+    ) -> Result<(), DiskError> {
+        if self.segments.range(..local_start).next().is_some() {
+            // The process may have stopped before the local start offset was durable.
+            partition_dir.sync()?;
+        }
+        for (&base, segment) in self.segments.range_mut(..local_start) {
+            partition_dir.disk().remove_file(&partition_dir.path(&file_name(base, Suffix::Log)))?;
+            segment.has_log = false;
+        }
+        remove_orphans(partition_dir, self)
+    }
+
     /// Removes torn transaction indexes of the segments that recovery skips, so that they are
     /// rebuilt. Removes the offset index first, because only its absence triggers the rebuild after
     /// a crash.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Log, OpenOptions, ScannedDir};
+use super::{Log, OpenOptions, ScannedDir, remote_file};
 use crate::disk::{Disk, DiskError};
 use crate::epoch;
 use crate::segment::{Stage, Suffix, parse_file_name};
@@ -39,10 +39,17 @@ impl Log {
         for &base in indexes.difference(&logs) {
             let Some(&next) = logs.range(base..).next() else { break };
             let is_first = logs.range(..base).next().is_none();
-            let is_missing = if next <= options.log_start_offset {
+            let remote = remote_file::load(disk, &options.dir, scanned)?;
+            let local_start = remote.map(|remote| remote.end_offset);
+            let is_deleted = local_start.is_some_and(|start| base < start);
+            let is_missing = if is_deleted || next <= options.log_start_offset {
                 false
+            } else if is_first && local_start.is_some() {
+                is_strict
             } else if is_first {
-                is_strict && !options.config.is_tiered && has_epoch_below(disk, options, next)?
+                is_strict
+                    && !options.config.keeps_old_epochs()
+                    && has_epoch_below(disk, options, next)?
             } else {
                 is_strict || (!options.config.compact && next <= options.recovery_point)
             };

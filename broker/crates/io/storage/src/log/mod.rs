@@ -10,14 +10,18 @@ mod convert;
 mod epochs;
 mod error;
 mod exchange;
+mod export;
 mod files;
 mod flush;
+mod local_retention;
 mod missing;
 mod open;
 mod options;
 mod producers;
 mod read;
 mod recovery;
+mod remote;
+mod remote_file;
 mod replace;
 mod replay;
 mod retention;
@@ -39,14 +43,15 @@ pub use self::append::{AppendInfo, Appended};
 pub use self::clean::{CleanOptions, Cleaned, Pace};
 pub use self::error::{AppendError, CleanError, LogError, ReadError};
 pub use self::exchange::{Copied, CopyError};
+pub use self::export::{ExportRequest, LogSlice};
 pub use self::files::ScannedDir;
 pub use self::options::OpenOptions;
 pub use self::read::{ReadRequest, ReadResult};
 pub use self::retention::DeletedSegments;
-pub use self::stats::LogStats;
+pub use self::stats::{LogStats, SegmentInfo};
 pub use self::timestamp::TimestampOffset;
 use self::view::View;
-pub use crate::config::LogConfig;
+pub use crate::config::{LocalRetention, LogConfig};
 use crate::directory::TopicPartition;
 use crate::disk::PartitionDir;
 use crate::epoch::EpochCache;
@@ -57,6 +62,11 @@ const AT_REST: u8 = 0;
 const IDLE: u8 = 1;
 const USED: u8 = 2;
 
+/// Nothing is known to be in the bucket.
+const NOT_UPLOADED: i64 = -1;
+/// The epoch file matches the cache at every offset.
+const UP_TO_DATE: i64 = i64::MAX;
+
 /// A partition's log. Methods are thread-safe and block on the disk unless documented otherwise.
 ///
 /// Locks are taken in the order of the fields.
@@ -66,7 +76,7 @@ pub struct Log {
     partition_dir: Mutex<Arc<PartitionDir>>,
     partition: TopicPartition,
     topic_id: Option<Uuid>,
-    /// Held during a cleaning, so that its files are not deleted or exchanged.
+    /// Held during a cleaning or local retention, so that their files are not deleted or exchanged.
     cleaning: Mutex<()>,
     /// Held by a flush, so that two do not overlap.
     flushing: Mutex<()>,
@@ -80,6 +90,12 @@ pub struct Log {
     recovery_point: AtomicI64,
     /// The partition's high watermark. Retention deletes nothing at or above it.
     high_watermark: AtomicI64,
+    /// The bucket has every record below this offset, or [`NOT_UPLOADED`].
+    uploaded: AtomicI64,
+    /// See [`Log::awaits_upload`].
+    awaits_upload: AtomicBool,
+    /// The [`remote_file`] may exist. Changes under the writer lock.
+    has_remote_file: AtomicBool,
     /// Incremented on every truncation or exchange, which invalidates earlier lookups.
     truncations: AtomicU64,
     /// Signals a running cleaning to abort.
@@ -104,11 +120,11 @@ struct Writer {
     snapshots_taken: u64,
 }
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 struct Epochs {
     cache: EpochCache,
-    /// The offset from which the file may differ from the cache.
-    outdated_from: Option<i64>,
+    /// The offset from which the file may differ from the cache, or [`UP_TO_DATE`].
+    outdated_from: i64,
     /// The file may exist.
     has_file: bool,
     /// Write time of the file; 0 once synced.
@@ -142,7 +158,13 @@ impl Log {
 
     /// Replaces the configuration, effective from the next append or retention run.
     pub fn set_config(&self, config: impl Into<Arc<LogConfig>>) {
-        *self.config.lock().unpoisoned() = config.into();
+        let config: Arc<LogConfig> = config.into();
+        let is_tiered = config.is_tiered;
+        let old = std::mem::replace(&mut *self.config.lock().unpoisoned(), config);
+        if old.is_tiered != is_tiered {
+            // Disabling tiered storage deletes the remote segments.
+            self.forget_uploaded();
+        }
     }
 
     /// Offset of the next record. Does not block.
@@ -151,7 +173,7 @@ impl Log {
         self.view.lock().unpoisoned().end
     }
 
-    /// First offset that may be read. Does not block.
+    /// First offset that may be read, locally or from the bucket. Does not block.
     #[must_use]
     pub fn start_offset(&self) -> i64 {
         self.view.lock().unpoisoned().start

@@ -9,7 +9,7 @@ use barnabas_wire::Uuid;
 use super::files::{ScannedDir, clean_up};
 use super::recovery::Recovery;
 use super::view::View;
-use super::{Epochs, Log, LogError, OpenOptions, Writer};
+use super::{Epochs, Log, LogError, NOT_UPLOADED, OpenOptions, UP_TO_DATE, Writer, remote_file};
 use crate::directory::PartitionMetadata;
 use crate::disk::{Disk, DiskError, PartitionDir};
 use crate::epoch;
@@ -46,13 +46,13 @@ impl Log {
         }
         let found = clean_up(&partition_dir, &scanned.entries)?;
         let topic_id = open_metadata(disk.as_ref(), &options, scanned.metadata)?;
-        let mut recovery = Recovery::new(&partition_dir, &options, found)?;
+        let remote = remote_file::load(disk.as_ref(), &options.dir, scanned)?;
+        let mut recovery = Recovery::new(&partition_dir, &options, found, remote.as_ref())?;
         let has_file = scanned.entries.iter().any(|entry| entry.name == epoch::EPOCH_FILE);
         if has_file {
             recovery.epochs = epoch::load(disk.as_ref(), &options.dir)?;
         }
         let opened = recovery.run(scanned.entries.is_empty())?;
-        let high_watermark = opened.start;
         tracing::debug!(
             dir = %options.dir.display(),
             clean = options.clean_shutdown,
@@ -72,7 +72,7 @@ impl Log {
             config: Mutex::new(Arc::new(options.config)),
             epochs: DiskMutex::new(Epochs {
                 cache: opened.epochs,
-                outdated_from: opened.epochs_outdated_from,
+                outdated_from: opened.epochs_outdated_from.unwrap_or(UP_TO_DATE),
                 has_file,
                 written: 0,
             }),
@@ -83,7 +83,10 @@ impl Log {
                 end: opened.end,
             }),
             recovery_point: AtomicI64::new(opened.recovery_point),
-            high_watermark: AtomicI64::new(high_watermark),
+            high_watermark: AtomicI64::new(opened.start),
+            uploaded: AtomicI64::new(NOT_UPLOADED),
+            awaits_upload: AtomicBool::new(false),
+            has_remote_file: AtomicBool::new(remote.is_some()),
             truncations: AtomicU64::new(0),
             is_cleaning_paused: AtomicBool::new(false),
             failed: AtomicBool::new(false),

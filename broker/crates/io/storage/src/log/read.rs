@@ -43,7 +43,7 @@ impl Log {
     ///
     /// # Errors
     ///
-    /// Fails with `OutOfRange` if `offset` is outside the log.
+    /// Fails with `OutOfRange` if `offset` is outside the log, or `Remote` if it is not local.
     pub fn read(&self, request: &ReadRequest) -> Result<ReadResult, ReadError> {
         self.touch_for(request);
         self.with_view(|view| read_in(view, request, ReadMode::Exact))
@@ -77,9 +77,7 @@ impl Log {
 
 fn read_in(view: &View, request: &ReadRequest, mode: ReadMode) -> Result<ReadResult, ReadError> {
     let ReadRequest { offset, upper, .. } = *request;
-    if offset < view.start || offset > view.end {
-        return Err(ReadError::OutOfRange { offset, start: view.start, end: view.end });
-    }
+    view.check_local(offset)?;
     let mut result = ReadResult::default();
     let mut index = view.floor(offset);
     let has_room = request.max_bytes > 0 || request.min_one;

@@ -7,12 +7,14 @@ use barnabas_bugs::{Bug, is_seeded};
 
 use super::files::{FoundFiles, FoundSegment};
 use super::producers::{load_snapshot, remove_snapshot};
+use super::remote_file::ensure_snapshot;
 use super::replay::replay;
 use super::{LogError, OpenOptions};
 use crate::disk::{DiskError, PartitionDir};
 use crate::epoch::EpochCache;
 use crate::producer::Producers;
 use crate::segment::{Segment, Walk};
+use crate::slice::SliceIndex;
 
 /// The recovered state from which a [`Log`] is built.
 #[derive(Debug)]
@@ -37,6 +39,8 @@ pub(super) struct Recovery<'a> {
     pub(super) options: &'a OpenOptions,
     pub(super) segments: Vec<Arc<Segment>>,
     pub(super) snapshots: BTreeSet<i64>,
+    /// The content of the remote file.
+    remote: Option<&'a SliceIndex>,
     /// Segments whose index file is missing.
     pub(super) unindexed: BTreeSet<i64>,
     /// Apache Kafka had the log open, and did not stop cleanly.
@@ -52,7 +56,15 @@ impl<'a> Recovery<'a> {
         partition_dir: &'a Arc<PartitionDir>,
         options: &'a OpenOptions,
         mut found: FoundFiles,
+        remote: Option<&'a SliceIndex>,
     ) -> Result<Self, LogError> {
+        if let Some(remote) = remote {
+            found.remove_below(partition_dir, remote.end_offset)?;
+            if found.segments.is_empty() || found.segments.contains_key(&remote.end_offset) {
+                ensure_snapshot(partition_dir, remote)?;
+                found.snapshots.insert(remote.end_offset);
+            }
+        }
         found.remove_torn_txn_indexes(partition_dir, first_unsynced(options))?;
         let open = |(base, found): (&i64, &FoundSegment)| {
             let segment =
@@ -65,7 +77,7 @@ impl<'a> Recovery<'a> {
         let mut segments = Vec::with_capacity(found.segments.len().max(1));
         segments.extend(found.segments.iter().map(open));
         if segments.is_empty() {
-            let start = options.log_start_offset;
+            let start = options.log_start_offset.max(remote.map_or(0, |it| it.end_offset));
             segments.push(Arc::new(Segment::create(
                 Arc::clone(partition_dir),
                 start,
@@ -80,6 +92,7 @@ impl<'a> Recovery<'a> {
             options,
             segments,
             snapshots: found.snapshots,
+            remote,
             unindexed: missing.map(|(base, _)| *base).collect(),
             is_left_by_kafka: active.is_some_and(|it| it.is_preallocated(index_bytes_max)),
             has_unsynced_gap: false,
@@ -94,9 +107,13 @@ impl<'a> Recovery<'a> {
         let rebuild_epochs = self.epochs.is_none();
         let mut epochs = self.epochs.take().unwrap_or_default();
         let recover_from = first_unsynced(self.options);
+        if let Some(remote) = self.remote {
+            self.epochs_dirty |= epochs.replace_head(&remote.epochs, remote.end_offset);
+        }
         // The file may predate a truncation, so above the recovery point the batches are
         // authoritative. Records in remote storage have no local batches.
-        let local_start = if self.options.config.is_tiered { self.segments[0].base() } else { 0 };
+        let is_tiered = self.options.config.is_tiered || self.remote.is_some();
+        let local_start = if is_tiered { self.segments[0].base() } else { 0 };
         self.epochs_dirty |= epochs.truncate_tail(recover_from.max(local_start));
         if rebuild_epochs {
             self.rebuild_epochs(&mut epochs, recover_from)?;
@@ -107,16 +124,16 @@ impl<'a> Recovery<'a> {
         } else {
             self.recover_segments(recover_from, &mut epochs)?
         };
-        let mut start = self.options.log_start_offset.max(self.segments[0].base());
+        let first = self.remote.map_or(self.segments[0].base(), |remote| remote.base_offset);
+        let start = self.options.log_start_offset.max(first);
         if end < start {
             self.restart_at(start)?;
             epochs.clear();
             end = start;
         }
-        start = start.max(self.segments[0].base());
         let dropped_from = epochs.truncate_tail(end).then_some(end);
-        self.epochs_dirty |= !self.options.config.is_tiered && epochs.truncate_head(start);
-        let (producers, snapshot) = self.load_producers(start, end)?;
+        self.epochs_dirty |= !self.options.config.keeps_old_epochs() && epochs.truncate_head(start);
+        let (producers, snapshot) = self.load_producers(start.max(self.segments[0].base()), end)?;
         let recovery_point =
             if self.options.clean_shutdown { end } else { self.options.recovery_point.min(end) };
         Ok(RecoveredLog {

@@ -1,6 +1,6 @@
 //! Rebuilds producer state from a segment's batches.
 
-use barnabas_records::HEADER_LEN;
+use barnabas_records::{BatchHeader, HEADER_LEN, RecordBatch};
 
 use super::producers::{ProducerUpdates, apply};
 use crate::disk::{DiskError, DiskFile, read_full};
@@ -15,11 +15,24 @@ const MARKER_BYTES_MAX: usize = 4096;
 pub(super) fn replay(
     producers: &mut Producers,
     segment: &Segment,
+    on_abort: impl FnMut(AbortedTxn) -> Result<(), DiskError>,
+) -> Result<(), WalkError> {
+    replay_below(producers, segment, i64::MAX, on_abort)
+}
+
+/// Like [`replay`], but stops before the batch that contains `until`.
+pub(super) fn replay_below(
+    producers: &mut Producers,
+    segment: &Segment,
+    until: i64,
     mut on_abort: impl FnMut(AbortedTxn) -> Result<(), DiskError>,
 ) -> Result<(), WalkError> {
     let file = segment.file()?;
     let mut walk = Walk::new(file.as_ref(), segment.scan_from(producers.end()), segment.size());
     while let Some(placed) = walk.next()? {
+        if placed.header.next_offset() > until {
+            break;
+        }
         // The log may start inside a batch.
         if placed.header.last_offset() >= producers.end() {
             replay_batch(producers, file.as_ref(), &placed)?
@@ -29,6 +42,12 @@ pub(super) fn replay(
         }
     }
     Ok(())
+}
+
+/// Applies a committed batch that is in memory.
+pub(super) fn replay_parsed(producers: &mut Producers, batch: &RecordBatch) {
+    apply_batch(producers, &batch.header, &batch.bytes()[HEADER_LEN..]);
+    producers.on_high_watermark(batch.header.next_offset());
 }
 
 /// Applies a stored batch and returns the transactions that it aborts.
@@ -47,11 +66,15 @@ fn replay_batch(
         let read = read_full(file, &mut payload, placed.position + HEADER_LEN as u64)?;
         payload.truncate(read);
     }
+    Ok(apply_batch(producers, header, &payload))
+}
+
+fn apply_batch(producers: &mut Producers, header: &BatchHeader, payload: &[u8]) -> Vec<AbortedTxn> {
     let mut updates = ProducerUpdates::default();
     // Stored batches were validated when they were appended.
-    let added = updates.add(producers, header, &payload, Origin::Replication);
+    let added = updates.add(producers, header, payload, Origin::Replication);
     if let Err(error) = added {
         tracing::warn!(%error, "a stored batch conflicts with its producer's state");
     }
-    Ok(apply(producers, updates))
+    apply(producers, updates)
 }

@@ -1,6 +1,7 @@
 //! Deleting old segments.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use barnabas_bugs::Unpoisoned;
 
@@ -19,13 +20,15 @@ pub struct DeletedSegments {
     pub over_size: usize,
     /// Segments older than `retention.ms`.
     pub over_time: usize,
+    /// Uploaded segments over the local retention.
+    pub uploaded: usize,
 }
 
 impl DeletedSegments {
     /// All segments that were deleted.
     #[must_use]
     pub fn deleted(&self) -> usize {
-        self.below_start + self.over_size + self.over_time
+        self.below_start + self.over_size + self.over_time + self.uploaded
     }
 }
 
@@ -42,18 +45,36 @@ impl Log {
     /// exceed the retention size or time. Only segments below the high watermark are deleted. Files
     /// are renamed now and removed by [`Log::remove_deleted`] after `file.delete.delay.ms`.
     ///
+    /// A log that is copied to the bucket, or has records only there, applies just its local
+    /// retention and never advances its start.
+    ///
     /// # Errors
     ///
     /// Fails on a disk error.
     pub fn apply_retention(&self, now_ms: i64) -> Result<DeletedSegments, LogError> {
-        let mut writer = self.writer.lock().unpoisoned();
         let config = self.config();
+        let mut cleaning = None;
+        if config.local_retention.is_some() || self.has_remote_file.load(Ordering::Acquire) {
+            // Another run or a move is in progress.
+            let Ok(guard) = self.cleaning.try_lock() else { return Ok(DeletedSegments::default()) };
+            cleaning = Some(guard);
+        }
+        let mut writer = self.writer.lock().unpoisoned();
+        if cleaning.is_some() && !self.has_remote() {
+            self.remove_remote_file()?;
+        }
         let below_start = self.delete_while(&mut writer, now_ms, |view, index| {
             let is_below = view.end_of(index) <= view.start && index + 1 < view.segments.len();
             Ok(if is_below { RetentionDecision::Delete } else { RetentionDecision::Keep })
         })?;
         let mut result = DeletedSegments { below_start, ..DeletedSegments::default() };
-        if config.delete {
+        if let Some(limits) = config.local_retention.filter(|_| !config.compact) {
+            drop(writer);
+            result.uploaded = self.apply_local_retention(limits, now_ms)?;
+            return Ok(result);
+        }
+        self.awaits_upload.store(false, Ordering::Release);
+        if config.delete && !self.has_remote() {
             result.over_time = self.delete_over_time(&mut writer, &config, now_ms)?;
             result.over_size = self.delete_over_size(&mut writer, &config, now_ms)?;
         }
@@ -163,11 +184,18 @@ impl Log {
         if count == view.segments.len() {
             self.roll_locked(writer, view.end, now_ms)?;
         }
-        self.delete_first(writer, count, now_ms)?;
+        self.delete_first(writer, count, view.end_of(count - 1), now_ms)?;
         Ok(count)
     }
 
-    fn delete_first(&self, writer: &mut Writer, count: usize, now_ms: i64) -> Result<(), LogError> {
+    /// Deletes `count` segments and advances the log start offset to at least `start`.
+    pub(super) fn delete_first(
+        &self,
+        writer: &mut Writer,
+        count: usize,
+        start: i64,
+        now_ms: i64,
+    ) -> Result<(), LogError> {
         let first_kept = self.view.lock().unpoisoned().segments[count].base();
         let snapshot = if writer.snapshot.is_none_or(|taken| taken < first_kept) {
             self.take_snapshot(writer)
@@ -185,7 +213,7 @@ impl Log {
         let deleted: Vec<Arc<Segment>> = {
             let mut view = self.view.lock().unpoisoned();
             let deleted = Arc::make_mut(&mut view.segments).drain(..count).collect();
-            view.start = view.start.max(view.segments[0].base());
+            view.start = view.start.max(start);
             deleted
         };
         let start = self.start_offset();

@@ -18,6 +18,9 @@ impl Log {
     /// later. Lowers the recovery point, which the caller must checkpoint before the next append.
     /// Returns whether any records were removed.
     ///
+    /// If `offset` is in the remote part, the producer state there is unknown, so the log restarts
+    /// empty at its start offset.
+    ///
     /// # Errors
     ///
     /// Fails on a disk error.
@@ -30,10 +33,12 @@ impl Log {
             return Ok(false);
         }
         self.record_truncation();
-        if offset <= view.segments[0].base() {
-            self.start_at_locked(&mut writer, offset, now_ms)?;
+        let first = view.segments[0].base();
+        if offset < first || (offset == first && !view.has_remote()) {
+            self.start_at_locked(&mut writer, offset.min(view.start), now_ms)?;
             return Ok(true);
         }
+        self.rewrite_remote_file(&view)?;
         let keep = view.floor(offset) + 1;
         let retained = Arc::new(view.segments[..keep].to_vec());
         let last = Arc::clone(&retained[keep - 1]);
@@ -67,10 +72,11 @@ impl Log {
         last.truncate_to(end).map_err(|error| self.walk_error(error))?;
         last.sync()?;
         self.change_epochs(|epochs| epochs.truncate_tail(end))?;
+        self.forget_uploaded();
         Ok(())
     }
 
-    fn walk_error(&self, error: WalkError) -> LogError {
+    pub(super) fn walk_error(&self, error: WalkError) -> LogError {
         LogError::from_walk(self.dir(), error)
     }
 
@@ -134,6 +140,11 @@ impl Log {
         for segment in old.segments.iter().rev() {
             self.retire(writer, segment, now_ms)?;
         }
+        if self.has_remote_file.load(Ordering::Acquire) {
+            // A segment that outlived the file would become the log start.
+            self.partition_dir().sync()?;
+            self.remove_remote_file()?;
+        }
         for snapshot in list_snapshots(&self.partition_dir())? {
             remove_snapshot(&self.partition_dir(), snapshot)?;
         }
@@ -148,6 +159,7 @@ impl Log {
         self.recovery_point.store(offset, Ordering::Release);
         self.high_watermark.store(offset, Ordering::Release);
         self.change_epochs(crate::epoch::EpochCache::clear)?;
+        self.forget_uploaded();
         Ok(())
     }
 

@@ -13,6 +13,7 @@ use crate::segment::Segment;
 #[derive(Clone, Debug)]
 pub(super) struct View {
     pub(super) segments: Arc<Vec<Arc<Segment>>>,
+    /// Below the first segment if older records are in the bucket.
     pub(super) start: i64,
     pub(super) end: i64,
 }
@@ -22,6 +23,23 @@ impl View {
     #[expect(clippy::expect_used, reason = "a log always has a segment")]
     pub(super) fn active(&self) -> &Arc<Segment> {
         self.segments.last().expect("a log has a segment")
+    }
+
+    pub(super) fn local_start(&self) -> i64 {
+        self.start.max(self.segments[0].base())
+    }
+
+    pub(super) fn has_remote(&self) -> bool {
+        self.start < self.segments[0].base()
+    }
+
+    /// Checks that a read of the segments can start at `offset`.
+    pub(super) fn check_local(&self, offset: i64) -> Result<(), ReadError> {
+        if offset < self.start || offset > self.end {
+            return Err(ReadError::OutOfRange { offset, start: self.start, end: self.end });
+        }
+        let local_start = self.local_start();
+        if offset < local_start { Err(ReadError::Remote { offset, local_start }) } else { Ok(()) }
     }
 
     /// Index of the segment that holds the offset: the last one that starts at or below it.

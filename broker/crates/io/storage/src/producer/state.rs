@@ -48,6 +48,11 @@ impl Producers {
         state
     }
 
+    /// Like [`Producers::restore`], without expiration.
+    pub(crate) fn restore_all(snapshot: Vec<ProducerEntry>, end: i64) -> Self {
+        Self::restore(snapshot, end, 0, i64::MAX)
+    }
+
     pub(crate) fn get(&self, producer_id: i64) -> Option<&ProducerEntry> {
         self.entries.get(&producer_id).map(Box::as_ref)
     }

@@ -152,7 +152,7 @@ impl Partitions {
         let partition = opening.partition();
         let Opening { key, image, settings, directory, .. } = opening;
         let bounds = LogBounds {
-            start_offset: log.start_offset(),
+            start_offset: log.local_start_offset(),
             end_offset: log.end_offset(),
             high_watermark: dir.checkpoints.offsets_for(&partition).high_watermark,
         };

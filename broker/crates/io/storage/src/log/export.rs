@@ -1,0 +1,200 @@
+//! Exports runs of batches for tiered storage and backups.
+
+use std::sync::Arc;
+
+use barnabas_bugs::Unpoisoned;
+use barnabas_records::BatchHeader;
+use bytes::Bytes;
+
+use super::producers::{list_snapshots, load_snapshot};
+use super::replay::{replay_below, replay_parsed};
+use super::{Log, ReadError, View};
+use crate::disk::{DiskError, ReadMode};
+use crate::epoch::EpochEntry;
+use crate::producer::{ProducerEntry, Producers};
+use crate::segment::{FileRange, Segment, StoredBatches, WalkError};
+use crate::slice::{SliceChunk, SliceIndex};
+
+/// A chunk ends with the batch that reaches this size.
+const CHUNK_BYTES: u64 = 256 << 10;
+/// Read size while verifying batches.
+const BUFFER_BYTES: usize = 1 << 20;
+/// Maximum segment files that a slice keeps open.
+const FILES_MAX: usize = 64;
+
+/// The parameters of [`Log::export`].
+#[derive(Clone, Copy, Debug)]
+pub struct ExportRequest<'a> {
+    /// First offset.
+    pub from: i64,
+    /// Exclusive end offset, at most the high watermark.
+    pub until: i64,
+    /// Maximum size of the slice. The first batch may exceed it.
+    pub max_bytes: u64,
+    /// The index of this log's slice that ends at `from`. Saves replaying the start of the segment.
+    pub previous: Option<&'a SliceIndex>,
+}
+
+/// Whole batches of a log. They stay readable if retention or compaction deletes their segments.
+#[derive(Clone, Debug)]
+pub struct LogSlice {
+    /// The bytes, in order.
+    pub ranges: Vec<FileRange>,
+    /// The description of the bytes.
+    pub index: SliceIndex,
+    /// The bytes are valid only if [`Log::truncations`] still has this value after they were read.
+    pub truncations: u64,
+}
+
+impl LogSlice {
+    /// Reads `max` bytes at `position`, or fewer at the end. Blocks on the disk.
+    ///
+    /// # Errors
+    ///
+    /// Fails on a disk error, and may fail after a truncation.
+    pub fn read(&self, position: u64, max: usize) -> Result<Bytes, DiskError> {
+        let (mut skip, mut left) = (usize::try_from(position).unwrap_or(usize::MAX), max);
+        let mut parts = Vec::new();
+        for range in &self.ranges {
+            let part = range.slice(skip, left);
+            skip = skip.saturating_sub(range.len());
+            left -= part.len();
+            if !part.is_empty() {
+                parts.push(part.read()?);
+            }
+        }
+        Ok(if let [only] = &parts[..] { only.clone() } else { parts.concat().into() })
+    }
+}
+
+impl Log {
+    /// Verifies and indexes the batches from the one that contains `from`. The slice may end below
+    /// `until` because of its size or its number of files. Returns `None` if it would cover no
+    /// offset. Does not block appends.
+    ///
+    /// # Errors
+    ///
+    /// Fails if `from` is not local, on a disk error, or if a batch is corrupt. The last keeps a
+    /// damaged replica from replacing the intact ones.
+    pub fn export(&self, request: &ExportRequest<'_>) -> Result<Option<LogSlice>, ReadError> {
+        let (truncations, View { end, .. }) = self.versioned_view();
+        let request = ExportRequest { until: request.until.min(end), ..*request };
+        let (from, epochs) = (request.from, self.epochs());
+        let exported = self.with_view(|view| {
+            view.check_local(from)?;
+            if from >= request.until {
+                return Ok(None);
+            }
+            let mut producers = match request.previous.filter(|it| it.end_offset == from) {
+                Some(previous) => Producers::restore_all(previous.producers.clone(), from),
+                None => self.producers_at(view, from)?,
+            };
+            let index = SliceIndex { base_offset: from, end_offset: from, ..SliceIndex::default() };
+            let mut slice = LogSlice { ranges: Vec::new(), index, truncations };
+            for (number, segment) in view.segments.iter().enumerate().skip(view.floor(from)) {
+                let until = view.end_of(number).min(request.until);
+                slice.add_segment(segment, &ExportRequest { until, ..request }, &mut producers)?;
+                let is_full = slice.index.end_offset < until || slice.ranges.len() == FILES_MAX;
+                if is_full || until == request.until {
+                    break;
+                }
+            }
+            slice.index.epochs = epochs_below(&epochs, slice.index.end_offset);
+            slice.index.producers = self.unexpired(&producers);
+            Ok(Some(slice))
+        });
+        self.mark_accessed();
+        Ok(exported?.filter(|slice| slice.index.end_offset > from))
+    }
+
+    /// An index without batches, with the epochs and producer state from the log start to `end`.
+    pub(super) fn state_below(&self, view: &View, end: i64) -> Result<SliceIndex, WalkError> {
+        Ok(SliceIndex {
+            base_offset: view.start.min(end),
+            end_offset: end,
+            epochs: epochs_below(&self.epochs(), end),
+            producers: self.unexpired(&self.producers_at(view, end)?),
+            ..SliceIndex::default()
+        })
+    }
+
+    /// The producer state before the batch that contains `offset`.
+    fn producers_at(&self, view: &View, offset: i64) -> Result<Producers, WalkError> {
+        let (partition_dir, first) = (self.partition_dir(), view.segments[0].base());
+        let mut producers = Producers::starting_at(first);
+        let snapshots = list_snapshots(&partition_dir)?.into_iter().rev();
+        for snapshot in snapshots.filter(|at| (first..=offset).contains(at)) {
+            if let Some(entries) = load_snapshot(&partition_dir, snapshot)? {
+                producers = Producers::restore_all(entries, snapshot);
+                break;
+            }
+        }
+        for segment in &view.segments[view.floor(producers.end())..] {
+            if segment.base().max(producers.end()) >= offset {
+                break;
+            }
+            replay_below(&mut producers, segment, offset, |_| Ok(()))?;
+        }
+        Ok(producers)
+    }
+
+    /// The entries of an earlier state, without the producers that have expired since.
+    fn unexpired(&self, earlier: &Producers) -> Vec<ProducerEntry> {
+        let is_known = |id| self.producers.lock().unpoisoned().get(id).is_some();
+        let entries = earlier.entries();
+        entries
+            .filter(|it| it.txn_first_offset.is_some() || is_known(it.producer_id))
+            .cloned()
+            .collect()
+    }
+}
+
+impl LogSlice {
+    /// Extends the slice towards `request.until`, which is within `segment` or at its end.
+    fn add_segment(
+        &mut self,
+        segment: &Segment,
+        request: &ExportRequest<'_>,
+        producers: &mut Producers,
+    ) -> Result<(), WalkError> {
+        let index = &mut self.index;
+        let from = std::mem::replace(&mut index.end_offset, request.until);
+        let Some(first) = segment.find_with(ReadMode::Exact, from)? else { return Ok(()) };
+        let (file, mut len) = (segment.file()?, 0);
+        let mut batches =
+            StoredBatches::new(Arc::clone(&file), first.position, segment.size(), BUFFER_BYTES);
+        while let Some(batch) = batches.next()? {
+            let header = &batch.header;
+            let is_full = index.size > 0 && index.size + header.size() as u64 > request.max_bytes;
+            if is_full || header.next_offset() > request.until {
+                index.end_offset = header.base_offset.min(request.until);
+                break;
+            }
+            add_batch(index, header);
+            replay_parsed(producers, &batch);
+            len += header.size();
+        }
+        if len > 0 {
+            self.ranges.push(FileRange::new(file, first.position, len, -1));
+            let end = index.end_offset;
+            segment.aborted(ReadMode::Exact, from, end, &mut index.aborted)?;
+            index.aborted.retain(|txn| txn.last_offset < end);
+        }
+        Ok(())
+    }
+}
+
+fn add_batch(index: &mut SliceIndex, header: &BatchHeader) {
+    let (position, max_timestamp) = (index.size, header.max_timestamp);
+    match index.chunks.last_mut().filter(|chunk| position - chunk.position < CHUNK_BYTES) {
+        Some(chunk) => chunk.max_timestamp = chunk.max_timestamp.max(max_timestamp),
+        None => {
+            index.chunks.push(SliceChunk { offset: header.base_offset, position, max_timestamp })
+        }
+    }
+    index.size += header.size() as u64;
+}
+
+fn epochs_below(epochs: &[EpochEntry], end: i64) -> Vec<EpochEntry> {
+    epochs.iter().copied().take_while(|entry| entry.start_offset < end).collect()
+}

@@ -1,0 +1,79 @@
+//! Changes that tiered storage and restores make to a replica. All block on the disk.
+
+use barnabas_runtime::{Clock, Unpoisoned};
+use barnabas_storage::SliceIndex;
+
+use crate::{PartitionError, Replica};
+
+impl Replica {
+    /// Advances the log start offset to `offset`, or to the high watermark if that is lower.
+    /// Returns the log start offset.
+    ///
+    /// # Errors
+    ///
+    /// Fails unless this broker leads in `leader_epoch`, or on a disk error.
+    pub fn advance_log_start(&self, leader_epoch: i32, offset: i64) -> Result<i64, PartitionError> {
+        let _appending = self.appending.lock().unpoisoned();
+        self.check_leader(leader_epoch)?;
+        let offset = offset.min(self.high_watermark());
+        self.move_start(|log| log.increment_start_offset(offset))
+            .map_err(PartitionError::from)
+            .inspect_err(|error| self.handle_error(error))?;
+        Ok(self.log.start_offset())
+    }
+
+    /// Continues the log after the remote slice `last`; see [`barnabas_storage::Log::install`].
+    /// Returns `false` and changes nothing if the log already reaches the slice's end, or if this
+    /// replica leads and has records, which may be acknowledged.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the directory is offline or full, or on a disk error.
+    pub fn install(
+        &self,
+        log_start: i64,
+        last: &SliceIndex,
+        clock: &dyn Clock,
+    ) -> Result<bool, PartitionError> {
+        let _appending = self.appending.lock().unpoisoned();
+        let (leading, end) = (self.leading_epoch(), self.log.end_offset());
+        let has_records = self.log.local_start_offset() < end;
+        if end >= last.end_offset || (leading.is_some() && has_records) {
+            return Ok(false);
+        }
+        let installed = self.install_locked(log_start, last, clock);
+        if let Some(epoch) = leading {
+            self.log.assign_epoch(epoch.0, self.log.end_offset());
+        }
+        installed.map(|()| true)
+    }
+
+    /// The caller holds `appending` and has checked that the log ends below the slice's end.
+    pub(super) fn install_locked(
+        &self,
+        log_start: i64,
+        last: &SliceIndex,
+        clock: &dyn Clock,
+    ) -> Result<(), PartitionError> {
+        self.check_online()?;
+        // Running out of space halfway would fail the log.
+        self.dir().admit(2 * size_of_val(last.producers.as_slice()) as u64, self.purpose())?;
+        let before = self.log.end_offset();
+        let installed = self.log.install(log_start, last, clock.wall_ms());
+        // Update even on failure, since the log may have changed.
+        let mut core = self.lock_and_notify();
+        core.log_start_moved(self.log.local_start_offset());
+        core.synced(self.log.recovery_point(), clock.monotonic_ms());
+        drop(core);
+        self.after_truncation(installed.map_err(PartitionError::from))?;
+        tracing::info!(
+            topic = self.topic(),
+            partition = self.key.partition,
+            before,
+            log_start,
+            offset = last.end_offset,
+            "continuing the log after the records in the bucket"
+        );
+        Ok(())
+    }
+}
