@@ -114,7 +114,7 @@ pub(super) mod reason {
     pub(in super::super) const STARTUP: &str =
         "only the registration has a limit, initial.broker.registration.timeout.ms";
     pub(in super::super) const STORE: &str = "the store format is detected from its content";
-    pub(in super::super) const TIERED: &str = "tiered storage (KIP-405) is not supported yet";
+    pub(in super::super) const TIERED: &str = "the built-in tiered storage does not need it";
     pub(in super::super) const TIMERS: &str =
         "each transaction and transactional id has its own timer";
     pub(in super::super) const TRACE: &str = "controller events are not timed";

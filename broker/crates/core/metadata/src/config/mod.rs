@@ -24,6 +24,7 @@ mod registry;
 mod schema_validation;
 mod scope;
 mod spelling;
+mod tiering;
 mod topic;
 mod topic_config;
 mod validator;
@@ -50,8 +51,9 @@ pub use registry::{definition, definitions, lookup};
 pub use schema_validation::{SchemaRule, SchemaValidation, SubjectStrategy};
 pub use scope::Scope;
 pub use spelling::canonical;
+pub use tiering::check_tiering;
 pub use topic_config::{
-    CleanupPolicy, Compression, ThrottledReplicas, TimestampType, TopicConfig, check_topic,
+    CleanupPolicy, Compression, ThrottledReplicas, TieringConfig, TimestampType, TopicConfig, check_topic,
 };
 pub use validator::Validator;
 pub use value::{ConfigType, Value, repeated_items};

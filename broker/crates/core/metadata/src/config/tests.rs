@@ -133,7 +133,7 @@ fn rejects_mistyped_and_out_of_bounds_values() {
 #[test]
 fn rejects_unsupported_values_with_the_reason() {
     let cases = [
-        (Scope::Topic, "remote.storage.enable", "true", "tiered storage (KIP-405)"),
+        (Scope::Topic, "preallocate", "true", "not preallocated"),
         (Scope::Broker, "authorizer.class.name", "org.example.Acl", "metadata.authorizer"),
         (Scope::Broker, "metric.reporters", "org.example.Reporter", "no JVM"),
         (Scope::Broker, "ssl.provider", "BCFIPS", "must be empty or SunJSSE"),
@@ -143,7 +143,7 @@ fn rejects_unsupported_values_with_the_reason() {
         assert!(message.contains(reason), "{message}");
     }
     for (scope, name, default) in [
-        (Scope::Topic, "remote.storage.enable", "FALSE"),
+        (Scope::Topic, "preallocate", "FALSE"),
         (Scope::Topic, "cleanup.policy", "compact,delete"),
         (Scope::Broker, "sasl.enabled.mechanisms", "GSSAPI"),
         (Scope::Topic, "cleanup.policy", "delete,delete"),

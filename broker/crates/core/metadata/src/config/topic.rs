@@ -108,8 +108,7 @@ pub(super) const DEFINITIONS: &[ConfigDef] = &[
         "Bytes of a tiered log that stay on the broker; -2 = `retention.bytes`.",
     )
     .at_least(-2)
-    .per_resource()
-    .default_only(reason::TIERED),
+    .per_resource(),
     def(
         "local.retention.ms",
         ConfigType::Long,
@@ -117,8 +116,7 @@ pub(super) const DEFINITIONS: &[ConfigDef] = &[
         "Time that a tiered log stays on the broker, in ms; -2 = `retention.ms`.",
     )
     .at_least(-2)
-    .per_resource()
-    .default_only(reason::TIERED),
+    .per_resource(),
     def(
         "max.compaction.lag.ms",
         ConfigType::Long,
@@ -207,8 +205,7 @@ pub(super) const DEFINITIONS: &[ConfigDef] = &[
         "Amount of newer data after which a segment is copied to tiered storage, in bytes.",
     )
     .at_least(-1)
-    .per_resource()
-    .default_only(reason::TIERED),
+    .per_resource(),
     def(
         "remote.copy.lag.ms",
         ConfigType::Long,
@@ -216,32 +213,28 @@ pub(super) const DEFINITIONS: &[ConfigDef] = &[
         "Age at which a segment is copied to tiered storage, in ms.",
     )
     .at_least(-1)
-    .per_resource()
-    .default_only(reason::TIERED),
+    .per_resource(),
     def(
         "remote.log.copy.disable",
         ConfigType::Boolean,
         "false",
         "Whether nothing more is copied to tiered storage.",
     )
-    .per_resource()
-    .default_only(reason::TIERED),
+    .per_resource(),
     def(
         "remote.log.delete.on.disable",
         ConfigType::Boolean,
         "false",
         "Whether tiered data is deleted when tiered storage is disabled.",
     )
-    .per_resource()
-    .default_only(reason::TIERED),
+    .per_resource(),
     def(
         "remote.storage.enable",
         ConfigType::Boolean,
         "false",
         "Whether the topic uses tiered storage.",
     )
-    .per_resource()
-    .default_only(reason::TIERED),
+    .per_resource(),
     def(
         "retention.bytes",
         ConfigType::Long,

@@ -41,8 +41,10 @@ pub struct TopicConfig {
     pub min_compaction_lag_ms: i64,
     /// `min.insync.replicas`.
     pub min_insync_replicas: i32,
-    /// `remote.storage.enable`: only Apache Kafka can have set it.
+    /// `remote.storage.enable`.
     pub is_tiered: bool,
+    /// The other configs of tiered storage.
+    pub tiering: TieringConfig,
     /// `retention.bytes`; -1 = no limit.
     pub retention_bytes: i64,
     /// `retention.ms`; -1 = no limit.
@@ -63,6 +65,25 @@ pub struct TopicConfig {
     pub leader_throttled: ThrottledReplicas,
     /// `follower.replication.throttled.replicas`.
     pub follower_throttled: ThrottledReplicas,
+}
+
+/// A topic's tiered storage configs, with derived values resolved. -1 = no limit.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct TieringConfig {
+    /// The node's `remote.log.storage.system.enable`.
+    pub is_available: bool,
+    /// `remote.log.copy.disable`.
+    pub is_copy_disabled: bool,
+    /// `remote.log.delete.on.disable`.
+    pub deletes_on_disable: bool,
+    /// `local.retention.bytes`.
+    pub local_retention_bytes: i64,
+    /// `local.retention.ms`.
+    pub local_retention_ms: i64,
+    /// `remote.copy.lag.bytes`.
+    pub copy_lag_bytes: i64,
+    /// `remote.copy.lag.ms`.
+    pub copy_lag_ms: i64,
 }
 
 /// The replicas of a topic that are subject to a replication throttle.
@@ -146,6 +167,7 @@ impl TopicConfig {
             min_compaction_lag_ms: source.long("min.compaction.lag.ms"),
             min_insync_replicas: source.int("min.insync.replicas"),
             is_tiered: source.boolean("remote.storage.enable"),
+            tiering: source.tiering(),
             retention_bytes: source.long("retention.bytes"),
             retention_ms: source.long("retention.ms"),
             schema_validation: SchemaValidation::resolve(|name| source.text(name)),
@@ -157,6 +179,13 @@ impl TopicConfig {
             leader_throttled: source.throttled("leader.replication.throttled.replicas"),
             follower_throttled: source.throttled("follower.replication.throttled.replicas"),
         }
+    }
+
+    /// Whether closed segments are uploaded, and local retention applies.
+    #[must_use]
+    pub fn uploads(&self) -> bool {
+        let TieringConfig { is_available, is_copy_disabled, .. } = self.tiering;
+        self.is_tiered && is_available && !is_copy_disabled && !self.cleanup_policy.compact
     }
 }
 
@@ -226,6 +255,25 @@ impl Source<'_> {
         match self.topic_override("internal.segment.bytes") {
             Some(Value::Integer(number)) => i32::try_from(number).unwrap_or(i32::MAX),
             _ => self.int("segment.bytes"),
+        }
+    }
+
+    fn tiering(&self) -> TieringConfig {
+        let derived = |name: &str, marker: i64, fallback: i64| {
+            let value = self.long(name);
+            if value == marker { fallback } else { value }
+        };
+        let bytes = derived("local.retention.bytes", -2, self.long("retention.bytes"));
+        let ms = derived("local.retention.ms", -2, self.long("retention.ms"));
+        let system = self.layers.value("remote.log.storage.system.enable");
+        TieringConfig {
+            is_available: system == Some(Value::Boolean(true)),
+            is_copy_disabled: self.boolean("remote.log.copy.disable"),
+            deletes_on_disable: self.boolean("remote.log.delete.on.disable"),
+            local_retention_bytes: bytes,
+            local_retention_ms: ms,
+            copy_lag_bytes: derived("remote.copy.lag.bytes", -1, bytes),
+            copy_lag_ms: derived("remote.copy.lag.ms", -1, ms),
         }
     }
 

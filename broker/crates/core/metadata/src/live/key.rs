@@ -51,6 +51,11 @@ keys! {
         MAX_CONNECTIONS = "max.connections",
         MAX_CONNECTIONS_PER_IP = "max.connections.per.ip",
         NUM_REPLICA_FETCHERS = "num.replica.fetchers",
+        REMOTE_COPIERS = "remote.log.manager.copier.thread.pool.size",
+        REMOTE_COPY_MAX_BYTES_PER_SECOND = "remote.log.manager.copy.max.bytes.per.second",
+        REMOTE_COPY_QUOTA_WINDOW_NUM = "remote.log.manager.copy.quota.window.num",
+        REMOTE_COPY_QUOTA_WINDOW_SECONDS = "remote.log.manager.copy.quota.window.size.seconds",
+        REMOTE_TASK_INTERVAL_MS = "remote.log.manager.task.interval.ms",
         REPLICA_ALTER_LOG_DIRS_IO_MAX_BYTES_PER_SECOND =
             "replica.alter.log.dirs.io.max.bytes.per.second",
     }

@@ -196,8 +196,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "Bytes of a tiered log that stay on the broker; -2 = `log.retention.bytes`.",
     )
     .at_least(-2)
-    .cluster_wide()
-    .default_only(reason::TIERED),
+    .cluster_wide(),
     def(
         "log.local.retention.ms",
         ConfigType::Long,
@@ -205,8 +204,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "Time that a tiered log stays on the broker, in ms; -2 = `log.retention.ms`.",
     )
     .at_least(-2)
-    .cluster_wide()
-    .default_only(reason::TIERED),
+    .cluster_wide(),
     def(
         "log.message.timestamp.after.max.ms",
         ConfigType::Long,
@@ -246,8 +244,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "Amount of newer data after which a segment is copied to tiered storage, in bytes.",
     )
     .at_least(-1)
-    .cluster_wide()
-    .default_only(reason::TIERED),
+    .cluster_wide(),
     def(
         "log.remote.copy.lag.ms",
         ConfigType::Long,
@@ -255,8 +252,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "Age at which a segment is copied to tiered storage, in ms.",
     )
     .at_least(-1)
-    .cluster_wide()
-    .default_only(reason::TIERED),
+    .cluster_wide(),
     def(
         "log.retention.bytes",
         ConfigType::Long,

@@ -54,11 +54,10 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "remote.log.manager.copier.thread.pool.size",
         ConfigType::Int,
         "10",
-        "Threads that copy segments.",
+        "Partitions whose segments are copied concurrently.",
     )
     .at_least(1)
-    .cluster_wide()
-    .inert(reason::TIERED),
+    .cluster_wide(),
     def(
         "remote.log.manager.copy.max.bytes.per.second",
         ConfigType::Long,
@@ -66,24 +65,21 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "Bytes per second that are copied.",
     )
     .at_least(1)
-    .cluster_wide()
-    .inert(reason::TIERED),
+    .cluster_wide(),
     def(
         "remote.log.manager.copy.quota.window.num",
         ConfigType::Int,
         "11",
         "Samples kept for the copy quota.",
     )
-    .at_least(1)
-    .inert(reason::TIERED),
+    .at_least(1),
     def(
         "remote.log.manager.copy.quota.window.size.seconds",
         ConfigType::Int,
         "1",
         "Duration of each sample, in seconds.",
     )
-    .at_least(1)
-    .inert(reason::TIERED),
+    .at_least(1),
     def(
         "remote.log.manager.expiration.thread.pool.size",
         ConfigType::Int,
@@ -134,8 +130,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "Interval between rounds of tiering, in ms.",
     )
     .at_least(1)
-    .low()
-    .inert(reason::TIERED),
+    .low(),
     def(
         "remote.log.manager.task.retry.backoff.max.ms",
         ConfigType::Long,
