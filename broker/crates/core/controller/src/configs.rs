@@ -141,7 +141,8 @@ impl Controller {
         }
         if resource.resource_type == ConfigResourceType::Topic {
             config::check_topic(&after, self.layers()).map_err(invalid_config)?;
-config::check_tiering(&resource.name, &stored, &after, self.layers()).map_err(invalid_config)?;
+            config::check_tiering(&resource.name, &stored, &after, self.layers())
+                .map_err(invalid_config)?;
         }
         if resource.resource_type == ConfigResourceType::Group {
             config::check_group(&after, self.layers()).map_err(invalid_config)?;
@@ -290,7 +291,8 @@ config::check_tiering(&resource.name, &stored, &after, self.layers()).map_err(in
             }
         }
         config::check_topic(&overrides, self.layers()).map_err(invalid_config)?;
-config::check_tiering(topic, &ResourceConfigs::new(), &overrides, self.layers()).map_err(invalid_config)?;
+        config::check_tiering(topic, &ResourceConfigs::new(), &overrides, self.layers())
+            .map_err(invalid_config)?;
         let records =
             overrides.iter().map(|(name, value)| record(&resource, name, Some(value.clone())));
         let records = records.collect();

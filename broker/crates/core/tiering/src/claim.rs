@@ -10,8 +10,10 @@ use serde::{Deserialize, Serialize};
 pub struct Claim {
     /// The owner of the prefix. Never changes.
     pub cluster_id: String,
-    /// Some random ids from the owner's metadata: those of log directories and topics. A cluster
-    /// that was formatted with the same cluster id has none of them.
+    /// A random id that the owner's brokers keep in their log directories. Never changes.
+    pub token: String,
+    /// Ids of topics and broker incarnations from the owner's metadata, by which a new broker
+    /// recognizes the claim. A cluster that was formatted with the same cluster id has none.
     pub fingerprint: BTreeSet<String>,
     /// The metadata offset of the fingerprint, so that a lagging broker does not replace it.
     pub metadata_offset: i64,
@@ -23,7 +25,7 @@ pub enum ClaimError {
     /// The cluster ids differ.
     #[error("the bucket prefix belongs to cluster {0}; give this cluster a prefix of its own")]
     OtherCluster(String),
-    /// The cluster ids are equal, but the fingerprint does not match.
+    /// The cluster ids are equal, but neither the token nor the fingerprint matches.
     #[error(
         "the bucket prefix belongs to another cluster that also has the id {0}; give this cluster \
          a prefix of its own"
@@ -32,7 +34,7 @@ pub enum ClaimError {
 }
 
 impl Claim {
-    /// Checks that a cluster owns the prefix. `is_known` tells whether its metadata has an id.
+    /// Checks that a cluster owns the prefix. `is_known` tells whether it has a token or id.
     pub fn verify(
         &self,
         cluster_id: &str,
@@ -40,7 +42,7 @@ impl Claim {
     ) -> Result<(), ClaimError> {
         if self.cluster_id != cluster_id {
             Err(ClaimError::OtherCluster(self.cluster_id.clone()))
-        } else if self.fingerprint.is_empty() || self.fingerprint.iter().any(|id| is_known(id)) {
+        } else if is_known(&self.token) || self.fingerprint.iter().any(|id| is_known(id)) {
             Ok(())
         } else {
             Err(ClaimError::SameId(self.cluster_id.clone()))

@@ -7,6 +7,7 @@ pub mod format;
 pub mod layout;
 mod lineage;
 mod manifest;
+pub mod plan;
 pub mod restore_status;
 mod segment;
 pub mod status;

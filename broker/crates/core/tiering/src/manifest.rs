@@ -26,6 +26,8 @@ pub struct ManifestRoot {
     pub revision: u64,
     /// Records below this offset are deleted, even if a page or segment still has them.
     pub log_start_offset: i64,
+    /// Whether the topic has ever had tiering enabled. If not, the segments are from a restore.
+    pub was_tiered: bool,
     /// The older segments, ascending.
     pub pages: Vec<PageRef>,
     /// The segments after those of the pages, ascending.
@@ -71,6 +73,7 @@ pub struct Manifest {
     leader_epoch: i32,
     revision: u64,
     log_start_offset: i64,
+    was_tiered: bool,
     /// The stored pages that still match `segments`.
     pages: Vec<PageRef>,
     segments: Vec<RemoteSegment>,
@@ -85,6 +88,7 @@ impl Manifest {
             leader_epoch: -1,
             revision: 0,
             log_start_offset: 0,
+            was_tiered: false,
             pages: Vec::new(),
             segments: Vec::new(),
         }
@@ -103,6 +107,7 @@ impl Manifest {
             leader_epoch,
             revision,
             log_start_offset,
+            was_tiered: root.was_tiered,
             pages: root.pages,
             segments: Vec::new(),
         };
@@ -266,10 +271,19 @@ impl Manifest {
             leader_epoch: self.leader_epoch,
             revision: self.revision,
             log_start_offset: self.log_start_offset,
+            was_tiered: self.was_tiered,
             pages: self.pages.clone(),
             segments: self.segments[at..].to_vec(),
         };
         (root, created)
+    }
+
+    pub(crate) fn was_tiered(&self) -> bool {
+        self.was_tiered
+    }
+
+    pub(crate) fn mark_tiered(&mut self) {
+        self.was_tiered = true;
     }
 
     /// The number of segments that end at or below `offset`.

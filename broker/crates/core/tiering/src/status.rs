@@ -5,6 +5,9 @@ use serde::{Deserialize, Serialize};
 /// The HTTP path of [`TieringStatus`]. A node without a bucket responds with 404.
 pub const PATH: &str = "/tiered-storage";
 
+/// The time without progress after which a partition with pending work is stalled.
+pub const STALLED_AFTER_MS: i64 = 45_000;
+
 /// The maximum length of [`TieringStatus::stalled`].
 pub const STALLED_LISTED_MAX: usize = 20;
 
@@ -20,7 +23,7 @@ pub struct TieringStatus {
     pub remote_bytes: u64,
     /// The size of the segments that are due for upload.
     pub pending_bytes: u64,
-    /// The number of partitions whose pending work has made no progress for a minute.
+    /// The number of partitions whose pending work has made no progress for [`STALLED_AFTER_MS`].
     pub stalled_partitions: usize,
     /// The partitions that have been stalled the longest, longest first.
     pub stalled: Vec<StalledPartition>,

@@ -28,6 +28,7 @@ mod shards;
 mod shares;
 mod software;
 mod telemetry;
+mod tiering;
 mod topics;
 mod violations;
 mod workers;
@@ -61,6 +62,7 @@ pub use shards::ShardGauges;
 pub use shares::ShareMetrics;
 pub use software::SoftwareMetrics;
 pub use telemetry::TelemetryMetrics;
+pub use tiering::{RemoteLogSizes, TieringCounter, TieringMetrics};
 pub use topics::{MAX_TOPICS, TopicCounters, TopicMetrics};
 pub use violations::{ViolationLabels, ViolationMetrics};
 
@@ -105,6 +107,7 @@ pub struct Metrics {
     pub lags: LagMetrics,
     /// Schema validation failures.
     pub violations: ViolationMetrics,
+    tiering: OnceLock<TieringMetrics>,
     process: ProcessMetrics,
     workers: WorkerMetrics,
     schema_registry: OnceLock<SchemaRegistryMetrics>,
@@ -139,11 +142,17 @@ impl Metrics {
             shares: ShareMetrics::new(&registry),
             lags: LagMetrics::default(),
             violations: ViolationMetrics::new(&registry),
+            tiering: OnceLock::new(),
             process: ProcessMetrics::new(&registry),
             workers: WorkerMetrics::new(&registry),
             schema_registry: OnceLock::new(),
             registry,
         }
+    }
+
+    /// The metrics of tiered storage, registered on first use.
+    pub fn tiering(&self) -> &TieringMetrics {
+        self.tiering.get_or_init(|| TieringMetrics::new(&self.registry))
     }
 
     /// The Schema Registry's metrics, registered on first use.

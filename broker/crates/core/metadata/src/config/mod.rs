@@ -53,7 +53,8 @@ pub use scope::Scope;
 pub use spelling::canonical;
 pub use tiering::check_tiering;
 pub use topic_config::{
-    CleanupPolicy, Compression, ThrottledReplicas, TieringConfig, TimestampType, TopicConfig, check_topic,
+    CleanupPolicy, Compression, ThrottledReplicas, TieringConfig, TimestampType, TopicConfig,
+    check_topic,
 };
 pub use validator::Validator;
 pub use value::{ConfigType, Value, repeated_items};
