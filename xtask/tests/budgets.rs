@@ -38,6 +38,8 @@ const DEPENDS_ON: &[(&str, &[&str])] = &[
     ("barnabas-groups", &["bugs", "wire"]),
     ("barnabas-properties", &[]),
     ("barnabas-quotas", &[]),
+    ("barnabas-backup", &["bugs", "metadata", "tiering", "wire"]),
+    ("barnabas-backup-store", &["backup", "metadata", "objects", "tiering", "wire"]),
     ("barnabas-balancer", &[]),
     ("barnabas-security", &[]),
     ("barnabas-transactions", &["bugs", "wire"]),

@@ -1,0 +1,197 @@
+//! The only mutable object of a cluster's backups.
+
+use barnabas_tiering::format::text;
+use barnabas_wire::Uuid;
+use serde::{Deserialize, Serialize};
+
+use crate::generation::TopicBackup;
+use crate::object::ObjectRef;
+use crate::part::Phase;
+
+/// Above this number, the topics that were deleted first expire early.
+const DELETED_TOPICS_MAX: usize = 10_000;
+
+/// The content of `catalog.json`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Catalog {
+    /// The number of writes so far.
+    pub revision: u64,
+    /// The last generation that was started. Numbers start at 1 and are never reused.
+    pub last_started: u64,
+    /// The generation in progress.
+    pub running: Option<Running>,
+    /// The complete generations, oldest first.
+    pub generations: Vec<GenerationSummary>,
+    /// The deleted topics that can be restored, oldest first.
+    pub deleted_topics: Vec<DeletedTopic>,
+}
+
+/// A generation in progress.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Running {
+    /// The generation's number.
+    pub generation: u64,
+    /// The wall time of the start.
+    pub started_ms: i64,
+    /// The topics that brokers are to upload now.
+    pub phase: Phase,
+}
+
+/// A complete generation.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct GenerationSummary {
+    /// The generation's number.
+    pub generation: u64,
+    /// The recovery point: the generation has everything that was committed at this wall time.
+    pub started_ms: i64,
+    /// The wall time of the completion.
+    pub completed_ms: i64,
+    /// The number of topics.
+    pub topic_count: usize,
+    /// The number of partitions.
+    pub partition_count: usize,
+    /// The size of all record batches, including those shared with other generations.
+    pub log_bytes: u64,
+    /// The [`Generation`](crate::Generation).
+    pub topics: ObjectRef,
+    /// The metadata records, without credentials.
+    pub metadata: ObjectRef,
+    /// The encrypted objects, if the cluster had a backup key.
+    pub secrets: Option<Secrets>,
+}
+
+/// The encrypted objects of a generation.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Secrets {
+    /// The fingerprint of the key.
+    pub key_id: String,
+    /// SCRAM credentials, delegation tokens and sensitive configs.
+    pub credentials: ObjectRef,
+    /// The files of the secrets directory, if it had any.
+    pub files: Option<ObjectRef>,
+}
+
+/// The last backup of a deleted topic. It outlives the generation that it is from.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct DeletedTopic {
+    /// The topic name.
+    pub name: String,
+    /// The topic id.
+    #[serde(with = "text")]
+    pub id: Uuid,
+    /// The last generation that had the topic.
+    pub generation: u64,
+    /// The recovery point of that generation.
+    pub backup_ms: i64,
+    /// The wall time at which a backup noticed the deletion.
+    pub deleted_ms: i64,
+    /// The size of the record batches.
+    pub log_bytes: u64,
+    /// A [`Generation`](crate::Generation) with the topics whose deletion was noticed together.
+    pub topics: ObjectRef,
+}
+
+impl DeletedTopic {
+    /// Describes a `topic` of the generation `last` that is retained in the object `topics`.
+    pub fn new(
+        topic: &TopicBackup,
+        last: &GenerationSummary,
+        topics: ObjectRef,
+        now_ms: i64,
+    ) -> Self {
+        Self {
+            name: topic.name.clone(),
+            id: topic.id,
+            generation: last.generation,
+            backup_ms: last.started_ms,
+            deleted_ms: now_ms,
+            log_bytes: topic.log_bytes(),
+            topics,
+        }
+    }
+}
+
+/// What a catalog keeps.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Retention {
+    /// The number of complete generations.
+    pub generations: usize,
+    /// How long a deleted topic is kept.
+    pub deleted_topic_ms: i64,
+}
+
+impl Catalog {
+    /// The latest complete generation.
+    pub fn latest(&self) -> Option<&GenerationSummary> {
+        self.generations.last()
+    }
+
+    /// A complete generation by number, or the latest one.
+    pub fn find(&self, generation: Option<u64>) -> Option<&GenerationSummary> {
+        self.generations.iter().rfind(|it| generation.is_none_or(|wanted| it.generation == wanted))
+    }
+
+    /// The time until the next generation is due. A start far in the future, which a wrong clock
+    /// leaves behind, does not delay it.
+    pub fn due_in_ms(&self, now_ms: i64, interval_ms: i64) -> i64 {
+        match self.latest().map(|latest| now_ms.saturating_sub(latest.started_ms)) {
+            Some(age) if age.saturating_abs() < interval_ms => interval_ms.saturating_sub(age),
+            _ => 0,
+        }
+    }
+
+    /// Starts the next generation.
+    pub fn start(&mut self, now_ms: i64) {
+        self.last_started += 1;
+        let generation = self.last_started;
+        self.running = Some(Running { generation, started_ms: now_ms, phase: Phase::Offsets });
+    }
+
+    /// Completes the running generation.
+    pub fn complete(&mut self, summary: GenerationSummary, deleted: Vec<DeletedTopic>) {
+        self.running = None;
+        self.generations.push(summary);
+        self.deleted_topics.extend(deleted);
+    }
+
+    /// Drops old generations and deleted topics. The latest generation always stays.
+    pub fn expire(&mut self, retention: Retention, now_ms: i64) {
+        let excess = self.generations.len().saturating_sub(retention.generations.max(1));
+        self.generations.drain(..excess);
+        let deleted = &mut self.deleted_topics;
+        deleted.retain(|it| now_ms.saturating_sub(it.deleted_ms) < retention.deleted_topic_ms);
+        deleted.drain(..deleted.len().saturating_sub(DELETED_TOPICS_MAX));
+    }
+
+    /// The last generation that can no longer add references to objects.
+    pub fn last_ended(&self) -> u64 {
+        self.running.map_or(self.last_started, |running| running.generation.saturating_sub(1))
+    }
+
+    /// The objects that list segments, each once.
+    pub fn topic_lists(&self) -> Vec<&ObjectRef> {
+        let deleted = self.deleted_topics.iter().map(|it| &it.topics);
+        let mut all: Vec<_> = self.generations.iter().map(|it| &it.topics).chain(deleted).collect();
+        all.dedup();
+        all
+    }
+
+    /// All objects that the catalog references directly.
+    pub fn objects(&self) -> impl Iterator<Item = &ObjectRef> {
+        let deleted = self.deleted_topics.iter().map(|it| &it.topics);
+        self.generations.iter().flat_map(GenerationSummary::objects).chain(deleted)
+    }
+}
+
+impl GenerationSummary {
+    /// The objects that describe the generation.
+    pub fn objects(&self) -> impl Iterator<Item = &ObjectRef> {
+        let secrets = self.secrets.iter().flat_map(|it| it.files.iter().chain([&it.credentials]));
+        [&self.topics, &self.metadata].into_iter().chain(secrets)
+    }
+}

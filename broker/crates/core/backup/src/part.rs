@@ -1,0 +1,120 @@
+//! The brokers' contributions to a running generation, and their assembly.
+
+use std::collections::BTreeMap;
+
+use barnabas_metadata::Image;
+use barnabas_metadata::image::{ConfigResource, TopicImage};
+use barnabas_tiering::PartitionId;
+use barnabas_tiering::format::text;
+use barnabas_wire::Uuid;
+use serde::{Deserialize, Serialize};
+
+use crate::generation::{Generation, PartitionBackup, TopicBackup};
+
+/// A step of a generation. Whatever a record refers to is copied in a later phase than the record.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum Phase {
+    /// Committed offsets and share group state.
+    Offsets,
+    /// Ordinary topics.
+    Data,
+    /// The Schema Registry's topic.
+    Schemas,
+}
+
+impl Phase {
+    /// The phase that copies `topic`, or `None` if the topic is not backed up.
+    pub fn of(topic: &str, schemas_topic: &str) -> Option<Self> {
+        match topic {
+            // A restore aborts all open transactions, which contradicts the coordinator's state.
+            "__transaction_state" => None,
+            "__consumer_offsets" | "__share_group_state" => Some(Self::Offsets),
+            _ if topic == schemas_topic => Some(Self::Schemas),
+            _ => Some(Self::Data),
+        }
+    }
+
+    /// The following phase.
+    pub fn next(self) -> Option<Self> {
+        match self {
+            Self::Offsets => Some(Self::Data),
+            Self::Data => Some(Self::Schemas),
+            Self::Schemas => None,
+        }
+    }
+}
+
+/// Partitions that one broker has uploaded.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Part {
+    /// The partitions, in any order.
+    pub entries: Vec<PartEntry>,
+}
+
+/// One partition of a [`Part`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct PartEntry {
+    /// The partition's topic.
+    #[serde(with = "text")]
+    pub topic_id: Uuid,
+    /// The partition's log.
+    pub log: PartitionBackup,
+}
+
+/// The union of a generation's parts.
+#[derive(Debug, Default)]
+pub struct Coverage {
+    logs: BTreeMap<PartitionId, PartitionBackup>,
+}
+
+impl Coverage {
+    /// Adds a part. If several leaders report a partition, the latest one wins.
+    pub fn add(&mut self, part: Part) {
+        let rank = |log: &PartitionBackup| (log.leader_epoch, log.end_offset);
+        for PartEntry { topic_id, log } in part.entries {
+            let id = PartitionId { topic_id, partition: log.partition };
+            if self.logs.get(&id).is_none_or(|known| rank(known) < rank(&log)) {
+                self.logs.insert(id, log);
+            }
+        }
+    }
+
+    /// The partitions of `topic` without a report. The report of a leader that was already deposed
+    /// in this image does not count, because it may lack acknowledged records.
+    pub fn missing(&self, topic: &TopicImage) -> Vec<i32> {
+        let missing = topic.partitions.iter().filter(|(index, partition)| {
+            let log = self.log(topic, **index);
+            log.is_none_or(|log| log.leader_epoch < partition.leader_epoch)
+        });
+        missing.map(|(index, _)| *index).collect()
+    }
+
+    /// Builds the generation from an image that is newer than all parts.
+    ///
+    /// A partition can only lack a report if it was created during the generation. It is empty in
+    /// the backup. A topic without a report for its first partition is left out.
+    pub fn assemble(&self, image: &Image) -> Generation {
+        let topics = image.topics.iter().filter_map(|topic| {
+            self.log(topic, 0)?;
+            let partitions = topic.partitions.keys().map(|&partition| {
+                let empty = || PartitionBackup { partition, ..PartitionBackup::default() };
+                self.log(topic, partition).cloned().unwrap_or_else(empty)
+            });
+            let configs = image.configs.get(&ConfigResource::topic(&*topic.name));
+            Some(TopicBackup {
+                name: topic.name.to_string(),
+                id: topic.id,
+                configs: configs.map(|configs| (**configs).clone()).unwrap_or_default(),
+                replication_factor: topic.partition(0)?.original_replica_count(),
+                partitions: partitions.collect(),
+            })
+        });
+        Generation { topics: topics.collect() }
+    }
+
+    fn log(&self, topic: &TopicImage, partition: i32) -> Option<&PartitionBackup> {
+        self.logs.get(&PartitionId { topic_id: topic.id, partition })
+    }
+}

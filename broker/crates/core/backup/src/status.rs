@@ -1,0 +1,54 @@
+//! The response to `GET /backup` on a broker's probe port.
+
+use serde::{Deserialize, Serialize};
+
+use crate::catalog::{GenerationSummary, Running};
+
+/// The path of the status. A node without a bucket, or without the broker role, responds with 404.
+pub const PATH: &str = "/backup";
+
+/// One broker's view of the cluster's backups.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct BackupStatus {
+    /// `barnabas.backup.enable`.
+    pub enabled: bool,
+    /// The latest complete generation that this broker has seen.
+    pub last_complete: Option<LastBackup>,
+    /// The generation in progress.
+    pub running: Option<Running>,
+    /// Up to 10 partitions that the running generation waits for. Only the coordinator has them.
+    pub waiting_for: Vec<String>,
+    /// Why this broker's last attempt to upload or to coordinate failed.
+    pub error: Option<String>,
+    /// Why this broker's last scan for orphans failed.
+    pub sweep_error: Option<String>,
+}
+
+/// A complete generation.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct LastBackup {
+    /// The generation's number.
+    pub generation: u64,
+    /// The recovery point, from which the backup's age is measured.
+    pub started_ms: i64,
+    /// The wall time of the completion.
+    pub completed_ms: i64,
+    /// The size of all record batches.
+    pub log_bytes: u64,
+    /// Whether credentials and secret files are included, which needs a backup key.
+    pub has_credentials: bool,
+}
+
+impl From<&GenerationSummary> for LastBackup {
+    fn from(summary: &GenerationSummary) -> Self {
+        Self {
+            generation: summary.generation,
+            started_ms: summary.started_ms,
+            completed_ms: summary.completed_ms,
+            log_bytes: summary.log_bytes,
+            has_credentials: summary.secrets.is_some(),
+        }
+    }
+}

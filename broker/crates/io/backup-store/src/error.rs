@@ -1,0 +1,47 @@
+//! Errors of reading backups.
+
+use barnabas_backup::ContentError;
+use barnabas_objects::StoreError;
+
+/// A backup cannot be read.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum ReadError {
+    /// A request failed.
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    /// An object is corrupt or has an unknown version.
+    #[error("cannot read {key}: {cause}")]
+    Content {
+        /// The object's key.
+        key: String,
+        /// What is wrong with the object.
+        cause: ContentError,
+    },
+    /// The prefix has no `cluster.json`.
+    #[error("no cluster has used this bucket prefix: check the URL")]
+    NoCluster,
+    /// The catalog is absent or empty.
+    #[error("the bucket has no complete backup: check the URL and that backups were enabled")]
+    NoBackup,
+    /// The catalog does not have this generation.
+    #[error("backup generation {0} does not exist or has expired: see `barnabas backup list`")]
+    NoGeneration(u64),
+    /// No backup has a topic with this name or id.
+    #[error("topic {0} is not in the backup: see `barnabas backup list`")]
+    NoTopic(String),
+    /// The fingerprints of the keys differ.
+    #[error("the backup is encrypted with key {expected}, not {given}: use the original key")]
+    WrongKey {
+        /// The fingerprint in the catalog.
+        expected: String,
+        /// The fingerprint of the caller's key.
+        given: String,
+    },
+}
+
+impl ReadError {
+    /// The object `key` cannot be decoded.
+    pub fn content(key: &str, cause: impl Into<ContentError>) -> Self {
+        Self::Content { key: key.to_owned(), cause: cause.into() }
+    }
+}

@@ -1,0 +1,9 @@
+//! Reads and verifies the backups in a bucket. Needs no running cluster, and never writes.
+
+mod error;
+mod reader;
+mod verify;
+
+pub use error::ReadError;
+pub use reader::BackupReader;
+pub use verify::{Depth, Verification, verify_generation, verify_topics};

@@ -1,0 +1,151 @@
+//! Access to the catalog and the generations of one cluster.
+
+use std::ops::Range;
+
+use barnabas_backup::{
+    BackupKey, Catalog, Generation, GenerationSummary, ObjectRef, TopicBackup, catalog_key,
+    snapshot,
+};
+use barnabas_metadata::Image;
+use barnabas_objects::{Bucket, Condition};
+use barnabas_tiering::layout::CLAIM_KEY;
+use barnabas_tiering::{Claim, format};
+use barnabas_wire::Uuid;
+use bytes::Bytes;
+
+use crate::error::ReadError;
+
+/// The size of one download, so that a large object does not need a longer request timeout.
+const RANGE_BYTES: u64 = 8 << 20;
+
+/// A read-only view of a cluster's backups. Nothing is cached.
+#[derive(Clone, Debug)]
+pub struct BackupReader {
+    pub(crate) store: Bucket,
+    cluster_id: String,
+}
+
+impl BackupReader {
+    /// A reader for a known cluster.
+    pub fn new(store: &Bucket, cluster_id: &str) -> Self {
+        Self { store: store.read_only(), cluster_id: cluster_id.to_owned() }
+    }
+
+    /// A reader for the cluster that has claimed the prefix.
+    pub async fn open(store: &Bucket) -> Result<Self, ReadError> {
+        let object = store.find(CLAIM_KEY).await?.ok_or(ReadError::NoCluster)?;
+        let claim: Claim =
+            format::decode(&object.bytes).map_err(|cause| ReadError::content(CLAIM_KEY, cause))?;
+        Ok(Self::new(store, &claim.cluster_id))
+    }
+
+    /// The cluster that made the backups.
+    pub fn cluster_id(&self) -> &str {
+        &self.cluster_id
+    }
+
+    /// Reads the catalog, which is empty if the cluster never started a backup.
+    pub async fn catalog(&self) -> Result<Catalog, ReadError> {
+        Ok(self.catalog_for_update().await?.0)
+    }
+
+    /// Reads the catalog and the condition under which it may be replaced.
+    pub async fn catalog_for_update(&self) -> Result<(Catalog, Condition), ReadError> {
+        let key = catalog_key(&self.cluster_id);
+        let Some(object) = self.store.find(&key).await? else {
+            return Ok((Catalog::default(), Condition::Absent));
+        };
+        let catalog = format::decode(&object.bytes).map_err(|it| ReadError::content(&key, it))?;
+        Ok((catalog, Condition::Matches(object.version)))
+    }
+
+    /// Finds a complete generation by number, or the latest one.
+    pub async fn summary(&self, generation: Option<u64>) -> Result<GenerationSummary, ReadError> {
+        let missing = generation.map_or(ReadError::NoBackup, ReadError::NoGeneration);
+        self.catalog().await?.find(generation).cloned().ok_or(missing)
+    }
+
+    /// Reads the topics of a generation.
+    pub async fn generation(&self, summary: &GenerationSummary) -> Result<Generation, ReadError> {
+        self.topics(&summary.topics).await
+    }
+
+    /// Reads a list of topics that the catalog references.
+    pub async fn topics(&self, object: &ObjectRef) -> Result<Generation, ReadError> {
+        let bytes = self.object(object).await?;
+        Generation::decode(&bytes).map_err(|cause| ReadError::content(&object.key, cause))
+    }
+
+    /// Reads the metadata, which has exactly the generation's topics. Credentials are included if
+    /// the generation has them and `key` is given.
+    pub async fn image(
+        &self,
+        summary: &GenerationSummary,
+        key: Option<&BackupKey>,
+    ) -> Result<Image, ReadError> {
+        let sealed = match key.zip(summary.secrets.as_ref()) {
+            Some((key, secrets)) if key.id() != secrets.key_id => {
+                let (expected, given) = (secrets.key_id.clone(), key.id().to_owned());
+                return Err(ReadError::WrongKey { expected, given });
+            }
+            Some((_, secrets)) => Some(self.object(&secrets.credentials).await?),
+            None => None,
+        };
+        let metadata = self.object(&summary.metadata).await?;
+        snapshot::decode_image(&metadata, key.zip(sealed.as_deref()))
+            .map_err(|cause| ReadError::content(&summary.metadata.key, cause))
+    }
+
+    /// Reads the secret files without decrypting them. See [`barnabas_backup::unseal_files`].
+    pub async fn sealed_files(
+        &self,
+        summary: &GenerationSummary,
+    ) -> Result<Option<Bytes>, ReadError> {
+        match summary.secrets.as_ref().and_then(|secrets| secrets.files.as_ref()) {
+            Some(files) => self.object(files).await.map(Some),
+            None => Ok(None),
+        }
+    }
+
+    /// Finds the latest backup of an existing or deleted topic, or its backup in `generation`.
+    /// Returns the generation that the backup is from.
+    pub async fn topic(
+        &self,
+        name_or_id: &str,
+        generation: Option<u64>,
+    ) -> Result<(u64, TopicBackup), ReadError> {
+        let wanted_id = name_or_id.parse::<Uuid>().ok();
+        let is_wanted = |name: &str, id: Uuid| name == name_or_id || Some(id) == wanted_id;
+        let catalog = self.catalog().await?;
+        let deleted = catalog.deleted_topics.iter().rfind(|it| {
+            is_wanted(&it.name, it.id) && generation.is_none_or(|wanted| it.generation == wanted)
+        });
+        let kept = catalog.find(generation).map(|it| (it.generation, &it.topics));
+        for source in [kept, deleted.map(|it| (it.generation, &it.topics))] {
+            let Some((number, object)) = source else { continue };
+            let mut topics = self.topics(object).await?.topics.into_iter();
+            if let Some(topic) = topics.find(|it| is_wanted(&it.name, it.id)) {
+                return Ok((number, topic));
+            }
+        }
+        Err(match kept {
+            Some(_) => ReadError::NoTopic(name_or_id.to_owned()),
+            None => generation.map_or(ReadError::NoBackup, ReadError::NoGeneration),
+        })
+    }
+
+    pub(crate) async fn object(&self, object: &ObjectRef) -> Result<Bytes, ReadError> {
+        let mut content = Vec::new();
+        for range in ranges(object.bytes) {
+            content.extend_from_slice(&self.store.get_range(&object.key, range).await?);
+        }
+        object.check(&content).map_err(|cause| ReadError::content(&object.key, cause))?;
+        Ok(content.into())
+    }
+}
+
+/// Splits an object into downloads.
+pub(crate) fn ranges(bytes: u64) -> impl Iterator<Item = Range<u64>> {
+    let starts = (0..bytes.div_ceil(RANGE_BYTES)).map(|number| number * RANGE_BYTES);
+    starts.map(move |start| start..bytes.min(start.saturating_add(RANGE_BYTES)))
+}
