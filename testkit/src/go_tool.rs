@@ -48,10 +48,7 @@ impl GoTool {
     fn install(&self, prefix: &Path) -> Result<()> {
         let Self { name, version, package } = self;
         if process::exists("micromamba") {
-            let mut create = Command::new("micromamba");
-            create.args(["create", "--yes", "--override-channels", "--channel", "conda-forge"]);
-            create.arg("--prefix").arg(prefix).arg(format!("{name}={version}"));
-            return process::output(&mut create).map(drop);
+return install_from_conda(name, version, prefix);
         }
         process::require(&[("go", "micromamba or Go")])?;
         let (mut go, bin) = (Command::new("go"), prefix.join("bin"));
@@ -59,4 +56,11 @@ impl GoTool {
         let built = package.rsplit('/').next().unwrap_or_default();
         fs::rename(bin.join(built), bin.join(name)).context(built)
     }
+}
+
+pub(crate) fn install_from_conda(name: &str, version: &str, prefix: &Path) -> Result<()> {
+            let mut create = Command::new("micromamba");
+            create.args(["create", "--yes", "--override-channels", "--channel", "conda-forge"]);
+            create.arg("--prefix").arg(prefix).arg(format!("{name}={version}"));
+            process::output(&mut create).map(drop)
 }
