@@ -31,6 +31,10 @@ pub(crate) enum Command {
     Dev(DevArguments),
     /// Run a node configured by KAFKA_* environment variables, like the apache/kafka image.
     Container(ContainerArguments),
+    /// Check that the bucket works with the barnabas.bucket.* settings.
+    ///
+    /// Writes, reads, lists and deletes one small object, and verifies conditional writes.
+    CheckBucket(CheckBucketArguments),
     /// Print a random UUID for use as a cluster or directory ID.
     RandomUuid,
     /// Print the version.
@@ -75,6 +79,19 @@ pub(crate) struct RunArguments {
     /// Address for /livez, /readyz and /metrics. Overrides barnabas.http.listener.
     #[arg(long, value_name = "ADDRESS:PORT")]
     pub(crate) http: Option<SocketAddr>,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct CheckBucketArguments {
+    /// Kafka properties file. Only the bucket settings are required.
+    #[arg(short = 'c', long, value_name = "FILE")]
+    pub(crate) config: Option<PathBuf>,
+    /// Set or override a property. Can be repeated.
+    #[arg(long = "override", value_name = "NAME=VALUE")]
+    pub(crate) overrides: Vec<String>,
+    /// Fail if the prefix belongs to a cluster with another ID.
+    #[arg(long, value_name = "ID")]
+    pub(crate) cluster_id: Option<String>,
 }
 
 /// The initial voters of a dynamic quorum. Not allowed with static voters.

@@ -96,6 +96,8 @@ pub enum StartError {
     UnsupportedLevel { dir: PathBuf, name: String, feature_level: i16 },
     #[error("--add-scram: {0}")]
     AddScram(#[from] AddScramError),
+    #[error("cannot use {url}: {cause}")]
+    BucketCheck { url: String, cause: String },
     #[error("invalid log filter {0:?}: {1}")]
     LogFilter(String, String),
     #[error(

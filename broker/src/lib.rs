@@ -2,6 +2,7 @@
 //! the simulator can run many nodes in one process.
 
 mod bootstrap;
+mod check_bucket;
 mod cli;
 mod environment;
 mod error;
@@ -60,6 +61,7 @@ fn execute(cli: Cli) -> Result<(), StartError> {
             Ok(())
         }
         Command::Format(arguments) => format::command(&arguments),
+        Command::CheckBucket(arguments) => check_bucket::command(&arguments),
         Command::Run(arguments) => run::command(arguments, &cli.log),
         Command::Dev(arguments) => run::dev(&arguments, &cli.log),
         Command::Container(arguments) => run::container(&arguments, &cli.log),

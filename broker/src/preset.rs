@@ -49,7 +49,25 @@ pub(crate) fn dev(arguments: &DevArguments) -> Result<BrokerConfig, SettingsErro
         settings.apply_override(text)?;
     }
     settings.apply_java_options(&environment::java_options(&environment::variables()))?;
+    add_bucket(&mut settings)?;
     BrokerConfig::new(settings)
+}
+
+/// Enables tiered storage, by default in `bucket` in the first log directory. An empty URL
+/// disables it.
+fn add_bucket(settings: &mut Settings) -> Result<(), SettingsError> {
+    let (url, enable) = ("barnabas.bucket.url", "remote.log.storage.system.enable");
+    if !settings.values().contains_key(url)
+        && let Some(dir) = settings.list("log.dirs")?.first()
+        && let Ok(dir) = std::path::absolute(dir)
+    {
+        settings.set(url, &format!("file://{}", path(&dir.join("bucket"))), Origin::Preset)?;
+    }
+    let has_bucket = settings.text(url)?.is_some_and(|it| !it.trim().is_empty());
+    if has_bucket && !settings.values().contains_key(enable) {
+        settings.set(enable, "true", Origin::Preset)?;
+    }
+    Ok(())
 }
 
 /// Whether the broker has no authentication, TLS or ACLs. The developer page requires this, because
@@ -105,6 +123,11 @@ mod tests {
         assert_eq!(config.log_dirs, [Path::new("data")]);
         assert_eq!(config.settings().integer("num.partitions").ok(), Some(3));
         assert!(config.http.is_some());
+        let bucket = config.bucket.expect("dev should have a bucket");
+        assert!(bucket.tiering && bucket.store.url.prefix.ends_with("data/bucket"));
+        let overrides = vec!["barnabas.bucket.url=".to_owned()];
+        let config = dev(&DevArguments { overrides, ..arguments }).expect("config should be valid");
+        assert_eq!(config.bucket, None);
     }
 
     #[test]

@@ -2,8 +2,10 @@
 
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::task::Poll;
 
+use barnabas_cloud_stores::CloudStores;
 use barnabas_http_api::ApiKind;
 use barnabas_runtime::Machine;
 use barnabas_server::config::BrokerConfig;
@@ -30,7 +32,7 @@ pub(crate) fn command(
     if let Some(http) = arguments.http {
         arguments.source.overrides.push(format!("barnabas.http.listener={http}"));
     }
-    let machine = Machine { loggers: log::start(log_arguments)?, ..Machine::real() };
+    let machine = machine(log_arguments)?;
     let Some(properties) = wait_for_properties(&arguments)? else { return Ok(()) };
     arguments.source.overrides.extend(properties);
     let config = format::read(&arguments.source)?;
@@ -75,7 +77,7 @@ pub(crate) fn dev(
     arguments: &DevArguments,
     log_arguments: &LogArguments,
 ) -> Result<(), StartError> {
-    let machine = Machine { loggers: log::start(log_arguments)?, ..Machine::real() };
+    let machine = machine(log_arguments)?;
     let config = preset::dev(arguments)?;
     let cluster_id = match format::stored_cluster_id(&RealDisk, &config)? {
         Some(stored_id) => stored_id,
@@ -108,12 +110,21 @@ pub(crate) fn container(
     arguments: &ContainerArguments,
     log_arguments: &LogArguments,
 ) -> Result<(), StartError> {
-    let machine = Machine { loggers: log::start(log_arguments)?, ..Machine::real() };
+    let machine = machine(log_arguments)?;
     let Container { config, cluster_id, voters, bootstrap } =
         Container::new(&environment::variables(), &arguments.voters, Path::new("/"))?;
     let cluster_id = format::stored_cluster_id(&RealDisk, &config)?.unwrap_or(cluster_id);
     execute(&machine, &config, Some(&cluster_id), &voters, &bootstrap, async |_| {
         announce_ready(log_arguments, &config);
+    })
+}
+
+/// Starts logging, and returns the real machine.
+fn machine(arguments: &LogArguments) -> Result<Machine, StartError> {
+    Ok(Machine {
+        loggers: log::start(arguments)?,
+        stores: Arc::new(CloudStores),
+        ..Machine::real()
     })
 }
 

@@ -48,7 +48,7 @@ impl GoTool {
     fn install(&self, prefix: &Path) -> Result<()> {
         let Self { name, version, package } = self;
         if process::exists("micromamba") {
-return install_from_conda(name, version, prefix);
+            return install_from_conda(name, version, prefix);
         }
         process::require(&[("go", "micromamba or Go")])?;
         let (mut go, bin) = (Command::new("go"), prefix.join("bin"));
@@ -59,8 +59,8 @@ return install_from_conda(name, version, prefix);
 }
 
 pub(crate) fn install_from_conda(name: &str, version: &str, prefix: &Path) -> Result<()> {
-            let mut create = Command::new("micromamba");
-            create.args(["create", "--yes", "--override-channels", "--channel", "conda-forge"]);
-            create.arg("--prefix").arg(prefix).arg(format!("{name}={version}"));
-            process::output(&mut create).map(drop)
+    let mut create = Command::new("micromamba");
+    create.args(["create", "--yes", "--override-channels", "--channel", "conda-forge"]);
+    create.arg("--prefix").arg(prefix).arg(format!("{name}={version}"));
+    process::output(&mut create).map(drop)
 }

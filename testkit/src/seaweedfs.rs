@@ -64,7 +64,8 @@ impl SeaweedFs {
         }
         let log = File::create(dir.join("weed.log"))?;
         let child = command.stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log).spawn()?;
-        let mut store = Self { address: SocketAddr::new(ip, port), dir, process: ChildGuard(child) };
+        let mut store =
+            Self { address: SocketAddr::new(ip, port), dir, process: ChildGuard(child) };
         store.put_when_ready(BUCKET, "")?;
         store.put_when_ready(&format!("{BUCKET}/ready"), "ready")?;
         Ok(store)

@@ -178,6 +178,7 @@ const DEPENDS_ON: &[(&str, &[&str])] = &[
             "oauth",
             "objects",
             "cloud-stores",
+            "tiering",
             "runtime",
             "client",
             "net",

@@ -54,6 +54,8 @@ pub struct RestoreConfig {
     pub generation: Option<u64>,
     /// The key that decrypts credentials.
     pub key_file: Option<PathBuf>,
+    /// The brokers to wait for; 0 for as many as the backup had.
+    pub brokers: usize,
     /// Whether client listeners stay closed after the restore until they are released.
     pub hold_listeners: bool,
 }
@@ -131,6 +133,7 @@ fn restore(settings: &Settings) -> Result<Option<RestoreConfig>, SettingsError> 
         source,
         generation: u64::try_from(settings.integer("barnabas.restore.generation")?).ok(),
         key_file: text(settings, "barnabas.restore.key.file")?.map(PathBuf::from),
+        brokers: settings.number("barnabas.restore.brokers")?,
         hold_listeners: settings.boolean("barnabas.restore.hold.listeners")?,
     }))
 }

@@ -133,6 +133,15 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "Azure storage account of the restore source. Not a config of Apache Kafka.",
     )
     .internal(),
+    def(
+        "barnabas.restore.brokers",
+        ConfigType::Int,
+        "0",
+        "Number of brokers that a restore waits for before it places partitions; 0 = as many as \
+         the backup had. Not a config of Apache Kafka.",
+    )
+    .at_least(0)
+    .internal(),
     null(
         "barnabas.restore.ca.file",
         ConfigType::String,
@@ -169,6 +178,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "Whether client listeners stay closed after a restore until they are released. Not a \
          config of Apache Kafka.",
     )
+    .cluster_wide()
     .internal(),
     null(
         "barnabas.restore.key.file",

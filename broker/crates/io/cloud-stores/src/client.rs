@@ -1,0 +1,186 @@
+//! Builds the provider's client, and replaces it when its credentials or CAs change.
+
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+
+use barnabas_objects::{Provider, Reply, StoreError, StoreSettings};
+use barnabas_runtime::Unpoisoned;
+use barnabas_tls::{TrustStore, trusted_certificates};
+use object_store::aws::AmazonS3Builder;
+use object_store::azure::MicrosoftAzureBuilder;
+use object_store::gcp::GoogleCloudStorageBuilder;
+use object_store::list::PaginatedListStore;
+use object_store::multipart::MultipartStore;
+use object_store::{Certificate, ClientOptions, ObjectStore, RetryConfig};
+use tokio::runtime::Runtime;
+use tokio::task::JoinSet;
+use url::Url;
+
+use crate::credentials::{self, Options};
+use crate::threads;
+
+const RELOAD_INTERVAL: Duration = Duration::from_secs(1);
+/// Few, so that a lasting failure is reported with its cause and not as a timeout.
+const MAX_RETRIES: usize = 3;
+
+pub(crate) trait Backend: ObjectStore + MultipartStore + PaginatedListStore {}
+
+impl<T: ObjectStore + MultipartStore + PaginatedListStore> Backend for T {}
+
+pub(crate) struct Client {
+    pub(crate) settings: StoreSettings,
+    pub(crate) runtime: &'static Runtime,
+    options: ClientOptions,
+    loaded: Mutex<Option<Loaded>>,
+}
+
+struct Loaded {
+    backend: Arc<dyn Backend>,
+    credentials: Options,
+    authorities: Vec<Vec<u8>>,
+    checked: Instant,
+}
+
+impl Client {
+    pub(crate) fn new(settings: &StoreSettings) -> Result<Self, StoreError> {
+        let (options, runtime) = (http_options(settings)?, threads::runtime()?);
+        Ok(Self { settings: settings.clone(), runtime, options, loaded: Mutex::default() })
+    }
+
+    /// Starts a request on the store's threads. Dropping the reply cancels it.
+    pub(crate) fn start<T, F>(
+        self: &Arc<Self>,
+        request: impl FnOnce(Arc<dyn Backend>) -> F + Send + 'static,
+    ) -> Reply<'static, T>
+    where
+        T: Send + 'static,
+        F: Future<Output = Result<T, StoreError>> + Send + 'static,
+    {
+        let client = Arc::clone(self);
+        let future: Reply<'static, T> = Box::pin(async move { request(client.backend()?).await });
+        let mut task = JoinSet::new();
+        task.spawn_on(future, self.runtime.handle());
+        Box::pin(async move {
+            let result = task.join_next().await.and_then(Result::ok);
+            result.unwrap_or_else(|| Err(StoreError::Unavailable("its task failed".to_owned())))
+        })
+    }
+
+    fn backend(&self) -> Result<Arc<dyn Backend>, StoreError> {
+        let mut loaded = self.loaded.lock().unpoisoned();
+        if let Some(recent) = loaded.as_ref().filter(|it| it.checked.elapsed() < RELOAD_INTERVAL) {
+            return Ok(Arc::clone(&recent.backend));
+        }
+        let credentials = credentials::read(&self.settings, |name| std::env::var(name).ok())?;
+        let authorities = match self.settings.ca_file.clone() {
+            Some(path) => certificates(&TrustStore::File { path, password: None })?,
+            None => Vec::new(),
+        };
+        let backend = match loaded.take() {
+            Some(it) if it.credentials == credentials && it.authorities == authorities => {
+                it.backend
+            }
+            _ => self.build(&credentials, &authorities)?,
+        };
+        let current = Loaded { backend, credentials, authorities, checked: Instant::now() };
+        Ok(Arc::clone(&loaded.insert(current).backend))
+    }
+
+    fn build(
+        &self,
+        credentials: &Options,
+        authorities: &[Vec<u8>],
+    ) -> Result<Arc<dyn Backend>, StoreError> {
+        let url = &self.settings.url;
+        // The library's message may quote the key.
+        let invalid = |_| {
+            StoreError::Invalid(format!("{url}: malformed credentials or CAs: check their files"))
+        };
+        let mut options = self.options.clone();
+        for der in certificates(&TrustStore::System)?.iter().chain(authorities) {
+            options = options.with_root_certificate(Certificate::from_der(der).map_err(invalid)?);
+        }
+        let build = match url.provider {
+            Provider::S3 => s3,
+            Provider::Gcs => gcs,
+            Provider::Azure => azure,
+            Provider::Directory => return Err(StoreError::Invalid(format!("{url} is local"))),
+        };
+        let backend = build(&self.settings, credentials, options).map_err(invalid)?;
+        tracing::info!(%url, "loaded the credentials of the object store");
+        Ok(backend)
+    }
+}
+
+fn certificates(store: &TrustStore) -> Result<Vec<Vec<u8>>, StoreError> {
+    trusted_certificates(store).map_err(|error| StoreError::Invalid(error.to_string()))
+}
+
+fn http_options(settings: &StoreSettings) -> Result<ClientOptions, StoreError> {
+    // The container image has no system certificates, so `build` supplies the roots.
+    let options = ClientOptions::new()
+        .with_no_system_certificates(true)
+        .with_timeout(settings.request_timeout);
+    let Some(endpoint) = &settings.endpoint else { return Ok(options) };
+    let url = Url::parse(endpoint)
+        .map_err(|error| StoreError::Invalid(format!("invalid endpoint {endpoint}: {error}")))?;
+    Ok(options.with_allow_http(url.scheme() == "http"))
+}
+
+fn retry(settings: &StoreSettings) -> RetryConfig {
+    let retry_timeout = settings.request_timeout;
+    RetryConfig { max_retries: MAX_RETRIES, retry_timeout, ..RetryConfig::default() }
+}
+
+type Built = object_store::Result<Arc<dyn Backend>>;
+
+fn s3(settings: &StoreSettings, credentials: &Options, options: ClientOptions) -> Built {
+    let bucket = &settings.url.bucket;
+    let mut builder = AmazonS3Builder::new()
+        .with_bucket_name(bucket)
+        .with_client_options(options)
+        .with_retry(retry(settings))
+        .with_disable_bulk_delete(true);
+    for (name, value) in credentials {
+        builder = builder.with_config(name.to_ascii_lowercase().parse()?, value);
+    }
+    if let Some(region) = &settings.region {
+        builder = builder.with_region(region);
+    }
+    builder = match &settings.endpoint {
+        Some(endpoint) => builder.with_endpoint(endpoint),
+        // Amazon's wildcard certificate does not cover bucket names with dots.
+        None => builder.with_virtual_hosted_style_request(!bucket.contains('.')),
+    };
+    Ok(Arc::new(builder.build()?))
+}
+
+fn gcs(settings: &StoreSettings, credentials: &Options, options: ClientOptions) -> Built {
+    let mut builder = GoogleCloudStorageBuilder::new()
+        .with_bucket_name(&settings.url.bucket)
+        .with_client_options(options)
+        .with_retry(retry(settings))
+        .with_disable_bulk_delete(true);
+    for (name, value) in credentials {
+        builder = builder.with_config(name.to_ascii_lowercase().parse()?, value);
+    }
+    if let Some(endpoint) = &settings.endpoint {
+        builder = builder.with_base_url(endpoint);
+    }
+    Ok(Arc::new(builder.build()?))
+}
+
+fn azure(settings: &StoreSettings, credentials: &Options, options: ClientOptions) -> Built {
+    let mut builder = MicrosoftAzureBuilder::new()
+        .with_account(settings.account.clone().unwrap_or_default())
+        .with_container_name(&settings.url.bucket)
+        .with_client_options(options)
+        .with_retry(retry(settings));
+    for (name, value) in credentials {
+        builder = builder.with_config(name.to_ascii_lowercase().parse()?, value);
+    }
+    if let Some(endpoint) = &settings.endpoint {
+        builder = builder.with_endpoint(endpoint.clone());
+    }
+    Ok(Arc::new(builder.build()?))
+}

@@ -1,0 +1,134 @@
+//! Maps credential files and workload identities to options of `object_store`.
+
+use std::io::ErrorKind;
+use std::path::Path;
+
+use barnabas_objects::{Credentials, Provider, StoreError, StoreSettings};
+
+/// Names and secret values. In lowercase, the names are config keys of `object_store`.
+pub(crate) type Options = Vec<(&'static str, String)>;
+
+const GOOGLE_KEY: &str = "GOOGLE_SERVICE_ACCOUNT_KEY";
+
+/// Incomplete files are an error: `object_store` would fall back to the machine's identity.
+pub(crate) fn read(
+    settings: &StoreSettings,
+    variable: impl Fn(&str) -> Option<String>,
+) -> Result<Options, StoreError> {
+    let provider = settings.url.provider;
+    match &settings.credentials {
+        Credentials::Files(dir) => from_files(provider, dir),
+        Credentials::WorkloadIdentity => {
+            let names = identity_variables(provider).iter();
+            Ok(names.filter_map(|&name| Some((name, variable(name)?))).collect())
+        }
+        Credentials::None => Err(StoreError::Invalid(format!("{}: no credentials", settings.url))),
+    }
+}
+
+/// The variables that a cloud sets in a pod. Others cannot redirect or reconfigure the client.
+fn identity_variables(provider: Provider) -> &'static [&'static str] {
+    match provider {
+        Provider::S3 => &[
+            "AWS_DEFAULT_REGION",
+            "AWS_REGION",
+            "AWS_ROLE_ARN",
+            "AWS_ROLE_SESSION_NAME",
+            "AWS_WEB_IDENTITY_TOKEN_FILE",
+            "AWS_ENDPOINT_URL_STS",
+            "AWS_CONTAINER_CREDENTIALS_FULL_URI",
+            "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI",
+            "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE",
+        ],
+        Provider::Azure => &[
+            "AZURE_CLIENT_ID",
+            "AZURE_TENANT_ID",
+            "AZURE_AUTHORITY_HOST",
+            "AZURE_FEDERATED_TOKEN_FILE",
+        ],
+        Provider::Gcs | Provider::Directory => &[],
+    }
+}
+
+fn from_files(provider: Provider, dir: &Path) -> Result<Options, StoreError> {
+    let alternatives: &[&[&'static str]] = match provider {
+        Provider::S3 => &[&["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"]],
+        Provider::Gcs => &[&[GOOGLE_KEY]],
+        Provider::Azure => &[&["AZURE_STORAGE_ACCOUNT_KEY"], &["AZURE_STORAGE_SAS_TOKEN"]],
+        Provider::Directory => &[],
+    };
+    for names in alternatives {
+        let files: Result<Option<Options>, _> = names.iter().map(|it| file(dir, it)).collect();
+        if let Some(mut options) = files? {
+            if provider == Provider::S3 {
+                options.extend(file(dir, "AWS_SESSION_TOKEN")?);
+            }
+            return Ok(options);
+        }
+    }
+    let expected: Vec<String> = alternatives.iter().map(|names| names.join(" and ")).collect();
+    let (dir, expected) = (dir.display(), expected.join(" or "));
+    Err(StoreError::Invalid(format!("incomplete credentials in {dir}: provide {expected}")))
+}
+
+/// An empty file counts as missing.
+fn file(dir: &Path, name: &'static str) -> Result<Option<(&'static str, String)>, StoreError> {
+    let path = dir.join(name);
+    let invalid = |cause| StoreError::Invalid(format!("cannot read {}: {cause}", path.display()));
+    let text = match std::fs::read_to_string(&path) {
+        Ok(text) => text.trim().to_owned(),
+        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
+        Err(error) => return Err(invalid(error.to_string())),
+    };
+    if name != GOOGLE_KEY && !text.bytes().all(|it| (b' '..=b'~').contains(&it)) {
+        return Err(invalid("expected one line of ASCII text".to_owned()));
+    }
+    Ok((!text.is_empty()).then_some((name, text)))
+}
+
+// These tests build no client, because one without keys would contact a metadata service.
+#[cfg(test)]
+mod tests {
+    use object_store::aws::AmazonS3ConfigKey;
+    use object_store::azure::AzureConfigKey;
+
+    use super::*;
+
+    /// Reads the options with every environment variable set.
+    fn options(url: &str, credentials: Credentials) -> Result<Options, StoreError> {
+        let settings = StoreSettings { credentials, ..StoreSettings::new(url.parse().unwrap()) };
+        read(&settings, |_| Some("variable".to_owned()))
+    }
+
+    #[test]
+    fn incomplete_files_do_not_fall_back_to_the_environment() {
+        let dir = tempfile::tempdir().unwrap();
+        let files = |url| options(url, Credentials::Files(dir.path().to_owned()));
+        let write = |name, text| std::fs::write(dir.path().join(name), text).unwrap();
+        write("AWS_ACCESS_KEY_ID", "id\n");
+        write("AWS_SECRET_ACCESS_KEY", "\n");
+        for url in ["s3://b", "gs://b", "az://b"] {
+            assert!(files(url).unwrap_err().to_string().contains("incomplete credentials"));
+            assert!(options(url, Credentials::None).is_err());
+        }
+        write("AWS_SECRET_ACCESS_KEY", "hunter\n2");
+        assert!(!files("s3://b").unwrap_err().to_string().contains("hunter"));
+        write("AWS_SECRET_ACCESS_KEY", "key");
+        write("AWS_SESSION_TOKEN", "token");
+        let values: Vec<_> = files("s3://b").unwrap().into_iter().map(|it| it.1).collect();
+        assert_eq!(values, ["id", "key", "token"]);
+    }
+
+    #[test]
+    fn identity_variables_are_config_keys() {
+        let names = |url| {
+            let options = options(url, Credentials::WorkloadIdentity).unwrap();
+            options.into_iter().map(|it| it.0.to_ascii_lowercase())
+        };
+        let s3: Vec<AmazonS3ConfigKey> = names("s3://b").map(|it| it.parse().unwrap()).collect();
+        assert!(s3.contains(&AmazonS3ConfigKey::WebIdentityTokenFile));
+        assert!(!s3.contains(&AmazonS3ConfigKey::Endpoint));
+        let azure: Vec<AzureConfigKey> = names("az://b").map(|it| it.parse().unwrap()).collect();
+        assert!(azure.contains(&AzureConfigKey::FederatedTokenFile));
+    }
+}

@@ -1,0 +1,42 @@
+//! Converts the errors of `object_store`. Response bodies and URLs can contain tokens, so messages
+//! have only the status and the error code.
+
+use std::error::Error as StdError;
+
+use barnabas_objects::StoreError;
+use object_store::{Error, RetryError};
+
+const MAX_CODE_BYTES: usize = 64;
+
+pub(crate) fn convert(key: &str, error: &Error) -> StoreError {
+    let first: &(dyn StdError + 'static) = error;
+    let causes = || std::iter::successors(Some(first), |&it| it.source());
+    let request = causes().find_map(|it| it.downcast_ref::<RetryError>());
+    let status = request.and_then(RetryError::status);
+    let body = request.and_then(RetryError::body).unwrap_or_default();
+    let code = code(body);
+    let message = match (status, code) {
+        (Some(status), Some(code)) => format!("{key}: {status} ({code})"),
+        (Some(status), None) => format!("{key}: {status}"),
+        (None, _) => format!("{key}: {}", causes().last().unwrap_or(first)),
+    };
+    let status = status.map(|it| it.as_u16());
+    // A missing bucket or a gateway's error page must not look like a missing object.
+    let is_about_object = body.is_empty() || matches!(code, Some("NoSuchKey" | "BlobNotFound"));
+    match (status, error) {
+        (Some(404), _) if !is_about_object => StoreError::Unavailable(format!(
+            "{message}; check the endpoint, and that the bucket exists"
+        )),
+        (Some(401 | 403), _) => StoreError::Denied(message),
+        (_, Error::NotFound { .. }) => StoreError::NotFound(key.to_owned()),
+        (_, Error::AlreadyExists { .. } | Error::Precondition { .. }) => {
+            StoreError::Conflict(key.to_owned())
+        }
+        _ => StoreError::Unavailable(message),
+    }
+}
+
+fn code(body: &str) -> Option<&str> {
+    let (code, _) = body.split_once("<Code>")?.1.split_once("</Code>")?;
+    (code.len() <= MAX_CODE_BYTES && code.bytes().all(|it| it.is_ascii_graphic())).then_some(code)
+}

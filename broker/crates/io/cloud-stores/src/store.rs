@@ -1,0 +1,145 @@
+//! Implements [`ObjectStore`] with the `object_store` crate.
+
+use std::fmt;
+use std::ops::Range;
+use std::sync::Arc;
+
+use barnabas_objects::{
+    Condition, Object, ObjectInfo, ObjectStore, PAGE_OBJECTS, Page, Provider, Reply, StoreError,
+    StoreSettings, Upload, Version, check_read_size,
+};
+use bytes::Bytes;
+use object_store::list::PaginatedListOptions;
+use object_store::path::Path;
+use object_store::{ObjectStoreExt, PutMode, UpdateVersion};
+
+use crate::client::{Backend, Client};
+use crate::error::convert;
+use crate::upload::CloudUpload;
+
+pub(crate) struct CloudStore {
+    client: Arc<Client>,
+    /// Empty, or ends with a slash.
+    prefix: String,
+}
+
+impl CloudStore {
+    pub(crate) fn new(settings: &StoreSettings) -> Result<Self, StoreError> {
+        let prefix = &settings.url.prefix;
+        let prefix = if prefix.is_empty() { String::new() } else { format!("{prefix}/") };
+        Ok(Self { client: Arc::new(Client::new(settings)?), prefix })
+    }
+
+    fn path(&self, key: &str) -> Path {
+        Path::from(format!("{}{key}", self.prefix))
+    }
+
+    fn request<T, F>(
+        &self,
+        key: &str,
+        send: impl FnOnce(Arc<dyn Backend>, Path) -> F + Send + 'static,
+    ) -> Reply<'static, T>
+    where
+        T: Send + 'static,
+        F: Future<Output = object_store::Result<T>> + Send + 'static,
+    {
+        let (path, key) = (self.path(key), key.to_owned());
+        self.client.start(move |backend| async move {
+            send(backend, path).await.map_err(|error| convert(&key, &error))
+        })
+    }
+
+    /// GCS compares generations; the others compare ETags.
+    fn version(
+        &self,
+        e_tag: Option<String>,
+        generation: Option<String>,
+    ) -> Result<Version, StoreError> {
+        let url = &self.client.settings.url;
+        let version = if url.provider == Provider::Gcs { generation } else { e_tag };
+        version.map(Version).ok_or_else(|| {
+            StoreError::Invalid(format!("{url}: a response has no version: check the endpoint"))
+        })
+    }
+}
+
+impl ObjectStore for CloudStore {
+    fn get<'a>(&'a self, key: &'a str) -> Reply<'a, Object> {
+        Box::pin(async move {
+            let response = self.request(key, |it, path| async move { it.get(&path).await }).await?;
+            let meta = response.meta.clone();
+            check_read_size(key, meta.size)?;
+            let bytes = self.request(key, move |_, _| response.bytes()).await?;
+            Ok(Object { bytes, version: self.version(meta.e_tag, meta.version)? })
+        })
+    }
+
+    fn get_range<'a>(&'a self, key: &'a str, range: Range<u64>) -> Reply<'a, Bytes> {
+        self.request(key, move |it, path| async move { it.get_range(&path, range).await })
+    }
+
+    fn size<'a>(&'a self, key: &'a str) -> Reply<'a, u64> {
+        self.request(key, |it, path| async move { it.head(&path).await.map(|meta| meta.size) })
+    }
+
+    fn put<'a>(&'a self, key: &'a str, bytes: Bytes, condition: Condition) -> Reply<'a, Version> {
+        let mode = match condition {
+            Condition::None => PutMode::Overwrite,
+            Condition::Absent => PutMode::Create,
+            Condition::Matches(Version(it)) => {
+                PutMode::Update(UpdateVersion { e_tag: Some(it.clone()), version: Some(it) })
+            }
+        };
+        let reply = self.request(key, move |it, path| async move {
+            it.put_opts(&path, bytes.into(), mode.into()).await
+        });
+        Box::pin(async move { reply.await.and_then(|it| self.version(it.e_tag, it.version)) })
+    }
+
+    fn upload<'a>(&'a self, key: &'a str) -> Reply<'a, Box<dyn Upload>> {
+        let client = Arc::clone(&self.client);
+        self.request(key, move |it, path| async move {
+            let id = it.create_multipart(&path).await?;
+            Ok(Box::new(CloudUpload::new(client, path, id)) as Box<dyn Upload>)
+        })
+    }
+
+    fn delete<'a>(&'a self, key: &'a str) -> Reply<'a, ()> {
+        let reply = self.request(key, |it, path| async move { it.delete(&path).await });
+        Box::pin(async move {
+            match reply.await {
+                Err(StoreError::NotFound(_)) => Ok(()),
+                result => result,
+            }
+        })
+    }
+
+    fn list<'a>(&'a self, prefix: &'a str, token: Option<&'a str>) -> Reply<'a, Page> {
+        let options = PaginatedListOptions {
+            max_keys: Some(PAGE_OBJECTS),
+            page_token: token.map(str::to_owned),
+            ..PaginatedListOptions::default()
+        };
+        let full = Some(format!("{}{prefix}", self.prefix)).filter(|it| !it.is_empty());
+        let reply = self.request(prefix, move |it, _| async move {
+            it.list_paginated(full.as_deref(), options).await
+        });
+        Box::pin(async move {
+            let page = reply.await?;
+            let objects = page.result.objects.iter().filter_map(|meta| {
+                let key = meta.location.as_ref().strip_prefix(self.prefix.as_str())?;
+                key.starts_with(prefix).then(|| ObjectInfo { key: key.to_owned(), size: meta.size })
+            });
+            Ok(Page {
+                objects: objects.collect(),
+                next: page.page_token.filter(|it| !it.is_empty()),
+            })
+        })
+    }
+}
+
+impl fmt::Debug for CloudStore {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "CloudStore({})", self.client.settings.url)
+    }
+}

@@ -1,0 +1,61 @@
+//! `barnabas-broker check-bucket`: tests the bucket settings without starting a node.
+
+use barnabas_cloud_stores::CloudStores;
+use barnabas_objects::{Bucket, probe};
+use barnabas_runtime::machine;
+use barnabas_server::config::{BucketConfig, Settings, SettingsError, UnknownConfigPolicy};
+use barnabas_tiering::layout::CLAIM_KEY;
+use barnabas_tiering::{Claim, ClaimError, format};
+use tokio::runtime::Builder;
+
+use crate::cli::CheckBucketArguments;
+use crate::error::StartError;
+
+pub(crate) fn command(arguments: &CheckBucketArguments) -> Result<(), StartError> {
+    let config = read(arguments)?;
+    let runtime =
+        Builder::new_current_thread().enable_all().build().map_err(StartError::Runtime)?;
+    let result = runtime.block_on(check(&config, arguments.cluster_id.as_deref()));
+    // Do not wait for a hung file system.
+    runtime.shutdown_background();
+    let url = config.store.url.to_string();
+    match result {
+        Ok(Some(owner)) => println!("{url} works, and belongs to cluster {owner}."),
+        Ok(None) => println!("{url} works, and belongs to no cluster yet."),
+        Err(cause) => return Err(StartError::BucketCheck { url, cause: cause.to_string() }),
+    }
+    Ok(())
+}
+
+/// Reads the bucket settings. The other settings of a node may be missing.
+pub(crate) fn read(arguments: &CheckBucketArguments) -> Result<BucketConfig, SettingsError> {
+    let mut settings = match &arguments.config {
+        Some(path) => Settings::read(path, UnknownConfigPolicy::Reject)?,
+        None => Settings::default(),
+    };
+    for text in &arguments.overrides {
+        settings.apply_override(text)?;
+    }
+    BucketConfig::read(&settings)?.ok_or_else(|| SettingsError::Missing {
+        name: "barnabas.bucket.url",
+        place: "with --config or --override".to_owned(),
+    })
+}
+
+/// Returns the cluster that owns the prefix. Writes nothing if that is not `cluster_id`.
+async fn check(
+    config: &BucketConfig,
+    cluster_id: Option<&str>,
+) -> Result<Option<String>, Box<dyn std::error::Error>> {
+    let bucket = Bucket::open(&CloudStores, &config.store)?;
+    let claim = bucket.find(CLAIM_KEY).await?.map(|it| format::decode::<Claim>(&it.bytes));
+    let claim = claim.transpose().map_err(|error| format!("{CLAIM_KEY}: {error}"))?;
+    let owner = claim.map(|it| it.cluster_id);
+    if let Some((owner, id)) = owner.as_deref().zip(cluster_id)
+        && owner != id
+    {
+        return Err(ClaimError::OtherCluster(owner.to_owned()).into());
+    }
+    probe(&bucket, machine::random()).await?;
+    Ok(owner)
+}
