@@ -5,7 +5,7 @@ use barnabas_wire::Uuid;
 use serde::{Deserialize, Serialize};
 
 use crate::generation::TopicBackup;
-use crate::object::ObjectRef;
+use crate::object::{ObjectRef, generation_prefix};
 use crate::part::Phase;
 
 /// Above this number, the topics that were deleted first expire early.
@@ -21,6 +21,9 @@ pub struct Catalog {
     pub last_started: u64,
     /// The generation in progress.
     pub running: Option<Running>,
+    /// The keys of the parts that completed the running generation's earlier phases. A part that
+    /// arrives after its phase is ignored, because it may be newer than the next phase.
+    pub parts: Vec<String>,
     /// The complete generations, oldest first.
     pub generations: Vec<GenerationSummary>,
     /// The deleted topics that can be restored, oldest first.
@@ -37,6 +40,15 @@ pub struct Running {
     pub started_ms: i64,
     /// The topics that brokers are to upload now.
     pub phase: Phase,
+}
+
+impl Running {
+    /// The directory of the current phase's parts. The start time keeps them apart from the parts
+    /// of a catalog that a user has deleted.
+    pub fn parts_prefix(&self, cluster_id: &str) -> String {
+        let generation = generation_prefix(cluster_id, self.generation);
+        format!("{generation}parts-{}-{}/", self.started_ms, self.phase as u8)
+    }
 }
 
 /// A complete generation.
@@ -152,9 +164,15 @@ impl Catalog {
         self.running = Some(Running { generation, started_ms: now_ms, phase: Phase::Offsets });
     }
 
+    /// Ends the running generation without a result.
+    pub fn stop(&mut self) {
+        self.running = None;
+        self.parts.clear();
+    }
+
     /// Completes the running generation.
     pub fn complete(&mut self, summary: GenerationSummary, deleted: Vec<DeletedTopic>) {
-        self.running = None;
+        self.stop();
         self.generations.push(summary);
         self.deleted_topics.extend(deleted);
     }

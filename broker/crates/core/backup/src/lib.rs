@@ -8,8 +8,12 @@ mod generation;
 mod key;
 mod object;
 mod part;
+mod plan;
 pub mod snapshot;
 pub mod status;
+mod sweep;
+#[cfg(test)]
+mod tests;
 
 pub use catalog::{Catalog, DeletedTopic, GenerationSummary, Retention, Running, Secrets};
 pub use error::ContentError;
@@ -17,5 +21,7 @@ pub use generation::{Generation, PartitionBackup, TopicBackup};
 pub use key::{BackupKey, KeyError};
 pub use object::{ObjectRef, catalog_key, generation_of, generation_prefix};
 pub use part::{Coverage, Part, PartEntry, Phase};
+pub use plan::{BackupPlan, BackupStep, Cut};
 pub use snapshot::{Files, seal_files, unseal_files};
 pub use status::BackupStatus;
+pub use sweep::{Orphans, Scan, Sweep};

@@ -25,12 +25,12 @@ pub enum Phase {
 
 impl Phase {
     /// The phase that copies `topic`, or `None` if the topic is not backed up.
-    pub fn of(topic: &str, schemas_topic: &str) -> Option<Self> {
+    pub fn of(topic: &str) -> Option<Self> {
         match topic {
             // A restore aborts all open transactions, which contradicts the coordinator's state.
             "__transaction_state" => None,
             "__consumer_offsets" | "__share_group_state" => Some(Self::Offsets),
-            _ if topic == schemas_topic => Some(Self::Schemas),
+            "_schemas" => Some(Self::Schemas),
             _ => Some(Self::Data),
         }
     }

@@ -1,0 +1,45 @@
+use barnabas_tiering::format;
+
+use super::{segment, summary, topic};
+use crate::{Catalog, DeletedTopic, Generation, Retention};
+
+#[test]
+fn deleted_topic_outlives_its_generation_until_retention() {
+    let retention = Retention { generations: 1, deleted_topic_ms: 100 };
+    let mut catalog = Catalog::default();
+    let deleted = DeletedTopic::new(&topic(vec![]), &summary(1, 0), summary(9, 0).topics, 10);
+    catalog.complete(summary(1, 0), vec![]);
+    catalog.complete(summary(2, 10), vec![deleted.clone()]);
+    catalog.expire(retention, 109);
+    assert_eq!(catalog.topic_lists(), [&summary(2, 10).topics, &deleted.topics]);
+    assert_eq!(format::decode::<Catalog>(&format::encode(&catalog)).unwrap(), catalog);
+    catalog.expire(retention, 110);
+    assert_eq!(catalog.topic_lists(), [&summary(2, 10).topics]);
+}
+
+#[test]
+fn schedules_from_last_start_and_survives_wrong_clock() {
+    let mut catalog = Catalog::default();
+    assert_eq!(catalog.due_in_ms(0, 100), 0);
+    catalog.complete(summary(1, 1000), vec![]);
+    let due = [1030, 1100, 990, 0].map(|now_ms| catalog.due_in_ms(now_ms, 100));
+    assert_eq!(due, [70, 0, 110, 0]);
+}
+
+#[test]
+fn never_reuses_number_of_stopped_generation() {
+    let mut catalog = Catalog::default();
+    catalog.start(0);
+    assert_eq!(catalog.last_ended(), 0);
+    catalog.stop();
+    catalog.start(0);
+    assert_eq!((catalog.running.unwrap().generation, catalog.last_ended()), (2, 1));
+}
+
+#[test]
+fn rejects_generation_with_gap_or_overlap() {
+    for (second, is_valid) in [(5..9, true), (6..9, false), (4..9, false)] {
+        let generation = Generation { topics: vec![topic(vec![segment(0..5), segment(second)])] };
+        assert_eq!(Generation::decode(&format::encode(&generation)).is_ok(), is_valid);
+    }
+}

@@ -1,0 +1,82 @@
+use barnabas_metadata::Image;
+use barnabas_metadata::image::{ConfigResource, Provenance};
+use barnabas_metadata::record::{
+    ConfigRecord, MetadataRecord, PartitionRecord, TopicRecord, UserScramCredentialRecord,
+};
+
+use super::PARTITION;
+use crate::snapshot::{decode_image, encode_metadata, seal_credentials};
+use crate::{BackupKey, Coverage, Files, Part, PartEntry, PartitionBackup};
+use crate::{seal_files, unseal_files};
+
+/// A topic with two partitions in leader epoch 3, a user, and public and secret configs.
+fn image() -> Image {
+    let topic_id = PARTITION.topic_id;
+    let partition = |partition_id| PartitionRecord {
+        partition_id,
+        topic_id,
+        replicas: vec![1],
+        isr: vec![1],
+        leader: 1,
+        leader_epoch: 3,
+        ..Default::default()
+    };
+    let config = |name: &str| ConfigRecord {
+        resource_type: 4,
+        resource_name: "1".to_owned(),
+        name: name.to_owned(),
+        value: Some("5".to_owned()),
+    };
+    let user = UserScramCredentialRecord { name: "app".into(), mechanism: 1, ..Default::default() };
+    let records: [MetadataRecord; 8] = [
+        TopicRecord { name: "orders".to_owned(), topic_id }.into(),
+        partition(0).into(),
+        partition(1).into(),
+        config("max.connections").into(),
+        config("listener.name.tls.ssl.keystore.key").into(),
+        config("listener.name.sasl.plain.sasl.jaas.config").into(),
+        config("plugin.password").into(),
+        user.into(),
+    ];
+    Image::from_records(&records, Provenance::default()).unwrap()
+}
+
+fn part(leader_epoch: i32, end_offset: i64) -> Part {
+    let log = PartitionBackup { leader_epoch, end_offset, ..PartitionBackup::default() };
+    Part { entries: vec![PartEntry { topic_id: PARTITION.topic_id, log }] }
+}
+
+#[test]
+fn ignores_report_of_deposed_leader() {
+    let (image, mut coverage) = (image(), Coverage::default());
+    let topic = image.topics.by_name("orders").unwrap();
+    coverage.add(part(2, 90));
+    assert_eq!(coverage.missing(topic), [0, 1]);
+    coverage.add(part(3, 80));
+    coverage.add(part(2, 95));
+    assert_eq!(coverage.missing(topic), [1]);
+    let generation = coverage.assemble(&image);
+    let ends: Vec<_> = generation.topics[0].partitions.iter().map(|it| it.end_offset).collect();
+    assert_eq!(ends, [80, 0]);
+}
+
+#[test]
+fn stores_credentials_only_encrypted() {
+    let (image, key) = (image(), BackupKey::parse(&[b'k'; 32]).unwrap());
+    let metadata = encode_metadata(&image, &Coverage::default().assemble(&image)).unwrap();
+    let public = decode_image(&metadata, None).unwrap();
+    let configs = public.configs.get(&ConfigResource::broker(1)).unwrap();
+    assert_eq!(configs.keys().collect::<Vec<_>>(), ["max.connections"]);
+    assert_eq!(public.scram, Image::default().scram);
+    assert!(public.topics.is_empty(), "a topic without records in the backup is left out");
+    let sealed = seal_credentials(&key, [0; 12], &image).unwrap();
+    let full = decode_image(&metadata, Some((&key, &sealed[..]))).unwrap();
+    assert_eq!((full.configs, full.scram), (image.configs, image.scram));
+}
+
+#[test]
+fn round_trips_binary_files() {
+    let key = BackupKey::parse(&[b'k'; 32]).unwrap();
+    let files = Files::from([("ca.key".to_owned(), vec![0, 255])]);
+    assert_eq!(unseal_files(&key, &seal_files(&key, [0; 12], &files).unwrap()).unwrap(), files);
+}

@@ -1,0 +1,82 @@
+use std::ops::Range;
+
+use barnabas_tiering::{EpochStart, Lineage, RemoteSegment};
+
+use super::segment;
+use crate::BackupStep::{Reuse, Upload};
+use crate::{BackupStep, Cut};
+
+fn cut(offsets: Range<i64>) -> Cut {
+    let epochs = vec![EpochStart { epoch: 0, start_offset: 0 }];
+    Cut {
+        start_offset: offsets.start,
+        local_start_offset: offsets.start,
+        end_offset: offsets.end,
+        lineage: Lineage { epochs, end_offset: offsets.end },
+        is_compacted: false,
+    }
+}
+
+fn steps(cut: &Cut, tiered: &[RemoteSegment], previous: &[RemoteSegment]) -> Vec<BackupStep> {
+    cut.plan(tiered, previous, |it| Ok::<_, ()>(it.end.abs_diff(it.start))).unwrap().steps
+}
+
+#[test]
+fn uploads_only_new_records() {
+    let previous = [segment(0..100)];
+    assert_eq!(steps(&cut(0..100), &[], &previous), [Reuse(segment(0..100))]);
+    assert_eq!(steps(&cut(0..105), &[], &previous), [Reuse(segment(0..100)), Upload(100..105)]);
+}
+
+#[test]
+fn drops_expired_segments() {
+    let previous = [segment(0..50), segment(50..100)];
+    assert_eq!(steps(&cut(60..100), &[], &previous), [Reuse(segment(50..100))]);
+    assert!(steps(&cut(100..100), &[], &previous).is_empty());
+}
+
+#[test]
+fn prefers_tiered_segments_and_never_merges_them() {
+    let (tiered, previous) = ([segment(0..40)], [segment(0..50), segment(50..100)]);
+    let expected = [Reuse(segment(0..40)), Upload(40..50), Reuse(segment(50..100))];
+    assert_eq!(steps(&cut(0..100), &tiered, &previous), expected);
+    assert_eq!(steps(&cut(0..900), &tiered, &previous), [Reuse(segment(0..40)), Upload(40..900)]);
+}
+
+#[test]
+fn replaces_records_that_unclean_election_lost() {
+    let mut cut = cut(0..110);
+    cut.lineage.epochs.push(EpochStart { epoch: 1, start_offset: 105 });
+    let previous = [segment(0..100), segment(100..110)];
+    assert_eq!(steps(&cut, &[], &previous), [Reuse(segment(0..100)), Upload(100..110)]);
+}
+
+#[test]
+fn replaces_segments_that_cleaner_changed() {
+    let cut = Cut { is_compacted: true, ..cut(0..100) };
+    let previous = [RemoteSegment { log_bytes: 80, ..segment(0..50) }, segment(50..100)];
+    assert_eq!(steps(&cut, &[], &previous), [Upload(0..50), Reuse(segment(50..100))]);
+}
+
+#[test]
+fn ends_no_upload_at_earlier_log_start() {
+    assert_eq!(steps(&cut(0..100), &[], &[segment(3..100)]), [Upload(0..100)]);
+    assert_eq!(steps(&cut(0..100), &[segment(3..100)], &[]), [Reuse(segment(3..100))]);
+}
+
+#[test]
+fn merging_bounds_segments_and_uploads() {
+    let (mut segments, mut uploaded) = (Vec::new(), 0);
+    for end in 1..=1024 {
+        let planned = steps(&cut(0..end), &[], &segments).into_iter().map(|step| match step {
+            Reuse(reused) => reused,
+            Upload(offsets) => {
+                uploaded += offsets.end - offsets.start;
+                segment(offsets)
+            }
+        });
+        segments = planned.collect();
+        assert!(segments.len() <= 10, "{segments:?}");
+    }
+    assert!(uploaded <= 6 * 1024, "{uploaded}");
+}

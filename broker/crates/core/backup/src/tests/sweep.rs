@@ -1,0 +1,102 @@
+use barnabas_tiering::Manifest;
+
+use super::{CLUSTER, PARTITION, segment, summary, topic};
+use crate::{Catalog, Generation, Orphans, Scan, Sweep, catalog_key};
+
+const GRACE_MS: i64 = 10;
+
+/// A bucket with a manifest and one segment that revision 1 may commit.
+struct Fixture {
+    keys: Vec<String>,
+    manifest: Manifest,
+    topic_exists: bool,
+    catalog: Catalog,
+    backup: Generation,
+    orphans: Orphans,
+}
+
+impl Fixture {
+    fn new() -> Self {
+        Self {
+            keys: vec![segment(0..5).log_key(), PARTITION.manifest_key(CLUSTER)],
+            manifest: Manifest::new(PARTITION, "orders"),
+            topic_exists: true,
+            catalog: Catalog::default(),
+            backup: Generation::default(),
+            orphans: Orphans::default(),
+        }
+    }
+
+    fn sweep(&mut self, now_ms: i64) -> Sweep {
+        let mut scan = Scan::default();
+        self.keys.iter().for_each(|key| scan.add_key(CLUSTER, key.clone()));
+        if scan.retain_topics(|_| self.topic_exists) == [PARTITION] {
+            scan.add_manifest(CLUSTER, &self.manifest);
+        }
+        scan.add_topics(&self.backup);
+        self.orphans.sweep(scan, &self.catalog, now_ms, GRACE_MS)
+    }
+
+    fn deleted(&mut self, times: &[i64]) -> Vec<String> {
+        times.iter().flat_map(|now_ms| self.sweep(*now_ms).delete).collect()
+    }
+}
+
+#[test]
+fn deletes_trimmed_segment_after_grace() {
+    let mut bucket = Fixture::new();
+    bucket.manifest.append(segment(0..5)).unwrap();
+    bucket.manifest.next_revision(CLUSTER, 0);
+    assert!(bucket.deleted(&[0, 50]).is_empty());
+    bucket.manifest.trim(5);
+    assert!(bucket.deleted(&[100, 109]).is_empty());
+    assert_eq!(bucket.deleted(&[110]), [segment(0..5).log_key()]);
+}
+
+#[test]
+fn fences_pending_upload_before_deleting_it() {
+    let mut bucket = Fixture::new();
+    assert!(bucket.sweep(0).bump.is_empty());
+    assert_eq!(
+        bucket.sweep(50),
+        Sweep { delete: vec![], bump: [(PARTITION, 0)].into(), waiting: 1 }
+    );
+    bucket.manifest.next_revision(CLUSTER, 0);
+    assert!(bucket.deleted(&[100]).is_empty());
+    assert_eq!(bucket.deleted(&[110]), [segment(0..5).log_key()]);
+}
+
+#[test]
+fn waits_only_for_generation_that_ran_at_first_scan() {
+    let mut bucket = Fixture::new();
+    bucket.manifest.next_revision(CLUSTER, 0);
+    bucket.catalog.start(0);
+    assert!(bucket.deleted(&[0, 1000]).is_empty());
+    bucket.catalog.complete(summary(1, 0), vec![]);
+    bucket.catalog.start(0);
+    assert_eq!(bucket.deleted(&[1001]), [segment(0..5).log_key()]);
+}
+
+#[test]
+fn keeps_backed_up_segments_of_deleted_topic() {
+    let mut bucket = Fixture { topic_exists: false, ..Fixture::new() };
+    bucket.backup.topics.push(topic(vec![segment(0..5)]));
+    assert_eq!(bucket.deleted(&[0, 10]), [PARTITION.manifest_key(CLUSTER)]);
+    bucket.backup.topics.clear();
+    assert!(bucket.deleted(&[20, 30]).contains(&segment(0..5).log_key()));
+}
+
+#[test]
+fn deletes_expired_generation_but_no_unknown_key() {
+    let mut bucket = Fixture { topic_exists: false, ..Fixture::new() };
+    bucket.catalog.complete(summary(2, 0), vec![]);
+    bucket.keys = vec![
+        summary(1, 0).topics.key,
+        summary(2, 0).topics.key,
+        catalog_key(CLUSTER),
+        segment(0..5).log_key().replace(CLUSTER, "other"),
+        format!("{CLUSTER}/data/notes.log"),
+        format!("{CLUSTER}/backups/2024/notes"),
+    ];
+    assert_eq!(bucket.deleted(&[0, 10]), [summary(1, 0).topics.key]);
+}
