@@ -31,7 +31,7 @@ pub(super) fn newest(node: &dyn PageSource, topic: &TopicImage) -> NewestRecords
 
 /// Adds the newest records of a partition; `None` if some may be missing.
 fn add(replica: &Replica, budget: &mut usize, newest: &mut NewestRecords) -> Option<()> {
-    let (start, end) = (replica.log.start_offset(), replica.high_watermark());
+    let (start, end) = (replica.log.local_start_offset(), replica.high_watermark());
     let batches = LOOKBACKS
         .iter()
         .find_map(|lookback| batches(replica, (end - lookback).max(start), end, budget))?;
@@ -53,7 +53,8 @@ fn add(replica: &Replica, budget: &mut usize, newest: &mut NewestRecords) -> Opt
             break;
         }
     }
-    is_complete.then_some(())
+    // The page shows local records only.
+    (is_complete && (remaining == 0 || !replica.log.has_remote())).then_some(())
 }
 
 /// The batches between two offsets; `None` if they are too large, or cannot be read.

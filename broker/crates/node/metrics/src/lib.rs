@@ -19,6 +19,7 @@ mod process;
 mod quorum;
 mod quotas;
 mod register;
+mod remote_reads;
 mod replicas;
 mod requests;
 mod rest_proxy;
@@ -54,6 +55,7 @@ pub use lag::{GroupLag, HighWatermarks, LagMeter, LagMetrics, PartitionLag, Topi
 pub use partitions::{LogState, MAX_PARTITIONS};
 pub use quorum::{ChannelMetrics, QuorumMetrics, QuorumState};
 pub use quotas::{QuotaMetrics, QuotaUse, QuotaUses};
+pub use remote_reads::RemoteReadMetrics;
 pub use replicas::ReplicaMetrics;
 pub use requests::{RequestMetrics, RequestTimes, WaitMetrics};
 pub use rest_proxy::RestProxyMetrics;
@@ -109,6 +111,7 @@ pub struct Metrics {
     pub violations: ViolationMetrics,
     tiering: OnceLock<TieringMetrics>,
     process: ProcessMetrics,
+    remote_reads: OnceLock<RemoteReadMetrics>,
     workers: WorkerMetrics,
     schema_registry: OnceLock<SchemaRegistryMetrics>,
 }
@@ -144,6 +147,7 @@ impl Metrics {
             violations: ViolationMetrics::new(&registry),
             tiering: OnceLock::new(),
             process: ProcessMetrics::new(&registry),
+            remote_reads: OnceLock::new(),
             workers: WorkerMetrics::new(&registry),
             schema_registry: OnceLock::new(),
             registry,
@@ -158,6 +162,19 @@ impl Metrics {
     /// The Schema Registry's metrics, registered on first use.
     pub fn schema_registry(&self) -> &SchemaRegistryMetrics {
         self.schema_registry.get_or_init(|| SchemaRegistryMetrics::new(&self.registry))
+    }
+
+    /// The metrics of remote reads, registered on first use.
+    pub fn remote_reads(&self) -> &RemoteReadMetrics {
+        self.remote_reads.get_or_init(|| RemoteReadMetrics::new(&self.registry))
+    }
+
+    /// Removes the traffic counters of a deleted topic.
+    pub fn remove_topic(&self, name: &str) {
+        self.topics.remove(name);
+        if let Some(remote_reads) = self.remote_reads.get() {
+            remote_reads.remove(name);
+        }
     }
 
     /// Renders all metrics in the Prometheus text format.

@@ -89,6 +89,12 @@ impl TopicMetrics {
         counters
     }
 
+    /// The label of a topic's series: its name, unless it has no series of its own.
+    #[must_use]
+    pub fn label<'a>(&self, name: &'a str) -> &'a str {
+        if self.topics.lock().unpoisoned().contains_key(name) { name } else { OTHER_TOPICS }
+    }
+
     /// Removes the series of a deleted topic.
     pub fn remove(&self, name: &str) {
         let mut topics = self.topics.lock().unpoisoned();

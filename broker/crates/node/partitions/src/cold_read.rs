@@ -61,7 +61,7 @@ impl Replica {
         Ok(())
     }
 
-    /// Runs a timestamp search, such as [`Replica::at_timestamp`], without blocking the thread.
+    /// Runs a search of the log, such as one by timestamp, without blocking the thread.
     ///
     /// # Errors
     ///

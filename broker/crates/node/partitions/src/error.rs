@@ -1,5 +1,7 @@
 //! Partition errors and their Kafka error codes.
 
+use std::sync::Arc;
+
 use barnabas_records::ValidationError;
 use barnabas_records::validation::RecordFault;
 use barnabas_replication::{EpochError, NotEnoughReplicas};
@@ -13,6 +15,9 @@ pub enum PartitionError {
     /// The log cannot be appended to.
     #[error(transparent)]
     Append(#[from] AppendError),
+    /// Remote records cannot be read (Kafka: `KAFKA_STORAGE_ERROR`, which clients retry).
+    #[error("failed to read from the bucket: {0}")]
+    Bucket(Arc<str>),
     /// The client's leader epoch does not match.
     #[error(transparent)]
     Epoch(#[from] EpochError),
@@ -22,6 +27,9 @@ pub enum PartitionError {
     /// The log cannot be changed.
     #[error(transparent)]
     Log(#[from] LogError),
+    /// The records are remote, but the broker has no bucket.
+    #[error("the records are in a bucket; set barnabas.bucket.url on this broker")]
+    NoBucket,
     /// Too few replicas are in sync for acks=all.
     #[error(transparent)]
     NotEnoughReplicas(#[from] NotEnoughReplicas),
@@ -63,9 +71,12 @@ impl PartitionError {
             Self::Log(LogError::OutOfRange { .. }) | Self::OutOfRange => {
                 ErrorCode::OFFSET_OUT_OF_RANGE
             }
-            Self::Log(_) | Self::NoSpace | Self::Offline | Self::ReadQueueFull => {
-                ErrorCode::KAFKA_STORAGE_ERROR
-            }
+            Self::Bucket(_)
+            | Self::NoBucket
+            | Self::Log(_)
+            | Self::NoSpace
+            | Self::Offline
+            | Self::ReadQueueFull => ErrorCode::KAFKA_STORAGE_ERROR,
             Self::NotEnoughReplicas(_) => ErrorCode::NOT_ENOUGH_REPLICAS,
             Self::NotLeader | Self::Outdated => ErrorCode::NOT_LEADER_OR_FOLLOWER,
             Self::Read(error) => read_code(error),
@@ -91,12 +102,15 @@ impl PartitionError {
     }
 
     /// Whether this is a broker-side error that the caller should log. Full and offline directories
-    /// are excluded because they log their state once.
+    /// and the bucket are excluded because they log their own state.
     #[must_use]
     pub fn is_internal(&self) -> bool {
         let already_logged = matches!(
             self,
-            Self::Offline | Self::Append(AppendError::Offline) | Self::Log(LogError::Offline)
+            Self::Bucket(_)
+                | Self::Offline
+                | Self::Append(AppendError::Offline)
+                | Self::Log(LogError::Offline)
         );
         let code = self.code();
         let fails =
@@ -132,6 +146,7 @@ fn read_code(error: &ReadError) -> ErrorCode {
         ReadError::Corrupt { .. } => ErrorCode::CORRUPT_MESSAGE,
         ReadError::Disk(_) => ErrorCode::KAFKA_STORAGE_ERROR,
         ReadError::OutOfRange { .. } => ErrorCode::OFFSET_OUT_OF_RANGE,
+        ReadError::Remote { .. } => ErrorCode::OFFSET_MOVED_TO_TIERED_STORAGE,
         _ => ErrorCode::UNKNOWN_SERVER_ERROR,
     }
 }

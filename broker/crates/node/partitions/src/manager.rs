@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, RwLock};
+use std::sync::{Arc, Mutex, OnceLock, RwLock};
 
 use barnabas_metadata::image::{
     ConfigResourceType, ImageChanges, LeaderRecoveryState, PartitionImage, TopicChange, TopicImage,
@@ -26,8 +26,8 @@ use tokio::sync::Notify;
 
 use crate::moves::Moves;
 use crate::{
-    Assignments, Cleaner, CleanerSettings, ImageBrokers, IsrChanges, LogDir, PartitionKey, Replica,
-    Settings, Waiters,
+    Assignments, Cleaner, CleanerSettings, ImageBrokers, IsrChanges, LogDir, PartitionKey,
+    RemoteLog, Replica, Settings, Waiters,
 };
 use removal::{Removal, purge_checkpoints};
 use resolve::Resolver;
@@ -71,6 +71,7 @@ pub struct Partitions {
     pub(super) starts_moved: Notify,
     /// Requests that wait for partitions.
     pub waiters: Arc<Waiters>,
+    pub(super) remote_log: OnceLock<Box<dyn RemoteLog>>,
 }
 
 impl Partitions {
@@ -106,6 +107,7 @@ impl Partitions {
             closing: AtomicBool::new(false),
             assigns_directories: AtomicBool::new(false),
             waiters: Arc::default(),
+            remote_log: OnceLock::new(),
         }
     }
 
@@ -416,7 +418,7 @@ impl Partitions {
     }
 
     fn retire_topic(&self, topic: &TopicImage) -> Vec<Removal> {
-        self.metrics.topics.remove(&topic.name);
+        self.metrics.remove_topic(&topic.name);
         self.metrics.violations.remove(&topic.name);
         let key = |partition: &i32| PartitionKey { topic: topic.id, partition: *partition };
         topic.partitions.keys().filter_map(|partition| self.retire(&key(partition))).collect()

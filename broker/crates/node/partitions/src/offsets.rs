@@ -37,7 +37,41 @@ impl Replica {
     /// The first offset.
     #[must_use]
     pub fn earliest(&self) -> FoundOffset {
-        let offset = self.log.start_offset();
+        self.at_offset(self.log.start_offset())
+    }
+
+    /// The first offset on this broker's disk (KIP-405).
+    #[must_use]
+    pub fn earliest_local(&self) -> FoundOffset {
+        self.at_offset(self.log.local_start_offset())
+    }
+
+    /// The last offset that is known to be in the bucket (KIP-1005).
+    #[must_use]
+    pub fn latest_tiered(&self) -> FoundOffset {
+        self.tiered_end().map_or(FoundOffset::NONE, |end| self.at_offset(end - 1))
+    }
+
+    /// The first offset that is not in the bucket (KIP-1023). A new leader of a log with remote
+    /// records knows none until it has read the manifest.
+    #[must_use]
+    pub fn earliest_pending_upload(&self) -> FoundOffset {
+        match self.tiered_end() {
+            Some(end) => self.at_offset(end.max(self.log.start_offset())),
+            None if self.is_tiered() && !self.log.has_remote() => self.earliest(),
+            None => FoundOffset::NONE,
+        }
+    }
+
+    fn tiered_end(&self) -> Option<i64> {
+        self.log.uploaded_offset().filter(|_| self.is_tiered())
+    }
+
+    fn is_tiered(&self) -> bool {
+        self.settings().log.is_tiered
+    }
+
+    fn at_offset(&self, offset: i64) -> FoundOffset {
         let leader_epoch = self.log.epoch_of(offset).unwrap_or(-1);
         FoundOffset { timestamp: -1, offset, leader_epoch }
     }
@@ -59,32 +93,6 @@ impl Replica {
         Some(FoundOffset { timestamp: -1, offset, leader_epoch: bounds.leader_epoch.0 })
     }
 
-    /// The first record that a consumer sees with at least this timestamp, in milliseconds; `None`
-    /// if that is not known yet, as with [`Replica::latest`]. May read the log.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the log cannot be read.
-    pub fn at_timestamp(
-        &self,
-        timestamp: i64,
-        kind: ReadKind,
-    ) -> Result<Option<FoundOffset>, PartitionError> {
-        let found = self.log.offset_for_timestamp(timestamp)?;
-        Ok(self.below_latest(found, kind))
-    }
-
-    /// The first record with the largest timestamp; `None` as with [`Replica::at_timestamp`]. May
-    /// read the log.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the log cannot be read.
-    pub fn at_max_timestamp(&self, kind: ReadKind) -> Result<Option<FoundOffset>, PartitionError> {
-        let found = self.log.max_timestamp()?;
-        Ok(self.below_latest(found, kind))
-    }
-
     /// The largest epoch up to `epoch` and its end offset.
     ///
     /// # Errors
@@ -99,7 +107,12 @@ impl Replica {
         Ok(self.log.end_offset_for_epoch(epoch))
     }
 
-    fn below_latest(&self, found: Option<TimestampOffset>, kind: ReadKind) -> Option<FoundOffset> {
+    /// Hides a record that a reader of `kind` does not see; `None` as with [`Replica::latest`].
+    pub(crate) fn below_latest(
+        &self,
+        found: Option<TimestampOffset>,
+        kind: ReadKind,
+    ) -> Option<FoundOffset> {
         let core = self.core();
         let is_known = kind == ReadKind::Replica || core.is_caught_up_with_epoch();
         let bounds = self.bounds(&core);

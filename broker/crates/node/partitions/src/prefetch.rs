@@ -1,4 +1,4 @@
-//! Background reads for followers that are catching up.
+//! Background reads that a fetch does not wait for in line.
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;
@@ -36,14 +36,21 @@ pub(crate) struct Extent {
 }
 
 impl Prefetch {
+    /// A read of unknown size that ends when the sender of `done` sends or is dropped.
+    #[must_use]
+    pub fn until(done: watch::Receiver<()>) -> Self {
+        Self { bytes: 0, done }
+    }
+
     /// Completes when the read has ended, successfully or not.
     pub async fn done(mut self) {
-        // Nothing is sent: the sender is dropped.
         let _ = self.done.changed().await;
     }
 
-    fn is_done(&self) -> bool {
-        self.done.has_changed().is_err()
+    /// Whether the read has ended.
+    #[must_use]
+    pub fn is_done(&self) -> bool {
+        self.done.has_changed().unwrap_or(true)
     }
 }
 

@@ -71,13 +71,13 @@ pub struct ReadResult {
 }
 
 impl ReadResult {
-    fn with_records(self, found: barnabas_storage::ReadResult) -> Self {
+    pub(crate) fn with_records(self, found: barnabas_storage::ReadResult) -> Self {
         Self { range: found.range, is_final: found.is_final, aborted: found.aborted, ..self }
     }
 }
 
 impl Replica {
-    /// Locates records for a fetch, reading only indexes and batch headers. Blocks on the disk;
+    /// Locates local records, reading only indexes and batch headers. Blocks on the disk;
     /// request handlers use [`Replica::locate`].
     ///
     /// # Errors
@@ -117,7 +117,7 @@ impl Replica {
     }
 
     /// The result without records, and the log read that finds them, unless the reader diverges.
-    fn plan_read(
+    pub(crate) fn plan_read(
         &self,
         params: &ReadParams,
     ) -> Result<(ReadResult, Option<ReadRequest>), PartitionError> {

@@ -55,6 +55,10 @@ keys! {
         REMOTE_COPY_MAX_BYTES_PER_SECOND = "remote.log.manager.copy.max.bytes.per.second",
         REMOTE_COPY_QUOTA_WINDOW_NUM = "remote.log.manager.copy.quota.window.num",
         REMOTE_COPY_QUOTA_WINDOW_SECONDS = "remote.log.manager.copy.quota.window.size.seconds",
+        REMOTE_FETCH_MAX_BYTES_PER_SECOND = "remote.log.manager.fetch.max.bytes.per.second",
+        REMOTE_FETCH_MAX_WAIT_MS = "remote.fetch.max.wait.ms",
+        REMOTE_LIST_OFFSETS_TIMEOUT_MS = "remote.list.offsets.request.timeout.ms",
+        REMOTE_READER_MAX_PENDING_TASKS = "remote.log.reader.max.pending.tasks",
         REMOTE_TASK_INTERVAL_MS = "remote.log.manager.task.interval.ms",
         REPLICA_ALTER_LOG_DIRS_IO_MAX_BYTES_PER_SECOND =
             "replica.alter.log.dirs.io.max.bytes.per.second",

@@ -44,6 +44,12 @@ impl FileRange {
         Self { source: Source::File(file), position, len, tail_timestamp }
     }
 
+    /// The first `len` bytes of a file that no longer changes.
+    #[must_use]
+    pub fn of_file(file: Arc<dyn DiskFile>, len: usize) -> Self {
+        Self::new(file, 0, len, -1)
+    }
+
     /// A range whose bytes were already read from `position`.
     #[must_use]
     pub fn in_memory(bytes: Bytes, position: u64) -> Self {

@@ -105,8 +105,8 @@ impl SharePartitions {
             self.flush(leading);
             return Ok(());
         };
-        let (source, clock) = (&leading.replica, self.partitions.clock().as_ref());
-        let request = WriteRequest { config, group, source, letters, access, clock };
+        let (source, partitions) = (&leading.replica, &*self.partitions);
+        let request = WriteRequest { config, group, source, letters, access, partitions };
         let written = self.dead_letters.write(&image, &request).await?;
         leading.archive(&letters[..written.records]);
         self.flush(leading);

@@ -3,7 +3,7 @@
 use std::pin::Pin;
 use std::sync::Arc;
 
-use barnabas_partitions::{PartitionKey, ReadParams, ReadResult, Reader};
+use barnabas_partitions::{PartitionError, PartitionKey, Prefetch, ReadParams, ReadResult, Reader};
 use barnabas_replication::{FetchBound, WaitingFetch};
 use barnabas_shares::{AcquireMode, AcquireRequest, Acquired, TopicPartition};
 use barnabas_storage::FileRange;
@@ -67,6 +67,9 @@ pub struct Fetched {
 /// The result of reading a partition, before acquisition.
 enum PartitionRead {
     Failed(ErrorCode),
+    /// The bucket failed. The fetch still waits, because clients retry without backoff.
+    Unavailable(ErrorCode),
+    Downloading(Prefetch),
     /// No records can be acquired now.
     Nothing,
     Records(i64, Box<ReadResult>),
@@ -76,7 +79,7 @@ impl PartitionRead {
     fn bytes(&self) -> usize {
         match self {
             Self::Records(_, read) => read.range.as_ref().map_or(0, FileRange::len),
-            Self::Failed(_) | Self::Nothing => 0,
+            Self::Failed(_) | Self::Unavailable(_) | Self::Downloading(_) | Self::Nothing => 0,
         }
     }
 
@@ -85,7 +88,7 @@ impl PartitionRead {
         match self {
             Self::Failed(_) => true,
             Self::Records(_, read) => read.is_final && read.range.is_some(),
-            Self::Nothing => false,
+            Self::Unavailable(_) | Self::Downloading(_) | Self::Nothing => false,
         }
     }
 }
@@ -198,8 +201,12 @@ impl SharePartitions {
             current_leader_epoch: -1,
             last_fetched_epoch: -1,
         };
-        match leading.replica.locate(&params, reader).await {
-            Ok(read) => PartitionRead::Records(offset, Box::new(read)),
+        match self.partitions.locate_or_download(&leading.replica, &params, reader).await {
+            Ok((read, None)) => PartitionRead::Records(offset, Box::new(read)),
+            Ok((_, Some(download))) => PartitionRead::Downloading(download),
+            Err(error @ (PartitionError::Bucket(_) | PartitionError::NoBucket)) => {
+                PartitionRead::Unavailable(error.code())
+            }
             // The log was truncated and has not reached this offset again.
             Err(error) if error.code() == ErrorCode::OFFSET_OUT_OF_RANGE => PartitionRead::Nothing,
             Err(error) => PartitionRead::Failed(error.code()),
@@ -241,9 +248,13 @@ impl SharePartitions {
             led.iter().zip(results).map(|(leading, result)| -> Result<Fetched, ErrorCode> {
                 let leading = leading.as_ref().map_err(|error| member_error(*error))?;
                 let (offset, read) = match result {
-                    PartitionRead::Failed(error) => return Err(member_error(error)),
+                    PartitionRead::Failed(error) | PartitionRead::Unavailable(error) => {
+                        return Err(member_error(error));
+                    }
                     PartitionRead::Records(offset, read) if remaining > 0 => (offset, read),
-                    PartitionRead::Records(..) | PartitionRead::Nothing => {
+                    PartitionRead::Records(..)
+                    | PartitionRead::Downloading(_)
+                    | PartitionRead::Nothing => {
                         return Ok(Fetched::default());
                     }
                 };
@@ -291,7 +302,7 @@ impl SharePartitions {
         Ok(Fetched { records, acquired })
     }
 
-    /// Waits until logs grow, records are released or locks expire.
+    /// Waits until logs grow, downloads end, records are released or locks expire.
     async fn wait(
         &self,
         request: &ShareFetch<'_>,
@@ -319,10 +330,17 @@ impl SharePartitions {
         };
         let min_bytes = request.awaited_bytes();
         let waiters = &self.partitions.waiters;
+        let mut downloads = Vec::new();
+        for result in results {
+            if let PartitionRead::Downloading(download) = result {
+                downloads.push(Box::pin(download.clone().done()));
+            }
+        }
         tokio::select! {
             biased;
             () = any(changes) => {}
             () = waiters.fetch(waits.collect(), min_bytes, until_ms, progress) => {}
+            () = any(downloads) => {}
         }
     }
 }
@@ -356,7 +374,7 @@ fn member_error(error: ErrorCode) -> ErrorCode {
     }
 }
 
-async fn any(changes: Vec<Pin<Box<Notified<'_>>>>) {
+async fn any<F: Future<Output = ()>>(changes: Vec<Pin<Box<F>>>) {
     if changes.is_empty() {
         pending::<()>().await;
     } else {

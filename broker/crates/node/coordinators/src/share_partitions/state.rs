@@ -4,7 +4,7 @@ use std::future::Future;
 use std::time::Duration;
 
 use barnabas_metadata::config::OffsetReset;
-use barnabas_partitions::{FoundOffset, ReadKind, Reader, Replica};
+use barnabas_partitions::{FoundOffset, ReadKind, Reader, Replica, TimeQuery};
 use barnabas_shares::{PersistedShareState, SharePartition, StateBatch, StateUpdate};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::{
@@ -131,8 +131,9 @@ impl SharePartitions {
             OffsetReset::ByDuration(ago_ms) => ago_ms,
         };
         let since_ms = self.partitions.clock().wall_ms().saturating_sub(ago_ms).max(0);
-        let search = move |replica: &Replica| replica.at_timestamp(since_ms, ReadKind::Uncommitted);
-        let found = leading.replica.search(&Reader::Background, search).await;
+        let (query, kind) = (TimeQuery::AtLeast(since_ms), ReadKind::Uncommitted);
+        let found =
+            self.partitions.find_by_time(&leading.replica, query, kind, &Reader::Background).await;
         match found.map_err(|error| error.code())? {
             // All records are older.
             Some(FoundOffset::NONE) => latest(&leading.replica),

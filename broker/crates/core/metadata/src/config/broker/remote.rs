@@ -19,8 +19,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "Maximum wait for tiered data in a fetch, in ms.",
     )
     .at_least(1)
-    .cluster_wide()
-    .inert(reason::TIERED),
+    .cluster_wide(),
     def(
         "remote.list.offsets.request.timeout.ms",
         ConfigType::Long,
@@ -28,8 +27,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "Maximum wait for tiered data in ListOffsets, in ms.",
     )
     .at_least(1)
-    .cluster_wide()
-    .inert(reason::TIERED),
+    .cluster_wide(),
     def(
         "remote.log.index.file.cache.total.size.bytes",
         ConfigType::Long,
@@ -96,8 +94,7 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "Bytes per second that are fetched.",
     )
     .at_least(1)
-    .cluster_wide()
-    .inert(reason::TIERED),
+    .cluster_wide(),
     def(
         "remote.log.manager.fetch.quota.window.num",
         ConfigType::Int,
@@ -211,10 +208,9 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "remote.log.reader.max.pending.tasks",
         ConfigType::Int,
         "100",
-        "Reads of tiered data that may wait.",
+        "Pending downloads of tiered data per principal.",
     )
-    .at_least(1)
-    .inert(reason::TIERED),
+    .at_least(1),
     def("remote.log.reader.threads", ConfigType::Int, "10", "Threads that read tiered data.")
         .at_least(1)
         .cluster_wide()

@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use barnabas_partitions::{PartitionError, ReadKind, ReadParams, Reader, Replica};
+use barnabas_partitions::{PartitionError, Partitions, ReadKind, ReadParams, Reader, Replica};
 use barnabas_records::{Codec, RecordBatch};
-use barnabas_runtime::{Clock, machine};
+use barnabas_runtime::machine;
 use barnabas_shares::DeadLetter;
 use barnabas_wire::ErrorCode;
 use bytes::Bytes;
@@ -22,12 +22,12 @@ pub(super) async fn read(
     replica: &Arc<Replica>,
     letters: &[DeadLetter],
     reader: &Reader,
-    clock: &dyn Clock,
+    partitions: &Partitions,
 ) -> Result<Vec<Option<Content>>, PartitionError> {
     let (mut contents, mut scanned) = (Vec::new(), 0);
     while contents.len() < letters.len() && scanned < ROUND_BYTES {
         let rest = &letters[contents.len()..];
-        let Some(batch) = batch_from(replica, rest[0].offset, reader, clock).await? else {
+        let Some(batch) = batch_from(replica, rest[0].offset, reader, partitions).await? else {
             contents.push(None);
             continue;
         };
@@ -39,12 +39,25 @@ pub(super) async fn read(
     Ok(contents)
 }
 
+/// Brings the first record into the cache if it is remote.
+pub(super) async fn download(
+    replica: &Arc<Replica>,
+    letters: &[DeadLetter],
+    reader: &Reader,
+    partitions: &Partitions,
+) -> Result<(), PartitionError> {
+    if let Some(first) = letters.first().filter(|it| it.offset < replica.log.local_start_offset()) {
+        batch_from(replica, first.offset, reader, partitions).await?;
+    }
+    Ok(())
+}
+
 /// The batch that contains `offset`, or else the next one.
 async fn batch_from(
     replica: &Arc<Replica>,
     offset: i64,
     reader: &Reader,
-    clock: &dyn Clock,
+    partitions: &Partitions,
 ) -> Result<Option<RecordBatch>, PartitionError> {
     let params = ReadParams {
         offset,
@@ -56,11 +69,11 @@ async fn batch_from(
         current_leader_epoch: -1,
         last_fetched_epoch: -1,
     };
-    let mut read = match replica.locate(&params, reader).await {
+    let mut read = match partitions.locate(replica, &params, reader).await {
         Err(error) if error.code() == ErrorCode::OFFSET_OUT_OF_RANGE => return Ok(None),
         located => located?,
     };
-    replica.load(&mut read, reader, clock).await?;
+    replica.load(&mut read, reader, partitions.clock().as_ref()).await?;
     let Some(range) = read.range else { return Ok(None) };
     Ok(RecordBatch::parse(&range.read()?).ok())
 }

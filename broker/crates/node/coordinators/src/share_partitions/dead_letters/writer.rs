@@ -7,9 +7,8 @@ use barnabas_client::Peers;
 use barnabas_metadata::config::{DeadLetterConfig, TopicConfig};
 use barnabas_metadata::live::key;
 use barnabas_metadata::{Image, LiveConfig};
-use barnabas_partitions::Replica;
 use barnabas_partitions::follower::ReplicaSettings;
-use barnabas_runtime::Clock;
+use barnabas_partitions::{PartitionError, Partitions, Replica};
 use barnabas_shares::DeadLetter;
 use barnabas_wire::api::create_topics::{CreatableTopic, CreatableTopicConfig};
 use barnabas_wire::api::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
@@ -44,7 +43,7 @@ pub(super) struct WriteRequest<'a> {
     pub(super) source: &'a Arc<Replica>,
     pub(super) letters: &'a [DeadLetter],
     pub(super) access: &'a dyn MemberAccess,
-    pub(super) clock: &'a dyn Clock,
+    pub(super) partitions: &'a Partitions,
 }
 
 /// A partition of a dead-letter topic.
@@ -70,19 +69,26 @@ impl DeadLetterWriter {
         image: &Image,
         request: &WriteRequest<'_>,
     ) -> Result<BatchSize, DeadLetterError> {
-        let WriteRequest { config, group, source, letters, access, clock } = *request;
+        let WriteRequest { config, group, source, letters, access, partitions } = *request;
         access.authorize_write(config.topic).map_err(DeadLetterError::Denied)?;
         let target = self.resolve(image, request).await?;
+        let unreadable = |error: PartitionError| DeadLetterError::Source(error.to_string());
+        if config.copies_records {
+            // A slow bucket must not hold the permits that other partitions need.
+            source::download(source, letters, &access.reader(), partitions)
+                .await
+                .map_err(unreadable)?;
+        }
         let _permit = self.writes.acquire().await;
         let contents = if config.copies_records {
-            let read = source::read(source, letters, &access.reader(), clock).await;
-            read.map_err(|error| DeadLetterError::Source(error.to_string()))?
+            source::read(source, letters, &access.reader(), partitions).await.map_err(unreadable)?
         } else {
             vec![Some(Content::default()); letters.len()]
         };
         let origin = Origin { group, topic: source.topic(), partition: source.key.partition };
+        let now_ms = partitions.clock().wall_ms();
         let (batch, size) =
-            batch::encode(origin, letters.iter().zip(contents), target.max_bytes, clock.wall_ms());
+            batch::encode(origin, letters.iter().zip(contents), target.max_bytes, now_ms);
         match self.produce(image, request, &target, batch).await {
             Ok(()) => Ok(size),
             Err(cause) => Err(DeadLetterError::Produce { topic: config.topic.to_owned(), cause }),

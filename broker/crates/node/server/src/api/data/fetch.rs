@@ -19,7 +19,7 @@ use barnabas_wire::api::fetch::{FetchRequest, FetchResponse};
 use crate::api::{IntoReply, Reply, RequestContext};
 use crate::fetch_sessions::{FetchSessions, SessionPlan};
 use crate::node::{Monitoring, Node, ReplicaManager};
-use outcome::FetchedPartition;
+use outcome::{FetchedPartition, is_empty_for_bucket};
 use round::Fetch;
 
 pub(crate) async fn handle(
@@ -54,6 +54,13 @@ async fn serve(
     // partitions get the fetch time from the watch.
     fetch.mark_position_reported();
     let mut round = wait(&node.replicas, &node.monitoring, ctx, fetch, &mut plan, round).await?;
+    if fetch.extend_for_bucket(&round) {
+        let (replicas, monitoring) = (&node.replicas, &node.monitoring);
+        round = Box::pin(wait(replicas, monitoring, ctx, fetch, &mut plan, round)).await?;
+        if is_empty_for_bucket(&round) {
+            monitoring.metrics.remote_reads().expired_fetches.inc();
+        }
+    }
     let throttle = fetch.charge(&round);
     if !throttle.is_zero() {
         // As in Apache Kafka, a throttled client gets an empty response and retries.
@@ -92,9 +99,10 @@ async fn wait(
         ctx.mark_waiting();
         since.get_or_insert_with(Instant::now);
         let waiters = &replicas.partitions.waiters;
+        let deadline_ms = fetch.deadline_ms(&round);
         let is_over = tokio::select! {
             biased;
-            () = waiters.fetch(active, fetch.min_bytes, fetch.deadline_ms, progress) => true,
+            () = waiters.fetch(active, fetch.min_bytes, deadline_ms, progress) => true,
             () = idle_changed(plan) => false,
             () = any_prefetched(&round) => false,
         };
@@ -113,7 +121,7 @@ async fn wait(
     Ok(round)
 }
 
-/// Completes when records that were withheld from a follower have been read from the disk.
+/// Completes when withheld records have been read from the disk or the bucket.
 async fn any_prefetched(round: &[FetchedPartition]) {
     let mut reads = Vec::new();
     for outcome in round {

@@ -2,14 +2,16 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::time::Duration;
 
 use barnabas_metadata::Image;
-use barnabas_partitions::{FoundOffset, PartitionError, ReadKind, Reader, Replica};
+use barnabas_partitions::{FoundOffset, ReadKind, Reader, Replica, TimeQuery};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::list_offsets::{
     ListOffsetsPartition, ListOffsetsPartitionResponse, ListOffsetsRequest, ListOffsetsResponse,
     ListOffsetsTopic, ListOffsetsTopicResponse,
 };
+use futures::{StreamExt, stream};
 
 use super::lookup;
 use crate::access::{Operation, Resource};
@@ -28,6 +30,8 @@ const EARLIEST_PENDING_UPLOAD: (i64, i16) = (-6, 11);
 const LEADER_EPOCH_SINCE: i16 = 4;
 /// From this version on, OFFSET_NOT_AVAILABLE is known (KIP-207).
 const NOT_AVAILABLE_SINCE: i16 = 5;
+/// Partitions of one request that are searched in the bucket at a time.
+const REMOTE_SEARCHES: usize = 16;
 
 pub(crate) async fn handle(
     cluster: &ClusterState,
@@ -47,22 +51,36 @@ pub(crate) async fn handle(
     let with_visibility = request.topics.iter().zip(&visible);
     let duplicates =
         repeated(with_visibility.filter(|(_, visible)| **visible).map(|(topic, _)| topic));
+    let lookup = OffsetLookup { replicas, ctx, image: &image, kind };
+    let mut remote = Vec::new();
     let mut topics = Vec::with_capacity(request.topics.len());
     for (topic, visible) in request.topics.iter().zip(&visible) {
         let mut partitions = Vec::with_capacity(topic.partitions.len());
         for partition in &topic.partitions {
             let index = partition.partition_index;
-            let requested = OffsetLookup { replicas, ctx, image: &image, topic: &topic.name, kind };
             let found = if !visible {
                 Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED)
             } else if duplicates.contains(&(topic.name.as_str(), index)) {
                 Err(ErrorCode::INVALID_REQUEST)
             } else {
-                requested.find(partition).await
+                lookup.plan(&topic.name, partition)
+            };
+            let found = match found {
+                Ok(Plan::Known(found)) => Ok(found),
+                Ok(Plan::Search(replica, query)) if replica.log.has_remote() => {
+                    remote.push(((topics.len(), partitions.len()), replica, query));
+                    // The result unless the search ends in time.
+                    Err(ErrorCode::REQUEST_TIMED_OUT)
+                }
+                Ok(Plan::Search(replica, query)) => lookup.search(&replica, query).await,
+                Err(code) => Err(code),
             };
             partitions.push(respond(ctx.version, index, found));
         }
         topics.push(ListOffsetsTopicResponse { name: topic.name.clone(), partitions });
+    }
+    if !remote.is_empty() {
+        Box::pin(lookup.search_remote(remote, request.timeout_ms, &mut topics)).await;
     }
     ListOffsetsResponse { throttle_time_ms: 0, topics }
 }
@@ -76,58 +94,84 @@ fn repeated<'a>(topics: impl Iterator<Item = &'a ListOffsetsTopic>) -> BTreeSet<
     keys.filter(|key| !seen.insert(*key)).collect()
 }
 
+enum Plan {
+    Known(FoundOffset),
+    Search(Arc<Replica>, TimeQuery),
+}
+
+/// A search that needs the bucket, with the positions of its topic and partition in the response.
+type RemoteSearch = ((usize, usize), Arc<Replica>, TimeQuery);
+
 struct OffsetLookup<'a> {
     replicas: &'a ReplicaManager,
     ctx: &'a RequestContext,
     image: &'a Image,
-    topic: &'a str,
     kind: ReadKind,
 }
 
 impl OffsetLookup<'_> {
-    async fn find(&self, requested: &ListOffsetsPartition) -> Result<FoundOffset, ErrorCode> {
-        let key = (self.topic, requested.partition_index);
+    fn plan(&self, topic: &str, requested: &ListOffsetsPartition) -> Result<Plan, ErrorCode> {
+        let key = (topic, requested.partition_index);
         let replica = lookup::replica_without_authorization(self.replicas, self.image, key)?;
         replica.check_leader(requested.current_leader_epoch).map_err(|error| error.code())?;
         let is = |(timestamp, since): (i64, i16)| {
             requested.timestamp == timestamp && self.ctx.version >= since
         };
-        let kind = self.kind;
-        let supports_code = self.ctx.version >= NOT_AVAILABLE_SINCE;
-        let unavailable = if supports_code {
+        Ok(match requested.timestamp {
+            LATEST => Plan::Known(replica.latest(self.kind).ok_or(self.unavailable())?),
+            EARLIEST => Plan::Known(replica.earliest()),
+            _ if is(EARLIEST_LOCAL) => Plan::Known(replica.earliest_local()),
+            _ if is(LATEST_TIERED) => Plan::Known(replica.latest_tiered()),
+            _ if is(EARLIEST_PENDING_UPLOAD) => Plan::Known(replica.earliest_pending_upload()),
+            _ if is(MAX_TIMESTAMP) => Plan::Search(replica, TimeQuery::Max),
+            timestamp @ 0.. => Plan::Search(replica, TimeQuery::AtLeast(timestamp)),
+            _ => return Err(ErrorCode::UNSUPPORTED_VERSION),
+        })
+    }
+
+    async fn search(
+        &self,
+        replica: &Arc<Replica>,
+        query: TimeQuery,
+    ) -> Result<FoundOffset, ErrorCode> {
+        let reader = Reader::Principal(self.ctx.principal.shared_name());
+        let found = self.replicas.partitions.find_by_time(replica, query, self.kind, &reader).await;
+        found.map_err(|error| error.code())?.ok_or(self.unavailable())
+    }
+
+    /// Runs the searches concurrently, and fills in those that end before the timeout (KIP-1075).
+    async fn search_remote(
+        &self,
+        searches: Vec<RemoteSearch>,
+        requested_timeout_ms: i32,
+        topics: &mut [ListOffsetsTopicResponse],
+    ) {
+        let timeout_ms = match self.replicas.partitions.remote_timeouts() {
+            Some(_) if requested_timeout_ms > 0 => requested_timeout_ms.into(),
+            Some(timeouts) => timeouts.list_offsets_ms,
+            None => i64::MAX,
+        };
+        let mut pending = Vec::with_capacity(searches.len());
+        for (position, replica, query) in searches {
+            pending.push(async move { (position, Box::pin(self.search(&replica, query)).await) });
+        }
+        let mut results = stream::iter(pending).buffer_unordered(REMOTE_SEARCHES);
+        let collect = async {
+            while let Some(((topic, partition), found)) = results.next().await {
+                let response = &mut topics[topic].partitions[partition];
+                *response = respond(self.ctx.version, response.partition_index, found);
+            }
+        };
+        let _ =
+            tokio::time::timeout(Duration::from_millis(timeout_ms.unsigned_abs()), collect).await;
+    }
+
+    fn unavailable(&self) -> ErrorCode {
+        if self.ctx.version >= NOT_AVAILABLE_SINCE {
             ErrorCode::OFFSET_NOT_AVAILABLE
         } else {
             ErrorCode::LEADER_NOT_AVAILABLE
-        };
-        if requested.timestamp == LATEST {
-            replica.latest(kind).ok_or(unavailable)
-        } else if requested.timestamp == EARLIEST || is(EARLIEST_LOCAL) {
-            Ok(replica.earliest())
-        } else if is(LATEST_TIERED) || is(EARLIEST_PENDING_UPLOAD) {
-            Ok(FoundOffset::NONE)
-        } else if is(MAX_TIMESTAMP) {
-            let found =
-                self.on_disk_thread(replica, move |replica| replica.at_max_timestamp(kind)).await?;
-            found.ok_or(unavailable)
-        } else if requested.timestamp >= 0 {
-            let timestamp = requested.timestamp;
-            let search = move |replica: &Replica| replica.at_timestamp(timestamp, kind);
-            self.on_disk_thread(replica, search).await?.ok_or(unavailable)
-        } else {
-            Err(ErrorCode::UNSUPPORTED_VERSION)
         }
-    }
-
-    async fn on_disk_thread<F>(
-        &self,
-        replica: Arc<Replica>,
-        search: F,
-    ) -> Result<Option<FoundOffset>, ErrorCode>
-    where
-        F: FnOnce(&Replica) -> Result<Option<FoundOffset>, PartitionError> + Send + 'static,
-    {
-        let reader = Reader::Principal(self.ctx.principal.shared_name());
-        replica.search(&reader, search).await.map_err(|error| error.code())
     }
 }
 

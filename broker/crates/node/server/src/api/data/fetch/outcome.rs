@@ -16,10 +16,12 @@ pub(super) struct FetchedPartition {
     pub(super) replica: Option<Arc<Replica>>,
     /// Set if the records are sent from their file.
     pub(super) file: Option<FileSlice>,
-    /// Set if the records are withheld until they have been read from the disk.
+    /// Set if the records are withheld until they have been read from the disk or the bucket.
     pub(super) prefetch: Option<Prefetch>,
     /// Whether the replication throttle or the limit on prefetches withholds the records.
     pub(super) is_throttled: bool,
+    /// Whether the bucket has failed or not yet delivered the records. Appends do not change that.
+    pub(super) awaits_bucket: bool,
     /// The follower's high watermark. The fetch completes when the leader's exceeds it.
     pub(super) known_high_watermark: i64,
     pub(super) is_for_follower: bool,
@@ -33,7 +35,16 @@ pub(super) fn read_error(replica: &Replica, error: &PartitionError) -> ErrorCode
     error.code()
 }
 
+/// Whether the response has no records, and some are expected from the bucket.
+pub(super) fn is_empty_for_bucket(round: &[FetchedPartition]) -> bool {
+    round.iter().any(|it| it.awaits_bucket) && round.iter().all(|it| it.bytes() == 0)
+}
+
 impl FetchedPartition {
+    pub(super) fn has_bucket_failed(&self) -> bool {
+        self.awaits_bucket && self.result.is_err()
+    }
+
     /// Loads the records into memory, so that their file need not stay open.
     pub(super) async fn load(&mut self, reader: &Reader, clock: &dyn Clock) {
         let (Some(replica), Ok(read)) = (&self.replica, &mut self.result) else { return };

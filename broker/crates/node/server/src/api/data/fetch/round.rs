@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use barnabas_metadata::Image;
 use barnabas_partitions::{
-    ImageBrokers, PartitionKey, ReadKind, ReadParams, ReadResult, Reader, Replica,
+    ImageBrokers, PartitionError, PartitionKey, ReadKind, ReadParams, ReadResult, Reader, Replica,
 };
 use barnabas_replication::{
     BrokerEpoch, FetchBound, FetchPartition, FollowerFetch, FollowerFetchError, NodeId,
@@ -15,7 +15,7 @@ use barnabas_wire::ErrorCode;
 use barnabas_wire::api::fetch::FetchRequest;
 
 use super::budget::{InlineBudget, ResponseBudget};
-use super::outcome::{FetchedPartition, read_error};
+use super::outcome::{FetchedPartition, is_empty_for_bucket, read_error};
 use super::plan;
 use crate::access::{Operation, Resource, Usage};
 use crate::api::RequestContext;
@@ -38,7 +38,7 @@ pub(super) struct Fetch<'a> {
     rack: String,
     may_wait: bool,
     pub(super) min_bytes: u64,
-    pub(super) deadline_ms: i64,
+    deadline_ms: i64,
 }
 
 impl<'a> Fetch<'a> {
@@ -84,6 +84,30 @@ impl<'a> Fetch<'a> {
 
     pub(super) fn mark_position_reported(&mut self) {
         self.is_position_reported = true;
+    }
+
+    /// The end of the wait. A failure of the bucket is reported after `remote.fetch.max.wait.ms`
+    /// and not at once, because clients retry it without backoff.
+    pub(super) fn deadline_ms(&self, round: &[FetchedPartition]) -> i64 {
+        if round.iter().any(FetchedPartition::has_bucket_failed) {
+            return self.deadline_ms.min(self.remote_deadline_ms());
+        }
+        self.deadline_ms
+    }
+
+    /// Lets a fetch without any records wait for the bucket until `remote.fetch.max.wait.ms`, even
+    /// if its own wait is shorter (KIP-1018). Returns whether that applies.
+    pub(super) fn extend_for_bucket(&mut self, round: &[FetchedPartition]) -> bool {
+        if !is_empty_for_bucket(round) {
+            return false;
+        }
+        (self.may_wait, self.min_bytes, self.deadline_ms) = (true, 1, self.remote_deadline_ms());
+        true
+    }
+
+    fn remote_deadline_ms(&self) -> i64 {
+        let timeouts = self.node.replicas.partitions.remote_timeouts();
+        timeouts.map_or(self.deadline_ms, |timeouts| self.ctx.received_ms + timeouts.fetch_ms)
     }
 
     /// Whether only the leader may serve the fetch (replica fetches, and before KIP-392).
@@ -172,6 +196,10 @@ impl<'a> Fetch<'a> {
     }
 
     fn is_unchanged(&self, outcome: &FetchedPartition) -> bool {
+        if outcome.has_bucket_failed() {
+            // Another read would start the next attempt and hide the error.
+            return true;
+        }
         let (Some(key), Ok(read)) = (&outcome.key, &outcome.result) else { return false };
         let Some(replica) = self.node.replicas.partitions.get(key) else { return false };
         read.range.is_none()
@@ -197,7 +225,7 @@ impl<'a> Fetch<'a> {
             return None;
         }
         found
-            .filter(|outcome| !outcome.is_throttled)
+            .filter(|outcome| !outcome.is_throttled && !outcome.awaits_bucket)
             .map(|outcome| {
                 let read = outcome.result.as_ref().ok()?;
                 let has_advanced = read.high_watermark > outcome.known_high_watermark;
@@ -237,6 +265,7 @@ impl<'a> Fetch<'a> {
             file: None,
             prefetch: None,
             is_throttled: false,
+            awaits_bucket: false,
             known_high_watermark: self.follower.map_or(i64::MAX, |_| requested.high_watermark),
             is_for_follower: self.follower.is_some(),
         }
@@ -273,16 +302,22 @@ impl<'a> Fetch<'a> {
         let has_room = params.max_bytes > 0 || params.min_one;
         let located = match self.follower {
             Some((follower, _)) if is_catching_up && has_room && self.may_wait => {
-                let located = Box::pin(replica.locate_or_prefetch(&params, follower)).await;
-                located.map(|(read, prefetch)| {
-                    outcome.prefetch = prefetch;
-                    read
-                })
+                Box::pin(replica.locate_or_prefetch(&params, follower)).await
             }
-            _ => replica.locate(&params, &self.reader).await,
+            Some(_) => replica.locate(&params, &self.reader).await.map(|read| (read, None)),
+            None => {
+                let partitions = &self.node.replicas.partitions;
+                let located = partitions.locate_or_download(replica, &params, &self.reader).await;
+                outcome.awaits_bucket = matches!(
+                    located,
+                    Ok((_, Some(_))) | Err(PartitionError::Bucket(_) | PartitionError::NoBucket)
+                );
+                located
+            }
         };
-        outcome.result =
-            located.map_err(|error| read_error(replica, &error)).and_then(|mut read| {
+        outcome.result = located.map_err(|error| read_error(replica, &error)).and_then(
+            |(mut read, prefetch)| {
+                outcome.prefetch = prefetch;
                 if read.diverging.is_none() && !self.is_position_reported {
                     // A broker that was fenced during a disk read must not join the ISR.
                     self.report_position(
@@ -299,7 +334,8 @@ impl<'a> Fetch<'a> {
                     read.is_final |= bytes > 0;
                 }
                 Ok(read)
-            });
+            },
+        );
     }
 
     /// Whether `leader.replication.throttled.rate` applies to followers that are catching up.
