@@ -3,6 +3,7 @@
 use clap::{Parser, Subcommand, ValueEnum};
 
 use crate::acl::AclCommand;
+use crate::backup::BackupCommand;
 use crate::bench::BenchCommand;
 use crate::config::ConfigCommand;
 use crate::connection::ConnectionArguments;
@@ -91,6 +92,9 @@ pub(crate) enum Command {
     /// List and raise feature levels, such as `metadata.version`.
     #[command(subcommand)]
     Feature(FeatureCommand),
+    /// List and verify the backups in a bucket. Needs no running cluster.
+    #[command(subcommand)]
+    Backup(BackupCommand),
     /// Benchmark throughput and latency.
     #[command(subcommand)]
     Bench(BenchCommand),

@@ -25,6 +25,7 @@ mod acl;
 mod advice;
 mod arguments;
 mod assignment;
+mod backup;
 mod bench;
 mod changes;
 mod cluster;
@@ -173,6 +174,7 @@ async fn execute(arguments: &Arguments) -> Result<Report> {
             Box::pin(partition::run(&cluster().await?, command, arguments.output)).await
         }
         Command::Rebalance(command) => Box::pin(rebalance::run(&cluster().await?, command)).await,
+        Command::Backup(command) => Box::pin(backup::run(command)).await,
         Command::Feature(command) => feature::run(&cluster().await?, command).await,
         Command::Quota(command) => quota::run(&cluster().await?, command).await,
         Command::Produce(command) => {

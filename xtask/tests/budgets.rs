@@ -224,9 +224,13 @@ const DEPENDS_ON: &[(&str, &[&str])] = &[
     (
         "barnabas-cli",
         &[
+            "backup",
+            "backup-store",
             "balancer",
             "client",
+            "cloud-stores",
             "crds",
+            "objects",
             "properties",
             "records",
             "registry-client",

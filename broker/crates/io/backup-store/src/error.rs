@@ -2,6 +2,7 @@
 
 use barnabas_backup::ContentError;
 use barnabas_objects::StoreError;
+use barnabas_tiering::FormatError;
 
 /// A backup cannot be read.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -40,6 +41,15 @@ pub enum ReadError {
 }
 
 impl ReadError {
+    /// Whether an object is missing or corrupt, so that a retry cannot help.
+    pub fn is_damage(&self) -> bool {
+        matches!(
+            self,
+            Self::Store(StoreError::NotFound(_))
+                | Self::Content { cause: ContentError::Format(FormatError::Corrupt(_)), .. }
+        )
+    }
+
     /// The object `key` cannot be decoded.
     pub fn content(key: &str, cause: impl Into<ContentError>) -> Self {
         Self::Content { key: key.to_owned(), cause: cause.into() }

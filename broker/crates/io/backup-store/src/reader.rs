@@ -136,7 +136,7 @@ impl BackupReader {
 
     pub(crate) async fn object(&self, object: &ObjectRef) -> Result<Bytes, ReadError> {
         let mut content = Vec::new();
-        for range in ranges(object.bytes) {
+        for range in ranges(self.store.size(&object.key).await?.min(object.bytes)) {
             content.extend_from_slice(&self.store.get_range(&object.key, range).await?);
         }
         object.check(&content).map_err(|cause| ReadError::content(&object.key, cause))?;

@@ -1,7 +1,7 @@
 //! Checks that the objects of a backup exist and are intact.
 
 use barnabas_backup::{BackupKey, GenerationSummary, TopicBackup, unseal_files};
-use barnabas_objects::{Bucket, StoreError};
+use barnabas_objects::Bucket;
 use barnabas_tiering::FormatError;
 use crc_fast::{CrcAlgorithm, Digest};
 use futures::{StreamExt, stream};
@@ -35,9 +35,7 @@ impl Verification {
     /// Records damage. Any other error says nothing about the backup, and ends the check.
     fn record(&mut self, subject: &str, result: Result<(), ReadError>) -> Result<(), ReadError> {
         match result {
-            Err(
-                error @ (ReadError::Content { .. } | ReadError::Store(StoreError::NotFound(_))),
-            ) => {
+            Err(error) if error.is_damage() => {
                 self.problems.push((subject.to_owned(), error));
                 Ok(())
             }

@@ -1,0 +1,255 @@
+//! `barnabas backup`: reads a bucket directly, so it also works after the cluster is lost.
+
+use std::path::{Path, PathBuf};
+
+use barnabas_backup::{BackupKey, Catalog, Generation};
+use barnabas_backup_store::{
+    BackupReader, Depth, ReadError, Verification, verify_generation, verify_topics,
+};
+use barnabas_cloud_stores::CloudStores;
+use barnabas_objects::{Bucket, Credentials, StoreError, StoreSettings};
+use clap::{Args, Subcommand};
+use jiff::Timestamp;
+use serde_json::{Value, json};
+
+use crate::error::{Error, Result};
+use crate::output::{Report, Table};
+
+const GUARANTEE: &str = "a backup has all records that were committed before its recovery point; \
+    transactions are atomic within each partition, but not across partitions";
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum BackupCommand {
+    /// List the complete backups and the deleted topics that can be restored.
+    List {
+        #[command(flatten)]
+        bucket: BucketArguments,
+        /// List the partitions and offsets of this backup instead.
+        #[arg(long, value_name = "NUMBER")]
+        generation: Option<u64>,
+    },
+    /// Check that all objects of a backup exist and match their checksums.
+    ///
+    /// Downloads the whole backup unless `--quick` is set. Exits with 3 if the backup is damaged.
+    Verify(Verify),
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct Verify {
+    #[command(flatten)]
+    bucket: BucketArguments,
+    /// Backup to check. Defaults to the latest.
+    #[arg(long, value_name = "NUMBER")]
+    generation: Option<u64>,
+    /// Check only this existing or deleted topic, given by name or id.
+    #[arg(long, conflicts_with = "key_file")]
+    topic: Option<String>,
+    /// Also check that this backup key decrypts the credentials.
+    #[arg(long, value_name = "FILE")]
+    key_file: Option<PathBuf>,
+    /// Compare only the sizes of segments, without downloading them.
+    #[arg(long)]
+    quick: bool,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct BucketArguments {
+    /// The cluster's bucket and prefix, as an `s3://`, `gs://`, `az://` or `file://` URL.
+    url: String,
+    /// Endpoint of the object store, if it is not the provider's default.
+    #[arg(long, value_name = "URL")]
+    endpoint: Option<String>,
+    /// S3 region.
+    #[arg(long)]
+    region: Option<String>,
+    /// Azure storage account.
+    #[arg(long)]
+    account: Option<String>,
+    /// Additional CA certificates for the endpoint, in PEM format.
+    #[arg(long, value_name = "FILE")]
+    endpoint_ca: Option<PathBuf>,
+    /// Directory with one file per credential, such as `AWS_ACCESS_KEY_ID`.
+    #[arg(long, value_name = "DIR")]
+    credentials_dir: Option<PathBuf>,
+    /// Use the cloud identity of this pod or machine.
+    #[arg(long, conflicts_with = "credentials_dir")]
+    workload_identity: bool,
+}
+
+pub(crate) async fn run(command: &BackupCommand) -> Result<Report> {
+    match command {
+        BackupCommand::List { bucket, generation } => {
+            list(&bucket.open()?, *generation).await.map_err(|error| failure(&error))
+        }
+        BackupCommand::Verify(verify) => {
+            let key = verify.key_file.as_deref().map(read_key).transpose()?;
+            verify.run(&verify.bucket.open()?, key.as_ref()).await.map_err(|error| failure(&error))
+        }
+    }
+}
+
+impl BucketArguments {
+    fn open(&self) -> Result<Bucket> {
+        let usage = |error: StoreError| Error::Usage(error.to_string());
+        let settings = StoreSettings {
+            endpoint: self.endpoint.as_deref().map(|it| it.trim_end_matches('/').to_owned()),
+            region: self.region.clone(),
+            account: self.account.clone(),
+            ca_file: self.endpoint_ca.clone(),
+            credentials: match &self.credentials_dir {
+                Some(directory) => Credentials::Files(directory.clone()),
+                None if self.workload_identity => Credentials::WorkloadIdentity,
+                None => Credentials::None,
+            },
+            ..StoreSettings::new(self.url.parse().map_err(usage)?)
+        };
+        settings.check().map_err(usage)?;
+        Bucket::open(&CloudStores, &settings).map_err(usage)
+    }
+}
+
+impl Verify {
+    async fn run(
+        &self,
+        bucket: &Bucket,
+        key: Option<&BackupKey>,
+    ) -> std::result::Result<Report, ReadError> {
+        let reader = BackupReader::open(bucket).await?;
+        let depth = if self.quick { Depth::Sizes } else { Depth::Checksums };
+        if let Some(topic) = &self.topic {
+            let (generation, topic) = reader.topic(topic, self.generation).await?;
+            return Ok(verdict(generation, &verify_topics(&reader, &[topic], depth).await?));
+        }
+        let summary = reader.summary(self.generation).await?;
+        let verification = verify_generation(&reader, &summary, key, depth).await?;
+        if !verification.problems.is_empty() {
+            // A backup that expired during the check is not damaged.
+            reader.summary(Some(summary.generation)).await?;
+        }
+        let mut report = verdict(summary.generation, &verification);
+        let note = match (&summary.secrets, key) {
+            (None, _) => {
+                Some("the backup has no credentials, because the cluster had no backup key")
+            }
+            (Some(_), None) => Some("the credentials were not decrypted: use --key-file"),
+            (Some(_), Some(_)) => None,
+        };
+        report.warnings.extend(note.map(str::to_owned));
+        Ok(report)
+    }
+}
+
+async fn list(bucket: &Bucket, generation: Option<u64>) -> std::result::Result<Report, ReadError> {
+    let reader = BackupReader::open(bucket).await?;
+    if generation.is_some() {
+        return Ok(partitions(&reader.generation(&reader.summary(generation).await?).await?));
+    }
+    let catalog = reader.catalog().await?;
+    catalog.latest().ok_or(ReadError::NoBackup)?;
+    Ok(overview(&catalog))
+}
+
+fn overview(catalog: &Catalog) -> Report {
+    let mut backups =
+        Table::new(&["generation", "recoveryPoint", "topics", "partitions", "bytes", "keyId"]);
+    for it in &catalog.generations {
+        backups.push([
+            json!(it.generation),
+            time(it.started_ms),
+            json!(it.topic_count),
+            json!(it.partition_count),
+            json!(it.log_bytes),
+            json!(it.secrets.as_ref().map(|secrets| &secrets.key_id)),
+        ]);
+    }
+    let mut deleted =
+        Table::new(&["deletedTopic", "id", "generation", "recoveryPoint", "deleted", "bytes"]);
+    for it in &catalog.deleted_topics {
+        deleted.push([
+            json!(it.name),
+            json!(it.id.to_string()),
+            json!(it.generation),
+            time(it.backup_ms),
+            time(it.deleted_ms),
+            json!(it.log_bytes),
+        ]);
+    }
+    let mut report = Report::from_table("backups", backups).with_table("deletedTopics", deleted);
+    report.warnings.push(GUARANTEE.to_owned());
+    report
+}
+
+fn partitions(generation: &Generation) -> Report {
+    let mut table = Table::new(&["topic", "partition", "startOffset", "endOffset", "bytes"]);
+    for topic in &generation.topics {
+        for it in &topic.partitions {
+            let bytes: u64 = it.segments.iter().map(|segment| segment.log_bytes).sum();
+            let (start, end) = (json!(it.log_start_offset), json!(it.end_offset));
+            table.push([json!(topic.name), json!(it.partition), start, end, json!(bytes)]);
+        }
+    }
+    Report::from_table("partitions", table)
+}
+
+fn verdict(generation: u64, verification: &Verification) -> Report {
+    let Verification { objects, bytes, problems } = verification;
+    let mut totals = Table::new(&["generation", "objects", "bytes", "damaged"]);
+    totals.push([json!(generation), json!(objects), json!(bytes), json!(problems.len())]);
+    let mut damage = Table::new(&["content", "problem"]);
+    for (content, problem) in problems {
+        damage.push([json!(content), json!(problem.to_string())]);
+    }
+    let mut report = Report::from_table("backups", totals).with_table("problems", damage);
+    if problems.is_empty() {
+        report.warnings.push(GUARANTEE.to_owned());
+    } else {
+        let message = format!("backup {generation} is damaged: check another with --generation");
+        report.failures.push(Error::Unhealthy(message));
+    }
+    report
+}
+
+/// Rounds down, so that a recovery point is never overstated.
+fn time(ms: i64) -> Value {
+    json!(Timestamp::from_second(ms.div_euclid(1000)).ok().map(|time| time.to_string()))
+}
+
+fn read_key(path: &Path) -> Result<BackupKey> {
+    let content = std::fs::read(path)
+        .map_err(|error| Error::Usage(format!("cannot read {}: {error}", path.display())))?;
+    BackupKey::parse(&content).map_err(|error| Error::Usage(error.to_string()))
+}
+
+fn failure(error: &ReadError) -> Error {
+    let message = error.to_string();
+    match error {
+        ReadError::NoCluster
+        | ReadError::NoBackup
+        | ReadError::NoGeneration(_)
+        | ReadError::NoTopic(_) => Error::NotFound(message),
+        _ if error.is_damage() => Error::Unhealthy(message),
+        _ => Error::Failed(message),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::output::Format;
+
+    #[test]
+    fn damage_is_named_and_differs_from_outage() {
+        let missing = ReadError::Store(StoreError::NotFound("a.log".to_owned()));
+        let problems = vec![("orders-0".to_owned(), missing)];
+        let report = verdict(7, &Verification { objects: 2, bytes: 9, problems });
+        assert!(report.render(Format::Table).contains("orders-0  object a.log does not exist"));
+        assert_eq!(report.failures[0].exit_code(), 3);
+        assert!(verdict(7, &Verification::default()).failures.is_empty());
+        assert_eq!(failure(&StoreError::Unavailable("503".to_owned()).into()).exit_code(), 1);
+    }
+
+    #[test]
+    fn rounds_recovery_point_down() {
+        assert_eq!(time(1999), "1970-01-01T00:00:01Z");
+    }
+}
