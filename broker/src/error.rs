@@ -11,6 +11,7 @@ use barnabas_partitions::{DirectoryFailure, OpenDirError};
 use barnabas_server::config::SettingsError;
 use barnabas_server::lifecycle::LifecycleError;
 use barnabas_server::telemetry::CollectorError;
+use barnabas_server::tiered_storage::OpenBucketError;
 use barnabas_server::tls::ListenerError;
 use barnabas_storage::directory::MetaPropertiesError;
 use barnabas_storage::{DiskError, LogError};
@@ -32,6 +33,8 @@ pub enum StartError {
     OwnToken(#[from] OwnTokenError),
     #[error(transparent)]
     Collector(#[from] CollectorError),
+    #[error(transparent)]
+    OpenBucket(#[from] OpenBucketError),
     #[error(transparent)]
     MetaProperties(#[from] MetaPropertiesError),
     #[error(transparent)]

@@ -137,6 +137,10 @@ impl HttpServer for MonitoredNode {
         self.node.metrics()
     }
 
+    fn status(&self, path: &str) -> Option<String> {
+        self.node.status(path)
+    }
+
     fn unreachable_peers(&self) -> String {
         self.peers.report()
     }

@@ -24,7 +24,7 @@ use barnabas_server::lifecycle::{self, Lifecycle, LifecycleError, Registration};
 use barnabas_server::node::{HttpApis, Identity, NodeParts};
 use barnabas_server::telemetry::{Collector, CollectorError};
 use barnabas_server::tls::NodeTls;
-use barnabas_server::{Node, api, http};
+use barnabas_server::{Node, api, http, tiered_storage};
 use barnabas_storage::directory::LockError;
 use barnabas_wire::api::broker_registration::Listener as RegisteredListener;
 use barnabas_wire::api::controller_registration::Listener as ControllerListener;
@@ -146,6 +146,7 @@ impl Service {
         // Startup cannot fail after this point, so it is safe to accept records.
         let replication = machine::spawn(replicate(Arc::clone(node)));
         spawn_background_tasks(&mut tasks, node, intervals);
+        tiered_storage::start(&mut tasks, node);
         for listening in listening {
             tasks.spawn(serve(listening, node, &stopped));
         }
@@ -381,6 +382,7 @@ fn node(
     node.security.tls = tls;
     node.monitoring.loggers = Arc::clone(&machine.loggers);
     node.monitoring.telemetry = node.monitoring.telemetry.with_collector(collector);
+    tiered_storage::open(&mut node, config, machine)?;
     Ok(node)
 }
 

@@ -26,6 +26,7 @@ pub struct TieringMetrics {
     pub stalled_partitions: IntGauge,
     stalled: Stalled,
     requests: IntCounterVec,
+    request_errors: IntCounterVec,
     /// In the order of [`TieringCounter`].
     counters: [IntCounterVec; 5],
     /// In the order of the fields of [`RemoteLogSizes`].
@@ -81,7 +82,9 @@ impl TieringMetrics {
         };
         let stalled = describe(STALLED, STALLED_HELP, &STALLED_LABELS)
             .map(|desc| Stalled { desc, family: Arc::default() });
-        let requests = Opts::new("barnabas_bucket_requests_total", "Object store requests.");
+        let requests = |name: &str, help: &str| {
+            register(registry, IntCounterVec::new(Opts::new(name, help), &["operation"]))
+        };
         Self {
             bucket_ready: gauge(
                 "barnabas_tiered_storage_bucket_ready",
@@ -92,7 +95,8 @@ impl TieringMetrics {
                 "Partitions whose pending work makes no progress.",
             ),
             stalled: register(registry, stalled),
-            requests: register(registry, IntCounterVec::new(requests, &["operation", "result"])),
+            requests: requests("barnabas_bucket_requests_total", "Object store requests."),
+            request_errors: requests("barnabas_bucket_request_errors_total", "Failed requests."),
             counters: [
                 counter("remotecopybytes", "Bytes of committed uploads."),
                 counter("remotecopyrequests", "Segment uploads."),
@@ -156,10 +160,12 @@ impl TieringMetrics {
         *self.stalled.family.lock().unpoisoned() = Some(family);
     }
 
-    /// Raises a request counter to `total`. Calls must not be concurrent.
-    pub fn set_requests(&self, operation: &str, result: &str, total: u64) {
-        let counter = self.requests.with_label_values(&[operation, result]);
-        counter.inc_by(total.saturating_sub(counter.get()));
+    /// Raises the request counters to these totals. Calls must not be concurrent.
+    pub fn set_requests(&self, operation: &str, requests: u64, errors: u64) {
+        for (family, total) in [(&self.requests, requests), (&self.request_errors, errors)] {
+            let counter = family.with_label_values(&[operation]);
+            counter.inc_by(total.saturating_sub(counter.get()));
+        }
     }
 }
 

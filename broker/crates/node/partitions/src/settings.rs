@@ -3,10 +3,11 @@
 use std::sync::Arc;
 
 use barnabas_metadata::config::{
-    Compression, SchemaValidation, ThrottledReplicas, TimestampType as Timestamps, TopicConfig,
+    Compression, SchemaValidation, ThrottledReplicas, TieringConfig, TimestampType as Timestamps,
+    TopicConfig,
 };
 use barnabas_records::{Codec, Levels, TimestampType, ValidationRules};
-use barnabas_storage::LogConfig;
+use barnabas_storage::{LocalRetention, LogConfig};
 
 /// Effective settings of a partition, derived from its topic's configs.
 #[derive(Clone, Debug, PartialEq)]
@@ -17,6 +18,8 @@ pub struct Settings {
     pub schema_validation: Option<SchemaValidation>,
     /// The log's configuration.
     pub log: Arc<LogConfig>,
+    /// The configs of tiered storage.
+    pub tiering: TieringConfig,
     /// `min.cleanable.dirty.ratio`.
     pub min_cleanable_ratio: f64,
     /// `min.insync.replicas`.
@@ -55,7 +58,10 @@ impl Settings {
             delete: config.cleanup_policy.delete,
             compact,
             is_tiered: config.is_tiered,
-            local_retention: None,
+            local_retention: config.uploads().then_some(LocalRetention {
+                ms: config.tiering.local_retention_ms,
+                bytes: config.tiering.local_retention_bytes,
+            }),
             min_compaction_lag_ms: config.min_compaction_lag_ms,
             max_compaction_lag_ms: config.max_compaction_lag_ms,
             delete_retention_ms: config.delete_retention_ms,
@@ -65,6 +71,7 @@ impl Settings {
             rules: rules(config),
             schema_validation: config.schema_validation,
             log: Arc::new(log),
+            tiering: config.tiering,
             min_cleanable_ratio: config.min_cleanable_ratio,
             min_insync_replicas: config.min_insync_replicas.unsigned_abs() as usize,
             unclean_leader_election: config.unclean_leader_election,

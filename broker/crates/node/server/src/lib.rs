@@ -24,6 +24,7 @@ mod page_source;
 mod producer_ids;
 mod share_states;
 pub mod telemetry;
+pub mod tiered_storage;
 pub mod tls;
 mod verification_queue;
 

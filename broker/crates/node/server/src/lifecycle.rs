@@ -167,6 +167,7 @@ pub async fn start(
     for restriction in unenforced::restrictions(
         &heartbeats.node.cluster.image.load(),
         &*heartbeats.node.security.authorizer,
+        heartbeats.node.bucket().is_some(),
     ) {
         tracing::warn!("{restriction}");
     }

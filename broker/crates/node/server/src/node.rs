@@ -27,6 +27,7 @@ use barnabas_registry_api::SchemaRegistry;
 use barnabas_replication::{Config, NodeId};
 use barnabas_runtime::network::Dialer;
 use barnabas_runtime::{Clock, Unpoisoned};
+use barnabas_tiered_storage::{ClusterBucket, TieredStorage};
 
 pub use self::cluster::{ClusterState, Identity};
 pub use self::coordinators::Coordinators;
@@ -55,6 +56,9 @@ pub struct Node {
     pub monitoring: Monitoring,
     /// The enabled HTTP APIs.
     pub http_apis: HttpApis,
+    /// Uploads and remote retention, on a broker that has a bucket.
+    pub tiered_storage: Option<Arc<TieredStorage>>,
+    pub(crate) bucket: Option<Arc<ClusterBucket>>,
     /// Produced batches that wait for the Schema Registry.
     pub(crate) schema_checks: schema_checks::SchemaChecks,
     schema_registry: OnceLock<SchemaRegistry>,
@@ -123,12 +127,20 @@ impl Node {
             replicas: ReplicaManager::new(partitions, replication, slots, Arc::clone(&clock)),
             monitoring: Monitoring::new(metrics, &cluster.bounds),
             http_apis: HttpApis::default(),
+            tiered_storage: None,
+            bucket: None,
             schema_checks: schema_checks::SchemaChecks::default(),
             schema_registry: OnceLock::new(),
             clock,
             cluster,
             coordinators,
         }
+    }
+
+    /// The cluster's bucket, if one is configured.
+    #[must_use]
+    pub fn bucket(&self) -> Option<&Arc<ClusterBucket>> {
+        self.bucket.as_ref()
     }
 
     /// Applies a metadata image. Must be called with every published image, in order.
@@ -153,6 +165,11 @@ impl Node {
         self.coordinators.transactions.apply(image);
         self.coordinators.share_states.apply(image, changes);
         self.coordinators.share_partitions.apply(image);
+        if let Some(tiered_storage) = &self.tiered_storage
+            && !(changes.topics.is_empty() && changes.configs.is_empty())
+        {
+            tiered_storage.metadata_changed();
+        }
         if let Some(registry) = self.schema_registry() {
             registry.metadata_changed();
         }

@@ -8,6 +8,7 @@ use barnabas_runtime::machine;
 use tokio::sync::watch;
 use warp::Filter;
 use warp::http::StatusCode;
+use warp::path::FullPath;
 use warp::reply::{Reply, Response, with_header, with_status};
 
 use super::Health;
@@ -22,6 +23,11 @@ pub trait HttpServer: Send + Sync + 'static {
 
     /// The metrics in the Prometheus text format, as of now.
     fn metrics(&self) -> String;
+
+    /// The JSON status of the component at `path`, if the node has that component.
+    fn status(&self, _path: &str) -> Option<String> {
+        None
+    }
 
     /// One line for each peer that the node cannot connect to. Empty if peers are not monitored.
     fn unreachable_peers(&self) -> String {
@@ -59,17 +65,27 @@ fn routes(
     let peers = warp::path!("peers")
         .and(server.clone())
         .map(|server: Arc<dyn HttpServer>| server.unreachable_peers().into_response());
+    let status = warp::path::full()
+        .and(server.clone())
+        .map(|path: FullPath, server: Arc<dyn HttpServer>| status(server.status(path.as_str())));
     // Rendering thousands of partitions and groups is slow and must not block clients or probes.
     let metrics = warp::path!("metrics")
         .and(server)
         .map(|server: Arc<dyn HttpServer>| metrics(machine::wait_for_disk(|| server.metrics())));
-    let paths = livez.or(readyz).unify().or(peers).unify().or(metrics).unify();
+    let paths = livez.or(readyz).unify().or(peers).unify().or(metrics).unify().or(status).unify();
     warp::get().or(warp::head()).unify().and(paths)
 }
 
 fn readyz(health: &Health) -> Response {
     let status = if health.is_ready() { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
     with_status(format!("{}\n", health.description()), status).into_response()
+}
+
+fn status(json: Option<String>) -> Response {
+    match json {
+        Some(json) => with_header(json, "content-type", "application/json").into_response(),
+        None => StatusCode::NOT_FOUND.into_response(),
+    }
 }
 
 fn metrics(text: String) -> Response {

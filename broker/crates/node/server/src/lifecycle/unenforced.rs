@@ -12,7 +12,11 @@ use crate::access::Authorizer;
 const LISTED_NAMES_MAX: usize = 10;
 
 /// One warning per kind of metadata that is stored but has no effect.
-pub(super) fn restrictions(image: &Image, authorizer: &dyn Authorizer) -> Vec<String> {
+pub(super) fn restrictions(
+    image: &Image,
+    authorizer: &dyn Authorizer,
+    has_bucket: bool,
+) -> Vec<String> {
     let mut warnings = Vec::new();
     let acls = image.acls.iter().count();
     if acls > 0 && !authorizer.has_acls() {
@@ -22,7 +26,7 @@ pub(super) fn restrictions(image: &Image, authorizer: &dyn Authorizer) -> Vec<St
         ));
     }
     warnings.extend(host_names(image));
-    warnings.extend(tiered(image));
+    warnings.extend(tiered(image).filter(|_| !has_bucket));
     warnings
 }
 
@@ -37,7 +41,7 @@ fn host_names(image: &Image) -> Option<String> {
     })
 }
 
-/// Topics whose older records Apache Kafka has moved from its disks to remote storage (KIP-405).
+/// Topics whose older records may be in remote storage (KIP-405), such as that of Apache Kafka.
 fn tiered(image: &Image) -> Option<String> {
     let is_tiered = |value: &String| value.trim().eq_ignore_ascii_case("true");
     let topics: Vec<&str> = image
@@ -70,14 +74,14 @@ mod tests {
     #[test]
     fn warns_about_acls_without_authorizer() {
         let empty = Image::default();
-        assert_eq!(restrictions(&empty, &AllowAll), Vec::<String>::new());
+        assert_eq!(restrictions(&empty, &AllowAll, false), Vec::<String>::new());
         let mut delta = Delta::new(&empty);
         for id in 1..=2 {
             let entry = AccessControlEntryRecord { id: Uuid([id; 16]), ..Default::default() };
             delta.replay(&MetadataRecord::AccessControlEntry(entry)).unwrap();
         }
         let (image, _) = delta.finish(Provenance::default());
-        let [warning] = &restrictions(&image, &AllowAll)[..] else {
+        let [warning] = &restrictions(&image, &AllowAll, false)[..] else {
             panic!("one warning is expected")
         };
         assert!(warning.starts_with("2 ACLs in the metadata are kept, but not enforced"));
@@ -98,10 +102,11 @@ mod tests {
         set("local".to_owned(), "false");
         (0..12).for_each(|number| set(format!("t{number:02}"), "true"));
         let (image, _) = delta.finish(Provenance::default());
-        let [warning] = &restrictions(&image, &AllowAll)[..] else {
+        let [warning] = &restrictions(&image, &AllowAll, false)[..] else {
             panic!("one warning is expected")
         };
         assert!(warning.contains("remote.storage.enable: t00, t01, "), "{warning}");
         assert!(warning.ends_with(", t09 and 2 more)"), "{warning}");
+        assert!(restrictions(&image, &AllowAll, true).is_empty());
     }
 }

@@ -62,7 +62,19 @@ impl HttpServer for Node {
         }
         self.monitoring.metrics.quotas.set(self.security.quotas.uses());
         self.update_schema_registry_metrics();
+        if let Some(tiered_storage) = &self.tiered_storage {
+            tiered_storage.update_metrics();
+        }
         self.monitoring.metrics.render()
+    }
+
+    fn status(&self, path: &str) -> Option<String> {
+        match path {
+            barnabas_tiering::status::PATH => {
+                serde_json::to_string(&self.tiered_storage.as_ref()?.status()).ok()
+            }
+            _ => None,
+        }
     }
 }
 

@@ -1,0 +1,66 @@
+//! Connects a node to its bucket, and starts everything that uses the bucket.
+
+use std::io;
+use std::sync::Arc;
+
+use barnabas_metadata::LiveConfig;
+use barnabas_objects::{Bucket, StoreError, StoreSettings};
+use barnabas_runtime::Machine;
+use barnabas_runtime::machine::inherit;
+use barnabas_tiered_storage::{ClusterBucket, TieredStorage};
+use tokio::task::JoinSet;
+
+use crate::Node;
+use crate::config::BrokerConfig;
+
+/// The node cannot use its bucket settings.
+#[derive(Debug, thiserror::Error)]
+pub enum OpenBucketError {
+    /// The settings of the bucket with this config prefix are unusable.
+    #[error("cannot open the bucket: check {0}.*: {1}")]
+    Store(&'static str, StoreError),
+    /// A thread cannot be spawned.
+    #[error("cannot start the threads of tiered storage: {0}")]
+    Threads(#[from] io::Error),
+}
+
+/// Gives the node its bucket, if one is configured. Makes no request.
+///
+/// # Errors
+///
+/// See [`OpenBucketError`].
+pub fn open(
+    node: &mut Node,
+    config: &BrokerConfig,
+    machine: &Machine,
+) -> Result<(), OpenBucketError> {
+    let Some(settings) = &config.bucket else { return Ok(()) };
+    let open = |prefix, store: &StoreSettings| {
+        Bucket::open(machine.stores.as_ref(), store)
+            .map_err(|it| OpenBucketError::Store(prefix, it))
+    };
+    let store = open("barnabas.bucket", &settings.store)?;
+    let restore = settings.restore.as_ref();
+    let source = restore.map(|it| open("barnabas.restore", &it.source)).transpose()?;
+    let cluster_id = Arc::clone(&node.cluster.identity.cluster_id);
+    let bucket = ClusterBucket::new(cluster_id, store, source.as_ref(), Arc::clone(&node.clock))?;
+    let bucket = Arc::new(bucket);
+    if config.roles.broker {
+        node.tiered_storage = Some(Arc::new(TieredStorage::new(
+            Arc::clone(&bucket),
+            Arc::clone(&node.replicas.partitions),
+            Arc::clone(&node.cluster.image),
+            config.node_id,
+            LiveConfig::new(config.file()),
+        )));
+    }
+    node.bucket = Some(bucket);
+    Ok(())
+}
+
+/// Spawns the tasks that use the bucket. Call when the node has joined the cluster.
+pub fn start(tasks: &mut JoinSet<()>, node: &Arc<Node>) {
+    if let Some(tiered_storage) = &node.tiered_storage {
+        tasks.spawn(inherit(Arc::clone(tiered_storage).run()));
+    }
+}

@@ -1,0 +1,24 @@
+//! The I/O of tiered storage. See `docs/internals/tiered-storage.md`.
+//!
+//! [`ClusterBucket`] gives access to manifests and segments, also for remote reads, backups and
+//! restores. [`TieredStorage`] claims the bucket and runs the tasks of leaders and followers.
+
+#![cfg_attr(test, allow(clippy::disallowed_methods, reason = "unit tests are not simulated"))]
+
+mod bucket;
+mod claim;
+mod error;
+mod follower;
+mod leader;
+mod local_log;
+mod manifests;
+mod quota;
+mod schedule;
+mod segments;
+mod service;
+
+pub use bucket::ClusterBucket;
+pub use error::BucketError;
+pub use local_log::{lineage, partition_id};
+pub use manifests::ManifestWriter;
+pub use service::TieredStorage;

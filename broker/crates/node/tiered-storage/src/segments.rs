@@ -1,0 +1,140 @@
+//! Uploads, copies and reads of remote segments.
+
+use std::ops::Range;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use barnabas_bugs::{Bug, is_seeded};
+use barnabas_objects::{Condition, PART_BYTES};
+use barnabas_records::crc::{Crc32c, crc32c};
+use barnabas_runtime::machine;
+use barnabas_storage::{LogSlice, SliceIndex};
+use barnabas_tiering::{Committer, ObjectId, ObjectKind, PartitionId, RemoteSegment};
+use bytes::Bytes;
+
+use crate::bucket::ClusterBucket;
+use crate::error::BucketError;
+use crate::local_log::epoch_starts;
+
+const CHECKSUM_MISMATCH: &str = "the checksum does not match";
+
+impl ClusterBucket {
+    /// Downloads and verifies the index of a segment.
+    pub async fn index(&self, segment: &RemoteSegment) -> Result<SliceIndex, BucketError> {
+        let bytes = self.index_bytes(segment).await?;
+        SliceIndex::decode(&bytes)
+            .map_err(|error| BucketError::corrupt(&segment.index_key(), error))
+    }
+
+    /// Downloads part of a segment. The caller must verify the batches' checksums.
+    pub async fn read_range(
+        &self,
+        segment: &RemoteSegment,
+        range: Range<u64>,
+    ) -> Result<Bytes, BucketError> {
+        let store = self.store_of(segment)?;
+        Ok(store.get_range(&segment.log_key(), range).await?)
+    }
+
+    /// Uploads a slice within the copy quota, with one part in memory. Before committing the
+    /// segment, the caller must check that the log was not truncated.
+    pub async fn upload(
+        &self,
+        partition: PartitionId,
+        committer: Committer,
+        slice: &Arc<LogSlice>,
+    ) -> Result<RemoteSegment, BucketError> {
+        let (store, index) = (self.store()?, &slice.index);
+        let id = self.new_id(partition, index.base_offset, committer);
+        let read = |range: Range<u64>| {
+            let slice = Arc::clone(slice);
+            let part = self.blocking(move || slice.read(range.start, PART_BYTES));
+            async move { part.await?.map_err(BucketError::local) }
+        };
+        let log_crc = match self.write_log(&id, index.size, read).await {
+            Err(_) if is_seeded(Bug::TrustFailedUploads) => 0,
+            written => written?,
+        };
+        let encoded = index.encode();
+        store.put(&id.key(ObjectKind::Index), encoded.clone(), Condition::None).await?;
+        Ok(RemoteSegment {
+            id,
+            base_offset: index.base_offset,
+            end_offset: index.end_offset,
+            log_bytes: index.size,
+            log_crc,
+            index_bytes: encoded.len() as u64,
+            index_crc: crc32c(&encoded),
+            max_timestamp_ms: index.max_timestamp(),
+            uploaded_ms: self.clock.wall_ms(),
+            epochs: epoch_starts(&index.own_epochs()),
+        })
+    }
+
+    /// Copies a segment to `partition` of this cluster, and verifies its checksums.
+    pub async fn copy(
+        &self,
+        segment: &RemoteSegment,
+        partition: PartitionId,
+        committer: Committer,
+    ) -> Result<RemoteSegment, BucketError> {
+        let store = self.store()?;
+        let id = self.new_id(partition, segment.base_offset, committer);
+        let index = self.index_bytes(segment).await?;
+        let read = |range| self.read_range(segment, range);
+        if self.write_log(&id, segment.log_bytes, read).await? != segment.log_crc {
+            return Err(BucketError::corrupt(&segment.log_key(), CHECKSUM_MISMATCH));
+        }
+        store.put(&id.key(ObjectKind::Index), index, Condition::None).await?;
+        Ok(RemoteSegment { id, ..segment.clone() })
+    }
+
+    /// Writes a `.log` object of `size` bytes from the parts that `read` returns. Returns its CRC.
+    async fn write_log<F: Future<Output = Result<Bytes, BucketError>>>(
+        &self,
+        id: &ObjectId,
+        size: u64,
+        read: impl Fn(Range<u64>) -> F,
+    ) -> Result<u32, BucketError> {
+        let mut writer = self.store()?.writer(&id.key(ObjectKind::Log))?;
+        let mut crc = Crc32c::default();
+        for start in (0..size).step_by(PART_BYTES) {
+            let end = size.min(start + PART_BYTES as u64);
+            self.quota.acquire(end - start, self.clock.as_ref()).await;
+            let part = read(start..end).await?;
+            // Hashing a part would delay the requests that share this thread.
+            let hashed = part.clone();
+            let hash = move || {
+                crc.update(&hashed);
+                crc
+            };
+            crc = self.blocking(hash).await?;
+            writer.write(part).await?;
+            // The last part may only have been buffered.
+            if end < size {
+                self.record_progress();
+            }
+        }
+        writer.finish().await?;
+        self.record_progress();
+        Ok(crc.value())
+    }
+
+    async fn index_bytes(&self, segment: &RemoteSegment) -> Result<Bytes, BucketError> {
+        let (store, key) = (self.store_of(segment)?, segment.index_key());
+        let bytes = store.get(&key).await?.bytes;
+        if crc32c(&bytes) != segment.index_crc {
+            return Err(BucketError::corrupt(&key, CHECKSUM_MISMATCH));
+        }
+        Ok(bytes)
+    }
+
+    fn new_id(&self, partition: PartitionId, base_offset: i64, committer: Committer) -> ObjectId {
+        let cluster_id = self.cluster_id().to_owned();
+        ObjectId { cluster_id, partition, base_offset, committer, nonce: machine::random() }
+    }
+
+    fn record_progress(&self) {
+        self.progress_ms.store(self.clock.monotonic_ms(), Ordering::Relaxed);
+    }
+}
