@@ -187,6 +187,10 @@ impl<K: Copy + Ord> Fetcher<K> {
                 followed.state = FetchState::Busy;
                 FetchTask::Reset
             }
+            PartitionFetchOutcome::Failed(FetchFailure::Tiered) => {
+                followed.state = FetchState::Busy;
+                FetchTask::Bootstrap
+            }
             PartitionFetchOutcome::Failed(FetchFailure::Fenced) => {
                 followed.state = FetchState::Failed;
                 FetchTask::Nothing
@@ -206,8 +210,19 @@ impl<K: Copy + Ord> Fetcher<K> {
             if followed.position == position && followed.is_ready() && followed.failures == 0 {
                 return;
             }
-            self.set(key, FollowedPartition::new(position));
+            let state = FetchState::Fetching;
+            self.set(key, FollowedPartition { position, state, failures: 0, ..followed });
         }
+    }
+
+    /// Replaces a [`FetchTask::Store`] with a [`FetchTask::Bootstrap`], at most once per leader
+    /// epoch, so that replication proceeds without the bucket. Returns whether it did.
+    pub fn try_bootstrap(&mut self, key: K, leader_epoch: LeaderEpoch) -> bool {
+        let untried = self.current(&key, leader_epoch).filter(|it| !it.has_tried_bootstrap);
+        let Some(followed) = untried else { return false };
+        let state = FetchState::Busy;
+        self.set(key, FollowedPartition { state, has_tried_bootstrap: true, ..followed });
+        true
     }
 
     /// The partition's cleaned offset changed: the next request reports it. Must not be called

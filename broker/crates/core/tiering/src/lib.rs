@@ -2,6 +2,7 @@
 //!
 //! See `docs/internals/tiered-storage.md`.
 
+pub mod bootstrap;
 mod claim;
 pub mod format;
 pub mod layout;

@@ -26,6 +26,10 @@ pub struct ReplicaMetrics {
     /// `ReassignmentBytesOutPerSec`: replication traffic to remote replicas added by a
     /// reassignment.
     pub reassigned_out: IntCounter,
+    /// `BuildRemoteLogAuxStateRequestsPerSec`.
+    pub bootstraps: IntCounter,
+    /// `BuildRemoteLogAuxStateErrorsPerSec`.
+    pub bootstrap_errors: IntCounter,
 }
 
 impl ReplicaMetrics {
@@ -65,6 +69,14 @@ impl ReplicaMetrics {
             reassigned_out: counter(
                 "brokertopicmetrics_reassignmentbytesout",
                 "Bytes fetched by remote replicas added by a reassignment.",
+            ),
+            bootstraps: counter(
+                "brokertopicmetrics_buildremotelogauxstaterequests",
+                "Attempts of this follower to start from tiered storage.",
+            ),
+            bootstrap_errors: counter(
+                "brokertopicmetrics_buildremotelogauxstateerrors",
+                "Failed attempts of this follower to start from tiered storage.",
             ),
         }
     }

@@ -1,8 +1,10 @@
 //! Replication tasks: replica fetchers and ISR maintenance.
 
 mod alter;
+mod bootstrap;
 mod failure;
 mod fetch;
+mod queries;
 mod reset;
 mod run;
 mod stall;

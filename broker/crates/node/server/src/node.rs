@@ -198,6 +198,7 @@ impl Node {
         );
         let fetchers = usize::try_from(live.get(&key::NUM_REPLICA_FETCHERS)).unwrap_or(1);
         self.replicas.fetchers.resize(&self.replicas.partitions, fetchers.max(1));
+        self.replicas.fetchers.set_skips_uploaded(live.get(&key::FOLLOWER_SKIPS_UPLOADED));
         self.replicas.partitions.set_cordoned(&live.get(&key::CORDONED_LOG_DIRS));
         if let Some(remote) = self.replicas.partitions.remote_log() {
             remote.configure(&live);

@@ -34,6 +34,7 @@ macro_rules! keys {
 keys! {
     bool as boolean {
         DEAD_LETTER_AUTO_CREATE = "errors.deadletterqueue.auto.create.topics.enable",
+        FOLLOWER_SKIPS_UPLOADED = "follower.fetch.last.tiered.offset.enable",
         LOG_CLEANER_ENABLE = "log.cleaner.enable",
         TRANSACTION_PARTITION_VERIFICATION_ENABLE = "transaction.partition.verification.enable",
     }

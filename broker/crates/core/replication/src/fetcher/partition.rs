@@ -35,6 +35,8 @@ pub enum PartitionFetchOutcome {
 pub enum FetchFailure {
     /// OFFSET_OUT_OF_RANGE: the follower's log ends outside of the leader's.
     OutOfRange,
+    /// OFFSET_MOVED_TO_TIERED_STORAGE: the next records are only in the bucket.
+    Tiered,
     /// FENCED_LEADER_EPOCH: metadata with a newer leader is on the way.
     Fenced,
     /// Any other error, such as a leader that is not ready. Retried after a backoff.
@@ -51,6 +53,8 @@ pub enum FetchTask {
     Truncate(LeaderEpoch, i64),
     /// Query the leader's log bounds, restart at its start or truncate to its end, then report.
     Reset,
+    /// Continue the log after a remote segment, then report.
+    Bootstrap,
     /// No action. Fetching resumes after a backoff or in the next leader epoch.
     Nothing,
 }
@@ -60,6 +64,8 @@ pub(super) struct FollowedPartition {
     pub(super) position: FetchPosition,
     pub(super) state: FetchState,
     pub(super) failures: u32,
+    /// See [`super::Fetcher::try_bootstrap`].
+    pub(super) has_tried_bootstrap: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -79,7 +85,7 @@ pub(super) enum FetchState {
 
 impl FollowedPartition {
     pub(super) fn new(position: FetchPosition) -> Self {
-        Self { position, state: FetchState::Fetching, failures: 0 }
+        Self { position, state: FetchState::Fetching, failures: 0, has_tried_bootstrap: false }
     }
 
     pub(super) fn is_ready(&self) -> bool {

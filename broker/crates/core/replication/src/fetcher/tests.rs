@@ -245,3 +245,17 @@ fn backs_off_after_rejected_full_request() {
     fetcher.session_failed(SessionFailure::Rejected, 0);
     assert_eq!((fetcher.request(0), fetcher.next_deadline()), (None, Some(20)));
 }
+
+#[test]
+fn tries_optional_bootstrap_once_but_required_one_always() {
+    let mut fetcher = in_session();
+    assert!(fetcher.try_bootstrap(1, LeaderEpoch(5)));
+    assert_eq!(fetcher.request(1).unwrap().forgotten, [1]);
+    fetcher.on_session_response(7);
+    fetcher.update_position(1, at(5, 10));
+    assert!(!fetcher.try_bootstrap(1, LeaderEpoch(5)));
+    fetcher.request(2).unwrap();
+    fetcher.on_session_response(7);
+    let moved = PartitionFetchOutcome::Failed(FetchFailure::Tiered);
+    assert_eq!(fetcher.on_partition_response(1, moved, 3), Some((at(5, 10), FetchTask::Bootstrap)));
+}

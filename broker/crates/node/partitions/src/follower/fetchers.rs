@@ -1,6 +1,7 @@
 //! Assigns followed partitions to fetchers (`kafka.server.ReplicaFetcherManager`).
 
 use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, MutexGuard};
 
 use barnabas_metadata::Image;
@@ -8,15 +9,17 @@ use barnabas_metadata::image::{ImageChanges, TopicChange};
 use barnabas_replication::{Backoff, FetchPosition, Fetcher};
 use barnabas_runtime::{DiskMutex, Unpoisoned};
 use barnabas_wire::Uuid;
-use tokio::sync::Notify;
+use tokio::sync::{Notify, Semaphore};
 
 use super::ReplicaSettings;
-use crate::{PartitionKey, Partitions};
+use crate::{PartitionKey, Partitions, Replica};
 
 /// Initial backoff after a failed fetch, in milliseconds. Shorter than Kafka's fixed
 /// `replica.fetch.backoff.ms`, because a new leader is usually ready moments later and acks=all
 /// waits for its followers.
 const BACKOFF_FIRST_MS: i64 = 20;
+/// Maximum partitions per fetcher that load their state from the bucket at a time.
+const BOOTSTRAPS_MAX: usize = 16;
 
 /// One of the `num.replica.fetchers` fetchers for a source broker.
 #[derive(Debug)]
@@ -28,6 +31,8 @@ pub struct FetchSource {
     core: DiskMutex<Fetcher<PartitionKey>>,
     /// Notified when the partitions or the broker's registration change.
     pub changed: Notify,
+    /// Held while a partition loads its state from the bucket.
+    pub bootstraps: Semaphore,
 }
 
 impl FetchSource {
@@ -45,6 +50,7 @@ pub struct Fetchers {
     state: DiskMutex<Sources>,
     /// Notified when a new source needs a task.
     started: Notify,
+    skips_uploaded: AtomicBool,
 }
 
 #[derive(Debug)]
@@ -70,8 +76,19 @@ impl Fetchers {
         Self {
             backoff: Backoff { first_ms: BACKOFF_FIRST_MS, longest_ms },
             state: DiskMutex::new(state),
-            started: Notify::new(),
+            started: Notify::new(), skips_uploaded: AtomicBool::new(true),
         }
+    }
+
+    /// Applies `follower.fetch.last.tiered.offset.enable`.
+    pub fn set_skips_uploaded(&self, skips: bool) {
+        self.skips_uploaded.store(skips, Ordering::Relaxed);
+    }
+
+    /// Whether a new replica of this partition copies only what is not uploaded yet (KIP-1023).
+    #[must_use]
+    pub fn skips_uploaded(&self, replica: &Replica) -> bool {
+        self.skips_uploaded.load(Ordering::Relaxed) && replica.log.config().local_retention.is_some()
     }
 
     /// Redistributes partitions over `per_source` fetchers per broker. Surplus fetchers stay idle.
@@ -176,6 +193,7 @@ impl Fetchers {
                     index,
                     core: DiskMutex::new(Fetcher::new(self.backoff)),
                     changed: Notify::new(),
+bootstraps: Semaphore::new(BOOTSTRAPS_MAX),
                 });
                 state.sources.insert((leader, index), Arc::clone(&source));
                 state.new.push(Arc::clone(&source));

@@ -17,6 +17,7 @@ use barnabas_wire::api::fetch::{
 };
 use barnabas_wire::{ErrorCode, Records, VersionRange};
 
+use super::bootstrap::{self, Trigger};
 use super::failure::handle_log_error;
 use super::reset;
 use super::stall::Stall;
@@ -287,7 +288,18 @@ fn execute(
     (task, data): (FetchTask, PartitionData),
 ) {
     match task {
-        FetchTask::Store => store(node, source, replica, requested, data),
+        FetchTask::Store => {
+            if bootstrap::is_worthwhile(node, replica, requested, data.high_watermark)
+                && source.core().try_bootstrap(replica.key, requested.leader_epoch)
+            {
+                bootstrap::start(node, source, Arc::clone(replica), requested, Trigger::EmptyLog);
+            } else {
+                store(node, source, replica, requested, data);
+            }
+        }
+        FetchTask::Bootstrap => {
+            bootstrap::start(node, source, Arc::clone(replica), requested, Trigger::OffsetMoved);
+        }
         FetchTask::Truncate(epoch, end_offset) => {
             let end = EpochEnd { epoch: epoch.0, end_offset };
             reset::truncate(node, source, Arc::clone(replica), requested, end);
@@ -355,6 +367,7 @@ fn partition_result(key: &PartitionKey, data: &PartitionData) -> PartitionFetchO
         }
         ErrorCode::NONE => return PartitionFetchOutcome::Fetched,
         ErrorCode::OFFSET_OUT_OF_RANGE => FetchFailure::OutOfRange,
+        ErrorCode::OFFSET_MOVED_TO_TIERED_STORAGE => FetchFailure::Tiered,
         ErrorCode::FENCED_LEADER_EPOCH => FetchFailure::Fenced,
         _ => FetchFailure::Retriable,
     };

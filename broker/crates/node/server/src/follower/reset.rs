@@ -1,26 +1,16 @@
 //! Truncates or resets follower logs that diverge from the leader's.
 
 use std::sync::Arc;
-use std::time::Duration;
 
-use barnabas_client::PeerAddress;
 use barnabas_partitions::follower::FetchSource;
 use barnabas_partitions::{PartitionError, Replica};
-use barnabas_replication::{FetchPosition, FetchTimeout, LeaderEpoch, OutOfRangeAction};
+use barnabas_replication::{FetchPosition, LeaderEpoch, OutOfRangeAction};
 use barnabas_runtime::machine;
 use barnabas_storage::EpochEnd;
-use barnabas_wire::ErrorCode;
-use barnabas_wire::api::list_offsets::{
-    ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic,
-};
 
 use super::failure::handle_log_error;
+use super::queries::{EARLIEST, LATEST, LeaderLog};
 use crate::node::Node;
-
-/// `ListOffsetsRequest.LATEST_TIMESTAMP`.
-const LATEST: i64 = -1;
-/// `ListOffsetsRequest.EARLIEST_LOCAL_TIMESTAMP`.
-const EARLIEST_LOCAL: i64 = -4;
 
 /// Truncates the log according to the leader's diverging epoch.
 pub(super) fn truncate(
@@ -49,8 +39,10 @@ pub(super) fn reset(
     let (node, source) = (Arc::clone(node), Arc::clone(source));
     machine::spawn(async move {
         let FetchPosition { leader_epoch, offset, .. } = requested;
-        let end = list_offset(&node, &source, &replica, leader_epoch, LATEST).await;
-        let start = list_offset(&node, &source, &replica, leader_epoch, EARLIEST_LOCAL).await;
+        let leader = LeaderLog { node: &node, broker: source.broker, replica: &replica, leader_epoch };
+let end = leader.offset(LATEST).await;
+        // A log that restarted at the local start would expire the remote records once it leads.
+let start = leader.offset(EARLIEST).await;
         let action = start.zip(end).map(|(start, end)| OutOfRangeAction::new(offset, start, end));
         // An unchanged log may be rejected again: without a pause that would be a busy loop.
         let Some(action) = action.filter(|action| *action != OutOfRangeAction::Continue) else {
@@ -65,7 +57,7 @@ pub(super) fn reset(
 }
 
 /// Changes the log on a disk thread, then resumes the fetcher.
-async fn change<F>(
+pub(super) async fn change<F>(
     node: &Node,
     source: &FetchSource,
     replica: Arc<Replica>,
@@ -82,40 +74,4 @@ async fn change<F>(
         Err(_) => source.core().delay(replica.key, leader_epoch, node.clock.monotonic_ms()),
     }
     source.changed.notify_one();
-}
-
-/// Queries an offset of the leader's log. `None` on failure.
-async fn list_offset(
-    node: &Node,
-    source: &FetchSource,
-    replica: &Replica,
-    leader_epoch: LeaderEpoch,
-    timestamp: i64,
-) -> Option<i64> {
-    let image = node.cluster.image.load_full();
-    let broker = image.cluster.broker(source.broker)?;
-    let endpoint = node.replicas.replication.endpoint(broker)?;
-    let (host, port) = (endpoint.host.clone(), endpoint.port);
-    let to = PeerAddress { id: source.broker, host, port };
-    let request = ListOffsetsRequest {
-        replica_id: node.cluster.identity.node_id,
-        topics: vec![ListOffsetsTopic {
-            name: replica.topic().to_owned(),
-            partitions: vec![ListOffsetsPartition {
-                partition_index: replica.key.partition,
-                current_leader_epoch: leader_epoch.0,
-                timestamp,
-            }],
-        }],
-        ..ListOffsetsRequest::default()
-    };
-    let timeout_ms = FetchTimeout::new(node.replicas.replication.socket_timeout_ms).ms();
-    let limit = Duration::from_millis(timeout_ms.unsigned_abs());
-    let response = node.cluster.peers.call(&to, request, limit).await;
-    let response = response.inspect_err(|error| {
-        tracing::debug!(broker = source.broker, %error, "failed to list the leader's offsets");
-    });
-    let topic = response.ok()?.topics.pop()?;
-    let found = topic.partitions.first()?;
-    (found.error_code == ErrorCode::NONE && found.offset >= 0).then_some(found.offset)
 }

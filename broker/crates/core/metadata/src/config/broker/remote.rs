@@ -7,11 +7,10 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
     def(
         "follower.fetch.last.tiered.offset.enable",
         ConfigType::Boolean,
-        "false",
-        "Whether an empty follower starts at the last tiered offset.",
+        "true",
+        "Whether a new follower skips all uploaded records. Apache Kafka's default is false.",
     )
-    .cluster_wide()
-    .default_only(reason::TIERED),
+    .cluster_wide(),
     def(
         "remote.fetch.max.wait.ms",
         ConfigType::Int,

@@ -1,0 +1,87 @@
+//! A follower's offset lookups at its leader.
+
+use std::time::Duration;
+
+use barnabas_client::PeerAddress;
+use barnabas_partitions::Replica;
+use barnabas_replication::{FetchTimeout, LeaderEpoch};
+use barnabas_storage::EpochEnd;
+use barnabas_wire::ErrorCode;
+use barnabas_wire::api::list_offsets::{
+    ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic,
+};
+use barnabas_wire::api::offset_for_leader_epoch::{
+    OffsetForLeaderEpochRequest, OffsetForLeaderPartition, OffsetForLeaderTopic,
+};
+
+use crate::node::Node;
+
+/// `ListOffsetsRequest.LATEST_TIMESTAMP`.
+pub(super) const LATEST: i64 = -1;
+/// `ListOffsetsRequest.EARLIEST_TIMESTAMP`.
+pub(super) const EARLIEST: i64 = -2;
+/// `ListOffsetsRequest.EARLIEST_LOCAL_TIMESTAMP`.
+pub(super) const EARLIEST_LOCAL: i64 = -4;
+
+/// The log of a replica's leader in one epoch. Lookups return `None` on failure.
+pub(super) struct LeaderLog<'a> {
+    pub(super) node: &'a Node,
+    pub(super) broker: i32,
+    pub(super) replica: &'a Replica,
+    pub(super) leader_epoch: LeaderEpoch,
+}
+
+impl LeaderLog<'_> {
+    pub(super) async fn offset(&self, timestamp: i64) -> Option<i64> {
+        let request = ListOffsetsRequest {
+            replica_id: self.node.cluster.identity.node_id,
+            topics: vec![ListOffsetsTopic {
+                name: self.replica.topic().to_owned(),
+                partitions: vec![ListOffsetsPartition {
+                    partition_index: self.replica.key.partition,
+                    current_leader_epoch: self.leader_epoch.0,
+                    timestamp,
+                }],
+            }],
+            ..ListOffsetsRequest::default()
+        };
+        let response = self.node.cluster.peers.call(&self.address()?, request, self.timeout()).await;
+        let response = response.inspect_err(|error| {
+            tracing::debug!(broker = self.broker, %error, "failed to list the leader's offsets");
+        });
+        let found = response.ok()?.topics.pop()?.partitions.pop()?;
+        (found.error_code == ErrorCode::NONE && found.offset >= 0).then_some(found.offset)
+    }
+
+    pub(super) async fn epoch_end(&self, leader_epoch: i32) -> Option<EpochEnd> {
+        let request = OffsetForLeaderEpochRequest {
+            replica_id: self.node.cluster.identity.node_id,
+            topics: vec![OffsetForLeaderTopic {
+                topic: self.replica.topic().to_owned(),
+                partitions: vec![OffsetForLeaderPartition {
+                    partition: self.replica.key.partition,
+                    current_leader_epoch: self.leader_epoch.0,
+                    leader_epoch,
+                }],
+            }],
+        };
+        let response = self.node.cluster.peers.call(&self.address()?, request, self.timeout()).await;
+        let response = response.inspect_err(|error| {
+            tracing::debug!(broker = self.broker, %error, "failed to query the leader's epochs");
+        });
+        let found = response.ok()?.topics.pop()?.partitions.pop()?;
+        let end = EpochEnd { epoch: found.leader_epoch, end_offset: found.end_offset };
+        (found.error_code == ErrorCode::NONE).then_some(end)
+    }
+
+    fn address(&self) -> Option<PeerAddress> {
+        let image = self.node.cluster.image.load();
+        let endpoint = self.node.replicas.replication.endpoint(image.cluster.broker(self.broker)?)?;
+        Some(PeerAddress { id: self.broker, host: endpoint.host.clone(), port: endpoint.port })
+    }
+
+    fn timeout(&self) -> Duration {
+        let timeout = FetchTimeout::new(self.node.replicas.replication.socket_timeout_ms);
+        Duration::from_millis(timeout.ms().unsigned_abs())
+    }
+}
