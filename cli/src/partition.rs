@@ -179,7 +179,7 @@ impl MovePartitions {
             from: it.replicas.clone(),
             to: self.to.clone(),
             leader: it.leader,
-            size_bytes: it.size_bytes,
+            size_bytes: it.copy_bytes(),
             reason: Reason::Placement,
         })
     }

@@ -20,6 +20,8 @@ pub(crate) struct Snapshot {
     pub size_errors: Vec<Error>,
     /// Replica sizes by topic, then by partition and broker.
     sizes: BTreeMap<String, BTreeMap<(i32, i32), u64>>,
+    /// See [`Partition::unuploaded_bytes`]; by topic, then by partition.
+    unuploaded: BTreeMap<String, BTreeMap<i32, u64>>,
 }
 
 impl Snapshot {
@@ -39,6 +41,7 @@ impl Snapshot {
             snapshot.model.brokers.push(broker);
         }
         for (name, topic) in &snapshot.metadata.topics {
+let unuploaded = snapshot.unuploaded.get(name);
             for it in &topic.partitions {
                 let size = |id: &i32| snapshot.replica_bytes(name, it.partition_index, *id);
                 let size_bytes = it.replica_nodes.iter().filter_map(size).max().unwrap_or(0);
@@ -48,7 +51,8 @@ impl Snapshot {
                     replicas: it.replica_nodes.clone(),
                     isr: it.isr_nodes.clone(),
                     leader: (it.leader_id >= 0).then_some(it.leader_id),
-                    size_bytes,
+size_bytes,
+unuploaded_bytes: unuploaded.and_then(|of| of.get(&it.partition_index)).copied(),
                     ..Partition::default()
                 });
             }
@@ -69,7 +73,7 @@ impl Snapshot {
     pub(crate) fn bytes_left(&self, it: &Partition, adding: impl Iterator<Item = i32>) -> u64 {
         let copied = |id| self.replica_bytes(&it.topic, it.index, id).unwrap_or(0);
         let lagging = adding.filter(|id| !it.isr.contains(id));
-        lagging.map(|id| it.size_bytes.saturating_sub(copied(id))).fold(0, u64::saturating_add)
+        lagging.map(|id| it.copy_bytes().saturating_sub(copied(id))).fold(0, u64::saturating_add)
     }
 
     /// The number of topics that brokers store but that the principal may not describe.
@@ -105,6 +109,10 @@ impl Snapshot {
                 let bytes = u64::try_from(it.partition_size).unwrap_or(0);
                 let sizes = self.sizes.entry(topic.name.clone()).or_default();
                 sizes.insert((it.partition_index, broker.id), bytes);
+if let Some(rest) = it.unuploaded_bytes() {
+let unuploaded = self.unuploaded.entry(topic.name.clone()).or_default();
+unuploaded.insert(it.partition_index, rest);
+}
                 broker.capacity_bytes = broker.capacity_bytes.map(|it| it.saturating_add(bytes));
             }
         }

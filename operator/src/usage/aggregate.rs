@@ -84,9 +84,14 @@ impl Aggregate {
         interval: Option<Interval<'_>>,
     ) -> u64 {
         let rates = interval.and_then(|it| it.rates(&topic.name));
-        let empty = TopicUsage { replicas: Vec::new(), rates: Some(Rates::default()) };
+        let empty = TopicUsage { rates: Some(Rates::default()), ..TopicUsage::default() };
         let usage = self.topics.entry(topic.name).or_insert(empty);
         usage.rates = usage.rates.zip(rates).map(|(sum, it)| sum.zip(it, u64::saturating_add));
+        for replica in &topic.partitions {
+            if let Some(bytes) = replica.unuploaded_bytes() {
+                usage.unuploaded.insert(replica.partition_index, bytes.min(REPLICA_BYTES_MAX));
+            }
+        }
         let first = usage.replicas.len();
         usage.replicas.reserve_exact(topic.partitions.len());
         usage.replicas.extend(topic.partitions.iter().map(|replica| ReplicaSize {

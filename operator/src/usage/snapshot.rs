@@ -58,6 +58,8 @@ pub(crate) struct Latency {
 pub(crate) struct TopicUsage {
     /// Sorted by partition and broker.
     pub replicas: Vec<ReplicaSize>,
+    /// By partition, for tiered topics: the bytes that a new replica copies.
+    pub unuploaded: BTreeMap<i32, u64>,
     /// Averaged over about a minute.
     pub rates: Option<Rates>,
 }
@@ -83,6 +85,10 @@ impl Usage {
     /// The size of a partition's largest replica.
     pub(crate) fn partition_size(&self, topic: &str, partition: i32) -> Option<u64> {
         self.topics.get(topic)?.replicas_of(partition).map(|replica| replica.bytes).max()
+    }
+
+    pub(crate) fn unuploaded_size(&self, topic: &str, partition: i32) -> Option<u64> {
+        self.topics.get(topic)?.unuploaded.get(&partition).copied()
     }
 
     /// An equal share of the topic's traffic, because brokers count bytes only per topic.

@@ -81,6 +81,15 @@ fn combines_sizes_rates_and_latency() {
 }
 
 #[test]
+fn records_unuploaded_size_of_tiered_leaders() {
+    let (mut aggregate, mut leader) = (Aggregate::default(), dir(&[50, 50]));
+    leader.topics[0].partitions[0].uploaded_size = 40;
+    assert!(aggregate.add(0, leader, None) && aggregate.add(1, dir(&[70, 70]), None));
+    let usage = aggregate.finish(&Usage::default(), Timestamp::UNIX_EPOCH);
+    assert_eq!([0, 1].map(|it| usage.unuploaded_size("orders", it)), [Some(10), None]);
+}
+
+#[test]
 fn broker_restart_makes_rates_unknown() {
     let usage = sample(&Usage::default(), 5, 1);
     assert_eq!((usage.topics["orders"].rates, usage.produce_latency()), (None, None));

@@ -235,7 +235,7 @@ impl<'a> Layout<'a> {
                 from: part.partition.replicas.clone(),
                 to: part.replicas.iter().map(|node| self.nodes[*node].broker.id).collect(),
                 leader: part.partition.leader,
-                size_bytes: part.partition.size_bytes,
+                size_bytes: part.partition.copy_bytes(),
                 reason: if only_reorders { Reason::Leaders } else { reason },
             })
         };

@@ -77,8 +77,10 @@ pub struct Partition {
     pub isr: Vec<i32>,
     /// The current leader.
     pub leader: Option<i32>,
-    /// The size of one replica.
+    /// The local size of one replica, which a new replica reaches over time.
     pub size_bytes: u64,
+    /// The bytes that are not in tiered storage yet, if a new replica copies only those.
+    pub unuploaded_bytes: Option<u64>,
     /// The bytes per second that each replica handles, or 0 if unknown.
     pub traffic: u64,
     /// The desired number of replicas. `None` keeps the current number.
@@ -87,6 +89,14 @@ pub struct Partition {
     pub allowed: Option<Arc<BTreeSet<i32>>>,
     /// Excludes the partition from the plan, for example while it is being reassigned.
     pub is_pinned: bool,
+}
+
+impl Partition {
+    /// The bytes that a new replica copies from the leader.
+    #[must_use]
+    pub fn copy_bytes(&self) -> u64 {
+        self.unuploaded_bytes.unwrap_or(self.size_bytes)
+    }
 }
 
 /// The goals of a plan.

@@ -30,7 +30,7 @@ pub struct Move {
     pub to: Vec<i32>,
     /// The current leader, from which new replicas copy.
     pub leader: Option<i32>,
-    /// The size of one replica.
+    /// The bytes that each new replica copies.
     pub size_bytes: u64,
     /// The most important goal that the move serves.
     pub reason: Reason,

@@ -52,7 +52,8 @@ pub(crate) fn move_replica(layout: &mut Layout<'_>, from: usize, to: usize) -> b
         // Once bytes are even, only small replicas should follow, whatever their topic.
         let overshoots = part.size > (layout.gap(BYTES, from, to) / 2).max(1 << 20);
         let waste = if overshoots { misfit } else { 0 };
-        (part.extra_copies(from, to), waste, -replicas.min(2), skews_leaders, misfit)
+        let copies_all = part.partition.unuploaded_bytes.is_none();
+        (part.extra_copies(from, to), waste, -replicas.min(2), skews_leaders, copies_all, misfit)
     });
     best.inspect(|part| layout.relocate(*part, from, to, Reason::Replicas)).is_some()
 }

@@ -150,7 +150,7 @@ fn expands_ahead_of_replication() {
     let mut world = World::with_volume((10, 10), (0, 10), 0);
     let replicas = vec![ReplicaSize { partition: 0, broker: 1, bytes: 16 * GIB }];
     let usage = Arc::make_mut(&mut world.state.usage);
-    usage.topics.insert("t".into(), TopicUsage { replicas, rates: None });
+    usage.topics.insert("t".into(), TopicUsage { replicas, ..TopicUsage::default() });
     world.live().partitions[0].isr = vec![1, 2];
     assert_eq!(world.steps(), "23Gi");
 }

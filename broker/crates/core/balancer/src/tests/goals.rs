@@ -142,3 +142,21 @@ fn tolerates_extreme_input() {
     add(&mut model, "unlisted-broker", &[7], u64::MAX);
     assert_eq!(run(&mut model, Scope::Balance).moves.len(), 10);
 }
+
+#[test]
+fn prefers_tiered_replicas_and_counts_only_their_unuploaded_bytes() {
+    let mut model = cluster(2, 0);
+    (0..20).for_each(|_| add(&mut model, "orders", &[0], 100 * MIB));
+    model.partitions.iter_mut().step_by(2).for_each(|it| it.unuploaded_bytes = Some(MIB));
+    assert_eq!(plan(&model, Scope::Balance).unwrap().bytes(), 10 * MIB);
+}
+
+#[test]
+fn reserves_full_local_size_for_tiered_replica() {
+    let mut model = one_partition(2, 0, &[0]);
+    model.partitions[0].unuploaded_bytes = Some(MIB);
+    model.brokers[0].is_leaving = true;
+    model.brokers[1].capacity_bytes = Some(50 * MIB);
+    let shortage = plan(&model, Scope::Required).unwrap_err().shortage;
+    assert_eq!(shortage, Shortage::Capacity { needed_bytes: 100 * MIB });
+}

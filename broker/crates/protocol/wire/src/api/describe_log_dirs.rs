@@ -54,4 +54,17 @@ pub struct DescribeLogDirsPartition {
     pub partition_size: i64,
     pub offset_lag: i64,
     pub is_future_key: bool,
+    /// Barnabas extension, from leaders: the part of `partition_size` that a new replica does not
+    /// copy, because it is in tiered storage.
+    #[field(versions = "2+", tag = 20_000, ignorable)]
+    pub uploaded_size: i64,
+}
+
+impl DescribeLogDirsPartition {
+    /// The bytes that a new replica copies, if that is less than `partition_size`.
+    #[must_use]
+    pub fn unuploaded_bytes(&self) -> Option<u64> {
+        let rest = self.partition_size.saturating_sub(self.uploaded_size);
+        u64::try_from(rest).ok().filter(|_| self.uploaded_size > 0)
+    }
 }

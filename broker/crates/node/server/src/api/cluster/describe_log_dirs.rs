@@ -37,7 +37,7 @@ pub(crate) async fn handle(
         let incoming = moves
             .iter()
             .filter(|moving| Arc::ptr_eq(&moving.target, dir) && is_requested(&moving.replica));
-        let here = here.map(|replica| (&**replica, current(replica)));
+        let here = here.map(|replica| (&**replica, current(replicas, replica)));
         let incoming = incoming.map(|moving| (&*moving.replica, future(moving)));
         results.push(describe(dir, here.chain(incoming).collect()).await);
     }
@@ -59,14 +59,23 @@ fn topic_partition(replica: &Replica) -> (String, i32) {
     (replica.topic().to_owned(), replica.key.partition)
 }
 
-fn current(replica: &Replica) -> DescribeLogDirsPartition {
+fn current(replicas: &ReplicaManager, replica: &Replica) -> DescribeLogDirsPartition {
     let stats = replica.log.stats();
     DescribeLogDirsPartition {
         partition_index: replica.key.partition,
         partition_size: i64::try_from(stats.size).unwrap_or(i64::MAX),
         offset_lag: (replica.high_watermark() - stats.end_offset).max(0),
         is_future_key: false,
+        uploaded_size: uploaded_size(replicas, replica).unwrap_or(0),
     }
+}
+
+/// Bytes of a leader's segments that a new replica would skip.
+fn uploaded_size(replicas: &ReplicaManager, replica: &Replica) -> Option<i64> {
+    let uploaded = replica.log.uploaded_offset()?;
+    replica.leading_epoch().filter(|_| replicas.fetchers.skips_uploaded(replica))?;
+    let skipped = replica.log.segments().into_iter().filter(|it| it.end_offset <= uploaded);
+    skipped.map(|it| it.size).sum::<u64>().try_into().ok()
 }
 
 fn future(moving: &MoveStatus) -> DescribeLogDirsPartition {
@@ -75,6 +84,7 @@ fn future(moving: &MoveStatus) -> DescribeLogDirsPartition {
         partition_size: i64::try_from(moving.size).unwrap_or(i64::MAX),
         offset_lag: moving.offset_lag,
         is_future_key: true,
+uploaded_size: 0,
     }
 }
 
