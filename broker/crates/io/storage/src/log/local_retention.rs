@@ -22,11 +22,15 @@ impl Log {
         let mut writer = self.writer.lock().unpoisoned();
         let (truncations, view) = (self.truncations(), self.view.lock().unpoisoned().clone());
         let due = self.count_due(&view, limits, now_ms)?;
-        let uploaded = (0..due).take_while(|at| self.is_uploaded(view.end_of(*at))).count();
+        let mut uploaded = (0..due).take_while(|at| self.is_uploaded(view.end_of(*at))).count();
         self.awaits_upload.store(uploaded < due, Ordering::Release);
         // Only closed segments are uploaded, so an idle partition would keep its last one forever.
         if due == view.segments.len() && uploaded + 1 >= due {
-            self.roll_locked(&mut writer, view.end, now_ms)?;
+            match self.roll_locked(&mut writer, view.end, now_ms) {
+                // Deleting the closed segments frees space for the next attempt.
+                Err(error) if error.severity() == Severity::Full => uploaded = due - 1,
+                rolled => rolled?,
+            }
         }
         drop(writer);
         let Some(last) = uploaded.checked_sub(1) else { return Ok(0) };
