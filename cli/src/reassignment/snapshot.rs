@@ -41,7 +41,7 @@ impl Snapshot {
             snapshot.model.brokers.push(broker);
         }
         for (name, topic) in &snapshot.metadata.topics {
-let unuploaded = snapshot.unuploaded.get(name);
+            let unuploaded = snapshot.unuploaded.get(name);
             for it in &topic.partitions {
                 let size = |id: &i32| snapshot.replica_bytes(name, it.partition_index, *id);
                 let size_bytes = it.replica_nodes.iter().filter_map(size).max().unwrap_or(0);
@@ -51,8 +51,10 @@ let unuploaded = snapshot.unuploaded.get(name);
                     replicas: it.replica_nodes.clone(),
                     isr: it.isr_nodes.clone(),
                     leader: (it.leader_id >= 0).then_some(it.leader_id),
-size_bytes,
-unuploaded_bytes: unuploaded.and_then(|of| of.get(&it.partition_index)).copied(),
+                    size_bytes,
+                    unuploaded_bytes: unuploaded
+                        .and_then(|of| of.get(&it.partition_index))
+                        .copied(),
                     ..Partition::default()
                 });
             }
@@ -109,10 +111,10 @@ unuploaded_bytes: unuploaded.and_then(|of| of.get(&it.partition_index)).copied()
                 let bytes = u64::try_from(it.partition_size).unwrap_or(0);
                 let sizes = self.sizes.entry(topic.name.clone()).or_default();
                 sizes.insert((it.partition_index, broker.id), bytes);
-if let Some(rest) = it.unuploaded_bytes() {
-let unuploaded = self.unuploaded.entry(topic.name.clone()).or_default();
-unuploaded.insert(it.partition_index, rest);
-}
+                if let Some(rest) = it.unuploaded_bytes() {
+                    let unuploaded = self.unuploaded.entry(topic.name.clone()).or_default();
+                    unuploaded.insert(it.partition_index, rest);
+                }
                 broker.capacity_bytes = broker.capacity_bytes.map(|it| it.saturating_add(bytes));
             }
         }

@@ -118,7 +118,7 @@ mod tests {
             partition_size,
             offset_lag: 0,
             is_future_key,
-uploaded_size: 0,
+            uploaded_size: 0,
         };
         let response = |id: i32, replicas: &[(i32, i64, bool)]| {
             let partitions = replicas.iter().copied().map(replica).collect();

@@ -25,7 +25,11 @@ impl Topics {
     fn writes(&mut self, age: i64, bytes: u64, bytes_in: u64) -> usize {
         let now = Timestamp::from_second(age).unwrap();
         let replicas = [0, 1].map(|broker| ReplicaSize { partition: 0, broker, bytes }).into();
-        let topic = TopicUsage { replicas, rates: Some(Rates { bytes_in, ..Rates::default() }), ..TopicUsage::default() };
+        let topic = TopicUsage {
+            replicas,
+            rates: Some(Rates { bytes_in, ..Rates::default() }),
+            ..TopicUsage::default()
+        };
         let topics = [("orders".to_owned(), topic)].into();
         let usage = Usage { at: Some(now), topics, ..Usage::default() };
         let before = self.1.clone();

@@ -35,7 +35,8 @@ impl Bootstrap {
 /// The segments that can belong to a leader's log, given its OffsetForLeaderEpoch response. After
 /// an unclean election, the manifest may still list segments of the previous leader.
 pub fn shared_prefix(segments: &[RemoteSegment], epoch: i32, end_offset: i64) -> &[RemoteSegment] {
-    let is_shared = |it: &RemoteSegment| it.end_offset <= end_offset && it.last_epoch() <= Some(epoch);
+    let is_shared =
+        |it: &RemoteSegment| it.end_offset <= end_offset && it.last_epoch() <= Some(epoch);
     &segments[..segments.partition_point(is_shared)]
 }
 

@@ -104,7 +104,7 @@ fn topic(view: &MoveView<'_>, partitions: &[kafka::Partition]) -> Vec<Partition>
             isr: it.isr.clone(),
             leader: it.leader,
             size_bytes: view.usage.partition_size(name, it.index).unwrap_or(0),
-unuploaded_bytes: view.usage.unuploaded_size(name, it.index),
+            unuploaded_bytes: view.usage.unuploaded_size(name, it.index),
             traffic: view.usage.partition_rates(name, it.index).map_or(0, |it| it.bytes_in),
             replication_factor: raised.or(lowered).or(specified),
             replicas,

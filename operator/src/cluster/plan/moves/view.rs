@@ -93,7 +93,7 @@ impl<'a> MoveView<'a> {
     pub(super) fn rest_of(&self, record: &MoveRecord) -> Move {
         let (topic, index) = (&record.topic, record.partition);
         let size = self.usage.partition_size(topic, index).unwrap_or(0);
-let size = self.usage.unuploaded_size(topic, index).unwrap_or(size);
+        let size = self.usage.unuploaded_size(topic, index).unwrap_or(size);
         let copied = record.adding().map(|id| self.usage.replica_size(topic, index, id));
         Move {
             topic: topic.clone(),

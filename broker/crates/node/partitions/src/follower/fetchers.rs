@@ -76,7 +76,8 @@ impl Fetchers {
         Self {
             backoff: Backoff { first_ms: BACKOFF_FIRST_MS, longest_ms },
             state: DiskMutex::new(state),
-            started: Notify::new(), skips_uploaded: AtomicBool::new(true),
+            started: Notify::new(),
+            skips_uploaded: AtomicBool::new(true),
         }
     }
 
@@ -88,7 +89,8 @@ impl Fetchers {
     /// Whether a new replica of this partition copies only what is not uploaded yet (KIP-1023).
     #[must_use]
     pub fn skips_uploaded(&self, replica: &Replica) -> bool {
-        self.skips_uploaded.load(Ordering::Relaxed) && replica.log.config().local_retention.is_some()
+        self.skips_uploaded.load(Ordering::Relaxed)
+            && replica.log.config().local_retention.is_some()
     }
 
     /// Redistributes partitions over `per_source` fetchers per broker. Surplus fetchers stay idle.
@@ -193,7 +195,7 @@ impl Fetchers {
                     index,
                     core: DiskMutex::new(Fetcher::new(self.backoff)),
                     changed: Notify::new(),
-bootstraps: Semaphore::new(BOOTSTRAPS_MAX),
+                    bootstraps: Semaphore::new(BOOTSTRAPS_MAX),
                 });
                 state.sources.insert((leader, index), Arc::clone(&source));
                 state.new.push(Arc::clone(&source));

@@ -8,8 +8,7 @@ use barnabas_partitions::follower::FetchSource;
 use barnabas_replication::FetchPosition;
 use barnabas_runtime::machine;
 use barnabas_storage::SliceIndex;
-use barnabas_tiered_storage::BucketError;
-use barnabas_tiering::PartitionId;
+use barnabas_tiered_storage::{BucketError, partition_id};
 use barnabas_tiering::bootstrap::{Bootstrap, shared_prefix};
 
 use super::queries::{EARLIEST, EARLIEST_LOCAL, LeaderLog};
@@ -66,7 +65,8 @@ pub(super) fn start(
     let (node, source) = (Arc::clone(node), Arc::clone(source));
     machine::spawn(async move {
         let (key, leader_epoch) = (replica.key, requested.leader_epoch);
-        let leader = LeaderLog { node: &node, broker: source.broker, replica: &replica, leader_epoch };
+        let leader =
+            LeaderLog { node: &node, broker: source.broker, replica: &replica, leader_epoch };
         let loading = Box::pin(async {
             let permit = source.bootstraps.acquire().await;
             load(&leader, requested.offset).await.map(|loaded| (permit, loaded))
@@ -102,7 +102,10 @@ pub(super) fn start(
 }
 
 /// Returns the leader's log start offset and the index of the last segment to skip.
-async fn load(leader: &LeaderLog<'_>, follower_end: i64) -> Result<(i64, SliceIndex), BootstrapError> {
+async fn load(
+    leader: &LeaderLog<'_>,
+    follower_end: i64,
+) -> Result<(i64, SliceIndex), BootstrapError> {
     let bucket = leader.node.bucket().ok_or(BootstrapError::NoBucket)?;
     // The offsets come first, so that the manifest covers the local start.
     let bootstrap = Bootstrap {
@@ -111,8 +114,7 @@ async fn load(leader: &LeaderLog<'_>, follower_end: i64) -> Result<(i64, SliceIn
         local_start: leader.offset(EARLIEST_LOCAL).await.ok_or(BootstrapError::Leader)?,
         skips_all: leader.node.replicas.fetchers.skips_uploaded(leader.replica),
     };
-    let key = leader.replica.key;
-    let id = PartitionId { topic_id: key.topic, partition: key.partition };
+    let id = partition_id(leader.replica.key);
     let manifest = bucket.manifest(id, None).await?.ok_or(BootstrapError::NoSegment)?;
     let mut segments = manifest.segments();
     while let Some(last) = bootstrap.last_skipped(segments) {

@@ -45,7 +45,8 @@ impl LeaderLog<'_> {
             }],
             ..ListOffsetsRequest::default()
         };
-        let response = self.node.cluster.peers.call(&self.address()?, request, self.timeout()).await;
+        let response =
+            self.node.cluster.peers.call(&self.address()?, request, self.timeout()).await;
         let response = response.inspect_err(|error| {
             tracing::debug!(broker = self.broker, %error, "failed to list the leader's offsets");
         });
@@ -65,7 +66,8 @@ impl LeaderLog<'_> {
                 }],
             }],
         };
-        let response = self.node.cluster.peers.call(&self.address()?, request, self.timeout()).await;
+        let response =
+            self.node.cluster.peers.call(&self.address()?, request, self.timeout()).await;
         let response = response.inspect_err(|error| {
             tracing::debug!(broker = self.broker, %error, "failed to query the leader's epochs");
         });
@@ -76,7 +78,8 @@ impl LeaderLog<'_> {
 
     fn address(&self) -> Option<PeerAddress> {
         let image = self.node.cluster.image.load();
-        let endpoint = self.node.replicas.replication.endpoint(image.cluster.broker(self.broker)?)?;
+        let endpoint =
+            self.node.replicas.replication.endpoint(image.cluster.broker(self.broker)?)?;
         Some(PeerAddress { id: self.broker, host: endpoint.host.clone(), port: endpoint.port })
     }
 

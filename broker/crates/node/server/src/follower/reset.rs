@@ -39,10 +39,11 @@ pub(super) fn reset(
     let (node, source) = (Arc::clone(node), Arc::clone(source));
     machine::spawn(async move {
         let FetchPosition { leader_epoch, offset, .. } = requested;
-        let leader = LeaderLog { node: &node, broker: source.broker, replica: &replica, leader_epoch };
-let end = leader.offset(LATEST).await;
+        let leader =
+            LeaderLog { node: &node, broker: source.broker, replica: &replica, leader_epoch };
+        let end = leader.offset(LATEST).await;
         // A log that restarted at the local start would expire the remote records once it leads.
-let start = leader.offset(EARLIEST).await;
+        let start = leader.offset(EARLIEST).await;
         let action = start.zip(end).map(|(start, end)| OutOfRangeAction::new(offset, start, end));
         // An unchanged log may be rejected again: without a pause that would be a busy loop.
         let Some(action) = action.filter(|action| *action != OutOfRangeAction::Continue) else {

@@ -49,7 +49,10 @@ fn every_range_has_its_batches_aborts_and_producers() {
             let slice = export(&log, from, until);
             let (index, bytes) = (&slice.index, slice.read(0, usize::MAX).unwrap());
             assert_eq!((index.base_offset, index.end_offset), (from, until));
-            assert_eq!([bytes.len() as u64, log.size_between(from, until).unwrap()], [index.size; 2]);
+            assert_eq!(
+                [bytes.len() as u64, log.size_between(from, until).unwrap()],
+                [index.size; 2]
+            );
             assert!(base_offsets(bytes).into_iter().eq(from..until));
             let markers = index.aborted.iter().map(|txn| txn.last_offset);
             assert!(markers.eq((from..until).filter(|offset| offset % 4 == 2)));

@@ -120,11 +120,15 @@ fn log_start_survives_crash_at_every_step() {
         let log = filled(&disk);
         disk.crash_at(disk.operations() + step);
         let is_done = run(&log).is_ok();
-        for (seed, kind) in (3 * step..).zip([CrashKind::Kill, CrashKind::Power, CrashKind::Power]) {
+        for (seed, kind) in (3 * step..).zip([CrashKind::Kill, CrashKind::Power, CrashKind::Power])
+        {
             let after = disk.restart(kind, seed);
             let recovered = recover(&after);
             check_history(&recovered, &format!("step {step}, {kind:?}"));
-            check_history(&recover(&after.restart(CrashKind::Power, seed)), &format!("step {step}"));
+            check_history(
+                &recover(&after.restart(CrashKind::Power, seed)),
+                &format!("step {step}"),
+            );
             assert!(!is_done || bounds(&recovered) == [0, 40, 40]);
         }
         if !disk.crashed() {

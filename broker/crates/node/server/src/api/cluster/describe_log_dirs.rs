@@ -84,7 +84,7 @@ fn future(moving: &MoveStatus) -> DescribeLogDirsPartition {
         partition_size: i64::try_from(moving.size).unwrap_or(i64::MAX),
         offset_lag: moving.offset_lag,
         is_future_key: true,
-uploaded_size: 0,
+        uploaded_size: 0,
     }
 }
 
