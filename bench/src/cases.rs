@@ -10,6 +10,7 @@ mod partitions;
 mod replay;
 mod session;
 mod small_requests;
+mod tiered;
 mod traffic;
 mod volume;
 mod watchdog;
@@ -20,17 +21,18 @@ use barnabas_testkit::{artifacts, ensure, repository};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 use crate::comparison::{Baseline, Options};
-use crate::report::{files, markdown};
+use crate::report::{WITHOUT_BASELINE, files, markdown};
 use session::Session;
 
 type Case = (&'static str, fn(&mut Session) -> Result<()>);
 
-const CASES: [Case; 5] = [
+const CASES: [Case; 6] = [
     ("replay", replay::run),
     ("small-requests", small_requests::run),
     ("openmessaging", openmessaging::run),
     ("partitions", partitions::run),
     ("memory", memory::run),
+    (WITHOUT_BASELINE, tiered::run),
 ];
 
 /// The cases to run, and where their results go.
@@ -88,7 +90,8 @@ pub fn render() -> Result<()> {
 
 fn run_case((name, measure): Case, options: &Options, selection: &Selection) -> Result<()> {
     let dir = artifacts::target().join("bench");
-    let mut session = Session::new(name, options, selection.barnabas_only, &dir)?;
+    let barnabas_only = selection.barnabas_only || name == WITHOUT_BASELINE;
+    let mut session = Session::new(name, options, barnabas_only, &dir)?;
     let outcome = measure(&mut session);
     let report = session.finish(outcome.is_ok());
     println!("\n{}", markdown::section(&report));

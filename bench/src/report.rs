@@ -15,6 +15,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::measurements::{highest, lowest, median};
 
+/// The case that measures only Barnabas: Apache Kafka includes no object store client.
+pub(crate) const WITHOUT_BASELINE: &str = "tiered";
 /// Medians within this factor of each other count as a tie.
 const MARGIN: f64 = 1.05;
 
@@ -72,6 +74,7 @@ pub(crate) enum Better {
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Goal {
+    AtLeast(f64),
     AtMost(f64),
     /// Relative to Apache Kafka.
     RatioAtMost(f64),

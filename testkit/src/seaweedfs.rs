@@ -103,11 +103,8 @@ impl SeaweedFs {
 
     /// A `curl` command that signs a request for `path`, which starts with the bucket.
     pub fn curl(&self, path: &str) -> Command {
-        let mut curl = Command::new("curl");
-        curl.args(["--silent", "--show-error", "--fail", "--noproxy", "*", "--max-time", "60"])
-            .args(["--aws-sigv4", "aws:amz:us-east-1:s3"])
-            .args(["--user", &format!("{ACCESS_KEY}:{SECRET_KEY}")])
-            .arg(format!("{}/{path}", self.endpoint()));
+let mut curl = signing_curl();
+curl            .arg(format!("{}/{path}", self.endpoint()));
         curl
     }
 
@@ -125,6 +122,15 @@ impl SeaweedFs {
         }
         Ok(())
     }
+}
+
+/// A `curl` command without a URL that signs requests with the test keys.
+pub fn signing_curl() -> Command {
+        let mut curl = Command::new("curl");
+        curl.args(["--silent", "--show-error", "--fail", "--noproxy", "*", "--max-time", "60"])
+            .args(["--aws-sigv4", "aws:amz:us-east-1:s3"])
+            .args(["--user", &format!("{ACCESS_KEY}:{SECRET_KEY}")]);
+curl
 }
 
 /// Returns the `weed` binary, installing it on a cache miss.

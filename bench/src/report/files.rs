@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use barnabas_testkit::ensure;
 use barnabas_testkit::error::{Context, Result};
 
-use super::{Report, chart, markdown};
+use super::{Report, WITHOUT_BASELINE, chart, markdown};
 
 /// The directory of the published reports, relative to the repository.
 pub(crate) const PUBLISHED: &str = "bench/results";
@@ -51,8 +51,9 @@ pub(crate) fn documentation(root: &Path, cases: &[&str]) -> Result<Vec<(PathBuf,
 
 fn load(path: &Path) -> Result<Report> {
     let report: Report = serde_json::from_slice(&fs::read(path)?)?;
+    let has_baseline = report.baseline.is_some() || report.case == WITHOUT_BASELINE;
     ensure!(
-        report.is_complete && !report.is_quick && report.baseline.is_some(),
+        report.is_complete && !report.is_quick && has_baseline,
         "not a full comparison: run the case again with --publish"
     );
     Ok(report)

@@ -56,12 +56,14 @@ fn spread(values: &[f64]) -> String {
 }
 
 fn goal(row: &Row, has_kafka: bool) -> String {
-    let (value, most, suffix) = match (row.metric.goal, row.ratio()) {
-        (Some(Goal::AtMost(most)), _) => (median(&row.candidate), most, ""),
-        (Some(Goal::RatioAtMost(most)), Some(ratio)) if has_kafka => (ratio, most, "×"),
+    let value = median(&row.candidate);
+    let (bound, is_met) = match (row.metric.goal, row.ratio()) {
+        (Some(Goal::AtLeast(least)), _) => (format!("≥ {least}"), value >= least),
+        (Some(Goal::AtMost(most)), _) => (format!("≤ {most}"), value <= most),
+        (Some(Goal::RatioAtMost(most)), Some(ratio)) if has_kafka => (format!("≤ {most}×"), ratio <= most),
         _ => return String::new(),
     };
-    format!("≤ {most}{suffix}: {}", if value <= most { "met" } else { "**missed**" })
+    format!("{bound}: {}", if is_met { "met" } else { "**missed**" })
 }
 
 fn verdict(report: &Report) -> String {
