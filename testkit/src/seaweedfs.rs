@@ -103,8 +103,8 @@ impl SeaweedFs {
 
     /// A `curl` command that signs a request for `path`, which starts with the bucket.
     pub fn curl(&self, path: &str) -> Command {
-let mut curl = signing_curl();
-curl            .arg(format!("{}/{path}", self.endpoint()));
+        let mut curl = signing_curl();
+        curl.arg(format!("{}/{path}", self.endpoint()));
         curl
     }
 
@@ -126,11 +126,11 @@ curl            .arg(format!("{}/{path}", self.endpoint()));
 
 /// A `curl` command without a URL that signs requests with the test keys.
 pub fn signing_curl() -> Command {
-        let mut curl = Command::new("curl");
-        curl.args(["--silent", "--show-error", "--fail", "--noproxy", "*", "--max-time", "60"])
-            .args(["--aws-sigv4", "aws:amz:us-east-1:s3"])
-            .args(["--user", &format!("{ACCESS_KEY}:{SECRET_KEY}")]);
-curl
+    let mut curl = Command::new("curl");
+    curl.args(["--silent", "--show-error", "--fail", "--noproxy", "*", "--max-time", "60"])
+        .args(["--aws-sigv4", "aws:amz:us-east-1:s3"])
+        .args(["--user", &format!("{ACCESS_KEY}:{SECRET_KEY}")]);
+    curl
 }
 
 /// Returns the `weed` binary, installing it on a cache miss.

@@ -60,7 +60,9 @@ fn goal(row: &Row, has_kafka: bool) -> String {
     let (bound, is_met) = match (row.metric.goal, row.ratio()) {
         (Some(Goal::AtLeast(least)), _) => (format!("≥ {least}"), value >= least),
         (Some(Goal::AtMost(most)), _) => (format!("≤ {most}"), value <= most),
-        (Some(Goal::RatioAtMost(most)), Some(ratio)) if has_kafka => (format!("≤ {most}×"), ratio <= most),
+        (Some(Goal::RatioAtMost(most)), Some(ratio)) if has_kafka => {
+            (format!("≤ {most}×"), ratio <= most)
+        }
         _ => return String::new(),
     };
     format!("{bound}: {}", if is_met { "met" } else { "**missed**" })

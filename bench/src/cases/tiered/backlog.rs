@@ -57,7 +57,10 @@ pub(super) fn write(deployment: &Deployment, segment_bytes: u64) -> Result<()> {
 /// Reads the remote records with one consumer. Returns MB/s.
 pub(super) fn read_all(deployment: &Deployment) -> Result<f64> {
     let ends = (0..).zip(remote_ends(deployment)?);
-    read(deployment, vec![ends.map(|(partition, end)| Position { partition, offset: 0, end }).collect()])
+    read(
+        deployment,
+        vec![ends.map(|(partition, end)| Position { partition, offset: 0, end }).collect()],
+    )
 }
 
 /// Reads the remote records with consumers that each take a different range. Returns MB/s.

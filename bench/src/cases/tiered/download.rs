@@ -12,7 +12,8 @@ use crate::measurements::as_f64;
 pub(super) fn segment_keys(store: &SeaweedFs, prefix: &str) -> Result<Vec<String>> {
     let listing = process::output(&mut store.curl(&format!("{BUCKET}?prefix={prefix}")))?;
     let keys = listing.split("<Key>").filter_map(|rest| rest.split_once("</Key>"));
-    let keys: Vec<_> = keys.map(|(key, _)| key.to_owned()).filter(|it| it.ends_with(".log")).collect();
+    let keys: Vec<_> =
+        keys.map(|(key, _)| key.to_owned()).filter(|it| it.ends_with(".log")).collect();
     ensure!(!keys.is_empty(), "the bucket has no segments: {listing}");
     Ok(keys)
 }

@@ -46,12 +46,14 @@ pub fn open(
     let bucket = ClusterBucket::new(cluster_id, store, source.as_ref(), Arc::clone(&node.clock))?;
     let bucket = Arc::new(bucket);
     if config.roles.broker {
+        let (partitions, live) = (&node.replicas.partitions, LiveConfig::new(config.file()));
+        barnabas_remote_reads::start(partitions, Arc::clone(&bucket), settings.cache_bytes, &live)?;
         node.tiered_storage = Some(Arc::new(TieredStorage::new(
             Arc::clone(&bucket),
             Arc::clone(&node.replicas.partitions),
             Arc::clone(&node.cluster.image),
             config.node_id,
-            LiveConfig::new(config.file()),
+            live,
         )));
     }
     node.bucket = Some(bucket);
