@@ -3,6 +3,7 @@
 #![expect(clippy::expect_used, reason = "a test fails by panicking")]
 
 mod acls;
+mod check_bucket;
 mod configs;
 mod container;
 mod dev;

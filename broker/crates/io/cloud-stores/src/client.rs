@@ -19,7 +19,7 @@ use url::Url;
 use crate::credentials::{self, Options};
 use crate::threads;
 
-const RELOAD_INTERVAL: Duration = Duration::from_secs(1);
+pub(crate) const RELOAD_INTERVAL: Duration = Duration::from_secs(1);
 /// Few, so that a lasting failure is reported with its cause and not as a timeout.
 const MAX_RETRIES: usize = 3;
 

@@ -11,6 +11,9 @@ mod store;
 mod threads;
 mod upload;
 
+#[cfg(test)]
+mod tests;
+
 use std::sync::Arc;
 
 use barnabas_objects::{LocalStores, ObjectStore, Provider, StoreError, StoreSettings, Stores};

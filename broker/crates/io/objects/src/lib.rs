@@ -17,6 +17,9 @@ mod settings;
 mod store;
 mod writer;
 
+#[cfg(test)]
+mod tests;
+
 pub use bucket::Bucket;
 pub use directory::{DirectoryStore, LocalStores};
 pub use error::StoreError;

@@ -171,3 +171,46 @@ fn text<'a>(settings: &'a Settings, name: &'static str) -> Result<Option<&'a str
 fn duration(settings: &Settings, name: &'static str) -> Result<Duration, SettingsError> {
     settings.number(name).map(Duration::from_millis)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn read(words: &str) -> Result<Option<BucketConfig>, SettingsError> {
+        let mut settings = Settings::default();
+        for word in words.split_whitespace() {
+            settings.apply_override(&format!("barnabas.{word}"))?;
+        }
+        BucketConfig::read(&settings)
+    }
+
+    #[test]
+    fn restore_source_has_its_own_settings() {
+        assert_eq!(read("").unwrap(), None);
+        let words = "bucket.url=s3://b/p2 bucket.workload.identity=true bucket.region=r \
+                     restore.url=s3://b/p restore.credentials.dir=/keys";
+        let config = read(words).unwrap().unwrap();
+        assert_eq!(config.store.credentials, Credentials::WorkloadIdentity);
+        let restore = config.restore.unwrap();
+        assert_eq!(restore.source.credentials, Credentials::Files("/keys".into()));
+        assert_eq!((restore.source.region, restore.generation), (None, None));
+    }
+
+    #[test]
+    fn rejects_incomplete_and_conflicting_settings() {
+        let s3 = "bucket.url=s3://b bucket.credentials.dir=/keys";
+        for (words, expected) in [
+            ("backup.enable=true", "needs a bucket"),
+            ("restore.url=file:///a", "needs a bucket"),
+            ("bucket.url=s3://b", "no credentials"),
+            ("bucket.url=s3://id:hunter2@b", "expected s3://"),
+            ("bucket.url=az://b bucket.credentials.dir=/keys", "no storage account"),
+            ("bucket.url=file:///a/b restore.url=file:///a/", "its own prefix"),
+            (&format!("{s3} bucket.workload.identity=true"), "conflicts with"),
+            (&format!("{s3} bucket.endpoint=http://id:hunter2@127.0.0.1"), "invalid endpoint"),
+        ] {
+            let message = read(words).unwrap_err().to_string();
+            assert!(message.contains(expected) && !message.contains("hunter2"), "{message}");
+        }
+    }
+}

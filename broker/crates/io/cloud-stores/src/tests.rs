@@ -1,0 +1,154 @@
+//! Every client here has explicit keys and the endpoint of a scripted server on loopback.
+
+use std::fs;
+use std::sync::Arc;
+use std::time::Duration;
+
+use barnabas_objects::{Bucket, Condition, Credentials, StoreError, StoreSettings, Stores, Version};
+use tempfile::TempDir;
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+use tokio::net::TcpListener;
+use tokio_rustls::TlsAcceptor;
+use tokio_rustls::rustls::ServerConfig;
+
+use crate::CloudStores;
+
+const URLS: [&str; 3] = ["s3://b/p", "gs://b/p", "az://b/p"];
+
+struct Server {
+    listener: TcpListener,
+    settings: StoreSettings,
+    dir: TempDir,
+}
+
+impl Server {
+    async fn new(url: &str) -> Self {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let dir = TempDir::new().unwrap();
+        let google = serde_json::json!({
+            "private_key": "key", "private_key_id": "id", "client_email": "", "disable_oauth": true
+        });
+        for (name, value) in [
+            ("AWS_ACCESS_KEY_ID", "first"),
+            ("AWS_SECRET_ACCESS_KEY", "hunter2"),
+            ("AZURE_STORAGE_SAS_TOKEN", "sig=hunter2"),
+            ("GOOGLE_SERVICE_ACCOUNT_KEY", &google.to_string()),
+        ] {
+            fs::write(dir.path().join(name), value).unwrap();
+        }
+        let settings = StoreSettings {
+            endpoint: Some(format!("http://{}", listener.local_addr().unwrap())),
+            account: Some("account".to_owned()),
+            credentials: Credentials::Files(dir.path().to_owned()),
+            ..StoreSettings::new(url.parse().unwrap())
+        };
+        Self { listener, settings, dir }
+    }
+
+    fn bucket(&self) -> Bucket {
+        Bucket::open(&CloudStores, &self.settings).unwrap()
+    }
+
+    async fn answer(&self, status: u16, body: &str) -> String {
+        let accept = tokio::time::timeout(Duration::from_secs(30), self.listener.accept());
+        answer(accept.await.unwrap().unwrap().0, status, body).await
+    }
+}
+
+/// Answers a request without a body, and returns its head in lowercase.
+async fn answer(mut stream: impl AsyncRead + AsyncWrite + Unpin, status: u16, body: &str) -> String {
+    let mut head = String::new();
+    while !head.ends_with("\r\n\r\n") {
+        head.push(stream.read_u8().await.unwrap().to_ascii_lowercase().into());
+    }
+    let response = format!(
+        "HTTP/1.1 {status} X\r\nETag: tag\r\nx-goog-generation: 8\r\nConnection: close\r\n\
+         Content-Length: {}\r\n\r\n{body}",
+        body.len()
+    );
+    stream.write_all(response.as_bytes()).await.unwrap();
+    stream.flush().await.unwrap();
+    head
+}
+
+#[tokio::test]
+async fn sends_the_conditions_of_each_provider() {
+    let e_tag = ("if-none-match: *", "if-match: tag");
+    let generation = ("if-generation-match: 0", "if-generation-match: 8");
+    for (url, (absent, matches)) in URLS.into_iter().zip([e_tag, generation, e_tag]) {
+        let server = Server::new(url).await;
+        let bucket = server.bucket();
+        let put = |condition| bucket.put("k", "".into(), condition);
+        let (version, head) = tokio::join!(put(Condition::Absent), server.answer(200, ""));
+        assert!(head.replace("%2f", "/").starts_with("put /b/p/k"), "{head}");
+        assert!(head.contains(absent), "{head}");
+        let update = put(Condition::Matches(version.unwrap()));
+        let (result, head) = tokio::join!(update, server.answer(412, ""));
+        assert!(head.contains(matches), "{head}");
+        assert_eq!(result, Err(StoreError::Conflict("k".to_owned())));
+    }
+}
+
+#[tokio::test]
+async fn errors_name_the_cause_without_secrets() {
+    for url in URLS {
+        let server = Server::new(url).await;
+        let bucket = server.bucket();
+        for (status, body, expected) in [
+            (404, "<Code>NoSuchKey</Code>", "object k does not exist"),
+            (404, "<Code>NoSuchBucket</Code>", "that the bucket exists"),
+            (404, "<html>no route</html>", "check the endpoint"),
+            (403, "<Code>AccessDenied</Code>hunter2", "check the credentials"),
+            (400, "<Code>ExpiredToken</Code><Token-0>hunter2</Token-0>", "ExpiredToken"),
+        ] {
+            let (result, _) = tokio::join!(bucket.get("k"), server.answer(status, body));
+            let message = result.unwrap_err().to_string();
+            assert!(message.contains(expected) && !message.contains("hunter2"), "{message}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn reloads_credentials() {
+    let server = Server::new(URLS[0]).await;
+    let bucket = server.bucket();
+    let head = async || tokio::join!(bucket.delete("k"), server.answer(204, "")).1;
+    assert!(head().await.contains("credential=first/"));
+    fs::write(server.dir.path().join("AWS_ACCESS_KEY_ID"), "second\n").unwrap();
+    tokio::time::sleep(crate::client::RELOAD_INTERVAL).await;
+    assert!(head().await.contains("credential=second/"));
+}
+
+#[tokio::test]
+async fn dropped_upload_is_aborted() {
+    let server = Server::new(URLS[0]).await;
+    let store = CloudStores.open(&server.settings).unwrap();
+    let body = "<Result><UploadId>7</UploadId></Result>";
+    drop(tokio::join!(store.upload("k"), server.answer(200, body)).0.unwrap());
+    assert!(server.answer(204, "").await.starts_with("delete /b/p/k?uploadid=7"));
+}
+
+#[tokio::test]
+async fn trusts_a_private_ca_only_if_configured() {
+    let Server { listener, mut settings, dir } = Server::new(URLS[0]).await;
+    settings.endpoint = Some(format!("https://{}", listener.local_addr().unwrap()));
+    let pair = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
+    let key = pair.signing_key.serialize_der().try_into().unwrap();
+    let config = ServerConfig::builder().with_no_client_auth();
+    let config = config.with_single_cert(vec![pair.cert.der().clone()], key).unwrap();
+    let acceptor = TlsAcceptor::from(Arc::new(config));
+    tokio::spawn(async move {
+        while let Ok((stream, _)) = listener.accept().await {
+            if let Ok(stream) = acceptor.accept(stream).await {
+                answer(stream, 200, "").await;
+            }
+        }
+    });
+    let put = async |settings: &StoreSettings| {
+        Bucket::open(&CloudStores, settings)?.put("k", "".into(), Condition::None).await
+    };
+    let message = put(&settings).await.unwrap_err().to_string();
+    assert!(message.contains("certificate"), "{message}");
+    fs::write(settings.ca_file.insert(dir.path().join("ca.pem")), pair.cert.pem()).unwrap();
+    assert_eq!(put(&settings).await, Ok(Version("tag".to_owned())));
+}

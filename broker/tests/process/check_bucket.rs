@@ -1,0 +1,36 @@
+//! `check-bucket`, and the default bucket of `dev`.
+
+use std::time::{Duration, Instant};
+
+use tempfile::TempDir;
+
+use crate::dev::DevBroker;
+use crate::{CLUSTER, expect_failure, output};
+
+#[test]
+fn accepts_an_unclaimed_prefix_without_claiming_it() {
+    let dir = TempDir::new().expect("temp dir should be created");
+    let url = format!("--override=barnabas.bucket.url=file://{}", dir.path().display());
+    let result = output(&["check-bucket", &url, "--cluster-id", CLUSTER]);
+    assert!(result.status.success(), "{result:?}");
+    assert!(!dir.path().join("cluster.json").exists());
+    std::fs::write(dir.path().join("cluster.json"), "{").expect("path should be writable");
+    assert!(expect_failure(&["check-bucket", &url]).contains("cluster.json"));
+    assert!(expect_failure(&["check-bucket"]).contains("barnabas.bucket.url"));
+}
+
+#[test]
+fn rejects_the_prefix_that_dev_claimed() {
+    let dir = TempDir::new().expect("temp dir should be created");
+    let _dev = DevBroker::start(&dir.path().join("data"));
+    let bucket = dir.path().join("data/bucket");
+    let deadline = Instant::now() + Duration::from_secs(60);
+    while !bucket.join("cluster.json").exists() {
+        assert!(Instant::now() < deadline, "dev should claim its bucket");
+        std::thread::sleep(Duration::from_millis(10));
+    }
+    let url = format!("--override=barnabas.bucket.url=file://{}", bucket.display());
+    assert!(output(&["check-bucket", &url]).status.success());
+    let message = expect_failure(&["check-bucket", &url, "--cluster-id", CLUSTER]);
+    assert!(message.contains("belongs to cluster"), "{message}");
+}
