@@ -15,6 +15,7 @@ jobs:
         - simulation
         - ecosystem
         - schemas
+        - tiered-storage
         - kubernetes
         - day-2
         - installation

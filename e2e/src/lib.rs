@@ -21,4 +21,5 @@ pub mod schema_failover;
 pub mod schemas;
 pub mod slow_disks;
 pub mod suites;
+pub mod tiered_storage;
 pub mod tools;

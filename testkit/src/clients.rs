@@ -90,6 +90,15 @@ pub fn previous_kafka_libs() -> Result<PathBuf> {
     kafka_libs_of("e2e/clients/kafka-previous/pom.xml")
 }
 
+/// A directory with the jar of Apache Kafka's `LocalTieredStorage` test plugin.
+///
+/// # Errors
+///
+/// Fails if Maven cannot fetch it.
+pub fn tiered_storage_plugin() -> Result<PathBuf> {
+    kafka_libs_of("e2e/clients/tiered-storage/pom.xml")
+}
+
 fn kafka_libs_of(pom: &str) -> Result<PathBuf> {
     packages::ensure(&[("java", "openjdk-17-jdk-headless"), ("mvn", "maven")])?;
     let pom = crate::repository().join(pom);

@@ -13,7 +13,7 @@ use barnabas_bench::{Baseline, cases};
 use barnabas_e2e::client_matrix::BrokerSource;
 use barnabas_e2e::faults::RunOptions;
 use barnabas_e2e::suites::Suite;
-use barnabas_e2e::{authorization, cli, faults, partitions, scenario};
+use barnabas_e2e::{authorization, cli, faults, partitions, scenario, tiered_storage};
 use barnabas_testkit::artifacts::Architecture;
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::load;
@@ -200,6 +200,18 @@ enum Command {
         /// Also write the results to this file.
         #[arg(long, value_name = "FILE")]
         json: Option<PathBuf>,
+    },
+    /// Compare tiered storage with Apache Kafka's.
+    TieredComparison {
+        /// The broker binary to test.
+        #[arg(long, value_name = "BINARY")]
+        broker: PathBuf,
+    },
+    /// Hang the object store while a client produces.
+    StoreOutage {
+        /// The broker binary to test.
+        #[arg(long, value_name = "BINARY")]
+        broker: PathBuf,
     },
     /// Kill the Schema Registry's leader while clients register schemas.
     SchemaFailover {
@@ -402,6 +414,8 @@ fn run(command: Command) -> Result<()> {
             let broker = broker.map_or_else(barnabas_testkit::artifacts::released_broker, Ok)?;
             barnabas_bench::schemas::run(&broker, json.as_deref())
         }
+        Command::TieredComparison { broker } => tiered_storage::comparison::run(&broker),
+        Command::StoreOutage { broker } => tiered_storage::outage::run(&broker),
         Command::SchemaFailover { broker } => barnabas_e2e::schema_failover::run(&broker),
     }
 }

@@ -295,7 +295,18 @@ const DEPENDS_ON: &[(&str, &[&str])] = &[
     ("barnabas-bench", &["records", "security", "testkit", "wire"]),
     (
         "barnabas-e2e",
-        &["client", "crds", "records", "runtime", "security", "testkit", "tls", "wire"],
+        &[
+            "client",
+            "cloud-stores",
+            "objects",
+            "crds",
+            "records",
+            "runtime",
+            "security",
+            "testkit",
+            "tls",
+            "wire",
+        ],
     ),
     ("barnabas-xtask", &["bench", "e2e", "testkit"]),
 ];

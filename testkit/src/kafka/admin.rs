@@ -364,6 +364,7 @@ impl Connection {
     }
 
     /// Opens a transaction on partition 0 of a topic. The broker aborts it after `timeout_ms`.
+    /// Returns the producer's id and epoch.
     ///
     /// # Errors
     ///
@@ -373,7 +374,7 @@ impl Connection {
         transactional_id: &str,
         topic: &str,
         timeout_ms: i32,
-    ) -> Result<()> {
+    ) -> Result<(i64, i16)> {
         let producer = self.init_producer_id(transactional_id, timeout_ms)?;
         let topic = AddPartitionsToTxnTopic { name: topic.to_owned(), partitions: vec![0] };
         let request = AddPartitionsToTxnRequest {
@@ -391,7 +392,7 @@ impl Connection {
             codes.eq([ErrorCode::NONE]),
             "failed to begin a transaction for {transactional_id}: {reply:?}"
         );
-        Ok(())
+        Ok((producer.producer_id, producer.producer_epoch))
     }
 
     fn init_producer_id(

@@ -77,6 +77,10 @@ pub(super) const SHARDS: &[Shard] = &[
             "schema-bench",
         ])],
     },
+    Shard {
+        name: "tiered-storage",
+        phases: &[Phase::alone(&["s3", "tiered-comparison", "store-outage"])],
+    },
     Shard { name: "kubernetes", phases: &[Phase::alone(&["scenarios"])] },
     Shard { name: "day-2", phases: &[Phase::alone(&["day-2"])] },
     Shard { name: "installation", phases: &[Phase::alone(&["installation", "redeploy"])] },

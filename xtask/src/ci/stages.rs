@@ -11,7 +11,7 @@ use barnabas_e2e::kind;
 use barnabas_e2e::suites::Suite;
 use barnabas_e2e::{
     authorization, cli, dev_page, drop_in, faults, frameworks, migration, partitions, robustness,
-    scalability, scenario, schema_failover, schemas, slow_disks, suites, tools,
+    scalability, scenario, schema_failover, schemas, slow_disks, suites, tiered_storage, tools,
 };
 use barnabas_testkit::clients;
 use barnabas_testkit::error::{Context, Result};
@@ -103,6 +103,13 @@ pub(super) const ALL: &[Stage] = &[
     stage("stall-simulation", "Simulated clusters with stalled disks", stall_simulation),
     stage("schema-simulation", "Simulated registries under faults", schema_simulation),
     stage("schema-bench", "Registry and validation benchmarks", schema_bench),
+    stage("s3", "The S3 client against SeaweedFS", tiered_storage::s3::run),
+    stage("tiered-comparison", "Tiered storage, compared with Apache Kafka", || {
+        with_broker(tiered_storage::comparison::run)
+    }),
+    stage("store-outage", "Brokers whose object store hangs", || {
+        with_broker(tiered_storage::outage::run)
+    }),
     stage("librdkafka", "Test suite of librdkafka", librdkafka_suite),
     stage("rdkafka", "Test suite of the rdkafka crate", rdkafka_suite),
     stage("cli", "The CLI against Barnabas and Apache Kafka", command_line),

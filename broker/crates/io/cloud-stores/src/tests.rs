@@ -4,7 +4,9 @@ use std::fs;
 use std::sync::Arc;
 use std::time::Duration;
 
-use barnabas_objects::{Bucket, Condition, Credentials, StoreError, StoreSettings, Stores, Version};
+use barnabas_objects::{
+    Bucket, Condition, Credentials, StoreError, StoreSettings, Stores, Version,
+};
 use tempfile::TempDir;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::TcpListener;
@@ -56,7 +58,11 @@ impl Server {
 }
 
 /// Answers a request without a body, and returns its head in lowercase.
-async fn answer(mut stream: impl AsyncRead + AsyncWrite + Unpin, status: u16, body: &str) -> String {
+async fn answer(
+    mut stream: impl AsyncRead + AsyncWrite + Unpin,
+    status: u16,
+    body: &str,
+) -> String {
     let mut head = String::new();
     while !head.ends_with("\r\n\r\n") {
         head.push(stream.read_u8().await.unwrap().to_ascii_lowercase().into());

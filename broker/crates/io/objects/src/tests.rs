@@ -189,7 +189,8 @@ fn parses_urls() {
     for text in ["s3://b", "gs://b.c/p/q", "az://c/p", "file:///my data/.b"] {
         assert_eq!(format!("{text}/").parse::<BucketUrl>().unwrap().to_string(), text);
     }
-    for text in ["b", "s3://", "s3:///p", "s3://b/../p", "s3://id:key@b", "file://b/p", "file:///"] {
+    for text in ["b", "s3://", "s3:///p", "s3://b/../p", "s3://id:key@b", "file://b/p", "file:///"]
+    {
         assert!(text.parse::<BucketUrl>().is_err(), "{text}");
     }
 }

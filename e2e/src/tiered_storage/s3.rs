@@ -1,0 +1,83 @@
+//! The S3 client against SeaweedFS.
+
+use barnabas_cloud_stores::CloudStores;
+use barnabas_objects::{
+    Bucket, Condition, Credentials, PAGE_OBJECTS, PART_BYTES, StoreError, StoreSettings, probe,
+};
+use barnabas_testkit::ensure;
+use barnabas_testkit::error::Result;
+use barnabas_testkit::results::Tally;
+use barnabas_testkit::seaweedfs::{BUCKET, SeaweedFs};
+use bytes::Bytes;
+use futures::future::join_all;
+use tempfile::TempDir;
+
+/// Checks the requests that the scripted server of the unit tests cannot judge.
+///
+/// # Errors
+///
+/// Fails if the store does not start.
+pub fn run() -> Result<Tally> {
+    let dir = TempDir::new()?;
+    let store = SeaweedFs::start(dir.path())?;
+    let open = |bucket: &str| {
+        let settings = StoreSettings {
+            endpoint: Some(store.endpoint()),
+            credentials: Credentials::Files(store.credentials_dir()),
+            ..StoreSettings::new(format!("s3://{bucket}/a/b").parse()?)
+        };
+        Bucket::open(&CloudStores, &settings)
+    };
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    let (bucket, mut tally) = (open(BUCKET)?, Tally::default());
+    tally.check("probe", || Ok(runtime.block_on(probe(&bucket, 1))?));
+    tally.check("multipart upload", || runtime.block_on(multipart(&bucket)));
+    tally.check("listing in pages", || runtime.block_on(pages(&bucket)));
+    tally.check("concurrent conditional writes", || runtime.block_on(races(&bucket)));
+    tally.check("wrong key", || {
+        std::fs::write(store.credentials_dir().join("AWS_SECRET_ACCESS_KEY"), "wrong")?;
+        let result = runtime.block_on(probe(&open(BUCKET)?, 2));
+        ensure!(matches!(result, Err(StoreError::Denied(_))), "{result:?}");
+        Ok(())
+    });
+    Ok(tally)
+}
+
+async fn multipart(bucket: &Bucket) -> Result<()> {
+    let content = Bytes::from(b"abcdefg".repeat(PART_BYTES / 2));
+    let mut writer = bucket.writer("large")?;
+    writer.write(content.clone()).await?;
+    ensure!(bucket.find("large").await?.is_none(), "an unfinished object is visible");
+    writer.finish().await?;
+    ensure!(bucket.get("large").await?.bytes == content, "the content differs");
+    let size = bucket.size("large").await?;
+    let tail = bucket.get_range("large", size - 7..size).await?;
+    ensure!(tail == "abcdefg", "the object ends with {tail:?}");
+    ensure!(bucket.get_range("large", size - 7..size + 1).await.is_err(), "read beyond the end");
+    Ok(())
+}
+
+async fn pages(bucket: &Bucket) -> Result<()> {
+    let keys = (0..PAGE_OBJECTS + 50).map(|it| format!("pages/{}/{it}", it % 12));
+    let mut keys: Vec<String> = keys.collect();
+    keys.sort();
+    for key in keys.iter().map(String::as_str).chain(["pages2/other"]) {
+        bucket.put(key, "x".into(), Condition::None).await?;
+    }
+    let listed = bucket.list("pages").await?;
+    ensure!(listed.iter().map(|it| &it.key).eq(&keys), "listed {} objects", listed.len());
+    Ok(())
+}
+
+async fn races(bucket: &Bucket) -> Result<()> {
+    let mut condition = Condition::Absent;
+    for round in 0..20 {
+        let write = |it| bucket.put("manifest", vec![round, it].into(), condition.clone());
+        let mut results = join_all((0..8_u8).map(write)).await;
+        results.retain(|it| !matches!(it, Err(StoreError::Conflict(_))));
+        let version = bucket.get("manifest").await?.version;
+        ensure!(results == [Ok(version.clone())], "winners of round {round}: {results:?}");
+        condition = Condition::Matches(version);
+    }
+    Ok(())
+}
