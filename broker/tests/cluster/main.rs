@@ -15,6 +15,7 @@ mod ports;
 mod quotas;
 mod rest_proxy;
 mod schema_registry;
+mod tiered_replicas;
 mod tls;
 mod tokens;
 mod upgrade;
