@@ -62,12 +62,7 @@ impl Log {
         if !source.has_remote() || self.end_offset() >= source.local_start_offset() {
             return Ok(());
         }
-        // Keeps retention from removing the snapshot at the local start.
-        let writer = source.writer.lock().unpoisoned();
-        let view = source.view.lock().unpoisoned().clone();
-        let state = source.state_below(&view, view.segments[0].base());
-        drop(writer);
-        let state = state.map_err(|error| CopyError::Source(error.into()))?;
+        let state = source.export_gap(source.start_offset()).map_err(CopyError::Source)?.index;
         Ok(self.install(state.base_offset, &state, now_ms)?)
     }
 

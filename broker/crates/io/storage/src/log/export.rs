@@ -107,6 +107,21 @@ impl Log {
         Ok(exported?.filter(|slice| slice.index.end_offset > from))
     }
 
+    /// A slice without batches from `from` to the first local segment. It lets readers and other
+    /// replicas pass records that they cannot get from this log.
+    ///
+    /// # Errors
+    ///
+    /// Fails on a disk error.
+    pub fn export_gap(&self, from: i64) -> Result<LogSlice, ReadError> {
+        // Keeps retention from removing the snapshot at the local start.
+        let _writer = self.writer.lock().unpoisoned();
+        let view = self.view.lock().unpoisoned().clone();
+        let state = self.state_below(&view, view.segments[0].base())?;
+        let index = SliceIndex { base_offset: from.min(state.end_offset), ..state };
+        Ok(LogSlice { ranges: Vec::new(), index, truncations: self.truncations() })
+    }
+
     /// An index without batches, with the epochs and producer state from the log start to `end`.
     pub(super) fn state_below(&self, view: &View, end: i64) -> Result<SliceIndex, WalkError> {
         Ok(SliceIndex {
