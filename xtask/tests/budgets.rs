@@ -240,6 +240,9 @@ const DEPENDS_ON: &[(&str, &[&str])] = &[
     (
         "barnabas-sim",
         &[
+            "backup",
+            "objects",
+            "tiering",
             "wire",
             "records",
             "storage",

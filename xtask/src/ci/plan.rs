@@ -53,6 +53,7 @@ pub(super) const SHARDS: &[Shard] = &[
             "simulation",
             "stall-simulation",
             "dlq-simulation",
+            "bucket-simulation",
             "seeded-bugs",
         ])],
     },

@@ -121,6 +121,7 @@ pub(super) const ALL: &[Stage] = &[
     stage("dead-letters", "Dead letters, compared with Apache Kafka", dead_letters),
     stage("simulation", "Simulated clusters under faults", simulation),
     stage("dlq-simulation", "Simulated dead-letter queues under faults", dlq_simulation),
+    stage("bucket-simulation", "Simulated tiered storage, backup and restore", bucket_simulation),
     stage("seeded-bugs", "Seeded bugs that the simulator must find", bugs),
     stage("robustness", "Robustness against hostile input", hostile_input),
     stage("faults", "Faults on three brokers", cluster),
@@ -245,6 +246,12 @@ fn stall_simulation() -> Result<Tally> {
 fn dlq_simulation() -> Result<Tally> {
     let once = ["--seeds", "600000..600100", "--budget", "120"];
     let twice = ["--seeds", "600000..600008", "--budget", "30"];
+    Ok(simulate(&artifacts::optimized_simulator()?, &once, &twice))
+}
+
+fn bucket_simulation() -> Result<Tally> {
+    let once = ["--seeds", "700000..700100", "--budget", "180"];
+    let twice = ["--seeds", "700000..700008", "--budget", "40"];
     Ok(simulate(&artifacts::optimized_simulator()?, &once, &twice))
 }
 

@@ -30,9 +30,18 @@ impl Cluster {
     ///
     /// Fails if the settings are invalid.
     pub fn new(world: &World, scenario: &Scenario) -> Result<Self, SettingsError> {
+        Self::with_id(world, scenario, CLUSTER_ID)
+    }
+
+    /// Like [`Self::new`], with another cluster id.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the settings are invalid.
+    pub fn with_id(world: &World, scenario: &Scenario, id: &str) -> Result<Self, SettingsError> {
         let host = |member: &Member| {
             let (settings, voters) = (scenario.settings_of(*member), scenario.first_voters());
-            Host::new(world, member.id, CLUSTER_ID, voters, scenario.layout_of(*member), settings)
+            Host::new(world, member.id, id, voters, scenario.layout_of(*member), settings)
         };
         let hosts = scenario.members.iter().map(host).collect::<Result<_, _>>()?;
         Ok(Self { hosts, world: world.clone() })

@@ -32,6 +32,8 @@ pub fn topic(scenario: &Scenario) -> Option<TopicSpec> {
     ];
     let mut topic =
         TopicSpec { name: TOPIC.to_owned(), partitions: 1, ..scenario.topics[0].clone() };
+    // A compacted topic cannot be tiered.
+    topic.configs.retain(|(name, _)| name == "min.insync.replicas");
     topic.configs.extend(configs.map(|(name, value)| (name.to_owned(), value)));
     Some(topic)
 }

@@ -4,6 +4,7 @@
 //! are found after the final read.
 
 mod access;
+mod backups;
 mod catalog;
 mod commits;
 mod departures;
@@ -30,6 +31,8 @@ use barnabas_wire::ErrorCode;
 
 use crate::trace::Trace;
 pub use access::Access;
+use backups::Backups;
+pub use backups::RecoveryPoint;
 use catalog::Catalog;
 pub use catalog::MetadataFact;
 use commits::Commits;
@@ -72,6 +75,7 @@ struct State {
     holders: Holders,
     catalog: Catalog,
     keys: Keys,
+    backups: Backups,
     spans: Spans,
     shares: Shares,
     /// By schema id.
@@ -104,6 +108,12 @@ pub struct Counts {
     pub accesses: u64,
     /// Schemas whose registration was acknowledged.
     pub schemas: u64,
+    /// Segments that were added to a manifest or a backup.
+    pub remote_segments: u64,
+    /// Complete backups.
+    pub backups: u64,
+    /// Restores of a cluster or a topic.
+    pub restores: u64,
 }
 
 impl History {

@@ -26,6 +26,7 @@ use crate::network::{CLIENT_PORT, SimNetwork, address_of};
 use crate::random::Random;
 use crate::rot::flip;
 use crate::scenario::Layout;
+use crate::store::SimStore;
 use crate::trace::Trace;
 pub use exit::{Exit, ExitCause};
 
@@ -34,6 +35,8 @@ pub use exit::{Exit, ExitCause};
 pub struct World {
     /// The simulated network that connects the hosts.
     pub network: SimNetwork,
+    /// The object store.
+    pub store: SimStore,
     /// The event trace.
     pub trace: Trace,
     /// The seeded random number generator.
@@ -179,7 +182,7 @@ impl Host {
             disk: Arc::new(self.disk.for_next_process()),
             network: Arc::new(self.world.network.host(self.address)),
             dialer: Arc::new(self.world.network.host(self.address)),
-            stores: Machine::real().stores,
+            stores: self.world.store.for_node(self.id),
             loggers: Arc::default(),
         };
         let (stop, stopped) = oneshot::channel();

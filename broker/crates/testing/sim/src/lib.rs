@@ -26,6 +26,7 @@ pub mod run;
 pub mod scenario;
 pub mod sharing;
 mod stalls;
+pub mod store;
 pub mod trace;
 pub mod transfers;
 pub mod workload;

@@ -34,6 +34,9 @@ struct Summary {
     damaged: u64,
     accesses: u64,
     schemas: u64,
+    remote_segments: u64,
+    backups: u64,
+    restores: u64,
 }
 
 fn main() -> ExitCode {
@@ -143,6 +146,9 @@ impl Summary {
         self.damaged += outcome.counts.damaged;
         self.accesses += outcome.counts.accesses;
         self.schemas += outcome.counts.schemas;
+        self.remote_segments += outcome.counts.remote_segments;
+        self.backups += outcome.counts.backups;
+        self.restores += outcome.counts.restores;
         if !outcome.violations.is_empty() {
             self.failed.push(outcome);
         }

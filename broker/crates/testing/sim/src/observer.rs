@@ -19,8 +19,10 @@ mod strays;
 mod syncs;
 #[cfg(test)]
 mod tests;
+pub mod tiers;
 mod voters;
 
+pub(crate) use contents::{view, view_of_batches};
 pub use progress::{Exemptions, RecoveryGoal};
 
 use std::collections::BTreeSet;
@@ -49,7 +51,7 @@ use syncs::SyncChecker;
 use voters::Voters;
 
 /// A violation and its description.
-type Finding = (ViolationKind, String);
+pub type Finding = (ViolationKind, String);
 
 /// The state of all checkers.
 #[derive(Debug, Default)]
@@ -151,7 +153,7 @@ impl Observer {
             let replica =
                 node.replicas.partitions.by_name(&self.newest, compaction::TOPIC, partition.number);
             if let Some(replica) = replica {
-                history.check_keys(&partition, id, &contents::view(&replica));
+                history.check_keys(&partition, &id.to_string(), &view(&replica));
             }
         }
     }

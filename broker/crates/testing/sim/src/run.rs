@@ -1,7 +1,9 @@
 //! Runs one simulation and collects its result.
 
+mod bucket;
 mod clients;
 mod final_checks;
+mod restore;
 
 use std::cell::{Cell, RefCell};
 use std::panic::{AssertUnwindSafe, PanicHookInfo, catch_unwind};
@@ -22,6 +24,7 @@ use crate::network::SimNetwork;
 use crate::observer::{Exemptions, Observer, RecoveryGoal};
 use crate::random::Random;
 use crate::scenario::{STALL_SEEDS, Scenario};
+use crate::store::SimStore;
 use crate::trace::Trace;
 use crate::workload::LONG_TRANSACTION_MS;
 use crate::{compaction, hanging, sharing, stalls, transfers};
@@ -116,8 +119,9 @@ async fn run(scenario: &Scenario, print: bool) -> SimulationResult {
     let random = Random::new(scenario.seed);
     trace.event(|| format!("{scenario:?}"));
     let network = SimNetwork::new(random.fork(), trace.clone());
-    let world = World { network, trace: trace.clone(), random, start };
     let history = Arc::new(History::new(trace.clone(), scenario.guarantees));
+    let store = SimStore::new(scenario.seed, trace.clone(), Arc::clone(&history));
+    let world = World { network, store, trace: trace.clone(), random, start };
     let mut cluster = Cluster::new(&world, scenario).expect("scenario settings should be valid");
     cluster.start();
     let run = Run { scenario, world: &world, history: &history };
@@ -126,6 +130,10 @@ async fn run(scenario: &Scenario, print: bool) -> SimulationResult {
         run.run_workload(&mut cluster, &mut observer).await;
     }
     cluster.stop(STOP_TIMEOUT).await;
+    if scenario.has_backups() && history.violations().is_empty() {
+        run.freeze_source();
+        Box::pin(run.restore()).await;
+    }
     run.check_leaked_tasks(&cluster).await;
     let (hash, events) = trace.digest();
     SimulationResult {
@@ -157,6 +165,12 @@ impl Run<'_> {
             self.history.unavailable("creating topics");
             return false;
         }
+        if self.scenario.bucket().is_some()
+            && timeout(RECOVERY_TIMEOUT, self.prepare_tiering(&mut router)).await.is_err()
+        {
+            self.history.unavailable("a first write to tiered topics");
+            return false;
+        }
         if let Some(group) = sharing::group(self.scenario)
             && !sharing::prepare(&group, self.scenario, &mut router, RECOVERY_TIMEOUT).await
         {
@@ -181,7 +195,12 @@ impl Run<'_> {
         let mut nemesis =
             Nemesis::new(self.world.random.fork(), self.scenario, Arc::clone(self.history));
         let faults = Duration::from_secs(self.scenario.seconds);
+        self.world.store.set_faulty(true);
         self.watch(cluster, &mut nemesis, observer, Instant::now() + faults).await;
+        self.world.store.set_faulty(false);
+        if self.scenario.has_backups() {
+            self.freeze_source();
+        }
         nemesis.heal(cluster).await;
         let _ = stop.send(true);
         let flipped = cluster.hosts.iter().flat_map(|host| &host.flipped);
@@ -196,6 +215,9 @@ impl Run<'_> {
         self.watch_during(cluster, &mut nemesis, observer, finished).await;
         if self.await_recovery(cluster, &mut nemesis, observer, &exempt).await {
             observer.check_keys(cluster, self.history);
+            if self.scenario.bucket().is_some() {
+                Box::pin(self.check_bucket(cluster, &mut nemesis, observer)).await;
+            }
             let image = Arc::clone(observer.newest());
             let probed = Box::pin(self.probe(self.router(cluster), &image, &exempt));
             self.watch_during(cluster, &mut nemesis, observer, probed).await;
@@ -220,6 +242,9 @@ impl Run<'_> {
             let next = until.min(Instant::now() + POLL_INTERVAL);
             nemesis.run(cluster, next).await;
             observer.observe(cluster, self.history);
+            if self.scenario.bucket().is_some() {
+                self.observe_bucket(cluster);
+            }
         }
     }
 

@@ -1,5 +1,6 @@
 //! Derives the cluster, topics, clients and faults from a seed.
 
+mod bucket;
 mod layout;
 mod limits;
 mod mix;
@@ -18,6 +19,7 @@ use crate::identity;
 use crate::network::{CLIENT_PORT, CONTROLLER_PORT, REGISTRY_PORT, address_of};
 use crate::random::Random;
 use crate::workload::Workload;
+pub use bucket::{BUCKET_SEEDS, MAIN_BUCKET};
 pub use layout::Layout;
 use limits::SNAPSHOT_BYTES;
 pub use mix::{FaultMix, FaultTarget, Traffic};
@@ -44,6 +46,10 @@ struct Choices(u64);
 impl Choices {
     fn has_dead_letters(self) -> bool {
         DEAD_LETTER_SEEDS.contains(&self.0)
+    }
+
+    fn has_bucket(self) -> bool {
+        BUCKET_SEEDS.contains(&self.0)
     }
 
     fn has_share_group(self) -> bool {
@@ -263,7 +269,8 @@ impl Scenario {
         }
         // Simultaneous faults could destroy the intact copies of a corrupt batch.
         let copied = synced && min_isr > 1 && !faults.blackout && !faults.disk_error;
-        faults.rot &= copied && !faults.moves && !choices.has_dead_letters();
+        faults.rot &=
+            copied && !faults.moves && !choices.has_dead_letters() && !choices.has_bucket();
         // The transaction timeout uses the wall clock.
         faults.orphans &= !faults.clock;
         // Where bits flip, only one broker may be killed.
@@ -304,6 +311,29 @@ impl Scenario {
             min_isr: usize::try_from(min_isr).unwrap_or(1),
             seconds: scale.seconds * length,
         }
+        .with_bucket()
+    }
+
+    /// Adds the bucket and tiers the topics, if the seed has a bucket.
+    fn with_bucket(mut self) -> Self {
+        if Choices(self.seed).has_bucket() {
+            let random = self.choice("tiered topics");
+            bucket::tier(&mut self.topics, &random, self.workload.burst_bytes > 0);
+            self.settings.extend(bucket::settings(self.seed));
+        }
+        self
+    }
+
+    /// The URL of the cluster's bucket, if it has tiered storage.
+    #[must_use]
+    pub fn bucket(&self) -> Option<&str> {
+        self.setting("barnabas.bucket.url")
+    }
+
+    /// Whether the cluster makes backups, one of which is restored at the end.
+    #[must_use]
+    pub fn has_backups(&self) -> bool {
+        self.setting(bucket::BACKUP) == Some("true")
     }
 
     /// The random stream of the named choice, independent of all other choices of the seed.
@@ -496,12 +526,13 @@ fn workload(choices: Choices, nodes: i32, is_durable: bool, faults: &mut Faults)
     workload
 }
 
-/// Whether no fault loses acknowledged records. Registry and dead-letter checks depend on that.
+/// Whether no fault loses acknowledged records. Registry, dead-letter and bucket checks need that.
 fn is_synced(choices: Choices, faults: &Faults) -> bool {
     !(faults.power || faults.blackout)
         || choices.chance("synced", 0.8)
         || choices.has_registry()
         || choices.has_dead_letters()
+        || choices.has_bucket()
 }
 
 fn fault_mix(choices: Choices, faults: &Faults) -> FaultMix {

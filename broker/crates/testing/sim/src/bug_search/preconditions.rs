@@ -3,12 +3,31 @@
 
 use barnabas_bugs::Bug;
 use barnabas_sim::Scenario;
-use barnabas_sim::scenario::{DEAD_LETTER_SEEDS, FIRST_REGISTRY_SEED, STALL_SEEDS, Traffic};
+use barnabas_sim::scenario::{
+    BUCKET_SEEDS, DEAD_LETTER_SEEDS, FIRST_REGISTRY_SEED, STALL_SEEDS, Traffic,
+};
 
 /// A condition, and the bugs that need it.
 type Precondition = (fn(&Scenario) -> bool, &'static [Bug]);
 
 const DEAD_LETTER_BUGS: &[Bug] = &[Bug::DropFailedDeadLetters, Bug::ForgetDeadLetters];
+const TIERING_BUGS: &[Bug] = &[
+    Bug::BootstrapWithoutProducers,
+    Bug::DeleteBeforeUpload,
+    Bug::ExpireRemoteEarly,
+    Bug::HideRemoteAborts,
+    Bug::KeepOrphans,
+    Bug::OverwriteManifest,
+    Bug::SweepAfterReadError,
+    Bug::SweepPendingUploads,
+    Bug::TrustFailedUploads,
+];
+const BACKUP_BUGS: &[Bug] = &[
+    Bug::KeepRestoredTransactions,
+    Bug::ReuseRestoredProducerIds,
+    Bug::SkipBackupTail,
+    Bug::SweepBackups,
+];
 const REGISTRY_BUGS: &[Bug] = &[Bug::AcknowledgeSchemasEarly, Bug::ReuseSchemaIds];
 
 /// A bug requires every precondition that lists it. Unlisted bugs can be detected by any seed.
@@ -140,6 +159,11 @@ const PRECONDITIONS: &[Precondition] = &[
     ),
     (|it| it.workload.slow_sharers, &[Bug::IgnoreHolders, Bug::IgnoreRenewals]),
     (Scenario::has_dead_letters, DEAD_LETTER_BUGS),
+    // Tiered storage and backups.
+    (|it| it.bucket().is_some(), TIERING_BUGS),
+    (Scenario::has_backups, BACKUP_BUGS),
+    (|it| it.workload.transactions, &[Bug::HideRemoteAborts, Bug::KeepRestoredTransactions]),
+    (|it| it.faults.moves && !it.faults.deletion, &[Bug::BootstrapWithoutProducers]),
     // Schema Registry.
     (|it| it.has_registry() && it.brokers().len() > 1, REGISTRY_BUGS),
 ];
@@ -151,6 +175,9 @@ pub(super) fn seed_for(bug: Bug, seed: u64) -> u64 {
     }
     if DEAD_LETTER_BUGS.contains(&bug) && seed < DEAD_LETTER_SEEDS.start {
         return seed + DEAD_LETTER_SEEDS.start;
+    }
+    if (TIERING_BUGS.contains(&bug) || BACKUP_BUGS.contains(&bug)) && seed < BUCKET_SEEDS.start {
+        return seed + BUCKET_SEEDS.start;
     }
     let is_too_low = REGISTRY_BUGS.contains(&bug) && seed < FIRST_REGISTRY_SEED;
     if is_too_low { seed + FIRST_REGISTRY_SEED } else { seed }
@@ -194,6 +221,7 @@ mod tests {
                 seed,
                 STALL_SEEDS.start + seed,
                 DEAD_LETTER_SEEDS.start + seed,
+                BUCKET_SEEDS.start + seed,
                 FIRST_REGISTRY_SEED + seed,
             ]
         });

@@ -42,6 +42,14 @@ pub struct TopicSpec {
     pub configs: Vec<(String, String)>,
 }
 
+impl TopicSpec {
+    /// Sets a config, replacing its previous value.
+    pub fn set(&mut self, name: &str, value: &impl ToString) {
+        self.configs.retain(|(other, _)| other != name);
+        self.configs.push((name.to_owned(), value.to_string()));
+    }
+}
+
 /// Creates topics, retrying until they exist. Returns whether all of them were new.
 pub async fn create_topics(router: &mut Router, topics: &[TopicSpec]) -> bool {
     let mut missing: Vec<&TopicSpec> = topics.iter().collect();

@@ -78,3 +78,14 @@ impl Committer {
         }
     }
 }
+
+/// Fetches a committed offset, retrying until the coordinator responds; -1 if there is none.
+pub async fn await_committed(router: &mut Router, group: &str, partition: &Partition) -> i64 {
+    loop {
+        if let Ok(Ok(offset)) = committed(router, group, partition).await {
+            return offset;
+        }
+        router.invalidate_coordinator(group);
+        tokio::time::sleep(BACKOFF).await;
+    }
+}

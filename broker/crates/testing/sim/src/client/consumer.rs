@@ -1,5 +1,6 @@
 //! Single-partition consumers, and the final full read.
 
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -58,6 +59,54 @@ impl Consumer {
             }
         }
     }
+
+    /// Fetches from the log start and from random older offsets, until stopped.
+    pub async fn replay(mut self) {
+        let mut high_watermark = 0;
+        while !*self.stop.borrow() {
+            tokio::time::sleep(self.router.random().millis(100..1_500)).await;
+            let mut offset = self.history.start(&self.partition);
+            let older = high_watermark - offset;
+            if older > 0 && self.router.random().chance(0.7) {
+                offset += self.router.random().within(0..older.unsigned_abs()) as i64;
+            }
+            match fetch(&mut self.router, &self.partition, offset, WAIT_MS).await {
+                Ok(fetched) => {
+                    fetched.record(&self.history, &self.partition, offset);
+                    high_watermark = high_watermark.max(fetched.high_watermark);
+                }
+                // A deposed leader may end below the offsets that only other clients have seen.
+                Err(ErrorCode::OFFSET_OUT_OF_RANGE) if offset <= high_watermark => {
+                    self.history.out_of_range(&self.partition, offset);
+                }
+                Err(_) => self.router.invalidate_leader(&self.partition),
+            }
+        }
+    }
+}
+
+/// Reads the records in `range`, retrying without a limit. Returns `None` if an offset is out of
+/// range.
+pub async fn read_range(
+    router: &mut Router,
+    partition: &Partition,
+    range: Range<i64>,
+) -> Option<Vec<Read>> {
+    let (mut all, mut offset) = (Vec::new(), range.start);
+    while offset < range.end {
+        match fetch(router, partition, offset, WAIT_MS).await {
+            Ok(fetched) => {
+                offset = fetched.next(offset);
+                all.extend(fetched.decoded.reads.into_iter().filter(|it| it.offset < range.end));
+            }
+            Err(ErrorCode::OFFSET_OUT_OF_RANGE) => return None,
+            Err(_) => {
+                router.invalidate_leader(partition);
+                tokio::time::sleep(BACKOFF).await;
+            }
+        }
+    }
+    Some(all)
 }
 
 /// Reads a partition from the highest requested deletion offset to the high watermark, and at least

@@ -72,6 +72,7 @@ impl TopicRecreator {
             let pause = self.router.random().millis(0..8_000);
             tokio::time::sleep(pause).await;
             self.check(&partition, end).await;
+            self.history.deleting_topic(id);
             unknown = (self.delete(id).await == ErrorCode::UNKNOWN_TOPIC_ID).then_some(id);
         }
     }

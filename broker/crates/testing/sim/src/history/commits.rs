@@ -54,6 +54,14 @@ impl Commits {
         None
     }
 
+    pub(super) fn confirmed(&self) -> BTreeMap<(String, Partition), i64> {
+        self.groups.iter().map(|(key, entry)| (key.clone(), entry.confirmed)).collect()
+    }
+
+    pub(super) fn attempted(&mut self, group: &str, partition: &Partition) -> i64 {
+        self.entry(group, partition).attempted
+    }
+
     fn entry(&mut self, group: &str, partition: &Partition) -> &mut Committed {
         let key = (group.to_owned(), partition.clone());
         self.groups.entry(key).or_insert(Committed { confirmed: -1, attempted: -1 })

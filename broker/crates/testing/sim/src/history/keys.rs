@@ -31,9 +31,9 @@ impl History {
         }
     }
 
-    /// Checks the last value of each key on one replica, after all transactions have ended. Deleted
+    /// Checks the last value of each key in one log, after all transactions have ended. Deleted
     /// keys are absent from `view`.
-    pub fn check_keys(&self, partition: &Partition, broker: i32, view: &BTreeMap<String, Value>) {
+    pub fn check_keys(&self, partition: &Partition, holder: &str, view: &BTreeMap<String, Value>) {
         let mut state = self.state();
         let outcome = |write| match write {
             KeyedWrite::Acknowledged => TxnOutcome::Committed,
@@ -46,7 +46,7 @@ impl History {
             let actual = view.get(key).copied();
             let kind = check(writes, outcome, actual)?;
             let writes: Vec<_> = writes.iter().map(|(it, write)| (it, outcome(*write))).collect();
-            Some((kind, format!("{partition} of {broker}: {key} is {actual:?} after {writes:?}")))
+            Some((kind, format!("{partition} of {holder}: {key} is {actual:?} after {writes:?}")))
         });
         if let Some((kind, text)) = violation {
             state.report(kind, text);

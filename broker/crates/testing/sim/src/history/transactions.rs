@@ -145,6 +145,10 @@ impl History {
 }
 
 impl Transactions {
+    pub(super) fn ends(&self) -> &BTreeMap<Partition, i64> {
+        &self.ends
+    }
+
     pub(super) fn outcome(&self, number: usize) -> TxnOutcome {
         self.all[number].outcome
     }

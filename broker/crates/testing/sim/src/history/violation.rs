@@ -110,6 +110,20 @@ pub enum ViolationKind {
     InSyncBehind,
     /// Replicas differ below the high watermark.
     ReplicasDiffer,
+    /// A replica has deleted records that are not in the bucket.
+    NotUploaded,
+    /// An object that a manifest or a backup references does not exist.
+    DanglingReference,
+    /// An immutable object has changed, or a stale write has replaced a mutable one.
+    Overwritten,
+    /// An unreferenced object stays in the bucket.
+    Orphan,
+    /// A lookup by timestamp returned the wrong offset.
+    WrongLookup,
+    /// A backup lacks records that were acknowledged before it started.
+    BackupIncomplete,
+    /// A restored cluster or topic differs from its backup.
+    WrongRestore,
     /// The same seed had two traces.
     Indeterminate,
     /// A process exited although no injected fault explains that.

@@ -6,6 +6,7 @@ use super::*;
 use crate::host::World;
 use crate::network::SimNetwork;
 use crate::scenario::{Member, Scale};
+use crate::store::SimStore;
 use crate::trace::Trace;
 
 /// Simulated time within which a node starts or stops.
@@ -23,9 +24,10 @@ fn start() -> (Cluster, Nemesis, usize) {
     let (scenario, index) = (0..1_000).find_map(with_bystander).unwrap();
     let (trace, random) = (Trace::new(false), Random::new(scenario.seed));
     let history = Arc::new(History::new(trace.clone(), scenario.guarantees));
+    let store = SimStore::new(scenario.seed, trace.clone(), Arc::clone(&history));
     let nemesis = Nemesis::new(random.fork(), &scenario, history);
     let network = SimNetwork::new(random.fork(), trace.clone());
-    let world = World { network, trace, random, start: Instant::now() };
+    let world = World { network, store, trace, random, start: Instant::now() };
     let mut cluster = Cluster::new(&world, &scenario).unwrap();
     cluster.start();
     (cluster, nemesis, index)

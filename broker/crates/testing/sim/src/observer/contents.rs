@@ -26,7 +26,7 @@ pub(super) fn compare(cluster: &Cluster) -> Vec<Finding> {
         }
     }
     let differences = replicas.iter().filter_map(|(partition, copies)| {
-        let start = copies.iter().map(|(_, replica)| replica.log.start_offset()).max()?;
+        let start = copies.iter().map(|(_, replica)| replica.log.local_start_offset()).max()?;
         let upper = copies.iter().map(|(_, replica)| replica.high_watermark()).min()?;
         if copies.iter().any(|(_, replica)| replica.settings().log.compact) {
             let newest = |replica: &Replica| newest(&read(replica, replica.log.end_offset()));
@@ -44,8 +44,13 @@ pub(super) fn compare(cluster: &Cluster) -> Vec<Finding> {
 }
 
 /// The last committed value of each key in a replica of a compacted topic.
-pub(super) fn view(replica: &Replica) -> BTreeMap<String, Value> {
-    let keys = newest(&read(replica, replica.log.end_offset())).into_iter();
+pub(crate) fn view(replica: &Replica) -> BTreeMap<String, Value> {
+    view_of_batches(&read(replica, replica.log.end_offset()))
+}
+
+/// The last committed value of each key in the batches of a compacted topic.
+pub(crate) fn view_of_batches(batches: &[RecordBatch]) -> BTreeMap<String, Value> {
+    let keys = newest(batches).into_iter();
     let live = keys.filter_map(|(key, last)| {
         Some((String::from_utf8_lossy(&key).into_owned(), Value::parse(&last.value?)?))
     });
@@ -137,10 +142,10 @@ fn batches(replica: &Replica, upper: i64) -> Vec<Checked> {
     read(replica, upper).into_iter().map(check).collect()
 }
 
-/// Reads the batches below `upper`, stopping at the first read failure.
+/// Reads the local batches below `upper`, stopping at the first read failure.
 fn read(replica: &Replica, upper: i64) -> Vec<RecordBatch> {
     let mut found = Vec::new();
-    let mut offset = replica.log.start_offset();
+    let mut offset = replica.log.local_start_offset();
     while offset < upper {
         let request =
             ReadRequest { offset, max_bytes: 1 << 20, upper, min_one: true, aborted: false };

@@ -51,7 +51,9 @@ fn facts(image: &Image) -> Vec<MetadataFact> {
             number: *number,
         }));
     }
-    for (resource, configs) in image.configs.iter().filter(|(it, _)| it.name != RECREATED_TOPIC) {
+    // The controller stores the progress of restores as configs.
+    let is_lasting = |name: &str| name != RECREATED_TOPIC && !name.starts_with("restore");
+    for (resource, configs) in image.configs.iter().filter(|(it, _)| is_lasting(&it.name)) {
         let lasting = configs.iter().filter(|(name, _)| !is_changed(name));
         facts.extend(lasting.map(|(name, value)| MetadataFact::Config {
             resource: resource.clone(),

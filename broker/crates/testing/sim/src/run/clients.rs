@@ -10,7 +10,7 @@ use tokio::task::JoinSet;
 use super::Run;
 use crate::client::{
     AclAdmin, Administrator, Committer, Consumer, DeadLetterReader, Deleter, HangingProducer,
-    LeaderRotator, LeavingMember, MarkerReplayer, Member, Membership, Producer, Protocol,
+    LeaderRotator, LeavingMember, Ledger, MarkerReplayer, Member, Membership, Producer, Protocol,
     RECREATED_TOPIC, Reassigner, Registrar, Subscriber, Subscription, Throttler, TopicRecreator,
     TopicSpec, Upgrader, VoterAdmin, tune_fetchers, unregister_controllers,
 };
@@ -112,6 +112,7 @@ impl Run<'_> {
         self.workloads(cluster, &mut clients, stop);
         self.corrupter(cluster, &mut clients, stop);
         self.registrars(cluster, &mut clients, stop);
+        self.tiering_clients(cluster, &mut clients.workers, stop);
         clients
     }
 
@@ -250,6 +251,7 @@ impl Run<'_> {
         partitions
             .extend(sharing::group(self.scenario).iter().flat_map(sharing::required_partitions));
         partitions.extend(self.scenario.workload.compaction.then(compaction::partition));
+        partitions.extend(self.scenario.bucket().map(|_| Ledger::partition()));
         let rotated = self.rotated_topics();
         partitions.retain(|partition| rotated.iter().all(|(topic, _)| **topic != *partition.topic));
         partitions

@@ -10,8 +10,8 @@ use tokio::time::{Instant, timeout};
 use super::clients::Clients;
 use super::{RECOVERY_TIMEOUT, Run};
 use crate::client::{
-    LeavingMember, RECREATED_TOPIC, Registrar, Router, probe_transactional_id, probe_write,
-    read_all,
+    LEDGER_COPY, LEDGER_TOPIC, LeavingMember, RECREATED_TOPIC, Registrar, Router,
+    probe_transactional_id, probe_write, read_all,
 };
 use crate::history::Partition;
 use crate::observer::Exemptions;
@@ -72,9 +72,9 @@ impl Run<'_> {
             hanging::check(self.history, &mut router, RECOVERY_TIMEOUT).await;
         }
         let deadline = Instant::now() + RECOVERY_TIMEOUT;
-        // A deletion that timed out may still take effect.
-        let is_writable =
-            |name: &str| !is_internal(name) && ![RECREATED_TOPIC, SCHEMAS_TOPIC].contains(&name);
+        // A deletion that timed out may still take effect. A write to a ledger expires records.
+        let excluded = [RECREATED_TOPIC, SCHEMAS_TOPIC, LEDGER_TOPIC, LEDGER_COPY];
+        let is_writable = |name: &str| !is_internal(name) && !excluded.contains(&name);
         for topic in image.topics.iter().filter(|topic| is_writable(&topic.name)) {
             let partitions = topic.partitions.keys().map(|it| Partition::new(&topic.name, *it));
             for partition in partitions.filter(|it| !exempt.partitions.contains(it)) {

@@ -3,6 +3,7 @@
 
 #![allow(unexpected_cfgs, reason = "tokio defines the tokio_unstable cfg")]
 
+mod bucket;
 mod determinism;
 mod schemas;
 mod shares;

@@ -1,0 +1,87 @@
+//! Backups: a generation has everything that was acknowledged when it started.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::{Range, RangeInclusive};
+
+use barnabas_wire::Uuid;
+
+use super::{History, Partition, ViolationKind};
+
+/// What clients knew to be committed at one moment.
+#[derive(Clone, Debug, Default)]
+pub struct RecoveryPoint {
+    ends: BTreeMap<Partition, i64>,
+    commits: BTreeMap<(String, Partition), i64>,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Backups {
+    /// The offsets in the latest generation.
+    latest: BTreeMap<Partition, Range<i64>>,
+    /// The topics whose deletion was requested.
+    deleted_topics: BTreeSet<Uuid>,
+}
+
+impl History {
+    /// The recovery point of a backup that starts now.
+    #[must_use]
+    pub fn recovery_point(&self) -> RecoveryPoint {
+        let state = self.state();
+        let plain = state.partitions.iter().map(|(partition, log)| (partition.clone(), log.end()));
+        let ends = plain.chain(state.transactions.ends().clone()).filter(|(_, end)| *end > 0);
+        RecoveryPoint { ends: ends.collect(), commits: state.commits.confirmed() }
+    }
+
+    /// Checks the offsets of a generation that has just been completed.
+    pub fn backed_up(&self, point: &RecoveryPoint, ranges: BTreeMap<Partition, Range<i64>>) {
+        for (partition, end) in &point.ends {
+            let (start, range) = (self.start(partition), ranges.get(partition));
+            if range.is_none_or(|range| range.start > start || range.end < *end) {
+                let text = format!("{partition}: the backup has {range:?} of {start}..{end}");
+                self.violation(ViolationKind::BackupIncomplete, text);
+            }
+        }
+        let mut state = self.state();
+        state.counts.backups += 1;
+        state.backups.latest = ranges;
+    }
+
+    /// The end offset of a partition in the latest generation, or 0.
+    #[must_use]
+    pub fn backup_end(&self, partition: &Partition) -> i64 {
+        self.state().backups.latest.get(partition).map_or(0, |range| range.end)
+    }
+
+    /// The committed offsets that a group may have after a restore to `point`.
+    #[must_use]
+    pub fn restorable_commits(
+        &self,
+        point: &RecoveryPoint,
+        group: &str,
+        partition: &Partition,
+    ) -> RangeInclusive<i64> {
+        let confirmed = point.commits.get(&(group.to_owned(), partition.clone()));
+        confirmed.copied().unwrap_or(-1)..=self.state().commits.attempted(group, partition)
+    }
+
+    /// A topic is about to be deleted.
+    pub fn deleting_topic(&self, id: Uuid) {
+        self.state().backups.deleted_topics.insert(id);
+    }
+
+    /// Whether the deletion of a topic was requested.
+    #[must_use]
+    pub fn may_be_deleted(&self, id: Uuid) -> bool {
+        self.state().backups.deleted_topics.contains(&id)
+    }
+
+    /// Counts a segment that was added to a manifest or a backup.
+    pub fn segment_committed(&self) {
+        self.state().counts.remote_segments += 1;
+    }
+
+    /// Counts a restore that was checked.
+    pub fn restored(&self) {
+        self.state().counts.restores += 1;
+    }
+}

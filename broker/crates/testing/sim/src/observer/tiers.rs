@@ -1,0 +1,77 @@
+//! Compares the replicas of tiered partitions with the manifests in the bucket.
+
+use std::sync::Arc;
+
+use barnabas_metadata::Image;
+use barnabas_partitions::Replica;
+use barnabas_tiering::{Manifest, PartitionId};
+
+use super::Finding;
+use crate::client::LEDGER_PRODUCER_ID;
+use crate::cluster::Cluster;
+use crate::history::{History, Partition, ViolationKind};
+use crate::store::AuditedBucket;
+
+/// Finds records that are neither on a replica's disk nor in the bucket.
+#[must_use]
+pub fn find_gap(cluster: &Cluster, bucket: &AuditedBucket, history: &History) -> Option<Finding> {
+    replicas(cluster).find_map(|(id, partition, replica)| {
+        let start = replica.log.start_offset().max(history.start(&partition));
+        let remote = start..replica.log.local_start_offset();
+        let has =
+            |offset| manifest(bucket, &replica).and_then(|it| it.segment_at(offset)).is_some();
+        let is_covered = remote.is_empty() || has(remote.start) && has(remote.end - 1);
+        (!is_covered && !history.may_be_deleted(replica.key.topic)).then(|| {
+            let text = format!("{partition}: {remote:?} is neither on {id} nor in the bucket");
+            (ViolationKind::NotUploaded, text)
+        })
+    })
+}
+
+/// Finds a closed segment that is not uploaded, or an uploaded one that blocks local retention.
+#[must_use]
+pub fn find_backlog(cluster: &Cluster, bucket: &AuditedBucket) -> Option<Finding> {
+    let mut tiered = replicas(cluster).filter(|it| it.2.settings().log.local_retention.is_some());
+    tiered.find_map(|(id, partition, replica)| {
+        let end = manifest(bucket, &replica).and_then(Manifest::end_offset);
+        let end = end.unwrap_or(0).max(replica.log.start_offset());
+        let segments = replica.log.segments();
+        let (first, active) = (segments.first()?, segments.last()?);
+        let problem = if replica.leading_epoch().is_some() && end < active.base_offset {
+            "does not upload"
+        } else if replica.log.awaits_upload() && !first.is_active && first.end_offset <= end {
+            "keeps uploaded segments"
+        } else {
+            return None;
+        };
+        let text = format!("{partition}: {id} {problem}, the bucket ends at {end}: {segments:?}");
+        Some((ViolationKind::Stalled, text))
+    })
+}
+
+/// Finds the manifest of a deleted topic.
+#[must_use]
+pub fn find_obsolete_manifest(image: &Image, bucket: &AuditedBucket) -> Option<Finding> {
+    let id = bucket.manifests().keys().find(|id| image.topics.by_id(id.topic_id).is_none())?;
+    Some((ViolationKind::Orphan, format!("the manifest of {id} outlives its topic")))
+}
+
+/// The brokers whose replica lacks the state of the producer that wrote only its first record.
+#[must_use]
+pub fn lacking_first_producer(cluster: &Cluster, partition: &Partition) -> Vec<i32> {
+    let copies = replicas(cluster).filter(|it| it.1 == *partition && it.2.log.end_offset() > 0);
+    copies.filter(|it| it.2.log.producer(LEDGER_PRODUCER_ID).is_none()).map(|it| it.0).collect()
+}
+
+/// The online replicas of all running brokers, with the broker's id.
+pub fn replicas(cluster: &Cluster) -> impl Iterator<Item = (i32, Partition, Arc<Replica>)> {
+    super::running(cluster).into_iter().flat_map(|(id, node)| {
+        let online = node.replicas.partitions.all().into_iter().filter(|it| !it.is_offline());
+        online.map(move |it| (id, Partition::new(it.topic(), it.key.partition), it))
+    })
+}
+
+fn manifest<'a>(bucket: &'a AuditedBucket, replica: &Replica) -> Option<&'a Manifest> {
+    let id = PartitionId { topic_id: replica.key.topic, partition: replica.key.partition };
+    bucket.manifests().get(&id)
+}

@@ -1,0 +1,168 @@
+//! What a restored cluster has to contain.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::sync::Arc;
+
+use barnabas_backup::snapshot::decode_image;
+use barnabas_metadata::Image;
+use barnabas_metadata::image::ConfigResource;
+use barnabas_records::{ControlType, RecordBatch};
+
+use crate::client::{LEDGER_PRODUCER_ID, Router, await_committed, read_committed, read_range};
+use crate::cluster::Cluster;
+use crate::history::{History, Partition, ViolationKind};
+use crate::observer::{tiers, view, view_of_batches};
+use crate::run::FOREVER;
+use crate::scenario::Scenario;
+use crate::store::{AuditedBucket, Backup};
+use crate::{compaction, transfers};
+
+/// A backup, and the history of the cluster that made it.
+pub(super) struct Expectation {
+    scenario: Scenario,
+    history: Arc<History>,
+    backup: Backup,
+    image: Image,
+    batches: BTreeMap<Partition, Vec<RecordBatch>>,
+}
+
+impl Expectation {
+    /// Reads the latest backup. Returns `None` if there is no readable one.
+    pub(super) fn new(
+        source: &AuditedBucket,
+        scenario: &Scenario,
+        history: &Arc<History>,
+    ) -> Option<Self> {
+        let backup = source.latest_backup()?.clone();
+        let image =
+            decode_image(&source.get(&backup.summary.metadata.key).ok()?.bytes, None).ok()?;
+        let batches = backup.logs().map(|(it, log)| (it, source.batches(log))).collect();
+        Some(Self {
+            scenario: scenario.clone(),
+            history: Arc::clone(history),
+            backup,
+            image,
+            batches,
+        })
+    }
+
+    /// Records in the new cluster's history which records may be deleted.
+    pub(super) fn copy_log_starts(&self, restored: &History) {
+        for (partition, log) in self.backup.logs() {
+            restored.deleting(&partition, self.history.start(&partition).max(log.log_start_offset));
+        }
+    }
+
+    /// Reads committed offsets, records and transactions. Retries without a limit.
+    pub(super) async fn read(self: Arc<Self>, mut router: Router) {
+        let first = Partition::new(&self.scenario.topics[0].name, 0);
+        for group in (0..self.scenario.groups).map(|number| format!("group{number}")) {
+            let point = &self.backup.recovery_point;
+            let allowed = self.history.restorable_commits(point, &group, &first);
+            let found = await_committed(&mut router, &group, &first).await;
+            if !allowed.contains(&found) {
+                self.report(format!("{group} has offset {found}, not one in {allowed:?}"));
+            }
+        }
+        let transactional = transfers::topic(&self.scenario).map(|topic| topic.name);
+        let ends: Vec<_> = self.backup.logs().map(|(it, log)| (it, log.end_offset)).collect();
+        for (partition, end) in ends {
+            if transactional.as_deref() == Some(&*partition.topic) {
+                self.read_transactions(&mut router, &partition, end).await;
+            } else if self.history.has_acked(&partition) {
+                // Probe writes follow the end of the history.
+                let range = self.history.start(&partition)..end.min(self.history.end(&partition));
+                self.read_records(&mut router, &partition, range).await;
+            }
+        }
+    }
+
+    /// Checks topics, configs, ACLs and producer ids.
+    pub(super) fn check_metadata(&self, image: &Image) {
+        for topic in &self.backup.content.topics {
+            let found = image.topics.by_name(&topic.name).map(|it| (it.id, it.partitions.len()));
+            if found != Some((topic.id, topic.partitions.len())) {
+                self.report(format!("{} has the id and partition count {found:?}", topic.name));
+            }
+            let resource = ConfigResource::topic(&*topic.name);
+            // Throttles name the replicas of the source.
+            for (name, value) in topic.configs.iter().filter(|it| !it.0.contains(".throttled.")) {
+                if image.configs.value(&resource, name) != Some(value.as_str()) {
+                    self.report(format!("{} lacks {name}={value}", topic.name));
+                }
+            }
+        }
+        let includes = |a: &Image, b: &Image| b.acls.iter().all(|acl| a.acls.contains(acl));
+        if !includes(image, &self.image) || !includes(&self.image, image) {
+            self.report("the ACLs differ from those of the backup".to_owned());
+        }
+        let next = image.producer_ids.next_producer_id.max(0);
+        let mut used = self.batches.values().flatten().map(|batch| batch.header.producer_id);
+        if let Some(id) = used.find(|id| (next..LEDGER_PRODUCER_ID).contains(id)) {
+            self.report(format!("producer id {id} has records, and the next block is at {next}"));
+        }
+    }
+
+    /// Checks the end offsets of all replicas, and the keys of the compacted topic.
+    pub(super) fn check_replicas(&self, cluster: &Cluster) {
+        let logs: BTreeMap<_, _> = self.backup.logs().collect();
+        for (id, partition, replica) in tiers::replicas(cluster) {
+            let Some(log) = logs.get(&partition) else { continue };
+            let (found, end) = (replica.log.end_offset(), log.end_offset);
+            // Abort markers and coordinators extend other logs.
+            if found < end || found > end && self.history.has_acked(&partition) {
+                self.report(format!("{partition} of {id} ends at {found}, its backup at {end}"));
+            }
+            if partition == compaction::partition()
+                && view(&replica) != view_of_batches(&self.batches[&partition])
+            {
+                self.report(format!("{partition} of {id} has other keys than its backup"));
+            }
+        }
+    }
+
+    async fn read_records(&self, router: &mut Router, partition: &Partition, range: Range<i64>) {
+        match read_range(router, partition, range.clone()).await {
+            Some(reads) => self.history.read(partition, range.start, &reads),
+            None => self.report(format!("{partition} lacks offsets in {range:?}")),
+        }
+    }
+
+    async fn read_transactions(&self, router: &mut Router, partition: &Partition, end: i64) {
+        let reads = read_committed(router, partition, end, FOREVER).await.unwrap_or_default();
+        let reads: Vec<_> = reads.into_iter().filter(|read| read.value.is_some()).collect();
+        self.history.read_committed(partition, &reads, 0);
+        let found: Vec<i64> = reads.iter().map(|read| read.offset).collect();
+        let expected = committed_offsets(&self.batches[partition]);
+        if found != expected {
+            self.report(format!("{partition} has committed {found:?} instead of {expected:?}"));
+        }
+    }
+
+    fn report(&self, text: String) {
+        self.history.violation(ViolationKind::WrongRestore, text);
+    }
+}
+
+/// The offsets of the transactional records whose commit marker is in `batches`, ascending.
+fn committed_offsets(batches: &[RecordBatch]) -> Vec<i64> {
+    let (mut committed, mut open) = (Vec::new(), BTreeMap::<i64, Vec<i64>>::new());
+    for batch in batches.iter().filter(|batch| batch.header.is_transactional()) {
+        let pending = open.entry(batch.header.producer_id).or_default();
+        if !batch.header.is_control() {
+            pending.extend(batch.header.base_offset..batch.header.next_offset());
+        } else if marker(batch) == Some(ControlType::Commit) {
+            committed.append(pending);
+        } else {
+            pending.clear();
+        }
+    }
+    committed.sort_unstable();
+    committed
+}
+
+fn marker(batch: &RecordBatch) -> Option<ControlType> {
+    let payload = batch.decompress(1 << 20).ok()?;
+    ControlType::from_key(batch.records(&payload).next()?.ok()?.key?)
+}

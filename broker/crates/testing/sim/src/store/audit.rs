@@ -1,0 +1,299 @@
+//! A bucket that checks each write and deletion as it takes effect.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+use std::sync::Arc;
+
+use barnabas_backup::{Catalog, Generation, GenerationSummary, PartitionBackup};
+use barnabas_objects::{
+    Condition, MemoryStore, Object, ObjectStore, Page, Reply, StoreError, Version,
+};
+use barnabas_records::{Batches, RecordBatch};
+use barnabas_tiering::layout::CLAIM_KEY;
+use barnabas_tiering::{
+    Manifest, ManifestRoot, ObjectId, ObjectKind, PartitionId, RemoteSegment, format,
+};
+use bytes::Bytes;
+use futures::FutureExt;
+
+use crate::history::{History, Partition, RecoveryPoint, ViolationKind};
+
+/// Small, so that the bucket changes between the pages of a listing.
+const PAGE_OBJECTS: usize = 100;
+
+type Decoded<T> = Result<T, Box<dyn std::error::Error>>;
+
+/// The objects below one URL, and the references between them.
+#[derive(Debug)]
+pub struct AuditedBucket {
+    history: Arc<History>,
+    objects: MemoryStore,
+    /// The keys that each manifest and the catalog reference, directly or not.
+    references: BTreeMap<String, BTreeSet<String>>,
+    manifests: BTreeMap<PartitionId, Manifest>,
+    catalog: Catalog,
+    /// What was acknowledged when the running generation started.
+    recovery_point: RecoveryPoint,
+    latest: Option<Backup>,
+    is_frozen: bool,
+    /// Whether the cluster was restored, so that the history is not its own.
+    is_restored: bool,
+}
+
+/// A complete generation.
+#[derive(Clone, Debug)]
+pub struct Backup {
+    /// The catalog entry.
+    pub summary: GenerationSummary,
+    /// The topics.
+    pub content: Generation,
+    /// What the generation has to contain.
+    pub recovery_point: RecoveryPoint,
+}
+
+impl Backup {
+    /// The logs of all partitions.
+    pub fn logs(&self) -> impl Iterator<Item = (Partition, &PartitionBackup)> {
+        self.content.topics.iter().flat_map(|topic| {
+            topic.partitions.iter().map(|log| (Partition::new(&topic.name, log.partition), log))
+        })
+    }
+}
+
+impl AuditedBucket {
+    pub(super) fn new(history: Arc<History>) -> Self {
+        Self {
+            history,
+            objects: MemoryStore::default(),
+            references: BTreeMap::new(),
+            manifests: BTreeMap::new(),
+            catalog: Catalog::default(),
+            recovery_point: RecoveryPoint::default(),
+            latest: None,
+            is_frozen: false,
+            is_restored: false,
+        }
+    }
+
+    /// The bucket as the loss of the whole cluster would leave it. Changing it is a violation.
+    #[must_use]
+    pub fn frozen_copy(&self) -> Self {
+        let copy = Self::new(Arc::clone(&self.history));
+        for (key, bytes) in self.objects.snapshot() {
+            let _ = ready(copy.objects.put(&key, bytes, Condition::None));
+        }
+        Self { latest: self.latest.clone(), is_frozen: true, ..copy }
+    }
+
+    /// Removes all objects, without checks.
+    pub fn destroy(&mut self) {
+        self.objects = MemoryStore::default();
+    }
+
+    /// Exempts backups from the recovery point, which refers to the source cluster.
+    pub fn mark_restored(&mut self) {
+        self.is_restored = true;
+    }
+
+    /// The current manifests.
+    #[must_use]
+    pub fn manifests(&self) -> &BTreeMap<PartitionId, Manifest> {
+        &self.manifests
+    }
+
+    /// The last generation that was started.
+    #[must_use]
+    pub fn last_started(&self) -> u64 {
+        self.catalog.last_started
+    }
+
+    /// The latest complete generation.
+    #[must_use]
+    pub fn latest_backup(&self) -> Option<&Backup> {
+        self.latest.as_ref()
+    }
+
+    /// The keys of all objects that nothing references.
+    #[must_use]
+    pub fn orphans(&self) -> BTreeSet<String> {
+        let mut keys: BTreeSet<String> = self.objects.snapshot().into_keys().collect();
+        keys.remove(CLAIM_KEY);
+        for key in self.references.keys().chain(self.references.values().flatten()) {
+            keys.remove(key);
+        }
+        keys
+    }
+
+    /// The batches of a partition's backup.
+    #[must_use]
+    pub fn batches(&self, log: &PartitionBackup) -> Vec<RecordBatch> {
+        let objects = log.segments.iter().filter_map(|it| self.get(&it.log_key()).ok());
+        objects.flat_map(|object| Batches::new(object.bytes).map_while(Result::ok)).collect()
+    }
+
+    /// Reads an object.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the object does not exist.
+    pub fn get(&self, key: &str) -> Result<Object, StoreError> {
+        ready(self.objects.get(key))
+    }
+
+    pub(super) fn get_range(&self, key: &str, range: Range<u64>) -> Result<Bytes, StoreError> {
+        ready(self.objects.get_range(key, range))
+    }
+
+    pub(super) fn list(&self, prefix: &str, token: Option<&str>) -> Result<Page, StoreError> {
+        let mut page = ready(self.objects.list(prefix, token))?;
+        if page.objects.len() > PAGE_OBJECTS {
+            page.objects.truncate(PAGE_OBJECTS);
+            page.next = page.objects.last().map(|last| last.key.clone());
+        }
+        Ok(page)
+    }
+
+    pub(super) fn put(
+        &mut self,
+        key: &str,
+        bytes: &Bytes,
+        condition: Condition,
+    ) -> Result<Version, StoreError> {
+        self.check_writable(key);
+        let previous = self.get(key).ok().map(|object| object.bytes);
+        let version = ready(self.objects.put(key, bytes.clone(), condition))?;
+        if previous.as_ref() == Some(bytes) {
+            return Ok(version);
+        }
+        let references = if key.ends_with("/manifest.json") {
+            self.commit_manifest(key, bytes)
+        } else if key.ends_with("/catalog.json") {
+            self.commit_catalog(bytes)
+        } else {
+            if previous.is_some() && (key == CLAIM_KEY || self.referrer(key).is_some()) {
+                self.history.violation(ViolationKind::Overwritten, format!("{key} has changed"));
+            }
+            return Ok(version);
+        };
+        match references {
+            Ok(references) => self.set_references(key, references),
+            Err(error) => self.dangling(format!("{key} is unreadable: {error}")),
+        }
+        Ok(version)
+    }
+
+    pub(super) fn delete(&mut self, key: &str) -> Result<(), StoreError> {
+        self.check_writable(key);
+        if let Some(referrer) = self.referrer(key) {
+            self.dangling(format!("{key} was deleted, but {referrer} references it"));
+        }
+        if let Some(id) = PartitionId::from_manifest_key(cluster_of(key), key) {
+            self.manifests.remove(&id);
+        }
+        let is_root = self.references.remove(key).is_some() || key == CLAIM_KEY;
+        if is_root && !self.is_obsolete(key) {
+            self.dangling(format!("{key} was deleted while in use"));
+        }
+        ready(self.objects.delete(key))
+    }
+
+    /// Returns the keys that the new revision references in this bucket.
+    fn commit_manifest(&mut self, key: &str, bytes: &[u8]) -> Decoded<BTreeSet<String>> {
+        let root: ManifestRoot = format::decode(bytes)?;
+        let mut keys: Vec<_> = root.pages.iter().map(|it| it.id.key(ObjectKind::Page)).collect();
+        let mut pages = Vec::new();
+        for key in &keys {
+            pages.push(format::decode(&self.get(key)?.bytes)?);
+        }
+        let manifest = Manifest::assemble(root, pages)?;
+        let own = manifest.segments().iter().filter(|it| !it.is_foreign(cluster_of(key)));
+        keys.extend(own.flat_map(keys_of));
+        let state = |it: &Manifest| (it.revision(), it.leader_epoch());
+        let new = state(&manifest);
+        let old = self.manifests.insert(manifest.id(), manifest).as_ref().map(state);
+        if let Some(old) = old.filter(|old| new.0 != old.0 + 1 || new.1 < old.1) {
+            let text = format!("{key}: revision and leader epoch {new:?} replace {old:?}");
+            self.history.violation(ViolationKind::Overwritten, text);
+        }
+        Ok(keys.into_iter().collect())
+    }
+
+    fn commit_catalog(&mut self, bytes: &[u8]) -> Decoded<BTreeSet<String>> {
+        let catalog: Catalog = format::decode(bytes)?;
+        if catalog.revision <= self.catalog.revision {
+            let text = format!("the catalog went back to revision {}", catalog.revision);
+            self.history.violation(ViolationKind::Overwritten, text);
+        }
+        let mut keys: BTreeSet<_> = catalog.objects().map(|it| it.key.clone()).collect();
+        let completed = catalog.latest().filter(|it| Some(*it) != self.catalog.latest());
+        for list in catalog.topic_lists() {
+            let content = Generation::decode(&self.get(&list.key)?.bytes)?;
+            keys.extend(content.segments().flat_map(keys_of));
+            if let Some(summary) = completed.filter(|it| it.topics == *list).cloned() {
+                let recovery_point = std::mem::take(&mut self.recovery_point);
+                self.complete(Backup { summary, content, recovery_point });
+            }
+        }
+        if catalog.last_started > self.catalog.last_started {
+            self.recovery_point = self.history.recovery_point();
+        }
+        self.catalog = catalog;
+        Ok(keys)
+    }
+
+    fn complete(&mut self, backup: Backup) {
+        if !self.is_restored {
+            let ranges = backup.logs().map(|(it, log)| (it, log.log_start_offset..log.end_offset));
+            self.history.backed_up(&backup.recovery_point, ranges.collect());
+        }
+        self.latest = Some(backup);
+    }
+
+    fn set_references(&mut self, root: &str, keys: BTreeSet<String>) {
+        let before = self.references.remove(root).unwrap_or_default();
+        for key in keys.difference(&before) {
+            if self.get(key).is_err() && !self.is_obsolete(root) {
+                self.dangling(format!("{root} references {key}, which does not exist"));
+            }
+            if matches!(ObjectId::from_key(key), Some((_, ObjectKind::Log))) {
+                self.history.segment_committed();
+            }
+        }
+        self.references.insert(root.to_owned(), keys);
+    }
+
+    fn referrer(&self, key: &str) -> Option<&String> {
+        let roots = self.references.iter().filter(|(_, keys)| keys.contains(key));
+        roots.map(|(root, _)| root).find(|root| !self.is_obsolete(root))
+    }
+
+    /// Whether `root` is the manifest of a topic that may be deleted.
+    fn is_obsolete(&self, root: &str) -> bool {
+        let id = PartitionId::from_manifest_key(cluster_of(root), root);
+        id.is_some_and(|id| self.history.may_be_deleted(id.topic_id))
+    }
+
+    fn check_writable(&self, key: &str) {
+        if self.is_frozen {
+            let text = format!("{key} was changed in the source of a restore");
+            self.history.violation(ViolationKind::Overwritten, text);
+        }
+    }
+
+    fn dangling(&self, text: String) {
+        self.history.violation(ViolationKind::DanglingReference, text);
+    }
+}
+
+fn keys_of(segment: &RemoteSegment) -> [String; 2] {
+    [segment.log_key(), segment.index_key()]
+}
+
+fn cluster_of(key: &str) -> &str {
+    key.split('/').next().unwrap_or_default()
+}
+
+#[expect(clippy::expect_used, reason = "see the message")]
+fn ready<T>(reply: Reply<'_, T>) -> Result<T, StoreError> {
+    reply.now_or_never().expect("a MemoryStore responds when first polled")
+}

@@ -1,0 +1,103 @@
+//! Decides what happens to each object store request.
+
+use std::time::Duration;
+
+use tokio::time::Instant;
+
+use crate::random::Random;
+
+/// Whether a request takes effect, and whether its sender learns of it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Outcome {
+    Served,
+    /// The HTTP client repeats a request whose response was lost.
+    Retried,
+    RequestLost,
+    ResponseLost,
+    /// The request fails, and takes effect after this time.
+    Late(Duration),
+}
+
+/// The outcome and timing of one request.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Fate {
+    pub(super) outcome: Outcome,
+    pub(super) request_delay: Duration,
+    pub(super) response_delay: Duration,
+    /// Whether a failure shows only when the sender's deadline passes.
+    pub(super) hangs: bool,
+}
+
+/// The state of the store for a few seconds.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Health {
+    Normal,
+    Slow,
+    Flaky,
+    Down,
+    Hung,
+}
+
+#[derive(Debug)]
+pub(super) struct StoreFaults {
+    random: Random,
+    is_enabled: bool,
+    /// The share of requests that fail in any state.
+    failure_rate: f64,
+    health: Health,
+    /// The only node that `health` affects, or `None` for all.
+    node: Option<i32>,
+    until: Instant,
+}
+
+impl StoreFaults {
+    pub(super) fn new(random: Random) -> Self {
+        let failure_rate = random.pick(&[0.0, 0.005, 0.03]);
+        let (health, until) = (Health::Normal, Instant::now());
+        Self { random, is_enabled: false, failure_rate, health, node: None, until }
+    }
+
+    pub(super) fn set_enabled(&mut self, is_enabled: bool) {
+        self.is_enabled = is_enabled;
+    }
+
+    /// Draws the fate of a request from `node`.
+    pub(super) fn next(&mut self, node: i32) -> Fate {
+        let health = self.health_for(node);
+        let random = &self.random;
+        let failure_rate = match health {
+            _ if !self.is_enabled => 0.0,
+            Health::Normal | Health::Slow => self.failure_rate,
+            Health::Flaky => 0.25,
+            Health::Down | Health::Hung => 1.0,
+        };
+        let late = Outcome::Late(random.millis(100..10_000));
+        let outcome = match health {
+            _ if !random.chance(failure_rate) => Outcome::Served,
+            Health::Down => Outcome::RequestLost,
+            Health::Hung => random.pick(&[Outcome::RequestLost, Outcome::ResponseLost, late]),
+            _ => {
+                random.pick(&[Outcome::RequestLost, Outcome::ResponseLost, Outcome::Retried, late])
+            }
+        };
+        let delay_ms = if health == Health::Slow { 20..900 } else { 1..10 };
+        Fate {
+            outcome,
+            request_delay: random.millis(delay_ms.clone()),
+            response_delay: random.millis(delay_ms),
+            hangs: health == Health::Hung || random.chance(0.1),
+        }
+    }
+
+    fn health_for(&mut self, node: i32) -> Health {
+        if Instant::now() >= self.until {
+            let faults = [Health::Slow, Health::Flaky, Health::Flaky, Health::Down, Health::Hung];
+            let is_normal = self.random.chance(0.5);
+            self.health = if is_normal { Health::Normal } else { self.random.pick(&faults) };
+            self.node = self.random.chance(0.5).then_some(node);
+            self.until = Instant::now() + self.random.millis(500..6_000);
+        }
+        let is_affected = self.is_enabled && self.node.is_none_or(|only| only == node);
+        if is_affected { self.health } else { Health::Normal }
+    }
+}
