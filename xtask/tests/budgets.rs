@@ -40,6 +40,22 @@ const DEPENDS_ON: &[(&str, &[&str])] = &[
     ("barnabas-quotas", &[]),
     ("barnabas-backup", &["bugs", "metadata", "tiering", "wire"]),
     ("barnabas-backup-store", &["backup", "metadata", "objects", "tiering", "wire"]),
+    (
+        "barnabas-backups",
+        &[
+            "backup",
+            "backup-store",
+            "bugs",
+            "metadata",
+            "metrics",
+            "objects",
+            "partitions",
+            "runtime",
+            "storage",
+            "tiered-storage",
+            "tiering",
+        ],
+    ),
     ("barnabas-balancer", &[]),
     ("barnabas-security", &[]),
     ("barnabas-transactions", &["bugs", "wire"]),
@@ -159,6 +175,7 @@ const DEPENDS_ON: &[(&str, &[&str])] = &[
     (
         "barnabas-server",
         &[
+            "backups",
             "bugs",
             "client",
             "controller",

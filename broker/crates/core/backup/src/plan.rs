@@ -60,6 +60,7 @@ impl Cut {
             let follows_gap = position == 0 && segment.base_offset > start;
             if segment.base_offset >= tiered_end
                 && !follows_gap
+                && self.lineage.contains(segment)
                 && self.is_unchanged(segment, &local_bytes)?
             {
                 reused.push(segment);

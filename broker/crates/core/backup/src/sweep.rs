@@ -46,6 +46,11 @@ impl Scan {
         self.manifests.iter().copied().filter(|partition| exists(partition.topic_id)).collect()
     }
 
+    /// Treats a manifest as empty and final, for [`Bug::SweepAfterReadError`].
+    pub fn forget_partition(&mut self, partition: PartitionId) {
+        self.revisions.remove(&partition);
+    }
+
     /// Keeps a manifest and what it references.
     pub fn add_manifest(&mut self, cluster_id: &str, manifest: &Manifest) {
         self.revisions.insert(manifest.id(), manifest.revision());

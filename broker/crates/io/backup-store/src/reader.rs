@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use barnabas_backup::{
-    BackupKey, Catalog, Generation, GenerationSummary, ObjectRef, TopicBackup, catalog_key,
+    BackupKey, Catalog, Generation, GenerationSummary, ObjectRef, Part, TopicBackup, catalog_key,
     snapshot,
 };
 use barnabas_metadata::Image;
@@ -132,6 +132,12 @@ impl BackupReader {
             Some(_) => ReadError::NoTopic(name_or_id.to_owned()),
             None => generation.map_or(ReadError::NoBackup, ReadError::NoGeneration),
         })
+    }
+
+    /// Reads a part of the running generation.
+    pub async fn part(&self, key: &str) -> Result<Part, ReadError> {
+        let object = self.store.get(key).await?;
+        format::decode(&object.bytes).map_err(|cause| ReadError::content(key, cause))
     }
 
     pub(crate) async fn object(&self, object: &ObjectRef) -> Result<Bytes, ReadError> {

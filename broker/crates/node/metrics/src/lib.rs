@@ -6,6 +6,7 @@
 #![cfg_attr(test, allow(clippy::disallowed_methods, reason = "unit tests are not simulated"))]
 
 mod access;
+mod backup;
 mod brokers;
 mod cleaner;
 mod clients;
@@ -42,6 +43,7 @@ use std::sync::OnceLock;
 use prometheus::{Registry, TextEncoder};
 
 pub use access::AccessMetrics;
+pub use backup::BackupMetrics;
 pub use cleaner::CleanerMetrics;
 pub use clients::ClientMetrics;
 pub use controller::ControllerMetrics;
@@ -109,6 +111,7 @@ pub struct Metrics {
     pub lags: LagMetrics,
     /// Schema validation failures.
     pub violations: ViolationMetrics,
+    backup: OnceLock<BackupMetrics>,
     tiering: OnceLock<TieringMetrics>,
     process: ProcessMetrics,
     remote_reads: OnceLock<RemoteReadMetrics>,
@@ -145,6 +148,7 @@ impl Metrics {
             shares: ShareMetrics::new(&registry),
             lags: LagMetrics::default(),
             violations: ViolationMetrics::new(&registry),
+            backup: OnceLock::new(),
             tiering: OnceLock::new(),
             process: ProcessMetrics::new(&registry),
             remote_reads: OnceLock::new(),
@@ -152,6 +156,11 @@ impl Metrics {
             schema_registry: OnceLock::new(),
             registry,
         }
+    }
+
+    /// The metrics of backups, registered on first use.
+    pub fn backup(&self) -> &BackupMetrics {
+        self.backup.get_or_init(|| BackupMetrics::new(&self.registry))
     }
 
     /// The metrics of tiered storage, registered on first use.

@@ -9,6 +9,7 @@
 pub mod access;
 pub mod api;
 mod audit;
+mod backups;
 mod cluster_events;
 pub mod config;
 pub mod controller_link;

@@ -15,6 +15,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 
+use barnabas_backups::Backups;
 use barnabas_client::Peers;
 use barnabas_metadata::image::{ImageChanges, QuotasImage};
 use barnabas_metadata::live::key;
@@ -58,6 +59,8 @@ pub struct Node {
     pub http_apis: HttpApis,
     /// Uploads and remote retention, on a broker that has a bucket.
     pub tiered_storage: Option<Arc<TieredStorage>>,
+    /// Backups and the sweeper, on a broker that has a bucket.
+    pub backups: Option<Arc<Backups>>,
     pub(crate) bucket: Option<Arc<ClusterBucket>>,
     /// Produced batches that wait for the Schema Registry.
     pub(crate) schema_checks: schema_checks::SchemaChecks,
@@ -128,6 +131,7 @@ impl Node {
             monitoring: Monitoring::new(metrics, &cluster.bounds),
             http_apis: HttpApis::default(),
             tiered_storage: None,
+            backups: None,
             bucket: None,
             schema_checks: schema_checks::SchemaChecks::default(),
             schema_registry: OnceLock::new(),

@@ -3,6 +3,7 @@
 use std::io;
 use std::sync::Arc;
 
+use barnabas_backups::{Backups, Metadata};
 use barnabas_metadata::LiveConfig;
 use barnabas_objects::{Bucket, StoreError, StoreSettings};
 use barnabas_runtime::Machine;
@@ -48,6 +49,12 @@ pub fn open(
     if config.roles.broker {
         let (partitions, live) = (&node.replicas.partitions, LiveConfig::new(config.file()));
         barnabas_remote_reads::start(partitions, Arc::clone(&bucket), settings.cache_bytes, &live)?;
+        node.backups = Some(Arc::new(Backups::new(
+            crate::backups::settings(config.node_id, settings),
+            Arc::clone(&bucket),
+            Arc::clone(partitions),
+            Arc::clone(&machine.disk),
+        )));
         node.tiered_storage = Some(Arc::new(TieredStorage::new(
             Arc::clone(&bucket),
             Arc::clone(&node.replicas.partitions),
@@ -64,5 +71,9 @@ pub fn open(
 pub fn start(tasks: &mut JoinSet<()>, node: &Arc<Node>) {
     if let Some(tiered_storage) = &node.tiered_storage {
         tasks.spawn(inherit(Arc::clone(tiered_storage).run()));
+    }
+    if let Some(backups) = &node.backups {
+        let metadata: Arc<dyn Metadata> = node.clone();
+        barnabas_backups::start(tasks, backups, &metadata);
     }
 }

@@ -1,0 +1,42 @@
+//! Errors of the backup tasks.
+
+use std::path::PathBuf;
+
+use barnabas_backup::{ContentError, KeyError};
+use barnabas_backup_store::ReadError;
+use barnabas_objects::StoreError;
+use barnabas_storage::DiskError;
+use barnabas_tiered_storage::BucketError;
+
+pub(crate) type Result<T> = std::result::Result<T, BackupError>;
+
+/// A failed step. Every step is retried.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum BackupError {
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    #[error(transparent)]
+    Bucket(#[from] BucketError),
+    #[error(transparent)]
+    Read(#[from] ReadError),
+    #[error(transparent)]
+    Content(#[from] ContentError),
+    #[error(transparent)]
+    Key(#[from] KeyError),
+    #[error("cannot read the log: {0}")]
+    Log(#[from] barnabas_storage::ReadError),
+    #[error("cannot read a secret: {0}")]
+    Disk(#[from] DiskError),
+    #[error("{} does not exist: check barnabas.backup.key.file and secrets.dir", .0.display())]
+    NoFile(PathBuf),
+    #[error("the files in barnabas.backup.secrets.dir exceed {0} bytes: remove some")]
+    SecretsTooLarge(u64),
+    #[error("cannot get the current metadata: check the controller quorum")]
+    NoController,
+    #[error("some records are only in the restore source: wait until the cluster is independent")]
+    NotIndependent,
+    #[error("no complete batch starts at offset {0}")]
+    NoBatch(i64),
+    #[error("{0}: {1}")]
+    Partition(String, Box<BackupError>),
+}

@@ -1,0 +1,27 @@
+//! The backup and sweeper tasks of a broker. See `docs/internals/backup.md`.
+
+mod completion;
+mod coordinator;
+mod error;
+mod partition;
+mod secrets;
+mod service;
+mod sweeper;
+mod uploader;
+
+use std::sync::Arc;
+
+use barnabas_runtime::machine::inherit;
+use tokio::task::JoinSet;
+
+pub use barnabas_backup::status::PATH as STATUS_PATH;
+pub use service::{BackupSettings, Backups, Metadata};
+
+/// Spawns the tasks. The sweeper also runs if backups are disabled.
+pub fn start(tasks: &mut JoinSet<()>, backups: &Arc<Backups>, metadata: &Arc<dyn Metadata>) {
+    tasks.spawn(inherit(sweeper::run(Arc::clone(backups), Arc::clone(metadata))));
+    if backups.settings.enabled {
+        tasks.spawn(inherit(coordinator::run(Arc::clone(backups), Arc::clone(metadata))));
+        tasks.spawn(inherit(uploader::run(Arc::clone(backups))));
+    }
+}

@@ -1,0 +1,224 @@
+//! The state and the bucket access that the tasks share.
+
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use barnabas_backup::status::LastBackup;
+use barnabas_backup::{BackupStatus, Catalog, Generation, ObjectRef, Retention, catalog_key};
+use barnabas_backup_store::BackupReader;
+use barnabas_metadata::Image;
+use barnabas_metrics::BackupMetrics;
+use barnabas_objects::{Condition, StoreError};
+use barnabas_partitions::Partitions;
+use barnabas_runtime::{Clock, Unpoisoned, machine};
+use barnabas_storage::Disk;
+use barnabas_tiered_storage::ClusterBucket;
+use barnabas_tiering::format;
+use futures::future::BoxFuture;
+
+use crate::error::Result;
+
+/// A broker's access to the cluster metadata.
+pub trait Metadata: Send + Sync {
+    /// The latest local image, which may be stale.
+    fn image(&self) -> Arc<Image>;
+
+    /// An image with everything that was committed before the call, or `None` after a timeout.
+    fn current_image(&self) -> BoxFuture<'_, Option<Arc<Image>>>;
+
+    /// Whether the cluster still depends on the backup that it is restored from.
+    fn is_restoring(&self) -> bool;
+}
+
+/// The static settings of a broker's backup tasks.
+#[derive(Clone, Debug)]
+pub struct BackupSettings {
+    /// `node.id`.
+    pub node_id: i32,
+    /// `barnabas.backup.enable`.
+    pub enabled: bool,
+    /// `barnabas.backup.interval.ms`.
+    pub interval: Duration,
+    /// `barnabas.backup.generations`.
+    pub generations: usize,
+    /// `barnabas.backup.deleted.topic.retention.ms`.
+    pub deleted_topic_retention: Duration,
+    /// `barnabas.backup.key.file`.
+    pub key_file: Option<PathBuf>,
+    /// `barnabas.backup.secrets.dir`.
+    pub secrets_dir: Option<PathBuf>,
+    /// `barnabas.bucket.orphan.grace.ms`.
+    pub orphan_grace: Duration,
+}
+
+/// The backups of a cluster, as one broker sees them.
+#[derive(Debug)]
+pub struct Backups {
+    pub(crate) settings: BackupSettings,
+    pub(crate) bucket: Arc<ClusterBucket>,
+    pub(crate) reader: BackupReader,
+    pub(crate) partitions: Arc<Partitions>,
+    pub(crate) disk: Arc<dyn Disk>,
+    started_ms: i64,
+    /// Has no errors, which are kept per task.
+    status: Mutex<BackupStatus>,
+    errors: Mutex<[Option<String>; 3]>,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Task {
+    Uploader,
+    Coordinator,
+    Sweeper,
+}
+
+impl Backups {
+    /// Makes no request. `disk` has the key file and the secrets directory.
+    pub fn new(
+        settings: BackupSettings,
+        bucket: Arc<ClusterBucket>,
+        partitions: Arc<Partitions>,
+        disk: Arc<dyn Disk>,
+    ) -> Self {
+        Self {
+            reader: BackupReader::new(bucket.reader(), bucket.cluster_id()),
+            started_ms: partitions.clock().wall_ms(),
+            status: Mutex::new(BackupStatus { enabled: settings.enabled, ..Default::default() }),
+            errors: Mutex::default(),
+            settings,
+            bucket,
+            partitions,
+            disk,
+        }
+    }
+
+    /// The status, from memory.
+    pub fn status(&self) -> BackupStatus {
+        let [uploader, coordinator, sweep_error] = self.errors.lock().unpoisoned().clone();
+        let error = uploader.or(coordinator);
+        BackupStatus { error, sweep_error, ..self.status.lock().unpoisoned().clone() }
+    }
+
+    /// Updates the gauges. Call before each scrape.
+    pub fn update_metrics(&self) {
+        let (metrics, last) = (self.metrics(), self.status.lock().unpoisoned().last_complete);
+        let since_ms = last.map_or(self.started_ms, |last| last.started_ms);
+        metrics.enabled.set(self.settings.enabled.into());
+        metrics.interval_seconds.set(millis(self.settings.interval) / 1000);
+        metrics.age_seconds.set(self.clock().wall_ms().saturating_sub(since_ms).max(0) / 1000);
+        metrics.generation.set(last.map_or(0, |last| last.generation.cast_signed()));
+    }
+
+    pub(crate) fn metrics(&self) -> &BackupMetrics {
+        self.partitions.metrics.backup()
+    }
+
+    pub(crate) fn clock(&self) -> &dyn Clock {
+        self.partitions.clock().as_ref()
+    }
+
+    /// Whether this broker coordinates and sweeps. It is safe if two brokers think so.
+    pub(crate) fn is_coordinator(&self, image: &Image) -> bool {
+        let active = image.cluster.brokers().filter(|broker| broker.is_active());
+        active.map(|broker| broker.id).min() == Some(self.settings.node_id)
+    }
+
+    /// The time between two reads of the catalog during a generation.
+    pub(crate) fn poll(&self) -> Duration {
+        (self.settings.interval / 10).clamp(Duration::from_millis(20), Duration::from_secs(1))
+    }
+
+    /// The time until the next generation is due, or less, in case the clocks differ.
+    pub(crate) fn idle(&self, catalog: &Catalog) -> Duration {
+        let due_ms = catalog.due_in_ms(self.clock().wall_ms(), millis(self.settings.interval));
+        Duration::from_millis(due_ms.unsigned_abs()).min(self.poll() * 30)
+    }
+
+    /// Records the result of a step. Logs only the first of consecutive failures.
+    pub(crate) fn report<T>(&self, task: Task, result: Result<T>) -> Option<T> {
+        let error = result.as_ref().err().map(ToString::to_string);
+        let mut errors = self.errors.lock().unpoisoned();
+        let last = &mut errors[task as usize];
+        match (&error, last.is_some()) {
+            (Some(error), false) => tracing::warn!(?task, %error, "backup task failed; retrying"),
+            (None, true) => tracing::info!(?task, "backup task recovered"),
+            _ => {}
+        }
+        let counter = match task {
+            Task::Sweeper => &self.metrics().sweep_errors,
+            Task::Uploader | Task::Coordinator => &self.metrics().errors,
+        };
+        counter.inc_by(error.is_some().into());
+        *last = error;
+        result.ok()
+    }
+
+    pub(crate) fn set_waiting_for(&self, partitions: Vec<String>) {
+        self.status.lock().unpoisoned().waiting_for = partitions;
+    }
+
+    pub(crate) async fn catalog(&self) -> Result<(Catalog, Condition)> {
+        // Without the claim, the catalog may be that of another cluster with the same id.
+        self.bucket.store()?;
+        let (catalog, condition) = self.reader.catalog_for_update().await?;
+        let mut status = self.status.lock().unpoisoned();
+        status.last_complete = catalog.latest().map(LastBackup::from);
+        status.running = catalog.running;
+        Ok((catalog, condition))
+    }
+
+    /// Writes the next revision unless another write came first. Returns whether it did.
+    pub(crate) async fn replace(&self, mut catalog: Catalog, condition: Condition) -> Result<bool> {
+        catalog.revision += 1;
+        let (store, key) = (self.bucket.store()?, catalog_key(self.bucket.cluster_id()));
+        match store.put(&key, format::encode(&catalog).into(), condition).await {
+            Ok(_) => Ok(true),
+            Err(StoreError::Conflict(_)) => Ok(false),
+            Err(error) => Err(error.into()),
+        }
+    }
+
+    /// Applies retention, unless a topic is being restored from a backup that could expire.
+    pub(crate) fn expire(&self, catalog: &mut Catalog, image: &Image) {
+        let mut partitions = image.topics.iter().flat_map(|topic| topic.partitions.values());
+        if !partitions.any(|partition| partition.is_restoring()) {
+            let (settings, now_ms) = (&self.settings, self.clock().wall_ms());
+            let deleted_topic_ms = millis(settings.deleted_topic_retention);
+            catalog
+                .expire(Retention { generations: settings.generations, deleted_topic_ms }, now_ms);
+        }
+    }
+
+    /// The topics of the latest generation. If their object is damaged, the next generation starts
+    /// from nothing, so that backups do not stop.
+    pub(crate) async fn previous(&self, catalog: &Catalog) -> Result<Generation> {
+        let Some(latest) = catalog.latest() else { return Ok(Generation::default()) };
+        match self.reader.generation(latest).await {
+            Err(error) if error.is_damage() => {
+                tracing::warn!(%error, "the previous backup is unreadable; making a full backup");
+                Ok(Generation::default())
+            }
+            result => Ok(result?),
+        }
+    }
+
+    /// Writes an immutable object. A random part in its key keeps writers apart.
+    pub(crate) async fn put(
+        &self,
+        prefix: &str,
+        name: &str,
+        content: Vec<u8>,
+    ) -> Result<ObjectRef> {
+        let key = format!("{prefix}{:016x}-{name}", machine::random::<u64>());
+        let object = ObjectRef::new(key, &content);
+        let mut writer = self.bucket.store()?.writer(&object.key)?;
+        writer.write(content.into()).await?;
+        writer.finish().await?;
+        Ok(object)
+    }
+}
+
+pub(crate) fn millis(duration: Duration) -> i64 {
+    i64::try_from(duration.as_millis()).unwrap_or(i64::MAX)
+}

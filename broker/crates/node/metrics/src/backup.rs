@@ -1,0 +1,44 @@
+//! Backups and the sweeper.
+
+use prometheus::{IntCounter, IntGauge, Registry};
+
+use crate::register::register;
+
+/// Registered only on brokers that have a bucket.
+#[derive(Debug)]
+#[expect(missing_docs, reason = "the help texts document the fields")]
+pub struct BackupMetrics {
+    pub enabled: IntGauge,
+    pub interval_seconds: IntGauge,
+    pub age_seconds: IntGauge,
+    pub generation: IntGauge,
+    pub errors: IntCounter,
+    pub uploaded_bytes: IntCounter,
+    pub orphans: IntGauge,
+    pub deleted_objects: IntCounter,
+    pub sweep_errors: IntCounter,
+}
+
+impl BackupMetrics {
+    pub(super) fn new(registry: &Registry) -> Self {
+        let gauge = |name: &str, help: &str| register(registry, IntGauge::new(name, help));
+        let counter = |name: &str, help: &str| register(registry, IntCounter::new(name, help));
+        Self {
+            enabled: gauge("barnabas_backup_enabled", "1 if backups are enabled."),
+            interval_seconds: gauge("barnabas_backup_interval_seconds", "Time between backups."),
+            age_seconds: gauge(
+                "barnabas_backup_age_seconds",
+                "Time since the latest recovery point, or since startup if none is known.",
+            ),
+            generation: gauge("barnabas_backup_generation", "The latest complete backup, or 0."),
+            errors: counter("barnabas_backup_errors_total", "Failed backup steps."),
+            uploaded_bytes: counter(
+                "barnabas_backup_uploaded_bytes_total",
+                "Bytes of record batches uploaded for backups.",
+            ),
+            orphans: gauge("barnabas_sweeper_orphans", "Unreferenced objects after the last scan."),
+            deleted_objects: counter("barnabas_sweeper_deleted_objects_total", "Deleted orphans."),
+            sweep_errors: counter("barnabas_sweeper_errors_total", "Failed scans for orphans."),
+        }
+    }
+}

@@ -1,0 +1,56 @@
+//! Connects the backup tasks to a node.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use barnabas_backups::{BackupSettings, Metadata};
+use barnabas_metadata::Image;
+use barnabas_metadata::restore::RestorePhase;
+use futures::future::BoxFuture;
+
+use crate::Node;
+use crate::config::BucketConfig;
+use crate::producer_ids::ProducerIds;
+
+const IMAGE_TIMEOUT: Duration = Duration::from_secs(10);
+const IMAGE_POLL: Duration = Duration::from_millis(10);
+
+pub(crate) fn settings(node_id: i32, bucket: &BucketConfig) -> BackupSettings {
+    let backup = bucket.backup.clone();
+    BackupSettings {
+        node_id,
+        enabled: backup.enabled,
+        interval: backup.interval,
+        generations: backup.generations,
+        deleted_topic_retention: backup.deleted_topic_retention,
+        key_file: backup.key_file,
+        secrets_dir: backup.secrets_dir,
+        orphan_grace: bucket.orphan_grace,
+    }
+}
+
+impl Metadata for Node {
+    fn image(&self) -> Arc<Image> {
+        self.cluster.image.load_full()
+    }
+
+    /// Allocates an unused block of producer ids as a read barrier. Unlike a read, this write fails
+    /// on a deposed controller, and it is recognizable in the image.
+    fn current_image(&self) -> BoxFuture<'_, Option<Arc<Image>>> {
+        let cluster = &self.cluster;
+        let barrier = async move {
+            let (ids, node_id) = (ProducerIds::default(), cluster.identity.node_id);
+            let id = ids.next(node_id, &cluster.image, &cluster.controller).await.ok()?;
+            while cluster.image.load().producer_ids.next_producer_id <= id {
+                tokio::time::sleep(IMAGE_POLL).await;
+            }
+            Some(cluster.image.load_full())
+        };
+        Box::pin(async move { tokio::time::timeout(IMAGE_TIMEOUT, barrier).await.ok()? })
+    }
+
+    fn is_restoring(&self) -> bool {
+        let phase = RestorePhase::of(&self.cluster.image.load(), &self.cluster.properties);
+        phase.is_some_and(|phase| phase < RestorePhase::Independent)
+    }
+}
