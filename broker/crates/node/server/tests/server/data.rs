@@ -7,5 +7,6 @@ mod offsets;
 mod page;
 mod produce;
 mod quotas;
+mod remote;
 mod server;
 mod topics;

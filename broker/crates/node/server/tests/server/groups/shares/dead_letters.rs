@@ -13,6 +13,7 @@ use barnabas_wire::api::incremental_alter_configs::{
 };
 
 use super::*;
+use crate::support::Offloader;
 
 const REJECT: i8 = 3;
 const DLQ: &str = "dlq.t";
@@ -277,4 +278,15 @@ async fn choosing_topic_requires_write_acl_and_legal_name() {
         let request = IncrementalAlterConfigsRequest { resources, validate_only: false };
         assert_eq!(broker.call(1, &request).await.responses[0].error_code, expected, "{topic}");
     }
+}
+
+#[tokio::test]
+async fn delivers_and_copies_remote_records_even_without_space_for_cache() {
+    let broker = prepare(Broker::start().await, 2).await;
+    let store = Offloader::attach(&broker.node, 1 << 20, &[]).await;
+    let source = PartitionKey { topic: TOPIC_ID, partition: 0 };
+    store.offload(&broker.node.replicas.partitions.get(&source).unwrap()).await;
+    broker.disk.limit_capacity(32 << 20);
+    reject(&broker).await;
+    assert_eq!(dead_letters(&broker, 2).await, [rejected(0, " value"), rejected(1, " value")]);
 }
