@@ -12,6 +12,8 @@ pub mod plan;
 pub mod restore_status;
 mod segment;
 pub mod status;
+#[cfg(test)]
+mod tests;
 
 pub use claim::{Claim, ClaimError};
 pub use format::FormatError;

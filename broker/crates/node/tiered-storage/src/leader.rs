@@ -64,7 +64,8 @@ impl Leader<'_> {
         let (manifest, epoch) = (writer.manifest().clone(), self.epoch);
         let now_ms = self.bucket.clock.wall_ms();
         let planned = self.on_disk(move |replica| advance_start(replica, epoch, manifest, now_ms));
-        let Some(next) = planned.await?? else { return Ok(false) };
+        // The user may put the right manifest back.
+        let Some(next) = planned.await?.inspect_err(|_| writer.forget())? else { return Ok(false) };
         let stored = writer.manifest();
         let is_retired = stored.segments().is_empty() && !self.replica.settings().log.is_tiered;
         if next == *stored || is_retired {

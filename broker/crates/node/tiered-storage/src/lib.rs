@@ -16,6 +16,8 @@ mod quota;
 mod schedule;
 mod segments;
 mod service;
+#[cfg(test)]
+mod tests;
 
 pub use bucket::ClusterBucket;
 pub use error::BucketError;

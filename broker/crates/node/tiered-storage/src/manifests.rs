@@ -171,7 +171,7 @@ impl ManifestWriter<'_> {
     pub async fn commit(&mut self, mut next: Manifest) -> Result<(), BucketError> {
         let store = self.bucket.store()?;
         let (root, pages) = next.next_revision(self.bucket.cluster_id(), machine::random());
-        *self.slot = None;
+        self.forget();
         for (id, page) in pages {
             store
                 .put(&id.key(ObjectKind::Page), format::encode(&page).into(), Condition::None)
@@ -199,6 +199,11 @@ impl ManifestWriter<'_> {
         manifest.fence(leader_epoch)?;
         self.condition = condition;
         self.commit(manifest).await
+    }
+
+    /// Makes the next writer read and fence the manifest.
+    pub(crate) fn forget(&mut self) {
+        *self.slot = None;
     }
 
     fn remember(&mut self, manifest: Manifest, version: Version) {

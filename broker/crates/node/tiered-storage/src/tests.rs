@@ -1,0 +1,246 @@
+//! The tasks of a leader with the default intervals, in simulated time.
+
+mod broker;
+mod store;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use barnabas_metadata::Image;
+use barnabas_objects::{Condition, ObjectStore};
+use barnabas_tiering::status::BucketState;
+use barnabas_tiering::{ClaimError, Committer};
+
+use self::broker::{Broker, KEY, bucket, simulate};
+use self::store::{Fault, FaultyStore};
+use crate::{BucketError, partition_id};
+
+async fn wait(seconds: u64) {
+    tokio::time::sleep(Duration::from_secs(seconds)).await;
+}
+
+/// A leader in epoch 0 that has offsets 0 to 4 in the bucket, and offset 5 on its disk.
+async fn tiered(store: &Arc<FaultyStore>) -> Broker {
+    let broker = Broker::start(store, 0).await;
+    broker.produce(6);
+    wait(2).await;
+    assert_eq!(broker.extent().await, (0, 5, 5));
+    broker
+}
+
+#[test]
+fn idle_partition_makes_no_requests() {
+    simulate(|store| async move {
+        let broker = tiered(&store).await;
+        let before = broker.requests();
+        wait(600).await;
+        assert_eq!(broker.requests(), before);
+        let status = broker.service.status();
+        assert_eq!((status.bucket, status.stalled_partitions), (BucketState::Ready, 0));
+        let bytes = broker.manifest().await.log_bytes();
+        assert_eq!((status.remote_bytes, status.pending_bytes), (bytes, 0));
+        for name in ["remotecopybytes_total", "remotelogsizebytes"] {
+            assert!(broker.metrics().contains(&format!("{name}{{topic=\"t\"}} {bytes}\n")), "{name}");
+        }
+    });
+}
+
+#[test]
+fn reports_hanging_store_and_resumes() {
+    for suffix in [".log", ".index", "manifest.json"] {
+        simulate(|store| async move {
+            let broker = tiered(&store).await;
+            store.inject(suffix, Fault::Hang);
+            broker.produce(2);
+            wait(76).await;
+            let stalled = broker.service.status().stalled.remove(0);
+            assert_eq!((stalled.topic.as_str(), stalled.partition), ("t", 0));
+            assert!(stalled.pending_bytes > 2_000);
+            assert!(stalled.error.unwrap().contains("did not respond"));
+            assert!(broker.metrics().contains("stalled_seconds{partition=\"0\",topic=\"t\"}"));
+            broker.replica().apply_retention(0).unwrap();
+            assert_eq!(broker.extent().await, (0, 5, 5));
+
+            store.heal();
+            wait(61).await;
+            assert_eq!(broker.extent().await, (0, 7, 7));
+            assert!(!broker.metrics().contains("stalled_seconds{"));
+        });
+    }
+}
+
+#[test]
+fn commits_once_if_response_is_lost() {
+    simulate(|store| async move {
+        store.inject("manifest.json", Fault::LoseResponse);
+        tiered(&store).await;
+        assert_eq!(store.objects.snapshot().keys().filter(|key| key.ends_with(".log")).count(), 5);
+    });
+}
+
+#[test]
+fn delayed_write_cannot_follow_next_edit() {
+    simulate(|store| async move {
+        let broker = tiered(&store).await;
+        let mut writer = broker.bucket.edit(partition_id(KEY), "t", 0).await.unwrap();
+        let mut emptied = writer.manifest().clone();
+        emptied.truncate(0);
+        store.inject("manifest.json", Fault::Hang);
+        writer.commit(emptied).await.unwrap_err();
+        store.heal();
+        drop(writer);
+        wait(31).await;
+        let (key, bytes, condition) = store.delayed.lock().unwrap().remove(0);
+        store.put(&key, bytes, condition).await.unwrap_err();
+    });
+}
+
+#[test]
+fn names_uploads_after_bumped_revision() {
+    simulate(|store| async move {
+        let broker = tiered(&store).await;
+        let revision = broker.manifest().await.revision();
+        broker.bucket.bump_revision(partition_id(KEY), revision).await.unwrap();
+        broker.produce(1);
+        wait(31).await;
+        let manifest = broker.manifest().await;
+        assert_eq!(manifest.revision(), revision + 2);
+        assert_eq!(manifest.segments()[5].id.committer, Committer::Revision(revision + 2));
+    });
+}
+
+#[test]
+fn retention_and_delete_records_trim_manifest() {
+    simulate(|store| async move {
+        let broker = tiered(&store).await;
+        broker.replica().delete_records(1).unwrap();
+        wait(31).await;
+        assert_eq!(broker.extent().await, (1, 5, 4));
+        broker.set("retention.bytes", "3000").await;
+        wait(2).await;
+        assert_eq!(broker.extent().await, (3, 5, 2));
+        broker.set("retention.ms", "1000").await;
+        wait(2).await;
+        assert_eq!(broker.extent().await, (5, 5, 0));
+    });
+}
+
+#[test]
+fn stops_copying_then_deletes_then_starts_again() {
+    simulate(|store| async move {
+        let broker = tiered(&store).await;
+        broker.set("remote.log.copy.disable", "true").await;
+        broker.produce(2);
+        wait(31).await;
+        assert_eq!(broker.extent().await, (0, 5, 5));
+        broker.set("remote.log.delete.on.disable", "true").await;
+        broker.set("remote.storage.enable", "false").await;
+        wait(2).await;
+        assert_eq!(broker.extent().await, (5, 5, 0));
+        broker.set("remote.log.copy.disable", "false").await;
+        broker.set("remote.storage.enable", "true").await;
+        wait(2).await;
+        assert_eq!(broker.extent().await, (5, 7, 2));
+    });
+}
+
+#[test]
+fn empty_leader_continues_after_manifest_and_fences_predecessor() {
+    simulate(|store| async move {
+        let (old, new) = (tiered(&store).await, Broker::start(&store, 1).await);
+        wait(2).await;
+        assert_eq!(new.extent().await, (0, 5, 5));
+        old.produce(4);
+        new.produce(2);
+        wait(31).await;
+        assert_eq!((old.extent().await, new.extent().await), ((0, 5, 6), (0, 6, 6)));
+        assert_eq!(new.manifest().await.segments()[5].last_epoch(), Some(1));
+    });
+}
+
+#[test]
+fn spans_gap_left_by_unclean_leader() {
+    simulate(|store| async move {
+        let broker = tiered(&store).await;
+        let mut writer = broker.bucket.edit(partition_id(KEY), "t", 1).await.unwrap();
+        let mut shorter = writer.manifest().clone();
+        shorter.truncate(3);
+        writer.commit(shorter).await.unwrap();
+        drop(writer);
+        broker.lead(2).await;
+        wait(2).await;
+        assert_eq!(broker.extent().await, (0, 5, 4));
+        let last = broker.manifest().await.segments()[3].clone();
+        assert_eq!((last.base_offset, last.end_offset), (3, 6));
+        assert_eq!(broker.bucket.index(&last).await.unwrap().chunks[0].offset, 5);
+    });
+}
+
+#[test]
+fn keeps_log_if_manifest_is_corrupt_or_missing() {
+    simulate(|store| async move {
+        let broker = tiered(&store).await;
+        let key = partition_id(KEY).manifest_key("c");
+        let intact = store.get(&key).await.unwrap().bytes;
+        store.put(&key, intact.slice(..99), Condition::None).await.unwrap();
+        broker.produce(2);
+        for cause in ["corrupt", "barnabas.bucket.url"] {
+            wait(120).await;
+            let error = broker.service.status().stalled.remove(0).error.unwrap();
+            assert!(error.contains(cause), "{error}");
+            store.delete(&key).await.unwrap();
+        }
+        store.put(&key, intact, Condition::None).await.unwrap();
+        wait(61).await;
+        assert_eq!(broker.extent().await, (0, 7, 7));
+    });
+}
+
+#[test]
+fn copy_quota_delays_uploads_without_stall() {
+    simulate(|store| async move {
+        let broker = tiered(&store).await;
+        broker.produce(140);
+        broker.set_copy_quota("107").await;
+        wait(100).await;
+        // A burst of two segments, then one every ten seconds.
+        assert!((16..=18).contains(&broker.extent().await.2));
+        assert_eq!(broker.service.status().stalled_partitions, 0);
+        broker.set_copy_quota("10000000").await;
+        wait(10).await;
+        assert_eq!(broker.extent().await, (0, 145, 145));
+    });
+}
+
+#[test]
+fn copy_rejects_corrupt_objects() {
+    simulate(|store| async move {
+        let broker = tiered(&store).await;
+        let segment = broker.manifest().await.segments()[0].clone();
+        let copy = || broker.bucket.copy(&segment, partition_id(KEY), Committer::Revision(99));
+        assert_ne!(copy().await.unwrap().id, segment.id);
+        for key in [segment.log_key(), segment.index_key()] {
+            store.put(&key, vec![0; 2_000].into(), Condition::None).await.unwrap();
+            assert!(copy().await.unwrap_err().to_string().contains(&key));
+        }
+    });
+}
+
+#[test]
+fn only_owner_can_claim_prefix() {
+    simulate(|store| async move {
+        let (owner, empty) = (tiered(&store).await, Image::default());
+        let owner_id = || "c".to_owned();
+        for (id, error) in [("d", ClaimError::OtherCluster(owner_id())), ("c", ClaimError::SameId(owner_id()))] {
+            store.inject("", Fault::Hang);
+            let other = bucket(id, &store);
+            assert_eq!(other.claim(&empty, &[]).await, Err(BucketError::Claim(error)));
+            other.edit(partition_id(KEY), "t", 9).await.unwrap_err();
+            assert!(store.delayed.lock().unwrap().is_empty());
+            store.heal();
+        }
+        // A new broker has only the metadata. After all topics are deleted, only the token is left.
+        bucket("c", &store).claim(&owner.image.load_full(), &[]).await.unwrap();
+        bucket("c", &store).claim(&empty, owner.partitions.dirs()).await.unwrap();
+    });
+}
