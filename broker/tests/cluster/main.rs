@@ -16,6 +16,7 @@ mod quotas;
 mod rest_proxy;
 mod schema_registry;
 mod tiered_replicas;
+mod tiered_storage;
 mod tls;
 mod tokens;
 mod upgrade;

@@ -104,7 +104,7 @@ fn create(client: &mut Client, name: &str, local_bytes: &str) {
 }
 
 /// Sends the first batch of producer `id`, and returns its offset.
-fn produce(client: &mut Client, topic: &str, id: i64) -> i64 {
+pub(crate) fn produce(client: &mut Client, topic: &str, id: i64) -> i64 {
     let producer = ProducerFields { id, epoch: 0, base_sequence: 0 };
     let mut batch = BatchBuilder::new(BatchOptions { producer, ..BatchOptions::default() });
     let now = std::time::UNIX_EPOCH.elapsed().expect("clock should be set");
@@ -117,7 +117,7 @@ fn produce(client: &mut Client, topic: &str, id: i64) -> i64 {
 }
 
 /// Returns -1 on an error.
-fn offset(client: &mut Client, topic: &str, timestamp: i64) -> i64 {
+pub(crate) fn offset(client: &mut Client, topic: &str, timestamp: i64) -> i64 {
     let partitions =
         vec![ListOffsetsPartition { partition_index: 0, current_leader_epoch: -1, timestamp }];
     let topics = vec![ListOffsetsTopic { name: topic.into(), partitions }];
@@ -125,7 +125,7 @@ fn offset(client: &mut Client, topic: &str, timestamp: i64) -> i64 {
     client.call(8, &request).topics[0].partitions[0].offset
 }
 
-fn producer_at(client: &mut Client, topic: &str, fetch_offset: i64) -> Option<i64> {
+pub(crate) fn producer_at(client: &mut Client, topic: &str, fetch_offset: i64) -> Option<i64> {
     let partitions =
         vec![FetchPartition { fetch_offset, partition_max_bytes: 1 << 20, ..Default::default() }];
     let topics = vec![FetchTopic { topic: topic.into(), partitions, ..Default::default() }];

@@ -93,10 +93,8 @@ impl Leader<'_> {
         let (from, now_ms) = (upload_start(manifest), self.bucket.clock.wall_ms());
         let log = &self.replica.log;
         if log.has_remote() && from < log.local_start_offset() {
-            // Readers cannot pass the gap until a segment spans it, so do not wait for a roll.
-            let stable = self.replica.last_stable_offset();
-            let first = log.segments().first().map(|first| first.end_offset.min(stable));
-            return Ok(first.filter(|until| *until > log.local_start_offset()));
+            // Unclean elections have lost these records. Readers need a segment that spans them.
+            return Ok(Some(log.local_start_offset()));
         }
         let due = self.on_disk(move |replica| due_segments(replica, from, now_ms)).await?;
         Ok(due.first().map(|segment| segment.end_offset))
@@ -116,13 +114,14 @@ impl Leader<'_> {
             return Ok(false);
         }
         let export = move |replica: &Replica| {
-            let from = base_offset.max(replica.log.local_start_offset());
-            replica.log.export(&ExportRequest { from, until, max_bytes: u64::MAX, previous: None })
+            let (from, log) = (base_offset, &replica.log);
+            if log.has_remote() && from < log.local_start_offset() {
+                return log.export_gap(from).map(Some);
+            }
+            log.export(&ExportRequest { from, until, max_bytes: u64::MAX, previous: None })
         };
         let exported = self.on_disk(export).await?.map_err(BucketError::local)?;
-        let Some(mut slice) = exported else { return Ok(false) };
-        // Unclean elections can lose the records between the manifest and the local log.
-        slice.index.base_offset = base_offset;
+        let Some(slice) = exported else { return Ok(false) };
         let (slice, mut next) = (Arc::new(slice), writer.manifest().clone());
         next.append(self.bucket.upload(next.id(), next.next_committer(), &slice).await?)?;
         if log.truncations() != slice.truncations || !leads(self.replica, self.epoch) {

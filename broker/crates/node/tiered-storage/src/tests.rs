@@ -171,8 +171,11 @@ fn spans_gap_left_by_unclean_leader() {
         wait(2).await;
         assert_eq!(broker.extent().await, (0, 5, 4));
         let last = broker.manifest().await.segments()[3].clone();
-        assert_eq!((last.base_offset, last.end_offset), (3, 6));
-        assert_eq!(broker.bucket.index(&last).await.unwrap().chunks[0].offset, 5);
+        assert_eq!((last.base_offset, last.end_offset), (3, 5));
+        assert_eq!(broker.bucket.index(&last).await.unwrap().size, 0);
+        broker.set("retention.ms", "3000").await;
+        wait(1).await;
+        assert_eq!(broker.extent().await, (5, 5, 0));
     });
 }
 
