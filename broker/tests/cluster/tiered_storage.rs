@@ -32,7 +32,9 @@ fn all_replicas_free_uploaded_segments_and_new_leader_continues() {
     (6..12).for_each(|id| assert_eq!(produce(&mut client, "t", id), id));
     nodes.run(first);
     let has_segment = |id, base: i64| nodes.has_log(id, &format!("t-0/{base:020}.log"));
-    eventually(TIMEOUT, || (0..3).all(|id| (0..12).all(|base| has_segment(id, base) == (base == 11))));
+    eventually(TIMEOUT, || {
+        (0..3).all(|id| (0..12).all(|base| has_segment(id, base) == (base == 11)))
+    });
     for at in 0..12 {
         eventually(TIMEOUT, || producer_at(&mut client, "t", at) == Some(at));
     }
@@ -57,8 +59,10 @@ fn leader(nodes: &TestCluster, candidates: &[i32]) -> (i32, Client) {
 }
 
 fn set(client: &mut Client, name: &str, value: &str) -> ErrorCode {
-    let configs = vec![AlterableConfig { name: name.into(), config_operation: 0, value: Some(value.into()) }];
-    let resources = vec![AlterConfigsResource { resource_type: 2, resource_name: "t".into(), configs }];
+    let configs =
+        vec![AlterableConfig { name: name.into(), config_operation: 0, value: Some(value.into()) }];
+    let resources =
+        vec![AlterConfigsResource { resource_type: 2, resource_name: "t".into(), configs }];
     let request = IncrementalAlterConfigsRequest { resources, validate_only: false };
     client.call(1, &request).responses[0].error_code
 }

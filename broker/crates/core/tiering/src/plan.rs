@@ -94,7 +94,8 @@ pub fn expire(manifest: &mut Manifest, retention: Thresholds, local_bytes: u64, 
         remaining -= segment.log_bytes;
         let has_timestamps = segment.max_timestamp_ms >= 0;
         let newest_ms = if has_timestamps { segment.max_timestamp_ms } else { segment.uploaded_ms };
-        let is_old = retention.ms >= 0 && (segment.log_bytes == 0 || now_ms.saturating_sub(newest_ms) > retention.ms);
+        let is_old = retention.ms >= 0
+            && (segment.log_bytes == 0 || now_ms.saturating_sub(newest_ms) > retention.ms);
         is_old || retention.is_reached_by(remaining)
     });
     let Some(last) = expired.count().checked_sub(1) else { return };

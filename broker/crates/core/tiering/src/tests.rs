@@ -45,7 +45,10 @@ fn manifest(epochs: &[i32]) -> Manifest {
     manifest
 }
 
-fn log([start_offset, local_start_offset, end_offset]: [i64; 3], epochs: &[(i32, i64)]) -> LeaderLog {
+fn log(
+    [start_offset, local_start_offset, end_offset]: [i64; 3],
+    epochs: &[(i32, i64)],
+) -> LeaderLog {
     let epochs = epochs.iter().map(|&(epoch, start_offset)| EpochStart { epoch, start_offset });
     let lineage = Lineage { epochs: epochs.collect(), end_offset };
     LeaderLog { start_offset, local_start_offset, lineage }
@@ -93,7 +96,10 @@ fn rejects_gaps_overlaps_and_earlier_leaders() {
     let mut manifest = manifest(&[0]);
     assert_eq!(manifest.append(segment(9, 0)), Err(ManifestError::NotContiguous(9, 19)));
     assert_eq!(manifest.append(segment(11, 0)), Err(ManifestError::NotContiguous(11, 21)));
-    assert_eq!([5, 5, 4].map(|it| manifest.fence(it)), [Ok(()), Ok(()), Err(ManifestError::Fenced(5))]);
+    assert_eq!(
+        [5, 5, 4].map(|it| manifest.fence(it)),
+        [Ok(()), Ok(()), Err(ManifestError::Fenced(5))]
+    );
 }
 
 #[test]
@@ -162,7 +168,8 @@ fn expires_by_age_and_total_size() {
 
 #[test]
 fn uploads_closed_stable_segments_after_copy_lag() {
-    let local = |base_offset| LocalSegment { base_offset, end_offset: base_offset + 10, bytes: 100 };
+    let local =
+        |base_offset| LocalSegment { base_offset, end_offset: base_offset + 10, bytes: 100 };
     let segments = [0, 10, 20, 30].map(local);
     let due = |uploaded, stable, ms, bytes, now_ms: i64| {
         let age_ms = |it: &LocalSegment| now_ms - it.end_offset;

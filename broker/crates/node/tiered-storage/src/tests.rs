@@ -40,7 +40,10 @@ fn idle_partition_makes_no_requests() {
         let bytes = broker.manifest().await.log_bytes();
         assert_eq!((status.remote_bytes, status.pending_bytes), (bytes, 0));
         for name in ["remotecopybytes_total", "remotelogsizebytes"] {
-            assert!(broker.metrics().contains(&format!("{name}{{topic=\"t\"}} {bytes}\n")), "{name}");
+            assert!(
+                broker.metrics().contains(&format!("{name}{{topic=\"t\"}} {bytes}\n")),
+                "{name}"
+            );
         }
     });
 }
@@ -234,7 +237,9 @@ fn only_owner_can_claim_prefix() {
     simulate(|store| async move {
         let (owner, empty) = (tiered(&store).await, Image::default());
         let owner_id = || "c".to_owned();
-        for (id, error) in [("d", ClaimError::OtherCluster(owner_id())), ("c", ClaimError::SameId(owner_id()))] {
+        for (id, error) in
+            [("d", ClaimError::OtherCluster(owner_id())), ("c", ClaimError::SameId(owner_id()))]
+        {
             store.inject("", Fault::Hang);
             let other = bucket(id, &store);
             assert_eq!(other.claim(&empty, &[]).await, Err(BucketError::Claim(error)));

@@ -54,7 +54,8 @@ where
 
 pub(super) fn bucket(cluster_id: &str, store: &Arc<FaultyStore>) -> ClusterBucket {
     let store = Bucket::new(Arc::clone(store) as _, Duration::from_secs(30));
-    ClusterBucket::new(cluster_id.into(), store, None, Arc::new(TokioClock(Instant::now()))).unwrap()
+    ClusterBucket::new(cluster_id.into(), store, None, Arc::new(TokioClock(Instant::now())))
+        .unwrap()
 }
 
 pub(super) struct Broker {
@@ -73,14 +74,19 @@ impl Broker {
         let dirs = vec![Arc::new(LogDir::open(Arc::new(disk), path, DIR_ID, 1).unwrap())];
         let file = [("remote.log.storage.system.enable".to_owned(), "true".to_owned())];
         let (file, bucket) = (Arc::new(BTreeMap::from(file)), Arc::new(bucket("c", store)));
-        let config = Config { node: NodeId(1), replica_lag_time_max_ms: 1_000, replica_silence_max_ms: 100 };
+        let config =
+            Config { node: NodeId(1), replica_lag_time_max_ms: 1_000, replica_silence_max_ms: 100 };
         let (clock, live) = (Arc::clone(&bucket.clock), LiveConfig::new(Arc::clone(&file)));
-        let partitions = Arc::new(Partitions::new(config, clock, file, dirs, vec![], Arc::default()));
+        let partitions =
+            Arc::new(Partitions::new(config, clock, file, dirs, vec![], Arc::default()));
         partitions.set_started();
         let image = Arc::<ArcSwap<Image>>::default();
-        let service = TieredStorage::new(bucket.clone(), partitions.clone(), image.clone(), 1, live);
+        let service =
+            TieredStorage::new(bucket.clone(), partitions.clone(), image.clone(), 1, live);
         let broker = Self { bucket, partitions, service: Arc::new(service), image };
-        broker.apply(FeatureLevelRecord { name: "metadata.version".into(), feature_level: 23 }).await;
+        broker
+            .apply(FeatureLevelRecord { name: "metadata.version".into(), feature_level: 23 })
+            .await;
         broker.apply(TopicRecord { name: "t".into(), topic_id: KEY.topic }).await;
         broker.set("remote.storage.enable", "true").await;
         broker.set("internal.segment.bytes", "1500").await;
