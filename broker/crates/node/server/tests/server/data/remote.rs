@@ -6,7 +6,7 @@ use barnabas_partitions::{AppendSource, PartitionKey, Replica};
 use barnabas_records::{
     BatchBuilder, BatchOptions, Batches, ControlType, EncodedBatch, EndTxnMarker, ProducerFields,
 };
-use barnabas_storage::Origin;
+use barnabas_storage::{ExportRequest, Origin};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::fetch::{FetchRequest, PartitionData};
 use barnabas_wire::api::list_offsets::{
@@ -200,6 +200,24 @@ async fn downloads_in_parallel_without_delaying_live_partition() {
     tiered.store.set_mode(StoreMode::Healthy);
     assert_eq!(base_offsets(&tiered.read(0).await), [0]);
     assert_eq!(tiered.store.await_downloads(0).await, 2);
+}
+
+#[tokio::test]
+async fn skips_gap_at_end_of_remote_records() {
+    let tiered = Tiered::start(1, CACHE_BYTES, &[]).await;
+    let (replica, bucket) = (tiered.replica(0), &tiered.store.bucket);
+    tiered.append(0, &[plain(&[1], 1), plain(&[1], 1)]);
+    let first = ExportRequest { from: 0, until: 1, max_bytes: u64::MAX, previous: None };
+    let mut compacted = replica.log.export(&first).unwrap().unwrap();
+    compacted.index.end_offset = 2;
+    let id = tiered.store.offload(&replica).await.id.partition;
+    let mut writer = bucket.edit(id, TOPIC, 0).await.unwrap();
+    let mut manifest = writer.manifest().clone();
+    let segment = bucket.upload(id, manifest.next_committer(), &Arc::new(compacted)).await;
+    assert!(manifest.replace(segment.unwrap()));
+    writer.commit(manifest).await.unwrap();
+    tiered.append(0, &[plain(&[1], 1)]);
+    assert_eq!(base_offsets(&tiered.read(1).await), [2]);
 }
 
 #[tokio::test]
