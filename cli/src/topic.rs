@@ -2,6 +2,7 @@
 
 mod copy;
 mod manifest;
+mod restore;
 mod trim;
 
 use std::collections::BTreeMap;
@@ -14,6 +15,7 @@ use clap::{Args, Subcommand};
 use serde_json::json;
 
 use self::copy::CopyTopic;
+use self::restore::Restore;
 use self::trim::Trim;
 use crate::assignment;
 use crate::changes::Changes;
@@ -65,6 +67,12 @@ pub(crate) enum TopicCommand {
     /// or aborted transactions are skipped. An interrupted copy cannot be resumed and leaves
     /// partial data in the destination topic: delete that topic before retrying.
     Copy(CopyTopic),
+    /// Restore a topic from the cluster's backups, also after it was deleted.
+    ///
+    /// The new topic has the records, offsets and configs of the backup, and a new id. Requires
+    /// Alter on the cluster. The result is `loading` if partitions have no leader after 30 seconds;
+    /// the restore then continues on the brokers.
+    Restore(Restore),
 }
 
 #[derive(Debug, Args)]
@@ -126,6 +134,7 @@ pub(crate) async fn run(cluster: &Cluster, command: &TopicCommand) -> Result<Rep
         TopicCommand::Alter(alter) => alter_topic(cluster, alter).await,
         TopicCommand::Trim(trim) => trim::run(cluster, trim).await,
         TopicCommand::Copy(copy) => Box::pin(copy::run(cluster, copy)).await,
+        TopicCommand::Restore(restore) => Box::pin(restore::run(cluster, restore)).await,
     }
 }
 

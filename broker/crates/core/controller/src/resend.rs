@@ -186,7 +186,7 @@ fn matches_request(topic: &TopicImage, requested: &CreatableTopic) -> bool {
     let count = i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX);
     let factor = topic.partitions.values().next().map_or(0, |first| first.replicas.len());
     let factor = i16::try_from(factor).unwrap_or(i16::MAX);
-    [-1, count].contains(&requested.num_partitions)
+    ([-1, count].contains(&requested.num_partitions) || !requested.restore_from.is_empty())
         && [-1, factor].contains(&requested.replication_factor)
 }
 

@@ -1,0 +1,92 @@
+//! `barnabas topic restore`.
+
+use std::time::Duration;
+
+use barnabas_wire::ErrorCode;
+use barnabas_wire::api::CreateTopicsRequest;
+use barnabas_wire::api::create_topics::{CreatableTopic, CreatableTopicConfig};
+use clap::Args;
+use tokio::time::{sleep, timeout};
+
+use crate::assignment;
+use crate::changes::Changes;
+use crate::cluster::{Cluster, OPERATION_TIMEOUT_MS};
+use crate::error::{Error, Rejection, Result};
+use crate::output::Report;
+
+/// How long the command waits for the partitions to load.
+const LOAD_TIMEOUT: Duration = Duration::from_secs(30);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
+
+#[derive(Debug, Args)]
+pub(crate) struct Restore {
+    /// Name or id of the topic in the backup.
+    #[arg(value_parser = clap::builder::NonEmptyStringValueParser::new())]
+    topic: String,
+    /// Name of the new topic (default: TOPIC).
+    #[arg(long, value_name = "NAME")]
+    to: Option<String>,
+    /// Backup generation (default: the latest one that has the topic).
+    #[arg(long)]
+    generation: Option<u64>,
+    /// Replication factor (default: that of the backup).
+    #[arg(short, long, value_parser = clap::value_parser!(i16).range(1..))]
+    replicas: Option<i16>,
+    /// Override a config of the backup, e.g. retention.ms=-1 (repeatable).
+    #[arg(long, value_name = "NAME=VALUE", value_parser = assignment::parse)]
+    set: Vec<(String, String)>,
+    /// Validate the request without restoring the topic.
+    #[arg(long)]
+    dry_run: bool,
+}
+
+pub(super) async fn run(cluster: &Cluster, restore: &Restore) -> Result<Report> {
+    let name = restore.to.as_ref().unwrap_or(&restore.topic);
+    for topic in cluster.admin(request(restore, name)).await?.topics {
+        if topic.error_code == ErrorCode::INVALID_PARTITIONS {
+            let message = "this cluster cannot restore topics: it needs a release of Barnabas \
+                           with backups on all nodes";
+            return Err(Error::Usage(message.to_owned()));
+        }
+        Rejection::check(&topic.name, topic.error_code, topic.error_message)?;
+    }
+    let is_done = restore.dry_run || timeout(LOAD_TIMEOUT, loaded(cluster, name)).await.is_ok();
+    let mut changes = Changes::new(if is_done { "restored" } else { "loading" }, restore.dry_run);
+    changes.record(name, Ok(()));
+    Ok(changes.report())
+}
+
+fn request(restore: &Restore, name: &str) -> CreateTopicsRequest {
+    let config = |(name, value): &(String, String)| CreatableTopicConfig {
+        name: name.clone(),
+        value: Some(value.clone()),
+    };
+    let topic = CreatableTopic {
+        name: name.to_owned(),
+        // A broker without restores must not create an empty topic.
+        num_partitions: 0,
+        replication_factor: restore.replicas.unwrap_or(-1),
+        assignments: Vec::new(),
+        configs: restore.set.iter().map(config).collect(),
+        restore_from: match restore.generation {
+            Some(generation) => format!("{}@{generation}", restore.topic),
+            None => restore.topic.clone(),
+        },
+    };
+    let (timeout_ms, validate_only) = (OPERATION_TIMEOUT_MS, restore.dry_run);
+    CreateTopicsRequest { topics: vec![topic], timeout_ms, validate_only }
+}
+
+/// Waits until every partition has a leader.
+async fn loaded(cluster: &Cluster, name: &str) {
+    let names = [name.to_owned()];
+    loop {
+        if let Ok(metadata) = cluster.metadata(Some(&names[..])).await
+            && let Ok(topic) = metadata.topic(name)
+            && topic.partitions.iter().all(|partition| partition.leader_id >= 0)
+        {
+            return;
+        }
+        sleep(POLL_INTERVAL).await;
+    }
+}
