@@ -2,6 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
+/// The path of the status on the HTTP listener.
+pub const PATH: &str = "/restore";
+
 /// One node's view of a cluster restore.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]

@@ -21,6 +21,7 @@ mod queries;
 mod quorum;
 mod reply;
 mod resource_error;
+mod restore_gate;
 mod route;
 mod security;
 mod served;

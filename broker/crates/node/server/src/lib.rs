@@ -23,6 +23,7 @@ pub mod lifecycle;
 pub mod node;
 mod page_source;
 mod producer_ids;
+mod restore;
 mod share_states;
 pub mod telemetry;
 pub mod tiered_storage;

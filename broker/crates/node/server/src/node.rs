@@ -26,6 +26,7 @@ use barnabas_partitions::follower::ReplicaSettings;
 use barnabas_partitions::{CleanerSettings, LogDir, Partitions};
 use barnabas_registry_api::SchemaRegistry;
 use barnabas_replication::{Config, NodeId};
+use barnabas_restore::{ListenerGate, Restorer};
 use barnabas_runtime::network::Dialer;
 use barnabas_runtime::{Clock, Unpoisoned};
 use barnabas_tiered_storage::{ClusterBucket, TieredStorage};
@@ -62,6 +63,9 @@ pub struct Node {
     /// Backups and the sweeper, on a broker that has a bucket.
     pub backups: Option<Arc<Backups>>,
     pub(crate) bucket: Option<Arc<ClusterBucket>>,
+    /// Restores from backups, on a node that has a bucket.
+    pub restorer: Option<Arc<Restorer>>,
+    pub(crate) listener_gate: Arc<ListenerGate>,
     /// Produced batches that wait for the Schema Registry.
     pub(crate) schema_checks: schema_checks::SchemaChecks,
     schema_registry: OnceLock<SchemaRegistry>,
@@ -133,6 +137,8 @@ impl Node {
             tiered_storage: None,
             backups: None,
             bucket: None,
+            restorer: None,
+            listener_gate: Arc::new(ListenerGate::new(&cluster.properties)),
             schema_checks: schema_checks::SchemaChecks::default(),
             schema_registry: OnceLock::new(),
             clock,
@@ -164,6 +170,7 @@ impl Node {
         if changes.quotas || !changes.configs.is_empty() {
             self.apply_quotas(image);
         }
+        self.listener_gate.apply(image, &self.cluster.properties);
         self.monitoring.telemetry.apply(image, changes);
         self.coordinators.groups.apply(image, changes);
         self.coordinators.transactions.apply(image);

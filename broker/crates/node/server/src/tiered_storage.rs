@@ -13,6 +13,7 @@ use tokio::task::JoinSet;
 
 use crate::Node;
 use crate::config::BrokerConfig;
+use crate::restore::restorer;
 
 /// The node cannot use its bucket settings.
 #[derive(Debug, thiserror::Error)]
@@ -63,12 +64,16 @@ pub fn open(
             live,
         )));
     }
+    node.restorer = Some(restorer(node, &bucket, restore, machine));
     node.bucket = Some(bucket);
     Ok(())
 }
 
 /// Spawns the tasks that use the bucket. Call when the node has joined the cluster.
 pub fn start(tasks: &mut JoinSet<()>, node: &Arc<Node>) {
+    if let Some(restorer) = &node.restorer {
+        tasks.spawn(inherit(Arc::clone(restorer).run()));
+    }
     if let Some(tiered_storage) = &node.tiered_storage {
         tasks.spawn(inherit(Arc::clone(tiered_storage).run()));
     }

@@ -42,6 +42,9 @@ pub(super) enum BadRequest {
     /// The broker may be unable to apply the leader changes that followed its fencing.
     #[error("this broker is fenced and an append is stalled; check the volumes of log.dirs")]
     Hung,
+    /// The ACLs and users of a backup are not yet in place.
+    #[error("the cluster is being restored from a backup; see /restore on the HTTP listener")]
+    Restoring,
 }
 
 /// An undecoded request, as passed to a route.

@@ -165,7 +165,7 @@ impl RequestContext {
     }
 
     /// Until the ACLs are loaded, brokers and clients are indistinguishable.
-    fn has_cluster_action(&self) -> bool {
+    pub(super) fn has_cluster_action(&self) -> bool {
         !self.node.security.authorizer.is_ready()
             || self.allows_unaudited(Operation::ClusterAction, Resource::Cluster)
     }

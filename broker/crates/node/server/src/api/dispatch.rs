@@ -11,6 +11,7 @@ use super::call::{BadRequest, Call};
 use super::cluster::api_versions;
 use super::context::RequestContext;
 use super::reply::Reply;
+use super::restore_gate;
 use super::route::Route;
 use super::table::{KEYS, ROUTES};
 use crate::access::Principal;
@@ -37,6 +38,7 @@ pub(super) fn start(
     }
     let call = open(node, connection, principal, frame)?;
     call.context.admit()?;
+    restore_gate::check_request(&call.context)?;
     run(call)
 }
 

@@ -10,7 +10,7 @@ use bytes::Bytes;
 use super::authentication::{Authentication, SaslAction};
 use super::dispatch::{open, start};
 use super::http_envelope::{self, Delegation};
-use super::queries;
+use super::{queries, restore_gate};
 use crate::access::Principal;
 use crate::node::Node;
 
@@ -96,6 +96,7 @@ impl Drop for ClientSession {
 
 impl Session for ClientSession {
     fn start(&self, frame: Bytes) -> Result<Pending, BadRequest> {
+        restore_gate::check_frame(&self.node, &self.connection, &frame)?;
         let Some(authentication) = &self.authentication else {
             return self.serve(&self.principal, frame);
         };

@@ -7,3 +7,4 @@ pub(super) mod delete_topics;
 pub(super) mod describe_topic_partitions;
 pub(super) mod elect_leaders;
 pub(super) mod list_partition_reassignments;
+mod restore_topic;

@@ -79,6 +79,9 @@ impl HttpServer for Node {
             barnabas_tiering::status::PATH => {
                 serde_json::to_string(&self.tiered_storage.as_ref()?.status()).ok()
             }
+            barnabas_tiering::restore_status::PATH => {
+                serde_json::to_string(&self.restorer.as_ref()?.status()?).ok()
+            }
             _ => None,
         }
     }

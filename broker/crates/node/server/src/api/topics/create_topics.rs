@@ -5,6 +5,7 @@ use barnabas_wire::api::create_topics::{
     CreatableTopic, CreatableTopicResult, CreateTopicsRequest, CreateTopicsResponse,
 };
 
+use super::restore_topic;
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::api::mutations::Mutations;
@@ -20,6 +21,9 @@ pub(crate) async fn handle(
     ctx: &RequestContext,
     request: CreateTopicsRequest,
 ) -> CreateTopicsResponse {
+    if request.topics.iter().any(|topic| !topic.restore_from.is_empty()) {
+        return Box::pin(restore_topic::handle(ctx, request)).await;
+    }
     let all = ctx.allows_unaudited(Operation::Create, Resource::Cluster);
     let allowed =
         |topic: &CreatableTopic| all || ctx.allows(Operation::Create, Resource::Topic(&topic.name));

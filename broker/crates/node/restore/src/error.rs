@@ -1,0 +1,52 @@
+//! Errors of restores.
+
+use std::path::PathBuf;
+
+use barnabas_backup_store::ReadError;
+use barnabas_controller::ApiError;
+use barnabas_partitions::PartitionError;
+use barnabas_tiered_storage::BucketError;
+use barnabas_wire::ErrorCode;
+
+/// A failed step of a restore.
+#[derive(Debug, thiserror::Error)]
+#[expect(missing_docs, reason = "the error messages document the variants")]
+pub enum RestoreError {
+    #[error("cannot read the backup: {0}")]
+    Backup(#[from] ReadError),
+    #[error(transparent)]
+    Bucket(#[from] BucketError),
+    #[error(transparent)]
+    Controller(#[from] ApiError),
+    #[error("cannot write the log: {0}")]
+    Log(#[from] PartitionError),
+    #[error("no controller is active")]
+    NoController,
+    #[error("the controller did not elect this replica: {0}")]
+    NotElected(ErrorCode),
+    #[error("the restore is not finished: set barnabas.restore.url again")]
+    NoSource,
+    #[error("the backup has this cluster's id: format the new cluster with another id")]
+    SameClusterId,
+    #[error("cannot use barnabas.restore.key.file {}: {cause}", path.display())]
+    Key { path: PathBuf, cause: String },
+    #[error("object {0} is corrupt: find an intact generation with `barnabas backup verify`")]
+    Corrupt(String),
+    #[error("the backup lacks this partition: delete the topic")]
+    MissingPartition,
+    #[error("the log is offline: check the broker's log directories")]
+    NoReplica,
+}
+
+impl RestoreError {
+    /// The error code for a client that restores a topic.
+    #[must_use]
+    pub fn code(&self) -> ErrorCode {
+        match self {
+            Self::Backup(
+                ReadError::NoBackup | ReadError::NoGeneration(_) | ReadError::NoTopic(_),
+            ) => ErrorCode::RESOURCE_NOT_FOUND,
+            _ => ErrorCode::KAFKA_STORAGE_ERROR,
+        }
+    }
+}

@@ -1,0 +1,22 @@
+//! Restores clusters and topics from backups. See `docs/internals/restore.md`.
+//!
+//! All progress is in the metadata log, the partition logs and the manifests, so every task resumes
+//! after a crash.
+
+mod batches;
+mod context;
+mod coordinator;
+mod copier;
+mod error;
+mod gate;
+mod loader;
+mod partition;
+mod progress;
+mod service;
+mod source;
+
+pub use context::{ControllerAccess, RestoreContext, SourceOptions};
+pub use error::RestoreError;
+pub use gate::{Admission, ListenerGate};
+pub use service::Restorer;
+pub use source::find_topic;

@@ -1,0 +1,170 @@
+//! Fills the log of one restoring replica.
+//!
+//! Every step is idempotent and writes the same bytes on each replica, so the log of an interrupted
+//! load is a prefix of the eventual leader's.
+
+use std::sync::Arc;
+
+use barnabas_backup::PartitionBackup;
+use barnabas_bugs::{Bug, is_seeded};
+use barnabas_metadata::image::is_internal;
+use barnabas_partitions::{PartitionError, Partitions, Replica, Replicated};
+use barnabas_records::crc::Crc32c;
+use barnabas_replication::{LeaderEpoch, UNKNOWN_OFFSET};
+use barnabas_storage::SliceIndex;
+use barnabas_tiered_storage::{BucketError, partition_id};
+use barnabas_tiering::RemoteSegment;
+use bytes::Bytes;
+
+use crate::batches;
+use crate::context::RestoreContext;
+use crate::error::RestoreError;
+use crate::progress::ROUND_BYTES;
+
+/// The size from which a download ends at the next indexed batch.
+const DOWNLOAD_BYTES: u64 = 4 << 20;
+
+/// A replica and its backup.
+pub(crate) struct PartitionLoad<'a> {
+    pub(crate) context: &'a RestoreContext,
+    pub(crate) backup: &'a PartitionBackup,
+    pub(crate) replica: Arc<Replica>,
+    /// The leader epoch of the restoring partition. Writes fail once an election has ended it.
+    pub(crate) epoch: i32,
+}
+
+/// Whether brokers replay the topic from their local log.
+pub(crate) fn is_broker_state(topic: &str) -> bool {
+    is_internal(topic) || topic == "_schemas"
+}
+
+impl PartitionLoad<'_> {
+    /// Does one round's work, and returns whether the log is complete and durable.
+    pub(crate) async fn advance(&self) -> Result<bool, RestoreError> {
+        if let Some(last) = self.backup.segments.last().filter(|_| self.may_stay_remote()) {
+            self.link(last).await?;
+        } else if !self.download().await? {
+            return Ok(false);
+        }
+        self.finish().await.map(|()| true)
+    }
+
+    fn may_stay_remote(&self) -> bool {
+        let settings = self.replica.settings();
+        // The leader would take the remote segments for those of a disabled tier.
+        let deletes_remote = !settings.log.is_tiered && settings.tiering.deletes_on_disable;
+        !(settings.log.compact || deletes_remote || is_broker_state(self.replica.topic()))
+    }
+
+    /// Lists the backup's segments in the manifest, and starts the local log after them.
+    async fn link(&self, last: &RemoteSegment) -> Result<(), RestoreError> {
+        let (bucket, id) = (&self.context.bucket, partition_id(self.replica.key));
+        let index = bucket.index(last).await?;
+        let mut writer = bucket.edit(id, self.replica.topic(), self.epoch).await?;
+        if writer.manifest().segments().is_empty() {
+            let mut next = writer.manifest().clone();
+            next.trim(self.backup.log_start_offset);
+            for segment in &self.backup.segments {
+                next.append(segment.clone()).map_err(BucketError::from)?;
+            }
+            writer.commit(next).await?;
+        }
+        self.install(self.backup.log_start_offset, index).await
+    }
+
+    /// Returns whether all segments are in the local log.
+    async fn download(&self) -> Result<bool, RestoreError> {
+        let PartitionBackup { segments, end_offset, .. } = self.backup;
+        let start = segments.first().map_or(*end_offset, |first| first.base_offset);
+        let empty = SliceIndex { base_offset: start, end_offset: start, ..SliceIndex::default() };
+        self.install(start, empty).await?;
+        let mut downloaded = 0;
+        for segment in segments {
+            let before = self.replica.log.end_offset();
+            if segment.end_offset <= before {
+                continue;
+            }
+            if downloaded >= ROUND_BYTES {
+                return Ok(false);
+            }
+            self.download_segment(segment).await?;
+            // A segment that ends in a compaction gap is read again in the next round.
+            if self.replica.log.end_offset() > before {
+                downloaded += segment.log_bytes;
+            }
+        }
+        Ok(true)
+    }
+
+    /// The last batches are appended only if the checksum of the whole segment matches.
+    async fn download_segment(&self, segment: &RemoteSegment) -> Result<(), RestoreError> {
+        let bucket = &self.context.bucket;
+        let mut crc = Crc32c::default();
+        let downloads = batches::downloads(&bucket.index(segment).await?, DOWNLOAD_BYTES);
+        for (range, end_offset) in downloads {
+            let is_last = range.end >= segment.log_bytes;
+            let records = bucket.read_range(segment, range).await?;
+            crc.update(&records);
+            if (is_last && crc.value() != segment.log_crc)
+                || !batches::are_whole(&records, end_offset, self.backup.leader_epoch)
+            {
+                return Err(RestoreError::Corrupt(segment.log_key()));
+            }
+            self.append(self.uncommitted(records)).await?;
+        }
+        Ok(())
+    }
+
+    /// Aborts open transactions, commits the log and syncs it.
+    async fn finish(&self) -> Result<(), RestoreError> {
+        let (log, backup) = (&self.replica.log, self.backup);
+        let mut open = log.open_transactions();
+        if is_seeded(Bug::KeepRestoredTransactions) {
+            open.clear();
+        }
+        let tail = batches::tail(backup, log.end_offset(), open, self.epoch);
+        self.append(self.uncommitted(tail)).await?;
+        self.on_disk(|replica, _| Ok(replica.log.flush_all()?)).await?;
+        let (high_watermark, log_start_offset) = (log.end_offset(), backup.log_start_offset);
+        let empty = self.uncommitted(Bytes::new());
+        self.append(Replicated { high_watermark, log_start_offset, ..empty }).await
+    }
+
+    /// Does nothing if the log already reaches the end of `last`.
+    async fn install(&self, log_start: i64, last: SliceIndex) -> Result<(), RestoreError> {
+        self.on_disk(move |replica, partitions| {
+            replica.install(log_start, &last, partitions.clock().as_ref()).map(drop)
+        })
+        .await
+    }
+
+    /// Presents records as a fetch from offset 0, so that batches in the log are skipped. Without a
+    /// high watermark, retention and compaction leave the log alone.
+    fn uncommitted(&self, records: Bytes) -> Replicated {
+        Replicated {
+            leader_epoch: LeaderEpoch(self.epoch),
+            offset: 0,
+            records,
+            high_watermark: 0,
+            log_start_offset: 0,
+            removal_bound: UNKNOWN_OFFSET,
+        }
+    }
+
+    async fn append(&self, fetched: Replicated) -> Result<(), RestoreError> {
+        self.on_disk(move |replica, partitions| {
+            let clock = partitions.clock().as_ref();
+            replica.append_replicated(&fetched, clock, &partitions.waiters).map(drop)
+        })
+        .await
+    }
+
+    async fn on_disk(
+        &self,
+        job: impl FnOnce(&Replica, &Partitions) -> Result<(), PartitionError> + Send + 'static,
+    ) -> Result<(), RestoreError> {
+        let (replica, partitions) =
+            (Arc::clone(&self.replica), Arc::clone(&self.context.partitions));
+        Ok(self.context.bucket.blocking(move || job(&replica, &partitions)).await??)
+    }
+}

@@ -1,0 +1,103 @@
+//! Reads the backups that restores start from.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use barnabas_backup::{BackupKey, TopicBackup};
+use barnabas_backup_store::BackupReader;
+use barnabas_controller::{RestoredCluster, RestoredTopic};
+use barnabas_metadata::restore::{ClusterRestore, TopicRestore};
+use barnabas_storage::disk::read_file;
+use barnabas_tiered_storage::ClusterBucket;
+
+use crate::context::RestoreContext;
+use crate::error::RestoreError;
+
+const KEY_BYTES_MAX: u64 = 1 << 20;
+
+/// Finds a topic in the cluster's own backups, and returns it with its generation.
+///
+/// # Errors
+///
+/// Fails if no backup has the topic, or if the bucket cannot be read.
+pub async fn find_topic(
+    bucket: &ClusterBucket,
+    name_or_id: &str,
+    generation: Option<u64>,
+) -> Result<(u64, RestoredTopic), RestoreError> {
+    let (generation, topic) = own_backups(bucket).topic(name_or_id, generation).await?;
+    Ok((generation, metadata_of(&topic)))
+}
+
+/// The segments of a single restored topic.
+pub(crate) async fn pinned_topic(
+    bucket: &ClusterBucket,
+    pinned: TopicRestore,
+) -> Result<TopicBackup, RestoreError> {
+    let id = pinned.source_topic_id.to_string();
+    Ok(own_backups(bucket).topic(&id, Some(pinned.generation)).await?.1)
+}
+
+/// The segments of a restored cluster.
+pub(crate) async fn pinned_topics(
+    bucket: &ClusterBucket,
+    pinned: &ClusterRestore,
+) -> Result<Vec<TopicBackup>, RestoreError> {
+    let store = bucket.source().ok_or(RestoreError::NoSource)?;
+    let reader = BackupReader::new(store, &pinned.source_cluster_id);
+    let summary = reader.summary(Some(pinned.generation)).await?;
+    Ok(reader.generation(&summary).await?.topics)
+}
+
+/// The metadata of the pinned generation, or else of the configured one.
+pub(crate) async fn cluster(context: &RestoreContext) -> Result<RestoredCluster, RestoreError> {
+    let store = context.bucket.source().ok_or(RestoreError::NoSource)?;
+    let reader = BackupReader::open(store).await?;
+    // The cluster id of a segment selects the store that has it.
+    if reader.cluster_id() == context.bucket.cluster_id() {
+        return Err(RestoreError::SameClusterId);
+    }
+    let pinned = ClusterRestore::of(&context.image.load()).map(|pinned| pinned.generation);
+    let summary = reader.summary(pinned.or(context.source.generation)).await?;
+    let key = match &context.source.key_file {
+        Some(path) => Some(read_key(context, path).await?),
+        None => None,
+    };
+    let image = reader.image(&summary, key.as_ref()).await?;
+    let topics = reader.generation(&summary).await?.topics.iter().map(metadata_of).collect();
+    let source = ClusterRestore {
+        source_cluster_id: reader.cluster_id().to_owned(),
+        generation: summary.generation,
+        backup_time_ms: summary.started_ms,
+        has_credentials: key.is_some() && summary.secrets.is_some(),
+    };
+    let brokers = match context.source.brokers {
+        0 => image.cluster.broker_count().max(1),
+        configured => configured,
+    };
+    Ok(RestoredCluster { source, image, topics, brokers })
+}
+
+fn own_backups(bucket: &ClusterBucket) -> BackupReader {
+    BackupReader::new(bucket.reader(), bucket.cluster_id())
+}
+
+fn metadata_of(topic: &TopicBackup) -> RestoredTopic {
+    RestoredTopic {
+        name: topic.name.clone(),
+        id: topic.id,
+        configs: topic.configs.clone(),
+        replication_factor: i16::try_from(topic.replication_factor).unwrap_or(i16::MAX),
+        leader_epochs: topic.partitions.iter().map(|partition| partition.leader_epoch).collect(),
+    }
+}
+
+async fn read_key(context: &RestoreContext, path: &Path) -> Result<BackupKey, RestoreError> {
+    let (disk, file) = (Arc::clone(&context.disk), path.to_owned());
+    let content =
+        context.bucket.blocking(move || read_file(disk.as_ref(), &file, KEY_BYTES_MAX)).await?;
+    let unusable = |cause: String| RestoreError::Key { path: path.to_owned(), cause };
+    let content = content.map_err(|error| unusable(error.to_string()))?;
+    let content = content.ok_or_else(|| unusable("the file does not exist".to_owned()))?;
+    BackupKey::parse(&content).map_err(|error| unusable(error.to_string()))
+}
