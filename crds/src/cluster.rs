@@ -381,13 +381,6 @@ impl KafkaClusterSpec {
 }
 
 impl KafkaCluster {
-    /// Whether the cluster is being restored and has not reached `phase`.
-    #[must_use]
-    pub fn is_restoring_before(&self, phase: RestorePhase) -> bool {
-        let status = self.status.as_ref().and_then(|status| status.restore.as_ref());
-        status.is_some_and(|restore| restore.phase < phase)
-    }
-
     /// IDs of the brokers annotated for draining: their replicas move away and they get no new
     /// ones.
     #[must_use]
@@ -521,6 +514,14 @@ pub struct KafkaClusterStatus {
 }
 
 impl KafkaClusterStatus {
+    /// Whether topics, users and schemas may be reconciled. During a restore they must not be
+    /// created ahead of the restored ones.
+    #[must_use]
+    pub fn accepts_changes(&self) -> bool {
+        let is_restoring = |it: &RestoreStatus| it.phase == RestorePhase::Restoring;
+        self.has_ready_broker() && !self.restore.as_ref().is_some_and(is_restoring)
+    }
+
     /// Whether at least one broker is ready.
     #[must_use]
     pub fn has_ready_broker(&self) -> bool {

@@ -148,7 +148,7 @@ struct Workers<K: ManagedResource> {
     /// The worker tasks, aborted on drop.
     tasks: JoinSet<()>,
     revisions: BTreeMap<Name, Revision>,
-    /// Clusters with at least one ready broker.
+    /// Clusters that accept changes.
     serving: BTreeSet<ClusterKey>,
     /// Whether a watch has completed its initial list of the resources.
     is_listed: bool,
@@ -199,7 +199,7 @@ impl<K: ManagedResource> Workers<K> {
         let namespace = cluster.namespace().unwrap_or_default();
         let key = ClusterKey { namespace, cluster: cluster.name_any() };
         let is_serving =
-            !deleted && cluster.status.as_ref().is_some_and(KafkaClusterStatus::has_ready_broker);
+            !deleted && cluster.status.as_ref().is_some_and(KafkaClusterStatus::accepts_changes);
         let started_serving = is_serving && !self.serving.contains(&key);
         if is_serving {
             self.serving.insert(key.clone());

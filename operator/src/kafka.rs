@@ -27,6 +27,7 @@ pub(crate) use admin::{
 };
 pub(crate) use cluster::{Broker, Quorum};
 pub(crate) use default_quotas::{DefaultQuotaChange, DefaultQuotas, InheritedQuotas};
+pub(crate) use defaults::HOLD_LISTENERS;
 pub(crate) use error::{ApiError, Error};
 pub(crate) use metadata_version::MetadataLevels;
 pub(crate) use partition::Partition;

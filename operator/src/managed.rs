@@ -155,10 +155,10 @@ impl<K: ManagedResource> WorkerContext<K> {
         trust.ok_or(ReconcileError::TrustNotLoaded)
     }
 
-    /// Whether the cluster's status reports a ready broker. Avoids futile requests during startup.
+    /// Whether the cluster's status accepts changes. Avoids futile requests during startup.
     pub(crate) fn cluster_serves(&self, key: &ClusterKey) -> bool {
         let serves = |cluster: Arc<KafkaCluster>| {
-            cluster.status.as_ref().is_some_and(KafkaClusterStatus::has_ready_broker)
+            cluster.status.as_ref().is_some_and(KafkaClusterStatus::accepts_changes)
         };
         self.cluster(key).is_some_and(serves)
     }

@@ -1,7 +1,7 @@
 //! The `KafkaUser` controller.
 //!
 //! One worker per Kafka cluster manages all of its users, with one request of each type per batch.
-//! A user without a KafkaUser is never modified.
+//! A user without a KafkaUser is never modified, except by a restore (see `restored`).
 
 mod apply;
 mod client_config;
@@ -18,6 +18,7 @@ mod password_update;
 mod plan;
 mod ranges;
 mod reconciler;
+mod restored;
 mod restriction;
 mod rotation;
 mod secret;

@@ -10,6 +10,8 @@ use barnabas_wire::api::incremental_alter_configs::{
 use super::admin::{ConfigChange, Configs, alterable};
 use super::{Admin, ApiError, Error};
 
+/// The config that keeps the client listeners of a restored cluster closed.
+pub(crate) const HOLD_LISTENERS: &str = "barnabas.restore.hold.listeners";
 /// `ConfigResource.Type` of a broker. An empty name selects the cluster-wide defaults.
 const BROKER: i8 = 4;
 /// `ConfigSource.DYNAMIC_BROKER_CONFIG`: set for one broker.

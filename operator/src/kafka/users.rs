@@ -53,6 +53,8 @@ pub(crate) type UserAcls = Vec<(String, AclEntry)>;
 pub(crate) type Quotas = BTreeMap<String, f64>;
 /// Quotas to set (`Some`) or to remove (`None`).
 pub(crate) type QuotaChange = BTreeMap<String, Option<f64>>;
+/// SCRAM iteration counts by user and mechanism.
+type Iterations = BTreeMap<String, BTreeMap<ScramMechanism, i32>>;
 
 impl Admin {
     /// Returns the ACLs of one user or all users, by user name. Fails with `SECURITY_DISABLED` if
@@ -133,13 +135,22 @@ impl Admin {
     pub(crate) async fn credentials(
         &self,
         users: &[String],
-    ) -> Result<BTreeMap<String, BTreeMap<ScramMechanism, i32>>, Error> {
+    ) -> Result<Iterations, Error> {
         if users.is_empty() {
             // An empty list would select all users.
             return Ok(BTreeMap::new());
         }
         let users = users.iter().map(|name| UserName { name: name.clone() }).collect();
-        let request = DescribeUserScramCredentialsRequest { users: Some(users) };
+        self.describe_credentials(Some(users)).await
+    }
+
+    /// Like [`Self::credentials`], for all users.
+    pub(crate) async fn all_credentials(&self) -> Result<Iterations, Error> {
+        self.describe_credentials(None).await
+    }
+
+    async fn describe_credentials(&self, users: Option<Vec<UserName>>) -> Result<Iterations, Error> {
+        let request = DescribeUserScramCredentialsRequest { users };
         let response = self.send(request).await?;
         response.error_code.ok().map_err(Error::Rejected)?;
         let mut found = BTreeMap::new();

@@ -102,7 +102,7 @@ impl<'a> SchemaPlanner<'a> {
                 );
                 return Some(Health::stalled("RegistryDisabled", message));
             }
-            Some((_, Some(it))) if it.has_ready_broker() && it.schema_registry.is_some() => {
+            Some((_, Some(it))) if it.accepts_changes() && it.schema_registry.is_some() => {
                 return None;
             }
             Some(_) => {

@@ -40,6 +40,20 @@ pub(super) async fn observe(admin: &Admin, users: &[&User]) -> Result<ObservedUs
     Ok(ObservedUsers { acls, credentials, quotas, groups, supports_ranges })
 }
 
+/// Reads the ACLs, credentials and quotas of all users.
+///
+/// # Errors
+///
+/// Fails if the cluster does not respond.
+pub(super) async fn observe_all(admin: &Admin) -> Result<ObservedUsers, Error> {
+    let acls = match admin.acls(None).await {
+        Err(Error::Rejected(ErrorCode::SECURITY_DISABLED)) => None,
+        other => Some(other?),
+    };
+    let (credentials, quotas) = (admin.all_credentials().await?, admin.quotas(None).await?);
+    Ok(ObservedUsers { acls, credentials, quotas, ..ObservedUsers::default() })
+}
+
 async fn acls(
     admin: &Admin,
     names: &[String],

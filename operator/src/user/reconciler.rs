@@ -3,6 +3,7 @@
 mod converge;
 mod records;
 mod report;
+mod restore;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -46,6 +47,8 @@ pub(crate) struct UserReconciler {
     gone: BTreeSet<String>,
     /// Time of the last failed attempt to confirm a deletion, by UID.
     unconfirmed: BTreeMap<String, Instant>,
+    /// UID of the restored KafkaCluster whose restored access is revoked.
+    revoked_in: Option<String>,
 }
 
 impl Reconciler for UserReconciler {
@@ -57,7 +60,7 @@ impl Reconciler for UserReconciler {
         let admin = context.connections.admin(&key);
         let ledger = Ledger::new(context.client.clone(), key.clone());
         let (secrets, written, gone, unconfirmed) = Default::default();
-        Self { key, context, admin, secrets, written, ledger, gone, unconfirmed }
+        Self { key, context, admin, secrets, written, ledger, gone, unconfirmed, revoked_in: None }
     }
 
     fn metrics(metrics: &Metrics) -> (&IntGauge, &Histogram) {
@@ -77,6 +80,13 @@ impl Reconciler for UserReconciler {
         resources: &[Arc<KafkaUser>],
         full: bool,
     ) -> Result<Vec<Name>, ReconcileError> {
+        if let Some(cluster) = self.held_cluster() {
+            let result = Box::pin(self.finish_restore(&cluster, resources, full)).await;
+            if matches!(result, Err(ReconcileError::Kafka(_))) {
+                self.admin.switch_broker().await;
+            }
+            return result.map(|()| Vec::new());
+        }
         Box::pin(self.reconcile_users(resources, full)).await.map(|()| Vec::new())
     }
 }

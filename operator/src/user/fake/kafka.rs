@@ -29,6 +29,10 @@ const APIS: [ApiKey; 9] = [
 ];
 /// `ConfigSource.DYNAMIC_GROUP_CONFIG`.
 const SET_ON_GROUP: i8 = 8;
+/// `ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG`.
+const SET_FOR_ALL: i8 = 3;
+/// The key of the cluster-wide broker configs in [`State::groups`].
+pub(crate) const CLUSTER_WIDE: &str = "";
 
 /// The state of one user.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -243,7 +247,9 @@ impl State {
         request: describe_scram::DescribeUserScramCredentialsRequest,
     ) -> describe_scram::DescribeUserScramCredentialsResponse {
         let mut response = describe_scram::DescribeUserScramCredentialsResponse::default();
-        for user in request.users.unwrap() {
+        let all = self.users.keys().map(|name| describe_scram::UserName { name: name.clone() });
+        let users = request.users.unwrap_or_else(|| all.collect());
+        for user in users {
             let passwords = self.user(&user.name).passwords.clone();
             let is_known = !passwords.is_empty();
             let info =
@@ -280,18 +286,20 @@ impl State {
         &self,
         request: describe_configs::DescribeConfigsRequest,
     ) -> describe_configs::DescribeConfigsResponse {
-        let config = |(name, value)| describe_configs::DescribeConfigsResourceResult {
+        let config = |(name, value), config_source| describe_configs::DescribeConfigsResourceResult {
             name,
             value: Some(value),
-            config_source: SET_ON_GROUP,
+            config_source,
             ..Default::default()
         };
         let mut response = describe_configs::DescribeConfigsResponse::default();
         for resource in request.resources {
             let configs = self.groups.get(&resource.resource_name).cloned().unwrap_or_default();
+            let is_group = resource.resource_name != CLUSTER_WIDE;
+            let source = if is_group { SET_ON_GROUP } else { SET_FOR_ALL };
             response.results.push(describe_configs::DescribeConfigsResult {
                 resource_name: resource.resource_name,
-                configs: configs.into_iter().map(config).collect(),
+                configs: configs.into_iter().map(|it| config(it, source)).collect(),
                 ..Default::default()
             });
         }

@@ -1,4 +1,5 @@
 mod property;
+mod restore;
 mod revocation;
 mod world;
 

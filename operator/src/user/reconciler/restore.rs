@@ -1,0 +1,85 @@
+//! Reconciles the users of a restored cluster, and then opens its client listeners.
+//!
+//! Every step may be repeated while the listeners are closed, so only their release is durable.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use barnabas_crds::cluster::RestorePhase;
+use barnabas_crds::config::defaults::MIN_ISR;
+use barnabas_crds::config::dynamic::is_dynamic;
+use barnabas_crds::{KafkaCluster, KafkaUser};
+use kube::ResourceExt;
+use kube::runtime::events::EventType;
+
+use super::super::apply::apply;
+use super::super::credentials::Credentials;
+use super::super::observe::observe_all;
+use super::super::{plan, restored};
+use super::UserReconciler;
+use crate::failure::ReconcileError;
+use crate::kafka::{ConfigChange, Error, HOLD_LISTENERS};
+
+impl UserReconciler {
+    /// The cluster, if its status says that its listeners wait for this worker.
+    pub(super) fn held_cluster(&self) -> Option<Arc<KafkaCluster>> {
+        let cluster = self.context.cluster(&self.key)?;
+        let status = cluster.status.as_ref().filter(|status| status.accepts_changes())?;
+        let is_held = status.restore.as_ref()?.phase == RestorePhase::ReconcilingUsers;
+        is_held.then_some(cluster)
+    }
+
+    /// Revokes restored access, applies all KafkaUsers and releases the listeners.
+    pub(super) async fn finish_restore(
+        &mut self,
+        cluster: &KafkaCluster,
+        resources: &[Arc<KafkaUser>],
+        full: bool,
+    ) -> Result<(), ReconcileError> {
+        self.context.trust(&self.key)?;
+        // The status lags, and a revocation after the release would interrupt clients.
+        let configs = self.admin.defaults(&[HOLD_LISTENERS]).await?;
+        let is_held = configs.get(HOLD_LISTENERS).is_none_or(|value| value != "false");
+        if is_held && self.revoked_in != cluster.uid() {
+            if !self.revoke_restored(cluster).await? {
+                return Ok(());
+            }
+            self.revoked_in = cluster.uid();
+        }
+        Box::pin(self.reconcile_users(resources, full)).await?;
+        if is_held && full {
+            let released = self.admin.set_defaults(&release(cluster)).await?;
+            released.map_err(|rejection| Error::Rejected(rejection.code))?;
+        }
+        Ok(())
+    }
+
+    /// Returns true if nothing was left to revoke. Otherwise the next resync verifies the result.
+    async fn revoke_restored(&self, cluster: &KafkaCluster) -> Result<bool, Error> {
+        let keep = cluster.spec.restore_from.as_ref().map_or(&[][..], |it| &it.keep_users);
+        let steps = restored::revocations(&observe_all(&self.admin).await?, keep);
+        let rejections = apply(&self.admin, plan::gather(&steps), Credentials::new()).await?;
+        if let Some(rejection) = rejections.values().next() {
+            return Err(Error::Rejected(rejection.code));
+        }
+        let current: BTreeSet<String> =
+            self.context.members_of(&self.key).iter().flat_map(|it| it.user_names()).collect();
+        let removed: Vec<&str> =
+            steps.keys().map(String::as_str).filter(|name| !current.contains(*name)).collect();
+        if !removed.is_empty() {
+            let note = format!("revoked restored users without a KafkaUser: {}", removed.join(" "));
+            tracing::info!(cluster = self.key.cluster, namespace = self.key.namespace, "{note}");
+            let reason = "RestoredUsersRevoked";
+            self.context.events.publish(cluster, EventType::Warning, reason, &note).await;
+        }
+        Ok(steps.is_empty())
+    }
+}
+
+/// Opens the listeners, and deletes the restored dynamic configs that would shadow `spec.config`.
+fn release(cluster: &KafkaCluster) -> ConfigChange {
+    let shadowed = cluster.spec.config.keys().filter(|name| is_dynamic(name) && *name != MIN_ISR);
+    let mut change: ConfigChange = shadowed.map(|name| (name.clone(), None)).collect();
+    change.insert(HOLD_LISTENERS.to_owned(), Some(false.to_string()));
+    change
+}

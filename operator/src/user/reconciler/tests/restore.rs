@@ -1,0 +1,123 @@
+//! A restored cluster opens its listeners only with the access of the current KafkaUsers.
+
+use barnabas_crds::cluster::{RestoreFrom, RestorePhase, RestoreStatus};
+use serde_json::{Value, json};
+
+use super::world::World;
+use crate::kafka::{AclEntry, HOLD_LISTENERS};
+use crate::user::fake::kafka::{Account, CLUSTER_WIDE};
+use crate::user::restriction::DENY;
+
+fn reads(topics: &[&str]) -> Value {
+    json!({"acls": [{"topics": topics, "operations": ["Read"]}]})
+}
+
+fn set_phase(world: &mut World, phase: RestorePhase) {
+    let status = world.cluster.as_mut().unwrap().status.as_mut().unwrap();
+    status.restore = Some(RestoreStatus { phase, ..RestoreStatus::default() });
+}
+
+fn is_open(world: &World) -> bool {
+    world.kafka.state().groups.get(CLUSTER_WIDE).is_some_and(|it| it.contains_key(HOLD_LISTENERS))
+}
+
+/// A new Kubernetes cluster whose Kafka has the users `app`, `gone` and `shop.app`. Only `app`
+/// still has a KafkaUser, which lost a topic after the backup.
+async fn restored() -> World {
+    let mut source = World::new().await;
+    for id in [("kafka", "app"), ("kafka", "gone"), ("shop", "app")] {
+        source.apply(id, &reads(&["shop.a", "shop.b"]));
+    }
+    source.reconcile(None).await.unwrap();
+    let mut world = World::new().await;
+    world.kafka.state().users.clone_from(&source.kafka.state().users);
+    world.apply(("kafka", "app"), &reads(&["shop.a"]));
+    set_phase(&mut world, RestorePhase::ReconcilingUsers);
+    world
+}
+
+fn assert_only_current_access(world: &World) {
+    let app = world.kafka.account("app");
+    assert_eq!((app.acls.len(), app.passwords.len()), (1, 1), "{app:?}");
+    assert_eq!(world.kafka.account("gone"), Account::default());
+    assert_eq!(world.kafka.account("shop.app"), Account::default());
+}
+
+#[tokio::test]
+async fn changes_nothing_until_metadata_is_restored() {
+    let mut world = restored().await;
+    set_phase(&mut world, RestorePhase::Restoring);
+    let before = world.kafka.state().users.clone();
+    world.settle().await;
+    assert_eq!(world.kafka.state().users, before);
+    assert!(!is_open(&world));
+}
+
+#[tokio::test]
+async fn opens_listeners_last_despite_crashes() {
+    let mut world = restored().await;
+    for requests in 0..40 {
+        world.restart();
+        world.kafka.state().fails_after = Some(requests);
+        let _interrupted = world.reconcile(None).await;
+        if is_open(&world) {
+            return assert_only_current_access(&world);
+        }
+    }
+    panic!("the listeners stayed closed");
+}
+
+#[tokio::test]
+async fn rejected_resource_regains_no_access() {
+    let mut world = restored().await;
+    world.apply(("shop", "app"), &reads(&["salaries"]));
+    world.settle().await;
+    assert!(is_open(&world));
+    assert_only_current_access(&world);
+}
+
+#[tokio::test]
+async fn revokes_nothing_after_release() {
+    let mut world = restored().await;
+    world.settle().await;
+    world.restart();
+    world.reconcile(None).await.unwrap();
+    assert_only_current_access(&world);
+}
+
+#[tokio::test]
+async fn keeps_unmanaged_and_listed_users_and_effective_denials() {
+    let mut world = restored().await;
+    let allowed = Account { acls: world.kafka.account("gone").acls, ..Account::default() };
+    let denials = allowed.acls.iter().map(|acl| AclEntry { permission_type: DENY, ..acl.clone() });
+    let kept = [
+        ("manual", Account { passwords: [(1, 8192)].into(), ..allowed.clone() }),
+        ("CN=partner-1", allowed.clone()),
+        ("*", allowed.clone()),
+        ("banned", Account { acls: denials.collect(), ..Account::default() }),
+    ];
+    for (name, account) in kept.iter().cloned().chain([("CN=other", allowed)]) {
+        world.kafka.state().users.insert(name.to_owned(), account);
+    }
+    let keep_users = vec!["CN=partner-*".to_owned(), "CN=oth".to_owned()];
+    world.cluster.as_mut().unwrap().spec.restore_from =
+        Some(RestoreFrom { keep_users, ..RestoreFrom::default() });
+    world.settle().await;
+    assert!(is_open(&world));
+    for (name, account) in kept {
+        assert_eq!(world.kafka.account(name), account, "{name}");
+    }
+    assert_eq!(world.kafka.account("CN=other"), Account::default());
+}
+
+#[tokio::test]
+async fn spec_wins_over_restored_dynamic_configs() {
+    let mut world = restored().await;
+    let configs = ["log.retention.ms", "max.connections"].map(|it| (it.to_owned(), "9".to_owned()));
+    world.kafka.state().groups.insert(CLUSTER_WIDE.to_owned(), configs.into());
+    world.cluster.as_mut().unwrap().spec.config =
+        serde_json::from_value(json!({"log.retention.ms": -1})).unwrap();
+    world.settle().await;
+    let names: Vec<String> = world.kafka.state().groups[CLUSTER_WIDE].keys().cloned().collect();
+    assert_eq!(names, [HOLD_LISTENERS, "max.connections"]);
+}

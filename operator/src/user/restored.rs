@@ -1,0 +1,50 @@
+//! Plans the removal of the access that a restore brought back. No I/O.
+//!
+//! The ledger is lost with the namespace, and Kafka does not record who created an ACL. Every user
+//! that may have had a KafkaUser is therefore removed, and the current KafkaUsers recreate theirs.
+//! A KafkaUser that is deleted, rejected or not applied yet has no access.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::password::is_marked;
+use super::plan::ObservedUsers;
+use super::restriction::DENY;
+use super::step::{UserChange, UserStep};
+
+/// The name in ACLs that apply to all users.
+const EVERYONE: &str = "*";
+
+/// Returns the revocations by user name. `keep` is `restoreFrom.keepUsers`.
+#[must_use]
+pub(super) fn revocations(all: &ObservedUsers, keep: &[String]) -> BTreeMap<String, UserStep> {
+    let acls_of = |name: &str| all.acls.as_ref().and_then(|acls| acls.get(name));
+    // Removing a Deny ACL would expose what an ACL for all users allows.
+    let keeps_denials = acls_of(EVERYONE).is_some();
+    let names: BTreeSet<&String> =
+        all.acls.iter().flat_map(BTreeMap::keys).chain(all.credentials.keys()).collect();
+    let mut steps = BTreeMap::new();
+    for name in names {
+        let passwords = all.credentials.get(name).cloned().unwrap_or_default();
+        let is_unmanaged = !passwords.is_empty() && !passwords.values().any(|it| is_marked(*it));
+        if name == EVERYONE || is_unmanaged || keep.iter().any(|it| is_match(it, name)) {
+            continue;
+        }
+        let mut delete_acls = acls_of(name).cloned().unwrap_or_default();
+        delete_acls.retain(|acl| !keeps_denials || acl.permission_type != DENY);
+        let quotas = all.quotas.get(name).into_iter().flat_map(BTreeMap::keys);
+        let change = UserChange {
+            delete_acls,
+            dropped: passwords.into_keys().collect(),
+            quotas: quotas.map(|quota| (quota.clone(), None)).collect(),
+            ..UserChange::default()
+        };
+        if change != UserChange::default() {
+            steps.insert(name.clone(), UserStep::Change(change));
+        }
+    }
+    steps
+}
+
+fn is_match(pattern: &str, name: &str) -> bool {
+    pattern.strip_suffix('*').map_or(pattern == name, |prefix| name.starts_with(prefix))
+}
