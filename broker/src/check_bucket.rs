@@ -8,6 +8,7 @@ use barnabas_tiering::layout::CLAIM_KEY;
 use barnabas_tiering::{Claim, ClaimError, format};
 use tokio::runtime::Builder;
 
+use crate::check_restore;
 use crate::cli::CheckBucketArguments;
 use crate::error::StartError;
 
@@ -15,14 +16,19 @@ pub(crate) fn command(arguments: &CheckBucketArguments) -> Result<(), StartError
     let config = read(arguments)?;
     let runtime =
         Builder::new_current_thread().enable_all().build().map_err(StartError::Runtime)?;
+    let source = runtime.block_on(check_restore::check(&config));
     let result = runtime.block_on(check(&config, arguments.cluster_id.as_deref()));
     // Do not wait for a hung file system.
     runtime.shutdown_background();
+    let source = source?;
     let url = config.store.url.to_string();
     match result {
         Ok(Some(owner)) => println!("{url} works, and belongs to cluster {owner}."),
         Ok(None) => println!("{url} works, and belongs to no cluster yet."),
         Err(cause) => return Err(StartError::BucketCheck { url, cause: cause.to_string() }),
+    }
+    for line in source {
+        println!("{line}");
     }
     Ok(())
 }

@@ -3,6 +3,7 @@
 
 mod bootstrap;
 mod check_bucket;
+mod check_restore;
 mod cli;
 mod environment;
 mod error;

@@ -362,6 +362,19 @@ impl KafkaClusterSpec {
         HttpApi::all(self.schema_registry.as_ref(), self.rest_proxy.as_ref(), &self.listeners)
     }
 
+    /// The part of `restoreFrom` that the nodes use, with the defaults from `tieredStorage`.
+    #[must_use]
+    pub fn restore_source(&self) -> Option<RestoreFrom> {
+        let (mut source, storage) = self.restore_from.clone().zip(self.tiered_storage.clone())?;
+        if source.access == BucketAccess::default() {
+            source.access = storage.access;
+        }
+        let backup_key = storage.backup.and_then(|it| it.encryption_key_secret_name);
+        source.encryption_key_secret_name = source.encryption_key_secret_name.or(backup_key);
+        source.keep_users.clear();
+        Some(source)
+    }
+
     /// `caSecretName`, or its deprecated alias.
     #[must_use]
     pub fn ca_secret(&self) -> Option<&str> {
@@ -423,7 +436,7 @@ pub struct KafkaClusterStatus {
     pub observed_generation: Option<i64>,
 
     /// The cluster's conditions. `Ready` is always present; `Reconciling` and `Stalled` only while
-    /// true.
+    /// true. `Warning` reports problems with the bucket.
     #[serde(default)]
     #[schemars(schema_with = "condition::conditions")]
     pub conditions: Vec<Condition>,

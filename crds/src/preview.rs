@@ -118,6 +118,8 @@ fn pod_settings(cluster: &KafkaCluster, pool: &NodePool) -> BTreeMap<String, Val
         ("rack", json!([pool.rack, uses_topology.then_some(topology_key)])),
         ("resources", json!(pool.effective_resources())),
         ("template", json!(template)),
+        ("tieredStorage", json!(spec.tiered_storage)),
+        ("restoreFrom", json!(spec.restore_source())),
         ("inter-node TLS", json!(is_plaintext)),
     ];
     let configs = configs(spec).into_iter().filter(|(name, _)| !is_dynamic(name));

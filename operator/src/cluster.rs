@@ -3,7 +3,7 @@
 //! `reconcile` runs the stages in order. `spec` validates the resource, `observe` reads the current
 //! `state`, `plan` computes the steps that lead to the desired `resources`, `apply` executes them,
 //! and `status` reports the result. Of the stages, only `observe`, `apply` and `status::store` do
-//! I/O.
+//! I/O. Ahead of them, `rollout` and `preflight` decide which parts of the spec they see.
 
 use std::time::Duration;
 
@@ -25,6 +25,7 @@ mod move_store;
 mod observe;
 mod ownership;
 mod plan;
+mod preflight;
 mod reconcile;
 pub(crate) mod resources;
 mod retry;

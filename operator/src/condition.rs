@@ -83,6 +83,17 @@ impl Health {
         Self { ready, unobserved: self.unobserved, ..failure }
     }
 
+    /// Like [`Self::with_failure`], but only adds the message if the resource is already
+    /// reconciling or stalled.
+    #[must_use]
+    pub(crate) fn or_failure(mut self, failure: Self) -> Self {
+        if self.reconciling.is_none() && self.stalled.is_none() {
+            return self.with_failure(failure);
+        }
+        self.message = format!("{}; {}", self.message, failure.message);
+        self
+    }
+
     /// Sets `Stalled`, unless the resource is already reconciling or stalled.
     #[must_use]
     pub(crate) fn or_stalled(mut self, reason: &str, message: String) -> Self {
@@ -154,7 +165,8 @@ pub(crate) fn without_transition_times(conditions: &[Condition]) -> Vec<Conditio
     conditions.iter().map(timeless).collect()
 }
 
-fn truncate(message: &str) -> String {
+/// Limits a message to the length of a condition.
+pub(crate) fn truncate(message: &str) -> String {
     let mut end = message.len().min(MESSAGE_MAX);
     while !message.is_char_boundary(end) {
         end -= 1;

@@ -234,6 +234,8 @@ const DEPENDS_ON: &[(&str, &[&str])] = &[
     (
         "barnabas-broker",
         &[
+            "backup",
+            "backup-store",
             "wire",
             "storage",
             "http-api",
@@ -318,6 +320,8 @@ const DEPENDS_ON: &[(&str, &[&str])] = &[
     (
         "barnabas-operator",
         &[
+            "backup",
+            "tiering",
             "balancer",
             "wire",
             "client",

@@ -28,7 +28,7 @@ pub struct TieredStorage {
     pub access: BucketAccess,
 
     /// The space on each broker's volume that caches remote reads, for example `2Gi`. Defaults to
-    /// a tenth of the pool's initial volume size, and at most 1Gi.
+    /// `1Gi`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "disk_size")]
     pub cache_size: Option<Quantity>,
@@ -52,14 +52,18 @@ pub struct BucketAccess {
     #[schemars(length(max = 64), regex(pattern = r"^[-A-Za-z0-9_]+$"))]
     pub region: Option<String>,
 
-    /// Name of a Secret in this namespace whose `ca.crt` verifies the endpoint. By default, public
-    /// CAs are trusted.
+    /// The storage account of an Azure container.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 24), regex(pattern = r"^[a-z0-9]+$"))]
+    pub account: Option<String>,
+
+    /// Name of a Secret in this namespace whose `ca.crt` has additional CAs for the endpoint.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 253), regex(pattern = r"^[-a-z0-9.]+$"))]
     pub ca_secret_name: Option<String>,
 
-    /// Name of a Secret in this namespace with the store's credentials. Brokers reload it without
-    /// a restart.
+    /// Name of a Secret in this namespace with the store's credentials, such as `AWS_ACCESS_KEY_ID`
+    /// and `AWS_SECRET_ACCESS_KEY`. Brokers reload it without a restart.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 253), regex(pattern = r"^[-a-z0-9.]+$"))]
     pub credentials_secret_name: Option<String>,
@@ -92,12 +96,12 @@ pub struct Backup {
     #[schemars(range(min = 5, max = 604_800))]
     pub interval_seconds: Option<i32>,
 
-    /// The number of complete backups to keep.
+    /// The number of complete backups to keep. Defaults to 12.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 1000))]
     pub generations: Option<i32>,
 
-    /// How long a deleted topic can still be restored.
+    /// How long a deleted topic can still be restored. Defaults to 168.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 87_600))]
     pub deleted_topic_retention_hours: Option<i32>,

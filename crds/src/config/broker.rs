@@ -55,6 +55,10 @@ pub const REJECTED: &[(&[&str], &str)] = &[
         &["rest.proxy.listener", "schema.registry.listener", "schema.registry.takeover"],
         "is set by the operator: use schemaRegistry or restProxy",
     ),
+    (
+        &["remote.log.metadata.", "remote.log.storage.", "rlmm.config.", "rsm.config."],
+        "is not needed: name the bucket in tieredStorage",
+    ),
     (&["ssl.protocol"], "has no effect: use ssl.enabled.protocols"),
     (
         &["follower.replication.throttled.rate", "leader.replication.throttled.rate"],
@@ -67,12 +71,9 @@ pub const REJECTED: &[(&[&str], &str)] = &[
             "config.providers",
             "create.topic.policy.",
             "delegation.token.",
-            "follower.fetch.last.tiered.",
             "kafka.metrics.reporters",
-            "log.remote.",
             "metric.reporters",
             "password.",
-            "remote.",
             "replica.alter.log.dirs.",
             "security.providers",
             "ssl.engine.",
@@ -99,7 +100,7 @@ const RESTRICTED: &[(&str, ValueType)] = &[
 /// Name prefixes of the Barnabas extensions that users may set, although the broker's table marks
 /// them as internal.
 const EXTENSIONS: &[&str] =
-    &["barnabas.telemetry.otlp.endpoint", "http.api.", "rest.proxy.", "schema.registry."];
+    &["barnabas.bucket.orphan.grace.ms", "barnabas.bucket.request.timeout.ms", "barnabas.telemetry.otlp.endpoint", "http.api.", "rest.proxy.", "schema.registry."];
 
 /// All public broker configs that are neither [`MANAGED`] nor [`REJECTED`], sorted by name.
 pub static CONFIGS: LazyLock<Vec<(&str, ValueType)>> = LazyLock::new(|| {

@@ -14,7 +14,7 @@ fn topic_configs_match_broker() {
     assert_eq!(disagreements(Scope::Topic, topic::CONFIGS), Vec::<String>::new());
     let supported: BTreeSet<&str> = topic::CONFIGS.iter().map(|(name, _)| *name).collect();
     let missing: Vec<&str> = names(Scope::Topic).filter(|name| !supported.contains(name)).collect();
-    assert!(missing.iter().all(|name| name.starts_with("remote.")), "{missing:?}");
+    assert!(missing.is_empty(), "{missing:?}");
 }
 
 #[test]

@@ -16,3 +16,4 @@ mod misspelled;
 mod node_ports;
 mod oauth;
 mod support;
+mod tiered_storage;

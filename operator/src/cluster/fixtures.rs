@@ -29,6 +29,21 @@ pub(crate) fn resource() -> KafkaCluster {
     serde_yaml::from_str(RESOURCE).unwrap()
 }
 
+/// Adds `tieredStorage` with encrypted backups.
+pub(crate) fn with_bucket(raw: &mut KafkaCluster) {
+    let storage = json!({
+        "url": "s3://kafka/new", "endpoint": "http://store.kafka.svc:8333",
+        "credentialsSecretName": "store", "backup": {"encryptionKeySecretName": "backup-key"},
+    });
+    raw.spec.tiered_storage = serde_json::from_value(storage).unwrap();
+}
+
+/// Like [`with_bucket`], with `restoreFrom`.
+pub(crate) fn with_restore(raw: &mut KafkaCluster) {
+    with_bucket(raw);
+    raw.spec.restore_from = serde_json::from_value(json!({"url": "s3://kafka/old"})).unwrap();
+}
+
 /// Applies `edit` to [`resource`] and validates it.
 pub(crate) fn spec(edit: impl FnOnce(&mut KafkaCluster)) -> Spec {
     let mut raw = resource();

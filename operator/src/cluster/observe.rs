@@ -1,6 +1,7 @@
 //! Reads a cluster's Kubernetes state. Makes no decisions.
 
 pub(crate) mod brokers;
+pub(crate) mod bucket;
 pub(crate) mod cache;
 pub(crate) mod cordoned_nodes;
 pub(crate) mod dns;
@@ -28,7 +29,7 @@ use super::plan::desired::DesiredState;
 use super::plan::objects::has_drifted;
 use super::resources::endpoints::LISTENER;
 use super::resources::pod::waits_for_rack;
-use super::resources::{CLUSTER_ID, labels, names, pool_names, routes};
+use super::resources::{CLUSTER_ID, bucket_check, labels, names, pool_names, routes};
 use super::spec::rollout::record_name;
 use super::spec::{Cluster, Spec};
 use super::state::observed::Observed;
@@ -89,6 +90,11 @@ async fn read_state(
     observed.objects = external_objects(client, cluster).await?;
     let mut names = names(spec);
     names.push((api::<ConfigMap>(), record_name(&spec.name)));
+    // The status shows whether the check of a removed `tieredStorage` has to be cleaned up.
+    let had_bucket = cluster.status.as_ref().is_some_and(|it| it.tiered_storage.is_some());
+    if spec.bucket.is_some() || had_bucket {
+        names.extend(bucket_check::names(spec));
+    }
     // Removed pools are only known by their StatefulSets.
     names.extend(sets.values().flat_map(|set| pool_names(set)));
     for (resource, name) in names {

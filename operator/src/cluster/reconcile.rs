@@ -26,12 +26,12 @@ use super::state::ClusterState;
 use super::state::history::PlanHistory;
 use super::state::live::KafkaState;
 use super::state::observed::Observed;
-use super::status::moves;
+use super::status::{bucket, moves};
 use super::status::report::report;
 use super::status::store::{is_rolling, store_status};
 use super::{
     Context, Error, REQUEUE_CHANGING, REQUEUE_IDLE, REQUEUE_STALLED, REQUEUE_WAITING,
-    RESYNC_INTERVAL, evict, key_of, observe, retry,
+    RESYNC_INTERVAL, evict, key_of, observe, preflight, retry,
 };
 use crate::condition::Health;
 
@@ -86,8 +86,17 @@ async fn converge(context: &Context, cluster: &KafkaCluster, spec: &Spec) -> Res
     let spec = &with_removed_pools(spec, cluster, &removed, &context.defaults);
     let (rolling, history) = (is_rolling(cluster), PlanHistory::of(cluster));
     let (mut rollout, spec) = Rollout::load(cluster, spec, &observed);
-    let spec = &spec;
+    let resolved = preflight::resolve(&context.client, (cluster, &spec), &observed);
+    let (spec, pending_check) = &Box::pin(resolved).await?;
+    if let Some(health) = pending_check
+        && !preflight::has_nodes(spec.cluster(), &observed)
+    {
+        let mut status = cluster.status.clone().unwrap_or_default();
+        status.tiered_storage.get_or_insert_default();
+        return report_blocked(context, cluster, status, health.clone()).await;
+    }
     let mut cluster_state = ClusterState { observed, history, rolling, ..ClusterState::default() };
+    cluster_state.bucket.pending_check.clone_from(pending_check);
     let conflict =
         match reconcile_certificates(context, (cluster, spec), &mut cluster_state).await? {
             Err(conflict) if !have_certificates(&cluster_state.observed) => {
@@ -157,11 +166,13 @@ async fn plan_and_apply(
     let inputs = (&target.cluster, &cluster_state.observed);
     let failures = execute(context, cluster, &plan.steps, inputs).await?.or(early_failures);
     cluster_state.peers = observe::peers::query(&cluster_state).await;
+    cluster_state.bucket.nodes = observe::bucket::query(&target.cluster, &cluster_state.observed).await;
     // A rejected step is not work in progress, which would hide `Stalled`.
     plan.steps.retain(|step| !failures.independent.contains(step));
     let mut report = report(target, &cluster_state, &plan, failures.blocking.as_ref());
     moves::fill(&mut report.0, cluster.status.as_ref(), (&target.cluster, &cluster_state));
     let report = rollout.report(report, failures.non_blocking.is_some());
+    let report = bucket::report(report, cluster, (&target.cluster, &cluster_state));
     finish(context, cluster, &target.cluster, report, failures).await
 }
 
@@ -232,7 +243,7 @@ async fn finish(
         listener.certificate_expires = expires.map(ToString::to_string);
     }
     let has_non_blocking = failures.non_blocking.is_some();
-    health = failures.non_blocking.into_iter().fold(health, add_non_blocking);
+    health = failures.non_blocking.into_iter().fold(health, Health::or_failure);
     if let Some(notice) = expires.ca_rollover
         && health.reconciling.is_none()
         && health.stalled.is_none()
@@ -266,22 +277,23 @@ async fn report_conflict(
     conflict: &Conflict,
 ) -> Result<Next, Error> {
     let stalled = Health::stalled(conflict.reason(), conflict.to_string());
-    let health = Health::last_known().with_failure(stalled);
-    let key = key_of(cluster);
-    context.cache.invalidate(&key);
-    store_status(context, cluster, cluster.status.clone().unwrap_or_default(), &health).await?;
-    // Leftovers of an earlier cluster disappear soon, and Secrets are not watched.
-    let unchanged = context.admins.unchanged_for(&key, &conflict.to_string(), Instant::now());
-    Ok(Next::requeue(with_backoff(REQUEUE_WAITING, unchanged)))
+    report_blocked(context, cluster, cluster.status.clone().unwrap_or_default(), stalled).await
 }
 
-/// Adds a non-blocking failure to `health`.
-fn add_non_blocking(mut health: Health, non_blocking: Health) -> Health {
-    if health.reconciling.is_none() && health.stalled.is_none() {
-        return health.with_failure(non_blocking);
-    }
-    health.message = format!("{}; {}", health.message, non_blocking.message);
-    health
+/// Reports the `cause` that blocks the whole reconciliation.
+async fn report_blocked(
+    context: &Context,
+    cluster: &KafkaCluster,
+    status: KafkaClusterStatus,
+    cause: Health,
+) -> Result<Next, Error> {
+    let health = Health::last_known().with_failure(cause);
+    let key = key_of(cluster);
+    context.cache.invalidate(&key);
+    store_status(context, cluster, status, &health).await?;
+    // Leftovers of an earlier cluster disappear soon, and Secrets are not watched.
+    let unchanged = context.admins.unchanged_for(&key, &health.message, Instant::now());
+    Ok(Next::requeue(with_backoff(REQUEUE_WAITING, unchanged)))
 }
 
 /// Reports a repeated reconciliation failure in the conditions, keeping the rest of the status.
@@ -305,7 +317,7 @@ fn requeue_interval(cluster: &Cluster, health: &Health) -> Duration {
     let is_multi_node = cluster.nodes().count() > 1;
     match (&health.reconciling, &health.stalled) {
         (Some(_), _) => REQUEUE_WAITING,
-        _ if is_multi_node || cluster.pools.iter().any(|it| it.auto_expand.is_some()) => {
+        _ if is_multi_node || cluster.bucket.is_some() || cluster.pools.iter().any(|it| it.auto_expand.is_some()) => {
             REQUEUE_IDLE
         }
         (_, Some(_)) => REQUEUE_STALLED,

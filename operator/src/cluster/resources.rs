@@ -13,6 +13,8 @@ use crate::k8s::rendered::{Rendered, api, rendered};
 
 mod bootstrap_service;
 mod broker_services;
+pub(crate) mod bucket;
+pub(crate) mod bucket_check;
 mod config_map;
 pub(crate) mod custom_certificates;
 pub(crate) mod egress;
@@ -33,7 +35,7 @@ mod service_account;
 mod stateful_set;
 mod tls_routes;
 
-pub(crate) use config_map::{initial_version_of, voters_of};
+pub(crate) use config_map::{bucket_of, initial_version_of, voters_of};
 pub(crate) use quorum::voter_listener;
 pub(crate) use security::{
     CLIENTS_CA, LISTENER_PREFIX, NODE, NODES_CA, keystore_file, stage_of, truststore_file,

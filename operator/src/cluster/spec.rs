@@ -1,5 +1,6 @@
 //! Validates the raw spec into a typed cluster. Later stages never read the raw spec.
 
+pub(crate) mod bucket;
 pub(crate) mod defaults;
 pub(crate) mod image;
 pub(crate) mod rollout;
@@ -149,6 +150,10 @@ pub(crate) struct Cluster {
     pub listeners: Vec<Listener>,
     /// The enabled HTTP APIs.
     pub http_apis: Vec<HttpApi>,
+    /// The bucket for tiered storage and backups, and the source of a restore.
+    pub bucket: Option<Box<bucket::BucketSettings>>,
+    /// Annotations of the nodes' ServiceAccount.
+    pub account_annotations: BTreeMap<String, String>,
     /// Ports of HTTP APIs that the NetworkPolicy closes until a rolling update is complete.
     pub closed_ports: BTreeSet<i32>,
     /// Name of the Secret with the user-provided parent CA.
@@ -417,6 +422,7 @@ pub(super) fn validate(
         return Err(SpecError::AliasConflict(field));
     }
     let image = spec.image.as_ref().unwrap_or(&defaults.broker_image);
+    let bucket = bucket::BucketSettings::of(spec);
     let mut cluster = Cluster {
         namespace,
         owner,
@@ -424,15 +430,13 @@ pub(super) fn validate(
         image_given: spec.image.is_some(),
         image: image.clone(),
         architecture: defaults.architecture.clone(),
-        image_pull_policy: match spec.image_pull_policy {
-            Some(ImagePullPolicy::Always) => "Always",
-            Some(ImagePullPolicy::Never) => "Never",
-            Some(ImagePullPolicy::IfNotPresent) | None => "IfNotPresent",
-        },
+        image_pull_policy: pull_policy(spec.image_pull_policy),
         image_pull_secrets: spec.image_pull_secrets.clone(),
         assigned_users: defaults.assigned_users,
         listeners: spec.listeners.iter().map(normalize).collect(),
         http_apis: spec.http_apis(),
+        account_annotations: bucket.iter().flat_map(|it| it.account_annotations()).collect(),
+        bucket,
         closed_ports: BTreeSet::new(),
         parent_ca_secret: spec.ca_secret().map(str::to_owned),
         stage: TlsStage::Plaintext,
@@ -487,6 +491,14 @@ pub(super) fn with_removed_pools(
     cluster.pools.extend(restored.map(|pool| Pool { replicas: 0, ..pool }));
     cluster.scaling.removed_pools = removed.iter().map(|pool| pool.name.clone()).collect();
     Spec(cluster)
+}
+
+fn pull_policy(policy: Option<ImagePullPolicy>) -> &'static str {
+    match policy {
+        Some(ImagePullPolicy::Always) => "Always",
+        Some(ImagePullPolicy::Never) => "Never",
+        Some(ImagePullPolicy::IfNotPresent) | None => "IfNotPresent",
+    }
 }
 
 /// Sets provisional voters. The planner chooses the actual ones.

@@ -1,5 +1,6 @@
 //! The observed state of a cluster, in Kubernetes and in Kafka. No I/O.
 
+pub(crate) mod bucket;
 pub(crate) mod config_ledger;
 pub(crate) mod healing;
 pub(crate) mod history;
@@ -33,6 +34,8 @@ pub(crate) struct ClusterState {
     pub healing: HealingState,
     /// Connection failures between nodes. Loaded only for the status of an unhealthy cluster.
     pub peers: PeerReports,
+    /// The bucket check, and what the nodes report about the bucket.
+    pub bucket: bucket::BucketReports,
     /// Whether nodes must stay on plaintext because certificates cannot be issued.
     pub lacks_certificates: bool,
     /// Whether the nodes' certificate Secret could not be updated.

@@ -1,6 +1,7 @@
 //! Computes a cluster's status from the observed state and the plan. No I/O.
 
 pub(crate) mod bootstrap;
+pub(crate) mod bucket;
 mod crash;
 pub(crate) mod exposure;
 pub(crate) mod moves;

@@ -77,6 +77,22 @@ pub(crate) fn restart_count(pod: &Pod, main: MainContainer) -> i32 {
     container(pod, main).map_or(0, |container| container.restart_count)
 }
 
+/// Whether the main container has exited without an error. Sidecars may still run.
+#[must_use]
+pub(crate) fn has_succeeded(pod: &Pod, main: MainContainer) -> bool {
+    let ended = container(pod, main).and_then(|it| it.state.as_ref()?.terminated.as_ref());
+    ended.is_some_and(|run| run.exit_code == 0)
+}
+
+/// Returns the termination message of the main container's last failure, even if it runs again.
+#[must_use]
+pub(crate) fn last_error(pod: &Pod, main: MainContainer) -> Option<String> {
+    let status = container(pod, main)?;
+    let runs = status.state.iter().chain(&status.last_state);
+    let failed = runs.filter_map(|it| it.terminated.as_ref()).find(|run| run.exit_code != 0)?;
+    failed.message.clone().or_else(|| failed.reason.clone())
+}
+
 fn container(pod: &Pod, main: MainContainer) -> Option<&ContainerStatus> {
     let containers = pod.status.as_ref()?.container_statuses.as_ref()?;
     containers.iter().find(|container| container.name == main.name)

@@ -21,6 +21,16 @@ fn reference(subject: &str) -> String {
 }
 
 #[tokio::test(start_paused = true)]
+async fn registers_nothing_ahead_of_restore() {
+    let mut world = World::new().await;
+    world.cluster.status.as_mut().unwrap().restore = Some(Default::default());
+    world.apply(A, "");
+    world.sync().await;
+    assert_eq!(world.state(A), "Reconciling WaitingForCluster null");
+    assert!(world.subjects().is_empty());
+}
+
+#[tokio::test(start_paused = true)]
 async fn evolves_and_stalls_on_incompatible_change() {
     let mut world = World::new().await;
     for (edit, expected) in [

@@ -31,6 +31,11 @@ pub(crate) fn declare_bucket_rules(schema: &mut Value) {
              letters, digits and -._= and without a trailing slash",
         );
     }
+    add(
+        &mut fields["tieredStorage"],
+        "self.url.startsWith('az:') == has(self.account)",
+        "set account for an az:// url, and only for that",
+    );
     let has_one_identity = "has(self.credentialsSecretName) != has(self.workloadIdentity)";
     add(
         &mut fields["tieredStorage"],
@@ -41,10 +46,10 @@ pub(crate) fn declare_bucket_rules(schema: &mut Value) {
         &mut fields["restoreFrom"],
         &format!(
             "{has_one_identity} || !(has(self.credentialsSecretName) || has(self.endpoint) || \
-             has(self.region) || has(self.caSecretName))"
+             has(self.region) || has(self.account) || has(self.caSecretName))"
         ),
-        "set either credentialsSecretName or workloadIdentity, or also omit endpoint, region and \
-         caSecretName to use those of tieredStorage",
+        "set either credentialsSecretName or workloadIdentity, or also omit endpoint, region, \
+         account and caSecretName to use those of tieredStorage",
     );
 }
 
@@ -53,6 +58,7 @@ fn declare_transitions(schema: &mut Value) {
     add(
         schema,
         "!has(oldSelf.status) || !has(oldSelf.status.tieredStorage) || \
+         !has(oldSelf.status.tieredStorage.url) || \
          !has(oldSelf.spec.tieredStorage) || (has(self.spec.tieredStorage) && \
          (self.spec.tieredStorage.url == oldSelf.status.tieredStorage.url || \
          self.spec.tieredStorage.url == oldSelf.spec.tieredStorage.url))",
@@ -71,7 +77,7 @@ fn declare_transitions(schema: &mut Value) {
          (has(self.spec.restoreFrom) ? self.spec.restoreFrom.url == oldSelf.spec.restoreFrom.url \
          && (has(self.spec.restoreFrom.generation) ? self.spec.restoreFrom.generation : 0) == \
          (has(oldSelf.spec.restoreFrom.generation) ? oldSelf.spec.restoreFrom.generation : 0) \
-         : oldSelf.status.restore.phase == 'Independent')",
+         : oldSelf.status.restore.phase in ['Independent', 'Refused'])",
         "the restore has started: its url and generation cannot change, and restoreFrom can be \
          removed once status.restore.phase is Independent",
     );

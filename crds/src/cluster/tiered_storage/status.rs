@@ -9,8 +9,9 @@ use serde::{Deserialize, Serialize};
 #[serde(rename_all = "camelCase")]
 pub struct TieredStorageStatus {
     /// The bucket and prefix that passed the check and that the brokers are configured with.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 512))]
-    pub url: String,
+    pub url: Option<String>,
     /// The last complete backup. Absent until there is one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_backup: Option<BackupStatus>,
@@ -33,7 +34,7 @@ pub struct BackupStatus {
 #[serde(rename_all = "camelCase")]
 pub struct RestoreStatus {
     /// The stage: `Restoring`, `ReconcilingUsers`, `Copying` (clients are served, but the source
-    /// is still needed) or `Independent`.
+    /// is still needed), `Independent`, or `Refused` if the volumes already had topics.
     pub phase: RestorePhase,
     /// The number of the backup that is restored.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -41,6 +42,9 @@ pub struct RestoreStatus {
     /// The recovery point of that backup.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub backup_time: Option<Time>,
+    /// Whether credentials and CA keys are restored, which requires the backup's key.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub includes_credentials: Option<bool>,
 }
 
 /// The stages of a restore, in order.
@@ -57,4 +61,6 @@ pub enum RestorePhase {
     Copying,
     /// The source is no longer needed.
     Independent,
+    /// The volumes already had topics, so nothing was restored.
+    Refused,
 }

@@ -2,6 +2,10 @@
 //!
 //! These Secrets are kept out of the plan because a plan may be printed.
 
+mod import;
+
+pub(crate) use import::import_cas;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;

@@ -37,15 +37,20 @@ pub(crate) async fn query(state: &ClusterState) -> PeerReports {
     join_all(queries).await.into_iter().collect()
 }
 
+/// Connects to a pod's probe port, and returns the URL of `path` there.
+pub(super) async fn connect(pod: &Pod, path: &str) -> Option<(TcpStream, Url)> {
+    let ip = pod.status.as_ref()?.pod_ip.as_ref()?.parse().ok()?;
+    let address = SocketAddr::new(ip, HTTP_PORT.try_into().ok()?);
+    let url = Url::parse(&format!("http://{address}{path}"))?;
+    Some((TcpStream::connect(address).await.ok()?, url))
+}
+
 async fn query_pod(pod: &Pod) -> (String, Option<Vec<PeerOutage>>) {
     (pod.name_any(), timeout(QUERY_TIMEOUT, fetch(pod)).await.ok().flatten())
 }
 
 async fn fetch(pod: &Pod) -> Option<Vec<PeerOutage>> {
-    let ip = pod.status.as_ref()?.pod_ip.as_ref()?.parse().ok()?;
-    let address = SocketAddr::new(ip, HTTP_PORT.try_into().ok()?);
-    let url = Url::parse(&format!("http://{address}/peers"))?;
-    let stream = TcpStream::connect(address).await.ok()?;
+    let (stream, url) = connect(pod, "/peers").await?;
     match get(stream, &url, None, RESPONSE_BYTES_MAX).await {
         Ok(body) => {
             Some(str::from_utf8(&body).ok()?.lines().filter_map(PeerOutage::parse).collect())

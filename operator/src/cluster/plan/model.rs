@@ -131,6 +131,7 @@ fn preview_matches_operator() {
         "listeners: [{name: clients, port: 9094}]",
         "listeners: [{name: clients, port: 9092, tls: false, type: internal}]",
         "schemaRegistry: {}",
+        "tieredStorage: {url: 's3://b/p', credentialsSecretName: store}",
         "restProxy: {listener: clients}",
         "rollout: {soakSeconds: 5}",
         &brokers("resources: {requests: {cpu: 100m, memory: 128Mi}}"),

@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 
 use k8s_openapi::api::core::v1::ConfigMap;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::quorum;
+use crate::cluster::spec::bucket::BucketSettings;
 use crate::cluster::spec::{Cluster, Pool};
 
 /// Key of the controller addresses.
@@ -14,6 +15,8 @@ pub(super) const CONTROLLERS: &str = "controllers";
 pub(super) const INITIAL_CONTROLLERS: &str = "initial-controllers";
 /// Key that records the `metadata.version` with which the cluster was created.
 const INITIAL_VERSION: &str = "initial-metadata-version";
+/// Key that records the bucket settings that have passed their check.
+const BUCKET: &str = "bucket";
 
 /// The ConfigMap of a pool.
 pub(super) fn build(cluster: &Cluster, pool: &Pool) -> ConfigMap {
@@ -24,6 +27,7 @@ pub(super) fn build(cluster: &Cluster, pool: &Pool) -> ConfigMap {
     if let Some(version) = &cluster.initial_metadata_version {
         data.insert(INITIAL_VERSION.to_owned(), version.clone());
     }
+    data.extend(cluster.bucket.as_ref().map(|it| (BUCKET.to_owned(), json!(it).to_string())));
     ConfigMap {
         metadata: super::metadata(cluster, &pool.full_name, Some(pool)),
         data: Some(data),
@@ -35,6 +39,11 @@ pub(super) fn build(cluster: &Cluster, pool: &Pool) -> ConfigMap {
 pub(crate) fn voters_of(config_map: &Value) -> Vec<&str> {
     let text = config_map["data"][INITIAL_CONTROLLERS].as_str().unwrap_or_default();
     text.split(',').filter_map(|voter| voter.split_once('@')?.1.split('.').next()).collect()
+}
+
+/// Returns the bucket settings in a pool's ConfigMap.
+pub(crate) fn bucket_of(config_map: &Value) -> Option<Box<BucketSettings>> {
+    serde_json::from_str(config_map["data"][BUCKET].as_str()?).ok()
 }
 
 /// Returns the initial `metadata.version` in a pool's ConfigMap.

@@ -23,7 +23,9 @@ use super::{CONTROLLER_PORT, REPLICATION_PORT, pod, properties};
 use crate::cluster::spec::{Cluster, TlsStage};
 
 /// Suffixes of the broker configs whose values are URLs that brokers connect to.
-const URL_CONFIGS: [&str; 2] = [".jwks.endpoint.url", ".otlp.endpoint"];
+const URL_CONFIGS: [&str; 4] = [".jwks.endpoint.url", ".otlp.endpoint", ".bucket.endpoint", ".restore.endpoint"];
+/// The port of the cloud providers' storage and token services.
+const HTTPS_PORT: i32 = 443;
 /// The usual API server ports, in case its Service is unreadable.
 const API_SERVER_PORTS: [i32; 3] = [443, 6443, 8443];
 
@@ -79,9 +81,14 @@ pub(crate) fn rules(
     if !needs_rules {
         return None;
     }
+    let peers = rule(Some(own_pods(cluster)), [CONTROLLER_PORT, REPLICATION_PORT].map(tcp));
+    Some([vec![peers], external_rules(cluster, inputs)].concat())
+}
+
+/// Returns the rules for DNS and for the configured endpoints.
+pub(super) fn external_rules(cluster: &Cluster, inputs: &EgressInputs) -> Vec<NetworkPolicyEgressRule> {
     let dns = |number| ["UDP", "TCP"].map(|protocol| port(protocol, IntOrString::Int(number)));
     let mut rules = vec![
-        rule(Some(own_pods(cluster)), [CONTROLLER_PORT, REPLICATION_PORT].map(tcp)),
         // No selector matches a resolver on the host network, such as NodeLocal DNSCache.
         rule(None, dns(53)),
         rule(Some(namespace("openshift-dns")), dns(5353)),
@@ -89,7 +96,11 @@ pub(crate) fn rules(
     for (host, number) in endpoints(cluster) {
         rules.push(endpoint_rule(cluster, inputs, &host, number));
     }
-    Some(rules)
+    let mut stores = cluster.bucket.iter().flat_map(|settings| settings.stores());
+    if stores.any(|(_, _, it)| it.endpoint.is_none() || it.workload_identity.is_some()) {
+        rules.push(rule(None, [tcp(HTTPS_PORT)]));
+    }
+    rules
 }
 
 /// Returns the host and port of each URL in the brokers' configuration.

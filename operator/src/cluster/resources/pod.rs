@@ -15,6 +15,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, ObjectMeta};
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use kube::ResourceExt;
 
+use super::bucket::{self, MountedSecret};
 use super::{
     ADVERTISED, HTTP_PORT, RACK, config_map, labels, listeners, pod_fingerprint, properties,
     security, service_account,
@@ -158,6 +159,7 @@ fn volumes(cluster: &Cluster, pool: &Pool) -> Vec<Volume> {
         ..Volume::default()
     }));
     volumes.extend(service_account::is_mounted(cluster, pool).then(service_account::volume));
+    volumes.extend(bucket::secrets(cluster, pool).iter().map(MountedSecret::volume));
     volumes
 }
 
@@ -190,6 +192,7 @@ fn container(cluster: &Cluster, pool: &Pool) -> Container {
     mounts.extend(has_tls.then(|| mount(TLS_VOLUME, security::MOUNT, true)));
     let has_token = service_account::is_mounted(cluster, pool);
     mounts.extend(has_token.then(|| mount(service_account::VOLUME, service_account::MOUNT, true)));
+    mounts.extend(bucket::secrets(cluster, pool).iter().map(MountedSecret::mount));
     Container {
         name: image::CONTAINER.to_owned(),
         image: Some(cluster.image.clone()),

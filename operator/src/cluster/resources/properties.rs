@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write;
 
 use super::listeners::{self, CONTROLLER, REPLICATION};
-use super::{DATA_DIR, http_apis, security};
+use super::{DATA_DIR, bucket, http_apis, security};
 use crate::cluster::spec::{Cluster, Pool};
 use crate::cluster::spec::{defaults, tls_configs};
 
@@ -38,6 +38,7 @@ pub(super) fn properties(cluster: &Cluster, pool: &Pool) -> BTreeMap<String, Str
     }
     properties.extend(security::properties(cluster, pool));
     properties.extend(http_apis::properties(cluster, pool));
+    properties.extend(bucket::properties(cluster, pool));
     properties
 }
 

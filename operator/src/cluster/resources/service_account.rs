@@ -24,8 +24,10 @@ const TOKEN_SECONDS: i64 = 3600;
 
 /// The ServiceAccount of a cluster's pods.
 pub(super) fn build(cluster: &Cluster) -> ServiceAccount {
+    let mut metadata = super::metadata(cluster, &name(cluster), None);
+    metadata.annotations = Some(cluster.account_annotations.clone()).filter(|it| !it.is_empty());
     ServiceAccount {
-        metadata: super::metadata(cluster, &name(cluster), None),
+        metadata,
         automount_service_account_token: Some(false),
         ..ServiceAccount::default()
     }

@@ -2,9 +2,10 @@
 
 use std::sync::Once;
 
-use barnabas_crds::condition::RECONCILING;
+use barnabas_crds::condition::{RECONCILING, WARNING};
 use barnabas_crds::{KafkaCluster, KafkaClusterStatus};
 use jiff::Timestamp;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt;
 use kube::api::{Api, Patch, PatchParams};
 use kube::runtime::events::EventType;
@@ -47,7 +48,9 @@ pub(crate) async fn store_status(
     status.observed_generation = generation;
     // Keep the last known version while the brokers do not respond.
     status.metadata_version = status.metadata_version.or_else(|| before.metadata_version.clone());
+    let warning = status.conditions.iter().find(|it| it.type_ == WARNING).cloned();
     status.conditions = health.conditions(&before.conditions, generation, Timestamp::now());
+    status.conditions.extend(warning.clone().map(|it| Condition { observed_generation: generation, ..it }));
     if status == before {
         return Ok(Some(cluster.clone()));
     }
@@ -58,6 +61,11 @@ pub(crate) async fn store_status(
         other => other?,
     };
     context.events.transition(cluster, &before.conditions, health).await;
+    if let Some(Condition { reason, message, .. }) = warning
+        && !before.conditions.iter().any(|old| old.type_ == WARNING && old.reason == reason)
+    {
+        context.events.publish(cluster, EventType::Warning, &reason, &message).await;
+    }
     if let (Some(old), Some(new)) = (&before.certificate_expires, &status.certificate_expires)
         && old != new
     {

@@ -134,6 +134,20 @@ async fn reserves_schemas_topic_only_with_registry() {
 }
 
 #[tokio::test]
+async fn creates_no_topic_ahead_of_restore() {
+    let (mut worker, written) = worker(vec![topic("new", &json!({}))]).await;
+    let mut cluster = Arc::unwrap_or_clone(worker.context.cluster(&worker.key).unwrap());
+    cluster.status.as_mut().unwrap().restore = Some(Default::default());
+    let (clusters, mut writer) = reflector::store();
+    writer.apply_watcher_event(&Event::Apply(cluster));
+    Arc::get_mut(&mut worker.context).unwrap().clusters = clusters;
+    let topics = worker.next_batch(&mut BTreeSet::new(), true);
+    // Succeeds despite unreachable brokers, because no request is sent.
+    worker.reconcile(&topics, true).await.unwrap();
+    assert!(written.lock().unwrap()[0].to_string().contains("WaitingForCluster"));
+}
+
+#[tokio::test]
 async fn sends_no_requests_before_tls_config_is_loaded() {
     let (mut worker, written) = early_worker(vec![topic("a", &in_sync())]).await;
     let topics = worker.next_batch(&mut BTreeSet::new(), true);

@@ -83,7 +83,8 @@ impl FakeApi {
             Err(404) => (404, json!({"status": "Failure", "code": 404, "reason": "NotFound"})),
             Err(code) => (code, json!({"status": "Failure", "code": code, "message": "injected"})),
         };
-        let mut response = Response::new(Body::from(reply.to_string().into_bytes()));
+        let text = reply.as_str().map_or_else(|| reply.to_string(), str::to_owned);
+        let mut response = Response::new(Body::from(text.into_bytes()));
         *response.status_mut() = StatusCode::from_u16(code).unwrap();
         Ok(response)
     }
@@ -98,6 +99,7 @@ impl State {
                 let metadata = json!({"name": name, "labels": {"team": name}});
                 return Ok(json!({"apiVersion": "v1", "kind": "Namespace", "metadata": metadata}));
             }
+            ["namespaces", namespace, "pods", name, "log"] => (namespace, "logs", Some(name)),
             ["namespaces", namespace, kind] => (namespace, kind, None),
             ["namespaces", namespace, kind, name, ..] => (namespace, kind, Some(name)),
             _ => return Ok(list(Vec::new())),

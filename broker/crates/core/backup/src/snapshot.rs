@@ -16,6 +16,8 @@ use crate::error::{ContentError, corrupt};
 use crate::generation::Generation;
 use crate::key::{BackupKey, KeyError};
 
+/// Starts the line of `check-bucket` that has the sealed files in base64. The operator parses it.
+pub const SEALED_FILES_LABEL: &str = "Encrypted files:";
 const CREDENTIALS: &str = "credentials";
 const FILES: &str = "files";
 

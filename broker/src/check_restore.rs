@@ -1,0 +1,50 @@
+//! The part of `check-bucket` that tests the backup key and the source of a restore.
+
+use std::error::Error;
+use std::fs;
+use std::path::Path;
+
+use barnabas_backup::BackupKey;
+use barnabas_backup::snapshot::SEALED_FILES_LABEL;
+use barnabas_backup_store::{BackupReader, ReadError};
+use barnabas_cloud_stores::CloudStores;
+use barnabas_objects::Bucket;
+use barnabas_server::config::{BucketConfig, RestoreConfig};
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+
+use crate::error::StartError;
+
+/// Returns the lines to print. With a restore key, they include the backup's secret files, still
+/// encrypted, from which the operator recreates the CAs.
+pub(crate) async fn check(config: &BucketConfig) -> Result<Vec<String>, StartError> {
+    let url = config.store.url.to_string();
+    read_key(config.backup.key_file.as_deref())
+        .map_err(|cause| StartError::BucketCheck { url, cause })?;
+    let Some(restore) = &config.restore else { return Ok(Vec::new()) };
+    let url = restore.source.url.to_string();
+    let result = check_source(restore).await;
+    result.map_err(|cause| StartError::BucketCheck { url, cause: cause.to_string() })
+}
+
+async fn check_source(config: &RestoreConfig) -> Result<Vec<String>, Box<dyn Error>> {
+    let key = read_key(config.key_file.as_deref())?;
+    let reader = BackupReader::open(&Bucket::open(&CloudStores, &config.source)?).await?;
+    let summary = reader.summary(config.generation).await?;
+    let (url, generation, id) = (&config.source.url, summary.generation, reader.cluster_id());
+    let mut lines = vec![format!("{url} has backup {generation} of cluster {id}.")];
+    let Some(key) = key else { return Ok(lines) };
+    if let Some(secrets) = summary.secrets.as_ref().filter(|it| it.key_id != key.id()) {
+        let (expected, given) = (secrets.key_id.clone(), key.id().to_owned());
+        return Err(ReadError::WrongKey { expected, given }.into());
+    }
+    let sealed = reader.sealed_files(&summary).await?.unwrap_or_default();
+    lines.push(format!("{SEALED_FILES_LABEL} {}", STANDARD.encode(sealed)));
+    Ok(lines)
+}
+
+fn read_key(path: Option<&Path>) -> Result<Option<BackupKey>, String> {
+    let Some(path) = path else { return Ok(None) };
+    let content = fs::read(path).map_err(|error| format!("{}: {error}", path.display()))?;
+    BackupKey::parse(&content).map(Some).map_err(|error| error.to_string())
+}

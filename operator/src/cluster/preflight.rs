@@ -1,0 +1,141 @@
+//! Checks new bucket settings before any node gets them.
+//!
+//! The operator never connects to a bucket: a pod does, with the brokers' identity. Until it has
+//! succeeded, the other stages see the settings in the pools' ConfigMaps instead of the spec's.
+
+mod ca_keys;
+mod decision;
+
+use barnabas_crds::KafkaCluster;
+use barnabas_crds::cluster::RestorePhase;
+use k8s_openapi::api::core::v1::Secret;
+use kube::Client;
+use kube::api::{Api, DynamicObject, PropagationPolicy};
+use kube::core::ApiResource;
+
+use self::decision::{CheckStep, failed};
+use super::ownership::check_owner;
+use super::resources::bucket::user_secrets;
+use super::resources::bucket_check;
+use super::retry::is_final;
+use super::spec::{Cluster, Spec};
+use super::state::observed::Observed;
+use crate::condition::Health;
+use crate::k8s::apply::{apply_object, delete};
+
+/// Returns the spec that the reconciliation must use and, if that lacks the requested bucket
+/// settings, the reason.
+///
+/// # Errors
+///
+/// Fails if an API request fails with a retriable error.
+pub(super) async fn resolve(
+    client: &Client,
+    (raw, spec): (&KafkaCluster, &Spec),
+    observed: &Observed,
+) -> kube::Result<(Spec, Option<Health>)> {
+    let cluster = spec.cluster();
+    let accepted = decision::accepted(cluster, observed);
+    let status = raw.status.as_ref().and_then(|status| status.restore.as_ref());
+    let phase = status.map(|restore| restore.phase).unwrap_or_default();
+    let pending = match (&cluster.bucket, &accepted) {
+        (Some(new), Some(old)) if new.storage.url != old.storage.url => {
+            let url = &old.storage.url;
+            Some(failed(&format!("the brokers already use {url}: restore tieredStorage.url")))
+        }
+        (Some(new), old) if old.as_ref().is_none_or(|old| !old.has_same_spec(new)) => {
+            let mut subject = Box::new(cluster.clone());
+            if let Some(bucket) = subject.bucket.as_mut() {
+                // The source may be gone once it is not needed.
+                bucket.source.take_if(|_| phase >= RestorePhase::Independent);
+            }
+            decision::keep_annotations(&mut subject, old.as_deref());
+            match check(client, &subject, observed).await {
+                Err(kube::Error::Api(status)) if is_final(status.code) => {
+                    Some(failed(&format!("Kubernetes rejected the check: {}", status.message)))
+                }
+                result => result?,
+            }
+        }
+        _ => {
+            for (api, name) in bucket_check::names(cluster) {
+                remove(client, cluster, observed, (&api, &name)).await?;
+            }
+            None
+        }
+    };
+    let spec = spec.edited(|it| decision::select(it, accepted, pending.is_some(), phase));
+    Ok((spec, pending))
+}
+
+/// Advances the check of `cluster.bucket`. Returns `None` once it has passed.
+async fn check(
+    client: &Client,
+    cluster: &Cluster,
+    observed: &Observed,
+) -> kube::Result<Option<Health>> {
+    let versions = match secret_versions(client, cluster).await? {
+        Ok(versions) => versions,
+        Err(cause) => return Ok(Some(failed(&cause))),
+    };
+    let objects = bucket_check::build(cluster, &observed.egress, &versions);
+    match decision::next(cluster, objects, observed) {
+        CheckStep::Apply(objects) => {
+            for object in &objects {
+                apply_object(client, &cluster.namespace, object).await?;
+            }
+        }
+        CheckStep::Delete(pod) => remove(client, cluster, observed, (&pod.api, &pod.name)).await?,
+        CheckStep::Report(health) => return Ok(Some(health)),
+        CheckStep::Accept if has_nodes(cluster, observed) => return Ok(None),
+        CheckStep::Accept => {
+            return Ok(ca_keys::restore(client, cluster).await?.err().map(|cause| failed(&cause)));
+        }
+    }
+    Ok(Some(decision::running(cluster)))
+}
+
+/// Whether the cluster runs already. Otherwise it waits for the check.
+pub(super) fn has_nodes(cluster: &Cluster, observed: &Observed) -> bool {
+    cluster.pools.iter().any(|pool| observed.has_nodes(pool))
+}
+
+/// Returns the resource versions of the Secrets that the spec names, or what is missing.
+async fn secret_versions(
+    client: &Client,
+    cluster: &Cluster,
+) -> kube::Result<Result<String, String>> {
+    let api: Api<Secret> = Api::namespaced(client.clone(), &cluster.namespace);
+    let mut versions = Vec::new();
+    for mounted in cluster.bucket.as_deref().map(user_secrets).unwrap_or_default() {
+        let name = &mounted.name;
+        let Some(secret) = api.get_opt(name).await? else {
+            return Ok(Err(format!("Secret {name} does not exist: create it")));
+        };
+        let data = secret.data.unwrap_or_default();
+        if let Some(entry) = mounted.entry.filter(|entry| !data.contains_key(*entry)) {
+            return Ok(Err(format!("Secret {name} has no entry `{entry}`: add it")));
+        }
+        versions.extend(secret.metadata.resource_version);
+    }
+    Ok(Ok(versions.join(",")))
+}
+
+/// Deletes an observed object, if the cluster owns it.
+async fn remove(
+    client: &Client,
+    cluster: &Cluster,
+    observed: &Observed,
+    (resource, name): (&ApiResource, &str),
+) -> kube::Result<()> {
+    let live = observed.objects.get(&(resource.kind.clone(), name.to_owned()));
+    let live = live.filter(|live| {
+        check_owner(cluster, name, live).is_ok() && live["metadata"]["deletionTimestamp"].is_null()
+    });
+    let Some(uid) = live.and_then(|live| live["metadata"]["uid"].as_str()) else { return Ok(()) };
+    let api = Api::<DynamicObject>::namespaced_with(client.clone(), &cluster.namespace, resource);
+    delete(&api, name, (uid, None), PropagationPolicy::Background).await
+}
+
+#[cfg(test)]
+mod tests;

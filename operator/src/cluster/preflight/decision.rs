@@ -1,0 +1,109 @@
+//! Decides the next step of a bucket check, and which settings the nodes get. No I/O.
+
+use barnabas_crds::cluster::RestorePhase;
+use k8s_openapi::api::core::v1::Pod;
+use serde::Deserialize;
+use serde_json::Value;
+
+use crate::cluster::ownership::check_owner;
+use crate::cluster::resources::bucket_check::pod_name;
+use crate::cluster::resources::bucket_of;
+use crate::cluster::resources::pod::BROKER_CONTAINER;
+use crate::cluster::spec::Cluster;
+use crate::cluster::spec::bucket::BucketSettings;
+use crate::cluster::state::observed::Observed;
+use crate::condition::Health;
+use crate::k8s::pods;
+use crate::k8s::rendered::{APPLIED, Rendered};
+
+/// The next step of a check.
+pub(super) enum CheckStep {
+    /// Create the pod, after the objects that it uses.
+    Apply(Vec<Rendered>),
+    /// Delete a pod that checks other settings, or that was evicted.
+    Delete(Rendered),
+    /// The check is running, or has failed and is retried.
+    Report(Health),
+    /// The check has passed.
+    Accept,
+}
+
+/// Returns the settings that have passed a check. If the pools differ because an update was
+/// interrupted, those that match the spec win.
+pub(super) fn accepted(cluster: &Cluster, observed: &Observed) -> Option<Box<BucketSettings>> {
+    let recorded = cluster.pools.iter().filter_map(|pool| {
+        let live = observed.objects.get(&("ConfigMap".to_owned(), pool.full_name.clone()))?;
+        check_owner(cluster, &pool.full_name, live).ok()?;
+        bucket_of(live)
+    });
+    recorded.max_by_key(|old| cluster.bucket.as_ref().is_some_and(|new| new.has_same_spec(old)))
+}
+
+/// Replaces the spec's bucket settings with those that the nodes get.
+pub(super) fn select(
+    cluster: &mut Cluster,
+    accepted: Option<Box<BucketSettings>>,
+    is_pending: bool,
+    phase: RestorePhase,
+) {
+    // Once replicas are placed, scaling must not change the configs.
+    let placed = accepted.as_ref().filter(|_| phase > RestorePhase::Restoring);
+    let restore_brokers = placed.map_or_else(|| cluster.brokers(), |it| it.restore_brokers);
+    if is_pending {
+        keep_annotations(cluster, accepted.as_deref());
+        cluster.bucket = accepted;
+    }
+    if let Some(bucket) = cluster.bucket.as_mut().filter(|it| it.source.is_some()) {
+        bucket.restore_brokers = restore_brokers;
+    }
+}
+
+/// During a check, the ServiceAccount also needs the annotations of the running brokers.
+pub(super) fn keep_annotations(cluster: &mut Cluster, accepted: Option<&BucketSettings>) {
+    for (name, value) in accepted.into_iter().flat_map(BucketSettings::account_annotations) {
+        cluster.account_annotations.entry(name).or_insert(value);
+    }
+}
+
+/// Compares the `objects` of a check, which end with the pod, with the observed ones.
+pub(super) fn next(cluster: &Cluster, mut objects: Vec<Rendered>, observed: &Observed) -> CheckStep {
+    let conflict = |it: &Rendered| check_owner(cluster, &it.title(), observed.object(it)?).err();
+    if let Some(conflict) = objects.iter().find_map(conflict) {
+        return CheckStep::Report(Health::stalled(conflict.reason(), conflict.to_string()));
+    }
+    let Some((desired, live)) = objects.last().and_then(|it| Some((it, observed.object(it)?)))
+    else {
+        objects.retain(|it| !is_applied(it, observed));
+        return CheckStep::Apply(objects);
+    };
+    let is_evicted = live["status"]["phase"] == "Failed";
+    if is_evicted || !objects.iter().all(|it| is_applied(it, observed)) {
+        return CheckStep::Delete(desired.clone());
+    }
+    let pod = Pod::deserialize(live).unwrap_or_default();
+    if pods::has_succeeded(&pod, BROKER_CONTAINER) {
+        return CheckStep::Accept;
+    }
+    let cause = pods::last_error(&pod, BROKER_CONTAINER)
+        .or_else(|| pods::stuck(&pod, BROKER_CONTAINER).map(|(why, text)| format!("{why} {text}")))
+        .or_else(|| pods::unschedulable(&pod))
+        .filter(|_| !pods::is_transient_failure(&pod, BROKER_CONTAINER, observed.at));
+    CheckStep::Report(cause.map_or_else(
+        || running(cluster),
+        |cause| failed(&format!("pod {} reports: {}", desired.name, cause.trim())),
+    ))
+}
+
+pub(super) fn running(cluster: &Cluster) -> Health {
+    let message = format!("pod {} is checking the bucket settings", pod_name(cluster));
+    Health::reconciling("CheckingBucket", message)
+}
+
+pub(super) fn failed(cause: &str) -> Health {
+    Health::stalled("BucketCheckFailed", format!("the bucket settings are not applied: {cause}"))
+}
+
+fn is_applied(object: &Rendered, observed: &Observed) -> bool {
+    let fingerprint = |object: &Value| object["metadata"]["annotations"][APPLIED].clone();
+    observed.object(object).is_some_and(|live| fingerprint(live) == fingerprint(&object.value))
+}

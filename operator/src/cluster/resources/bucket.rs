@@ -1,0 +1,121 @@
+//! The configs and mounted Secrets for tiered storage, backups and a restore. Dedicated controllers
+//! get them too, because the active controller restores the metadata.
+
+use std::collections::BTreeMap;
+
+use barnabas_crds::cluster::Backup;
+use k8s_openapi::api::core::v1::{KeyToPath, SecretVolumeSource, Volume, VolumeMount};
+
+use crate::cluster::spec::bucket::BucketSettings;
+use crate::cluster::spec::{Cluster, Pool};
+use crate::k8s::quantity;
+use crate::kafka::HOLD_LISTENERS;
+
+/// The entry of a Secret with the backup encryption key.
+pub(crate) const KEY_ENTRY: &str = "key";
+/// Only the group of the broker may read the files.
+const MODE: i32 = 0o440;
+
+/// A Secret that is mounted for a config.
+pub(crate) struct MountedSecret {
+    pub name: String,
+    /// The only entry to mount. Without one, the config names the directory.
+    pub entry: Option<&'static str>,
+    /// The config without the prefix `barnabas.`.
+    config: String,
+}
+
+impl MountedSecret {
+    /// The volume is optional, so that a deleted Secret does not keep a pod from being created.
+    pub(super) fn volume(&self) -> Volume {
+        let item = |key: &str| KeyToPath { key: key.to_owned(), path: key.to_owned(), mode: None };
+        let secret = SecretVolumeSource {
+            secret_name: Some(self.name.clone()),
+            items: self.entry.map(|entry| vec![item(entry)]),
+            default_mode: Some(MODE),
+            optional: Some(true),
+        };
+        Volume { name: self.mount().name, secret: Some(secret), ..Volume::default() }
+    }
+
+    pub(super) fn mount(&self) -> VolumeMount {
+        let name = self.config.replace('.', "-");
+        let mount_path = format!("/etc/barnabas-{name}");
+        VolumeMount { name, mount_path, read_only: Some(true), ..VolumeMount::default() }
+    }
+
+    fn property(&self) -> (String, String) {
+        let file = self.entry.map(|entry| format!("/{entry}")).unwrap_or_default();
+        (format!("barnabas.{}", self.config), format!("{}{file}", self.mount().mount_path))
+    }
+}
+
+/// The Secrets that the spec names.
+pub(crate) fn user_secrets(settings: &BucketSettings) -> Vec<MountedSecret> {
+    let mut all = Vec::new();
+    let mut add = |name: Option<String>, entry, config: String| {
+        all.extend(name.map(|name| MountedSecret { name, entry, config }));
+    };
+    for (store, _, access) in settings.stores() {
+        add(access.credentials_secret_name.clone(), None, format!("{store}.credentials.dir"));
+        add(access.ca_secret_name.clone(), Some("ca.crt"), format!("{store}.ca.file"));
+    }
+    let backup_key = settings.backup().and_then(|it| it.encryption_key_secret_name);
+    add(backup_key, Some(KEY_ENTRY), "backup.key.file".to_owned());
+    let restore_key = settings.source.clone().and_then(|it| it.encryption_key_secret_name);
+    add(restore_key, Some(KEY_ENTRY), "restore.key.file".to_owned());
+    all
+}
+
+/// The Secrets of a pool's pods. Brokers get the CA keys only if they can encrypt them.
+pub(super) fn secrets(cluster: &Cluster, pool: &Pool) -> Vec<MountedSecret> {
+    let Some(settings) = &cluster.bucket else { return Vec::new() };
+    let mut all = user_secrets(settings);
+    if pool.broker && settings.backup().is_some_and(|it| it.encryption_key_secret_name.is_some()) {
+        let config = "backup.secrets.dir".to_owned();
+        all.push(MountedSecret { name: cluster.ca_secret(), entry: None, config });
+    }
+    all
+}
+
+/// The configs of a pool's nodes.
+pub(super) fn properties(cluster: &Cluster, pool: &Pool) -> BTreeMap<String, String> {
+    cluster.bucket.as_ref().map(|it| configs(it, &secrets(cluster, pool))).unwrap_or_default()
+}
+
+/// The configs of a container that mounts `secrets`.
+pub(super) fn configs(
+    settings: &BucketSettings,
+    secrets: &[MountedSecret],
+) -> BTreeMap<String, String> {
+    let mut all: BTreeMap<_, _> = secrets.iter().map(MountedSecret::property).collect();
+    let mut set = |name: &str, value: Option<String>| {
+        all.extend(value.map(|value| (name.to_owned(), value)));
+    };
+    let enabled = || Some(true.to_string());
+    set("remote.log.storage.system.enable", enabled());
+    for (store, url, access) in settings.stores() {
+        let name = |field: &str| format!("barnabas.{store}.{field}");
+        set(&name("url"), Some(url.to_owned()));
+        set(&name("endpoint"), access.endpoint.clone());
+        set(&name("region"), access.region.clone());
+        set(&name("account"), access.account.clone());
+        set(&name("workload.identity"), access.workload_identity.as_ref().and(enabled()));
+    }
+    let cache_bytes = settings.storage.cache_size.as_ref().and_then(quantity::bytes);
+    set("barnabas.bucket.cache.bytes", cache_bytes.map(|it| it.to_string()));
+    if let Some(backup) = settings.backup() {
+        let Backup { interval_seconds, deleted_topic_retention_hours: hours, .. } = backup;
+        let ms = |count: Option<i32>, unit: i64| count.map(|it| (i64::from(it) * unit).to_string());
+        set("barnabas.backup.enable", enabled());
+        set("barnabas.backup.interval.ms", ms(interval_seconds, 1000));
+        set("barnabas.backup.generations", backup.generations.map(|it| it.to_string()));
+        set("barnabas.backup.deleted.topic.retention.ms", ms(hours, 3_600_000));
+    }
+    if let Some(source) = &settings.source {
+        set("barnabas.restore.generation", source.generation.map(|it| it.to_string()));
+        set("barnabas.restore.brokers", Some(settings.restore_brokers.to_string()));
+        set(HOLD_LISTENERS, enabled());
+    }
+    all
+}

@@ -1,0 +1,121 @@
+//! The pod that checks new bucket settings with the brokers' image, identity and scheduling.
+//!
+//! The pod lacks the cluster label, which would add it to the Services and the
+//! PodDisruptionBudget. It therefore needs its own NetworkPolicy.
+
+use std::collections::BTreeMap;
+
+use k8s_openapi::api::core::v1::{Affinity, Container, Pod, PodSpec, ResourceRequirements};
+use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
+use k8s_openapi::api::networking::v1::{NetworkPolicy, NetworkPolicySpec};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, ObjectMeta};
+use kube::core::{ApiResource, SelectorExt};
+use serde_json::json;
+
+use super::bucket::{self, MountedSecret};
+use super::egress::{self, EgressInputs};
+use super::{labels, pod, service_account};
+use crate::cluster::spec::bucket::BucketSettings;
+use crate::cluster::spec::{Cluster, Pool};
+use crate::fingerprint;
+use crate::k8s::rendered::{Rendered, api, rendered};
+
+/// Label of the pod, with the name of the KafkaCluster.
+const LABEL: &str = "kafka.barnabas.dev/bucket-check";
+/// Annotation with a fingerprint of the inputs outside the pod, whose change repeats the check.
+const INPUTS: &str = "kafka.barnabas.dev/inputs";
+
+/// The name of the pod. The names of nodes end in a number.
+pub(crate) fn pod_name(cluster: &Cluster) -> String {
+    format!("{}-bucket-check", cluster.name)
+}
+
+/// API and name of the objects that exist only during a check.
+pub(crate) fn names(cluster: &Cluster) -> [(ApiResource, String); 2] {
+    [(api::<Pod>(), pod_name(cluster)), (api::<NetworkPolicy>(), policy_name(cluster))]
+}
+
+/// Builds the objects for checking `cluster.bucket`, in apply order. `versions` identifies the
+/// content of the Secrets.
+pub(crate) fn build(cluster: &Cluster, inputs: &EgressInputs, versions: &str) -> Vec<Rendered> {
+    let pool = cluster.pools.iter().find(|pool| pool.broker && pool.replicas > 0);
+    let Some((pool, settings)) = pool.zip(cluster.bucket.as_deref()) else { return Vec::new() };
+    let mut template = pool.template.metadata.clone().unwrap_or_default();
+    template.labels.extend(labels::all(cluster, None));
+    template.labels.remove(labels::CLUSTER);
+    template.labels.extend(selected(cluster));
+    let identity = json!([versions, cluster.account_annotations]).to_string();
+    template.annotations.insert(INPUTS.to_owned(), fingerprint::compute(&identity));
+
+    let mut objects = vec![rendered(service_account::build(cluster))];
+    if inputs.isolating.iter().any(|selector| selector.matches(&template.labels)) {
+        objects.push(rendered(policy(cluster, inputs)));
+    }
+    let metadata = ObjectMeta {
+        labels: Some(template.labels),
+        annotations: Some(template.annotations),
+        ..super::metadata(cluster, &pod_name(cluster), None)
+    };
+    let spec = Some(pod_spec(cluster, pool, settings));
+    objects.push(rendered(Pod { metadata, spec, status: None }));
+    objects
+}
+
+fn pod_spec(cluster: &Cluster, pool: &Pool, settings: &BucketSettings) -> PodSpec {
+    let secrets = bucket::user_secrets(settings);
+    let configs = bucket::configs(settings, &secrets).into_iter();
+    let mut arguments = vec!["check-bucket".to_owned(), format!("--cluster-id={}", cluster.id)];
+    arguments.extend(configs.map(|(name, value)| format!("--override={name}={value}")));
+    let node = pod::template(cluster, pool).spec.unwrap_or_default();
+    let container = |broker: &Container| Container {
+        name: broker.name.clone(),
+        image: broker.image.clone(),
+        image_pull_policy: broker.image_pull_policy.clone(),
+        args: Some(arguments.clone()),
+        resources: Some(resources()),
+        security_context: broker.security_context.clone(),
+        termination_message_policy: broker.termination_message_policy.clone(),
+        volume_mounts: Some(secrets.iter().map(MountedSecret::mount).collect()),
+        ..Container::default()
+    };
+    let node_affinity = pool.template.affinity.clone().and_then(|it| it.node_affinity);
+    PodSpec {
+        containers: node.containers.iter().map(container).collect(),
+        volumes: Some(secrets.iter().map(MountedSecret::volume).collect()),
+        // The kubelet repeats a failed check with backoff.
+        restart_policy: Some("OnFailure".to_owned()),
+        termination_grace_period_seconds: Some(1),
+        affinity: Some(Affinity { node_affinity, ..Affinity::default() }),
+        topology_spread_constraints: None,
+        ..node
+    }
+}
+
+/// Small enough to fit next to the brokers. A ResourceQuota may require the limits.
+fn resources() -> ResourceRequirements {
+    let amounts = [("cpu", "250m"), ("memory", "128Mi")];
+    let amounts = BTreeMap::from(amounts.map(|(of, it)| (of.to_owned(), Quantity(it.to_owned()))));
+    ResourceRequirements { requests: Some(amounts.clone()), limits: Some(amounts), claims: None }
+}
+
+fn policy(cluster: &Cluster, inputs: &EgressInputs) -> NetworkPolicy {
+    let selector = LabelSelector { match_labels: Some(selected(cluster)), match_expressions: None };
+    NetworkPolicy {
+        metadata: super::metadata(cluster, &policy_name(cluster), None),
+        spec: Some(NetworkPolicySpec {
+            pod_selector: Some(selector),
+            policy_types: Some(vec!["Egress".to_owned()]),
+            egress: Some(egress::external_rules(cluster, inputs)),
+            ingress: None,
+        }),
+    }
+}
+
+/// No cluster's name has a dot.
+fn policy_name(cluster: &Cluster) -> String {
+    format!("{}.bucket-check", cluster.name)
+}
+
+fn selected(cluster: &Cluster) -> BTreeMap<String, String> {
+    BTreeMap::from([(LABEL.to_owned(), cluster.name.clone())])
+}

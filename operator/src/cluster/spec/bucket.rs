@@ -1,0 +1,46 @@
+//! The settings of `tieredStorage` and `restoreFrom` that nodes run with.
+
+use std::collections::BTreeMap;
+use std::iter;
+
+use barnabas_crds::cluster::{Backup, BucketAccess, KafkaClusterSpec, RestoreFrom, TieredStorage};
+use serde::{Deserialize, Serialize};
+
+/// Persisted as JSON in the pools' ConfigMaps: the serialized field names must not change.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct BucketSettings {
+    pub storage: TieredStorage,
+    pub source: Option<RestoreFrom>,
+    /// The number of brokers that a restore waits for before it places replicas.
+    pub restore_brokers: i32,
+}
+
+impl BucketSettings {
+    pub(super) fn of(spec: &KafkaClusterSpec) -> Option<Box<Self>> {
+        let (storage, source) = (spec.tiered_storage.clone()?, spec.restore_source());
+        Some(Box::new(Self { storage, source, restore_brokers: 0 }))
+    }
+
+    /// The annotations that bind the ServiceAccount to a cloud identity. The own bucket's win.
+    pub(crate) fn account_annotations(&self) -> BTreeMap<String, String> {
+        let stores = self.source.iter().map(|it| &it.access).chain([&self.storage.access]);
+        let identities = stores.filter_map(|access| access.workload_identity.clone());
+        identities.flat_map(|it| it.service_account_annotations).collect()
+    }
+
+    /// Whether both come from the same spec, so that one check covers both.
+    pub(crate) fn has_same_spec(&self, other: &Self) -> bool {
+        self.storage == other.storage && self.source == other.source
+    }
+
+    /// The backup settings, unless backups are disabled.
+    pub(crate) fn backup(&self) -> Option<Backup> {
+        Some(self.storage.backup.clone().unwrap_or_default()).filter(|it| it.enabled != Some(false))
+    }
+
+    /// Each store's part of its config names, its URL and its access settings.
+    pub(crate) fn stores(&self) -> impl Iterator<Item = (&'static str, &str, &BucketAccess)> {
+        let source = self.source.iter().map(|it| ("restore", it.url.as_str(), &it.access));
+        iter::once(("bucket", self.storage.url.as_str(), &self.storage.access)).chain(source)
+    }
+}

@@ -1,0 +1,110 @@
+//! Adds the bucket, the last backup and a restore to the status. No I/O.
+
+mod warnings;
+
+use barnabas_crds::cluster::{BackupStatus, RestorePhase, RestoreStatus, TieredStorageStatus};
+use barnabas_crds::condition::WARNING;
+use barnabas_crds::{KafkaCluster, KafkaClusterStatus};
+use barnabas_tiering::restore_status::RestorePhase as NodePhase;
+use jiff::Timestamp;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
+
+use crate::cluster::spec::Cluster;
+use crate::cluster::state::ClusterState;
+use crate::cluster::state::bucket::NodeReport;
+use crate::condition::Health;
+use crate::tenant::warn;
+
+/// Completes a status. What the nodes do not report now is kept from the status of `raw`.
+pub(crate) fn report(
+    (mut status, mut health): (KafkaClusterStatus, Health),
+    raw: &KafkaCluster,
+    (cluster, state): (&Cluster, &ClusterState),
+) -> (KafkaClusterStatus, Health) {
+    if let Some(check) = &state.bucket.pending_check {
+        status.tiered_storage = Some(TieredStorageStatus::default());
+        health = health.or_failure(check.clone());
+    }
+    let Some(settings) = &cluster.bucket else { return (status, health) };
+    let (nodes, now) = (&state.bucket.nodes, state.observed.at);
+    let before = raw.status.clone().unwrap_or_default();
+    let known = before.tiered_storage.and_then(|it| it.last_backup);
+    let backups = known.into_iter().chain(nodes.iter().filter_map(last_backup));
+    status.tiered_storage = Some(TieredStorageStatus {
+        url: Some(settings.storage.url.clone()),
+        last_backup: backups.max_by_key(|backup| backup.generation),
+    });
+    if settings.source.is_some() {
+        let restore = restore(before.restore.unwrap_or_default(), nodes);
+        health = explain_restore(health, restore.phase, nodes);
+        status.restore = Some(restore);
+    }
+    let warnings = warnings::all(settings, &status, nodes, now);
+    if warnings.is_empty() && nodes.iter().all(|node| node.tiering.is_none()) {
+        status.conditions.extend(before.conditions.iter().find(|it| it.type_ == WARNING).cloned());
+    }
+    warn(&mut status.conditions, &warnings, &before.conditions, now);
+    (status, health)
+}
+
+fn last_backup(node: &NodeReport) -> Option<BackupStatus> {
+    let last = node.backup.as_ref()?.last_complete?;
+    Some(BackupStatus {
+        generation: last.generation.try_into().ok()?,
+        time: time(last.started_ms)?,
+        includes_credentials: last.has_credentials,
+    })
+}
+
+/// A phase is reached once every ready node reports it. Otherwise the user worker could ask a
+/// broker that lacks the restored ACLs, and find nothing to revoke.
+fn restore(before: RestoreStatus, nodes: &[NodeReport]) -> RestoreStatus {
+    let reports = nodes.iter().map(|node| node.restore.as_ref());
+    let Some(slowest) = reports.min_by_key(|report| report.map(|it| it.phase)).flatten() else {
+        return before;
+    };
+    let phase = match slowest.phase {
+        NodePhase::Pending | NodePhase::Metadata => RestorePhase::Restoring,
+        NodePhase::Held => RestorePhase::ReconcilingUsers,
+        NodePhase::Serving => RestorePhase::Copying,
+        NodePhase::Independent => RestorePhase::Independent,
+        NodePhase::Refused => RestorePhase::Refused,
+    };
+    RestoreStatus {
+        phase,
+        generation: slowest.generation.and_then(|number| number.try_into().ok()),
+        backup_time: slowest.backup_time_ms.and_then(time),
+        includes_credentials: slowest.generation.map(|_| slowest.credentials_restored),
+    }
+}
+
+/// A cluster is not ready while its listeners are closed or partitions are loading.
+fn explain_restore(mut health: Health, phase: RestorePhase, nodes: &[NodeReport]) -> Health {
+    let loading = nodes.iter().filter_map(|it| Some(it.restore.as_ref()?.loading_partitions)).max();
+    let silent = nodes.iter().find(|node| node.restore.is_none());
+    let message = match (phase, loading, silent) {
+        (RestorePhase::Independent | RestorePhase::Refused, ..) => return health,
+        (RestorePhase::Copying, Some(count @ 1..), _) => format!("{count} partitions are loading"),
+        (RestorePhase::Copying, ..) => {
+            health.message.push_str("; the restore still needs its source");
+            return health;
+        }
+        (_, _, Some(node)) => format!("node {} does not report its restore on port 8080", node.id),
+        (RestorePhase::Restoring, ..) => "the brokers are restoring topics and users".to_owned(),
+        (RestorePhase::ReconcilingUsers, ..) => {
+            "client listeners open once the KafkaUsers are reconciled".to_owned()
+        }
+    };
+    if health.stalled.is_some() || nodes.is_empty() {
+        return Health { ready: (false, health.ready.1), ..health };
+    }
+    Health::reconciling("Restoring", message)
+}
+
+/// Kubernetes stores whole seconds. A fraction would differ from the stored status forever.
+fn time(epoch_ms: i64) -> Option<Time> {
+    Timestamp::from_second(epoch_ms / 1000).ok().map(Time)
+}
+
+#[cfg(test)]
+mod tests;

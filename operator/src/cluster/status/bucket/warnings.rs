@@ -1,0 +1,98 @@
+//! The causes of a cluster's `Warning` condition. No I/O.
+//!
+//! Messages contain no durations, which would rewrite the status at every reconciliation.
+
+use barnabas_crds::KafkaClusterStatus;
+use barnabas_crds::cluster::RestorePhase;
+use barnabas_tiering::status::BucketState;
+use jiff::Timestamp;
+
+use crate::cluster::spec::bucket::BucketSettings;
+use crate::cluster::state::bucket::NodeReport;
+use crate::condition::truncate;
+use crate::tenant::Warning;
+
+/// Maximum number of partitions named in a message.
+const PARTITIONS_MAX: usize = 5;
+/// The default of `backup.intervalSeconds`.
+const INTERVAL_SECONDS: i32 = 300;
+/// A backup is overdue after this many intervals and [`SLACK_SECONDS`].
+const INTERVALS_MAX: i64 = 3;
+const SLACK_SECONDS: i64 = 60;
+
+/// Returns the warnings, most urgent first.
+pub(super) fn all(
+    settings: &BucketSettings,
+    status: &KafkaClusterStatus,
+    nodes: &[NodeReport],
+    now: Timestamp,
+) -> Vec<Warning> {
+    let phase = status.restore.as_ref().map(|restore| restore.phase);
+    let refusal = "nothing was restored, because the volumes already have topics: remove \
+                   restoreFrom, or restore into a cluster with new volumes";
+    // The first backup of a restored cluster waits until it is independent.
+    let can_back_up = phase.is_none_or(|phase| phase >= RestorePhase::Independent);
+    let causes = [
+        ("PrefixInUse", bucket_in_state(nodes, BucketState::ClaimedByOtherCluster)),
+        ("UploadsStalled", stalled_uploads(nodes)),
+        ("BucketUnavailable", bucket_in_state(nodes, BucketState::Unavailable)),
+        ("RestoreDelayed", first(nodes, |node| node.restore.as_ref()?.error.clone())),
+        ("RestoreRefused", (phase == Some(RestorePhase::Refused)).then(|| refusal.to_owned())),
+        ("BackupOverdue", overdue_backup(settings, status, nodes, now).filter(|_| can_back_up)),
+        ("SweepFailed", first(nodes, |node| node.backup.as_ref()?.sweep_error.clone())),
+    ];
+    let warning = |(reason, message): (_, Option<String>)| {
+        Some(Warning { reason, message: truncate(&message?) })
+    };
+    causes.into_iter().filter_map(warning).collect()
+}
+
+fn first(nodes: &[NodeReport], error: impl Fn(&NodeReport) -> Option<String>) -> Option<String> {
+    nodes.iter().find_map(|node| Some(format!("node {}: {}", node.id, error(node)?)))
+}
+
+fn bucket_in_state(nodes: &[NodeReport], state: BucketState) -> Option<String> {
+    first(nodes, |node| {
+        let tiering = node.tiering.as_ref().filter(|tiering| tiering.bucket == state)?;
+        Some(tiering.message.clone().unwrap_or_default())
+    })
+}
+
+fn stalled_uploads(nodes: &[NodeReport]) -> Option<String> {
+    let reports = || nodes.iter().filter_map(|node| node.tiering.as_ref());
+    let mut stalled: Vec<_> = reports().flat_map(|report| &report.stalled).collect();
+    stalled.sort_by_key(|it| (&it.topic, it.partition));
+    stalled.truncate(PARTITIONS_MAX);
+    let cause = stalled.first()?.error.as_deref().unwrap_or("the store does not respond");
+    let mut names: Vec<String> =
+        stalled.iter().map(|it| format!("{}-{}", it.topic, it.partition)).collect();
+    let count = reports().fold(0_usize, |sum, it| sum.saturating_add(it.stalled_partitions));
+    names.extend((count > stalled.len()).then(|| format!("and {} more", count - stalled.len())));
+    let names = names.join(", ");
+    Some(format!("uploads of {names} make no progress, so their local data grows: {cause}"))
+}
+
+fn overdue_backup(
+    settings: &BucketSettings,
+    status: &KafkaClusterStatus,
+    nodes: &[NodeReport],
+    now: Timestamp,
+) -> Option<String> {
+    let interval = i64::from(settings.backup()?.interval_seconds.unwrap_or(INTERVAL_SECONDS));
+    let due_since = now.as_second() - interval * INTERVALS_MAX - SLACK_SECONDS;
+    let reports = || nodes.iter().filter_map(|node| node.backup.as_ref());
+    let error = first(nodes, |node| node.backup.as_ref()?.error.clone());
+    let mut running = reports().filter_map(|report| report.running.as_ref());
+    let problem = match &status.tiered_storage.as_ref()?.last_backup {
+        Some(last) if last.time.0.as_second() < due_since => {
+            format!("the last complete backup is from {}", last.time.0)
+        }
+        None if error.is_some() || running.any(|it| it.started_ms / 1000 < due_since) => {
+            "no backup is complete yet".to_owned()
+        }
+        _ => return None,
+    };
+    let awaited = reports().find(|report| !report.waiting_for.is_empty());
+    let awaited = awaited.map(|report| format!("waiting for {}", report.waiting_for.join(", ")));
+    Some([Some(problem), awaited, error].into_iter().flatten().collect::<Vec<_>>().join("; "))
+}
