@@ -20,6 +20,7 @@ mod context;
 mod controller_scaling;
 mod custom_ca;
 mod default_deny;
+mod disaster_recovery;
 mod doc_examples;
 mod dynamic_config;
 mod enable_security;
@@ -55,7 +56,9 @@ mod secret_restore;
 mod self_healing;
 mod service_account_auth;
 mod single_node_scale_up;
+mod store;
 mod tenant_isolation;
+mod tiered_storage;
 mod topic_lifecycle;
 mod user;
 mod user_access;
@@ -230,6 +233,13 @@ const DAY_2: &[Scenario] = &[
     Scenario { name: "self-healing", isolation: Isolation::ALONE, run: self_healing::run },
 ];
 
+/// Scenarios with an object store. They run in the `bucket-scenarios` stage, or when named.
+const BUCKET: &[Scenario] = &[
+    Scenario { name: "disaster-recovery", isolation: Isolation::ALONE, run: disaster_recovery::run },
+    Scenario { name: "bucket-outage", isolation: Isolation::ALONE, run: tiered_storage::bucket_outage },
+    Scenario { name: "tiered-volume-loss", isolation: Isolation::ALONE, run: tiered_storage::volume_loss },
+];
+
 /// Timing-sensitive scenarios, which run alone after [`QUEUE`].
 const LAST: &[Scenario] = &[
     Scenario { name: "tenant-isolation", isolation: Isolation::ALONE, run: tenant_isolation::run },
@@ -287,6 +297,11 @@ pub fn day_2() -> Vec<String> {
     DAY_2.iter().map(|scenario| scenario.name.to_owned()).collect()
 }
 
+/// Returns the scenarios of the `bucket-scenarios` stage.
+pub fn with_bucket() -> Vec<String> {
+    BUCKET.iter().map(|scenario| scenario.name.to_owned()).collect()
+}
+
 /// Installs the operator and runs the named scenarios, or all but the long ones.
 ///
 /// # Errors
@@ -309,7 +324,7 @@ pub fn run(local_cluster: &LocalCluster, names: &[String]) -> Result<Tally> {
     })?;
     let is_named = |one: &&Scenario| names.iter().any(|name| name == one.name);
     let is_chosen = |one: &&Scenario| names.is_empty() || is_named(one);
-    let queued = QUEUE.iter().filter(is_chosen).chain(LONG.iter().chain(DAY_2).filter(is_named));
+    let queued = QUEUE.iter().filter(is_chosen).chain(LONG.iter().chain(DAY_2).chain(BUCKET).filter(is_named));
     let queued: Vec<&Scenario> = queued.collect();
     let mut tally = run_concurrently(local_cluster, &kubernetes, queued.clone());
     tally.check("removal of their namespaces", || {
@@ -323,7 +338,7 @@ pub fn run(local_cluster: &LocalCluster, names: &[String]) -> Result<Tally> {
 }
 
 fn known_names() -> Vec<&'static str> {
-    let lists = [QUEUE, LONG, DAY_2, LAST, INSTALLATIONS];
+    let lists = [QUEUE, LONG, DAY_2, BUCKET, LAST, INSTALLATIONS];
     lists.into_iter().flatten().map(|scenario| scenario.name).collect()
 }
 

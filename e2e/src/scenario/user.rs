@@ -85,7 +85,8 @@ spec:
         Ok(process::output(self.kcat()?.args(["-L", "-m", TIMEOUT])).is_ok())
     }
 
-    fn kcat(&self) -> Result<Command> {
+    /// A kcat command with the connection settings of the user.
+    pub(super) fn kcat(&self) -> Result<Command> {
         let mut kcat = self.fixture.local_cluster.command_in_namespace("kcat");
         kcat.arg("-F").arg(self.files.kcat()?);
         Ok(kcat)

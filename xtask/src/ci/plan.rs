@@ -80,7 +80,7 @@ pub(super) const SHARDS: &[Shard] = &[
     },
     Shard {
         name: "tiered-storage",
-        phases: &[Phase::alone(&["s3", "tiered-comparison", "store-outage"])],
+        phases: &[Phase::alone(&["s3", "tiered-comparison", "store-outage", "bucket-scenarios"])],
     },
     Shard { name: "kubernetes", phases: &[Phase::alone(&["scenarios"])] },
     Shard { name: "day-2", phases: &[Phase::alone(&["day-2"])] },

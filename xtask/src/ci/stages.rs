@@ -89,6 +89,7 @@ pub(super) const ALL: &[Stage] = &[
     stage("kind", "make kind on kind with podman", kind::run),
     stage("scenarios", "All scenarios on Kubernetes", scenarios),
     stage("day-2", "Scaling, rebalancing and rollouts under load", day_2),
+    stage("bucket-scenarios", "Tiered storage and restores on Kubernetes", bucket_scenarios),
     stage("upgrade", "Upgrades from earlier releases under load", scenario::upgrade),
     stage("migration", "Migration from and to Apache Kafka", migration),
     stage("drop-in", "The drop-in image, and publishing", drop_in::run),
@@ -420,6 +421,10 @@ fn scenarios() -> Result<Tally> {
 
 fn day_2() -> Result<Tally> {
     on_new_cluster(&format!("day-2-{}", scenario::test_cluster_name()), &scenario::day_2())
+}
+
+fn bucket_scenarios() -> Result<Tally> {
+    on_new_cluster(&format!("bucket-{}", scenario::test_cluster_name()), &scenario::with_bucket())
 }
 
 fn installations() -> Result<Tally> {
