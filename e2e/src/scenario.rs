@@ -235,9 +235,21 @@ const DAY_2: &[Scenario] = &[
 
 /// Scenarios with an object store. They run in the `bucket-scenarios` stage, or when named.
 const BUCKET: &[Scenario] = &[
-    Scenario { name: "disaster-recovery", isolation: Isolation::ALONE, run: disaster_recovery::run },
-    Scenario { name: "bucket-outage", isolation: Isolation::ALONE, run: tiered_storage::bucket_outage },
-    Scenario { name: "tiered-volume-loss", isolation: Isolation::ALONE, run: tiered_storage::volume_loss },
+    Scenario {
+        name: "disaster-recovery",
+        isolation: Isolation::ALONE,
+        run: disaster_recovery::run,
+    },
+    Scenario {
+        name: "bucket-outage",
+        isolation: Isolation::ALONE,
+        run: tiered_storage::bucket_outage,
+    },
+    Scenario {
+        name: "tiered-volume-loss",
+        isolation: Isolation::ALONE,
+        run: tiered_storage::volume_loss,
+    },
 ];
 
 /// Timing-sensitive scenarios, which run alone after [`QUEUE`].
@@ -324,7 +336,10 @@ pub fn run(local_cluster: &LocalCluster, names: &[String]) -> Result<Tally> {
     })?;
     let is_named = |one: &&Scenario| names.iter().any(|name| name == one.name);
     let is_chosen = |one: &&Scenario| names.is_empty() || is_named(one);
-    let queued = QUEUE.iter().filter(is_chosen).chain(LONG.iter().chain(DAY_2).chain(BUCKET).filter(is_named));
+    let queued = QUEUE
+        .iter()
+        .filter(is_chosen)
+        .chain(LONG.iter().chain(DAY_2).chain(BUCKET).filter(is_named));
     let queued: Vec<&Scenario> = queued.collect();
     let mut tally = run_concurrently(local_cluster, &kubernetes, queued.clone());
     tally.check("removal of their namespaces", || {

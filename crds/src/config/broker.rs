@@ -99,8 +99,14 @@ const RESTRICTED: &[(&str, ValueType)] = &[
 
 /// Name prefixes of the Barnabas extensions that users may set, although the broker's table marks
 /// them as internal.
-const EXTENSIONS: &[&str] =
-    &["barnabas.bucket.orphan.grace.ms", "barnabas.bucket.request.timeout.ms", "barnabas.telemetry.otlp.endpoint", "http.api.", "rest.proxy.", "schema.registry."];
+const EXTENSIONS: &[&str] = &[
+    "barnabas.bucket.orphan.grace.ms",
+    "barnabas.bucket.request.timeout.ms",
+    "barnabas.telemetry.otlp.endpoint",
+    "http.api.",
+    "rest.proxy.",
+    "schema.registry.",
+];
 
 /// All public broker configs that are neither [`MANAGED`] nor [`REJECTED`], sorted by name.
 pub static CONFIGS: LazyLock<Vec<(&str, ValueType)>> = LazyLock::new(|| {

@@ -21,6 +21,7 @@ const FIELDS: &[(&str, &str)] = &[
     ("schemaRegistry", "cluster"),
     ("secretTemplate", "user"),
     ("selfHealing", "cluster"),
+    ("tieredStorage", "cluster"),
 ];
 /// Kinds and fields that mark YAML blocks to skip: cert-manager and kind manifests, chart values,
 /// and fragments of a pod.

@@ -49,7 +49,12 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     apply_key(fixture, "wrong")?;
     let restore_from = format!("  restoreFrom: {}\n", json!({"url": url("first")}));
     apply_manifests(fixture, &store, "second", &restore_from)?;
-    fixture.log(&fixture.until_condition(CLUSTER, "Stalled", "BucketCheckFailed", READY_TIMEOUT)?);
+    fixture.log(&fixture.until_condition(
+        CLUSTER,
+        "Stalled",
+        "BucketCheckFailed",
+        READY_TIMEOUT,
+    )?);
     let started_at = Instant::now();
     apply_key(fixture, "right")?;
     await_phase(fixture, &["Copying", "Independent"])?;

@@ -82,7 +82,12 @@ fn enable_bucket(fixture: &Fixture<'_>, store: &Store) -> Result<()> {
     let before = brokers.list()?;
     apply_credentials(fixture, "wrong")?;
     fixture.patch_spec(CLUSTER, &json!({"tieredStorage": store.spec(CLUSTER, &json!({}))}))?;
-    fixture.log(&fixture.until_condition(CLUSTER, "Stalled", "BucketCheckFailed", READY_TIMEOUT)?);
+    fixture.log(&fixture.until_condition(
+        CLUSTER,
+        "Stalled",
+        "BucketCheckFailed",
+        READY_TIMEOUT,
+    )?);
     ensure!(brokers.list()? == before, "a broker restarted with wrong credentials");
     apply_credentials(fixture, SECRET_KEY)?;
     fixture.await_reconciled(CLUSTER, SLOW_TIMEOUT)?;
@@ -113,7 +118,8 @@ fn survive_hang(fixture: &Fixture<'_>, store: &Store) -> Result<()> {
         let cluster = fixture.get(&object)?;
         let warning = condition(&cluster, "Warning")?;
         ensure!(warning["message"].to_string().contains("history-0"), "{warning}");
-        Ok(warning["reason"] == "UploadsStalled" && condition(&cluster, "Ready")?["status"] == "True")
+        Ok(warning["reason"] == "UploadsStalled"
+            && condition(&cluster, "Ready")?["status"] == "True")
     })?;
     let (took, wait) = (started_at.elapsed().as_secs(), load.mark()?.as_secs_f64());
     fixture.log(&format!("warning after {took} s; longest wait of a send {wait:.2} s"));
@@ -159,7 +165,11 @@ fn verify_history(fixture: &Fixture<'_>, count: u64) -> Result<()> {
     kcat.args([&SLOW_TIMEOUT.as_secs().to_string(), "kcat", "-b", &bootstrap, "-t", HISTORY]);
     let read = process::output(kcat.args(["-Cqe", "-X", "check.crcs=true", "-f", "%o %S\n"]))?;
     let is_complete = (0..count).map(|offset| format!("{offset} {MB}")).eq(read.lines());
-    ensure!(is_complete, "read {} records, which differ from the {count} sent", read.lines().count());
+    ensure!(
+        is_complete,
+        "read {} records, which differ from the {count} sent",
+        read.lines().count()
+    );
     Ok(())
 }
 

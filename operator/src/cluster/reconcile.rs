@@ -26,9 +26,9 @@ use super::state::ClusterState;
 use super::state::history::PlanHistory;
 use super::state::live::KafkaState;
 use super::state::observed::Observed;
-use super::status::{bucket, moves};
 use super::status::report::report;
 use super::status::store::{is_rolling, store_status};
+use super::status::{bucket, moves};
 use super::{
     Context, Error, REQUEUE_CHANGING, REQUEUE_IDLE, REQUEUE_STALLED, REQUEUE_WAITING,
     RESYNC_INTERVAL, evict, key_of, observe, preflight, retry,
@@ -166,7 +166,8 @@ async fn plan_and_apply(
     let inputs = (&target.cluster, &cluster_state.observed);
     let failures = execute(context, cluster, &plan.steps, inputs).await?.or(early_failures);
     cluster_state.peers = observe::peers::query(&cluster_state).await;
-    cluster_state.bucket.nodes = observe::bucket::query(&target.cluster, &cluster_state.observed).await;
+    cluster_state.bucket.nodes =
+        observe::bucket::query(&target.cluster, &cluster_state.observed).await;
     // A rejected step is not work in progress, which would hide `Stalled`.
     plan.steps.retain(|step| !failures.independent.contains(step));
     let mut report = report(target, &cluster_state, &plan, failures.blocking.as_ref());
@@ -317,7 +318,10 @@ fn requeue_interval(cluster: &Cluster, health: &Health) -> Duration {
     let is_multi_node = cluster.nodes().count() > 1;
     match (&health.reconciling, &health.stalled) {
         (Some(_), _) => REQUEUE_WAITING,
-        _ if is_multi_node || cluster.bucket.is_some() || cluster.pools.iter().any(|it| it.auto_expand.is_some()) => {
+        _ if is_multi_node
+            || cluster.bucket.is_some()
+            || cluster.pools.iter().any(|it| it.auto_expand.is_some()) =>
+        {
             REQUEUE_IDLE
         }
         (_, Some(_)) => REQUEUE_STALLED,

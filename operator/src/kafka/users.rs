@@ -132,10 +132,7 @@ impl Admin {
     }
 
     /// Returns each user's SCRAM mechanisms and their iteration counts.
-    pub(crate) async fn credentials(
-        &self,
-        users: &[String],
-    ) -> Result<Iterations, Error> {
+    pub(crate) async fn credentials(&self, users: &[String]) -> Result<Iterations, Error> {
         if users.is_empty() {
             // An empty list would select all users.
             return Ok(BTreeMap::new());
@@ -149,7 +146,10 @@ impl Admin {
         self.describe_credentials(None).await
     }
 
-    async fn describe_credentials(&self, users: Option<Vec<UserName>>) -> Result<Iterations, Error> {
+    async fn describe_credentials(
+        &self,
+        users: Option<Vec<UserName>>,
+    ) -> Result<Iterations, Error> {
         let request = DescribeUserScramCredentialsRequest { users };
         let response = self.send(request).await?;
         response.error_code.ok().map_err(Error::Rejected)?;

@@ -22,7 +22,10 @@ const LOG_BYTES_MAX: i64 = 2 << 20;
 
 /// Creates the CA Secret from the output of a successful check, if the cluster is restored with a
 /// key. The inner error needs user action.
-pub(super) async fn restore(client: &Client, cluster: &Cluster) -> kube::Result<Result<(), String>> {
+pub(super) async fn restore(
+    client: &Client,
+    cluster: &Cluster,
+) -> kube::Result<Result<(), String>> {
     let source = cluster.bucket.as_ref().and_then(|settings| settings.source.as_ref());
     let Some(name) = source.and_then(|it| it.encryption_key_secret_name.as_ref()) else {
         return Ok(Ok(()));
@@ -34,7 +37,8 @@ pub(super) async fn restore(client: &Client, cluster: &Cluster) -> kube::Result<
         limit_bytes: Some(LOG_BYTES_MAX),
         ..LogParams::default()
     };
-    let (pods, pod) = (Api::<Pod>::namespaced(client.clone(), &cluster.namespace), pod_name(cluster));
+    let (pods, pod) =
+        (Api::<Pod>::namespaced(client.clone(), &cluster.namespace), pod_name(cluster));
     Ok(match decrypt(&pods.logs(&pod, &parameters).await?, &key.0) {
         Ok(entries) => import_cas(client, cluster, &entries).await?.map_err(|it| it.to_string()),
         Err(cause) => Err(format!("cannot restore the CAs ({cause}): delete pod {pod} to retry")),

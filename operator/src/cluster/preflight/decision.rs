@@ -66,7 +66,11 @@ pub(super) fn keep_annotations(cluster: &mut Cluster, accepted: Option<&BucketSe
 }
 
 /// Compares the `objects` of a check, which end with the pod, with the observed ones.
-pub(super) fn next(cluster: &Cluster, mut objects: Vec<Rendered>, observed: &Observed) -> CheckStep {
+pub(super) fn next(
+    cluster: &Cluster,
+    mut objects: Vec<Rendered>,
+    observed: &Observed,
+) -> CheckStep {
     let conflict = |it: &Rendered| check_owner(cluster, &it.title(), observed.object(it)?).err();
     if let Some(conflict) = objects.iter().find_map(conflict) {
         return CheckStep::Report(Health::stalled(conflict.reason(), conflict.to_string()));

@@ -23,7 +23,8 @@ use super::{CONTROLLER_PORT, REPLICATION_PORT, pod, properties};
 use crate::cluster::spec::{Cluster, TlsStage};
 
 /// Suffixes of the broker configs whose values are URLs that brokers connect to.
-const URL_CONFIGS: [&str; 4] = [".jwks.endpoint.url", ".otlp.endpoint", ".bucket.endpoint", ".restore.endpoint"];
+const URL_CONFIGS: [&str; 4] =
+    [".jwks.endpoint.url", ".otlp.endpoint", ".bucket.endpoint", ".restore.endpoint"];
 /// The port of the cloud providers' storage and token services.
 const HTTPS_PORT: i32 = 443;
 /// The usual API server ports, in case its Service is unreadable.
@@ -86,7 +87,10 @@ pub(crate) fn rules(
 }
 
 /// Returns the rules for DNS and for the configured endpoints.
-pub(super) fn external_rules(cluster: &Cluster, inputs: &EgressInputs) -> Vec<NetworkPolicyEgressRule> {
+pub(super) fn external_rules(
+    cluster: &Cluster,
+    inputs: &EgressInputs,
+) -> Vec<NetworkPolicyEgressRule> {
     let dns = |number| ["UDP", "TCP"].map(|protocol| port(protocol, IntOrString::Int(number)));
     let mut rules = vec![
         // No selector matches a resolver on the host network, such as NodeLocal DNSCache.

@@ -50,7 +50,9 @@ pub(crate) async fn store_status(
     status.metadata_version = status.metadata_version.or_else(|| before.metadata_version.clone());
     let warning = status.conditions.iter().find(|it| it.type_ == WARNING).cloned();
     status.conditions = health.conditions(&before.conditions, generation, Timestamp::now());
-    status.conditions.extend(warning.clone().map(|it| Condition { observed_generation: generation, ..it }));
+    status
+        .conditions
+        .extend(warning.clone().map(|it| Condition { observed_generation: generation, ..it }));
     if status == before {
         return Ok(Some(cluster.clone()));
     }

@@ -286,12 +286,13 @@ impl State {
         &self,
         request: describe_configs::DescribeConfigsRequest,
     ) -> describe_configs::DescribeConfigsResponse {
-        let config = |(name, value), config_source| describe_configs::DescribeConfigsResourceResult {
-            name,
-            value: Some(value),
-            config_source,
-            ..Default::default()
-        };
+        let config =
+            |(name, value), config_source| describe_configs::DescribeConfigsResourceResult {
+                name,
+                value: Some(value),
+                config_source,
+                ..Default::default()
+            };
         let mut response = describe_configs::DescribeConfigsResponse::default();
         for resource in request.resources {
             let configs = self.groups.get(&resource.resource_name).cloned().unwrap_or_default();

@@ -53,7 +53,8 @@ fn keeps_latest_backup_and_warns_when_overdue() {
         }}})
     };
     let (status, _) = reconcile(&mut raw, 961, &[backup(7), backup(6)]);
-    let last = json!({"generation": 7, "time": "1970-01-01T00:00:01Z", "includesCredentials": true});
+    let last =
+        json!({"generation": 7, "time": "1970-01-01T00:00:01Z", "includesCredentials": true});
     assert_eq!(status["tieredStorage"]["lastBackup"], last);
     assert_eq!(status["conditions"], json!([]));
     let (status, _) = reconcile(&mut raw, 962, &[]);
