@@ -22,6 +22,7 @@ mod object;
 mod per_broker;
 mod pools;
 mod selectors;
+mod tiered_storage;
 mod topic;
 mod user;
 
@@ -181,6 +182,10 @@ impl Conversion {
     }
 
     fn add_topic(&mut self, mut topic: Object) {
+let cluster = self.cluster(&cluster_name(&topic.cluster));
+if cluster.is_some_and(|cluster| cluster["spec"]["tieredStorage"].is_null()) {
+tiered_storage::disable_tiering(&mut topic);
+}
         match topic::spec(&mut topic) {
             Ok(spec) => {
                 self.add("KafkaTopic", &topic.name, &spec);
@@ -213,12 +218,16 @@ impl Conversion {
         }
     }
 
+    /// Finds a converted KafkaCluster.
+    fn cluster(&self, name: &str) -> Option<&Value> {
+        let mut clusters = self.resources.iter().filter(|it| it["kind"] == "KafkaCluster");
+        clusters.find(|cluster| cluster["metadata"]["name"] == name)
+    }
+
     /// Returns the user's authentication type if no listener of its KafkaCluster offers that type.
     fn missing_listener<'a>(&self, user: &'a Value) -> Option<&'a str> {
         let kind = user["authentication"]["type"].as_str()?.trim_end_matches("-external");
-        let mut clusters = self.resources.iter().filter(|it| it["kind"] == "KafkaCluster");
-        let name = &user["clusterRef"]["name"];
-        let cluster = clusters.find(|cluster| cluster["metadata"]["name"] == *name)?;
+let cluster = self.cluster(user["clusterRef"]["name"].as_str()?)?;
         let mut listeners = cluster["spec"]["listeners"].as_array()?.iter();
         let exists = listeners.any(|listener| listener["authentication"]["type"] == kind);
         (!exists).then_some(kind)

@@ -15,7 +15,7 @@ const ADVICE: &[(&str, &str)] = &[
     ("kafka.rack", "left out: set `rack` of each node pool"),
     ("kafka.authorization", "left out: only the `acls` of KafkaUsers apply"),
     ("kafka.quotas", "left out: set `defaultUserQuotas`, or `quotas` of each KafkaUser"),
-    ("kafka.tieredStorage", "left out: all records stay on the brokers' volumes"),
+    ("kafka.tieredStorage", "left out: no bucket was recognized. Set `tieredStorage`"),
     ("kafka.metricsConfig", "left out: pods always serve metrics on port 8080"),
     ("jmxOptions", "left out: there is no JMX. Metrics are at port 8080 of the pods"),
     ("kafka.logging", "left out: `kafka-configs.sh` changes log levels while a broker runs"),

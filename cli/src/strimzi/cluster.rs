@@ -8,6 +8,7 @@ use super::listeners::listeners;
 use super::names::cluster_name;
 use super::object::{Object, put};
 use super::pools::node_pools;
+use super::tiered_storage::tiered_storage;
 use super::user::principal;
 
 /// Returns the super users, or `None` if the cluster does not use authorization.
@@ -59,6 +60,7 @@ pub(super) fn spec(
         kafka.take_if("/spec/kafka/rack/type", "topology-label");
         spec["rack"] = json!({"topologyKey": label});
     }
+    put(&mut spec, "tieredStorage", tiered_storage(kafka, &name));
     put(&mut spec, "config", configs(kafka, "/spec/kafka/config", &broker::CONFIGS));
     kafka.note_resource(
         "addresses and CAs change: see `status.listeners` of the KafkaCluster for the addresses, \

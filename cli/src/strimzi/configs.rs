@@ -148,6 +148,7 @@ mod tests {
         let expected = json!({
             "cleanup.policy": "compact,delete",
             "min.cleanable.dirty.ratio": "0.1",
+            "remote.storage.enable": "true",
             "retention.ms": 7_200_000,
             "unclean.leader.election.enable": "false",
         });
@@ -157,7 +158,6 @@ mod tests {
         let lines = notes.lines();
         let rejected = [
             "preallocate=\"true\"",
-            "remote.storage.enable:",
             "rsm.config.storage.aws.secret.access.key:",
             "segment.bytes=",
         ];

@@ -324,3 +324,56 @@ fn does_not_weaken_oauth_checks() {
         assert!(notes.iter().any(|it| it.contains("cannot become oauth") && it.contains(field)));
     }
 }
+
+/// Converts a cluster with this plugin config, and a tiered topic. Returns the cluster's
+/// `tieredStorage`, whether the topic stays tiered, and the notes.
+fn imported_with_plugin(config: &Value) -> (Value, bool, String) {
+    let mut all = documents::read(RENDERED).unwrap();
+    all[0]["spec"]["kafka"]["tieredStorage"] =
+        json!({"type": "custom", "remoteStorageManager": {"config": config}});
+    all[1]["spec"]["config"]["remote.storage.enable"] = json!(true);
+    let Conversion { resources, notes, .. } = convert(all).unwrap();
+    let is_tiered = resources[1]["spec"]["config"]["remote.storage.enable"] == "true";
+    (resources[0]["spec"]["tieredStorage"].clone(), is_tiered, notes.lines().join("\n"))
+}
+
+#[test]
+fn converts_bucket_without_its_credentials() {
+    let (spec, is_tiered, notes) = imported_with_plugin(&json!({
+        "storage.s3.bucket.name": "logs",
+        "storage.s3.endpoint.url": "http://store:9000",
+        "storage.s3.region": "eu-west-1",
+        "storage.aws.secret.access.key": "hidden",
+        "encryption.enabled": "true",
+    }));
+    let expected = json!({
+        "url": "s3://logs/barnabas/events",
+        "endpoint": "http://store:9000",
+        "region": "eu-west-1",
+        "credentialsSecretName": "events-bucket",
+    });
+    assert_eq!((spec, is_tiered), (expected, true));
+    for part in ["Secret events-bucket", "storage.aws.secret.access.key", "do not encrypt"] {
+        assert!(notes.contains(part) && !notes.contains("hidden"), "{part}: {notes}");
+    }
+    let gcs = imported_with_plugin(&json!({"storage.gcs.bucket.name": "logs"})).0;
+    assert_eq!(gcs["url"], "gs://logs/barnabas/events");
+    let azure = json!({"storage.azure.container.name": "logs", "storage.azure.account.name": "shop"});
+    assert_eq!(imported_with_plugin(&azure).0["account"], "shop");
+}
+
+#[test]
+fn disables_tiering_if_bucket_is_unknown() {
+    for config in [
+        json!({"storage.root": "/mnt/hidden"}),
+        json!({"storage.s3.bucket.name": "${env:BUCKET}"}),
+        json!({"storage.s3.bucket.name": "logs", "storage.s3.endpoint.url": "http://a:hidden@b"}),
+        json!({"storage.azure.container.name": "logs"}),
+    ] {
+        let (spec, is_tiered, notes) = imported_with_plugin(&config);
+        assert_eq!((spec, is_tiered), (Value::Null, false), "{config}");
+        for part in ["spec.kafka.tieredStorage: left out", "remote.storage.enable: left out"] {
+            assert!(notes.contains(part) && !notes.contains("hidden"), "{part}: {notes}");
+        }
+    }
+}
