@@ -60,6 +60,31 @@ groups:
     annotations:
       summary: 'PVC {{ $labels.persistentvolumeclaim }} is predicted to fill up within three days'
       runbook_url: docs/alerts.md#kafkadiskfillsup
+- name: kafka-bucket
+  rules:
+  - alert: KafkaBucketUnusable
+    expr: min by (namespace, kafka_barnabas_dev_cluster, pod) (barnabas_tiered_storage_bucket_ready) == 0
+    for: 5m
+    labels: {severity: critical}
+    annotations:
+      summary: '{{ $labels.pod }} cannot use its bucket'
+      runbook_url: docs/alerts.md#kafkabucketunusable
+  - alert: KafkaUploadsStalled
+    expr: max by (namespace, kafka_barnabas_dev_cluster, topic, partition) (barnabas_tiered_storage_stalled_seconds) > 0
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: 'Uploads of {{ $labels.topic }}-{{ $labels.partition }} have been stalled for {{ $value | humanizeDuration }}'
+      runbook_url: docs/alerts.md#kafkauploadsstalled
+  - alert: KafkaBackupOverdue
+    expr: |
+      min by (namespace, kafka_barnabas_dev_cluster) (barnabas_backup_age_seconds and barnabas_backup_enabled == 1)
+      > 3 * max by (namespace, kafka_barnabas_dev_cluster) (barnabas_backup_interval_seconds)
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: '{{ $labels.kafka_barnabas_dev_cluster }} has no backup of the last {{ $value | humanizeDuration }}'
+      runbook_url: docs/alerts.md#kafkabackupoverdue
 - name: kafka-nodes
   rules:
   - alert: KafkaNoActiveController

@@ -1,6 +1,7 @@
 //! Alerts that real faults raise in brokers without Kubernetes. The scenario `monitoring` raises
 //! most of the others.
 
+mod bucket;
 mod clients;
 mod dead_letters;
 mod disks;
@@ -20,12 +21,16 @@ use barnabas_testkit::results::Tally;
 /// Each fault has its own brokers, and a Prometheus with the chart's alerts.
 pub fn run(broker: &Path) -> Tally {
     thread::scope(|scope| {
-        // This test mostly waits, so it runs concurrently.
+        // These tests mostly wait, so they run concurrently.
         let lag_test = scope.spawn(|| lag::run(broker));
+let bucket_test = scope.spawn(|| bucket::run(broker));
         let mut tally = run_sequential(broker);
         tally.check("consumer lag (concurrent)", || {
             lag_test.join().map_err(|_| Failure::new("the lag test thread panicked"))?
         });
+tally.check("a bucket that cannot be written (concurrent)", || {
+bucket_test.join().map_err(|_| Failure::new("the bucket test thread panicked"))?
+});
         tally
     })
 }

@@ -380,11 +380,13 @@ mod tests {
         let chart = Path::new("../charts/barnabas-operator");
         let files =
             ["alerts.yaml", "dashboards/kafka-cluster.json", "dashboards/kafka-operator.json"];
+        // The server's test of the same name checks these.
+        let is_of_broker = |name: &str| name.starts_with("barnabas_backup_") || name.starts_with("barnabas_tiered_storage_");
         for file in files {
             let content = fs::read_to_string(chart.join(file)).unwrap();
             let words =
                 content.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_');
-            for name in words.filter(|word| word.starts_with("barnabas_")) {
+            for name in words.filter(|word| word.starts_with("barnabas_") && !is_of_broker(word)) {
                 let family = format!("# TYPE {} ", name.trim_end_matches("_bucket"));
                 assert!(text.lines().any(|line| line.starts_with(&family)), "{file}: {name}");
             }

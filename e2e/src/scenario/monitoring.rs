@@ -43,11 +43,14 @@ const COMMANDS: [&str; 3] = [
 ];
 const CHART: &str = "charts/barnabas-operator";
 /// Query fragments that have no series in a healthy test cluster.
-const QUIET: [&str; 4] = [
+const QUIET: [&str; 6] = [
     // Exported by the kubelet.
     "kubelet_volume_stats_",
     // A condition that does not hold is left out of most statuses.
     "type=\"Stalled\"",
+    // Only brokers with a bucket have these. The `alerts` stage covers them.
+    "barnabas_backup_",
+    "barnabas_tiered_storage_",
     // These series appear with the first event.
     "barnabas_operator_failures_total",
     "kafka_server_request_throttle_time_ms_total",

@@ -41,10 +41,17 @@ tests:
   - {series: 'barnabas_certificate_days_left{kind="KafkaCluster", namespace="kafka", name="events", listener="web"}', values: '13x400'}
   - {series: 'kafka_server_request_throttle_time_ms_total{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a", user="app"}', values: '0+60000x400'}
   - {series: 'barnabas_operator_failures_total{kind="KafkaCluster"}', values: '0+1x400'}
+  - {series: 'barnabas_tiered_storage_bucket_ready{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a"}', values: '0x400'}
+  - {series: 'barnabas_tiered_storage_stalled_seconds{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a", topic="t", partition="0"}', values: '60+60x400'}
+  - {series: 'barnabas_backup_enabled{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a"}', values: '1x400'}
+  - {series: 'barnabas_backup_interval_seconds{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a"}', values: '300x400'}
+  - {series: 'barnabas_backup_age_seconds{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a"}', values: '0+60x400'}
   promql_expr_test:
   - expr: count by (alertname) (ALERTS{alertstate="firing"})
     eval_time: 398m
     exp_samples:
+    - {labels: '{alertname="KafkaBackupOverdue"}', value: 1}
+    - {labels: '{alertname="KafkaBucketUnusable"}', value: 1}
     - {labels: '{alertname="KafkaCertificateExpires"}', value: 2}
     - {labels: '{alertname="KafkaClientsThrottled"}', value: 1}
     - {labels: '{alertname="KafkaConsumerLagGrows"}', value: 1}
@@ -68,6 +75,7 @@ tests:
     - {labels: '{alertname="KafkaUncleanElection"}', value: 1}
     - {labels: '{alertname="KafkaUnderMinIsr"}', value: 1}
     - {labels: '{alertname="KafkaUnderReplicated"}', value: 1}
+    - {labels: '{alertname="KafkaUploadsStalled"}', value: 1}
 # The operator waits for what may come by itself: for a replica that does not keep up, while the
 # cluster serves its clients, and for the cluster that a topic names.
 - interval: 1m

@@ -43,9 +43,14 @@ tests:
   - {series: 'barnabas_certificate_days_left{kind="KafkaCluster", namespace="kafka", name="events", listener="web"}', values: '13x60 90x199'}
   - {series: 'kafka_server_request_throttle_time_ms_total{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a", user="app"}', values: '0+60000x60 3600000x199'}
   - {series: 'barnabas_operator_failures_total{kind="KafkaCluster"}', values: '0+1x60 60x199'}
+  - {series: 'barnabas_tiered_storage_bucket_ready{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a"}', values: '0x60 1x199'}
+  - {series: 'barnabas_tiered_storage_stalled_seconds{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a", topic="t", partition="0"}', values: '60+60x60 stale'}
+  - {series: 'barnabas_backup_enabled{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a"}', values: '1x260'}
+  - {series: 'barnabas_backup_interval_seconds{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a"}', values: '300x260'}
+  - {series: 'barnabas_backup_age_seconds{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a"}', values: '0+60x60 310x199'}
   promql_expr_test:
   # All but the one that says that no operator acts.
-  - {expr: 'count(count by (alertname) (ALERTS{alertstate="firing"}))', eval_time: 60m, exp_samples: [{labels: '{}', value: 23}]}
+  - {expr: 'count(count by (alertname) (ALERTS{alertstate="firing"}))', eval_time: 60m, exp_samples: [{labels: '{}', value: 26}]}
   - {expr: ALERTS, eval_time: 200m, exp_samples: []}
 # An operator acts again.
 - interval: 1m
