@@ -182,10 +182,10 @@ impl Conversion {
     }
 
     fn add_topic(&mut self, mut topic: Object) {
-let cluster = self.cluster(&cluster_name(&topic.cluster));
-if cluster.is_some_and(|cluster| cluster["spec"]["tieredStorage"].is_null()) {
-tiered_storage::disable_tiering(&mut topic);
-}
+        let cluster = self.cluster(&cluster_name(&topic.cluster));
+        if cluster.is_some_and(|cluster| cluster["spec"]["tieredStorage"].is_null()) {
+            tiered_storage::disable_tiering(&mut topic);
+        }
         match topic::spec(&mut topic) {
             Ok(spec) => {
                 self.add("KafkaTopic", &topic.name, &spec);
@@ -227,7 +227,7 @@ tiered_storage::disable_tiering(&mut topic);
     /// Returns the user's authentication type if no listener of its KafkaCluster offers that type.
     fn missing_listener<'a>(&self, user: &'a Value) -> Option<&'a str> {
         let kind = user["authentication"]["type"].as_str()?.trim_end_matches("-external");
-let cluster = self.cluster(user["clusterRef"]["name"].as_str()?)?;
+        let cluster = self.cluster(user["clusterRef"]["name"].as_str()?)?;
         let mut listeners = cluster["spec"]["listeners"].as_array()?.iter();
         let exists = listeners.any(|listener| listener["authentication"]["type"] == kind);
         (!exists).then_some(kind)

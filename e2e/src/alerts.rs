@@ -23,14 +23,14 @@ pub fn run(broker: &Path) -> Tally {
     thread::scope(|scope| {
         // These tests mostly wait, so they run concurrently.
         let lag_test = scope.spawn(|| lag::run(broker));
-let bucket_test = scope.spawn(|| bucket::run(broker));
+        let bucket_test = scope.spawn(|| bucket::run(broker));
         let mut tally = run_sequential(broker);
         tally.check("consumer lag (concurrent)", || {
             lag_test.join().map_err(|_| Failure::new("the lag test thread panicked"))?
         });
-tally.check("a bucket that cannot be written (concurrent)", || {
-bucket_test.join().map_err(|_| Failure::new("the bucket test thread panicked"))?
-});
+        tally.check("a bucket that cannot be written (concurrent)", || {
+            bucket_test.join().map_err(|_| Failure::new("the bucket test thread panicked"))?
+        });
         tally
     })
 }

@@ -381,7 +381,9 @@ mod tests {
         let files =
             ["alerts.yaml", "dashboards/kafka-cluster.json", "dashboards/kafka-operator.json"];
         // The server's test of the same name checks these.
-        let is_of_broker = |name: &str| name.starts_with("barnabas_backup_") || name.starts_with("barnabas_tiered_storage_");
+        let is_of_broker = |name: &str| {
+            name.starts_with("barnabas_backup_") || name.starts_with("barnabas_tiered_storage_")
+        };
         for file in files {
             let content = fs::read_to_string(chart.join(file)).unwrap();
             let words =

@@ -156,11 +156,8 @@ mod tests {
         let mut notes = Notes::default();
         topic.finish(&mut notes);
         let lines = notes.lines();
-        let rejected = [
-            "preallocate=\"true\"",
-            "rsm.config.storage.aws.secret.access.key:",
-            "segment.bytes=",
-        ];
+        let rejected =
+            ["preallocate=\"true\"", "rsm.config.storage.aws.secret.access.key:", "segment.bytes="];
         for rejected in rejected {
             let count = lines.iter().filter(|line| line.contains(rejected)).count();
             assert_eq!(count, 1, "{rejected}: {lines:?}");

@@ -358,7 +358,8 @@ fn converts_bucket_without_its_credentials() {
     }
     let gcs = imported_with_plugin(&json!({"storage.gcs.bucket.name": "logs"})).0;
     assert_eq!(gcs["url"], "gs://logs/barnabas/events");
-    let azure = json!({"storage.azure.container.name": "logs", "storage.azure.account.name": "shop"});
+    let azure =
+        json!({"storage.azure.container.name": "logs", "storage.azure.account.name": "shop"});
     assert_eq!(imported_with_plugin(&azure).0["account"], "shop");
 }
 

@@ -33,7 +33,10 @@ const BACKENDS: [Backend; 3] = [
     Backend {
         scheme: "az",
         bucket: "storage.azure.container.name",
-        fields: &[("account", "storage.azure.account.name"), ("endpoint", "storage.azure.endpoint.url")],
+        fields: &[
+            ("account", "storage.azure.account.name"),
+            ("endpoint", "storage.azure.endpoint.url"),
+        ],
         credentials: "AZURE_STORAGE_ACCOUNT_KEY or AZURE_STORAGE_SAS_TOKEN",
     },
 ];
@@ -96,7 +99,9 @@ impl Backend {
 fn literal(field: &str, value: &Value) -> Option<String> {
     let text = value.as_str()?.trim();
     let (name, symbols) = match field {
-        "endpoint" => (text.strip_prefix("https://").or_else(|| text.strip_prefix("http://"))?, "-._/:[]"),
+        "endpoint" => {
+            (text.strip_prefix("https://").or_else(|| text.strip_prefix("http://"))?, "-._/:[]")
+        }
         "bucket" => (text, "-._"),
         _ => (text, "-_"),
     };

@@ -127,7 +127,7 @@ impl StoreClient {
         let (Self { store, node, url }, key) = (self.clone(), key.to_owned());
         let description = format!("{verb} {url}/{key} by {node}");
         Box::pin(async move {
-            let fate = store.state().faults.next(node);
+            let fate = store.state().faults.next(node, &key);
             sleep(fate.request_delay).await;
             store.deliver_late();
             store.trace.event(|| format!("store: {description}: {:?}", fate.outcome));

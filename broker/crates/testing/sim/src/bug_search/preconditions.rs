@@ -161,6 +161,7 @@ const PRECONDITIONS: &[Precondition] = &[
     (Scenario::has_dead_letters, DEAD_LETTER_BUGS),
     // Tiered storage and backups.
     (|it| it.bucket().is_some(), TIERING_BUGS),
+    (sweeps_often, &[Bug::SweepAfterReadError, Bug::SweepPendingUploads]),
     (Scenario::has_backups, BACKUP_BUGS),
     (|it| it.workload.transactions, &[Bug::HideRemoteAborts, Bug::KeepRestoredTransactions]),
     (|it| it.faults.moves && !it.faults.deletion, &[Bug::BootstrapWithoutProducers]),
@@ -186,6 +187,13 @@ pub(super) fn seed_for(bug: Bug, seed: u64) -> u64 {
 /// Whether the scenario has everything that the bug needs.
 pub(super) fn are_met(bug: Bug, scenario: &Scenario) -> bool {
     PRECONDITIONS.iter().all(|(holds, bugs)| !bugs.contains(&bug) || holds(scenario))
+}
+
+/// Two scans fit into one store fault, and no backup protects or delays their deletions.
+fn sweeps_often(scenario: &Scenario) -> bool {
+    let grace_ms =
+        scenario.setting("barnabas.bucket.orphan.grace.ms").and_then(|it| it.parse().ok());
+    !scenario.has_backups() && grace_ms.is_some_and(|ms: u64| ms < 1_500)
 }
 
 fn corrupts_metadata(scenario: &Scenario) -> bool {

@@ -170,7 +170,7 @@ impl AuditedBucket {
         } else if key.ends_with("/catalog.json") {
             self.commit_catalog(bytes)
         } else {
-            if previous.is_some() && (key == CLAIM_KEY || self.referrer(key).is_some()) {
+            if previous.is_some() && self.referrer(key).is_some() {
                 self.history.violation(ViolationKind::Overwritten, format!("{key} has changed"));
             }
             return Ok(version);

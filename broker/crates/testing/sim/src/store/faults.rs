@@ -47,6 +47,8 @@ pub(super) struct StoreFaults {
     health: Health,
     /// The only node that `health` affects, or `None` for all.
     node: Option<i32>,
+    /// `health` affects only keys that end with this.
+    suffix: &'static str,
     until: Instant,
 }
 
@@ -54,7 +56,7 @@ impl StoreFaults {
     pub(super) fn new(random: Random) -> Self {
         let failure_rate = random.pick(&[0.0, 0.005, 0.03]);
         let (health, until) = (Health::Normal, Instant::now());
-        Self { random, is_enabled: false, failure_rate, health, node: None, until }
+        Self { random, is_enabled: false, failure_rate, health, node: None, suffix: "", until }
     }
 
     pub(super) fn set_enabled(&mut self, is_enabled: bool) {
@@ -62,8 +64,8 @@ impl StoreFaults {
     }
 
     /// Draws the fate of a request from `node`.
-    pub(super) fn next(&mut self, node: i32) -> Fate {
-        let health = self.health_for(node);
+    pub(super) fn next(&mut self, node: i32, key: &str) -> Fate {
+        let health = self.health_for(node, key);
         let random = &self.random;
         let failure_rate = match health {
             _ if !self.is_enabled => 0.0,
@@ -89,15 +91,19 @@ impl StoreFaults {
         }
     }
 
-    fn health_for(&mut self, node: i32) -> Health {
+    fn health_for(&mut self, node: i32, key: &str) -> Health {
         if Instant::now() >= self.until {
             let faults = [Health::Slow, Health::Flaky, Health::Flaky, Health::Down, Health::Hung];
             let is_normal = self.random.chance(0.5);
             self.health = if is_normal { Health::Normal } else { self.random.pick(&faults) };
             self.node = self.random.chance(0.5).then_some(node);
+            self.suffix =
+                self.random.pick(&["", "", "", "", ".log", "manifest.json", "catalog.json"]);
             self.until = Instant::now() + self.random.millis(500..6_000);
         }
-        let is_affected = self.is_enabled && self.node.is_none_or(|only| only == node);
+        let is_affected = self.is_enabled
+            && key.ends_with(self.suffix)
+            && self.node.is_none_or(|only| only == node);
         if is_affected { self.health } else { Health::Normal }
     }
 }

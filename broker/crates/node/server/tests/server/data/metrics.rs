@@ -60,7 +60,8 @@ fn chart_metric_names() -> BTreeSet<String> {
     let dashboards = fs::read_dir(chart.join("dashboards")).unwrap();
     let mut files: Vec<_> = dashboards.map(|entry| entry.unwrap().path()).collect();
     files.push(chart.join("alerts.yaml"));
-    let name = Regex::new(r"\b(kafka|process|barnabas_backup|barnabas_tiered_storage)_[a-z0-9_]+").unwrap();
+    let name = Regex::new(r"\b(kafka|process|barnabas_backup|barnabas_tiered_storage)_[a-z0-9_]+")
+        .unwrap();
     let mut names = BTreeSet::new();
     for file in files {
         let text = fs::read_to_string(file).unwrap();
@@ -78,8 +79,8 @@ async fn exports_all_metrics_used_by_chart() {
     client.produce(0, batch(BatchOptions::default(), server.clock.wall_ms(), &[b"a"])).await;
     server.node.monitoring.metrics.access.throttled("app", Duration::from_secs(1));
     server.node.monitoring.metrics.shares.dead_letters.failed("app");
-server.node.monitoring.metrics.backup().enabled.set(1);
-server.node.monitoring.metrics.tiering().set_stalled([("topic", 0, 60_000)].into_iter());
+    server.node.monitoring.metrics.backup().enabled.set(1);
+    server.node.monitoring.metrics.tiering().set_stalled([("topic", 0, 60_000)].into_iter());
     let text = server.node.metrics();
     let is_exported = |name: &str| {
         let family = format!("# TYPE {} ", name.trim_end_matches("_bucket"));
