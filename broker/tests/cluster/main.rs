@@ -3,6 +3,7 @@
 #![expect(clippy::expect_used, reason = "a test fails by panicking")]
 
 mod acls;
+mod backups;
 mod client;
 mod groups;
 mod logs;

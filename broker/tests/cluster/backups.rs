@@ -1,0 +1,153 @@
+//! Backups and the sweeper, observed through the bucket.
+
+use std::fs;
+use std::path::PathBuf;
+
+use barnabas_backup::{BackupKey, Catalog, GenerationSummary, TopicBackup, unseal_files};
+use barnabas_backup_store::{BackupReader, Depth, ReadError, verify_generation, verify_topics};
+use barnabas_objects::{Bucket, LocalStores, StoreSettings};
+use barnabas_wire::ErrorCode;
+use barnabas_wire::api::delete_topics::DeleteTopicsRequest;
+use tempfile::TempDir;
+use tokio::runtime::{Builder, Runtime};
+
+use crate::TIMEOUT;
+use crate::nodes::{CLUSTER, TestCluster, eventually};
+use crate::tiered_replicas::{offset, produce};
+
+const KEY: [u8; 32] = [b'k'; 32];
+const LATEST: i64 = -1;
+
+/// A bucket, a key file and a secrets directory.
+struct Fixture {
+    dir: TempDir,
+    runtime: Runtime,
+    reader: BackupReader,
+}
+
+#[test]
+fn survives_coordinator_failure_and_retains_deleted_topic() {
+    let (bucket, mut nodes) = Fixture::start();
+    assert_eq!(nodes.client(0).create("t"), ErrorCode::NONE);
+    append(&nodes, 0);
+    let replaced = bucket.path(&bucket.await_backup(1).partitions[0].segments[0].log_key());
+    nodes.kill(0);
+    eventually(TIMEOUT, || nodes.client(1).leader("t").is_some_and(|leader| leader != 0));
+    append(&nodes, 1);
+    let topic = bucket.await_backup(2);
+    assert_eq!(topic.segments().count(), 1, "small segments are merged");
+
+    let topic_names = vec!["t".to_owned()];
+    let request = DeleteTopicsRequest { topic_names, timeout_ms: 30_000, topics: Vec::new() };
+    assert_eq!(nodes.client(1).call(5, &request).responses[0].error_code, ErrorCode::NONE);
+    eventually(TIMEOUT, || bucket.catalog().deleted_topics.len() == 1);
+    let later = bucket.path(&bucket.latest().topics.key);
+    eventually(TIMEOUT, || !replaced.exists() && !later.exists());
+    let retained = bucket.await_backup(2);
+    assert!(retained.segments().eq(topic.segments()));
+    assert!(bucket.damage(&retained, Depth::Checksums).is_empty());
+}
+
+#[test]
+fn detects_damage_and_recovers_with_full_backup() {
+    let (bucket, mut nodes) = Fixture::start();
+    assert_eq!(nodes.client(0).create("t"), ErrorCode::NONE);
+    append(&nodes, 0);
+    let topic = bucket.await_backup(1);
+    let segment = &topic.partitions[0].segments[0];
+    fs::write(bucket.path(&segment.log_key()), vec![0; segment.log_bytes as usize]).unwrap();
+    assert!(bucket.damage(&topic, Depth::Sizes).is_empty());
+    assert_eq!(bucket.damage(&topic, Depth::Checksums), ["t-0"]);
+    fs::remove_file(bucket.path(&segment.index_key())).unwrap();
+    assert_eq!(bucket.damage(&topic, Depth::Sizes), ["t-0"]);
+
+    // A running generation may already have read the object.
+    eventually(TIMEOUT, || {
+        let latest = bucket.latest();
+        let Ok(read) = bucket.runtime.block_on(bucket.reader.generation(&latest)) else {
+            return false;
+        };
+        let is_damaged = read.segments().any(|it| it == segment);
+        if is_damaged {
+            fs::write(bucket.path(&latest.topics.key), "").unwrap();
+        }
+        !is_damaged
+    });
+    (0..3).for_each(|id| nodes.kill(id));
+    let (latest, reader) = (bucket.latest(), &bucket.reader);
+    let verify = |key: &BackupKey| {
+        bucket.runtime.block_on(verify_generation(reader, &latest, Some(key), Depth::Checksums))
+    };
+    let key = BackupKey::parse(&KEY).unwrap();
+    assert!(verify(&key).unwrap().problems.is_empty());
+    let other = BackupKey::parse(&[b'x'; 32]).unwrap();
+    assert!(matches!(verify(&other), Err(ReadError::WrongKey { .. })));
+    let sealed = bucket.runtime.block_on(reader.sealed_files(&latest)).unwrap().unwrap();
+    let files = Vec::from_iter(unseal_files(&key, &sealed).unwrap());
+    assert_eq!(files, [("ca.key".to_owned(), b"private".to_vec())]);
+}
+
+/// Produces the record with the offset `at`.
+fn append(nodes: &TestCluster, at: i64) {
+    eventually(TIMEOUT, || {
+        let Some(leader) = nodes.client(1).leader("t") else { return false };
+        let mut client = nodes.client(leader);
+        offset(&mut client, "t", LATEST) == at && produce(&mut client, "t", at) == at
+    });
+}
+
+impl Fixture {
+    fn start() -> (Self, TestCluster) {
+        let dir = TempDir::new().expect("temp dir should be created");
+        let root = dir.path().display().to_string();
+        // The layout of a mounted Secret.
+        fs::create_dir_all(format!("{root}/secrets/..data"))
+            .and_then(|()| fs::write(format!("{root}/secrets/..data/ca.key"), "private"))
+            .and_then(|()| {
+                std::os::unix::fs::symlink("..data/ca.key", format!("{root}/secrets/ca.key"))
+            })
+            .and_then(|()| fs::write(format!("{root}/key"), KEY))
+            .and_then(|()| fs::create_dir(format!("{root}/bucket")))
+            .expect("temp dir should be writable");
+        let url = format!("file://{root}/bucket");
+        let nodes = TestCluster::start(&format!(
+            "barnabas.bucket.url={url}\nbarnabas.bucket.orphan.grace.ms=200\n\
+             barnabas.backup.enable=true\nbarnabas.backup.interval.ms=300\n\
+             barnabas.backup.generations=1\nbarnabas.backup.key.file={root}/key\n\
+             barnabas.backup.secrets.dir={root}/secrets\n"
+        ));
+        let settings = StoreSettings::new(url.parse().expect("URL should be valid"));
+        let store = Bucket::open(&LocalStores, &settings).expect("bucket should open");
+        let runtime = Builder::new_current_thread().enable_all().build();
+        let runtime = runtime.expect("runtime should start");
+        (Self { dir, runtime, reader: BackupReader::new(&store, CLUSTER) }, nodes)
+    }
+
+    fn path(&self, key: &str) -> PathBuf {
+        self.dir.path().join("bucket").join(key)
+    }
+
+    fn catalog(&self) -> Catalog {
+        self.runtime.block_on(self.reader.catalog()).expect("catalog should be readable")
+    }
+
+    fn latest(&self) -> GenerationSummary {
+        self.catalog().generations.pop().expect("a backup should be complete")
+    }
+
+    fn await_backup(&self, end_offset: i64) -> TopicBackup {
+        let mut found = None;
+        eventually(TIMEOUT, || {
+            found = self.runtime.block_on(self.reader.topic("t", None)).ok().map(|it| it.1);
+            found.as_ref().is_some_and(|topic| topic.partitions[0].end_offset == end_offset)
+        });
+        found.expect("topic should be backed up")
+    }
+
+    /// The partitions of the damaged objects.
+    fn damage(&self, topic: &TopicBackup, depth: Depth) -> Vec<String> {
+        let check = verify_topics(&self.reader, std::slice::from_ref(topic), depth);
+        let problems = self.runtime.block_on(check).expect("bucket should be readable").problems;
+        problems.into_iter().map(|(partition, _)| partition).collect()
+    }
+}
