@@ -52,7 +52,7 @@ fn commit(mut coordinator: Client, first: i64, acked: &AtomicI64) -> i64 {
 }
 
 /// Looks up the group's coordinator, if available.
-fn coordinator(node: &mut Client) -> Option<i32> {
+pub(crate) fn coordinator(node: &mut Client) -> Option<i32> {
     let request = FindCoordinatorRequest {
         coordinator_keys: vec![GROUP.into()],
         ..FindCoordinatorRequest::default()
@@ -62,7 +62,7 @@ fn coordinator(node: &mut Client) -> Option<i32> {
 }
 
 /// The committed offset; `None` while the coordinator has not loaded it.
-fn committed(coordinator: &mut Client) -> io::Result<Option<i64>> {
+pub(crate) fn committed(coordinator: &mut Client) -> io::Result<Option<i64>> {
     let request = OffsetFetchRequest {
         groups: vec![OffsetFetchRequestGroup {
             group_id: GROUP.into(),

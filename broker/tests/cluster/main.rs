@@ -15,6 +15,7 @@ mod nodes;
 mod ports;
 mod quotas;
 mod rest_proxy;
+mod restore;
 mod schema_registry;
 mod tiered_replicas;
 mod tiered_storage;

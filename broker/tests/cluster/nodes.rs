@@ -19,6 +19,7 @@ const DIRECTORIES: [&str; 3] =
 const TIMEOUT: Duration = Duration::from_secs(60);
 
 pub(crate) struct TestCluster {
+    cluster_id: &'static str,
     dir: TempDir,
     clients: [u16; 3],
     controllers: [u16; 3],
@@ -51,6 +52,27 @@ impl TestCluster {
     }
 
     fn with_voters(
+        roles: [&str; 3],
+        extra: &str,
+        is_static: bool,
+        user: Option<&'static str>,
+    ) -> Self {
+        let mut nodes = Self::stopped(CLUSTER, roles, extra, is_static, user);
+        for id in 0..3 {
+            nodes.run(id);
+        }
+        // Wait for all brokers, because replicas are only assigned to registered brokers.
+        let brokers: Vec<i32> = (0..3).filter(|id| roles[index(*id)].contains("broker")).collect();
+        for id in &brokers {
+            let mut client = nodes.client(*id);
+            eventually(TIMEOUT, || client.brokers() == brokers.len());
+        }
+        nodes
+    }
+
+    /// Configures three nodes without starting them.
+    pub(crate) fn stopped(
+        cluster_id: &'static str,
         roles: [&str; 3],
         extra: &str,
         is_static: bool,
@@ -93,17 +115,7 @@ impl TestCluster {
         }
         let children = [None, None, None];
         let voters = if is_static { String::new() } else { voters.join(",") };
-        let mut nodes = Self { dir, clients, controllers, voters, user, children };
-        for id in 0..3 {
-            nodes.run(id);
-        }
-        // Wait for all brokers, because replicas are only assigned to registered brokers.
-        let brokers: Vec<i32> = (0..3).filter(|id| has_role(index(*id), "broker")).collect();
-        for id in &brokers {
-            let mut client = nodes.client(*id);
-            eventually(TIMEOUT, || client.brokers() == brokers.len());
-        }
-        nodes
+        Self { cluster_id, dir, clients, controllers, voters, user, children }
     }
 
     /// Starts a node.
@@ -140,7 +152,7 @@ impl TestCluster {
     fn run_with(&mut self, id: i32, arguments: &[&str]) {
         let config = self.dir.path().join(format!("{id}.properties"));
         let child = Command::new(env!("CARGO_BIN_EXE_barnabas-broker"))
-            .args(["run", "--cluster-id", CLUSTER])
+            .args(["run", "--cluster-id", self.cluster_id])
             .args(arguments)
             .arg("--config")
             .arg(config)

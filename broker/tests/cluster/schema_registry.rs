@@ -145,7 +145,7 @@ fn register(port: u16, subject: &str, primitive: &str) -> Value {
 }
 
 /// Sends a request as the super user, and returns the body of any response.
-fn http(port: u16, target: &str, body: &str) -> Option<Value> {
+pub(crate) fn http(port: u16, target: &str, body: &str) -> Option<Value> {
     let mut stream = TcpStream::connect(("127.0.0.1", port)).ok()?;
     stream.set_read_timeout(Some(TIMEOUT)).ok()?;
     let text = format!(

@@ -136,7 +136,7 @@ pub(crate) fn producer_at(client: &mut Client, topic: &str, fetch_offset: i64) -
     Some(RecordBatch::parse(&bytes).ok()?.header.producer_id)
 }
 
-fn delete_records(client: &mut Client, topic: &str, offset: i64) {
+pub(crate) fn delete_records(client: &mut Client, topic: &str, offset: i64) {
     let partitions = vec![DeleteRecordsPartition { partition_index: 0, offset }];
     let topics = vec![DeleteRecordsTopic { name: topic.into(), partitions }];
     let response = client.call(2, &DeleteRecordsRequest { topics, timeout_ms: 30_000 });

@@ -1,0 +1,203 @@
+//! Restores of a lost cluster and of a deleted topic.
+
+mod fixture;
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use barnabas_records::{BatchOptions, ProducerFields};
+use barnabas_wire::api::alter_user_scram_credentials::ScramCredentialUpsertion;
+use barnabas_wire::api::create_topics::CreatableTopic;
+use barnabas_wire::api::incremental_alter_configs::{AlterConfigsResource, AlterableConfig};
+use barnabas_wire::api::offset_commit::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
+use barnabas_wire::api::{
+    AlterUserScramCredentialsRequest, CreateAclsRequest, DeleteTopicsRequest,
+    DescribeUserScramCredentialsRequest, IncrementalAlterConfigsRequest, MetadataRequest,
+    OffsetCommitRequest,
+};
+use barnabas_wire::{ErrorCode, SecretBytes};
+
+use self::fixture::{Fixture, create, fetch, shared_dir};
+use crate::TIMEOUT;
+use crate::acls::grant;
+use crate::groups::{committed, coordinator};
+use crate::nodes::{CLUSTER, eventually};
+use crate::schema_registry::http;
+use crate::tiered_replicas::{delete_records, offset};
+
+const NEW_CLUSTER: &str = "5L6g3nShT-eMCtK--X86sw";
+const COMPACTED: &[(&str, &str)] =
+    &[("cleanup.policy", "compact"), ("min.compaction.lag.ms", "3600000")];
+const TIERED: &[(&str, &str)] =
+    &[("remote.storage.enable", "true"), ("local.retention.bytes", "1")];
+/// Each of these topics gets 5 records.
+const TOPICS: [(&str, &[(&str, &str)]); 4] =
+    [("t", &[]), ("emptied", &[]), ("compacted", COMPACTED), ("tiered", TIERED)];
+
+#[test]
+fn restores_lost_cluster_through_crashes_until_independent() {
+    let dir = shared_dir();
+    let old = Fixture::start(dir.path(), CLUSTER, "");
+    write_records(&old);
+    write_state(&old);
+    let expected = TOPICS.map(|(topic, _)| old.content(topic));
+    old.await_backup();
+    drop(old);
+    let (source, key) = (dir.path().join(CLUSTER), dir.path().join("restore-key"));
+    let objects = files(&source);
+    let segments = objects.iter().filter(|(path, _)| path.extension() == Some("log".as_ref()));
+    for (path, content) in segments.clone() {
+        fs::write(path, vec![0; content.len()]).unwrap();
+    }
+    fs::write(&key, [b'x'; 32]).unwrap();
+
+    let settings = format!(
+        "barnabas.restore.url=file://{}\nbarnabas.restore.key.file={}\n\
+         barnabas.restore.hold.listeners=true\n",
+        source.display(),
+        key.display()
+    );
+    let mut new = Fixture::start(dir.path(), NEW_CLUSTER, &settings);
+    new.await_error("use the original key");
+    assert!(!serves(&new, "node"));
+    fs::copy(dir.path().join("key"), &key).unwrap();
+    new.await_phase("Held");
+    new.await_error("is corrupt");
+    assert_eq!(new.nodes.client(1).leader("compacted"), None);
+    assert_eq!(offset(&mut new.leader("t"), "t", -1), 5, "no segment is downloaded first");
+
+    (0..3).for_each(|id| new.nodes.kill(id));
+    segments.for_each(|(path, content)| fs::write(path, content).unwrap());
+    (0..3).for_each(|id| new.run(id));
+    new.await_phase("Held");
+    assert!(!serves(&new, "app"));
+    let rejected = http(new.registry_ports[1], "GET /subjects", "").unwrap();
+    assert!(rejected.to_string().contains("being restored"), "{rejected}");
+    release(&new);
+    new.await_phase("Independent");
+    assert!(files(&source) == objects, "the source is unchanged");
+    fs::remove_dir_all(&source).unwrap();
+
+    assert_eq!(TOPICS.map(|(topic, _)| new.content(topic)), expected);
+    check_state(&new);
+    new.await_backup();
+    assert_eq!(new.nodes.terminate(2), Some(0));
+    for ((topic, _), expected) in TOPICS.iter().zip(expected) {
+        eventually(TIMEOUT, || new.nodes.client(1).leader(topic) == Some(1));
+        assert_eq!(new.content(topic), expected, "{topic}");
+        assert_eq!(new.produce(topic, BatchOptions::default()), 5);
+    }
+}
+
+#[test]
+fn restores_deleted_topics_for_cluster_admins() {
+    let dir = shared_dir();
+    let cluster = Fixture::start(dir.path(), CLUSTER, "barnabas.backup.generations=1\n");
+    write_records(&cluster);
+    let expected = TOPICS.map(|(topic, _)| cluster.content(topic));
+    cluster.await_backup();
+    let restore = |user, source: &str, name: &str| {
+        let (restore_from, name) = (source.to_owned(), name.to_owned());
+        let topic = CreatableTopic { name, restore_from, ..CreatableTopic::default() };
+        create(&mut cluster.nodes.client_of(user, 1), topic)
+    };
+    assert_eq!(restore("node", "t", "t"), ErrorCode::TOPIC_ALREADY_EXISTS);
+    let topic_names = TOPICS.map(|(topic, _)| topic.to_owned()).into();
+    let delete = DeleteTopicsRequest { topic_names, topics: Vec::new(), timeout_ms: 30_000 };
+    cluster.nodes.client(1).call(5, &delete);
+    cluster.nodes.client(1).call(3, &CreateAclsRequest { creations: vec![grant("t")] });
+    cluster.await_backup();
+
+    assert_eq!(restore("app", "t", "t"), ErrorCode::CLUSTER_AUTHORIZATION_FAILED);
+    assert_eq!(restore("node", "unknown", "t"), ErrorCode::RESOURCE_NOT_FOUND);
+    assert_eq!(restore("node", "t@latest", "t"), ErrorCode::INVALID_REQUEST);
+    let names = ["t", "emptied", "renamed", "tiered"];
+    for ((topic, _), name) in TOPICS.iter().zip(names) {
+        assert_eq!(restore("node", topic, name), ErrorCode::NONE, "{topic}");
+    }
+    assert_eq!(names.map(|name| cluster.content(name)), expected);
+    assert_eq!(names.map(|name| cluster.produce(name, BatchOptions::default())), [5; 4]);
+    cluster.await_backup();
+}
+
+fn write_records(cluster: &Fixture) {
+    for (topic, configs) in TOPICS {
+        cluster.create(topic, configs);
+        (0..5).for_each(|at| assert_eq!(cluster.produce(topic, BatchOptions::default()), at));
+    }
+    delete_records(&mut cluster.leader("t"), "t", 1);
+    delete_records(&mut cluster.leader("emptied"), "emptied", 5);
+}
+
+/// Writes an open transaction, an ACL, a credential, a committed offset and a schema.
+fn write_state(cluster: &Fixture) {
+    cluster.create("open", &[]);
+    let producer = ProducerFields { id: 9, epoch: 0, base_sequence: 0 };
+    cluster.produce("open", BatchOptions { producer, transactional: true, ..Default::default() });
+    let mut client = cluster.nodes.client(1);
+    client.call(3, &CreateAclsRequest { creations: vec![grant("tiered")] });
+    let upsertions = vec![ScramCredentialUpsertion {
+        name: "scram".to_owned(),
+        mechanism: 1,
+        iterations: 4096,
+        salt: SecretBytes(vec![1; 16].into()),
+        salted_password: SecretBytes(vec![2; 32].into()),
+    }];
+    client.call(0, &AlterUserScramCredentialsRequest { deletions: Vec::new(), upsertions });
+    let partitions =
+        vec![OffsetCommitRequestPartition { committed_offset: 3, ..Default::default() }];
+    let topic = OffsetCommitRequestTopic { name: "t".into(), partitions, ..Default::default() };
+    let commit =
+        OffsetCommitRequest { group_id: "g".into(), topics: vec![topic], ..Default::default() };
+    eventually(TIMEOUT, || {
+        let response = coordinator(&mut client).map(|id| cluster.nodes.client(id).call(9, &commit));
+        response.is_some_and(|it| it.topics[0].partitions[0].error_code == ErrorCode::NONE)
+    });
+    eventually(TIMEOUT, || {
+        let schema = r#"{"schema":"\"int\""}"#;
+        let response = http(cluster.registry_ports[1], "POST /subjects/s/versions", schema);
+        response.is_some_and(|it| it["id"] == 1)
+    });
+}
+
+fn check_state(cluster: &Fixture) {
+    eventually(TIMEOUT, || {
+        let read = fetch(&mut cluster.leader("open"), "open", 0, 1);
+        let aborted = read.aborted_transactions.unwrap_or_default();
+        read.last_stable_offset == 2 && aborted.iter().any(|it| it.producer_id == 9)
+    });
+    assert_eq!(cluster.nodes.client_of("app", 1).topics(), ["tiered"]);
+    let users = DescribeUserScramCredentialsRequest { users: None };
+    assert_eq!(cluster.nodes.client(1).call(0, &users).results[0].user, "scram");
+    let mut offset = None;
+    eventually(TIMEOUT, || {
+        offset = committed(&mut cluster.leader("__consumer_offsets")).ok().flatten();
+        offset.is_some()
+    });
+    assert_eq!(offset, Some(3));
+    eventually(TIMEOUT, || {
+        let response = http(cluster.registry_ports[2], "GET /subjects/s/versions/1", "");
+        response.is_some_and(|it| it["id"] == 1)
+    });
+}
+
+fn serves(cluster: &Fixture, user: &str) -> bool {
+    cluster.nodes.client_of(user, 1).try_call(9, &MetadataRequest::default()).is_ok()
+}
+
+fn release(cluster: &Fixture) {
+    let (name, value) = ("barnabas.restore.hold.listeners".into(), Some("false".into()));
+    let configs = vec![AlterableConfig { name, config_operation: 0, value }];
+    let resources =
+        vec![AlterConfigsResource { resource_type: 4, resource_name: String::new(), configs }];
+    let request = IncrementalAlterConfigsRequest { resources, validate_only: false };
+    assert_eq!(cluster.nodes.client(1).call(1, &request).responses[0].error_code, ErrorCode::NONE);
+}
+
+fn files(path: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
+    match fs::read_dir(path) {
+        Ok(entries) => entries.flatten().flat_map(|entry| files(&entry.path())).collect(),
+        Err(_) => [(path.to_owned(), fs::read(path).expect("file should be readable"))].into(),
+    }
+}
