@@ -23,6 +23,9 @@ pub struct Scan {
 }
 
 impl Scan {
+    /// The directory in which an interrupted probe of the store leaves its object.
+    pub const PROBES: &str = "probes/";
+
     /// Adds a listed key. Ignores keys that the cluster `cluster_id` cannot have written.
     pub fn add_key(&mut self, cluster_id: &str, key: String) {
         let object = ObjectId::from_key(&key).filter(|(id, _)| id.cluster_id == cluster_id);
@@ -30,7 +33,9 @@ impl Scan {
         let partition = object.map(|(id, _)| id.partition).or(manifest);
         self.manifests.extend(manifest);
         self.revisions.extend(partition.map(|partition| (partition, 0)));
-        if partition.is_some() || generation_of(cluster_id, &key).is_some() {
+        let nonce = key.strip_prefix(Self::PROBES).filter(|nonce| nonce.len() == 16);
+        let is_probe = nonce.is_some_and(|nonce| nonce.bytes().all(|it| it.is_ascii_hexdigit()));
+        if is_probe || partition.is_some() || generation_of(cluster_id, &key).is_some() {
             self.unreferenced.insert(key);
         }
     }

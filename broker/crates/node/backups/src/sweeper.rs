@@ -71,6 +71,9 @@ async fn sweep(backups: &Backups, metadata: &dyn Metadata, orphans: &mut Orphans
 async fn list(backups: &Backups) -> Result<Scan> {
     let (store, cluster_id) = (backups.bucket.store()?, backups.bucket.cluster_id());
     let mut scan = Scan::default();
+    for object in store.list(Scan::PROBES).await? {
+        scan.add_key(cluster_id, object.key);
+    }
     let mut page = store.list_page(cluster_id, None).await?;
     loop {
         page.objects.into_iter().for_each(|object| scan.add_key(cluster_id, object.key));

@@ -100,3 +100,9 @@ fn deletes_expired_generation_but_no_unknown_key() {
     ];
     assert_eq!(bucket.deleted(&[0, 10]), [summary(1, 0).topics.key]);
 }
+
+#[test]
+fn deletes_abandoned_probe() {
+    let keys = ["probes/00000000000000ff", "probes/notes"].map(str::to_owned).to_vec();
+    assert_eq!(Fixture { keys, ..Fixture::new() }.deleted(&[0, 10]), ["probes/00000000000000ff"]);
+}
