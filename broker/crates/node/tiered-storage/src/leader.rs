@@ -64,8 +64,12 @@ impl Leader<'_> {
         let (manifest, epoch) = (writer.manifest().clone(), self.epoch);
         let now_ms = self.bucket.clock.wall_ms();
         let planned = self.on_disk(move |replica| advance_start(replica, epoch, manifest, now_ms));
-        // The user may put the right manifest back.
-        let Some(next) = planned.await?.inspect_err(|_| writer.forget())? else { return Ok(false) };
+        let planned = planned.await?.inspect_err(|_| {
+            // The manifest may be missing, and the user may put it back.
+            self.replica.log.forget_uploaded();
+            writer.forget();
+        });
+        let Some(next) = planned? else { return Ok(false) };
         let stored = writer.manifest();
         let is_retired = stored.segments().is_empty() && !self.replica.settings().log.is_tiered;
         if next == *stored || is_retired {
@@ -94,7 +98,16 @@ impl Leader<'_> {
         let log = &self.replica.log;
         if log.has_remote() && from < log.local_start_offset() {
             // Unclean elections have lost these records. Readers need a segment that spans them.
-            return Ok(Some(log.local_start_offset()));
+            let (topic, partition) = (self.replica.topic(), self.replica.key.partition);
+            let until = log.local_start_offset();
+            tracing::warn!(
+                topic,
+                partition,
+                from,
+                until,
+                "skipping offsets whose records are lost"
+            );
+            return Ok(Some(until));
         }
         let due = self.on_disk(move |replica| due_segments(replica, from, now_ms)).await?;
         Ok(due.first().map(|segment| segment.end_offset))
