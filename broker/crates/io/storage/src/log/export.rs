@@ -204,7 +204,7 @@ fn add_batch(index: &mut SliceIndex, header: &BatchHeader) {
     match index.chunks.last_mut().filter(|chunk| position - chunk.position < CHUNK_BYTES) {
         Some(chunk) => chunk.max_timestamp = chunk.max_timestamp.max(max_timestamp),
         None => {
-            index.chunks.push(SliceChunk { offset: header.base_offset, position, max_timestamp })
+            index.chunks.push(SliceChunk { offset: header.base_offset, position, max_timestamp });
         }
     }
     index.size += header.size() as u64;
