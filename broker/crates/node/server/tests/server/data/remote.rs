@@ -45,7 +45,7 @@ impl Tiered {
             (self.replica(partition), &self.server.node.replicas.partitions);
         for batch in batches.chunks(1) {
             let source =
-                AppendSource { origin: Origin::Coordinator, acks_all: false, leader_epoch: None };
+                AppendSource { origin: Origin::Replication, acks_all: false, leader_epoch: None };
             replica.append(batch, source, &*self.server.clock, &partitions.waiters).unwrap();
         }
     }
