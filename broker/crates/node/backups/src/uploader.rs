@@ -107,7 +107,7 @@ impl Uploads {
             self.segments.insert(key, upload.segments);
             match result {
                 Ok(log) => {
-                    part.entries.extend(log.map(|log| PartEntry { topic_id: key.topic, log }))
+                    part.entries.extend(log.map(|log| PartEntry { topic_id: key.topic, log }));
                 }
                 Err(error) => {
                     let name = format!("{}-{}", upload.replica.topic(), key.partition);
