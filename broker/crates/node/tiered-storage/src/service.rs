@@ -212,7 +212,7 @@ impl TieredStorage {
             match result {
                 Ok(_) => tracing::info!(topic, partition, "tiered storage has resumed"),
                 Err(error) => {
-                    tracing::warn!(topic, partition, error, "tiered storage failed; retrying")
+                    tracing::warn!(topic, partition, error, "tiered storage failed; retrying");
                 }
             }
         }
