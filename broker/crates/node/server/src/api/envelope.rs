@@ -94,8 +94,9 @@ fn to_error_code(error: &BadRequest) -> ErrorCode {
     match error {
         BadRequest::Decode(_) | BadRequest::Unsupported { .. } => ErrorCode::UNSUPPORTED_VERSION,
         BadRequest::TooLong { .. } => ErrorCode::INVALID_REQUEST,
-        BadRequest::Encode(_) | BadRequest::Rejected(_) | BadRequest::Hung => {
-            ErrorCode::UNKNOWN_SERVER_ERROR
-        }
+        BadRequest::Encode(_)
+        | BadRequest::Rejected(_)
+        | BadRequest::Hung
+        | BadRequest::Restoring => ErrorCode::UNKNOWN_SERVER_ERROR,
     }
 }
