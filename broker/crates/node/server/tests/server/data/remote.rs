@@ -6,6 +6,7 @@ use barnabas_partitions::{AppendSource, PartitionKey, Replica};
 use barnabas_records::{
     BatchBuilder, BatchOptions, Batches, ControlType, EncodedBatch, EndTxnMarker, ProducerFields,
 };
+use barnabas_server::http::HttpServer;
 use barnabas_storage::{ExportRequest, Origin};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::fetch::{FetchRequest, PartitionData};
