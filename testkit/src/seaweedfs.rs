@@ -28,6 +28,17 @@ pub struct SeaweedFs {
     address: SocketAddr,
     dir: PathBuf,
     process: ChildGuard,
+    /// Unix sockets, which SeaweedFS creates in `/tmp`.
+    sockets: Vec<String>,
+}
+
+impl Drop for SeaweedFs {
+    fn drop(&mut self) {
+        for socket in &self.sockets {
+            // Not every service has both sockets.
+            let _ignored = fs::remove_file(socket);
+        }
+    }
 }
 
 impl SeaweedFs {
@@ -56,16 +67,20 @@ impl SeaweedFs {
             .args(["-master.telemetry=false", "-master.peers=none"])
             .args(["-master.volumeSizeLimitMB=1024", "-volume.max=64", "-volume.minFreeSpace=0"])
             .args(["-s3", "-s3.config=s3.json", "-s3.port.iceberg=0"])
-            .args([format!("-s3.ip.bind={ip}"), format!("-s3.port={port}")]);
+            .arg(format!("-s3.ip.bind={ip}"));
+        let mut sockets = Vec::new();
         for service in ["master", "volume", "filer", "s3"] {
             let [http, grpc] = ports::free()?;
-            command.args((service != "s3").then(|| format!("-{service}.port={http}")));
+            let http = if service == "s3" { port } else { http };
+            sockets.push(format!("/tmp/seaweedfs-{service}-{http}.sock"));
+            sockets.push(format!("/tmp/seaweedfs-{service}-grpc-{grpc}.sock"));
+            command.arg(format!("-{service}.port={http}"));
             command.arg(format!("-{service}.port.grpc={grpc}"));
         }
         let log = File::create(dir.join("weed.log"))?;
         let child = command.stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log).spawn()?;
         let mut store =
-            Self { address: SocketAddr::new(ip, port), dir, process: ChildGuard(child) };
+            Self { address: SocketAddr::new(ip, port), dir, process: ChildGuard(child), sockets };
         store.put_when_ready(BUCKET, "")?;
         store.put_when_ready(&format!("{BUCKET}/ready"), "ready")?;
         Ok(store)
@@ -129,6 +144,7 @@ pub fn signing_curl() -> Command {
     let mut curl = Command::new("curl");
     curl.args(["--silent", "--show-error", "--fail", "--noproxy", "*", "--max-time", "60"])
         .args(["--aws-sigv4", "aws:amz:us-east-1:s3"])
+        .args(["-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD"])
         .args(["--user", &format!("{ACCESS_KEY}:{SECRET_KEY}")]);
     curl
 }
