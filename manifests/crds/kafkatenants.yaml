@@ -81,14 +81,14 @@ spec:
                   x-kubernetes-validations:
                   - message: 'is not a number: write it like 100, 500M or 10Gi, without B or %'
                     rule: type(self) in [int] || type(self) in [string] && isQuantity(self)
-                description: Limits per namespace, as integers or quantities such as `10Gi`. Omitted keys are unlimited. `topics` limits the number of KafkaTopics. `partitions` limits their total partitions; each KafkaTopic must then set `partitions`. `storageBytes` limits the sum of `partitions` times `retention.bytes`, before replication; each KafkaTopic must then set both. `producerByteRate`, `consumerByteRate` (bytes per second per broker) and `requestPercentage` (percent of one thread per broker) limit the sum of that quota over all KafkaUsers; each must then set it in `quotas`.
+                description: Limits per namespace, as integers or quantities such as `10Gi`. Omitted keys are unlimited. `topics` limits the number of KafkaTopics. `partitions` limits their total partitions; each KafkaTopic must then set `partitions`. `storageBytes` limits the sum of `partitions` times `retention.bytes`, before replication; each KafkaTopic must then set both. For a tiered topic, `local.retention.bytes` counts instead, if set. `remoteStorageBytes` limits the sum of `partitions` times `retention.bytes` over tiered topics, which must then set both. `producerByteRate`, `consumerByteRate` (bytes per second per broker) and `requestPercentage` (percent of one thread per broker) limit the sum of that quota over all KafkaUsers; each must then set it in `quotas`.
                 maxProperties: 8
                 type: object
                 x-kubernetes-validations:
                 - message: 'limits must not be empty: set a limit, or remove the field'
                   rule: size(self) > 0
-                - message: 'limits has an unknown key: use only topics, partitions, storageBytes, producerByteRate, consumerByteRate, requestPercentage'
-                  rule: self.all(k, k in ['topics', 'partitions', 'storageBytes', 'producerByteRate', 'consumerByteRate', 'requestPercentage'])
+                - message: 'limits has an unknown key: use only topics, partitions, storageBytes, remoteStorageBytes, producerByteRate, consumerByteRate, requestPercentage'
+                  rule: self.all(k, k in ['topics', 'partitions', 'storageBytes', 'remoteStorageBytes', 'producerByteRate', 'consumerByteRate', 'requestPercentage'])
               namespaceSelector:
                 anyOf:
                 - maxProperties: 1
@@ -301,13 +301,18 @@ spec:
                       description: The sum of the KafkaUsers' produce quotas, in bytes per second per broker.
                       format: int64
                       type: integer
+                    remoteStorageBytes:
+                      default: 0
+                      description: The total retention in the bucket that the tiered KafkaTopics specify, in bytes.
+                      format: int64
+                      type: integer
                     requestPercentage:
                       default: 0
                       description: The sum of the KafkaUsers' request quotas, in percent of one thread per broker.
                       format: int64
                       type: integer
                     storageBytes:
-                      description: The total retention that the KafkaTopics specify, in bytes.
+                      description: The total retention on the brokers' volumes that the KafkaTopics specify, in bytes.
                       format: int64
                       type: integer
                     topics:
