@@ -3,6 +3,7 @@
 //! A new value is not evicted before its readers have had time to return for it. Otherwise many
 //! readers could evict each other's values and none would make progress.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
@@ -174,6 +175,20 @@ impl<K: Clone + Ord + Send + 'static, V: Cached> Cache<K, V> {
             removed.extend(entry.value.ok());
         }
         removed
+    }
+
+    /// Evicts the least recently used consumed values beyond `bytes`, and returns them.
+    pub(crate) fn trim_consumed(&self, bytes: u64) -> Vec<Arc<V>> {
+        let mut entries = self.entries();
+        let mut consumed: Vec<_> = entries.iter().filter(|(_, it)| it.is_consumed()).collect();
+        consumed.sort_by_key(|(_, entry)| Reverse(entry.used_at));
+        let mut kept = 0;
+        let excess = consumed.into_iter().skip_while(|(_, entry)| {
+            kept += entry.weight;
+            kept <= bytes
+        });
+        let keys: Vec<K> = excess.map(|(key, _)| key.clone()).collect();
+        keys.iter().filter_map(|key| entries.remove(key)?.value.ok()).collect()
     }
 
     /// The size of all values and reservations.

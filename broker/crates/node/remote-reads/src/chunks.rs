@@ -28,6 +28,10 @@ const FILES_MIN: usize = 64;
 const FILES_MAX: usize = 4_096;
 /// The cache's size while the volumes have no space and chunks stay in memory.
 const FALLBACK_BYTES: u64 = 32 << 20;
+/// Chunks that were read to their end keep only this fraction of the cache. A fast replay then
+/// frees its pages before they are written back or displace live records from the page cache.
+const CONSUMED_SHARE: u64 = 8;
+const CONSUMED_BYTES_MIN: u64 = 32 << 20;
 /// Interval at which the first download in line checks a full cache.
 const FULL_RECHECK: Duration = Duration::from_millis(10);
 
@@ -192,7 +196,9 @@ impl Chunks {
     }
 
     fn trim(&self, limit: Size) {
-        let evicted = self.cache.trim(limit);
+        let consumed_max = (limit.bytes / CONSUMED_SHARE).max(CONSUMED_BYTES_MIN);
+        let mut evicted = self.cache.trim_consumed(consumed_max);
+        evicted.extend(self.cache.trim(limit));
         if !evicted.is_empty() {
             // Closing an unlinked file can block. A rejected job closes the files here.
             let _ = self.threads.submit(move || drop(evicted));

@@ -63,6 +63,13 @@ async fn evicts_consumed_values_before_least_recently_used() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn limits_consumed_values_separately() {
+    let cache = filled(&[2, 3, 5, 7]).await;
+    assert!(cache.get(&3).is_some());
+    assert_eq!(cache.trim_consumed(20), [Arc::new(5)]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn expires_unused_values() {
     let cache = filled(&[2, 3]).await;
     assert_eq!(cache.active_size(), Size { bytes: 10, entries: 1 });
