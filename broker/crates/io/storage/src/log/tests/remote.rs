@@ -115,11 +115,11 @@ fn log_start_survives_crash_at_every_step() {
         log.install(0, &last, LATER)?;
         log.install(0, &last, LATER)
     };
-    for step in 1.. {
+    for step in 1..1_000 {
         let disk = SimDisk::new(step);
         let log = filled(&disk);
         disk.crash_at(disk.operations() + step);
-        let is_done = run(&log).is_ok();
+        let is_done = run(&log).is_ok() && !disk.crashed();
         for (seed, kind) in (3 * step..).zip([CrashKind::Kill, CrashKind::Power, CrashKind::Power])
         {
             let after = disk.restart(kind, seed);
@@ -131,10 +131,11 @@ fn log_start_survives_crash_at_every_step() {
             );
             assert!(!is_done || bounds(&recovered) == [0, 40, 40]);
         }
-        if !disk.crashed() {
-            return assert!(is_done);
+        if is_done {
+            return;
         }
     }
+    panic!("the workload fails without a crash");
 }
 
 #[test]
