@@ -13,6 +13,7 @@ use crate::changes::Changes;
 use crate::cluster::{Cluster, OPERATION_TIMEOUT_MS};
 use crate::error::{Error, Rejection, Result};
 use crate::output::Report;
+use crate::text::printable;
 
 /// How long the command waits for the partitions to load.
 const LOAD_TIMEOUT: Duration = Duration::from_secs(30);
@@ -43,12 +44,7 @@ pub(crate) struct Restore {
 pub(super) async fn run(cluster: &Cluster, restore: &Restore) -> Result<Report> {
     let name = restore.to.as_ref().unwrap_or(&restore.topic);
     for topic in cluster.admin(request(restore, name)).await?.topics {
-        if topic.error_code == ErrorCode::INVALID_PARTITIONS {
-            let message = "this cluster cannot restore topics: it needs a release of Barnabas \
-                           with backups on all nodes";
-            return Err(Error::Usage(message.to_owned()));
-        }
-        Rejection::check(&topic.name, topic.error_code, topic.error_message)?;
+        Rejection::check(&topic.name, topic.error_code, topic.error_message).map_err(explain)?;
     }
     let is_done = restore.dry_run || timeout(LOAD_TIMEOUT, loaded(cluster, name)).await.is_ok();
     let mut changes = Changes::new(if is_done { "restored" } else { "loading" }, restore.dry_run);
@@ -77,6 +73,22 @@ fn request(restore: &Restore, name: &str) -> CreateTopicsRequest {
     CreateTopicsRequest { topics: vec![topic], timeout_ms, validate_only }
 }
 
+/// The general hints for these codes do not apply to a restore.
+fn explain(rejection: Rejection) -> Error {
+    let message = printable(&rejection.message);
+    match rejection.code {
+        ErrorCode::INVALID_PARTITIONS => Error::Unsupported(
+            "this cluster cannot restore topics: all nodes need a Barnabas release with backups"
+                .to_owned(),
+        ),
+        ErrorCode::RESOURCE_NOT_FOUND => Error::NotFound(message),
+        ErrorCode::TOPIC_ALREADY_EXISTS => {
+            Error::Failed(format!("{message}\nUse --to to restore it under another name."))
+        }
+        _ => rejection.into(),
+    }
+}
+
 /// Waits until every partition has a leader.
 async fn loaded(cluster: &Cluster, name: &str) {
     let names = [name.to_owned()];
@@ -88,5 +100,19 @@ async fn loaded(cluster: &Cluster, name: &str) {
             return;
         }
         sleep(POLL_INTERVAL).await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn replaces_hints_that_are_meant_for_other_commands() {
+        let error = |code| explain(Rejection::check("t", code, Some("cause".to_owned())).unwrap_err());
+        let missing = error(ErrorCode::RESOURCE_NOT_FOUND);
+        assert_eq!((missing.to_string().as_str(), missing.exit_code()), ("cause", 3));
+        assert!(error(ErrorCode::TOPIC_ALREADY_EXISTS).to_string().contains("--to"));
+        assert!(matches!(error(ErrorCode::INVALID_PARTITIONS), Error::Unsupported(_)));
     }
 }
