@@ -33,7 +33,7 @@ const TIERED: &[(&str, &str)] =
     &[("remote.storage.enable", "true"), ("local.retention.bytes", "1")];
 /// Each of these topics gets 5 records.
 const TOPICS: [(&str, &[(&str, &str)]); 4] =
-    [("t", &[]), ("emptied", &[]), ("compacted", COMPACTED), ("tiered", TIERED)];
+    [("t", &[("remote.log.delete.on.disable", "true")]), ("emptied", &[]), ("compacted", COMPACTED), ("tiered", TIERED)];
 
 #[test]
 fn restores_lost_cluster_through_crashes_until_independent() {

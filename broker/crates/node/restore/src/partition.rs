@@ -50,10 +50,7 @@ impl PartitionLoad<'_> {
     }
 
     fn may_stay_remote(&self) -> bool {
-        let settings = self.replica.settings();
-        // The leader would take the remote segments for those of a disabled tier.
-        let deletes_remote = !settings.log.is_tiered && settings.tiering.deletes_on_disable;
-        !(settings.log.compact || deletes_remote || is_broker_state(self.replica.topic()))
+        !self.replica.settings().log.compact && !is_broker_state(self.replica.topic())
     }
 
     /// Lists the backup's segments in the manifest, and starts the local log after them.
