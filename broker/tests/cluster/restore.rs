@@ -21,8 +21,10 @@ use barnabas_wire::{ErrorCode, SecretBytes};
 use self::fixture::{Fixture, create, fetch, shared_dir};
 use crate::TIMEOUT;
 use crate::acls::grant;
+use crate::client::Client;
 use crate::groups::{committed, coordinator};
-use crate::nodes::{CLUSTER, eventually};
+use crate::nodes::{CLUSTER, TestCluster, eventually};
+use crate::ports::reserved_address;
 use crate::schema_registry::http;
 use crate::tiered_replicas::{delete_records, offset};
 
@@ -32,8 +34,12 @@ const COMPACTED: &[(&str, &str)] =
 const TIERED: &[(&str, &str)] =
     &[("remote.storage.enable", "true"), ("local.retention.bytes", "1")];
 /// Each of these topics gets 5 records.
-const TOPICS: [(&str, &[(&str, &str)]); 4] =
-    [("t", &[("remote.log.delete.on.disable", "true")]), ("emptied", &[]), ("compacted", COMPACTED), ("tiered", TIERED)];
+const TOPICS: [(&str, &[(&str, &str)]); 4] = [
+    ("t", &[("remote.log.delete.on.disable", "true")]),
+    ("emptied", &[]),
+    ("compacted", COMPACTED),
+    ("tiered", TIERED),
+];
 
 #[test]
 fn restores_lost_cluster_through_crashes_until_independent() {
@@ -119,6 +125,34 @@ fn restores_deleted_topics_for_cluster_admins() {
     assert_eq!(names.map(|name| cluster.content(name)), expected);
     assert_eq!(names.map(|name| cluster.produce(name, BatchOptions::default())), [5; 4]);
     cluster.await_backup();
+}
+
+#[test]
+fn keeps_client_listener_closed_if_source_has_same_cluster_id() {
+    let (source, own) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let url = |name, dir: &Path| format!("barnabas.{name}.url=file://{}", dir.display());
+    let protocols =
+        "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,APPS:PLAINTEXT,CONTROLLER:PLAINTEXT\n";
+    let roles = ["broker,controller", "broker", "broker"];
+    let mut nodes = TestCluster::stopped(CLUSTER, roles, protocols, false, None);
+    nodes.run_overriding(0, &[&url("bucket", source.path())]);
+    eventually(TIMEOUT, || source.path().join("cluster.json").exists());
+    nodes.kill(0);
+    nodes.wipe(0);
+
+    let apps = reserved_address().port();
+    let listeners = format!(
+        "listeners=PLAINTEXT://127.0.0.1:{},APPS://127.0.0.1:{apps},CONTROLLER://127.0.0.1:{}",
+        nodes.port(0),
+        nodes.controller_port(0)
+    );
+    nodes.run_overriding(
+        0,
+        &[&url("bucket", own.path()), &url("restore", source.path()), &listeners],
+    );
+    eventually(TIMEOUT, || nodes.stderr(0).contains("format the new cluster with another id"));
+    assert_eq!(nodes.client(0).create_with("t", 1), ErrorCode::REQUEST_TIMED_OUT);
+    assert!(Client::connect(apps).unwrap().try_call(9, &MetadataRequest::default()).is_err());
 }
 
 fn write_records(cluster: &Fixture) {

@@ -109,7 +109,8 @@ mod tests {
 
     #[test]
     fn replaces_hints_that_are_meant_for_other_commands() {
-        let error = |code| explain(Rejection::check("t", code, Some("cause".to_owned())).unwrap_err());
+        let error =
+            |code| explain(Rejection::check("t", code, Some("cause".to_owned())).unwrap_err());
         let missing = error(ErrorCode::RESOURCE_NOT_FOUND);
         assert_eq!((missing.to_string().as_str(), missing.exit_code()), ("cause", 3));
         assert!(error(ErrorCode::TOPIC_ALREADY_EXISTS).to_string().contains("--to"));
