@@ -9,6 +9,9 @@ use super::definition::ValueType;
 /// Bounds shared by at most this many configs go into the combined range rule. For more configs, a
 /// separate rule is shorter.
 const COMBINED_MAX: usize = 5;
+/// Up to this many configs of a type get a rule each, whose message names the config even if the
+/// value is not a number.
+const SEPARATE_MAX: usize = 3;
 
 /// Builds rules that reject the names and values that a broker would reject.
 ///
@@ -39,7 +42,10 @@ pub(super) fn rules(
         .into_iter()
         .partition(|(kind, names)| names.len() <= COMBINED_MAX && is_range(*kind));
     rules.extend(range_rule(&small));
-    rules.extend(groups.iter().filter_map(|(kind, names)| value_rule(*kind, names)));
+    for (kind, names) in &groups {
+        let per_rule = if names.len() <= SEPARATE_MAX { 1 } else { names.len() };
+        rules.extend(names.chunks(per_rule).filter_map(|names| value_rule(*kind, names)));
+    }
     rules
 }
 
