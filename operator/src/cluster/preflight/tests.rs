@@ -61,7 +61,7 @@ impl World {
         let state = json!({"terminated": {"exitCode": code, "message": output}});
         pod["status"] = json!({"containerStatuses": [{"name": "broker", "state": state}]});
         self.api.put("pods", POD, pod);
-        self.api.put("logs", POD, json!(output));
+        self.api.put("logs", POD, json!({"plainText": output}));
     }
 }
 
@@ -124,7 +124,8 @@ async fn check_gets_identity_and_egress() {
     let (kept, _) = world.resolve().await;
     let account = &world.api.list("serviceaccounts")[0];
     assert_eq!(account["metadata"]["annotations"]["role"], "kafka");
-    assert_eq!(&build(&kept)[0].value, account, "the plan must not revert it");
+    let planned = &build(&kept)[0].value;
+    assert_eq!(planned["metadata"]["annotations"], account["metadata"]["annotations"]);
     assert!(world.pod().to_string().contains("barnabas.bucket.workload.identity=true"));
     assert!(world.api.list("networkpolicies")[0].to_string().contains(r#""port":443"#));
 

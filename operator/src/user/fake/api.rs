@@ -83,7 +83,7 @@ impl FakeApi {
             Err(404) => (404, json!({"status": "Failure", "code": 404, "reason": "NotFound"})),
             Err(code) => (code, json!({"status": "Failure", "code": code, "message": "injected"})),
         };
-        let text = reply.as_str().map_or_else(|| reply.to_string(), str::to_owned);
+        let text = reply["plainText"].as_str().map_or_else(|| reply.to_string(), str::to_owned);
         let mut response = Response::new(Body::from(text.into_bytes()));
         *response.status_mut() = StatusCode::from_u16(code).unwrap();
         Ok(response)
