@@ -320,6 +320,8 @@ impl Scenario {
             let random = self.choice("tiered topics");
             bucket::tier(&mut self.topics, &random, self.workload.burst_bytes > 0);
             self.settings.extend(bucket::settings(self.seed));
+            // Segments are tiny, so a few records per second keep the bucket busy.
+            self.pause_ms = self.pause_ms.max(300);
         }
         self
     }
