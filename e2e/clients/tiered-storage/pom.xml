@@ -9,7 +9,7 @@
       <groupId>org.apache.kafka</groupId>
       <artifactId>kafka-storage</artifactId>
       <version>4.4.0</version>
-      <classifier>test</classifier>
+      <classifier>test-fixtures</classifier>
       <!-- The plugin must use the broker's classes. -->
       <exclusions>
         <exclusion>
