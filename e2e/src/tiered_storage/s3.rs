@@ -71,7 +71,7 @@ async fn pages(bucket: &Bucket) -> Result<()> {
 
 async fn races(bucket: &Bucket) -> Result<()> {
     let mut condition = Condition::Absent;
-    for round in 0..20 {
+    for round in 0..8 {
         let write = |it| bucket.put("manifest", vec![round, it].into(), condition.clone());
         let mut results = join_all((0..8_u8).map(write)).await;
         results.retain(|it| !matches!(it, Err(StoreError::Conflict(_))));

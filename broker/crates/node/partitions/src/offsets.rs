@@ -53,14 +53,16 @@ impl Replica {
     }
 
     /// The first offset that is not in the bucket (KIP-1023). A new leader of a log with remote
-    /// records knows none until it has read the manifest.
+    /// records knows none until it has read the manifest. As in Kafka, an offset that a reader of
+    /// `kind` does not see is hidden; `None` as with [`Replica::latest`].
     #[must_use]
-    pub fn earliest_pending_upload(&self) -> FoundOffset {
-        match self.tiered_end() {
+    pub fn earliest_pending_upload(&self, kind: ReadKind) -> Option<FoundOffset> {
+        let FoundOffset { timestamp, offset, leader_epoch } = match self.tiered_end() {
             Some(end) => self.at_offset(end.max(self.log.start_offset())),
             None if self.is_tiered() && !self.log.has_remote() => self.earliest(),
-            None => FoundOffset::NONE,
-        }
+            None => return Some(FoundOffset::NONE),
+        };
+        self.below_latest(Some(TimestampOffset { timestamp, offset, leader_epoch }), kind)
     }
 
     fn tiered_end(&self) -> Option<i64> {

@@ -38,6 +38,8 @@ pub(crate) async fn release_uploaded(
         Some((first, last)) if first.base_offset <= log.start_offset() => {
             log.set_uploaded(last.end_offset, last.last_epoch().unwrap_or(-1));
         }
+        // Everything uploaded has expired. As in Kafka, ListOffsets still reports its last offset.
+        None if before <= Some(log.start_offset()) => {}
         _ => log.forget_uploaded(),
     }
     if log.uploaded_offset() > before {

@@ -122,7 +122,9 @@ impl OffsetLookup<'_> {
             EARLIEST => Plan::Known(replica.earliest()),
             _ if is(EARLIEST_LOCAL) => Plan::Known(replica.earliest_local()),
             _ if is(LATEST_TIERED) => Plan::Known(replica.latest_tiered()),
-            _ if is(EARLIEST_PENDING_UPLOAD) => Plan::Known(replica.earliest_pending_upload()),
+            _ if is(EARLIEST_PENDING_UPLOAD) => {
+                Plan::Known(replica.earliest_pending_upload(self.kind).ok_or(self.unavailable())?)
+            }
             _ if is(MAX_TIMESTAMP) => Plan::Search(replica, TimeQuery::Max),
             timestamp @ 0.. => Plan::Search(replica, TimeQuery::AtLeast(timestamp)),
             _ => return Err(ErrorCode::UNSUPPORTED_VERSION),

@@ -292,7 +292,7 @@ async fn lists_aborts_from_later_remote_and_local_segments() {
 #[tokio::test]
 async fn lists_offsets_across_remote_and_local_records() {
     let tiered = Tiered::start(1, CACHE_BYTES, &[]).await;
-    tiered.expect_offsets(&[(-4, 0), (-5, -1), (-6, 0)]).await;
+    tiered.expect_offsets(&[(-4, 0), (-5, -1), (-6, -1)]).await;
     tiered.offload(0, &[plain(&[10, 20], 200_000), plain(&[90, 30], 1)]).await;
     tiered.offload(0, &[plain(&[40, 60], 1)]).await;
     tiered.append(0, &[plain(&[50, 60], 1)]);
