@@ -203,6 +203,10 @@ impl Run<'_> {
         }
         nemesis.heal(cluster).await;
         let _ = stop.send(true);
+        // With objects missing from the bucket, each later check would only run into its timeout.
+        if self.scenario.bucket().is_some() && !self.history.violations().is_empty() {
+            return;
+        }
         let flipped = cluster.hosts.iter().flat_map(|host| &host.flipped);
         let partitions = flipped.map(|(partition, _)| partition.clone()).collect();
         let mut exempt = Exemptions { partitions, brokers: nemesis.impaired() };
