@@ -112,18 +112,25 @@ spec:
                   rule: (![['compression.zstd.level','-131072','22'],['index.interval.bytes','0','2147483647'],['max.message.bytes','0','2147483647'],['compression.lz4.level','1','17'],['max.decompressed.message.bytes','1','2147483639'],['min.insync.replicas','1','2147483647'],['segment.index.bytes','4','2147483647'],['segment.bytes','1048576','2147483647']].exists(p, p[0] in self && (int(self[p[0]]) < int(p[1]) || int(self[p[0]]) > int(p[2]))))
                 - message: retention.bytes must be an integer
                   rule: '!(''retention.bytes'' in self) || (int(self[''retention.bytes'']) == int(self[''retention.bytes'']))'
-                - message: a config must be an integer, -2 or more
-                  messageExpression: self.filter(k, !(!(k in ['local.retention.bytes','local.retention.ms']) || (int(self[k]) >= -2)))[0] + (' must be an integer, -2 or more')
-                  rule: self.all(k, !(k in ['local.retention.bytes','local.retention.ms']) || (int(self[k]) >= -2))
-                - message: a config must be an integer, -1 or more
-                  messageExpression: self.filter(k, !(!(k in ['remote.copy.lag.bytes','remote.copy.lag.ms','retention.ms']) || (int(self[k]) >= -1)))[0] + (' must be an integer, -1 or more')
-                  rule: self.all(k, !(k in ['remote.copy.lag.bytes','remote.copy.lag.ms','retention.ms']) || (int(self[k]) >= -1))
+                - message: local.retention.bytes must be an integer, -2 or more
+                  rule: '!(''local.retention.bytes'' in self) || (int(self[''local.retention.bytes'']) >= -2)'
+                - message: local.retention.ms must be an integer, -2 or more
+                  rule: '!(''local.retention.ms'' in self) || (int(self[''local.retention.ms'']) >= -2)'
+                - message: remote.copy.lag.bytes must be an integer, -1 or more
+                  rule: '!(''remote.copy.lag.bytes'' in self) || (int(self[''remote.copy.lag.bytes'']) >= -1)'
+                - message: remote.copy.lag.ms must be an integer, -1 or more
+                  rule: '!(''remote.copy.lag.ms'' in self) || (int(self[''remote.copy.lag.ms'']) >= -1)'
+                - message: retention.ms must be an integer, -1 or more
+                  rule: '!(''retention.ms'' in self) || (int(self[''retention.ms'']) >= -1)'
                 - message: a config must be an integer, 0 or more
                   messageExpression: self.filter(k, !(!(k in ['delete.retention.ms','file.delete.delay.ms','flush.ms','message.timestamp.after.max.ms','message.timestamp.before.max.ms','min.compaction.lag.ms','segment.jitter.ms']) || (int(self[k]) >= 0)))[0] + (' must be an integer, 0 or more')
                   rule: self.all(k, !(k in ['delete.retention.ms','file.delete.delay.ms','flush.ms','message.timestamp.after.max.ms','message.timestamp.before.max.ms','min.compaction.lag.ms','segment.jitter.ms']) || (int(self[k]) >= 0))
-                - message: a config must be an integer, 1 or more
-                  messageExpression: self.filter(k, !(!(k in ['flush.messages','max.compaction.lag.ms','segment.ms']) || (int(self[k]) >= 1)))[0] + (' must be an integer, 1 or more')
-                  rule: self.all(k, !(k in ['flush.messages','max.compaction.lag.ms','segment.ms']) || (int(self[k]) >= 1))
+                - message: flush.messages must be an integer, 1 or more
+                  rule: '!(''flush.messages'' in self) || (int(self[''flush.messages'']) >= 1)'
+                - message: max.compaction.lag.ms must be an integer, 1 or more
+                  rule: '!(''max.compaction.lag.ms'' in self) || (int(self[''max.compaction.lag.ms'']) >= 1)'
+                - message: segment.ms must be an integer, 1 or more
+                  rule: '!(''segment.ms'' in self) || (int(self[''segment.ms'']) >= 1)'
                 - message: compression.gzip.level must be an integer from 1 to 9, or -1
                   rule: '!(''compression.gzip.level'' in self) || (int(self[''compression.gzip.level'']) == -1 || int(self[''compression.gzip.level'']) >= 1 && int(self[''compression.gzip.level'']) <= 9)'
                 - message: min.cleanable.dirty.ratio must be a decimal number from 0 to 1, quoted
@@ -133,16 +140,18 @@ spec:
                   rule: self.all(k, !(k in ['errors.deadletterqueue.group.enable','remote.log.copy.disable','remote.log.delete.on.disable','remote.storage.enable','unclean.leader.election.enable']) || (self[k] in ['true', 'false']))
                 - message: 'message.timestamp.type must be one of: CreateTime | LogAppendTime'
                   rule: '!(''message.timestamp.type'' in self) || (self[''message.timestamp.type''] in [''CreateTime'',''LogAppendTime''])'
-                - message: 'a config must be one of: TopicNameStrategy | RecordNameStrategy | TopicRecordNameStrategy'
-                  messageExpression: self.filter(k, !(!(k in ['key.subject.name.strategy','value.subject.name.strategy']) || (self[k] in ['TopicNameStrategy','RecordNameStrategy','TopicRecordNameStrategy'])))[0] + (' must be one of:' + ' TopicNameStrategy | RecordNameStrategy | TopicRecordNameStrategy')
-                  rule: self.all(k, !(k in ['key.subject.name.strategy','value.subject.name.strategy']) || (self[k] in ['TopicNameStrategy','RecordNameStrategy','TopicRecordNameStrategy']))
+                - message: 'key.subject.name.strategy must be one of: TopicNameStrategy | RecordNameStrategy | TopicRecordNameStrategy'
+                  rule: '!(''key.subject.name.strategy'' in self) || (self[''key.subject.name.strategy''] in [''TopicNameStrategy'',''RecordNameStrategy'',''TopicRecordNameStrategy''])'
+                - message: 'value.subject.name.strategy must be one of: TopicNameStrategy | RecordNameStrategy | TopicRecordNameStrategy'
+                  rule: '!(''value.subject.name.strategy'' in self) || (self[''value.subject.name.strategy''] in [''TopicNameStrategy'',''RecordNameStrategy'',''TopicRecordNameStrategy''])'
                 - message: 'cleanup.policy must be one of: delete | compact | compact,delete | delete,compact'
                   rule: '!(''cleanup.policy'' in self) || (self[''cleanup.policy''] in [''delete'',''compact'',''compact,delete'',''delete,compact'',''compact, delete'',''delete, compact'',''''])'
                 - message: 'schema.validation.mode must be one of: enforce | report'
                   rule: '!(''schema.validation.mode'' in self) || (self[''schema.validation.mode''] in [''enforce'',''report''])'
-                - message: 'a config must be one of: off | id | payload'
-                  messageExpression: self.filter(k, !(!(k in ['key.schema.validation','value.schema.validation']) || (self[k] in ['off','id','payload'])))[0] + (' must be one of:' + ' off | id | payload')
-                  rule: self.all(k, !(k in ['key.schema.validation','value.schema.validation']) || (self[k] in ['off','id','payload']))
+                - message: 'key.schema.validation must be one of: off | id | payload'
+                  rule: '!(''key.schema.validation'' in self) || (self[''key.schema.validation''] in [''off'',''id'',''payload''])'
+                - message: 'value.schema.validation must be one of: off | id | payload'
+                  rule: '!(''value.schema.validation'' in self) || (self[''value.schema.validation''] in [''off'',''id'',''payload''])'
                 - message: 'compression.type must be one of: uncompressed | zstd | lz4 | snappy | gzip | producer'
                   rule: '!(''compression.type'' in self) || (self[''compression.type''] in [''uncompressed'',''zstd'',''lz4'',''snappy'',''gzip'',''producer''])'
               deletionPolicy:

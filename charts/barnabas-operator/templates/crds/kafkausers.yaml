@@ -323,9 +323,10 @@ spec:
                   - message: a config must be an integer from 1 to 2147483647
                     messageExpression: self.filter(k, !(!(k in ['consumer.heartbeat.interval.ms','consumer.session.timeout.ms','share.heartbeat.interval.ms','share.session.timeout.ms','streams.heartbeat.interval.ms','streams.session.timeout.ms']) || (int(self[k]) >= 1 && int(self[k]) <= 2147483647)))[0] + (' must be an integer from 1 to 2147483647')
                     rule: self.all(k, !(k in ['consumer.heartbeat.interval.ms','consumer.session.timeout.ms','share.heartbeat.interval.ms','share.session.timeout.ms','streams.heartbeat.interval.ms','streams.session.timeout.ms']) || (int(self[k]) >= 1 && int(self[k]) <= 2147483647))
-                  - message: a config must be the string 'true' or 'false', quoted
-                    messageExpression: self.filter(k, !(!(k in ['errors.deadletterqueue.copy.record.enable','share.renew.acknowledge.enable']) || (self[k] in ['true', 'false'])))[0] + (' must be the string \'true\' or \'false\', quoted')
-                    rule: self.all(k, !(k in ['errors.deadletterqueue.copy.record.enable','share.renew.acknowledge.enable']) || (self[k] in ['true', 'false']))
+                  - message: errors.deadletterqueue.copy.record.enable must be the string 'true' or 'false', quoted
+                    rule: '!(''errors.deadletterqueue.copy.record.enable'' in self) || (self[''errors.deadletterqueue.copy.record.enable''] in [''true'', ''false''])'
+                  - message: share.renew.acknowledge.enable must be the string 'true' or 'false', quoted
+                    rule: '!(''share.renew.acknowledge.enable'' in self) || (self[''share.renew.acknowledge.enable''] in [''true'', ''false''])'
                   - message: 'share.isolation.level must be one of: read_committed | read_uncommitted'
                     rule: '!(''share.isolation.level'' in self) || (self[''share.isolation.level''] in [''read_committed'',''read_uncommitted''])'
                   - message: 'streams.assignor.name must be one of: sticky'
