@@ -58,7 +58,10 @@ impl Scan {
 
     /// Keeps a manifest and what it references.
     pub fn add_manifest(&mut self, cluster_id: &str, manifest: &Manifest) {
-        self.revisions.insert(manifest.id(), manifest.revision());
+        // A leader replaces a lost manifest with an empty one, and rewrites it on every retry. Its
+        // revision says nothing about the segments of the lost one.
+        let revision = if manifest.is_unused() { 0 } else { manifest.revision() };
+        self.revisions.insert(manifest.id(), revision);
         self.unreferenced.remove(&manifest.id().manifest_key(cluster_id));
         manifest.references().for_each(|id| self.keep(id));
     }

@@ -278,6 +278,11 @@ impl Manifest {
         (root, created)
     }
 
+    /// Whether the manifest was only fenced so far. It may have replaced one that was lost.
+    pub fn is_unused(&self) -> bool {
+        self.segments.is_empty() && self.log_start_offset == 0 && !self.was_tiered
+    }
+
     pub(crate) fn was_tiered(&self) -> bool {
         self.was_tiered
     }

@@ -62,10 +62,7 @@ pub fn reconcile(
     log: &LeaderLog,
     mode: TieringMode,
 ) -> Result<(), MissingHistory> {
-    let is_unused = manifest.segments().is_empty()
-        && manifest.log_start_offset() == 0
-        && !manifest.was_tiered();
-    if is_unused && log.start_offset < log.local_start_offset {
+    if manifest.is_unused() && log.start_offset < log.local_start_offset {
         return Err(MissingHistory(log.local_start_offset));
     }
     // A restored topic may have `remote.log.delete.on.disable` from its earlier life.

@@ -17,9 +17,11 @@ struct Fixture {
 
 impl Fixture {
     fn new() -> Self {
+        let mut manifest = Manifest::new(PARTITION, "orders");
+        manifest.trim(1);
         Self {
             keys: vec![segment(0..5).log_key(), PARTITION.manifest_key(CLUSTER)],
-            manifest: Manifest::new(PARTITION, "orders"),
+            manifest,
             topic_exists: true,
             catalog: Catalog::default(),
             backup: Generation::default(),
@@ -105,4 +107,13 @@ fn deletes_expired_generation_but_no_unknown_key() {
 fn deletes_abandoned_probe() {
     let keys = ["probes/00000000000000ff", "probes/notes"].map(str::to_owned).to_vec();
     assert_eq!(Fixture { keys, ..Fixture::new() }.deleted(&[0, 10]), ["probes/00000000000000ff"]);
+}
+
+#[test]
+fn keeps_segments_of_lost_manifest_until_they_are_given_up() {
+    let mut bucket = Fixture { manifest: Manifest::new(PARTITION, "orders"), ..Fixture::new() };
+    bucket.manifest.next_revision(CLUSTER, 0);
+    assert!(bucket.deleted(&[0, 50, 100]).is_empty());
+    bucket.manifest.trim(5);
+    assert_eq!(bucket.deleted(&[150, 160]), [segment(0..5).log_key()]);
 }
