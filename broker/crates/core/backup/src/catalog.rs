@@ -1,5 +1,7 @@
 //! The only mutable object of a cluster's backups.
 
+use std::collections::BTreeSet;
+
 use barnabas_tiering::format::text;
 use barnabas_wire::Uuid;
 use serde::{Deserialize, Serialize};
@@ -177,12 +179,15 @@ impl Catalog {
         self.deleted_topics.extend(deleted);
     }
 
-    /// Drops old generations and deleted topics. The latest generation always stays.
-    pub fn expire(&mut self, retention: Retention, now_ms: i64) {
+    /// Drops old generations and deleted topics, except those of the `pinned` generations. The
+    /// latest generation always stays.
+    pub fn expire(&mut self, retention: Retention, pinned: &BTreeSet<u64>, now_ms: i64) {
         let excess = self.generations.len().saturating_sub(retention.generations.max(1));
-        self.generations.drain(..excess);
+        let recent = self.generations.split_off(excess);
+        self.generations.retain(|it| pinned.contains(&it.generation));
+        self.generations.extend(recent);
         let deleted = &mut self.deleted_topics;
-        deleted.retain(|it| now_ms.saturating_sub(it.deleted_ms) < retention.deleted_topic_ms);
+        deleted.retain(|it| pinned.contains(&it.generation) || now_ms.saturating_sub(it.deleted_ms) < retention.deleted_topic_ms);
         deleted.drain(..deleted.len().saturating_sub(DELETED_TOPICS_MAX));
     }
 

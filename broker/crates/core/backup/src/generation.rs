@@ -77,7 +77,7 @@ impl Generation {
 impl TopicBackup {
     /// Finds a partition by index.
     pub fn partition(&self, index: i32) -> Option<&PartitionBackup> {
-        self.partitions.iter().find(|it| it.partition == index)
+        self.partitions.get(self.partitions.binary_search_by_key(&index, |it| it.partition).ok()?)
     }
 
     /// The segments of all partitions.

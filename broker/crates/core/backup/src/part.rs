@@ -83,7 +83,12 @@ impl Coverage {
 
     /// The partitions of `topic` without a report. The report of a leader that was already deposed
     /// in this image does not count, because it may lack acknowledged records.
+    ///
+    /// A restored topic needs no report until a partition can have accepted writes.
     pub fn missing(&self, topic: &TopicImage) -> Vec<i32> {
+        if topic.partitions.values().all(|partition| partition.is_restoring()) {
+            return Vec::new();
+        }
         let missing = topic.partitions.iter().filter(|(index, partition)| {
             let log = self.log(topic, **index);
             log.is_none_or(|log| log.leader_epoch < partition.leader_epoch)
@@ -93,14 +98,16 @@ impl Coverage {
 
     /// Builds the generation from an image that is newer than all parts.
     ///
-    /// A partition can only lack a report if it was created during the generation. It is empty in
-    /// the backup. A topic without a report for its first partition is left out.
+    /// A partition can only lack a report if it was created or restored during the generation. One
+    /// that was added to a topic is empty in the backup. Otherwise, its topic is left out.
     pub fn assemble(&self, image: &Image) -> Generation {
         let topics = image.topics.iter().filter_map(|topic| {
             self.log(topic, 0)?;
-            let partitions = topic.partitions.keys().map(|&partition| {
+            let partitions = topic.partitions.iter().map(|(&partition, state)| {
+                // Only a restore starts the leader epoch above the partition epoch.
+                let started_empty = state.leader_epoch <= state.partition_epoch;
                 let empty = || PartitionBackup { partition, ..PartitionBackup::default() };
-                self.log(topic, partition).cloned().unwrap_or_else(empty)
+                self.log(topic, partition).cloned().or_else(|| started_empty.then(empty))
             });
             let configs = image.configs.get(&ConfigResource::topic(&*topic.name));
             Some(TopicBackup {
@@ -108,7 +115,7 @@ impl Coverage {
                 id: topic.id,
                 configs: configs.map(|configs| (**configs).clone()).unwrap_or_default(),
                 replication_factor: topic.partition(0)?.original_replica_count(),
-                partitions: partitions.collect(),
+                partitions: partitions.collect::<Option<_>>()?,
             })
         });
         Generation { topics: topics.collect() }

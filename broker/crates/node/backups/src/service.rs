@@ -8,6 +8,7 @@ use barnabas_backup::status::LastBackup;
 use barnabas_backup::{BackupStatus, Catalog, Generation, ObjectRef, Retention, catalog_key};
 use barnabas_backup_store::BackupReader;
 use barnabas_metadata::Image;
+use barnabas_metadata::restore::TopicRestore;
 use barnabas_metrics::BackupMetrics;
 use barnabas_objects::{Condition, StoreError};
 use barnabas_partitions::Partitions;
@@ -179,15 +180,16 @@ impl Backups {
         }
     }
 
-    /// Applies retention, unless a topic is being restored from a backup that could expire.
+    /// Applies retention to the backups that no topic is being restored from.
     pub(crate) fn expire(&self, catalog: &mut Catalog, image: &Image) {
-        let mut partitions = image.topics.iter().flat_map(|topic| topic.partitions.values());
-        if !partitions.any(|partition| partition.is_restoring()) {
-            let (settings, now_ms) = (&self.settings, self.clock().wall_ms());
-            let deleted_topic_ms = millis(settings.deleted_topic_retention);
-            catalog
-                .expire(Retention { generations: settings.generations, deleted_topic_ms }, now_ms);
-        }
+        let mut restores = TopicRestore::all(image);
+        restores.retain(|id, _| image.topics.by_id(*id).is_some_and(|topic| topic.is_restoring()));
+        let pinned = restores.values().map(|restore| restore.generation).collect();
+        let retention = Retention {
+            generations: self.settings.generations,
+            deleted_topic_ms: millis(self.settings.deleted_topic_retention),
+        };
+        catalog.expire(retention, &pinned, self.clock().wall_ms());
     }
 
     /// The topics of the latest generation. If their object is damaged, the next generation starts

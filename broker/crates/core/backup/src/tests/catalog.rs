@@ -10,10 +10,10 @@ fn deleted_topic_outlives_its_generation_until_retention() {
     let deleted = DeletedTopic::new(&topic(vec![]), &summary(1, 0), summary(9, 0).topics, 10);
     catalog.complete(summary(1, 0), vec![]);
     catalog.complete(summary(2, 10), vec![deleted.clone()]);
-    catalog.expire(retention, 109);
+    catalog.expire(retention, &[].into(), 109);
     assert_eq!(catalog.topic_lists(), [&summary(2, 10).topics, &deleted.topics]);
     assert_eq!(format::decode::<Catalog>(&format::encode(&catalog)).unwrap(), catalog);
-    catalog.expire(retention, 110);
+    catalog.expire(retention, &[].into(), 110);
     assert_eq!(catalog.topic_lists(), [&summary(2, 10).topics]);
 }
 
@@ -42,4 +42,16 @@ fn rejects_generation_with_gap_or_overlap() {
         let generation = Generation { topics: vec![topic(vec![segment(0..5), segment(second)])] };
         assert_eq!(Generation::decode(&format::encode(&generation)).is_ok(), is_valid);
     }
+}
+
+#[test]
+fn restore_pins_only_its_generation() {
+    let mut catalog = Catalog::default();
+    for it in (1..=3).map(|generation| summary(generation, 0)) {
+        let deleted = DeletedTopic::new(&topic(vec![]), &it, it.topics.clone(), 0);
+        catalog.complete(it, vec![deleted]);
+    }
+    catalog.expire(Retention { generations: 1, deleted_topic_ms: 1 }, &[1].into(), 10);
+    assert_eq!(catalog.generations, [summary(1, 0), summary(3, 0)]);
+    assert!(catalog.deleted_topics.iter().map(|it| it.generation).eq([1]));
 }

@@ -19,6 +19,7 @@ fn image() -> Image {
         isr: vec![1],
         leader: 1,
         leader_epoch: 3,
+        partition_epoch: 3,
         ..Default::default()
     };
     let config = |name: &str| ConfigRecord {
@@ -38,6 +39,25 @@ fn image() -> Image {
         config("plugin.password").into(),
         user.into(),
     ];
+    Image::from_records(&records, Provenance::default()).unwrap()
+}
+
+/// A topic with two partitions, of which the first `loaded` ones have been restored.
+fn restoring_image(loaded: i32) -> Image {
+    let topic_id = PARTITION.topic_id;
+    let partition = |partition_id| PartitionRecord {
+        partition_id,
+        topic_id,
+        replicas: vec![1],
+        isr: if partition_id < loaded { vec![1] } else { vec![] },
+        leader: if partition_id < loaded { 1 } else { -1 },
+        leader_recovery_state: (partition_id >= loaded).into(),
+        leader_epoch: 10_000,
+        partition_epoch: 0,
+        ..Default::default()
+    };
+    let topic = TopicRecord { name: "orders".to_owned(), topic_id };
+    let records: [MetadataRecord; 3] = [topic.into(), partition(0).into(), partition(1).into()];
     Image::from_records(&records, Provenance::default()).unwrap()
 }
 
@@ -79,4 +99,20 @@ fn round_trips_binary_files() {
     let key = BackupKey::parse(&[b'k'; 32]).unwrap();
     let files = Files::from([("ca.key".to_owned(), vec![0, 255])]);
     assert_eq!(unseal_files(&key, &seal_files(&key, [0; 12], &files).unwrap()).unwrap(), files);
+}
+
+#[test]
+fn waits_for_restored_topic_only_once_it_serves() {
+    let missing = |image: Image| Coverage::default().missing(image.topics.by_name("orders").unwrap());
+    assert!(missing(restoring_image(0)).is_empty());
+    assert_eq!(missing(restoring_image(1)), [0, 1]);
+}
+
+#[test]
+fn never_backs_up_restored_partition_as_empty() {
+    let mut coverage = Coverage::default();
+    coverage.add(part(10_000, 80));
+    for loaded in [1, 2] {
+        assert!(coverage.assemble(&restoring_image(loaded)).topics.is_empty());
+    }
 }
