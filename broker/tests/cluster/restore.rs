@@ -58,9 +58,10 @@ fn restores_lost_cluster_through_crashes_until_independent() {
     }
     fs::write(&key, [b'x'; 32]).unwrap();
 
+    // These topic defaults would delete the restored records.
     let settings = format!(
         "barnabas.restore.url=file://{}\nbarnabas.restore.key.file={}\n\
-         barnabas.restore.hold.listeners=true\n",
+         barnabas.restore.hold.listeners=true\nlog.retention.ms=1\nlog.retention.bytes=1\n",
         source.display(),
         key.display()
     );

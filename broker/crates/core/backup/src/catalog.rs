@@ -1,6 +1,6 @@
 //! The only mutable object of a cluster's backups.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use barnabas_tiering::format::text;
 use barnabas_wire::Uuid;
@@ -69,6 +69,9 @@ pub struct GenerationSummary {
     pub partition_count: usize,
     /// The size of all record batches, including those shared with other generations.
     pub log_bytes: u64,
+    /// The cluster's defaults for the topic configs that decide which records are deleted.
+    #[serde(default)]
+    pub topic_defaults: BTreeMap<String, String>,
     /// The [`Generation`](crate::Generation).
     pub topics: ObjectRef,
     /// The metadata records, without credentials.
@@ -187,7 +190,10 @@ impl Catalog {
         self.generations.retain(|it| pinned.contains(&it.generation));
         self.generations.extend(recent);
         let deleted = &mut self.deleted_topics;
-        deleted.retain(|it| pinned.contains(&it.generation) || now_ms.saturating_sub(it.deleted_ms) < retention.deleted_topic_ms);
+        deleted.retain(|it| {
+            pinned.contains(&it.generation)
+                || now_ms.saturating_sub(it.deleted_ms) < retention.deleted_topic_ms
+        });
         deleted.drain(..deleted.len().saturating_sub(DELETED_TOPICS_MAX));
     }
 

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use barnabas_metadata::Image;
-use barnabas_metadata::config::{self, ConfigDef, Scope};
-use barnabas_metadata::image::{ConfigResourceType, Delta, Provenance};
+use barnabas_metadata::config::{self, ConfigDef, Layers, Scope};
+use barnabas_metadata::image::{ConfigResource, ConfigResourceType, Delta, Provenance};
 use barnabas_metadata::record::{MetadataRecord, RemoveTopicRecord};
 use barnabas_tiering::{FormatError, format};
 use base64::Engine;
@@ -45,6 +45,14 @@ pub fn encode_metadata(image: &Image, generation: &Generation) -> Result<Vec<u8>
         delta.replay(&removal).map_err(|error| ContentError::Encode(error.to_string()))?;
     }
     encode_records(&delta.finish(image.provenance).0, |record| !is_credential(record))
+}
+
+/// The cleanup policy and retention of topics without overrides. `file` has the static configs.
+pub fn topic_defaults(image: &Image, file: &BTreeMap<String, String>) -> BTreeMap<String, String> {
+    let (none, dynamic) = (BTreeMap::new(), image.configs.get(&ConfigResource::default_broker()));
+    let layers = Layers { broker: &none, default_broker: dynamic.map_or(&none, |it| it), file };
+    let entry = |name: &str| Some((name.to_owned(), layers.topic_default(name)?.to_string()));
+    ["cleanup.policy", "retention.bytes", "retention.ms"].into_iter().filter_map(entry).collect()
 }
 
 /// Encrypts the credentials of `image`. `nonce` must be random.

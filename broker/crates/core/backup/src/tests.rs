@@ -51,6 +51,7 @@ fn summary(generation: u64, started_ms: i64) -> GenerationSummary {
         topic_count: 0,
         partition_count: 0,
         log_bytes: 0,
+        topic_defaults: [].into(),
         topics: object("topics.json"),
         metadata: object("metadata.json"),
         secrets: None,

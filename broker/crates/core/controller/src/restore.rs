@@ -49,6 +49,8 @@ pub struct RestoredCluster {
     pub image: Image,
     /// The topics whose records are in the backup.
     pub topics: Vec<RestoredTopic>,
+    /// The source's cleanup policy and retention for topics without overrides.
+    pub topic_defaults: ResourceConfigs,
     /// The number of active brokers that placement waits for.
     pub brokers: usize,
 }
@@ -104,6 +106,9 @@ impl Controller {
         let is_held = holds_listeners(&self.state, &self.config.file);
         // No topic exists before the ACLs that protect it.
         let mut batch = records::missing(&self.state, &backup.image, is_held);
+        if batch.is_empty() {
+            batch = records::kept_defaults(self.layers(), &backup.topic_defaults);
+        }
         if batch.is_empty() {
             batch = self.missing_topics(&backup.topics)?;
         }

@@ -1,6 +1,6 @@
 //! Writes the objects that describe a generation.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use barnabas_backup::{
@@ -21,6 +21,7 @@ pub(crate) async fn complete(
     catalog: &mut Catalog,
     running: Running,
     image: &Arc<Image>,
+    static_configs: &BTreeMap<String, String>,
 ) -> Result<()> {
     let prefix = generation_prefix(backups.bucket.cluster_id(), running.generation);
     let secrets = secrets::upload(backups, &prefix, image).await?;
@@ -28,6 +29,7 @@ pub(crate) async fn complete(
     for key in &catalog.parts {
         coverage.add(backups.reader.part(key).await?);
     }
+    let topic_defaults = snapshot::topic_defaults(image, static_configs);
     let image = Arc::clone(image);
     let encode = move || {
         let generation = coverage.assemble(&image);
@@ -44,6 +46,7 @@ pub(crate) async fn complete(
         topic_count: generation.topics.len(),
         partition_count: generation.topics.iter().map(|topic| topic.partitions.len()).sum(),
         log_bytes: generation.topics.iter().map(TopicBackup::log_bytes).sum(),
+        topic_defaults,
         topics,
         metadata,
         secrets,

@@ -97,7 +97,7 @@ impl Progress {
             catalog.running = Some(Running { phase, ..self.running });
         } else {
             let image = metadata.current_image().await.ok_or(BackupError::NoController)?;
-            complete(backups, catalog, self.running, &image).await?;
+            complete(backups, catalog, self.running, &image, metadata.static_configs()).await?;
             backups.expire(catalog, &metadata.image());
         }
         Ok(true)

@@ -1,5 +1,6 @@
 //! The state and the bucket access that the tasks share.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -27,6 +28,9 @@ pub trait Metadata: Send + Sync {
 
     /// An image with everything that was committed before the call, or `None` after a timeout.
     fn current_image(&self) -> BoxFuture<'_, Option<Arc<Image>>>;
+
+    /// This broker's static configs.
+    fn static_configs(&self) -> &BTreeMap<String, String>;
 
     /// Whether the cluster still depends on the backup that it is restored from.
     fn is_restoring(&self) -> bool;

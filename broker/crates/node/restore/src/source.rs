@@ -75,7 +75,7 @@ pub(crate) async fn cluster(context: &RestoreContext) -> Result<RestoredCluster,
         0 => image.cluster.broker_count().max(1),
         configured => configured,
     };
-    Ok(RestoredCluster { source, image, topics, brokers })
+    Ok(RestoredCluster { source, image, topics, topic_defaults: summary.topic_defaults, brokers })
 }
 
 fn own_backups(bucket: &ClusterBucket) -> BackupReader {

@@ -1,5 +1,6 @@
 //! Connects the backup tasks to a node.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -47,6 +48,10 @@ impl Metadata for Node {
             Some(cluster.image.load_full())
         };
         Box::pin(async move { tokio::time::timeout(IMAGE_TIMEOUT, barrier).await.ok()? })
+    }
+
+    fn static_configs(&self) -> &BTreeMap<String, String> {
+        &self.cluster.properties
     }
 
     fn is_restoring(&self) -> bool {

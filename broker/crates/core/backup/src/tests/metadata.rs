@@ -103,7 +103,8 @@ fn round_trips_binary_files() {
 
 #[test]
 fn waits_for_restored_topic_only_once_it_serves() {
-    let missing = |image: Image| Coverage::default().missing(image.topics.by_name("orders").unwrap());
+    let missing =
+        |image: Image| Coverage::default().missing(image.topics.by_name("orders").unwrap());
     assert!(missing(restoring_image(0)).is_empty());
     assert_eq!(missing(restoring_image(1)), [0, 1]);
 }

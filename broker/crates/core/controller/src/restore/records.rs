@@ -1,8 +1,11 @@
 //! Selects the records of a backup that a restore copies, apart from topics.
 
 use barnabas_bugs::{Bug, is_seeded};
+use barnabas_metadata::config::{Layers, Value, topic_synonyms};
 use barnabas_metadata::feature::MetadataVersion;
-use barnabas_metadata::image::{ConfigResource, ConfigResourceType, Image, QuotaEntity};
+use barnabas_metadata::image::{
+    ConfigResource, ConfigResourceType, Image, QuotaEntity, ResourceConfigs,
+};
 use barnabas_metadata::record::{ConfigRecord, MetadataRecord, ProducerIdsRecord};
 use barnabas_metadata::restore::HOLD_CONFIG;
 
@@ -44,6 +47,27 @@ pub(super) fn missing(state: &Image, backup: &Image, is_held: bool) -> Vec<Metad
     let copied = backup.records().into_iter().filter(is_missing);
     let all = producer_ids(state, backup).into_iter().chain(copied);
     all.take_while(fits).take(RECORDS_PER_OPERATION_MAX).collect()
+}
+
+/// Sets the `source`'s topic defaults cluster-wide where the static ones of this cluster would
+/// delete records that the source kept.
+pub(super) fn kept_defaults(layers: Layers<'_>, source: &ResourceConfigs) -> Vec<MetadataRecord> {
+    let keep = |(name, old): (&String, &String)| {
+        let synonym = topic_synonyms(name).next()?;
+        let deletes_more = match layers.topic_default(name)? {
+            Value::Integer(limit) => limit >= 0 && !(0..=limit).contains(&old.parse::<i64>().ok()?),
+            policy => policy.to_string() != *old,
+        };
+        (deletes_more && !layers.default_broker.contains_key(synonym)).then(|| {
+            MetadataRecord::Config(ConfigRecord {
+                resource_type: ConfigResourceType::Broker.value(),
+                resource_name: String::new(),
+                name: synonym.to_owned(),
+                value: Some(old.clone()),
+            })
+        })
+    };
+    source.iter().filter_map(keep).collect()
 }
 
 fn is_missing_config(state: &Image, config: &ConfigRecord) -> bool {

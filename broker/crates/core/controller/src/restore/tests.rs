@@ -51,7 +51,13 @@ fn backup(partitions: usize) -> RestoredCluster {
         has_credentials: true,
     };
     let image = old.controller.preview(&records).unwrap();
-    RestoredCluster { source, image, topics: vec![saved_topic(partitions)], brokers: 2 }
+    RestoredCluster {
+        source,
+        image,
+        topics: vec![saved_topic(partitions)],
+        topic_defaults: [].into(),
+        brokers: 2,
+    }
 }
 
 fn with_source(mut cluster: Cluster) -> Cluster {
@@ -190,4 +196,24 @@ fn restores_single_topic_with_new_id() {
     assert_eq!(report_loaded(&mut cluster, 0, epoch), ErrorCode::NONE);
     let next = send(&mut cluster, request("u")).unwrap().unwrap();
     assert_eq!(TopicRestore::all(cluster.controller.state()), [(next, source)].into());
+}
+
+#[test]
+fn keeps_source_defaults_where_own_would_delete_more() {
+    for (name, old, new, is_kept) in [
+        ("cleanup.policy", "compact", "delete", true),
+        ("cleanup.policy", "delete", "delete", false),
+        ("retention.bytes", "-1", "9", true),
+        ("retention.bytes", "10", "9", true),
+        ("retention.bytes", "9", "9", false),
+        ("retention.bytes", "9", "-1", false),
+    ] {
+        let (mut cluster, synonym) = (with_source(Cluster::new(2)), format!("log.{name}"));
+        cluster.controller.config.file.insert(synonym.clone(), new.to_owned());
+        let topic_defaults = [(name.to_owned(), old.to_owned())].into();
+        restore_all(&mut cluster, RestoredCluster { topic_defaults, ..backup(1) });
+        let configs = &cluster.controller.state().configs;
+        let set = configs.value(&ConfigResource::default_broker(), &synonym);
+        assert_eq!(set, is_kept.then_some(old), "{name}: {old} to {new}");
+    }
 }
