@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering;
 
 use barnabas_bugs::{Bug, Unpoisoned, is_seeded};
 
-use super::remote_file::{REMOTE_FILE, ensure_snapshot};
+use super::remote_file::{REMOTE_FILE, create_marker, ensure_snapshot};
 use super::{Log, LogError, View};
 use crate::config::LocalRetention;
 use crate::disk::{DiskError, Severity, stage};
@@ -44,6 +44,7 @@ impl Log {
         {
             return Ok(0);
         }
+        create_marker(&self.partition_dir())?;
         self.delete_first(&mut writer, uploaded, view.start, now_ms)?;
         Ok(uploaded)
     }

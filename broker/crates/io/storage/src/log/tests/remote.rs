@@ -163,6 +163,22 @@ fn corrupt_remote_file_falls_back_to_checkpoint() {
 }
 
 #[test]
+fn lost_remote_file_does_not_raise_log_start() {
+    let (trimmed, installed) = (SimDisk::new(0), SimDisk::new(0));
+    let log = half_remote(&trimmed);
+    let copy = open_sim(&installed, options(DIR));
+    copy.install(0, &export(&log, 20, 30).index, LATER).unwrap();
+    for (disk, log) in [(trimmed, log), (installed, copy)] {
+        let before = bounds(&log);
+        log.close().unwrap();
+        disk.remove_file(&Path::new(DIR).join("remote.metadata")).unwrap();
+        let recovered = recover(&disk);
+        assert_eq!(bounds(&recovered), before);
+        check_history(&recovered, "without the file");
+    }
+}
+
+#[test]
 fn reports_missing_first_local_segment() {
     let disk = SimDisk::new(0);
     half_remote(&disk).close().unwrap();
