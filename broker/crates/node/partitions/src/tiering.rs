@@ -1,7 +1,7 @@
 //! Changes that tiered storage and restores make to a replica. All block on the disk.
 
 use barnabas_runtime::{Clock, Unpoisoned};
-use barnabas_storage::SliceIndex;
+use barnabas_storage::{LogError, SliceIndex};
 
 use crate::{PartitionError, Replica};
 
@@ -20,6 +20,17 @@ impl Replica {
             .map_err(PartitionError::from)
             .inspect_err(|error| self.handle_error(error))?;
         Ok(self.log.start_offset())
+    }
+
+    /// Applies retention after an upload; see [`barnabas_storage::Log::delete_uploaded`].
+    ///
+    /// # Errors
+    ///
+    /// Fails on a disk error.
+    pub fn delete_uploaded(&self, now_ms: i64) -> Result<(), LogError> {
+        self.move_start(|log| log.delete_uploaded(now_ms))?;
+        self.log.remove_deleted(now_ms)?;
+        Ok(())
     }
 
     /// Continues the log after the remote slice `last`; see [`barnabas_storage::Log::install`].

@@ -45,7 +45,7 @@ pub(crate) async fn release_uploaded(
     if log.uploaded_offset() > before {
         let (replica, now_ms) = (Arc::clone(replica), bucket.clock.wall_ms());
         bucket
-            .blocking(move || replica.apply_retention(now_ms))
+            .blocking(move || replica.delete_uploaded(now_ms))
             .await?
             .map_err(BucketError::local)?;
     }

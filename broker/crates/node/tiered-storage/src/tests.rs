@@ -129,6 +129,20 @@ fn retention_and_delete_records_trim_manifest() {
 }
 
 #[test]
+fn only_retention_check_rolls_expired_segment() {
+    simulate(|store| async move {
+        let broker = tiered(&store).await;
+        broker.produce(1);
+        broker.set("local.retention.ms", "0").await;
+        wait(31).await;
+        assert_eq!(broker.extent().await, (0, 6, 6));
+        broker.replica().apply_retention(broker.bucket.clock.wall_ms()).unwrap();
+        wait(31).await;
+        assert_eq!(broker.extent().await, (0, 7, 7));
+    });
+}
+
+#[test]
 fn stops_copying_then_deletes_then_starts_again() {
     simulate(|store| async move {
         let broker = tiered(&store).await;

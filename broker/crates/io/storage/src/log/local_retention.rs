@@ -17,6 +17,7 @@ impl Log {
     pub(super) fn apply_local_retention(
         &self,
         limits: LocalRetention,
+        may_roll: bool,
         now_ms: i64,
     ) -> Result<usize, LogError> {
         let mut writer = self.writer.lock().unpoisoned();
@@ -24,8 +25,10 @@ impl Log {
         let due = self.count_due(&view, limits, now_ms)?;
         let mut uploaded = (0..due).take_while(|at| self.is_uploaded(view.end_of(*at))).count();
         self.awaits_upload.store(uploaded < due, Ordering::Release);
-        // Only closed segments are uploaded, so an idle partition would keep its last one forever.
-        if due == view.segments.len() && uploaded + 1 >= due {
+        if !may_roll {
+            uploaded = uploaded.min(view.segments.len() - 1);
+        } else if due == view.segments.len() && uploaded + 1 >= due {
+            // Only closed segments are uploaded, so an idle partition would keep its last one.
             match self.roll_locked(&mut writer, view.end, now_ms) {
                 // Deleting the closed segments frees space for the next attempt.
                 Err(error) if error.severity() == Severity::Full => uploaded = due - 1,

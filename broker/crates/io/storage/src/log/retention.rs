@@ -52,6 +52,20 @@ impl Log {
     ///
     /// Fails on a disk error.
     pub fn apply_retention(&self, now_ms: i64) -> Result<DeletedSegments, LogError> {
+        self.run_retention(true, now_ms)
+    }
+
+    /// Like [`Log::apply_retention`], but local retention does not roll the active segment. With
+    /// old timestamps, each upload would otherwise close another tiny segment to upload.
+    ///
+    /// # Errors
+    ///
+    /// Fails on a disk error.
+    pub fn delete_uploaded(&self, now_ms: i64) -> Result<DeletedSegments, LogError> {
+        self.run_retention(false, now_ms)
+    }
+
+    fn run_retention(&self, may_roll: bool, now_ms: i64) -> Result<DeletedSegments, LogError> {
         let config = self.config();
         let mut cleaning = None;
         if config.local_retention.is_some() || self.has_remote_file.load(Ordering::Acquire) {
@@ -70,7 +84,7 @@ impl Log {
         let mut result = DeletedSegments { below_start, ..DeletedSegments::default() };
         if let Some(limits) = config.local_retention.filter(|_| !config.compact) {
             drop(writer);
-            result.uploaded = self.apply_local_retention(limits, now_ms)?;
+            result.uploaded = self.apply_local_retention(limits, may_roll, now_ms)?;
             return Ok(result);
         }
         self.awaits_upload.store(false, Ordering::Release);
