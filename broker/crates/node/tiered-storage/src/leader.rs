@@ -45,12 +45,14 @@ impl Leader<'_> {
         Ok(StepOutcome { has_uploaded, remote_bytes: manifest.log_bytes(), remote_segments })
     }
 
-    /// Continues after the remote segments if the leader has lost its volume.
+    /// Continues after the remote segments if the leader has lost its volume. As a follower, it
+    /// may already have restarted its log at the previous leader's log start offset.
     async fn recover_empty_log(&self, manifest: &Manifest) -> Result<(), BucketError> {
-        let is_empty = self.replica.log.end_offset() == 0;
-        let Some(last) = manifest.segments().last().filter(|_| is_empty) else { return Ok(()) };
+        let (start, end) = (self.replica.log.start_offset(), self.replica.log.end_offset());
+        let last = manifest.segments_from(end).last().filter(|_| start == end);
+        let Some(last) = last else { return Ok(()) };
         let index = self.bucket.index(last).await?;
-        let (start, clock) = (manifest.log_start_offset(), Arc::clone(&self.bucket.clock));
+        let (start, clock) = (start.max(manifest.log_start_offset()), Arc::clone(&self.bucket.clock));
         let epoch = self.epoch;
         let install = move |replica: &Replica| {
             if leads(replica, epoch) { replica.install(start, &index, &*clock) } else { Ok(false) }

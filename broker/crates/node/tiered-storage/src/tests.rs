@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use barnabas_metadata::Image;
 use barnabas_objects::{Condition, ObjectStore};
+use barnabas_storage::SliceIndex;
 use barnabas_tiering::status::BucketState;
 use barnabas_tiering::{ClaimError, Committer};
 
@@ -172,6 +173,17 @@ fn empty_leader_continues_after_manifest_and_fences_predecessor() {
         wait(31).await;
         assert_eq!((old.extent().await, new.extent().await), ((0, 5, 6), (0, 6, 6)));
         assert_eq!(new.manifest().await.segments()[5].last_epoch(), Some(1));
+    });
+}
+
+#[test]
+fn empty_leader_with_later_log_start_keeps_history() {
+    simulate(|store| async move {
+        let (_old, new) = (tiered(&store).await, Broker::start(&store, 1).await);
+        let empty = SliceIndex { base_offset: 2, end_offset: 2, ..SliceIndex::default() };
+        assert!(new.replica().install(2, &empty, new.bucket.clock.as_ref()).unwrap());
+        wait(2).await;
+        assert_eq!(new.extent().await, (2, 5, 3));
     });
 }
 
