@@ -283,7 +283,8 @@ impl Manifest {
         self.segments.is_empty() && self.log_start_offset == 0 && !self.was_tiered
     }
 
-    pub(crate) fn was_tiered(&self) -> bool {
+    /// Whether the topic has ever had tiering enabled.
+    pub fn was_tiered(&self) -> bool {
         self.was_tiered
     }
 

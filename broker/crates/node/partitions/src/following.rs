@@ -151,6 +151,20 @@ impl Replica {
         Ok(self.position(requested.leader_epoch))
     }
 
+    /// Starts the log at its first local record, after the leader has deleted the remote ones.
+    /// No-op unless this broker follows in `leader_epoch`. Blocks on the disk.
+    ///
+    /// # Errors
+    ///
+    /// Fails on a disk error.
+    pub fn forget_remote(&self, leader_epoch: i32) -> Result<(), PartitionError> {
+        let Ok(_appending) = self.lock_as_follower(LeaderEpoch(leader_epoch)) else {
+            return Ok(());
+        };
+        self.move_start(|log| log.increment_start_offset(log.local_start_offset()))?;
+        Ok(())
+    }
+
     /// Whether another fetcher has appended since, as after a change of `num.replica.fetchers`. The
     /// leader relies on those records, so a late response must not remove them.
     fn has_grown_since(&self, requested: FetchPosition) -> bool {

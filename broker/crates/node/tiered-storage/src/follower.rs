@@ -9,6 +9,18 @@ use crate::bucket::ClusterBucket;
 use crate::error::BucketError;
 use crate::local_log::{lineage, partition_id, release_uploaded};
 
+/// Whether a follower has a reason to read the manifest.
+pub(crate) fn awaits_manifest(replica: &Replica) -> bool {
+    replica.log.awaits_upload() || awaits_deletion(replica)
+}
+
+/// Whether the leader may delete records that this replica has only in the bucket (KIP-950). The
+/// leader's new log start offset does not cover them if its local log starts earlier.
+fn awaits_deletion(replica: &Replica) -> bool {
+    let settings = replica.settings();
+    !settings.log.is_tiered && settings.tiering.deletes_on_disable && replica.log.has_remote()
+}
+
 /// Reads the manifest, and applies local retention to the segments that it has.
 pub(crate) async fn follow(
     bucket: &ClusterBucket,
@@ -20,5 +32,10 @@ pub(crate) async fn follow(
     // Until the current leader has fenced the manifest, an earlier leader can still drop segments.
     let manifest = manifest.filter(|it| it.leader_epoch() == epoch && leader_epoch() == epoch);
     let segments = manifest.as_ref().map(Manifest::segments).unwrap_or_default();
+    let is_emptied = segments.is_empty() && manifest.as_ref().is_some_and(Manifest::was_tiered);
+    if is_emptied && awaits_deletion(replica) {
+        let replica = Arc::clone(replica);
+        bucket.blocking(move || replica.forget_remote(epoch)).await?.map_err(BucketError::local)?;
+    }
     release_uploaded(bucket, replica, lineage(&replica.log).common_prefix(segments)).await
 }

@@ -14,8 +14,8 @@ use barnabas_tiering::status::{
 pub(crate) struct Observation {
     pub(crate) topic: String,
     pub(crate) is_leader: bool,
-    /// Whether local retention waits for an upload.
-    pub(crate) awaits_upload: bool,
+    /// Whether a follower waits for a change of the manifest.
+    pub(crate) awaits_manifest: bool,
     pub(crate) pending_bytes: u64,
     pub(crate) pending_segments: u64,
 }
@@ -52,7 +52,7 @@ impl Schedule {
     pub(crate) fn observe(&mut self, observed: Vec<(PartitionId, Observation)>, now_ms: i64) {
         let mut previous = std::mem::take(&mut self.partitions);
         for (id, seen) in observed {
-            let has_task = seen.is_leader || seen.awaits_upload;
+            let has_task = seen.is_leader || seen.awaits_manifest;
             let kept =
                 previous.remove(&id).filter(|it| has_task && it.seen.is_leader == seen.is_leader);
             let mut entry = Entry { seen, ..kept.unwrap_or_default() };

@@ -21,7 +21,7 @@ use tokio::time::{sleep, timeout};
 use crate::bucket::ClusterBucket;
 use crate::claim::fingerprint;
 use crate::error::BucketError;
-use crate::follower::follow;
+use crate::follower::{awaits_manifest, follow};
 use crate::leader::{Leader, leads};
 use crate::local_log::{due_segments, partition_id};
 use crate::schedule::{Observation, Schedule, StepOutcome};
@@ -252,7 +252,7 @@ fn observe(replica: &Replica, now_ms: i64) -> Observation {
     Observation {
         topic: replica.topic().to_owned(),
         is_leader,
-        awaits_upload: replica.log.awaits_upload(),
+        awaits_manifest: awaits_manifest(replica),
         pending_bytes: due.iter().map(|segment| segment.bytes).sum(),
         pending_segments: due.len() as u64,
     }

@@ -163,6 +163,27 @@ fn stops_copying_then_deletes_then_starts_again() {
 }
 
 #[test]
+fn follower_forgets_remote_records_after_leader_deletes_them() {
+    simulate(|store| async move {
+        let broker = tiered(&store).await;
+        broker.assign(vec![2, 1], 1).await;
+        let mut leader = broker.bucket.edit(partition_id(KEY), "t", 1).await.unwrap();
+        broker.set("remote.log.delete.on.disable", "true").await;
+        broker.set("remote.storage.enable", "false").await;
+        wait(31).await;
+        assert_eq!(broker.extent().await, (0, 5, 5));
+        let mut emptied = leader.manifest().clone();
+        emptied.truncate(0);
+        leader.commit(emptied).await.unwrap();
+        wait(31).await;
+        assert_eq!(broker.extent().await, (5, 5, 0));
+        let before = broker.requests();
+        wait(61).await;
+        assert_eq!(broker.requests(), before);
+    });
+}
+
+#[test]
 fn empty_leader_continues_after_manifest_and_fences_predecessor() {
     simulate(|store| async move {
         let (old, new) = (tiered(&store).await, Broker::start(&store, 1).await);

@@ -97,13 +97,18 @@ impl Broker {
     }
 
     pub(super) async fn lead(&self, leader_epoch: i32) {
+        self.assign(vec![1], leader_epoch).await;
+    }
+
+    /// Sets the replicas, of which the first leads. This broker has id 1.
+    pub(super) async fn assign(&self, replicas: Vec<i32>, leader_epoch: i32) {
         let partition = PartitionRecord {
             topic_id: KEY.topic,
             partition_id: KEY.partition,
-            replicas: vec![1],
-            directories: vec![DIR_ID],
-            isr: vec![1],
-            leader: 1,
+            directories: vec![DIR_ID; replicas.len()],
+            isr: replicas.clone(),
+            leader: replicas[0],
+            replicas,
             leader_epoch,
             partition_epoch: leader_epoch,
             ..PartitionRecord::default()
