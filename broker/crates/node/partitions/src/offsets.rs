@@ -57,9 +57,10 @@ impl Replica {
     /// `kind` does not see is hidden; `None` as with [`Replica::latest`].
     #[must_use]
     pub fn earliest_pending_upload(&self, kind: ReadKind) -> Option<FoundOffset> {
+        let may_upload = self.is_tiered() && self.settings().tiering.is_available;
         let FoundOffset { timestamp, offset, leader_epoch } = match self.tiered_end() {
             Some(end) => self.at_offset(end.max(self.log.start_offset())),
-            None if self.is_tiered() && !self.log.has_remote() => self.earliest(),
+            None if may_upload && !self.log.has_remote() => self.earliest(),
             None => return Some(FoundOffset::NONE),
         };
         self.below_latest(Some(TimestampOffset { timestamp, offset, leader_epoch }), kind)

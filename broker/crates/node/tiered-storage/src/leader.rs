@@ -52,7 +52,8 @@ impl Leader<'_> {
         let last = manifest.segments_from(end).last().filter(|_| start == end);
         let Some(last) = last else { return Ok(()) };
         let index = self.bucket.index(last).await?;
-        let (start, clock) = (start.max(manifest.log_start_offset()), Arc::clone(&self.bucket.clock));
+        let (start, clock) =
+            (start.max(manifest.log_start_offset()), Arc::clone(&self.bucket.clock));
         let epoch = self.epoch;
         let install = move |replica: &Replica| {
             if leads(replica, epoch) { replica.install(start, &index, &*clock) } else { Ok(false) }

@@ -290,6 +290,13 @@ async fn lists_aborts_from_later_remote_and_local_segments() {
 }
 
 #[tokio::test]
+async fn lists_no_pending_upload_unless_broker_enables_tiering() {
+    let tiered = Tiered::start(1, CACHE_BYTES, &[]).await;
+    tiered.append(0, &[plain(&[10], 1)]);
+    tiered.expect_offsets(&[(-2, 0), (-4, 0), (-5, -1), (-6, -1)]).await;
+}
+
+#[tokio::test]
 async fn lists_offsets_across_remote_and_local_records() {
     let tiered = Tiered::start(1, CACHE_BYTES, &[]).await;
     tiered.expect_offsets(&[(-4, 0), (-5, -1), (-6, -1)]).await;
