@@ -119,6 +119,16 @@ fn restores_deleted_topics_for_cluster_admins() {
     assert_eq!(restore("app", "t", "t"), ErrorCode::CLUSTER_AUTHORIZATION_FAILED);
     assert_eq!(restore("node", "unknown", "t"), ErrorCode::RESOURCE_NOT_FOUND);
     assert_eq!(restore("node", "t@latest", "t"), ErrorCode::INVALID_REQUEST);
+
+    // A restore that cannot finish does not stop backups.
+    let (data, hidden) =
+        (dir.path().join(CLUSTER).join(CLUSTER).join("data"), dir.path().join("x"));
+    fs::rename(&data, &hidden).unwrap();
+    assert_eq!(restore("node", "compacted", "delayed"), ErrorCode::NONE);
+    cluster.await_backup();
+    assert_eq!(cluster.nodes.client(1).leader("delayed"), None);
+    fs::rename(&hidden, &data).unwrap();
+
     let names = ["t", "emptied", "renamed", "tiered"];
     for ((topic, _), name) in TOPICS.iter().zip(names) {
         assert_eq!(restore("node", topic, name), ErrorCode::NONE, "{topic}");
