@@ -1,4 +1,4 @@
-# rejected: a config must be a decimal number, quoted
+# rejected: log.cleaner.io.buffer.load.factor must be a decimal number, quoted
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}
