@@ -22,11 +22,14 @@ pub(crate) fn convert(key: &str, error: &Error) -> StoreError {
     };
     let status = status.map(|it| it.as_u16());
     // A missing bucket or a gateway's error page must not look like a missing object.
-    let is_about_object = body.is_empty() || matches!(code, Some("NoSuchKey" | "BlobNotFound"));
+    let is_about_object = matches!(code, Some("NoSuchKey" | "BlobNotFound"));
+    // The library takes every 409 for a lost race. Azure also uses it for archived or locked blobs.
+    let is_race = matches!(code, None | Some("BlobAlreadyExists" | "ConditionalRequestConflict"));
     match (status, error) {
         (Some(404), _) if !is_about_object => StoreError::Unavailable(format!(
             "{message}; check the endpoint, and that the bucket exists"
         )),
+        (Some(409), _) if !is_race => StoreError::Unavailable(message),
         (Some(401 | 403), _) => StoreError::Denied(message),
         (_, Error::NotFound { .. }) => StoreError::NotFound(key.to_owned()),
         (_, Error::AlreadyExists { .. } | Error::Precondition { .. }) => {

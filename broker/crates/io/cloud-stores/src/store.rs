@@ -79,7 +79,14 @@ impl ObjectStore for CloudStore {
     }
 
     fn size<'a>(&'a self, key: &'a str) -> Reply<'a, u64> {
-        self.request(key, |it, path| async move { it.head(&path).await.map(|meta| meta.size) })
+        let reply = self.request(key, |it, path| async move {
+            match it.head(&path).await {
+                // The response to HEAD has no body, and so no error code.
+                Err(object_store::Error::NotFound { .. }) => Ok(None),
+                result => result.map(|meta| Some(meta.size)),
+            }
+        });
+        Box::pin(async move { reply.await?.ok_or_else(|| StoreError::NotFound(key.to_owned())) })
     }
 
     fn put<'a>(&'a self, key: &'a str, bytes: Bytes, condition: Condition) -> Reply<'a, Version> {

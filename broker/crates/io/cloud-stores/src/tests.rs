@@ -104,6 +104,8 @@ async fn errors_name_the_cause_without_secrets() {
             (404, "<Code>NoSuchKey</Code>", "object k does not exist"),
             (404, "<Code>NoSuchBucket</Code>", "that the bucket exists"),
             (404, "<html>no route</html>", "check the endpoint"),
+            (404, "", "check the endpoint"),
+            (409, "<Code>BlobArchived</Code>", "BlobArchived"),
             (403, "<Code>AccessDenied</Code>hunter2", "check the credentials"),
             (400, "<Code>ExpiredToken</Code><Token-0>hunter2</Token-0>", "ExpiredToken"),
         ] {
@@ -112,6 +114,17 @@ async fn errors_name_the_cause_without_secrets() {
             assert!(message.contains(expected) && !message.contains("hunter2"), "{message}");
         }
     }
+}
+
+#[tokio::test]
+async fn recognizes_missing_and_existing_objects() {
+    let server = Server::new(URLS[2]).await;
+    let bucket = server.bucket();
+    let (size, _) = tokio::join!(bucket.size("k"), server.answer(404, ""));
+    assert_eq!(size, Err(StoreError::NotFound("k".to_owned())));
+    let create = bucket.put("k", "".into(), Condition::Absent);
+    let (result, _) = tokio::join!(create, server.answer(409, "<Code>BlobAlreadyExists</Code>"));
+    assert_eq!(result, Err(StoreError::Conflict("k".to_owned())));
 }
 
 #[tokio::test]
