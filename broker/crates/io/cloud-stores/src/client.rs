@@ -11,7 +11,7 @@ use object_store::azure::MicrosoftAzureBuilder;
 use object_store::gcp::GoogleCloudStorageBuilder;
 use object_store::list::PaginatedListStore;
 use object_store::multipart::MultipartStore;
-use object_store::{Certificate, ClientOptions, ObjectStore, RetryConfig};
+use object_store::{BackoffConfig, Certificate, ClientOptions, ObjectStore, RetryConfig};
 use tokio::runtime::Runtime;
 use tokio::task::JoinSet;
 use url::Url;
@@ -22,6 +22,8 @@ use crate::threads;
 pub(crate) const RELOAD_INTERVAL: Duration = Duration::from_secs(1);
 /// Few, so that a lasting failure is reported with its cause and not as a timeout.
 const MAX_RETRIES: usize = 3;
+/// GCS throttles more frequent writes to one object, such as a manifest or the probe.
+pub(crate) const GCS_WRITE_INTERVAL: Duration = Duration::from_secs(1);
 
 pub(crate) trait Backend: ObjectStore + MultipartStore + PaginatedListStore {}
 
@@ -129,7 +131,11 @@ fn http_options(settings: &StoreSettings) -> Result<ClientOptions, StoreError> {
 
 fn retry(settings: &StoreSettings) -> RetryConfig {
     let retry_timeout = settings.request_timeout;
-    RetryConfig { max_retries: MAX_RETRIES, retry_timeout, ..RetryConfig::default() }
+    let mut backoff = BackoffConfig::default();
+    if settings.url.provider == Provider::Gcs {
+        backoff.init_backoff = GCS_WRITE_INTERVAL;
+    }
+    RetryConfig { backoff, max_retries: MAX_RETRIES, retry_timeout }
 }
 
 type Built = object_store::Result<Arc<dyn Backend>>;

@@ -128,6 +128,18 @@ async fn recognizes_missing_and_existing_objects() {
 }
 
 #[tokio::test]
+async fn retry_outlasts_the_write_limit_of_gcs() {
+    let server = Server::new(URLS[1]).await;
+    let (bucket, started) = (server.bucket(), std::time::Instant::now());
+    let throttle = async {
+        server.answer(429, "").await;
+        server.answer(200, "").await
+    };
+    tokio::join!(bucket.put("k", "".into(), Condition::Absent), throttle).0.unwrap();
+    assert!(started.elapsed() >= crate::client::GCS_WRITE_INTERVAL);
+}
+
+#[tokio::test]
 async fn reloads_credentials() {
     let server = Server::new(URLS[0]).await;
     let bucket = server.bucket();
