@@ -16,8 +16,14 @@ pub(crate) fn read(
     variable: impl Fn(&str) -> Option<String>,
 ) -> Result<Options, StoreError> {
     let provider = settings.url.provider;
+    let is_plaintext = settings.endpoint.as_ref().is_some_and(|it| it.starts_with("http://"));
     match &settings.credentials {
         Credentials::Files(dir) => from_files(provider, dir),
+        // S3 signs each request. The others send a bearer token with all of the identity's access.
+        Credentials::WorkloadIdentity if is_plaintext && provider != Provider::S3 => {
+            let cause = "workload identity would send its token unencrypted";
+            Err(StoreError::Invalid(format!("{}: {cause}: use an https:// endpoint", settings.url)))
+        }
         Credentials::WorkloadIdentity => {
             let names = identity_variables(provider).iter();
             Ok(names.filter_map(|&name| Some((name, variable(name)?))).collect())
@@ -117,6 +123,21 @@ mod tests {
         write("AWS_SESSION_TOKEN", "token");
         let values: Vec<_> = files("s3://b").unwrap().into_iter().map(|it| it.1).collect();
         assert_eq!(values, ["id", "key", "token"]);
+    }
+
+    #[test]
+    fn bearer_tokens_of_an_identity_need_tls() {
+        let is_accepted = |url: &str, scheme: &str| {
+            let settings = StoreSettings {
+                credentials: Credentials::WorkloadIdentity,
+                endpoint: Some(format!("{scheme}://127.0.0.1")),
+                ..StoreSettings::new(url.parse().unwrap())
+            };
+            read(&settings, |_| None).is_ok()
+        };
+        let urls = ["s3://b", "gs://b", "az://b"];
+        assert_eq!(urls.map(|url| is_accepted(url, "http")), [true, false, false]);
+        assert_eq!(urls.map(|url| is_accepted(url, "https")), [true; 3]);
     }
 
     #[test]
