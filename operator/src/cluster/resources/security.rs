@@ -134,7 +134,9 @@ pub(super) fn properties(cluster: &Cluster, pool: &Pool) -> BTreeMap<String, Str
     if pool.broker && !jwks_urls.is_empty() {
         set(ALLOWED_URLS.to_owned(), Vec::from_iter(jwks_urls).join(","));
     }
-    if cluster.has_users() {
+    // Without an authorizer, restored ACLs cannot be revoked, and would apply once there is one.
+    let is_restored = cluster.bucket.as_ref().is_some_and(|it| it.source.is_some());
+    if cluster.has_users() || is_restored {
         let class = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
         set("authorizer.class.name".to_owned(), class.to_owned());
         set("super.users".to_owned(), super_users(cluster));
@@ -263,7 +265,7 @@ mod oauth_tests;
 mod tests {
     use serde_json::json;
 
-    use super::super::super::fixtures::{cluster, dedicated_controller_cluster};
+    use super::super::super::fixtures::{with_bucket, with_restore, cluster, dedicated_controller_cluster};
     use super::super::properties::text;
     use super::*;
 
@@ -327,6 +329,18 @@ mod tests {
             assert!(text.lines().any(|found| found == line), "{line} is not in\n{text}");
         }
         assert!(!text.contains("PLAINTEXT"), "{text}");
+    }
+
+    #[test]
+    fn restore_enables_authorizer_and_keeps_open_listeners_open() {
+        let config = |edit: fn(&mut barnabas_crds::KafkaCluster)| {
+            let cluster = Cluster { stage: TlsStage::TlsOnly, ..cluster(edit) };
+            text(&cluster, &cluster.pools[0])
+        };
+        assert!(!config(with_bucket).contains("authorizer.class.name"));
+        let restored = config(with_restore);
+        assert!(restored.contains("authorizer.class.name"), "{restored}");
+        assert!(restored.contains(";User:ANONYMOUS"), "{restored}");
     }
 
     #[test]
