@@ -14,9 +14,10 @@ use super::step::{UserChange, UserStep};
 /// The name in ACLs that apply to all users.
 const EVERYONE: &str = "*";
 
-/// Returns the revocations by user name. `keep` is `restoreFrom.keepUsers`.
+/// Returns the revocations by user name. `keep` is `restoreFrom.keepUsers`, which does not apply to
+/// the `current` names of KafkaUsers: they would stall on access that their spec no longer has.
 #[must_use]
-pub(super) fn revocations(all: &ObservedUsers, keep: &[String]) -> BTreeMap<String, UserStep> {
+pub(super) fn revocations(all: &ObservedUsers, keep: &[String], current: &BTreeSet<String>) -> BTreeMap<String, UserStep> {
     let acls_of = |name: &str| all.acls.as_ref().and_then(|acls| acls.get(name));
     // Removing a Deny ACL would expose what an ACL for all users allows.
     let keeps_denials = acls_of(EVERYONE).is_some();
@@ -26,7 +27,8 @@ pub(super) fn revocations(all: &ObservedUsers, keep: &[String]) -> BTreeMap<Stri
     for name in names {
         let passwords = all.credentials.get(name).cloned().unwrap_or_default();
         let is_unmanaged = !passwords.is_empty() && !passwords.values().any(|it| is_marked(*it));
-        if name == EVERYONE || is_unmanaged || keep.iter().any(|it| is_match(it, name)) {
+        let is_listed = !current.contains(name) && keep.iter().any(|it| is_match(it, name));
+        if name == EVERYONE || is_unmanaged || is_listed {
             continue;
         }
         let mut delete_acls = acls_of(name).cloned().unwrap_or_default();

@@ -57,13 +57,13 @@ impl UserReconciler {
     /// Returns true if nothing was left to revoke. Otherwise the next resync verifies the result.
     async fn revoke_restored(&self, cluster: &KafkaCluster) -> Result<bool, Error> {
         let keep = cluster.spec.restore_from.as_ref().map_or(&[][..], |it| &it.keep_users);
-        let steps = restored::revocations(&observe_all(&self.admin).await?, keep);
+        let current: BTreeSet<String> =
+            self.context.members_of(&self.key).iter().flat_map(|it| it.user_names()).collect();
+        let steps = restored::revocations(&observe_all(&self.admin).await?, keep, &current);
         let rejections = apply(&self.admin, plan::gather(&steps), Credentials::new()).await?;
         if let Some(rejection) = rejections.values().next() {
             return Err(Error::Rejected(rejection.code));
         }
-        let current: BTreeSet<String> =
-            self.context.members_of(&self.key).iter().flat_map(|it| it.user_names()).collect();
         let removed: Vec<&str> =
             steps.keys().map(String::as_str).filter(|name| !current.contains(*name)).collect();
         if !removed.is_empty() {

@@ -111,6 +111,16 @@ async fn keeps_unmanaged_and_listed_users_and_effective_denials() {
 }
 
 #[tokio::test]
+async fn restricted_resource_wins_over_keep_users() {
+    let mut world = restored().await;
+    world.cluster.as_mut().unwrap().spec.restore_from =
+        Some(RestoreFrom { keep_users: vec!["a*".to_owned()], ..RestoreFrom::default() });
+    world.settle().await;
+    assert!(is_open(&world));
+    assert_only_current_access(&world);
+}
+
+#[tokio::test]
 async fn spec_wins_over_restored_dynamic_configs() {
     let mut world = restored().await;
     let configs = ["log.retention.ms", "max.connections"].map(|it| (it.to_owned(), "9".to_owned()));
