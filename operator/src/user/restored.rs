@@ -17,7 +17,11 @@ const EVERYONE: &str = "*";
 /// Returns the revocations by user name. `keep` is `restoreFrom.keepUsers`, which does not apply to
 /// the `current` names of KafkaUsers: they would stall on access that their spec no longer has.
 #[must_use]
-pub(super) fn revocations(all: &ObservedUsers, keep: &[String], current: &BTreeSet<String>) -> BTreeMap<String, UserStep> {
+pub(super) fn revocations(
+    all: &ObservedUsers,
+    keep: &[String],
+    current: &BTreeSet<String>,
+) -> BTreeMap<String, UserStep> {
     let acls_of = |name: &str| all.acls.as_ref().and_then(|acls| acls.get(name));
     // Removing a Deny ACL would expose what an ACL for all users allows.
     let keeps_denials = acls_of(EVERYONE).is_some();

@@ -265,7 +265,9 @@ mod oauth_tests;
 mod tests {
     use serde_json::json;
 
-    use super::super::super::fixtures::{with_bucket, with_restore, cluster, dedicated_controller_cluster};
+    use super::super::super::fixtures::{
+        cluster, dedicated_controller_cluster, with_bucket, with_restore,
+    };
     use super::super::properties::text;
     use super::*;
 
