@@ -83,9 +83,9 @@ impl SeaweedFs {
             Self { address: SocketAddr::new(ip, port), dir, process: ChildGuard(child), sockets };
         store.put_when_ready(BUCKET, "")?;
         // The second write waits until a new master creates more volumes.
-for _ in 0..2 {
-        store.put_when_ready(&format!("{BUCKET}/ready"), "ready")?;
-}
+        for _ in 0..2 {
+            store.put_when_ready(&format!("{BUCKET}/ready"), "ready")?;
+        }
         Ok(store)
     }
 
