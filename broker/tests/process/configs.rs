@@ -107,7 +107,7 @@ impl Client {
 #[test]
 fn alters_validates_and_describes_configs() {
     let dir = TempDir::new().expect("temp dir should be created");
-    let mut dev = DevBroker::start(&dir.path().join("data"));
+    let mut dev = DevBroker::start_with(&dir.path().join("data"), &["barnabas.bucket.url="]);
     let mut client = Client::new(&dev);
     let (code, message) = client.create("t", ("retention.msec", "1"));
     assert_eq!(code, ErrorCode::INVALID_CONFIG);
