@@ -324,6 +324,12 @@ impl Cluster {
         self.listeners.iter().any(|listener| listener.authentication.is_some())
     }
 
+    /// Whether the nodes are configured with `restoreFrom`.
+    #[must_use]
+    pub(crate) fn has_restore_source(&self) -> bool {
+        self.bucket.as_ref().is_some_and(|settings| settings.source.is_some())
+    }
+
     /// The HTTP APIs with their listeners. An API is not served while its listener is excluded.
     pub(crate) fn served_apis(&self) -> impl Iterator<Item = (&HttpApi, &Listener)> {
         self.http_apis.iter().filter_map(|api| Some((api, api.listener_in(&self.listeners)?)))

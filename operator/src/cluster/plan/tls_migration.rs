@@ -98,7 +98,8 @@ fn may_have_tls(cluster: &Cluster, observed: &Observed, live: Option<&KafkaState
     {
         return live.is_some_and(|live| !live.lacks_tls);
     }
-    image::tag_supports_tls(&cluster.image)
+    // An image that can restore has TLS, and the restore needs the authorizer from the start.
+    cluster.has_restore_source() || image::tag_supports_tls(&cluster.image)
 }
 
 /// Whether the cluster can keep running without certificates.
@@ -218,7 +219,7 @@ pub(crate) mod tests {
 
     use super::super::roll::tests::healthy;
     use super::*;
-    use crate::cluster::fixtures::{cluster, running, three_node_cluster};
+    use crate::cluster::fixtures::{cluster, running, three_node_cluster, with_restore};
 
     #[test]
     fn only_adjacent_stages_run_together() {
@@ -354,6 +355,8 @@ pub(crate) mod tests {
         assert_eq!((new(&ours), new(&other)), (TlsStage::TlsOnly, TlsStage::Plaintext));
         let pinned = of(&format!("{}@sha256:0a", crate::BROKER_IMAGE));
         assert_eq!(new(&pinned), TlsStage::TlsOnly);
+        let restored = Cluster { bucket: cluster(with_restore).bucket, ..other.clone() };
+        assert_eq!(new(&restored), TlsStage::TlsOnly);
         assert_eq!(stage(&ours, &running(&other), None), TlsStage::AcceptsTls, "an upgrade");
         assert_eq!(
             stage(&other, &running(&ours), None),

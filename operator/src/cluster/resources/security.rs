@@ -135,8 +135,7 @@ pub(super) fn properties(cluster: &Cluster, pool: &Pool) -> BTreeMap<String, Str
         set(ALLOWED_URLS.to_owned(), Vec::from_iter(jwks_urls).join(","));
     }
     // Without an authorizer, restored ACLs cannot be revoked, and would apply once there is one.
-    let is_restored = cluster.bucket.as_ref().is_some_and(|it| it.source.is_some());
-    if cluster.has_users() || is_restored {
+    if cluster.has_users() || cluster.has_restore_source() {
         let class = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
         set("authorizer.class.name".to_owned(), class.to_owned());
         set("super.users".to_owned(), super_users(cluster));
