@@ -66,7 +66,7 @@ fn transcript(system: &System, tiering: &[String], start_ms: i64) -> Result<Tran
         cluster.await_brokers(1, TIMEOUT)?;
         let connection = cluster.connect(0)?;
         connection.set_read_timeout(TIMEOUT)?;
-        script::run(connection, start_ms)
+        script::run(connection, system, start_ms)
     };
     run().context(system.name()).map_err(|error| cluster.with_log_tails(&error))
 }

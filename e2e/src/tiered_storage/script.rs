@@ -7,6 +7,8 @@ use barnabas_records::{BatchBuilder, BatchOptions, Batches, ProducerFields};
 use barnabas_testkit::cluster::until;
 use barnabas_testkit::error::{Failure, Result};
 use barnabas_testkit::kafka::{self, Connection, PRODUCE_VERSION};
+use barnabas_testkit::system::System;
+use barnabas_wire::ErrorCode;
 use barnabas_wire::api::end_txn::EndTxnRequest;
 
 use super::requests::{
@@ -17,8 +19,9 @@ use super::requests::{
 pub(super) type Transcript = Vec<(String, String)>;
 
 /// The record at offset `n` has the timestamp `start_ms + 10 * n`.
-pub(super) fn run(broker: Connection, start_ms: i64) -> Result<Transcript> {
-    let mut script = Script { broker, start_ms, topic: "", transcript: Vec::new() };
+pub(super) fn run(broker: Connection, system: &System, start_ms: i64) -> Result<Transcript> {
+    let is_reference = !system.is_barnabas();
+    let mut script = Script { broker, is_reference, start_ms, topic: "", transcript: Vec::new() };
     script.validation()?;
     script.reads_and_retention()?;
     script.enabling_and_disabling()?;
@@ -28,6 +31,7 @@ pub(super) fn run(broker: Connection, start_ms: i64) -> Result<Transcript> {
 
 struct Script {
     broker: Connection,
+    is_reference: bool,
     start_ms: i64,
     topic: &'static str,
     transcript: Transcript,
@@ -146,7 +150,7 @@ impl Script {
         // Kafka fails timestamp lookups until it has loaded the partition's remote metadata.
         until("the topic is served", TIMEOUT, || {
             let code = requests::list_offset(&mut self.broker, topic, 0)?.error_code;
-            Ok((code != barnabas_wire::ErrorCode::NONE).then(|| format!("{code:?}")))
+            Ok((code != ErrorCode::NONE).then(|| format!("{code:?}")))
         })
         .map(drop)
     }
@@ -175,7 +179,11 @@ impl Script {
         offsets.iter().try_for_each(|&offset| self.fetch(state, offset))?;
         for time in (-6..=0).chain([45, 120, 999]) {
             let timestamp = if time < 0 { time } else { self.start_ms + time };
-            let it = requests::list_offset(&mut self.broker, self.topic, timestamp)?;
+            let mut it = requests::list_offset(&mut self.broker, self.topic, timestamp)?;
+            // Kafka occasionally lets a remote lookup time out.
+            if self.is_reference && it.error_code == ErrorCode::REQUEST_TIMED_OUT {
+                it = requests::list_offset(&mut self.broker, self.topic, timestamp)?;
+            }
             let result = (it.error_code, it.offset, it.leader_epoch, it.timestamp);
             self.record(&format!("{state}: list offset {time}"), &result);
         }
