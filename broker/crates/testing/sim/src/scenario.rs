@@ -243,10 +243,8 @@ impl Scenario {
     #[must_use]
     pub fn new(seed: u64, scale: Scale) -> Self {
         let choices = Choices(seed);
-        let nodes = scale.nodes.unwrap_or_else(|| {
-            let counts = [1, 3, 3, 3, 3, 3, 4, 5];
-            choices.stream("nodes").pick(&counts)
-        });
+        let counts = [1, 3, 3, 3, 3, 3, 4, 5];
+        let nodes = scale.nodes.unwrap_or_else(|| choices.stream("nodes").pick(&counts));
         let members =
             with_racks(members(&choices.stream("members"), nodes), &choices.stream("racks"));
         let dynamic = choices.chance("dynamic voters", 0.75);

@@ -163,7 +163,9 @@ const PRECONDITIONS: &[Precondition] = &[
     (|it| it.bucket().is_some(), TIERING_BUGS),
     (sweeps_often, &[Bug::SweepAfterReadError, Bug::SweepPendingUploads]),
     (Scenario::has_backups, BACKUP_BUGS),
-    (|it| it.workload.transactions, &[Bug::HideRemoteAborts, Bug::KeepRestoredTransactions]),
+    (|it| it.workload.transactions, &[Bug::HideRemoteAborts]),
+    // With this many producers, some transaction is open in almost every backup.
+    (|it| it.workload.epoch_keepers, &[Bug::KeepRestoredTransactions]),
     (|it| it.faults.moves && !it.faults.deletion, &[Bug::BootstrapWithoutProducers]),
     // Schema Registry.
     (|it| it.has_registry() && it.brokers().len() > 1, REGISTRY_BUGS),
