@@ -6,6 +6,7 @@ mod faults;
 mod tests;
 
 pub use audit::{AuditedBucket, Backup};
+pub use faults::has_slow_writes;
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -19,7 +20,6 @@ use bytes::Bytes;
 use tokio::time::{Instant, sleep};
 
 use crate::history::History;
-use crate::random::Random;
 use crate::trace::Trace;
 use faults::{Outcome, StoreFaults};
 
@@ -57,7 +57,7 @@ impl SimStore {
     /// Creates a healthy store that reports violations to `history`.
     #[must_use]
     pub fn new(seed: u64, trace: Trace, history: Arc<History>) -> Self {
-        let faults = StoreFaults::new(Random::named(seed, "object store"));
+        let faults = StoreFaults::new(seed);
         let state = State { buckets: BTreeMap::new(), faults, late: Vec::new() };
         Self { trace, history, state: Arc::new(Mutex::new(state)) }
     }
@@ -125,9 +125,10 @@ impl StoreClient {
         apply: impl Fn(&mut AuditedBucket, &str) -> Result<T, StoreError> + Send + 'static,
     ) -> Reply<'static, T> {
         let (Self { store, node, url }, key) = (self.clone(), key.to_owned());
+        let is_put = verb == "put";
         let description = format!("{verb} {url}/{key} by {node}");
         Box::pin(async move {
-            let fate = store.state().faults.next(node, &key);
+            let fate = store.state().faults.next(node, &key, is_put);
             sleep(fate.request_delay).await;
             store.deliver_late();
             store.trace.event(|| format!("store: {description}: {:?}", fate.outcome));

@@ -6,6 +6,7 @@ use barnabas_sim::Scenario;
 use barnabas_sim::scenario::{
     BUCKET_SEEDS, DEAD_LETTER_SEEDS, FIRST_REGISTRY_SEED, STALL_SEEDS, Traffic,
 };
+use barnabas_sim::store::has_slow_writes;
 
 /// A condition, and the bugs that need it.
 type Precondition = (fn(&Scenario) -> bool, &'static [Bug]);
@@ -161,7 +162,8 @@ const PRECONDITIONS: &[Precondition] = &[
     (Scenario::has_dead_letters, DEAD_LETTER_BUGS),
     // Tiered storage and backups.
     (|it| it.bucket().is_some(), TIERING_BUGS),
-    (sweeps_often, &[Bug::SweepAfterReadError, Bug::SweepPendingUploads]),
+    (|it| sweeps_within(it, 1_500), &[Bug::SweepAfterReadError]),
+    (|it| sweeps_within(it, 2_500) && has_slow_writes(it.seed), &[Bug::SweepPendingUploads]),
     (Scenario::has_backups, BACKUP_BUGS),
     (|it| it.workload.transactions, &[Bug::HideRemoteAborts]),
     // With this many producers, some transaction is open in almost every backup.
@@ -192,10 +194,10 @@ pub(super) fn are_met(bug: Bug, scenario: &Scenario) -> bool {
 }
 
 /// Two scans fit into one store fault, and no backup protects or delays their deletions.
-fn sweeps_often(scenario: &Scenario) -> bool {
+fn sweeps_within(scenario: &Scenario, max_ms: u64) -> bool {
     let grace_ms =
         scenario.setting("barnabas.bucket.orphan.grace.ms").and_then(|it| it.parse().ok());
-    !scenario.has_backups() && grace_ms.is_some_and(|ms: u64| ms < 1_500)
+    !scenario.has_backups() && grace_ms.is_some_and(|ms: u64| ms < max_ms)
 }
 
 fn corrupts_metadata(scenario: &Scenario) -> bool {

@@ -38,10 +38,18 @@ enum Health {
     Hung,
 }
 
+/// Whether some writes take seconds in this seed while reads stay fast. The sweeper then scans
+/// several times between an upload and its commit.
+#[must_use]
+pub fn has_slow_writes(seed: u64) -> bool {
+    seed % 4 == 3
+}
+
 #[derive(Debug)]
 pub(super) struct StoreFaults {
     random: Random,
     is_enabled: bool,
+    has_slow_writes: bool,
     /// The share of requests that fail in any state.
     failure_rate: f64,
     health: Health,
@@ -53,10 +61,20 @@ pub(super) struct StoreFaults {
 }
 
 impl StoreFaults {
-    pub(super) fn new(random: Random) -> Self {
+    pub(super) fn new(seed: u64) -> Self {
+        let random = Random::named(seed, "object store");
         let failure_rate = random.pick(&[0.0, 0.005, 0.03]);
         let (health, until) = (Health::Normal, Instant::now());
-        Self { random, is_enabled: false, failure_rate, health, node: None, suffix: "", until }
+        Self {
+            random,
+            is_enabled: false,
+            has_slow_writes: has_slow_writes(seed),
+            failure_rate,
+            health,
+            node: None,
+            suffix: "",
+            until,
+        }
     }
 
     pub(super) fn set_enabled(&mut self, is_enabled: bool) {
@@ -64,7 +82,7 @@ impl StoreFaults {
     }
 
     /// Draws the fate of a request from `node`.
-    pub(super) fn next(&mut self, node: i32, key: &str) -> Fate {
+    pub(super) fn next(&mut self, node: i32, key: &str, is_put: bool) -> Fate {
         let health = self.health_for(node, key);
         let random = &self.random;
         let failure_rate = match health {
@@ -83,9 +101,10 @@ impl StoreFaults {
             }
         };
         let delay_ms = if health == Health::Slow { 20..900 } else { 1..10 };
+        let is_slow = is_put && self.is_enabled && self.has_slow_writes && random.chance(0.05);
         Fate {
             outcome,
-            request_delay: random.millis(delay_ms.clone()),
+            request_delay: random.millis(if is_slow { 1_000..4_000 } else { delay_ms.clone() }),
             response_delay: random.millis(delay_ms),
             hangs: health == Health::Hung || random.chance(0.1),
         }
