@@ -113,7 +113,7 @@ impl BrokerConfig {
             Some(dir) => PathBuf::from(dir),
             None => log_dirs.first().cloned().unwrap_or_default(),
         };
-        Ok(Self {
+        let config = Self {
             node_id,
             roles,
             rack: settings.text("broker.rack")?.map(str::to_owned),
@@ -140,7 +140,21 @@ impl BrokerConfig {
             bucket: BucketConfig::read(&settings)?,
             access: access(&settings)?,
             settings: Arc::new(settings),
-        })
+        };
+        config.check_hold()?;
+        Ok(config)
+    }
+
+    /// On the inter-broker listener, only an authorizer can tell clients from brokers.
+    fn check_hold(&self) -> Result<(), SettingsError> {
+        let restore = self.bucket.as_ref().and_then(|bucket| bucket.restore.as_ref());
+        let is_held = restore.is_some_and(|restore| restore.hold_listeners);
+        if is_held && self.access.is_none() && self.advertised.len() == 1 {
+            let reason = "cannot reject clients on the inter-broker listener: set \
+                          authorizer.class.name, or add a listener for clients";
+            return Err(SettingsError::invalid("barnabas.restore.hold.listeners", reason));
+        }
+        Ok(())
     }
 
     /// The security protocol of a listener on this or another node.

@@ -28,6 +28,16 @@ fn config_error(extra: &str) -> String {
 }
 
 #[test]
+fn rejects_restore_hold_that_would_admit_clients() {
+    let restore = "barnabas.bucket.url=file:///new\nbarnabas.restore.url=file:///old\n";
+    config(restore).unwrap();
+    let held = format!("{restore}barnabas.restore.hold.listeners=true\n");
+    assert!(config_error(&held).contains("set authorizer.class.name"));
+    let class = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+    config(&format!("{held}authorizer.class.name={class}\n")).unwrap();
+}
+
+#[test]
 fn accepts_minimal_config() {
     let config = config("").expect("config should be valid");
     assert_eq!(config.node_id, 1);
