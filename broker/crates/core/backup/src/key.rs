@@ -35,13 +35,13 @@ pub enum KeyError {
 }
 
 impl BackupKey {
-    /// Derives the key from a key file's content. Surrounding whitespace is ignored.
+    /// Derives the key from a key file's content, without a UTF-8 BOM and surrounding whitespace.
     ///
     /// # Errors
     ///
     /// Fails if the content is shorter than 32 bytes.
     pub fn parse(content: &[u8]) -> Result<Self, KeyError> {
-        let material = content.trim_ascii();
+        let material = content.strip_prefix(b"\xef\xbb\xbf").unwrap_or(content).trim_ascii();
         if material.len() < MATERIAL_BYTES_MIN {
             return Err(KeyError::TooShort);
         }
@@ -121,6 +121,7 @@ mod tests {
     fn ignores_trailing_newline_and_rejects_short_keys() {
         let id = |text: String| BackupKey::parse(text.as_bytes()).map(|key| key.id);
         assert_eq!(id("a".repeat(32) + "\n").unwrap(), id("a".repeat(32)).unwrap());
+        assert_eq!(id(format!("\u{feff}{}\r\n", "a".repeat(32))), id("a".repeat(32)));
         assert_eq!(id("a".repeat(31) + "\n"), Err(KeyError::TooShort));
     }
 }
