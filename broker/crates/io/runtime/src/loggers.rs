@@ -11,8 +11,10 @@ pub const ROOT: &str = "root";
 
 /// Configurable loggers. Each is a crate or module, including its submodules.
 const LOGGERS: &[&str] = &[
+    "barnabas_backups",
     "barnabas_broker",
     "barnabas_client",
+    "barnabas_cloud_stores",
     "barnabas_coordinators",
     "barnabas_http",
     "barnabas_http_api",
@@ -22,7 +24,9 @@ const LOGGERS: &[&str] = &[
     "barnabas_oauth",
     "barnabas_partitions",
     "barnabas_registry_api",
+    "barnabas_remote_reads",
     "barnabas_rest_proxy",
+    "barnabas_restore",
     "barnabas_server",
     "barnabas_server::api",
     "barnabas_server::audit",
@@ -39,6 +43,7 @@ const LOGGERS: &[&str] = &[
     "barnabas_server::telemetry",
     "barnabas_server::tls",
     "barnabas_storage",
+    "barnabas_tiered_storage",
     "barnabas_tls",
 ];
 
