@@ -11,7 +11,7 @@ use barnabas_storage::SliceIndex;
 use barnabas_tiered_storage::{BucketError, partition_id};
 use barnabas_tiering::bootstrap::{Bootstrap, shared_prefix};
 
-use super::queries::{EARLIEST, EARLIEST_LOCAL, LeaderLog};
+use super::queries::LeaderLog;
 use super::reset::change;
 use crate::node::Node;
 
@@ -110,8 +110,8 @@ async fn load(
     // The offsets come first, so that the manifest covers the local start.
     let bootstrap = Bootstrap {
         follower_end,
-        log_start: leader.offset(EARLIEST).await.ok_or(BootstrapError::Leader)?,
-        local_start: leader.offset(EARLIEST_LOCAL).await.ok_or(BootstrapError::Leader)?,
+        log_start: leader.start().await.ok_or(BootstrapError::Leader)?,
+        local_start: leader.local_start().await.ok_or(BootstrapError::Leader)?,
         skips_all: leader.node.replicas.fetchers.skips_uploaded(leader.replica),
     };
     let id = partition_id(leader.replica.key);

@@ -16,12 +16,14 @@ use barnabas_wire::api::offset_for_leader_epoch::{
 
 use crate::node::Node;
 
+/// `ListOffsetsRequest.CONSUMER_REPLICA_ID`.
+const CONSUMER_ID: i32 = -1;
 /// `ListOffsetsRequest.LATEST_TIMESTAMP`.
-pub(super) const LATEST: i64 = -1;
+const LATEST: i64 = -1;
 /// `ListOffsetsRequest.EARLIEST_TIMESTAMP`.
-pub(super) const EARLIEST: i64 = -2;
+const EARLIEST: i64 = -2;
 /// `ListOffsetsRequest.EARLIEST_LOCAL_TIMESTAMP`.
-pub(super) const EARLIEST_LOCAL: i64 = -4;
+const EARLIEST_LOCAL: i64 = -4;
 
 /// The log of a replica's leader in one epoch. Lookups return `None` on failure.
 pub(super) struct LeaderLog<'a> {
@@ -32,9 +34,24 @@ pub(super) struct LeaderLog<'a> {
 }
 
 impl LeaderLog<'_> {
-    pub(super) async fn offset(&self, timestamp: i64) -> Option<i64> {
+    pub(super) async fn end(&self) -> Option<i64> {
+        self.offset(self.node.cluster.identity.node_id, LATEST).await
+    }
+
+    /// The first offset that this broker can get. Without a bucket, that is the local start of a
+    /// leader that runs Apache Kafka. A Barnabas leader returns its log start to any replica.
+    pub(super) async fn start(&self) -> Option<i64> {
+        let timestamp = if self.node.bucket().is_some() { EARLIEST } else { EARLIEST_LOCAL };
+        self.offset(self.node.cluster.identity.node_id, timestamp).await
+    }
+
+    pub(super) async fn local_start(&self) -> Option<i64> {
+        self.offset(CONSUMER_ID, EARLIEST_LOCAL).await
+    }
+
+    async fn offset(&self, replica_id: i32, timestamp: i64) -> Option<i64> {
         let request = ListOffsetsRequest {
-            replica_id: self.node.cluster.identity.node_id,
+            replica_id,
             topics: vec![ListOffsetsTopic {
                 name: self.replica.topic().to_owned(),
                 partitions: vec![ListOffsetsPartition {

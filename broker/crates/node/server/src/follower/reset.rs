@@ -9,7 +9,7 @@ use barnabas_runtime::machine;
 use barnabas_storage::EpochEnd;
 
 use super::failure::handle_log_error;
-use super::queries::{EARLIEST, LATEST, LeaderLog};
+use super::queries::LeaderLog;
 use crate::node::Node;
 
 /// Truncates the log according to the leader's diverging epoch.
@@ -41,9 +41,7 @@ pub(super) fn reset(
         let FetchPosition { leader_epoch, offset, .. } = requested;
         let leader =
             LeaderLog { node: &node, broker: source.broker, replica: &replica, leader_epoch };
-        let end = leader.offset(LATEST).await;
-        // A log that restarted at the local start would expire the remote records once it leads.
-        let start = leader.offset(EARLIEST).await;
+        let (end, start) = (leader.end().await, leader.start().await);
         let action = start.zip(end).map(|(start, end)| OutOfRangeAction::new(offset, start, end));
         // An unchanged log may be rejected again: without a pause that would be a busy loop.
         let Some(action) = action.filter(|action| *action != OutOfRangeAction::Continue) else {

@@ -120,6 +120,11 @@ impl OffsetLookup<'_> {
         Ok(match requested.timestamp {
             LATEST => Plan::Known(replica.latest(self.kind).ok_or(self.unavailable())?),
             EARLIEST => Plan::Known(replica.earliest()),
+            // Only a follower without a bucket asks this, to restart its log there. As leader it
+            // would expire the remote records, so it must stay out of the ISR.
+            _ if is(EARLIEST_LOCAL) && self.kind == ReadKind::Replica => {
+                Plan::Known(replica.earliest())
+            }
             _ if is(EARLIEST_LOCAL) => Plan::Known(replica.earliest_local()),
             _ if is(LATEST_TIERED) => Plan::Known(replica.latest_tiered()),
             _ if is(EARLIEST_PENDING_UPLOAD) => {

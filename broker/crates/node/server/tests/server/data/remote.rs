@@ -178,6 +178,19 @@ async fn follows_local_start_and_log_start() {
 }
 
 #[tokio::test]
+async fn hides_local_start_from_followers_without_bucket() {
+    let tiered = Tiered::start(1, CACHE_BYTES, &[]).await;
+    tiered.offload(0, &[plain(&[1, 2], 1)]).await;
+    for (replica_id, expected) in [(-1, 2), (2, 0)] {
+        let partitions = vec![ListOffsetsPartition { timestamp: -4, ..Default::default() }];
+        let topics = vec![ListOffsetsTopic { name: TOPIC.into(), partitions }];
+        let request = ListOffsetsRequest { replica_id, topics, ..Default::default() };
+        let response = tiered.server.connect().await.call(11, &request).await;
+        assert_eq!(response.topics[0].partitions[0].offset, expected);
+    }
+}
+
+#[tokio::test]
 async fn downloads_in_parallel_without_delaying_live_partition() {
     let tiered = Tiered::start(3, CACHE_BYTES, &[LONG_WAIT]).await;
     tiered.offload(0, &[plain(&[1], 1)]).await;
