@@ -10,6 +10,7 @@ use prometheus::{IntCounterVec, IntGauge, IntGaugeVec, Opts, Registry};
 
 use crate::register::register;
 use crate::series::{describe, gauges};
+use crate::throttle_times::ThrottleTimes;
 use crate::topics::{MAX_TOPICS, OTHER_TOPICS};
 
 const PREFIX: &str = "kafka_server_brokertopicmetrics_";
@@ -24,13 +25,17 @@ pub struct TieringMetrics {
     pub bucket_ready: IntGauge,
     /// Partitions whose pending work makes no progress.
     pub stalled_partitions: IntGauge,
+    /// The delays of uploads.
+    pub copy_throttle: ThrottleTimes,
+    /// The delays of remote reads.
+    pub fetch_throttle: ThrottleTimes,
     stalled: Stalled,
     requests: IntCounterVec,
     request_errors: IntCounterVec,
     /// In the order of [`TieringCounter`].
     counters: [IntCounterVec; 5],
     /// In the order of the fields of [`RemoteLogSizes`].
-    sizes: [IntGaugeVec; 4],
+    sizes: [IntGaugeVec; 6],
     /// The topics that have series.
     topics: Mutex<BTreeSet<String>>,
 }
@@ -61,6 +66,10 @@ pub struct RemoteLogSizes {
     pub pending_bytes: u64,
     /// The number of segments that are due for upload.
     pub pending_segments: u64,
+    /// The size of the segments that could not be removed from the manifest yet.
+    pub expired_bytes: u64,
+    /// The number of segments that could not be removed from the manifest yet.
+    pub expired_segments: u64,
 }
 
 #[derive(Clone, Debug)]
@@ -94,6 +103,8 @@ impl TieringMetrics {
                 "barnabas_tiered_storage_stalled_partitions",
                 "Partitions whose pending work makes no progress.",
             ),
+            copy_throttle: register(registry, ThrottleTimes::new("copy")),
+            fetch_throttle: register(registry, ThrottleTimes::new("fetch")),
             stalled: register(registry, stalled),
             requests: requests("barnabas_bucket_requests_total", "Object store requests."),
             request_errors: requests("barnabas_bucket_request_errors_total", "Failed requests."),
@@ -109,6 +120,8 @@ impl TieringMetrics {
                 size("remotelogmetadatacount", "Remote segments."),
                 size("remotecopylagbytes", "Bytes of segments that are due for upload."),
                 size("remotecopylagsegments", "Segments that are due for upload."),
+                size("remotedeletelagbytes", "Bytes of segments that are due for removal."),
+                size("remotedeletelagsegments", "Segments that are due for removal."),
             ],
             topics: Mutex::default(),
         }
@@ -124,11 +137,17 @@ impl TieringMetrics {
 
     /// Replaces the sizes with the sums of `partitions` by topic. Removes all other topics' series.
     pub fn set_sizes<'a>(&self, partitions: impl Iterator<Item = (&'a str, RemoteLogSizes)>) {
-        let mut sums = BTreeMap::from([("", [0_u64; 4])]);
+        let mut sums = BTreeMap::from([("", [0_u64; 6])]);
         for (topic, it) in partitions {
             let has_series = sums.len() <= MAX_TOPICS || sums.contains_key(topic);
-            let values =
-                [it.remote_bytes, it.remote_segments, it.pending_bytes, it.pending_segments];
+            let values = [
+                it.remote_bytes,
+                it.remote_segments,
+                it.pending_bytes,
+                it.pending_segments,
+                it.expired_bytes,
+                it.expired_segments,
+            ];
             for label in [if has_series { topic } else { OTHER_TOPICS }, ""] {
                 for (sum, value) in sums.entry(label).or_default().iter_mut().zip(values) {
                     *sum += value;

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use barnabas_metrics::ThrottleTimes;
 use barnabas_partitions::{Prefetch, RemoteMiss};
 use barnabas_replication::Throttle;
 use barnabas_runtime::machine;
@@ -19,8 +20,10 @@ pub(crate) struct FetchQuota {
 
 impl FetchQuota {
     /// Fails with [`RemoteMiss::Pending`] while the rate is exceeded.
-    pub(crate) fn check(&mut self, now_ms: i64) -> Result<(), RemoteMiss> {
-        let wait_ms = self.throttle.wait_ms(now_ms).min(RECHECK_MS);
+    pub(crate) fn check(&mut self, times: &ThrottleTimes, now_ms: i64) -> Result<(), RemoteMiss> {
+        let wait_ms = self.throttle.wait_ms(now_ms);
+        times.record(wait_ms);
+        let wait_ms = wait_ms.min(RECHECK_MS);
         if wait_ms == 0 {
             return Ok(());
         }

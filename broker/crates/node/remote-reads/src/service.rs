@@ -96,7 +96,7 @@ impl RemoteLog for RemoteReads {
         reader: &Reader,
     ) -> Result<Option<ReadResult>, RemoteMiss> {
         let now_ms = self.clock.monotonic_ms();
-        self.quota.lock().unpoisoned().check(now_ms)?;
+        self.quota.lock().unpoisoned().check(&self.metrics.tiering().fetch_throttle, now_ms)?;
         let result = Lookup { sources: &self.sources, replica, reader }.read(request);
         match &result {
             Ok(Some(found)) => {
