@@ -58,9 +58,9 @@ impl Scan {
 
     /// Keeps a manifest and what it references.
     pub fn add_manifest(&mut self, cluster_id: &str, manifest: &Manifest) {
-        // A leader replaces a lost manifest with an empty one, and rewrites it on every retry. Its
-        // revision says nothing about the segments of the lost one.
-        let revision = if manifest.is_unused() { 0 } else { manifest.revision() };
+        // A leader rewrites an empty or outdated manifest on every retry. Its revision says nothing
+        // about the segments of the lost one.
+        let revision = if manifest.may_lack_segments() { 0 } else { manifest.revision() };
         self.revisions.insert(manifest.id(), revision);
         self.unreferenced.remove(&manifest.id().manifest_key(cluster_id));
         manifest.references().for_each(|id| self.keep(id));

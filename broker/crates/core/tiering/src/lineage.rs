@@ -30,6 +30,18 @@ impl Lineage {
         }
     }
 
+    /// Adds the last epoch of `segment` if compaction removed its records before this log was
+    /// copied. `next_batch` is the log's first batch at or after the start of that epoch.
+    pub fn fill_gap(&mut self, segment: &RemoteSegment, next_batch: EpochStart) {
+        let Some(last) = segment.epochs.last() else { return };
+        let at = self.epochs.partition_point(|entry| entry.start_offset < segment.end_offset);
+        let is_gap =
+            next_batch.start_offset >= segment.end_offset && next_batch.epoch >= last.epoch;
+        if is_gap && self.epochs[..at].last().is_none_or(|before| before.epoch < last.epoch) {
+            self.epochs.insert(at, EpochStart { start_offset: segment.end_offset - 1, ..*last });
+        }
+    }
+
     /// The longest prefix of the contiguous `segments` that belongs to this log.
     pub fn common_prefix<'a>(&self, segments: &'a [RemoteSegment]) -> &'a [RemoteSegment] {
         let last = segments.iter().rposition(|segment| self.contains(segment));

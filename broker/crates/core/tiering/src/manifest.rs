@@ -28,6 +28,12 @@ pub struct ManifestRoot {
     pub log_start_offset: i64,
     /// Whether the topic has ever had tiering enabled. If not, the segments are from a restore.
     pub was_tiered: bool,
+    /// The highest end offset that any revision has had.
+    #[serde(default)]
+    pub max_end_offset: i64,
+    /// Whether the leader has found that a later revision must exist.
+    #[serde(default)]
+    pub is_outdated: bool,
     /// The older segments, ascending.
     pub pages: Vec<PageRef>,
     /// The segments after those of the pages, ascending.
@@ -74,6 +80,8 @@ pub struct Manifest {
     revision: u64,
     log_start_offset: i64,
     was_tiered: bool,
+    max_end_offset: i64,
+    is_outdated: bool,
     /// The stored pages that still match `segments`.
     pages: Vec<PageRef>,
     segments: Vec<RemoteSegment>,
@@ -89,6 +97,8 @@ impl Manifest {
             revision: 0,
             log_start_offset: 0,
             was_tiered: false,
+            max_end_offset: 0,
+            is_outdated: false,
             pages: Vec::new(),
             segments: Vec::new(),
         }
@@ -108,6 +118,8 @@ impl Manifest {
             revision,
             log_start_offset,
             was_tiered: root.was_tiered,
+            max_end_offset: root.max_end_offset,
+            is_outdated: root.is_outdated,
             pages: root.pages,
             segments: Vec::new(),
         };
@@ -203,6 +215,7 @@ impl Manifest {
         if !is_next || end <= base.max(self.log_start_offset) {
             return Err(ManifestError::NotContiguous(base, end));
         }
+        self.max_end_offset = self.max_end_offset.max(end);
         self.segments.push(segment);
         Ok(())
     }
@@ -272,15 +285,34 @@ impl Manifest {
             revision: self.revision,
             log_start_offset: self.log_start_offset,
             was_tiered: self.was_tiered,
+            max_end_offset: self.max_end_offset,
+            is_outdated: self.is_outdated,
             pages: self.pages.clone(),
             segments: self.segments[at..].to_vec(),
         };
         (root, created)
     }
 
-    /// Whether the manifest was only fenced so far. It may have replaced one that was lost.
-    pub fn is_unused(&self) -> bool {
-        self.segments.is_empty() && self.log_start_offset == 0 && !self.was_tiered
+    /// Whether the bucket may have segments that only a lost manifest referenced: this one is
+    /// outdated, or was only fenced so far.
+    pub fn may_lack_segments(&self) -> bool {
+        self.is_outdated
+            || (self.segments.is_empty() && self.log_start_offset == 0 && !self.was_tiered)
+    }
+
+    /// The offset below which some revision has let replicas delete their records.
+    pub(crate) fn released_offset(&self) -> i64 {
+        self.max_end_offset.max(self.log_start_offset)
+    }
+
+    /// Whether the leader has found that a later revision must exist.
+    pub fn is_outdated(&self) -> bool {
+        self.is_outdated
+    }
+
+    /// Records whether a later revision must exist.
+    pub fn set_outdated(&mut self, is_outdated: bool) {
+        self.is_outdated = is_outdated;
     }
 
     /// Whether the topic has ever had tiering enabled.

@@ -47,13 +47,14 @@ pub struct LocalSegment {
     pub bytes: u64,
 }
 
-/// The log has remote records, but the bucket has no trace of them.
+/// The log has remote records that the manifest has never listed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "the records below offset {0} were moved to a bucket, but are not in this one: correct \
-     barnabas.bucket.url, or give them up with DeleteRecords"
+    "offsets {0} to {1} were moved to a bucket, but the manifest in this one is missing or \
+     outdated: correct barnabas.bucket.url, copy the bucket again, or give up all records below \
+     {1} with DeleteRecords"
 )]
-pub struct MissingHistory(pub i64);
+pub struct MissingHistory(pub i64, pub i64);
 
 /// Makes the manifest agree with the leader's log. The log must then advance to the manifest's log
 /// start offset.
@@ -62,11 +63,14 @@ pub fn reconcile(
     log: &LeaderLog,
     mode: TieringMode,
 ) -> Result<(), MissingHistory> {
-    if manifest.is_unused() && log.start_offset < log.local_start_offset {
-        return Err(MissingHistory(log.local_start_offset));
-    }
     // A restored topic may have `remote.log.delete.on.disable` from its earlier life.
     let deletes = mode == TieringMode::DeleteOnDisable && manifest.was_tiered();
+    // An unclean election lowers the manifest's end, but not the released offset.
+    let listed = manifest.released_offset().max(log.start_offset);
+    if listed < log.local_start_offset && !deletes {
+        return Err(MissingHistory(listed, log.local_start_offset));
+    }
+    manifest.set_outdated(false);
     let kept = log.lineage.common_prefix(manifest.segments_from(log.start_offset));
     if let Some((first, last)) = kept.first().zip(kept.last()).filter(|_| !deletes) {
         let (base, end) = (first.base_offset, last.end_offset);

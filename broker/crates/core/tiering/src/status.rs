@@ -8,6 +8,10 @@ pub const PATH: &str = "/tiered-storage";
 /// The time without progress after which a partition with pending work is stalled.
 pub const STALLED_AFTER_MS: i64 = 45_000;
 
+/// The time after which a partition that waits for a transaction or for its leader is stalled:
+/// the default `transaction.max.timeout.ms`.
+pub const BLOCKED_AFTER_MS: i64 = 15 * 60_000;
+
 /// The maximum length of [`TieringStatus::stalled`].
 pub const STALLED_LISTED_MAX: usize = 20;
 
@@ -23,7 +27,8 @@ pub struct TieringStatus {
     pub remote_bytes: u64,
     /// The size of the segments that are due for upload.
     pub pending_bytes: u64,
-    /// The number of partitions whose pending work has made no progress for [`STALLED_AFTER_MS`].
+    /// The number of partitions whose pending work has made no progress for [`STALLED_AFTER_MS`],
+    /// or that have been blocked for [`BLOCKED_AFTER_MS`].
     pub stalled_partitions: usize,
     /// The partitions that have been stalled the longest, longest first.
     pub stalled: Vec<StalledPartition>,
@@ -55,6 +60,6 @@ pub struct StalledPartition {
     pub stalled_ms: i64,
     /// The size of the segments that are due for upload.
     pub pending_bytes: u64,
-    /// The last error, if an attempt has failed.
+    /// The last error, or what the partition waits for.
     pub error: Option<String>,
 }

@@ -13,7 +13,8 @@ use crate::segment::{EpochStart, RemoteSegment};
 const ID: PartitionId = PartitionId { topic_id: Uuid::ONE, partition: 3 };
 const STORED: &str = concat!(
     r#"{"version":1,"id":{"topicId":"AAAAAAAAAAAAAAAAAAAAAQ","partition":3},"topic":"t","#,
-    r#""leaderEpoch":-1,"revision":1,"logStartOffset":0,"wasTiered":false,"pages":[],"segments":"#,
+    r#""leaderEpoch":-1,"revision":1,"logStartOffset":0,"wasTiered":false,"#,
+    r#""maxEndOffset":10,"isOutdated":false,"pages":[],"segments":"#,
     r#"[{"id":"c-1/data/AAAAAAAAAAAAAAAAAAAAAQ/3/00000000000000000000-r1-00000000000000ff","#,
     r#""baseOffset":0,"endOffset":10,"logBytes":100,"logCrc":1,"indexBytes":2,"indexCrc":3,"#,
     r#""maxTimestampMs":0,"uploadedMs":500,"epochs":[{"epoch":4,"startOffset":0}]}]}"#,
@@ -150,7 +151,33 @@ fn delete_on_disable_spares_restored_history() {
 fn wrong_bucket_does_not_advance_log_start() {
     let log = log([0, 20, 40], &[(1, 0)]);
     let result = plan::reconcile(&mut manifest(&[]), &log, TieringMode::Enabled);
-    assert_eq!(result, Err(MissingHistory(20)));
+    assert_eq!(result, Err(MissingHistory(0, 20)));
+}
+
+#[test]
+fn tells_outdated_manifest_from_truncated_one() {
+    let log = log([0, 30, 40], &[(1, 0)]);
+    let result = plan::reconcile(&mut manifest(&[1, 1]), &log, TieringMode::Enabled);
+    assert_eq!(result, Err(MissingHistory(20, 30)));
+    let mut truncated = manifest(&[1, 1, 1]);
+    truncated.truncate(20);
+    assert_eq!(reconciled(&truncated, &log, TieringMode::Enabled), (0, Some(20)));
+}
+
+#[test]
+fn fills_in_epoch_only_if_log_has_no_other_records_there() {
+    let stored = segment(10, 2);
+    for (epochs, next_batch, expected) in [
+        (&[(1, 0), (3, 20)], (3, 20), true),
+        // Unclean leaders: an older epoch in or after the segment, and a newer one in it.
+        (&[(1, 0), (3, 20)], (1, 19), false),
+        (&[(1, 0), (3, 25)], (1, 20), false),
+        (&[(1, 0), (3, 15)], (3, 20), false),
+    ] {
+        let mut lineage = log([0, 0, 40], epochs).lineage;
+        lineage.fill_gap(&stored, EpochStart { epoch: next_batch.0, start_offset: next_batch.1 });
+        assert_eq!(lineage.contains(&stored), expected, "{epochs:?} {next_batch:?}");
+    }
 }
 
 #[test]

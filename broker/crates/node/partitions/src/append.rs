@@ -368,6 +368,7 @@ impl Replica {
         if !leads || other_epoch {
             return Err(PartitionError::NotLeader);
         }
+        self.check_history(&core)?;
         if source.acks_all {
             core.check_min_isr()?;
         }

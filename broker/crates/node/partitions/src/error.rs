@@ -15,6 +15,9 @@ pub enum PartitionError {
     /// The log cannot be appended to.
     #[error(transparent)]
     Append(#[from] AppendError),
+    /// The leader's log is empty, and may have to continue after records in the bucket.
+    #[error("the leader has not read the partition's manifest in the bucket yet")]
+    AwaitsManifest,
     /// Remote records cannot be read (Kafka: `KAFKA_STORAGE_ERROR`, which clients retry).
     #[error("failed to read from the bucket: {0}")]
     Bucket(Arc<str>),
@@ -78,7 +81,9 @@ impl PartitionError {
             | Self::Offline
             | Self::ReadQueueFull => ErrorCode::KAFKA_STORAGE_ERROR,
             Self::NotEnoughReplicas(_) => ErrorCode::NOT_ENOUGH_REPLICAS,
-            Self::NotLeader | Self::Outdated => ErrorCode::NOT_LEADER_OR_FOLLOWER,
+            Self::AwaitsManifest | Self::NotLeader | Self::Outdated => {
+                ErrorCode::NOT_LEADER_OR_FOLLOWER
+            }
             Self::Read(error) => read_code(error),
             Self::Validation(error) => validation_code(error),
         }

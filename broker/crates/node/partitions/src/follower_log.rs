@@ -1,6 +1,8 @@
 //! Follower log operations: append and truncate. The caller holds `appending`, checks the role and
 //! updates the replication state.
 
+use std::sync::atomic::Ordering;
+
 use barnabas_runtime::Clock;
 use barnabas_storage::AppendInfo;
 use barnabas_storage::directory::OffsetCheckpoint;
@@ -84,6 +86,7 @@ impl Replica {
         &self,
         result: Result<(), PartitionError>,
     ) -> Result<(), PartitionError> {
+        self.is_confirmed.store(false, Ordering::Relaxed);
         let lowered = result.and_then(|()| {
             let (dir, log) = (self.dir(), &self.log);
             for (kind, offset) in [

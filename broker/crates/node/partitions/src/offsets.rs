@@ -26,12 +26,12 @@ impl Replica {
     ///
     /// # Errors
     ///
-    /// Fails with `Offline`, `Epoch` or `NotLeader`.
+    /// Fails with `Offline`, `Epoch`, `NotLeader` or `AwaitsManifest`.
     pub fn check_leader(&self, current_leader_epoch: i32) -> Result<(), PartitionError> {
         self.check_online()?;
         let core = self.core();
         core.check_epoch(LeaderEpoch(current_leader_epoch))?;
-        if core.is_leader() { Ok(()) } else { Err(PartitionError::NotLeader) }
+        if core.is_leader() { self.check_history(&core) } else { Err(PartitionError::NotLeader) }
     }
 
     /// The first offset.

@@ -184,6 +184,8 @@ impl Replica {
                 return Err(PartitionError::NotLeader);
             }
             self.has_readers.store(true, Ordering::Relaxed);
+        } else if params.kind != ReadKind::Replica {
+            self.check_history(&core)?;
         }
         Ok(self.bounds(&core))
     }

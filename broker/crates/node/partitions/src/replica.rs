@@ -7,7 +7,9 @@ use arc_swap::ArcSwap;
 use barnabas_bugs::{Bug, invariant, is_seeded};
 use barnabas_metadata::image::is_internal;
 use barnabas_metrics::TopicCounters;
-use barnabas_replication::{LeaderEpoch, Metadata, Partition, ReadableBytes, RoleChange};
+use barnabas_replication::{
+    LeaderEpoch, Metadata, Partition, ReadableBytes, RecoveryState, RoleChange,
+};
 use barnabas_runtime::{DiskMutex, Unpoisoned};
 use barnabas_storage::{AppendInfo, DiskError, Log, LogError};
 
@@ -46,6 +48,8 @@ pub struct Replica {
     pub(super) has_readers: AtomicBool,
     /// Whether the partition is queued for a follower lag check.
     pub(super) is_lagging: AtomicBool,
+    /// Whether the bucket is known to have no records beyond this log.
+    pub(super) is_confirmed: AtomicBool,
 }
 
 /// A snapshot of the offsets that limit reads.
@@ -84,6 +88,7 @@ impl Replica {
             unflushed: AtomicI64::new(0),
             has_readers: AtomicBool::new(false),
             is_lagging: AtomicBool::new(false),
+            is_confirmed: AtomicBool::new(false),
         }
     }
 
@@ -252,6 +257,9 @@ impl Replica {
             self.has_readers.store(false, Ordering::Relaxed);
             // A new leader drops the remote segments that are outside its lineage.
             self.log.forget_uploaded();
+        }
+        if starts_epoch && metadata.recovery_state == RecoveryState::Recovering {
+            self.is_confirmed.store(false, Ordering::Relaxed);
         }
         if starts_epoch {
             let (epoch, start) = (core.leader_epoch().0, core.end_offset());

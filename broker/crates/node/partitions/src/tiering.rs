@@ -1,11 +1,46 @@
-//! Changes that tiered storage and restores make to a replica. All block on the disk.
+//! What tiered storage and restores do to a replica. Changes of the log block on the disk.
 
+use std::sync::atomic::Ordering;
+
+use barnabas_replication::Partition;
 use barnabas_runtime::{Clock, Unpoisoned};
 use barnabas_storage::{LogError, SliceIndex};
 
 use crate::{PartitionError, Replica};
 
 impl Replica {
+    /// Whether the log is tiered, has no records, and has not been compared with the manifest. It
+    /// may replace a log on a lost volume.
+    #[must_use]
+    pub fn is_unconfirmed(&self) -> bool {
+        self.may_lack_history(&self.core())
+    }
+
+    /// Records that the manifest, read in `leader_epoch`, has no records beyond this log.
+    pub fn confirm(&self, leader_epoch: i32) {
+        let core = self.core();
+        if core.leader_epoch().0 == leader_epoch {
+            self.is_confirmed.store(true, Ordering::Relaxed);
+        }
+    }
+
+    /// Keeps clients from a leader that [is unconfirmed](Self::is_unconfirmed): an append would
+    /// reuse remote offsets, and consumers would reset theirs. The first leader has no history.
+    pub(super) fn check_history(&self, core: &Partition) -> Result<(), PartitionError> {
+        if core.leader_epoch().0 > 0 && self.may_lack_history(core) {
+            return Err(PartitionError::AwaitsManifest);
+        }
+        Ok(())
+    }
+
+    fn may_lack_history(&self, core: &Partition) -> bool {
+        let settings = self.settings.load();
+        settings.log.is_tiered
+            && settings.tiering.is_available
+            && !self.is_confirmed.load(Ordering::Relaxed)
+            && core.end_offset() <= self.log.start_offset()
+    }
+
     /// Advances the log start offset to `offset`, or to the high watermark if that is lower.
     /// Returns the log start offset.
     ///

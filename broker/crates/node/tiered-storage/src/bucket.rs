@@ -33,6 +33,8 @@ pub struct ClusterBucket {
     pub(crate) access: watch::Sender<Result<(), BucketError>>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) manifests: Mutex<BTreeMap<PartitionId, ManifestSlot>>,
+    /// The last manifest that the task of a local replica has seen. Its pages are not read again.
+    pub(crate) recent: Mutex<BTreeMap<PartitionId, Arc<Manifest>>>,
     pub(crate) quota: CopyQuota,
     /// The monotonic time at which an upload last made progress.
     pub(crate) progress_ms: AtomicI64,
@@ -59,6 +61,7 @@ impl ClusterBucket {
             access: watch::Sender::new(Err(BucketError::Connecting)),
             clock,
             manifests: Mutex::default(),
+            recent: Mutex::default(),
             quota: CopyQuota::default(),
             progress_ms: AtomicI64::new(i64::MIN),
             threads: DiskThreads::start("bucket", DISK_THREADS)?,

@@ -7,11 +7,12 @@ use barnabas_tiering::Manifest;
 
 use crate::bucket::ClusterBucket;
 use crate::error::BucketError;
-use crate::local_log::{lineage, partition_id, release_uploaded};
+use crate::local_log::{confirm, lineage, partition_id, release_uploaded};
+use crate::schedule::{Blocker, StepOutcome};
 
 /// Whether a follower has a reason to read the manifest.
 pub(crate) fn awaits_manifest(replica: &Replica) -> bool {
-    replica.log.awaits_upload() || awaits_deletion(replica)
+    replica.log.awaits_upload() || awaits_deletion(replica) || replica.is_unconfirmed()
 }
 
 /// Whether the leader may delete records that this replica has only in the bucket (KIP-950). The
@@ -25,17 +26,23 @@ fn awaits_deletion(replica: &Replica) -> bool {
 pub(crate) async fn follow(
     bucket: &ClusterBucket,
     replica: &Arc<Replica>,
-) -> Result<(), BucketError> {
+) -> Result<StepOutcome, BucketError> {
     let leader_epoch = || replica.inspect(|partition| partition.leader_epoch().0);
     let epoch = leader_epoch();
-    let manifest = bucket.manifest(partition_id(replica.key), None).await?;
+    let manifest = bucket.manifest(partition_id(replica.key), None).await?.map(Arc::new);
+    if let Some(manifest) = &manifest {
+        bucket.set_recent(manifest);
+        confirm(replica, epoch, manifest);
+    }
     // Until the current leader has fenced the manifest, an earlier leader can still drop segments.
     let manifest = manifest.filter(|it| it.leader_epoch() == epoch && leader_epoch() == epoch);
-    let segments = manifest.as_ref().map(Manifest::segments).unwrap_or_default();
-    let is_emptied = segments.is_empty() && manifest.as_ref().is_some_and(Manifest::was_tiered);
+    let segments = manifest.as_deref().map(Manifest::segments).unwrap_or_default();
+    let is_emptied = segments.is_empty() && manifest.as_deref().is_some_and(Manifest::was_tiered);
     if is_emptied && awaits_deletion(replica) {
         let replica = Arc::clone(replica);
         bucket.blocking(move || replica.forget_remote(epoch)).await?.map_err(BucketError::local)?;
     }
-    release_uploaded(bucket, replica, lineage(&replica.log).common_prefix(segments)).await
+    release_uploaded(bucket, replica, lineage(&replica.log).common_prefix(segments)).await?;
+    let blocker = manifest.is_none().then_some(Blocker::Leader);
+    Ok(StepOutcome { blocker, ..StepOutcome::default() })
 }

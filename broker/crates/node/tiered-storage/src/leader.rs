@@ -5,14 +5,16 @@ use std::sync::Arc;
 use barnabas_metrics::{TieringCounter, TieringMetrics};
 use barnabas_partitions::Replica;
 use barnabas_storage::ExportRequest;
-use barnabas_tiering::Manifest;
 use barnabas_tiering::plan::{self, LeaderLog, Thresholds, TieringMode};
+use barnabas_tiering::{Manifest, RemoteSegment};
 
 use crate::bucket::ClusterBucket;
 use crate::error::BucketError;
-use crate::local_log::{due_segments, lineage, partition_id, release_uploaded};
+use crate::local_log::{
+    confirm, due_segments, end_after_record, lineage, lineage_up_to, partition_id, release_uploaded,
+};
 use crate::manifests::ManifestWriter;
-use crate::schedule::StepOutcome;
+use crate::schedule::{Blocker, StepOutcome};
 
 /// A replica that leads in `epoch`.
 pub(crate) struct Leader<'a> {
@@ -20,6 +22,16 @@ pub(crate) struct Leader<'a> {
     pub(crate) metrics: &'a TieringMetrics,
     pub(crate) replica: &'a Arc<Replica>,
     pub(crate) epoch: i32,
+    /// Receives the segments that are about to be removed from the manifest.
+    pub(crate) on_expired: &'a (dyn Fn(&[RemoteSegment]) + Sync),
+}
+
+/// What a leader uploads next.
+enum NextUpload {
+    /// The records below this offset.
+    Until(i64),
+    Nothing,
+    Blocked(Blocker),
 }
 
 impl Leader<'_> {
@@ -30,19 +42,29 @@ impl Leader<'_> {
         let id = partition_id(replica.key);
         let mut writer = bucket.edit_cached(id, replica.topic(), epoch).await?;
         self.recover_empty_log(writer.manifest()).await?;
-        let mut has_uploaded = false;
+        confirm(replica, epoch, writer.manifest());
+        let (mut has_uploaded, mut blocker) = (false, None);
         if self.drop_segments(&mut writer).await? {
             release_uploaded(bucket, replica, writer.manifest().segments()).await?;
-            if let Some(until) = self.next_upload_end(writer.manifest()).await? {
-                self.count(TieringCounter::CopyRequests, 1);
-                let uploaded = self.upload(&mut writer, until).await;
-                has_uploaded =
-                    uploaded.inspect_err(|_| self.count(TieringCounter::CopyErrors, 1))?;
+            match self.next_upload(writer.manifest()).await? {
+                NextUpload::Until(until) => {
+                    self.count(TieringCounter::CopyRequests, 1);
+                    let uploaded = self.upload(&mut writer, until).await;
+                    has_uploaded =
+                        uploaded.inspect_err(|_| self.count(TieringCounter::CopyErrors, 1))?;
+                }
+                NextUpload::Nothing => {}
+                NextUpload::Blocked(cause) => blocker = Some(cause),
             }
         }
         let manifest = writer.manifest();
         let remote_segments = manifest.segments().len() as u64;
-        Ok(StepOutcome { has_uploaded, remote_bytes: manifest.log_bytes(), remote_segments })
+        Ok(StepOutcome {
+            has_uploaded,
+            blocker,
+            remote_bytes: manifest.log_bytes(),
+            remote_segments,
+        })
     }
 
     /// Continues after the remote segments if the leader has lost its volume. As a follower, it
@@ -67,15 +89,19 @@ impl Leader<'_> {
         let (manifest, epoch) = (writer.manifest().clone(), self.epoch);
         let now_ms = self.bucket.clock.wall_ms();
         let planned = self.on_disk(move |replica| advance_start(replica, epoch, manifest, now_ms));
-        let planned = planned.await?.inspect_err(|_| {
-            // The manifest may be missing, and the user may put it back.
+        let planned = planned.await?;
+        if let Err(error) = &planned {
             self.replica.log.forget_uploaded();
+            if matches!(error, BucketError::MissingHistory(_)) {
+                mark_outdated(writer).await?;
+            }
+            // The user may put the manifest back.
             writer.forget();
-        });
+        }
         let Some(next) = planned? else { return Ok(false) };
         let stored = writer.manifest();
         let is_retired = stored.segments().is_empty() && !self.replica.settings().log.is_tiered;
-        if next == *stored || is_retired {
+        if next == *stored || (is_retired && !stored.is_outdated()) {
             return Ok(true);
         }
         if stored.end_offset().is_some_and(|end| end > upload_start(&next)) {
@@ -89,14 +115,16 @@ impl Leader<'_> {
         }
         let dropped = stored.segments().len() - next.segments().len();
         self.count(TieringCounter::DeleteRequests, dropped as u64);
+        let expired = stored.segments().len() - stored.segments_from(next.log_start_offset()).len();
+        (self.on_expired)(&stored.segments()[..expired]);
         let committed = writer.commit(next).await;
         committed
             .inspect_err(|_| self.count(TieringCounter::DeleteErrors, (dropped > 0).into()))?;
+        (self.on_expired)(&[]);
         Ok(true)
     }
 
-    /// The end offset of the next upload, if one is due.
-    async fn next_upload_end(&self, manifest: &Manifest) -> Result<Option<i64>, BucketError> {
+    async fn next_upload(&self, manifest: &Manifest) -> Result<NextUpload, BucketError> {
         let (from, now_ms) = (upload_start(manifest), self.bucket.clock.wall_ms());
         let log = &self.replica.log;
         if log.has_remote() && from < log.local_start_offset() {
@@ -110,10 +138,9 @@ impl Leader<'_> {
                 until,
                 "skipping offsets whose records are lost"
             );
-            return Ok(Some(until));
+            return Ok(NextUpload::Until(until));
         }
-        let due = self.on_disk(move |replica| due_segments(replica, from, now_ms)).await?;
-        Ok(due.first().map(|segment| segment.end_offset))
+        self.on_disk(move |replica| plan_upload(replica, from, now_ms)).await?
     }
 
     /// Uploads and commits the records from the manifest's end to `until`. Returns `false` if the
@@ -163,12 +190,35 @@ impl Leader<'_> {
 }
 
 /// Whether the replica still leads in `epoch`.
-pub(crate) fn leads(replica: &Replica, epoch: i32) -> bool {
+pub fn leads(replica: &Replica, epoch: i32) -> bool {
     replica.leading_epoch().is_some_and(|it| it.0 == epoch) && !replica.log.is_deleted()
 }
 
 fn upload_start(manifest: &Manifest) -> i64 {
     manifest.end_offset().unwrap_or(manifest.log_start_offset())
+}
+
+/// Keeps the sweeper from deleting the segments that only a later revision lists.
+async fn mark_outdated(writer: &mut ManifestWriter<'_>) -> Result<(), BucketError> {
+    if writer.manifest().may_lack_segments() {
+        return Ok(());
+    }
+    let mut marked = writer.manifest().clone();
+    marked.set_outdated(true);
+    writer.commit(marked).await
+}
+
+/// Blocks on the disk.
+fn plan_upload(replica: &Replica, from: i64, now_ms: i64) -> Result<NextUpload, BucketError> {
+    let committed = replica.high_watermark();
+    let Some(due) = due_segments(replica, from..committed, now_ms).first().copied() else {
+        return Ok(NextUpload::Nothing);
+    };
+    Ok(match (end_after_record(replica, due.end_offset)?, replica.last_stable_offset()) {
+        (Some(until), _) => NextUpload::Until(until),
+        (None, stable) if stable < committed => NextUpload::Blocked(Blocker::Transaction(stable)),
+        (None, _) => NextUpload::Nothing,
+    })
 }
 
 /// Plans the next manifest and advances the log to its start. Returns `None` if the high watermark
@@ -185,8 +235,12 @@ fn advance_start(
         (false, false) => TieringMode::Disabled,
         (false, true) => TieringMode::DeleteOnDisable,
     };
+    let lineage = match manifest.segments().last() {
+        Some(last) => lineage_up_to(log, last)?,
+        None => lineage(log),
+    };
     // The start is read last: a concurrent DeleteRecords must not look like lost records.
-    let (lineage, local_start_offset) = (lineage(log), log.local_start_offset());
+    let local_start_offset = log.local_start_offset();
     let snapshot = LeaderLog { start_offset: log.start_offset(), local_start_offset, lineage };
     plan::reconcile(&mut manifest, &snapshot, mode)?;
     if let Some(end) = manifest.end_offset().filter(|_| settings.log.delete) {

@@ -1,11 +1,13 @@
 //! A local replica in the terms of `barnabas_tiering`.
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use barnabas_partitions::{PartitionKey, Replica};
-use barnabas_storage::{EpochEntry, Log};
+use barnabas_records::{BatchHeader, HEADER_LEN};
+use barnabas_storage::{EpochEntry, Log, ReadRequest};
 use barnabas_tiering::plan::{self, LocalSegment, Thresholds};
-use barnabas_tiering::{EpochStart, Lineage, PartitionId, RemoteSegment};
+use barnabas_tiering::{EpochStart, Lineage, Manifest, PartitionId, RemoteSegment};
 
 use crate::bucket::ClusterBucket;
 use crate::error::BucketError;
@@ -20,6 +22,47 @@ pub fn lineage(log: &Log) -> Lineage {
     // Read the end first, so that the epochs cover it.
     let end_offset = log.end_offset();
     Lineage { epochs: epoch_starts(&log.epochs()), end_offset }
+}
+
+/// Like [`lineage`], with the epoch of `last` if compaction has left no record of it in this log.
+/// Blocks on the disk.
+pub(crate) fn lineage_up_to(log: &Log, last: &RemoteSegment) -> Result<Lineage, BucketError> {
+    let mut lineage = lineage(log);
+    let epoch = last.epochs.last().filter(|_| !lineage.contains(last));
+    if let Some(epoch) = epoch.filter(|it| it.start_offset >= log.local_start_offset())
+        && let Some(batch) = batch_from(log, epoch.start_offset, lineage.end_offset)?
+    {
+        let (epoch, start_offset) = (batch.partition_leader_epoch, batch.base_offset);
+        lineage.fill_gap(last, EpochStart { epoch, start_offset });
+    }
+    Ok(lineage)
+}
+
+/// The first stable batch boundary at or after `end` that follows a record. In a compaction gap,
+/// replicas can disagree on the leader epoch. Blocks on the disk.
+pub(crate) fn end_after_record(replica: &Replica, end: i64) -> Result<Option<i64>, BucketError> {
+    let batch = batch_from(&replica.log, end - 1, replica.last_stable_offset())?;
+    Ok(batch.map(|batch| batch.next_offset()))
+}
+
+/// The first batch that has offsets in `offset..upper`.
+fn batch_from(log: &Log, offset: i64, upper: i64) -> Result<Option<BatchHeader>, BucketError> {
+    if offset >= upper {
+        return Ok(None);
+    }
+    let request = ReadRequest { offset, upper, max_bytes: 0, min_one: true, aborted: false };
+    let Some(range) = log.read(&request).map_err(BucketError::local)?.range else {
+        return Ok(None);
+    };
+    let bytes = range.slice(0, HEADER_LEN).read().map_err(BucketError::local)?;
+    BatchHeader::parse(&bytes).map(Some).map_err(BucketError::local)
+}
+
+/// Lets an empty replica serve clients if `manifest`, read in `epoch`, has nothing that it lacks.
+pub(crate) fn confirm(replica: &Replica, epoch: i32, manifest: &Manifest) {
+    if manifest.segments_from(replica.log.end_offset()).is_empty() {
+        replica.confirm(epoch);
+    }
 }
 
 pub(crate) fn epoch_starts(epochs: &[EpochEntry]) -> Vec<EpochStart> {
@@ -52,10 +95,10 @@ pub(crate) async fn release_uploaded(
     Ok(())
 }
 
-/// The segments above `uploaded_offset` that a leader should upload. May block on the disk.
+/// The segments within `offsets` that a leader should upload. May block on the disk.
 pub(crate) fn due_segments(
     replica: &Replica,
-    uploaded_offset: i64,
+    offsets: Range<i64>,
     now_ms: i64,
 ) -> Vec<LocalSegment> {
     let (settings, log) = (replica.settings(), &replica.log);
@@ -74,6 +117,6 @@ pub(crate) fn due_segments(
     let age_ms = |segment: &LocalSegment| {
         log.segment_newest_ms(segment.base_offset).map_or(i64::MAX, |ms| now_ms.saturating_sub(ms))
     };
-    let from = uploaded_offset.max(log.start_offset());
-    plan::due_segments(&segments, from, replica.last_stable_offset(), lag, age_ms).to_vec()
+    let from = offsets.start.max(log.start_offset());
+    plan::due_segments(&segments, from, offsets.end, lag, age_ms).to_vec()
 }

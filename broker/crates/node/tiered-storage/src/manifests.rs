@@ -25,13 +25,20 @@ pub struct ManifestWriter<'a> {
 }
 
 impl ClusterBucket {
-    /// Reads the current manifest. The pages that `previous` has are not downloaded again.
+    /// Reads the current manifest. The pages that `previous` has are not downloaded again; it
+    /// defaults to the manifest that the task of the local replica has seen last.
     pub async fn manifest(
         &self,
         id: PartitionId,
         previous: Option<&Manifest>,
     ) -> Result<Option<Manifest>, BucketError> {
-        Ok(self.read_manifest(id, previous).await?.map(|(manifest, _)| manifest))
+        let recent = self.recent.lock().unpoisoned().get(&id).cloned();
+        let stored = self.read_manifest(id, previous.or(recent.as_deref())).await?;
+        Ok(stored.map(|(manifest, _)| manifest))
+    }
+
+    pub(crate) fn set_recent(&self, manifest: &Arc<Manifest>) {
+        self.recent.lock().unpoisoned().insert(manifest.id(), Arc::clone(manifest));
     }
 
     /// Waits for the broker's other writers of a manifest, then reads or creates it and fences it.
@@ -208,6 +215,7 @@ impl ManifestWriter<'_> {
 
     fn remember(&mut self, manifest: Manifest, version: Version) {
         self.manifest = Arc::new(manifest);
+        self.bucket.set_recent(&self.manifest);
         self.condition = Condition::Matches(version.clone());
         *self.slot = Some((Arc::clone(&self.manifest), version));
     }

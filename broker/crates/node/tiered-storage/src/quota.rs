@@ -1,10 +1,11 @@
 //! The broker's limit on the upload rate (KIP-956).
 
-use std::sync::Mutex;
+use std::sync::{Mutex, OnceLock};
 use std::time::Duration;
 
 use barnabas_metadata::LiveConfig;
 use barnabas_metadata::live::key;
+use barnabas_metrics::ThrottleTimes;
 use barnabas_quotas::{TokenBucket, Window};
 use barnabas_runtime::{Clock, Unpoisoned};
 
@@ -17,10 +18,12 @@ pub(crate) struct CopyQuota {
     limit: Mutex<Option<(Window, f64)>>,
     /// Held while waiting, so that uploads take turns.
     tokens: tokio::sync::Mutex<TokenBucket>,
+    times: OnceLock<ThrottleTimes>,
 }
 
 impl CopyQuota {
-    pub(crate) fn configure(&self, config: &LiveConfig) {
+    pub(crate) fn configure(&self, config: &LiveConfig, times: &ThrottleTimes) {
+        self.times.get_or_init(|| times.clone());
         let rate = config.get(&key::REMOTE_COPY_MAX_BYTES_PER_SECOND);
         let seconds = config.get(&key::REMOTE_COPY_QUOTA_WINDOW_SECONDS).unsigned_abs();
         let samples = u32::try_from(config.get(&key::REMOTE_COPY_QUOTA_WINDOW_NUM)).unwrap_or(1);
@@ -30,6 +33,14 @@ impl CopyQuota {
 
     /// Waits until the quota is not exceeded, and charges `bytes`.
     pub(crate) async fn acquire(&self, bytes: u64, clock: &dyn Clock) {
+        let start_ms = clock.monotonic_ms();
+        self.take(bytes, clock).await;
+        if let Some(times) = self.times.get() {
+            times.record(clock.monotonic_ms() - start_ms);
+        }
+    }
+
+    async fn take(&self, bytes: u64, clock: &dyn Clock) {
         let mut tokens = self.tokens.lock().await;
         while let Some((window, rate)) = self.limit() {
             let now_ms = clock.monotonic_ms();

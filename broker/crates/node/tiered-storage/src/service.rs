@@ -11,9 +11,9 @@ use barnabas_metadata::{Image, LiveConfig};
 use barnabas_objects::Operation;
 use barnabas_partitions::{PartitionKey, Partitions, Replica};
 use barnabas_runtime::{Unpoisoned, machine};
-use barnabas_tiering::PartitionId;
 use barnabas_tiering::layout::manifests_prefix;
 use barnabas_tiering::status::{BucketState, TieringStatus};
+use barnabas_tiering::{PartitionId, RemoteSegment};
 use tokio::sync::Notify;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
@@ -29,6 +29,9 @@ use crate::schedule::{Observation, Schedule, StepOutcome};
 /// The least time between two scans that metadata changes trigger, and the first backoff of the
 /// claim. A shorter task interval overrides it.
 const PAUSE: Duration = Duration::from_millis(500);
+
+/// Tasks beyond the copier limit, so that leaders which reject clients do not wait for uploads.
+const URGENT_TASKS: usize = 16;
 
 /// Tiered storage on one broker.
 #[derive(Debug)]
@@ -153,7 +156,9 @@ impl TieredStorage {
     async fn keep_scanning(&self) {
         let interval = self.interval();
         loop {
-            self.bucket.quota.configure(&self.config());
+            self.bucket
+                .quota
+                .configure(&self.config(), &self.partitions.metrics.tiering().copy_throttle);
             machine::wait_for_disk(|| self.scan());
             self.queued.notify_one();
             sleep(PAUSE.min(interval)).await;
@@ -176,6 +181,7 @@ impl TieredStorage {
             }
         }
         *known = observed.iter().map(|(id, _)| *id).collect();
+        self.bucket.recent.lock().unpoisoned().retain(|id, _| known.contains(id));
         let mut schedule = self.schedule();
         schedule.observe(observed, self.bucket.clock.monotonic_ms());
         self.bucket.retain_manifests(|id| schedule.is_leader(id));
@@ -188,8 +194,8 @@ impl TieredStorage {
         let mut running = JoinSet::new();
         loop {
             let limit = usize::try_from(self.config().get(&key::REMOTE_COPIERS)).unwrap_or(1);
-            while running.len() < limit {
-                let Some(id) = self.schedule().start_next() else { break };
+            while running.len() < limit + URGENT_TASKS {
+                let Some(id) = self.schedule().start_next(running.len() >= limit) else { break };
                 running.spawn(machine::inherit(Arc::clone(self).run_task(id)));
             }
             tokio::select! {
@@ -220,10 +226,13 @@ impl TieredStorage {
 
     async fn step(&self, replica: &Arc<Replica>) -> Result<StepOutcome, BucketError> {
         let Some(epoch) = replica.leading_epoch().map(|epoch| epoch.0) else {
-            return follow(&self.bucket, replica).await.map(|()| StepOutcome::default());
+            return follow(&self.bucket, replica).await;
         };
         let metrics = self.partitions.metrics.tiering();
-        let result = Leader { bucket: &self.bucket, metrics, replica, epoch }.step().await;
+        let id = partition_id(replica.key);
+        let on_expired = &|segments: &[RemoteSegment]| self.schedule().set_expired(id, segments);
+        let result =
+            Leader { bucket: &self.bucket, metrics, replica, epoch, on_expired }.step().await;
         if leads(replica, epoch) {
             return result;
         }
@@ -247,12 +256,13 @@ impl TieredStorage {
 
 fn observe(replica: &Replica, now_ms: i64) -> Observation {
     let is_leader = replica.leading_epoch().is_some();
-    let uploaded = replica.log.uploaded_offset().unwrap_or(0);
-    let due = if is_leader { due_segments(replica, uploaded, now_ms) } else { Vec::new() };
+    let pending = replica.log.uploaded_offset().unwrap_or(0)..replica.last_stable_offset();
+    let due = if is_leader { due_segments(replica, pending, now_ms) } else { Vec::new() };
     Observation {
         topic: replica.topic().to_owned(),
         is_leader,
         awaits_manifest: awaits_manifest(replica),
+        is_urgent: is_leader && replica.is_unconfirmed(),
         pending_bytes: due.iter().map(|segment| segment.bytes).sum(),
         pending_segments: due.len() as u64,
     }

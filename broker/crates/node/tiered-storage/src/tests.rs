@@ -1,6 +1,8 @@
 //! The tasks of a leader with the default intervals, in simulated time.
 
 mod broker;
+mod history;
+mod stalls;
 mod store;
 
 use std::sync::Arc;
@@ -259,6 +261,7 @@ fn copy_quota_delays_uploads_without_stall() {
         // A burst of two segments, then one every ten seconds.
         assert!((16..=18).contains(&broker.extent().await.2));
         assert_eq!(broker.service.status().stalled_partitions, 0);
+        assert!(broker.metrics().contains("remote_copy_throttle_time_max 10"));
         broker.set_copy_quota("10000000").await;
         wait(10).await;
         assert_eq!(broker.extent().await, (0, 145, 145));

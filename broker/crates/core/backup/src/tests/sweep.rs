@@ -117,3 +117,13 @@ fn keeps_segments_of_lost_manifest_until_they_are_given_up() {
     bucket.manifest.trim(5);
     assert_eq!(bucket.deleted(&[150, 160]), [segment(0..5).log_key()]);
 }
+
+#[test]
+fn keeps_segments_that_outdated_manifest_lacks() {
+    let mut bucket = Fixture::new();
+    bucket.manifest.set_outdated(true);
+    bucket.manifest.next_revision(CLUSTER, 0);
+    assert!(bucket.deleted(&[0, 1000]).is_empty());
+    bucket.manifest.set_outdated(false);
+    assert_eq!(bucket.deleted(&[2000, 3000]), [segment(0..5).log_key()]);
+}

@@ -12,12 +12,14 @@ use barnabas_metadata::record::{
 };
 use barnabas_metadata::{Image, LiveConfig};
 use barnabas_objects::{Bucket, Operation};
-use barnabas_partitions::{LogDir, PartitionKey, Partitions, Replica};
-use barnabas_records::{BatchBuilder, BatchOptions};
+use barnabas_partitions::{
+    AppendSource, LogDir, PartitionError, PartitionKey, Partitions, Replica, Replicated,
+};
+use barnabas_records::{BatchBuilder, BatchOptions, EncodedBatch};
 use barnabas_replication::{Config, NodeId};
 use barnabas_runtime::Clock;
 use barnabas_runtime::machine::{self, Sandbox};
-use barnabas_storage::{Disk, SimDisk};
+use barnabas_storage::{Disk, Origin, SimDisk};
 use barnabas_tiering::Manifest;
 use barnabas_wire::Uuid;
 use tokio::time::Instant;
@@ -133,10 +135,45 @@ impl Broker {
     pub(super) fn produce(&self, records: usize) {
         let clock = self.bucket.clock.as_ref();
         for _ in 0..records {
-            let mut batch = BatchBuilder::new(BatchOptions::default());
-            batch.append(clock.wall_ms(), None, Some(&[7; 1000]));
-            self.replica().produce(&batch.build().to_bytes(), false, true, clock).unwrap();
+            let batch = self.batch(BatchOptions::default()).to_bytes();
+            self.replica().produce(&batch, false, true, clock).unwrap();
         }
+    }
+
+    /// Tries to append one record, and returns its offset.
+    pub(super) fn try_produce(&self, options: BatchOptions) -> Result<i64, PartitionError> {
+        let (replica, clock) = (self.replica(), self.bucket.clock.as_ref());
+        let source =
+            AppendSource { origin: Origin::Replication, acks_all: false, leader_epoch: None };
+        let appended =
+            replica.append(&[self.batch(options)], source, clock, &self.partitions.waiters)?;
+        Ok(appended.0.first_offset)
+    }
+
+    /// Fills the empty log as a follower would, with a record at each offset and leader epoch.
+    pub(super) fn replicate(&self, records: &[(i64, i32)]) {
+        let (replica, clock) = (self.replica(), self.bucket.clock.as_ref());
+        for &(base_offset, partition_leader_epoch) in records {
+            let options =
+                BatchOptions { base_offset, partition_leader_epoch, ..Default::default() };
+            let records = self.batch(options).to_bytes();
+            let (_, position) = replica.following().unwrap();
+            let sent = Replicated {
+                leader_epoch: position.leader_epoch,
+                offset: position.offset,
+                records,
+                high_watermark: base_offset + 1,
+                log_start_offset: 0,
+                removal_bound: 0,
+            };
+            replica.append_replicated(&sent, clock, &self.partitions.waiters).unwrap();
+        }
+    }
+
+    fn batch(&self, options: BatchOptions) -> EncodedBatch {
+        let mut batch = BatchBuilder::new(options);
+        batch.append(self.bucket.clock.wall_ms(), None, Some(&[7; 1000]));
+        batch.build()
     }
 
     pub(super) async fn manifest(&self) -> Manifest {

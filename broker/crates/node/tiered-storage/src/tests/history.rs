@@ -1,0 +1,110 @@
+//! Remote history survives lost volumes, outdated manifests and compaction gaps.
+
+use barnabas_objects::{Condition, ObjectStore};
+use barnabas_partitions::{PartitionError, ReadKind, ReadParams, Reader};
+use barnabas_records::BatchOptions;
+
+use super::broker::{Broker, KEY, simulate};
+use super::store::Fault;
+use super::{tiered, wait};
+use crate::partition_id;
+
+#[test]
+fn empty_leader_rejects_clients_until_it_has_read_manifest() {
+    simulate(|store| async move {
+        let _old = tiered(&store).await;
+        store.inject("manifest.json", Fault::Hang);
+        let new = Broker::start(&store, 1).await;
+        wait(76).await;
+        let params = ReadParams {
+            offset: 3,
+            max_bytes: 1,
+            min_one: true,
+            kind: ReadKind::Uncommitted,
+            leader_only: true,
+            current_leader_epoch: 1,
+            last_fetched_epoch: -1,
+        };
+        let replica = new.replica();
+        for error in [
+            new.try_produce(BatchOptions::default()).unwrap_err(),
+            replica.locate(&params, &Reader::Principal("u".into())).await.unwrap_err(),
+            replica.epoch_end(1, 0).unwrap_err(),
+        ] {
+            assert!(matches!(error, PartitionError::AwaitsManifest), "{error}");
+        }
+        assert_eq!(new.service.status().stalled_partitions, 1);
+        store.heal();
+        wait(61).await;
+        assert_eq!(new.try_produce(BatchOptions::default()).unwrap(), 5);
+        assert_eq!(new.extent().await, (0, 5, 5));
+    });
+}
+
+#[test]
+fn confirmed_empty_follower_leads_while_store_hangs() {
+    simulate(|store| async move {
+        let _leader = Broker::start(&store, 0).await;
+        wait(2).await;
+        let follower = Broker::start(&store, 0).await;
+        follower.assign(vec![2, 1], 1).await;
+        wait(31).await;
+        store.inject("", Fault::Hang);
+        follower.lead(2).await;
+        assert_eq!(follower.try_produce(BatchOptions::default()).unwrap(), 0);
+    });
+}
+
+#[test]
+fn stalls_on_outdated_manifest_until_it_is_replaced() {
+    simulate(|store| async move {
+        let (broker, key) = (tiered(&store).await, partition_id(KEY).manifest_key("c"));
+        let outdated = store.get(&key).await.unwrap().bytes;
+        broker.produce(2);
+        wait(31).await;
+        let current = store.get(&key).await.unwrap().bytes;
+        store.put(&key, outdated, Condition::None).await.unwrap();
+        broker.lead(1).await;
+        wait(76).await;
+        let error = broker.service.status().stalled.remove(0).error.unwrap();
+        assert!(error.contains("offsets 5 to 7"), "{error}");
+        assert!(broker.manifest().await.may_lack_segments());
+        assert_eq!(broker.extent().await, (0, 7, 5));
+
+        store.put(&key, current, Condition::None).await.unwrap();
+        wait(31).await;
+        assert_eq!(broker.extent().await, (0, 7, 7));
+        assert_eq!(broker.service.status().stalled_partitions, 0);
+    });
+}
+
+#[test]
+fn upload_does_not_end_in_compaction_gap() {
+    simulate(|store| async move {
+        let broker = Broker::start(&store, 0).await;
+        broker.assign(vec![2, 1], 3).await;
+        broker.replicate(&[(0, 1), (5, 3), (6, 3)]);
+        broker.lead(4).await;
+        wait(2).await;
+        let manifest = broker.manifest().await;
+        assert_eq!(manifest.segments().iter().map(|it| it.end_offset).collect::<Vec<_>>(), [6]);
+    });
+}
+
+#[test]
+fn keeps_segment_whose_epoch_was_compacted_away_locally() {
+    simulate(|store| async move {
+        let (old, new) = (Broker::start(&store, 0).await, Broker::start(&store, 0).await);
+        old.assign(vec![2, 1], 3).await;
+        new.assign(vec![2, 1], 3).await;
+        old.replicate(&[(0, 1), (1, 2), (2, 3)]);
+        new.replicate(&[(0, 1), (2, 3)]);
+        old.lead(4).await;
+        wait(2).await;
+        let uploaded = old.manifest().await.segments().to_vec();
+        assert_eq!(uploaded.last().map(|last| last.end_offset), Some(2));
+        new.lead(5).await;
+        wait(2).await;
+        assert_eq!(new.manifest().await.segments(), uploaded);
+    });
+}
