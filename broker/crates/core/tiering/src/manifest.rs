@@ -165,6 +165,11 @@ impl Manifest {
         self.segments.last().map(|last| last.end_offset)
     }
 
+    /// The offset at which the next upload starts.
+    pub fn next_offset(&self) -> i64 {
+        self.end_offset().unwrap_or(self.log_start_offset)
+    }
+
     /// All segments, ascending.
     pub fn segments(&self) -> &[RemoteSegment] {
         &self.segments

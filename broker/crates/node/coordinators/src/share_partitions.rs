@@ -218,7 +218,8 @@ impl SharePartitions {
     fn leader(&self, partition: TopicPartition) -> Option<(Arc<Replica>, i32)> {
         let TopicPartition { topic_id, partition } = partition;
         let replica = self.partitions.get(&PartitionKey { topic: topic_id, partition })?;
-        let epoch = replica.leading_epoch().filter(|_| !replica.is_offline())?;
+        let epoch =
+            replica.leading_epoch().filter(|epoch| replica.check_leader(epoch.0).is_ok())?;
         Some((replica, epoch.0))
     }
 

@@ -258,7 +258,8 @@ impl Replica {
             // A new leader drops the remote segments that are outside its lineage.
             self.log.forget_uploaded();
         }
-        if starts_epoch && metadata.recovery_state == RecoveryState::Recovering {
+        // A replica that was out of sync may have missed uploads.
+        if !core.is_in_isr() || metadata.recovery_state == RecoveryState::Recovering {
             self.is_confirmed.store(false, Ordering::Relaxed);
         }
         if starts_epoch {
@@ -308,7 +309,7 @@ impl Replica {
     ///
     /// # Errors
     ///
-    /// Fails with `NotLeader`, or `OutOfRange` above the high watermark.
+    /// Fails with `NotLeader`, `AwaitsManifest`, or `OutOfRange` above the high watermark.
     pub fn delete_records(&self, before: i64) -> Result<i64, PartitionError> {
         self.check_online()?;
         let high_watermark = {
@@ -316,6 +317,7 @@ impl Replica {
             if !core.is_leader() {
                 return Err(PartitionError::NotLeader);
             }
+            self.check_history(&core)?;
             core.high_watermark()
         };
         let offset = if before == -1 { high_watermark } else { before };

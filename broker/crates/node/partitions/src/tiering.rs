@@ -16,6 +16,13 @@ impl Replica {
         self.may_lack_history(&self.core())
     }
 
+    /// Whether this replica leads and rejects clients until it is confirmed.
+    #[must_use]
+    pub fn is_held(&self) -> bool {
+        let core = self.core();
+        core.is_leader() && self.check_history(&core).is_err()
+    }
+
     /// Records that the manifest, read in `leader_epoch`, has no records beyond this log.
     pub fn confirm(&self, leader_epoch: i32) {
         let core = self.core();

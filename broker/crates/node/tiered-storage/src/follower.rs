@@ -43,6 +43,7 @@ pub(crate) async fn follow(
         bucket.blocking(move || replica.forget_remote(epoch)).await?.map_err(BucketError::local)?;
     }
     release_uploaded(bucket, replica, lineage(&replica.log).common_prefix(segments)).await?;
-    let blocker = manifest.is_none().then_some(Blocker::Leader);
+    let has_leader = replica.following().is_some();
+    let blocker = (manifest.is_none() && has_leader).then_some(Blocker::Leader);
     Ok(StepOutcome { blocker, ..StepOutcome::default() })
 }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use barnabas_metrics::{TieringCounter, TieringMetrics};
 use barnabas_partitions::Replica;
-use barnabas_storage::ExportRequest;
+use barnabas_storage::{ExportRequest, SliceIndex};
 use barnabas_tiering::plan::{self, LeaderLog, Thresholds, TieringMode};
 use barnabas_tiering::{Manifest, RemoteSegment};
 
@@ -41,11 +41,13 @@ impl Leader<'_> {
         let Self { bucket, replica, epoch, .. } = *self;
         let id = partition_id(replica.key);
         let mut writer = bucket.edit_cached(id, replica.topic(), epoch).await?;
-        self.recover_empty_log(writer.manifest()).await?;
+        // After an error, the user may replace the manifest.
+        self.recover_empty_log(writer.manifest()).await.inspect_err(|_| writer.forget())?;
         confirm(replica, epoch, writer.manifest());
         let (mut has_uploaded, mut blocker) = (false, None);
         if self.drop_segments(&mut writer).await? {
-            release_uploaded(bucket, replica, writer.manifest().segments()).await?;
+            let own = lineage(&replica.log).common_prefix(writer.manifest().segments());
+            release_uploaded(bucket, replica, own).await?;
             match self.next_upload(writer.manifest()).await? {
                 NextUpload::Until(until) => {
                     self.count(TieringCounter::CopyRequests, 1);
@@ -71,9 +73,15 @@ impl Leader<'_> {
     /// may already have restarted its log at the previous leader's log start offset.
     async fn recover_empty_log(&self, manifest: &Manifest) -> Result<(), BucketError> {
         let (start, end) = (self.replica.log.start_offset(), self.replica.log.end_offset());
-        let last = manifest.segments_from(end).last().filter(|_| start == end);
-        let Some(last) = last else { return Ok(()) };
-        let index = self.bucket.index(last).await?;
+        let next = manifest.next_offset();
+        if start < end || next <= end {
+            return Ok(());
+        }
+        let index = match manifest.segments().last() {
+            Some(last) => self.bucket.index(last).await?,
+            // Everything has expired, but consumers have committed these offsets.
+            None => SliceIndex { base_offset: next, end_offset: next, ..SliceIndex::default() },
+        };
         let (start, clock) =
             (start.max(manifest.log_start_offset()), Arc::clone(&self.bucket.clock));
         let epoch = self.epoch;
@@ -104,12 +112,12 @@ impl Leader<'_> {
         if next == *stored || (is_retired && !stored.is_outdated()) {
             return Ok(true);
         }
-        if stored.end_offset().is_some_and(|end| end > upload_start(&next)) {
+        if stored.end_offset().is_some_and(|end| end > next.next_offset()) {
             self.replica.log.forget_uploaded();
             tracing::warn!(
                 topic = self.replica.topic(),
                 partition = self.replica.key.partition,
-                offset = upload_start(&next),
+                offset = next.next_offset(),
                 "dropping remote segments: the leader's log has diverged or tiering was disabled"
             );
         }
@@ -125,7 +133,7 @@ impl Leader<'_> {
     }
 
     async fn next_upload(&self, manifest: &Manifest) -> Result<NextUpload, BucketError> {
-        let (from, now_ms) = (upload_start(manifest), self.bucket.clock.wall_ms());
+        let (from, now_ms) = (manifest.next_offset(), self.bucket.clock.wall_ms());
         let log = &self.replica.log;
         if log.has_remote() && from < log.local_start_offset() {
             // Unclean elections have lost these records. Readers need a segment that spans them.
@@ -150,10 +158,10 @@ impl Leader<'_> {
         writer: &mut ManifestWriter<'_>,
         until: i64,
     ) -> Result<bool, BucketError> {
-        let (base_offset, log) = (upload_start(writer.manifest()), &self.replica.log);
+        let (base_offset, log) = (writer.manifest().next_offset(), &self.replica.log);
         // The objects' names must have the next revision, which the sweeper may have used.
         writer.refresh(self.epoch).await?;
-        if upload_start(writer.manifest()) != base_offset {
+        if writer.manifest().next_offset() != base_offset {
             return Ok(false);
         }
         let export = move |replica: &Replica| {
@@ -192,10 +200,6 @@ impl Leader<'_> {
 /// Whether the replica still leads in `epoch`.
 pub fn leads(replica: &Replica, epoch: i32) -> bool {
     replica.leading_epoch().is_some_and(|it| it.0 == epoch) && !replica.log.is_deleted()
-}
-
-fn upload_start(manifest: &Manifest) -> i64 {
-    manifest.end_offset().unwrap_or(manifest.log_start_offset())
 }
 
 /// Keeps the sweeper from deleting the segments that only a later revision lists.

@@ -60,7 +60,7 @@ fn batch_from(log: &Log, offset: i64, upper: i64) -> Result<Option<BatchHeader>,
 
 /// Lets an empty replica serve clients if `manifest`, read in `epoch`, has nothing that it lacks.
 pub(crate) fn confirm(replica: &Replica, epoch: i32, manifest: &Manifest) {
-    if manifest.segments_from(replica.log.end_offset()).is_empty() {
+    if manifest.next_offset() <= replica.log.end_offset() {
         replica.confirm(epoch);
     }
 }

@@ -222,6 +222,9 @@ impl TieredStorage {
                 }
             }
         }
+        if replica.is_some_and(|replica| replica.is_held()) {
+            self.scan_due.notify_one();
+        }
     }
 
     async fn step(&self, replica: &Arc<Replica>) -> Result<StepOutcome, BucketError> {
@@ -262,7 +265,7 @@ fn observe(replica: &Replica, now_ms: i64) -> Observation {
         topic: replica.topic().to_owned(),
         is_leader,
         awaits_manifest: awaits_manifest(replica),
-        is_urgent: is_leader && replica.is_unconfirmed(),
+        is_urgent: replica.is_held(),
         pending_bytes: due.iter().map(|segment| segment.bytes).sum(),
         pending_segments: due.len() as u64,
     }

@@ -104,11 +104,20 @@ impl Broker {
 
     /// Sets the replicas, of which the first leads. This broker has id 1.
     pub(super) async fn assign(&self, replicas: Vec<i32>, leader_epoch: i32) {
+        self.assign_with_isr(replicas.clone(), replicas, leader_epoch).await;
+    }
+
+    pub(super) async fn assign_with_isr(
+        &self,
+        replicas: Vec<i32>,
+        isr: Vec<i32>,
+        leader_epoch: i32,
+    ) {
         let partition = PartitionRecord {
             topic_id: KEY.topic,
             partition_id: KEY.partition,
             directories: vec![DIR_ID; replicas.len()],
-            isr: replicas.clone(),
+            isr,
             leader: replicas[0],
             replicas,
             leader_epoch,

@@ -30,6 +30,7 @@ fn empty_leader_rejects_clients_until_it_has_read_manifest() {
             new.try_produce(BatchOptions::default()).unwrap_err(),
             replica.locate(&params, &Reader::Principal("u".into())).await.unwrap_err(),
             replica.epoch_end(1, 0).unwrap_err(),
+            replica.delete_records(-1).unwrap_err(),
         ] {
             assert!(matches!(error, PartitionError::AwaitsManifest), "{error}");
         }
@@ -42,7 +43,7 @@ fn empty_leader_rejects_clients_until_it_has_read_manifest() {
 }
 
 #[test]
-fn confirmed_empty_follower_leads_while_store_hangs() {
+fn empty_follower_stays_confirmed_only_while_in_sync() {
     simulate(|store| async move {
         let _leader = Broker::start(&store, 0).await;
         wait(2).await;
@@ -51,7 +52,45 @@ fn confirmed_empty_follower_leads_while_store_hangs() {
         wait(31).await;
         store.inject("", Fault::Hang);
         follower.lead(2).await;
-        assert_eq!(follower.try_produce(BatchOptions::default()).unwrap(), 0);
+        assert!(!follower.replica().is_held());
+        follower.assign_with_isr(vec![2, 1], vec![2], 3).await;
+        follower.lead(4).await;
+        assert!(follower.replica().is_held());
+    });
+}
+
+#[test]
+fn first_leader_does_not_wait_for_store() {
+    simulate(|store| async move {
+        store.inject("", Fault::Hang);
+        let broker = Broker::start(&store, 0).await;
+        assert_eq!(broker.try_produce(BatchOptions::default()).unwrap(), 0);
+    });
+}
+
+#[test]
+fn empty_leader_continues_after_expired_history() {
+    simulate(|store| async move {
+        let old = tiered(&store).await;
+        old.replica().delete_records(5).unwrap();
+        wait(31).await;
+        let new = Broker::start(&store, 1).await;
+        wait(2).await;
+        assert_eq!(new.try_produce(BatchOptions::default()).unwrap(), 5);
+    });
+}
+
+#[test]
+fn deleting_damaged_manifest_releases_empty_leader() {
+    simulate(|store| async move {
+        let manifest = tiered(&store).await.manifest().await;
+        store.delete(&manifest.segments()[4].index_key()).await.unwrap();
+        let new = Broker::start(&store, 1).await;
+        wait(2).await;
+        assert!(new.replica().is_held());
+        store.delete(&partition_id(KEY).manifest_key("c")).await.unwrap();
+        wait(2).await;
+        assert!(!new.replica().is_held());
     });
 }
 
@@ -106,5 +145,6 @@ fn keeps_segment_whose_epoch_was_compacted_away_locally() {
         new.lead(5).await;
         wait(2).await;
         assert_eq!(new.manifest().await.segments(), uploaded);
+        assert_eq!(new.replica().log.uploaded_offset(), Some(1));
     });
 }

@@ -120,8 +120,8 @@ impl OffsetLookup<'_> {
         Ok(match requested.timestamp {
             LATEST => Plan::Known(replica.latest(self.kind).ok_or(self.unavailable())?),
             EARLIEST => Plan::Known(replica.earliest()),
-            // Only a follower without a bucket asks this, to restart its log there. As leader it
-            // would expire the remote records, so it must stay out of the ISR.
+            // A follower that cannot read the bucket would restart its log there, and expire the
+            // remote records once it leads.
             _ if is(EARLIEST_LOCAL) && self.kind == ReadKind::Replica => {
                 Plan::Known(replica.earliest())
             }
