@@ -261,7 +261,11 @@ fn copy_quota_delays_uploads_without_stall() {
         // A burst of two segments, then one every ten seconds.
         assert!((16..=18).contains(&broker.extent().await.2));
         assert_eq!(broker.service.status().stalled_partitions, 0);
-        assert!(broker.metrics().contains("remote_copy_throttle_time_max 10"));
+        let metrics = broker.metrics();
+        let longest_ms = metrics.lines().find_map(|line| {
+            line.strip_prefix("kafka_server_remotelogmanager_remote_copy_throttle_time_max ")
+        });
+        assert!((9_000..11_000).contains(&longest_ms.unwrap().parse().unwrap()), "{longest_ms:?}");
         broker.set_copy_quota("10000000").await;
         wait(10).await;
         assert_eq!(broker.extent().await, (0, 145, 145));

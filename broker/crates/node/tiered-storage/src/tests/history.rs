@@ -122,11 +122,16 @@ fn upload_does_not_end_in_compaction_gap() {
     simulate(|store| async move {
         let broker = Broker::start(&store, 0).await;
         broker.assign(vec![2, 1], 3).await;
-        broker.replicate(&[(0, 1), (5, 3), (6, 3)]);
+        // A batch this far away starts its own segment, so the first one ends in a gap.
+        let far = 1 << 32;
+        broker.replicate(&[(0, 1), (far, 3), (far + 1, 3)]);
         broker.lead(4).await;
         wait(2).await;
         let manifest = broker.manifest().await;
-        assert_eq!(manifest.segments().iter().map(|it| it.end_offset).collect::<Vec<_>>(), [6]);
+        assert_eq!(
+            manifest.segments().iter().map(|it| it.end_offset).collect::<Vec<_>>(),
+            [far + 1]
+        );
     });
 }
 
