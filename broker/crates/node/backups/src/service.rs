@@ -37,10 +37,8 @@ pub trait Metadata: Send + Sync {
 }
 
 /// The static settings of a broker's backup tasks.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BackupSettings {
-    /// `node.id`.
-    pub node_id: i32,
     /// `barnabas.backup.enable`.
     pub enabled: bool,
     /// `barnabas.backup.interval.ms`.
@@ -60,6 +58,7 @@ pub struct BackupSettings {
 /// The backups of a cluster, as one broker sees them.
 #[derive(Debug)]
 pub struct Backups {
+    pub(crate) node_id: i32,
     pub(crate) settings: BackupSettings,
     pub(crate) bucket: Arc<ClusterBucket>,
     pub(crate) reader: BackupReader,
@@ -81,6 +80,7 @@ pub(crate) enum Task {
 impl Backups {
     /// Makes no request. `disk` has the key file and the secrets directory.
     pub fn new(
+        node_id: i32,
         settings: BackupSettings,
         bucket: Arc<ClusterBucket>,
         partitions: Arc<Partitions>,
@@ -91,6 +91,7 @@ impl Backups {
             started_ms: partitions.clock().wall_ms(),
             status: Mutex::new(BackupStatus { enabled: settings.enabled, ..Default::default() }),
             errors: Mutex::default(),
+            node_id,
             settings,
             bucket,
             partitions,
@@ -126,7 +127,7 @@ impl Backups {
     /// Whether this broker coordinates and sweeps. It is safe if two brokers think so.
     pub(crate) fn is_coordinator(&self, image: &Image) -> bool {
         let active = image.cluster.brokers().filter(|broker| broker.is_active());
-        active.map(|broker| broker.id).min() == Some(self.settings.node_id)
+        active.map(|broker| broker.id).min() == Some(self.node_id)
     }
 
     /// The time between two reads of the catalog during a generation.

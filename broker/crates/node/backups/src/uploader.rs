@@ -55,7 +55,7 @@ async fn step(backups: &Backups, slot: &mut Option<Uploads>) -> Result<Duration>
     let (part, failure) = uploads.upload_due(backups).await;
     if !part.entries.is_empty() {
         let prefix = running.parts_prefix(backups.bucket.cluster_id());
-        let name = format!("broker-{}.json", backups.settings.node_id);
+        let name = format!("broker-{}.json", backups.node_id);
         backups.put(&prefix, &name, format::encode(&part)).await?;
         uploads.mark_reported(&part);
     }

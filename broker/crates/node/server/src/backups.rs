@@ -4,31 +4,16 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use barnabas_backups::{BackupSettings, Metadata};
+use barnabas_backups::Metadata;
 use barnabas_metadata::Image;
 use barnabas_metadata::restore::RestorePhase;
 use futures::future::BoxFuture;
 
 use crate::Node;
-use crate::config::BucketConfig;
 use crate::producer_ids::ProducerIds;
 
 const IMAGE_TIMEOUT: Duration = Duration::from_secs(10);
 const IMAGE_POLL: Duration = Duration::from_millis(10);
-
-pub(crate) fn settings(node_id: i32, bucket: &BucketConfig) -> BackupSettings {
-    let backup = bucket.backup.clone();
-    BackupSettings {
-        node_id,
-        enabled: backup.enabled,
-        interval: backup.interval,
-        generations: backup.generations,
-        deleted_topic_retention: backup.deleted_topic_retention,
-        key_file: backup.key_file,
-        secrets_dir: backup.secrets_dir,
-        orphan_grace: bucket.orphan_grace,
-    }
-}
 
 impl Metadata for Node {
     fn image(&self) -> Arc<Image> {

@@ -25,7 +25,7 @@ mod tests;
 pub use barnabas_properties::{Property, SyntaxError, parse};
 pub use bounds::RequestBounds;
 pub use broker::{BrokerConfig, Quorum};
-pub use bucket::{BackupConfig, BucketConfig, RestoreConfig};
+pub use bucket::{BucketConfig, RestoreConfig};
 pub use error::{Origin, SettingsError};
 pub use http_api::HttpApiConfig;
 pub use listener::{AdvertisedListener, Listener};

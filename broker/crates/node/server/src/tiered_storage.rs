@@ -51,7 +51,8 @@ pub fn open(
         let (partitions, live) = (&node.replicas.partitions, LiveConfig::new(config.file()));
         barnabas_remote_reads::start(partitions, Arc::clone(&bucket), settings.cache_bytes, &live)?;
         node.backups = Some(Arc::new(Backups::new(
-            crate::backups::settings(config.node_id, settings),
+            config.node_id,
+            settings.backup.clone(),
             Arc::clone(&bucket),
             Arc::clone(partitions),
             Arc::clone(&machine.disk),

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use barnabas_backups::BackupSettings;
 use barnabas_objects::{Credentials, StoreError, StoreSettings};
 
 use super::error::SettingsError;
@@ -20,29 +21,10 @@ pub struct BucketConfig {
     pub tiering: bool,
     /// `barnabas.bucket.cache.bytes`.
     pub cache_bytes: u64,
-    /// `barnabas.bucket.orphan.grace.ms`.
-    pub orphan_grace: Duration,
-    /// `barnabas.backup.*`.
-    pub backup: BackupConfig,
+    /// The settings of backups and the sweeper.
+    pub backup: BackupSettings,
     /// `barnabas.restore.*`, if a source is set.
     pub restore: Option<RestoreConfig>,
-}
-
-/// `barnabas.backup.*`.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct BackupConfig {
-    /// Whether backups are made.
-    pub enabled: bool,
-    /// The time between backups.
-    pub interval: Duration,
-    /// The number of complete backups to keep.
-    pub generations: usize,
-    /// How long a deleted topic can be restored.
-    pub deleted_topic_retention: Duration,
-    /// The key that encrypts credentials.
-    pub key_file: Option<PathBuf>,
-    /// Additional files to back up encrypted.
-    pub secrets_dir: Option<PathBuf>,
 }
 
 /// `barnabas.restore.*`.
@@ -111,19 +93,19 @@ impl BucketConfig {
             return Err(SettingsError::invalid(OWN.url, reason));
         }
         let cache_bytes = settings.number("barnabas.bucket.cache.bytes")?;
-        let orphan_grace = duration(settings, "barnabas.bucket.orphan.grace.ms")?;
-        Ok(Some(Self { store, tiering, cache_bytes, orphan_grace, backup, restore }))
+        Ok(Some(Self { store, tiering, cache_bytes, backup, restore }))
     }
 }
 
-fn backup(settings: &Settings) -> Result<BackupConfig, SettingsError> {
-    Ok(BackupConfig {
+fn backup(settings: &Settings) -> Result<BackupSettings, SettingsError> {
+    Ok(BackupSettings {
         enabled: settings.boolean(BACKUP)?,
         interval: duration(settings, "barnabas.backup.interval.ms")?,
         generations: settings.number("barnabas.backup.generations")?,
         deleted_topic_retention: duration(settings, "barnabas.backup.deleted.topic.retention.ms")?,
         key_file: text(settings, "barnabas.backup.key.file")?.map(PathBuf::from),
         secrets_dir: text(settings, "barnabas.backup.secrets.dir")?.map(PathBuf::from),
+        orphan_grace: duration(settings, "barnabas.bucket.orphan.grace.ms")?,
     })
 }
 
