@@ -55,7 +55,7 @@ impl HttpListeners {
     pub fn serve(&mut self, config: &HttpApiConfig, socket: Listening, api: Arc<dyn Api>) {
         let (node, kind, throttles) = (&self.node, config.kind, Arc::<Throttles>::default());
         let access = NodeAccess { node: Arc::clone(node), kind, throttles: Arc::clone(&throttles) };
-        let api = Arc::new(GatedApi { api, gate: Arc::clone(&node.listener_gate) });
+        let api = Arc::new(GatedApi { api, gate: Arc::clone(&node.bucket_services.listener_gate) });
         let service = Arc::new(ApiService::new(api, Arc::new(access), throttles, config.limits));
         node.http_apis.install(kind, &service);
         let host = Arc::new(ListenerHost::new(node, config));

@@ -1,5 +1,6 @@
 //! The shared state of a node, grouped into the components that request handlers receive.
 
+mod bucket_services;
 mod cluster;
 mod coordinator_metrics;
 mod coordinators;
@@ -15,7 +16,6 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 
-use barnabas_backups::Backups;
 use barnabas_client::Peers;
 use barnabas_metadata::image::{ImageChanges, QuotasImage};
 use barnabas_metadata::live::key;
@@ -26,11 +26,11 @@ use barnabas_partitions::follower::ReplicaSettings;
 use barnabas_partitions::{CleanerSettings, LogDir, Partitions};
 use barnabas_registry_api::SchemaRegistry;
 use barnabas_replication::{Config, NodeId};
-use barnabas_restore::{ListenerGate, Restorer};
 use barnabas_runtime::network::Dialer;
 use barnabas_runtime::{Clock, Unpoisoned};
-use barnabas_tiered_storage::{ClusterBucket, TieredStorage};
+use barnabas_tiered_storage::ClusterBucket;
 
+use self::bucket_services::BucketServices;
 pub use self::cluster::{ClusterState, Identity};
 pub use self::coordinators::Coordinators;
 pub use self::http_apis::HttpApis;
@@ -58,14 +58,8 @@ pub struct Node {
     pub monitoring: Monitoring,
     /// The enabled HTTP APIs.
     pub http_apis: HttpApis,
-    /// Uploads and remote retention, on a broker that has a bucket.
-    pub tiered_storage: Option<Arc<TieredStorage>>,
-    /// Backups and the sweeper, on a broker that has a bucket.
-    pub backups: Option<Arc<Backups>>,
-    pub(crate) bucket: Option<Arc<ClusterBucket>>,
-    /// Restores from backups, on a node that has a bucket.
-    pub restorer: Option<Arc<Restorer>>,
-    pub(crate) listener_gate: Arc<ListenerGate>,
+    /// Tiered storage, backups and restores.
+    pub(crate) bucket_services: BucketServices,
     /// Produced batches that wait for the Schema Registry.
     pub(crate) schema_checks: schema_checks::SchemaChecks,
     schema_registry: OnceLock<SchemaRegistry>,
@@ -134,11 +128,7 @@ impl Node {
             replicas: ReplicaManager::new(partitions, replication, slots, Arc::clone(&clock)),
             monitoring: Monitoring::new(metrics, &cluster.bounds),
             http_apis: HttpApis::default(),
-            tiered_storage: None,
-            backups: None,
-            bucket: None,
-            restorer: None,
-            listener_gate: Arc::new(ListenerGate::new(&cluster.properties)),
+            bucket_services: BucketServices::new(&cluster.properties),
             schema_checks: schema_checks::SchemaChecks::default(),
             schema_registry: OnceLock::new(),
             clock,
@@ -150,7 +140,7 @@ impl Node {
     /// The cluster's bucket, if one is configured.
     #[must_use]
     pub fn bucket(&self) -> Option<&Arc<ClusterBucket>> {
-        self.bucket.as_ref()
+        self.bucket_services.bucket.as_ref()
     }
 
     /// Applies a metadata image. Must be called with every published image, in order.
@@ -170,17 +160,13 @@ impl Node {
         if changes.quotas || !changes.configs.is_empty() {
             self.apply_quotas(image);
         }
-        self.listener_gate.apply(image, &self.cluster.properties);
+        self.bucket_services.listener_gate.apply(image, &self.cluster.properties);
         self.monitoring.telemetry.apply(image, changes);
         self.coordinators.groups.apply(image, changes);
         self.coordinators.transactions.apply(image);
         self.coordinators.share_states.apply(image, changes);
         self.coordinators.share_partitions.apply(image);
-        if let Some(tiered_storage) = &self.tiered_storage
-            && !(changes.topics.is_empty() && changes.configs.is_empty())
-        {
-            tiered_storage.metadata_changed();
-        }
+        self.bucket_services.metadata_changed(changes);
         if let Some(registry) = self.schema_registry() {
             registry.metadata_changed();
         }

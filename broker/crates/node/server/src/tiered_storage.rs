@@ -50,14 +50,14 @@ pub fn open(
     if config.roles.broker {
         let (partitions, live) = (&node.replicas.partitions, LiveConfig::new(config.file()));
         barnabas_remote_reads::start(partitions, Arc::clone(&bucket), settings.cache_bytes, &live)?;
-        node.backups = Some(Arc::new(Backups::new(
+        node.bucket_services.backups = Some(Arc::new(Backups::new(
             config.node_id,
             settings.backup.clone(),
             Arc::clone(&bucket),
             Arc::clone(partitions),
             Arc::clone(&machine.disk),
         )));
-        node.tiered_storage = Some(Arc::new(TieredStorage::new(
+        node.bucket_services.tiered_storage = Some(Arc::new(TieredStorage::new(
             Arc::clone(&bucket),
             Arc::clone(&node.replicas.partitions),
             Arc::clone(&node.cluster.image),
@@ -65,20 +65,20 @@ pub fn open(
             live,
         )));
     }
-    node.restorer = Some(restorer(node, &bucket, restore, machine));
-    node.bucket = Some(bucket);
+    node.bucket_services.restorer = Some(restorer(node, &bucket, restore, machine));
+    node.bucket_services.bucket = Some(bucket);
     Ok(())
 }
 
 /// Spawns the tasks that use the bucket. Call when the node has joined the cluster.
 pub fn start(tasks: &mut JoinSet<()>, node: &Arc<Node>) {
-    if let Some(restorer) = &node.restorer {
+    if let Some(restorer) = &node.bucket_services.restorer {
         tasks.spawn(inherit(Arc::clone(restorer).run()));
     }
-    if let Some(tiered_storage) = &node.tiered_storage {
+    if let Some(tiered_storage) = &node.bucket_services.tiered_storage {
         tasks.spawn(inherit(Arc::clone(tiered_storage).run()));
     }
-    if let Some(backups) = &node.backups {
+    if let Some(backups) = &node.bucket_services.backups {
         let metadata: Arc<dyn Metadata> = node.clone();
         barnabas_backups::start(tasks, backups, &metadata);
     }

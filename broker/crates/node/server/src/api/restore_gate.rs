@@ -17,7 +17,7 @@ pub(super) fn check_frame(
     connection: &ConnectionContext,
     frame: &[u8],
 ) -> Result<(), BadRequest> {
-    let is_served = node.listener_gate.admission() == Admission::Open
+    let is_served = node.bucket_services.listener_gate.admission() == Admission::Open
         || connection.role == ListenerRole::Controller
         || connection.listener == node.http_apis.inter_broker_listener
         || queries::key_of(frame) == Some(ApiKey::ApiVersions);
@@ -27,7 +27,7 @@ pub(super) fn check_frame(
 /// Limits the inter-broker listener to principals with `ClusterAction`. If clients share the
 /// listener, it stays closed until the ACLs are complete.
 pub(super) fn check_request(ctx: &RequestContext) -> Result<(), BadRequest> {
-    let is_served = match ctx.node().listener_gate.admission() {
+    let is_served = match ctx.node().bucket_services.listener_gate.admission() {
         Admission::Open => true,
         Admission::Brokers => ctx.has_cluster_action(),
         Admission::Closed => ctx.connection.is_internal && ctx.has_cluster_action(),

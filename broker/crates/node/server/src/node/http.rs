@@ -62,28 +62,12 @@ impl HttpServer for Node {
         }
         self.monitoring.metrics.quotas.set(self.security.quotas.uses());
         self.update_schema_registry_metrics();
-        if let Some(tiered_storage) = &self.tiered_storage {
-            tiered_storage.update_metrics();
-        }
-        if let Some(backups) = &self.backups {
-            backups.update_metrics();
-        }
+        self.bucket_services.update_metrics();
         self.monitoring.metrics.render()
     }
 
     fn status(&self, path: &str) -> Option<String> {
-        match path {
-            barnabas_backups::STATUS_PATH => {
-                serde_json::to_string(&self.backups.as_ref()?.status()).ok()
-            }
-            barnabas_tiering::status::PATH => {
-                serde_json::to_string(&self.tiered_storage.as_ref()?.status()).ok()
-            }
-            barnabas_tiering::restore_status::PATH => {
-                serde_json::to_string(&self.restorer.as_ref()?.status()?).ok()
-            }
-            _ => None,
-        }
+        self.bucket_services.status(path)
     }
 }
 
