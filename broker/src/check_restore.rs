@@ -1,15 +1,16 @@
 //! The part of `check-bucket` that tests the backup key and the source of a restore.
 
 use std::error::Error;
-use std::fs;
 use std::path::Path;
 
-use barnabas_backup::BackupKey;
 use barnabas_backup::snapshot::SEALED_FILES_LABEL;
+use barnabas_backup::{BackupKey, KeyFileError};
 use barnabas_backup_store::{BackupReader, ReadError};
 use barnabas_cloud_stores::CloudStores;
 use barnabas_objects::Bucket;
 use barnabas_server::config::{BucketConfig, RestoreConfig};
+use barnabas_storage::RealDisk;
+use barnabas_storage::disk::read_file;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 
@@ -20,7 +21,7 @@ use crate::error::StartError;
 pub(crate) async fn check(config: &BucketConfig) -> Result<Vec<String>, StartError> {
     let url = config.store.url.to_string();
     read_key(config.backup.key_file.as_deref())
-        .map_err(|cause| StartError::BucketCheck { url, cause })?;
+        .map_err(|cause| StartError::BucketCheck { url, cause: cause.to_string() })?;
     let Some(restore) = &config.restore else { return Ok(Vec::new()) };
     let url = restore.source.url.to_string();
     let result = check_source(restore).await;
@@ -43,8 +44,6 @@ async fn check_source(config: &RestoreConfig) -> Result<Vec<String>, Box<dyn Err
     Ok(lines)
 }
 
-fn read_key(path: Option<&Path>) -> Result<Option<BackupKey>, String> {
-    let Some(path) = path else { return Ok(None) };
-    let content = fs::read(path).map_err(|error| format!("{}: {error}", path.display()))?;
-    BackupKey::parse(&content).map(Some).map_err(|error| error.to_string())
+fn read_key(path: Option<&Path>) -> Result<Option<BackupKey>, KeyFileError> {
+    path.map(|path| BackupKey::load(path, |path, max| read_file(&RealDisk, path, max))).transpose()
 }

@@ -1,11 +1,14 @@
 //! Encryption of credentials with the user's backup key.
 
 use std::fmt;
+use std::path::{Path, PathBuf};
 
 use aws_lc_rs::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use aws_lc_rs::hmac;
 
 const MATERIAL_BYTES_MIN: usize = 32;
+/// The size limit of a Kubernetes Secret.
+const FILE_BYTES_MAX: u64 = 1 << 20;
 /// Starts every encrypted object. The last byte is the format version.
 const MAGIC: &[u8] = b"BNBK\x01";
 
@@ -34,7 +37,32 @@ pub enum KeyError {
     Decrypt,
 }
 
+/// A key file is missing, unreadable or invalid.
+#[derive(Debug, thiserror::Error)]
+#[error("cannot use the backup key file {}: {cause}", path.display())]
+pub struct KeyFileError {
+    path: PathBuf,
+    cause: String,
+}
+
 impl BackupKey {
+    /// Loads a key file. `read` gets the path and a size limit, and returns `None` for a missing
+    /// file.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the file is missing, or if `read` or [`parse`](Self::parse) fails.
+    pub fn load<E: fmt::Display>(
+        path: &Path,
+        read: impl FnOnce(&Path, u64) -> Result<Option<Vec<u8>>, E>,
+    ) -> Result<Self, KeyFileError> {
+        let unusable = |cause: String| KeyFileError { path: path.to_owned(), cause };
+        let content = read(path, FILE_BYTES_MAX)
+            .map_err(|error| unusable(error.to_string()))?
+            .ok_or_else(|| unusable("it does not exist: check the path".to_owned()))?;
+        Self::parse(&content).map_err(|error| unusable(error.to_string()))
+    }
+
     /// Derives the key from a key file's content, without a UTF-8 BOM and surrounding whitespace.
     ///
     /// # Errors
@@ -93,6 +121,21 @@ impl fmt::Debug for BackupKey {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn loads_file_with_limit_and_names_it_in_errors() {
+        let load = |content: Result<Option<Vec<u8>>, &str>| {
+            let key = BackupKey::load(Path::new("/key"), |_, max| {
+                assert_eq!(max, 1 << 20);
+                content
+            });
+            key.map_err(|error| error.to_string())
+        };
+        load(Ok(Some(vec![b'a'; 32]))).unwrap();
+        assert!(load(Ok(Some(vec![b'a'; 31]))).unwrap_err().contains("/key: the backup key is"));
+        assert!(load(Ok(None)).unwrap_err().contains("/key: it does not exist"));
+        assert!(load(Err("too large")).unwrap_err().contains("/key: too large"));
+    }
 
     #[test]
     fn opens_only_with_same_key_and_purpose() {

@@ -18,7 +18,7 @@ mod tests;
 pub use catalog::{Catalog, DeletedTopic, GenerationSummary, Retention, Running, Secrets};
 pub use error::ContentError;
 pub use generation::{Generation, PartitionBackup, TopicBackup};
-pub use key::{BackupKey, KeyError};
+pub use key::{BackupKey, KeyError, KeyFileError};
 pub use object::{ObjectRef, catalog_key, generation_of, generation_prefix};
 pub use part::{Coverage, Part, PartEntry, Phase};
 pub use plan::{BackupPlan, BackupStep, Cut};

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use barnabas_backup::{ContentError, KeyError};
+use barnabas_backup::{ContentError, KeyError, KeyFileError};
 use barnabas_backup_store::ReadError;
 use barnabas_objects::StoreError;
 use barnabas_storage::DiskError;
@@ -23,11 +23,13 @@ pub(crate) enum BackupError {
     Content(#[from] ContentError),
     #[error(transparent)]
     Key(#[from] KeyError),
+    #[error(transparent)]
+    KeyFile(#[from] KeyFileError),
     #[error("cannot read the log: {0}")]
     Log(#[from] barnabas_storage::ReadError),
     #[error("cannot read a secret: {0}")]
     Disk(#[from] DiskError),
-    #[error("{} does not exist: check barnabas.backup.key.file and secrets.dir", .0.display())]
+    #[error("{} does not exist: check barnabas.backup.secrets.dir", .0.display())]
     NoFile(PathBuf),
     #[error("the files in barnabas.backup.secrets.dir exceed {0} bytes: remove some")]
     SecretsTooLarge(u64),

@@ -12,7 +12,7 @@ use barnabas_storage::disk::read_file;
 use crate::error::{BackupError, Result};
 use crate::service::Backups;
 
-/// The maximum size of the key file, and of all secret files together.
+/// The maximum size of all secret files together.
 const BYTES_MAX: u64 = 4 << 20;
 
 /// Returns `None` if no key is configured. Reads the files again, so that they can be rotated.
@@ -26,7 +26,7 @@ pub(crate) async fn upload(
     let (disk, image) = (Arc::clone(&backups.disk), Arc::clone(image));
     let nonces: [[u8; 12]; 2] = machine::random();
     let seal = move || -> Result<_> {
-        let key = BackupKey::parse(&read(disk.as_ref(), &key_file)?)?;
+        let key = BackupKey::load(&key_file, |path, max| read_file(disk.as_ref(), path, max))?;
         let files = directory.map(|it| read_directory(disk.as_ref(), &it)).transpose()?;
         let files = files.filter(|files| !files.is_empty());
         let files = files.map(|files| seal_files(&key, nonces[0], &files)).transpose()?;

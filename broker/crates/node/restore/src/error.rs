@@ -1,7 +1,6 @@
 //! Errors of restores.
 
-use std::path::PathBuf;
-
+use barnabas_backup::KeyFileError;
 use barnabas_backup_store::ReadError;
 use barnabas_controller::ApiError;
 use barnabas_partitions::PartitionError;
@@ -28,8 +27,8 @@ pub enum RestoreError {
     NoSource,
     #[error("the backup has this cluster's id: format the new cluster with another id")]
     SameClusterId,
-    #[error("cannot use barnabas.restore.key.file {}: {cause}", path.display())]
-    Key { path: PathBuf, cause: String },
+    #[error(transparent)]
+    Key(#[from] KeyFileError),
     #[error("object {0} is corrupt: find an intact generation with `barnabas backup verify`")]
     Corrupt(String),
     #[error("the backup lacks this partition: delete the topic")]

@@ -1,6 +1,5 @@
 //! Reads the backups that restores start from.
 
-use std::path::Path;
 use std::sync::Arc;
 
 use barnabas_backup::{BackupKey, TopicBackup};
@@ -12,8 +11,6 @@ use barnabas_tiered_storage::ClusterBucket;
 
 use crate::context::RestoreContext;
 use crate::error::RestoreError;
-
-const KEY_BYTES_MAX: u64 = 1 << 20;
 
 /// Finds a topic in the cluster's own backups, and returns it with its generation.
 ///
@@ -59,8 +56,12 @@ pub(crate) async fn cluster(context: &RestoreContext) -> Result<RestoredCluster,
     }
     let pinned = ClusterRestore::of(&context.image.load()).map(|pinned| pinned.generation);
     let summary = reader.summary(pinned.or(context.source.generation)).await?;
-    let key = match &context.source.key_file {
-        Some(path) => Some(read_key(context, path).await?),
+    let key = match context.source.key_file.clone() {
+        Some(path) => {
+            let disk = Arc::clone(&context.disk);
+            let load = move || BackupKey::load(&path, |path, max| read_file(&*disk, path, max));
+            Some(context.bucket.blocking(load).await??)
+        }
         None => None,
     };
     let image = reader.image(&summary, key.as_ref()).await?;
@@ -90,14 +91,4 @@ fn metadata_of(topic: &TopicBackup) -> RestoredTopic {
         replication_factor: i16::try_from(topic.replication_factor).unwrap_or(i16::MAX),
         leader_epochs: topic.partitions.iter().map(|partition| partition.leader_epoch).collect(),
     }
-}
-
-async fn read_key(context: &RestoreContext, path: &Path) -> Result<BackupKey, RestoreError> {
-    let (disk, file) = (Arc::clone(&context.disk), path.to_owned());
-    let content =
-        context.bucket.blocking(move || read_file(disk.as_ref(), &file, KEY_BYTES_MAX)).await?;
-    let unusable = |cause: String| RestoreError::Key { path: path.to_owned(), cause };
-    let content = content.map_err(|error| unusable(error.to_string()))?;
-    let content = content.ok_or_else(|| unusable("the file does not exist".to_owned()))?;
-    BackupKey::parse(&content).map_err(|error| unusable(error.to_string()))
 }
