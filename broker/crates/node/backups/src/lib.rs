@@ -4,6 +4,7 @@ mod completion;
 mod coordinator;
 mod error;
 mod partition;
+mod round;
 mod secrets;
 mod service;
 mod sweeper;

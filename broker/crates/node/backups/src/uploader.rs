@@ -12,13 +12,12 @@ use futures::stream::FuturesUnordered;
 
 use crate::error::{BackupError, Result};
 use crate::partition::PartitionUpload;
+use crate::round::Round;
 use crate::service::{Backups, Task, millis};
 
 const CONCURRENT_PARTITIONS: usize = 8;
 /// The number of polls for which a partition waits for its open transactions.
 const TRANSACTION_POLLS: u32 = 5;
-/// How long a broker with a backlog works before it writes a part and reads the catalog again.
-const PART_MS: i64 = 300_000;
 
 /// This broker's work in one generation. Nothing is carried over to the next one, because the
 /// sweeper may delete what a generation has not committed.
@@ -30,6 +29,8 @@ struct Uploads {
     reported: BTreeMap<PartitionKey, i32>,
     /// The high watermark and the monotonic time at which a partition first became due.
     first_due: BTreeMap<PartitionKey, (i64, i64)>,
+    /// The number of failed attempts.
+    failures: BTreeMap<PartitionKey, u32>,
 }
 
 pub(crate) async fn run(backups: Arc<Backups>) {
@@ -80,22 +81,28 @@ impl Uploads {
                 segments.insert(key_of(&entry), entry.log.segments);
             }
         }
-        Ok(Self { running, segments, reported: BTreeMap::new(), first_due: BTreeMap::new() })
+        Ok(Self {
+            running,
+            segments,
+            reported: BTreeMap::new(),
+            first_due: BTreeMap::new(),
+            failures: BTreeMap::new(),
+        })
     }
 
-    /// Returns the finished partitions. Stops at the first failure, so that it is visible soon.
+    /// Returns the finished partitions and the first failure.
     async fn upload_due(&mut self, backups: &Backups) -> (Part, Option<BackupError>) {
         let started_ms = backups.clock().monotonic_ms();
         let mut due = backups.partitions.all();
         due.retain(|replica| self.is_due(backups, replica, started_ms));
         due.sort_by_key(|replica| replica.key);
+        let failures = |replica: &Arc<Replica>| *self.failures.get(&replica.key).unwrap_or(&0);
+        let mut round = Round::new(due, failures, started_ms);
         let (mut part, mut failure) = (Part::default(), None);
         let mut active = FuturesUnordered::new();
         loop {
             while active.len() < CONCURRENT_PARTITIONS
-                && failure.is_none()
-                && backups.clock().monotonic_ms() - started_ms < PART_MS
-                && let Some(replica) = due.pop()
+                && let Some(replica) = round.start_next(backups.clock().monotonic_ms())
             {
                 let segments = self.segments.remove(&replica.key).unwrap_or_default();
                 let generation = self.running.generation;
@@ -111,7 +118,9 @@ impl Uploads {
                 }
                 Err(error) => {
                     let name = format!("{}-{}", upload.replica.topic(), key.partition);
-                    failure = Some(BackupError::Partition(name, Box::new(error)));
+                    failure.get_or_insert(BackupError::Partition(name, Box::new(error)));
+                    *self.failures.entry(key).or_default() += 1;
+                    round.record_failure(backups.clock().monotonic_ms());
                 }
             }
         }
