@@ -31,6 +31,11 @@ pub(crate) async fn run(context: &RestoreContext, progress: &Progress) {
             progress.end_round();
             return;
         }
+        if RestorePhase::of(&image, &context.properties).is_none() {
+            drop(image);
+            progress.idle().await;
+            continue;
+        }
         if context.controller.active() == Some(context.node_id)
             && let Err(error) = step(context, &image, &mut independent).await
         {

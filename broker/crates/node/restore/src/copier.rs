@@ -25,13 +25,15 @@ pub(crate) async fn run(context: &RestoreContext, progress: &Progress) {
             progress.end_round();
             return;
         }
-        if phase.is_some() {
-            let mut due = context.partitions.all();
-            due.retain(|replica| !done.contains(&replica.key));
-            let copies = stream::iter(due).map(|replica| copy(context, progress, replica));
-            let finished: Vec<_> = copies.buffer_unordered(CONCURRENT_COPIES).collect().await;
-            done.extend(finished.into_iter().flatten());
+        if phase.is_none() {
+            progress.idle().await;
+            continue;
         }
+        let mut due = context.partitions.all();
+        due.retain(|replica| !done.contains(&replica.key));
+        let copies = stream::iter(due).map(|replica| copy(context, progress, replica));
+        let finished: Vec<_> = copies.buffer_unordered(CONCURRENT_COPIES).collect().await;
+        done.extend(finished.into_iter().flatten());
         sleep(progress.end_round()).await;
     }
 }

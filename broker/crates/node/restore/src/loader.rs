@@ -40,7 +40,8 @@ pub(crate) async fn run(context: &RestoreContext, progress: &Progress) {
     loop {
         let image = context.image.load_full();
         let assigned = assignments(&image, context.node_id);
-        if assigned.is_empty() {
+        let is_idle = assigned.is_empty();
+        if is_idle {
             backups.clear();
         } else {
             read_backups(context, progress, &image, &assigned, &mut backups).await;
@@ -53,7 +54,12 @@ pub(crate) async fn run(context: &RestoreContext, progress: &Progress) {
             };
             stream::iter(assigned).for_each_concurrent(CONCURRENT_LOADS, load_one).await;
         }
+        drop(image);
+        // The pause also limits how often a stream of metadata changes is scanned.
         sleep(progress.end_round()).await;
+        if is_idle {
+            progress.idle().await;
+        }
     }
 }
 

@@ -10,7 +10,7 @@ use crate::context::RestoreContext;
 use crate::progress::Progress;
 use crate::{coordinator, copier, loader};
 
-/// The restore tasks of a node. They make no request while nothing is restored.
+/// The restore tasks of a node. While nothing is restored, they only wait for metadata changes.
 #[derive(Debug)]
 pub struct Restorer {
     context: RestoreContext,
@@ -37,6 +37,12 @@ impl Restorer {
         .await;
     }
 
+    /// Wakes the tasks that have no work. Call after storing an image that changes topics, configs
+    /// or brokers.
+    pub fn metadata_changed(&self) {
+        self.tasks().into_iter().for_each(Progress::wake);
+    }
+
     /// The status of the cluster restore, if one was requested.
     pub fn status(&self) -> Option<RestoreStatus> {
         let image = self.context.image.load();
@@ -51,7 +57,6 @@ impl Restorer {
         let pinned = ClusterRestore::of(&image);
         let partitions = image.topics.iter().flat_map(|topic| topic.partitions.values());
         let loading_partitions = partitions.filter(|partition| partition.is_restoring()).count();
-        let tasks = [&self.coordinator, &self.loader, &self.copier];
         Some(RestoreStatus {
             phase,
             source_cluster_id: pinned.as_ref().map(|pinned| pinned.source_cluster_id.clone()),
@@ -59,7 +64,11 @@ impl Restorer {
             backup_time_ms: pinned.as_ref().map(|pinned| pinned.backup_time_ms),
             credentials_restored: pinned.is_some_and(|pinned| pinned.has_credentials),
             loading_partitions,
-            error: tasks.into_iter().find_map(Progress::error),
+            error: self.tasks().into_iter().find_map(Progress::error),
         })
+    }
+
+    fn tasks(&self) -> [&Progress; 3] {
+        [&self.coordinator, &self.loader, &self.copier]
     }
 }

@@ -41,6 +41,12 @@ impl BucketServices {
         {
             tiered_storage.metadata_changed();
         }
+        // Fencing a broker passes its loads to other replicas.
+        if let Some(restorer) = &self.restorer
+            && (affects_topics || !changes.brokers.is_empty())
+        {
+            restorer.metadata_changed();
+        }
     }
 
     /// Updates the gauges. Call before each scrape.
