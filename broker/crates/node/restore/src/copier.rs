@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use barnabas_metadata::restore::RestorePhase;
 use barnabas_partitions::{PartitionKey, Replica};
-use barnabas_tiered_storage::{BucketError, ClusterBucket, partition_id};
+use barnabas_tiered_storage::{BucketError, ClusterBucket, leads, partition_id};
 use barnabas_tiering::{Manifest, PartitionId, RemoteSegment};
 use futures::{StreamExt, stream};
 use tokio::time::sleep;
@@ -77,7 +77,7 @@ async fn copy_segments(
         return Ok(true);
     }
     let mut copied = 0;
-    while copied < ROUND_BYTES && replica.leading_epoch().is_some_and(|now| now.0 == epoch) {
+    while copied < ROUND_BYTES && leads(replica, epoch) {
         // Uploads of new segments get the manifest between two copies.
         let mut writer = bucket.edit(id, replica.topic(), epoch).await?;
         let mut next = writer.manifest().clone();

@@ -163,7 +163,7 @@ impl Leader<'_> {
 }
 
 /// Whether the replica still leads in `epoch`.
-pub(crate) fn leads(replica: &Replica, epoch: i32) -> bool {
+pub fn leads(replica: &Replica, epoch: i32) -> bool {
     replica.leading_epoch().is_some_and(|it| it.0 == epoch) && !replica.log.is_deleted()
 }
 

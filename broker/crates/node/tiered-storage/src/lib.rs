@@ -21,6 +21,7 @@ mod tests;
 
 pub use bucket::ClusterBucket;
 pub use error::BucketError;
+pub use leader::leads;
 pub use local_log::{lineage, partition_id};
 pub use manifests::ManifestWriter;
 pub use service::TieredStorage;
