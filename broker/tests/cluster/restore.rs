@@ -13,8 +13,8 @@ use barnabas_wire::api::incremental_alter_configs::{AlterConfigsResource, Altera
 use barnabas_wire::api::offset_commit::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
 use barnabas_wire::api::{
     AlterUserScramCredentialsRequest, CreateAclsRequest, DeleteTopicsRequest,
-    DescribeUserScramCredentialsRequest, IncrementalAlterConfigsRequest, MetadataRequest,
-    OffsetCommitRequest,
+    DescribeUserScramCredentialsRequest, ElectLeadersRequest, IncrementalAlterConfigsRequest,
+    MetadataRequest, OffsetCommitRequest,
 };
 use barnabas_wire::{ErrorCode, SecretBytes};
 
@@ -95,6 +95,39 @@ fn restores_lost_cluster_through_crashes_until_independent() {
         assert_eq!(new.content(topic), expected, "{topic}");
         assert_eq!(new.produce(topic, BatchOptions::default()), 5);
     }
+}
+
+#[test]
+fn loads_partitions_again_after_loss_of_only_loaded_replica() {
+    let dir = shared_dir();
+    let old = Fixture::start(dir.path(), CLUSTER, "");
+    write_records(&old);
+    let expected = TOPICS.map(|(topic, _)| old.content(topic));
+    old.await_backup();
+    drop(old);
+    let source = dir.path().join(CLUSTER);
+    let (data, hidden) = (source.join(CLUSTER).join("data"), dir.path().join("x"));
+    fs::rename(&data, &hidden).unwrap();
+
+    // Broker 2 stops before it can get a record.
+    let settings = format!("barnabas.restore.url=file://{}\n", source.display());
+    let mut new = Fixture::start(dir.path(), NEW_CLUSTER, &settings);
+    new.await_phase("Serving");
+    assert_eq!(new.nodes.terminate(2), Some(0));
+    fs::rename(&hidden, &data).unwrap();
+    assert_eq!(TOPICS.map(|(topic, _)| new.content(topic)), expected);
+    assert_eq!(new.nodes.terminate(1), Some(0));
+    new.nodes.wipe(1);
+    (1..3).for_each(|id| new.run(id));
+    new.await_error("run an unclean election");
+
+    eventually(TIMEOUT, || new.nodes.client(1).brokers() == 2);
+    let unclean =
+        ElectLeadersRequest { election_type: 1, topic_partitions: None, timeout_ms: 30_000 };
+    assert_eq!(new.nodes.client(1).call(2, &unclean).error_code, ErrorCode::NONE);
+    new.await_phase("Independent");
+    fs::remove_dir_all(&source).unwrap();
+    assert_eq!(TOPICS.map(|(topic, _)| new.content(topic)), expected);
 }
 
 #[test]

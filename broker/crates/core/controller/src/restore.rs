@@ -79,7 +79,9 @@ impl Controller {
             RestoreRequest::Cluster(backup) => {
                 self.restore_cluster(backup).map(|records| (records, None))
             }
-            RestoreRequest::Advance(phase) => Ok((self.advance_restore(*phase), None)),
+            RestoreRequest::Advance(phase) => {
+                self.advance_restore(*phase).map(|records| (records, None))
+            }
             RestoreRequest::Topic { topic, generation, validate_only } => {
                 let source = TopicRestore { generation: *generation, source_topic_id: topic.id };
                 self.restore_topic(topic, source).map(|(records, id)| {
@@ -142,7 +144,15 @@ impl Controller {
         Err(ApiError::new(ErrorCode::INVALID_REQUEST, message))
     }
 
-    fn advance_restore(&self, next: RestorePhase) -> Vec<MetadataRecord> {
+    fn advance_restore(&self, next: RestorePhase) -> Result<Vec<MetadataRecord>, ApiError> {
+        // A partition may have started to load again since the coordinator's check.
+        if next == RestorePhase::Independent
+            && RestorePhase::stored(&self.state) == Some(RestorePhase::Serving)
+            && let Some(topic) = self.state.topics.iter().find(|topic| topic.is_restoring())
+        {
+            let message = format!("topic {} is still loading: keep the source", topic.name);
+            return Err(ApiError::new(ErrorCode::INVALID_REQUEST, message));
+        }
         let is_allowed = match (RestorePhase::stored(&self.state), next) {
             (None, RestorePhase::Refused) => !self.state.topics.is_empty(),
             (Some(RestorePhase::Held), RestorePhase::Serving) => {
@@ -151,6 +161,6 @@ impl Controller {
             (Some(RestorePhase::Serving), RestorePhase::Independent) => true,
             _ => false,
         };
-        if is_allowed { vec![next.record()] } else { Vec::new() }
+        Ok(if is_allowed { vec![next.record()] } else { Vec::new() })
     }
 }

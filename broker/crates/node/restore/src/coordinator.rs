@@ -1,18 +1,18 @@
 //! The active controller's task: moves a cluster restore through its phases.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use barnabas_controller::{RestoreRequest, RestoredCluster};
 use barnabas_metadata::Image;
 use barnabas_metadata::restore::{RestorePhase, awaits_metadata, holds_listeners};
-use barnabas_tiering::PartitionId;
+use barnabas_tiering::{Manifest, PartitionId};
 use futures::future::try_join_all;
 use tokio::time::sleep;
 
 use crate::context::RestoreContext;
-use crate::copier::needs_source;
+use crate::copier::foreign_manifest;
 use crate::error::RestoreError;
 use crate::progress::Progress;
 use crate::source;
@@ -22,9 +22,19 @@ const CONCURRENT_READS: usize = 16;
 /// The pause after finding a manifest that still references the source.
 const RECHECK_PAUSE: Duration = Duration::from_secs(1);
 
+/// What earlier checks for independence have found.
+#[derive(Default)]
+struct Checks {
+    /// The leader epochs in which partitions passed. An election may follow the loss of a replica.
+    passed: BTreeMap<PartitionId, i32>,
+    /// Up to [`CONCURRENT_READS`] manifests that reference the source. The next check downloads
+    /// only their changed pages.
+    pending: BTreeMap<PartitionId, Manifest>,
+}
+
 /// Runs until the restore has ended.
 pub(crate) async fn run(context: &RestoreContext, progress: &Progress) {
-    let mut independent = BTreeSet::new();
+    let mut checks = Checks::default();
     loop {
         let image = context.image.load_full();
         if RestorePhase::stored(&image) >= Some(RestorePhase::Independent) {
@@ -37,7 +47,7 @@ pub(crate) async fn run(context: &RestoreContext, progress: &Progress) {
             continue;
         }
         if context.controller.active() == Some(context.node_id)
-            && let Err(error) = step(context, &image, &mut independent).await
+            && let Err(error) = step(context, &image, &mut checks).await
         {
             progress.fail(error);
         }
@@ -48,7 +58,7 @@ pub(crate) async fn run(context: &RestoreContext, progress: &Progress) {
 async fn step(
     context: &RestoreContext,
     image: &Image,
-    independent: &mut BTreeSet<PartitionId>,
+    checks: &mut Checks,
 ) -> Result<(), RestoreError> {
     match RestorePhase::of(image, &context.properties) {
         Some(RestorePhase::Pending | RestorePhase::Metadata) => {
@@ -58,7 +68,7 @@ async fn step(
             send(context, RestoreRequest::Advance(RestorePhase::Serving)).await?;
             tracing::info!("released the client listeners of the restored cluster");
         }
-        Some(RestorePhase::Serving) if is_independent(context, image, independent).await? => {
+        Some(RestorePhase::Serving) if is_independent(context, image, checks).await? => {
             send(context, RestoreRequest::Advance(RestorePhase::Independent)).await?;
             tracing::info!("the restore is complete: the source is no longer needed");
         }
@@ -90,31 +100,38 @@ async fn write_metadata(
     Ok(())
 }
 
-/// Whether every partition is loaded, has a second copy if it is replicated, and references only
-/// the cluster's own objects. `known` caches the partitions that have passed.
+/// Whether every partition has a leader, has a second copy if it is replicated, and references only
+/// the cluster's own objects.
 async fn is_independent(
     context: &RestoreContext,
     image: &Image,
-    known: &mut BTreeSet<PartitionId>,
+    checks: &mut Checks,
 ) -> Result<bool, RestoreError> {
-    let mut unknown = Vec::new();
+    let (mut unknown, mut is_replicated) = (Vec::new(), true);
     for topic in image.topics.iter() {
         for (number, partition) in &topic.partitions {
             let id = PartitionId { topic_id: topic.id, partition: *number };
-            if known.contains(&id) {
+            if checks.passed.get(&id) == Some(&partition.leader_epoch) {
                 continue;
             }
-            if partition.isr.len() < partition.min_isr(2) {
-                return Ok(false);
+            if !partition.has_leader() && !partition.is_restoring() {
+                return Err(RestoreError::Offline(format!("{}-{number}", topic.name)));
             }
-            unknown.push(id);
+            is_replicated &= partition.isr.len() >= partition.min_isr(2);
+            unknown.push((id, partition.leader_epoch));
         }
     }
+    if !is_replicated {
+        return Ok(false);
+    }
     for group in unknown.chunks(CONCURRENT_READS) {
-        let reads: Vec<_> = group.iter().map(|id| needs_source(&context.bucket, *id)).collect();
-        let needed = try_join_all(reads).await?;
-        known.extend(group.iter().zip(&needed).filter(|(_, needs)| !**needs).map(|(id, _)| *id));
-        if needed.contains(&true) {
+        let read = |id| foreign_manifest(&context.bucket, id, checks.pending.get(&id));
+        let reads: Vec<_> = group.iter().map(|(id, _)| read(*id)).collect();
+        let foreign = try_join_all(reads).await?;
+        checks.pending = foreign.into_iter().flatten().map(|it| (it.id(), it)).collect();
+        let passed = group.iter().filter(|(id, _)| !checks.pending.contains_key(id));
+        checks.passed.extend(passed.copied());
+        if !checks.pending.is_empty() {
             sleep(RECHECK_PAUSE).await;
             return Ok(false);
         }

@@ -1,6 +1,6 @@
 //! The leaders' task: copies the source's segments into the cluster's own prefix.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use barnabas_metadata::restore::RestorePhase;
@@ -18,7 +18,8 @@ const CONCURRENT_COPIES: usize = 4;
 
 /// Runs until the restore has ended.
 pub(crate) async fn run(context: &RestoreContext, progress: &Progress) {
-    let mut done = BTreeSet::new();
+    // By leader epoch, because loading a partition again can add references to the source.
+    let mut done = BTreeMap::new();
     loop {
         let phase = RestorePhase::stored(&context.image.load());
         if phase >= Some(RestorePhase::Independent) {
@@ -30,7 +31,9 @@ pub(crate) async fn run(context: &RestoreContext, progress: &Progress) {
             continue;
         }
         let mut due = context.partitions.all();
-        due.retain(|replica| !done.contains(&replica.key));
+        due.retain(|replica| {
+            done.get(&replica.key).copied() != replica.leading_epoch().map(|it| it.0)
+        });
         let copies = stream::iter(due).map(|replica| copy(context, progress, replica));
         let finished: Vec<_> = copies.buffer_unordered(CONCURRENT_COPIES).collect().await;
         done.extend(finished.into_iter().flatten());
@@ -38,24 +41,25 @@ pub(crate) async fn run(context: &RestoreContext, progress: &Progress) {
     }
 }
 
-/// Whether the partition's manifest references the source.
-pub(crate) async fn needs_source(
+/// The partition's manifest, if it references the source. Reuses the pages of `previous`.
+pub(crate) async fn foreign_manifest(
     bucket: &ClusterBucket,
     id: PartitionId,
-) -> Result<bool, BucketError> {
-    let manifest = bucket.manifest(id, None).await?;
-    Ok(manifest.is_some_and(|manifest| next_foreign(bucket, &manifest).is_some()))
+    previous: Option<&Manifest>,
+) -> Result<Option<Manifest>, BucketError> {
+    let manifest = bucket.manifest(id, previous).await?;
+    Ok(manifest.filter(|manifest| next_foreign(bucket, manifest).is_some()))
 }
 
-/// Returns the replica's key if it leads and nothing is left to copy.
+/// Returns the replica's key and epoch if it leads and nothing is left to copy.
 async fn copy(
     context: &RestoreContext,
     progress: &Progress,
     replica: Arc<Replica>,
-) -> Option<PartitionKey> {
+) -> Option<(PartitionKey, i32)> {
     let epoch = replica.leading_epoch()?.0;
     match copy_segments(&context.bucket, &replica, epoch).await {
-        Ok(true) => return Some(replica.key),
+        Ok(true) => return Some((replica.key, epoch)),
         Ok(false) => progress.hurry(),
         Err(error) => {
             let (topic, partition) = (replica.topic(), replica.key.partition);
@@ -73,7 +77,7 @@ async fn copy_segments(
 ) -> Result<bool, BucketError> {
     let id = partition_id(replica.key);
     // `edit` would create a manifest for a partition that has none.
-    if !needs_source(bucket, id).await? {
+    if foreign_manifest(bucket, id, None).await?.is_none() {
         return Ok(true);
     }
     let mut copied = 0;

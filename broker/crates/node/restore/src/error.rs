@@ -33,6 +33,11 @@ pub enum RestoreError {
     Corrupt(String),
     #[error("the backup lacks this partition: delete the topic")]
     MissingPartition,
+    #[error(
+        "{0} has no leader: start its last in-sync replica or, if that volume is lost, run an \
+         unclean election to load the partition again"
+    )]
+    Offline(String),
     #[error("the log is offline: check the broker's log directories")]
     NoReplica,
 }

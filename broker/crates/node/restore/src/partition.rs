@@ -1,7 +1,8 @@
 //! Fills the log of one restoring replica.
 //!
 //! Every step is idempotent and writes the same bytes on each replica, so the log of an interrupted
-//! load is a prefix of the eventual leader's.
+//! load is a prefix of the eventual leader's. If a partition is loaded again, the log may also have
+//! records that it replicated from an earlier leader. These are kept.
 
 use std::sync::Arc;
 
@@ -41,8 +42,8 @@ pub(crate) fn is_broker_state(topic: &str) -> bool {
 impl PartitionLoad<'_> {
     /// Does one round's work, and returns whether the log is complete and durable.
     pub(crate) async fn advance(&self) -> Result<bool, RestoreError> {
-        if let Some(last) = self.backup.segments.last().filter(|_| self.may_stay_remote()) {
-            self.link(last).await?;
+        if !self.backup.segments.is_empty() && self.may_stay_remote() {
+            self.link().await?;
         } else if !self.download().await? {
             return Ok(false);
         }
@@ -53,28 +54,33 @@ impl PartitionLoad<'_> {
         !self.replica.settings().log.compact && !is_broker_state(self.replica.topic())
     }
 
-    /// Lists the backup's segments in the manifest, and starts the local log after them.
-    async fn link(&self, last: &RemoteSegment) -> Result<(), RestoreError> {
+    /// Lists the backup's segments in the manifest, and starts the local log after the manifest.
+    /// An earlier leader may have added segments to it, or raised its log start offset.
+    async fn link(&self) -> Result<(), RestoreError> {
         let (bucket, id) = (&self.context.bucket, partition_id(self.replica.key));
-        let index = bucket.index(last).await?;
         let mut writer = bucket.edit(id, self.replica.topic(), self.epoch).await?;
         if writer.manifest().segments().is_empty() {
             let mut next = writer.manifest().clone();
             next.trim(self.backup.log_start_offset);
-            for segment in &self.backup.segments {
+            let start = next.log_start_offset();
+            for segment in self.backup.segments.iter().filter(|it| it.end_offset > start) {
                 next.append(segment.clone()).map_err(BucketError::from)?;
             }
             writer.commit(next).await?;
         }
-        self.install(self.backup.log_start_offset, index).await
+        let start = writer.manifest().log_start_offset();
+        let index = match writer.manifest().segments().last() {
+            Some(last) => bucket.index(last).await?,
+            None => empty_slice(start),
+        };
+        self.install(start, index).await
     }
 
     /// Returns whether all segments are in the local log.
     async fn download(&self) -> Result<bool, RestoreError> {
         let PartitionBackup { segments, end_offset, .. } = self.backup;
         let start = segments.first().map_or(*end_offset, |first| first.base_offset);
-        let empty = SliceIndex { base_offset: start, end_offset: start, ..SliceIndex::default() };
-        self.install(start, empty).await?;
+        self.install(start, empty_slice(start)).await?;
         let mut downloaded = 0;
         for segment in segments {
             let before = self.replica.log.end_offset();
@@ -116,6 +122,8 @@ impl PartitionLoad<'_> {
     async fn finish(&self) -> Result<(), RestoreError> {
         let (log, backup) = (&self.replica.log, self.backup);
         let mut open = log.open_transactions();
+        // Later transactions are from clients of this cluster, whose coordinators end them.
+        open.retain(|transaction| transaction.first_offset < backup.end_offset);
         if is_seeded(Bug::KeepRestoredTransactions) {
             open.clear();
         }
@@ -164,4 +172,8 @@ impl PartitionLoad<'_> {
             (Arc::clone(&self.replica), Arc::clone(&self.context.partitions));
         Ok(self.context.bucket.blocking(move || job(&replica, &partitions)).await??)
     }
+}
+
+fn empty_slice(offset: i64) -> SliceIndex {
+    SliceIndex { base_offset: offset, end_offset: offset, ..SliceIndex::default() }
 }

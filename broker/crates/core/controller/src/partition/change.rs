@@ -44,6 +44,7 @@ pub(crate) struct PartitionChangeBuilder<'a> {
     /// Parallel to `target_replicas`.
     target_directories: Vec<Uuid>,
     incomplete: Option<i32>,
+    replaced: Option<i32>,
 }
 
 /// The settings that govern partition changes of a topic.
@@ -53,6 +54,8 @@ pub(crate) struct ElectionRules {
     pub(crate) elr_enabled: bool,
     /// `min.insync.replicas`, before it is capped by the replica count (excluding adding replicas).
     pub(crate) min_isr: usize,
+    /// Whether a cluster restore is running, so that its partitions can be loaded again.
+    pub(crate) has_restore_source: bool,
 }
 
 /// A new replica assignment for a partition.
@@ -93,6 +96,7 @@ impl<'a> PartitionChangeBuilder<'a> {
             target_recovery: partition.leader_recovery_state,
             target_directories: partition.directories.clone(),
             incomplete: None,
+            replaced: None,
         }
     }
 
@@ -133,6 +137,12 @@ impl<'a> PartitionChangeBuilder<'a> {
         self
     }
 
+    /// Names a broker that has replaced its lost log with a new one.
+    pub(crate) fn replaced(mut self, broker: Option<i32>) -> Self {
+        self.replaced = broker;
+        self
+    }
+
     /// The record, if anything changes.
     pub(crate) fn build(mut self) -> Option<PartitionChangeRecord> {
         let mut record = PartitionChangeRecord {
@@ -145,6 +155,9 @@ impl<'a> PartitionChangeBuilder<'a> {
         self.elect(&mut record);
         self.bump_leader_epoch(&mut record);
         self.write(&mut record);
+        if self.needs_reload() {
+            self.restart_restore(&mut record);
+        }
         let unchanged = PartitionChangeRecord {
             partition_id: self.partition_id,
             topic_id: self.topic_id,
@@ -258,6 +271,36 @@ impl<'a> PartitionChangeBuilder<'a> {
             }
             _ => None,
         }
+    }
+
+    /// Whether the next leader of a restored partition may lack records that the source still has:
+    /// it is elected out of sync, or it is the only candidate and has lost its log.
+    fn needs_reload(&self) -> bool {
+        let PartitionImage { isr, elr, last_known_elr, .. } = self.partition;
+        // Only a restore starts the leader epoch above the partition epoch.
+        let is_restored = self.partition.leader_epoch > self.partition.partition_epoch;
+        if !self.rules.has_restore_source || !is_restored {
+            return false;
+        }
+        let candidates = || isr.iter().chain(elr).chain(last_known_elr);
+        let is_unclean = self.target_recovery == LeaderRecoveryState::Recovering
+            && self.target_isr.iter().any(|broker| !candidates().any(|it| it == broker));
+        // The last known leader is only a candidate if the ISR and the ELR have no other broker.
+        let is_emptied = self.replaced.is_some_and(|broker| {
+            candidates().any(|it| *it == broker) && isr.iter().chain(elr).all(|it| *it == broker)
+        });
+        is_unclean || is_emptied
+    }
+
+    /// Replaces the election with the state in which a replica loads the partition.
+    fn restart_restore(&self, record: &mut PartitionChangeRecord) {
+        let partition = self.partition;
+        let cleared = |brokers: &[i32]| (!brokers.is_empty()).then(Vec::new);
+        record.leader = NO_LEADER;
+        record.leader_recovery_state = LeaderRecoveryState::Recovering.value();
+        record.isr = cleared(&partition.isr);
+        record.eligible_leader_replicas = cleared(&partition.elr);
+        record.last_known_elr = cleared(&partition.last_known_elr);
     }
 
     /// Bumps the leader epoch to fence a removed replica. Before 3.6-IV0, an ISR shrink also does

@@ -97,6 +97,7 @@ impl Controller {
         let mut change = PartitionChangeBuilder::new(topic_id, id, partition, &acceptable, rules)
             .directory(broker, directory)
             .incomplete(is_lost.then_some(broker))
+            .replaced(is_replaced.then_some(broker))
             .election(self.election_type(&self.state, &topic.name));
         if is_replaced && partition.replicas == [broker] {
             // There is no other log to wait for.

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use barnabas_bugs::{Bug, is_seeded};
 use barnabas_metadata::image::{Image, PartitionImage};
 use barnabas_metadata::record::{MetadataRecord, PartitionChangeRecord};
+use barnabas_metadata::restore::RestorePhase;
 use barnabas_wire::Uuid;
 
 use super::{Election, ElectionRules, PartitionChangeBuilder};
@@ -162,7 +163,14 @@ impl Controller {
     }
 
     fn rules_with(&self, min_isr: usize) -> ElectionRules {
-        ElectionRules { version: self.metadata_version(), elr_enabled: self.elr_enabled(), min_isr }
+        let phase = RestorePhase::stored(&self.state);
+        let has_restore_source = phase.is_some_and(|phase| phase < RestorePhase::Independent);
+        ElectionRules {
+            version: self.metadata_version(),
+            elr_enabled: self.elr_enabled(),
+            min_isr,
+            has_restore_source,
+        }
     }
 
     pub(crate) fn election_type(&self, image: &Image, topic: &str) -> Election {

@@ -6,6 +6,7 @@ use barnabas_metadata::restore::{HOLD_CONFIG, SOURCE_CONFIG};
 use barnabas_wire::api::alter_partition::{
     AlterPartitionRequest, RequestPartitionData, RequestTopicData,
 };
+use barnabas_wire::api::{AssignReplicasToDirsRequest, assign_replicas_to_dirs as dirs};
 
 use super::*;
 use crate::tests::{Cluster, topic};
@@ -88,7 +89,9 @@ fn restore_all(cluster: &mut Cluster, backup: RestoredCluster) {
 
 fn report_loaded(cluster: &mut Cluster, broker_id: i32, leader_epoch: i32) -> ErrorCode {
     let new_isr = vec![broker_id];
-    let partitions = vec![RequestPartitionData { leader_epoch, new_isr, ..Default::default() }];
+    let partition_epoch = cluster.partition("t").partition_epoch;
+    let partitions =
+        vec![RequestPartitionData { leader_epoch, partition_epoch, new_isr, ..Default::default() }];
     let topic_id = cluster.controller.state().topics.by_name("t").unwrap().id;
     let request = AlterPartitionRequest {
         broker_id,
@@ -99,6 +102,66 @@ fn report_loaded(cluster: &mut Cluster, broker_id: i32, leader_epoch: i32) -> Er
         Response::AlterPartition(response) => response.topics[0].partitions[0].error_code,
         other => panic!("{other:?}"),
     }
+}
+
+/// A restored topic whose only in-sync replica is on broker 0.
+fn loaded_once(allows_unclean: bool) -> Cluster {
+    let mut cluster = with_source(Cluster::new(2));
+    restore_all(&mut cluster, backup(1));
+    cluster.configure(2, "t", "unclean.leader.election.enable", Some(&allows_unclean.to_string()));
+    let epoch = cluster.partition("t").leader_epoch;
+    assert_eq!(report_loaded(&mut cluster, 0, epoch), ErrorCode::NONE);
+    cluster
+}
+
+fn assign(cluster: &mut Cluster, broker_id: i32, id: Uuid) {
+    let partitions = vec![dirs::RequestPartitionData { partition_index: 0 }];
+    let topics = vec![dirs::RequestTopicData { topic_id: TOPIC_ID, partitions }];
+    cluster.send(&Request::AssignReplicasToDirs(AssignReplicasToDirsRequest {
+        broker_id,
+        broker_epoch: cluster.broker(broker_id).epoch,
+        directories: vec![dirs::RequestDirectoryData { id, topics }],
+    }));
+}
+
+#[test]
+fn loads_again_instead_of_electing_uncleanly() {
+    let mut cluster = loaded_once(true);
+    let led_epoch = cluster.partition("t").leader_epoch;
+    cluster.expire_session(0);
+    assert!(cluster.partition("t").is_restoring());
+    send(&mut cluster, RestoreRequest::Advance(RestorePhase::Independent)).unwrap_err();
+    let epoch = cluster.partition("t").leader_epoch;
+    assert!(epoch > led_epoch);
+    assert_eq!(report_loaded(&mut cluster, 1, epoch), ErrorCode::NONE);
+    assert_eq!(cluster.partition("t").leader, 1);
+
+    send(&mut cluster, RestoreRequest::Advance(RestorePhase::Independent)).unwrap();
+    cluster.restart(0, false);
+    cluster.expire_session(1);
+    assert_eq!(cluster.partition("t").leader, 0, "the source may be gone");
+}
+
+#[test]
+fn loads_again_if_last_leader_replaces_its_log() {
+    let mut cluster = loaded_once(false);
+    assign(&mut cluster, 0, Uuid::LOST_DIR);
+    assert!(!cluster.partition("t").is_restoring(), "the user may put the files back");
+    let directory = cluster.broker(0).log_dirs[0];
+    assign(&mut cluster, 0, directory);
+    assert!(cluster.partition("t").is_restoring());
+}
+
+#[test]
+fn waits_for_crashed_leader_instead_of_loading_again() {
+    let mut cluster = loaded_once(false);
+    cluster.expire_session(0);
+    assign(&mut cluster, 1, Uuid::LOST_DIR);
+    let directory = cluster.broker(1).log_dirs[0];
+    assign(&mut cluster, 1, directory);
+    assert!(!cluster.partition("t").is_restoring());
+    cluster.restart(0, false);
+    assert_eq!(cluster.partition("t").leader, 0);
 }
 
 #[test]

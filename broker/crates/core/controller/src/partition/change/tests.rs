@@ -61,6 +61,7 @@ fn record(line: &str) -> String {
         version: MetadataVersion::from_level(cells[18].parse().unwrap()).unwrap(),
         elr_enabled: cells[9] == "1",
         min_isr: cells[10].parse().unwrap(),
+        has_restore_source: false,
     };
     let election = match cells[11] {
         "ONLINE" => Election::Online,
