@@ -34,6 +34,8 @@ async fn check_source(config: &RestoreConfig) -> Result<Vec<String>, Box<dyn Err
     let summary = reader.summary(config.generation).await?;
     let (url, generation, id) = (&config.source.url, summary.generation, reader.cluster_id());
     let mut lines = vec![format!("{url} has backup {generation} of cluster {id}.")];
+    let warning = reader.catalog().await?.deleted_topics_warning(generation);
+    lines.extend(warning.map(|warning| format!("Warning: {warning}")));
     let Some(key) = key else { return Ok(lines) };
     if let Some(secrets) = summary.secrets.as_ref().filter(|it| it.key_id != key.id()) {
         let (expected, given) = (secrets.key_id.clone(), key.id().to_owned());

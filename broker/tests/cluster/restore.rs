@@ -47,6 +47,11 @@ fn restores_lost_cluster_through_crashes_until_independent() {
     let old = Fixture::start(dir.path(), CLUSTER, "");
     write_records(&old);
     write_state(&old);
+    old.create("dropped", &[]);
+    old.await_backup();
+    let topic_names = vec!["dropped".to_owned()];
+    let delete = DeleteTopicsRequest { topic_names, topics: Vec::new(), timeout_ms: 30_000 };
+    old.nodes.client(1).call(5, &delete);
     let expected = TOPICS.map(|(topic, _)| old.content(topic));
     old.await_backup();
     drop(old);
@@ -70,6 +75,7 @@ fn restores_lost_cluster_through_crashes_until_independent() {
     assert!(!serves(&new, "node"));
     fs::copy(dir.path().join("key"), &key).unwrap();
     new.await_phase("Held");
+    eventually(TIMEOUT, || new.nodes.stderr(0).contains("dropped (last in generation"));
     new.await_error("is corrupt");
     assert_eq!(new.nodes.client(1).leader("compacted"), None);
     assert_eq!(offset(&mut new.leader("t"), "t", -1), 5, "no segment is downloaded first");
@@ -87,6 +93,8 @@ fn restores_lost_cluster_through_crashes_until_independent() {
     fs::remove_dir_all(&source).unwrap();
 
     assert_eq!(TOPICS.map(|(topic, _)| new.content(topic)), expected);
+    let warning = new.status(1, "/restore")["warning"].to_string();
+    assert!(warning.contains("dropped (last in generation"), "{warning}");
     check_state(&new);
     new.await_backup();
     assert_eq!(new.nodes.terminate(2), Some(0));

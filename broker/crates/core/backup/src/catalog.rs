@@ -12,6 +12,8 @@ use crate::part::Phase;
 
 /// Above this number, the topics that were deleted first expire early.
 const DELETED_TOPICS_MAX: usize = 10_000;
+/// The number of deleted topics that a warning names.
+const NAMED_TOPICS_MAX: usize = 10;
 
 /// The content of `catalog.json`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -151,6 +153,30 @@ impl Catalog {
     /// A complete generation by number, or the latest one.
     pub fn find(&self, generation: Option<u64>) -> Option<&GenerationSummary> {
         self.generations.iter().rfind(|it| generation.is_none_or(|wanted| it.generation == wanted))
+    }
+
+    /// The warning for a cluster restore from `generation`, if earlier generations had topics that
+    /// it lacks. Names the most recently deleted ones.
+    pub fn deleted_topics_warning(&self, generation: u64) -> Option<String> {
+        let deleted = || self.deleted_topics.iter().rev().filter(|it| it.generation < generation);
+        let is_kept = |topic: &DeletedTopic| self.find(Some(topic.generation)).is_some();
+        let describe = |topic: &DeletedTopic| {
+            let expiry = if is_kept(topic) { "" } else { ", expired" };
+            format!("{} (last in generation {}{expiry})", topic.name, topic.generation)
+        };
+        let step = if is_kept(deleted().next()?) {
+            "to get a topic back, restore its last generation into a cluster with empty volumes"
+        } else {
+            "only the source cluster can get them back, with `barnabas topic restore`"
+        };
+        let mut names: Vec<_> = deleted().take(NAMED_TOPICS_MAX).map(describe).collect();
+        let others = deleted().count() - names.len();
+        names.extend((others > 0).then(|| format!("and {others} more in `barnabas backup list`")));
+        // The next step comes first, because a status message may be truncated.
+        Some(format!(
+            "generation {generation} lacks topics that were deleted before it; {step}: {}",
+            names.join(", ")
+        ))
     }
 
     /// The time until the next generation is due. A start far in the future, which a wrong clock

@@ -49,7 +49,9 @@ pub use error::{ApiError, FatalControllerError};
 pub use failure_detector::{BrokerProbe, FailureDetector, ProbeAction, ProbeEvent};
 pub use outcome::ControllerResult;
 pub use request::{Request, Response, TypedRequest, WithPrincipal};
-pub use restore::{RestoreRequest, RestoreResponse, RestoredCluster, RestoredTopic};
+pub use restore::{
+    RestoreRequest, RestoreResponse, RestoredCluster, RestoredTopic, restore_warning,
+};
 pub use tokens::TokenPrincipal;
 pub use topic::validate_name as validate_topic_name;
 

@@ -10,12 +10,16 @@ mod topics;
 
 use std::sync::Arc;
 
-use barnabas_metadata::image::{Image, ResourceConfigs};
-use barnabas_metadata::record::MetadataRecord;
+use barnabas_metadata::image::{ConfigResource, ConfigResourceType, Image, ResourceConfigs};
+use barnabas_metadata::record::{ConfigRecord, MetadataRecord};
 use barnabas_metadata::restore::{ClusterRestore, RestorePhase, TopicRestore, holds_listeners};
 use barnabas_wire::{ErrorCode, Uuid};
 
 use crate::{ApiError, Controller, ControllerResult};
+
+/// The broker resource and config that keep [`RestoredCluster::warning`] after the source is gone.
+const WARNING_RESOURCE: &str = "restore.warning";
+const WARNING_CONFIG: &str = "message";
 
 /// A step of a restore. Sent within the process of the active controller; not a Kafka API.
 #[derive(Clone, Debug, PartialEq)]
@@ -53,6 +57,8 @@ pub struct RestoredCluster {
     pub topic_defaults: ResourceConfigs,
     /// The number of active brokers that placement waits for.
     pub brokers: usize,
+    /// What the user should know about this backup. See [`restore_warning`].
+    pub warning: Option<String>,
 }
 
 /// A topic of a backup.
@@ -68,6 +74,14 @@ pub struct RestoredTopic {
     pub replication_factor: i16,
     /// The last leader epoch of each partition.
     pub leader_epochs: Vec<i32>,
+}
+
+/// The warning that was stored when the cluster restore pinned its backup.
+#[must_use]
+pub fn restore_warning(image: &Image) -> Option<&str> {
+    let name = WARNING_RESOURCE.to_owned();
+    let resource = ConfigResource { resource_type: ConfigResourceType::Broker, name };
+    image.configs.value(&resource, WARNING_CONFIG)
 }
 
 impl Controller {
@@ -103,7 +117,10 @@ impl Controller {
         }
         self.check_restorable(backup)?;
         if phase == Some(RestorePhase::Pending) {
-            return Ok([backup.source.records(), vec![RestorePhase::Metadata.record()]].concat());
+            let mut records = backup.source.records();
+            records.extend(backup.warning.clone().map(warning_record));
+            records.push(RestorePhase::Metadata.record());
+            return Ok(records);
         }
         let is_held = holds_listeners(&self.state, &self.config.file);
         // No topic exists before the ACLs that protect it.
@@ -163,4 +180,13 @@ impl Controller {
         };
         Ok(if is_allowed { vec![next.record()] } else { Vec::new() })
     }
+}
+
+fn warning_record(message: String) -> MetadataRecord {
+    MetadataRecord::Config(ConfigRecord {
+        resource_type: ConfigResourceType::Broker.value(),
+        resource_name: WARNING_RESOURCE.to_owned(),
+        name: WARNING_CONFIG.to_owned(),
+        value: Some(message),
+    })
 }

@@ -23,6 +23,8 @@ pub struct RestoreStatus {
     pub loading_partitions: usize,
     /// What delays this node's part of the restore. The node keeps retrying.
     pub error: Option<String>,
+    /// Names the topics that the backup lacks because they were deleted before it.
+    pub warning: Option<String>,
 }
 
 /// The progress of a cluster restore.

@@ -97,6 +97,9 @@ async fn write_metadata(
         credentials = backup.source.has_credentials,
         "restored the metadata"
     );
+    if let Some(warning) = &backup.warning {
+        tracing::warn!(%warning, "deleted topics are not restored");
+    }
     Ok(())
 }
 

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use barnabas_controller::restore_warning;
 use barnabas_metadata::restore::{ClusterRestore, RestorePhase};
 use barnabas_tiering::restore_status::{RestorePhase as StatusPhase, RestoreStatus};
 use futures::FutureExt;
@@ -65,6 +66,7 @@ impl Restorer {
             credentials_restored: pinned.is_some_and(|pinned| pinned.has_credentials),
             loading_partitions,
             error: self.tasks().into_iter().find_map(Progress::error),
+            warning: restore_warning(&image).map(str::to_owned),
         })
     }
 

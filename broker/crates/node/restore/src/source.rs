@@ -56,6 +56,7 @@ pub(crate) async fn cluster(context: &RestoreContext) -> Result<RestoredCluster,
     }
     let pinned = ClusterRestore::of(&context.image.load()).map(|pinned| pinned.generation);
     let summary = reader.summary(pinned.or(context.source.generation)).await?;
+    let warning = reader.catalog().await?.deleted_topics_warning(summary.generation);
     let key = match context.source.key_file.clone() {
         Some(path) => {
             let disk = Arc::clone(&context.disk);
@@ -76,7 +77,14 @@ pub(crate) async fn cluster(context: &RestoreContext) -> Result<RestoredCluster,
         0 => image.cluster.broker_count().max(1),
         configured => configured,
     };
-    Ok(RestoredCluster { source, image, topics, topic_defaults: summary.topic_defaults, brokers })
+    Ok(RestoredCluster {
+        source,
+        image,
+        topics,
+        topic_defaults: summary.topic_defaults,
+        brokers,
+        warning,
+    })
 }
 
 fn own_backups(bucket: &ClusterBucket) -> BackupReader {

@@ -55,3 +55,21 @@ fn restore_pins_only_its_generation() {
     assert_eq!(catalog.generations, [summary(1, 0), summary(3, 0)]);
     assert!(catalog.deleted_topics.iter().map(|it| it.generation).eq([1]));
 }
+
+#[test]
+fn warns_of_topics_deleted_before_restored_generation() {
+    let deleted =
+        |last| DeletedTopic::new(&topic(vec![]), &summary(last, 0), summary(9, 0).topics, 0);
+    let mut catalog = Catalog::default();
+    catalog.complete(summary(2, 0), vec![deleted(1); 11]);
+    catalog.complete(summary(3, 0), vec![deleted(2)]);
+    assert_eq!(catalog.deleted_topics_warning(1), None);
+    let expired = catalog.deleted_topics_warning(2).unwrap();
+    assert!(
+        expired.contains("topic restore`: orders (last in generation 1, expired)"),
+        "{expired}"
+    );
+    let kept = catalog.deleted_topics_warning(3).unwrap();
+    assert!(kept.contains("empty volumes: orders (last in generation 2), orders"), "{kept}");
+    assert!(kept.contains("and 2 more"), "{kept}");
+}

@@ -58,6 +58,7 @@ fn backup(partitions: usize) -> RestoredCluster {
         topics: vec![saved_topic(partitions)],
         topic_defaults: [].into(),
         brokers: 2,
+        warning: Some("lacks topics".to_owned()),
     }
 }
 
@@ -172,6 +173,7 @@ fn restores_metadata_in_bounded_batches() {
     assert_eq!(phase(&cluster), RestorePhase::Serving);
     let state = cluster.controller.state();
     assert_eq!(ClusterRestore::of(state), Some(backup(1).source));
+    assert_eq!(restore_warning(state), Some("lacks topics"));
     assert_eq!(state.topics.by_id(TOPIC_ID).unwrap().partitions.len(), 10_050);
     assert_eq!(cluster.partition("t").replicas.len(), 2);
     assert_eq!(state.configs.get(&ConfigResource::topic("t")).unwrap().len(), 1);
