@@ -13,8 +13,8 @@ use barnabas_wire::api::incremental_alter_configs::{AlterConfigsResource, Altera
 use barnabas_wire::api::offset_commit::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
 use barnabas_wire::api::{
     AlterUserScramCredentialsRequest, CreateAclsRequest, DeleteTopicsRequest,
-    DescribeUserScramCredentialsRequest, IncrementalAlterConfigsRequest, MetadataRequest,
-    OffsetCommitRequest,
+    DescribeUserScramCredentialsRequest, ElectLeadersRequest, IncrementalAlterConfigsRequest,
+    MetadataRequest, OffsetCommitRequest,
 };
 use barnabas_wire::{ErrorCode, SecretBytes};
 
@@ -47,6 +47,11 @@ fn restores_lost_cluster_through_crashes_until_independent() {
     let old = Fixture::start(dir.path(), CLUSTER, "");
     write_records(&old);
     write_state(&old);
+    old.create("dropped", &[]);
+    old.await_backup();
+    let topic_names = vec!["dropped".to_owned()];
+    let delete = DeleteTopicsRequest { topic_names, topics: Vec::new(), timeout_ms: 30_000 };
+    old.nodes.client(1).call(5, &delete);
     let expected = TOPICS.map(|(topic, _)| old.content(topic));
     old.await_backup();
     drop(old);
@@ -70,6 +75,7 @@ fn restores_lost_cluster_through_crashes_until_independent() {
     assert!(!serves(&new, "node"));
     fs::copy(dir.path().join("key"), &key).unwrap();
     new.await_phase("Held");
+    eventually(TIMEOUT, || new.nodes.stderr(0).contains("dropped (last in generation"));
     new.await_error("is corrupt");
     assert_eq!(new.nodes.client(1).leader("compacted"), None);
     assert_eq!(offset(&mut new.leader("t"), "t", -1), 5, "no segment is downloaded first");
@@ -87,6 +93,8 @@ fn restores_lost_cluster_through_crashes_until_independent() {
     fs::remove_dir_all(&source).unwrap();
 
     assert_eq!(TOPICS.map(|(topic, _)| new.content(topic)), expected);
+    let warning = new.status(1, "/restore")["warning"].to_string();
+    assert!(warning.contains("dropped (last in generation"), "{warning}");
     check_state(&new);
     new.await_backup();
     assert_eq!(new.nodes.terminate(2), Some(0));
@@ -95,6 +103,39 @@ fn restores_lost_cluster_through_crashes_until_independent() {
         assert_eq!(new.content(topic), expected, "{topic}");
         assert_eq!(new.produce(topic, BatchOptions::default()), 5);
     }
+}
+
+#[test]
+fn loads_partitions_again_after_loss_of_only_loaded_replica() {
+    let dir = shared_dir();
+    let old = Fixture::start(dir.path(), CLUSTER, "");
+    write_records(&old);
+    let expected = TOPICS.map(|(topic, _)| old.content(topic));
+    old.await_backup();
+    drop(old);
+    let source = dir.path().join(CLUSTER);
+    let (data, hidden) = (source.join(CLUSTER).join("data"), dir.path().join("x"));
+    fs::rename(&data, &hidden).unwrap();
+
+    // Broker 2 stops before it can get a record.
+    let settings = format!("barnabas.restore.url=file://{}\n", source.display());
+    let mut new = Fixture::start(dir.path(), NEW_CLUSTER, &settings);
+    new.await_phase("Serving");
+    assert_eq!(new.nodes.terminate(2), Some(0));
+    fs::rename(&hidden, &data).unwrap();
+    assert_eq!(TOPICS.map(|(topic, _)| new.content(topic)), expected);
+    assert_eq!(new.nodes.terminate(1), Some(0));
+    new.nodes.wipe(1);
+    (1..3).for_each(|id| new.run(id));
+    new.await_error("run an unclean election");
+
+    eventually(TIMEOUT, || new.nodes.client(1).brokers() == 2);
+    let unclean =
+        ElectLeadersRequest { election_type: 1, topic_partitions: None, timeout_ms: 30_000 };
+    assert_eq!(new.nodes.client(1).call(2, &unclean).error_code, ErrorCode::NONE);
+    new.await_phase("Independent");
+    fs::remove_dir_all(&source).unwrap();
+    assert_eq!(TOPICS.map(|(topic, _)| new.content(topic)), expected);
 }
 
 #[test]

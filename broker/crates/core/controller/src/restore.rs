@@ -10,12 +10,16 @@ mod topics;
 
 use std::sync::Arc;
 
-use barnabas_metadata::image::{Image, ResourceConfigs};
-use barnabas_metadata::record::MetadataRecord;
+use barnabas_metadata::image::{ConfigResource, ConfigResourceType, Image, ResourceConfigs};
+use barnabas_metadata::record::{ConfigRecord, MetadataRecord};
 use barnabas_metadata::restore::{ClusterRestore, RestorePhase, TopicRestore, holds_listeners};
 use barnabas_wire::{ErrorCode, Uuid};
 
 use crate::{ApiError, Controller, ControllerResult};
+
+/// The broker resource and config that keep [`RestoredCluster::warning`] after the source is gone.
+const WARNING_RESOURCE: &str = "restore.warning";
+const WARNING_CONFIG: &str = "message";
 
 /// A step of a restore. Sent within the process of the active controller; not a Kafka API.
 #[derive(Clone, Debug, PartialEq)]
@@ -53,6 +57,8 @@ pub struct RestoredCluster {
     pub topic_defaults: ResourceConfigs,
     /// The number of active brokers that placement waits for.
     pub brokers: usize,
+    /// What the user should know about this backup. See [`restore_warning`].
+    pub warning: Option<String>,
 }
 
 /// A topic of a backup.
@@ -70,6 +76,14 @@ pub struct RestoredTopic {
     pub leader_epochs: Vec<i32>,
 }
 
+/// The warning that was stored when the cluster restore pinned its backup.
+#[must_use]
+pub fn restore_warning(image: &Image) -> Option<&str> {
+    let name = WARNING_RESOURCE.to_owned();
+    let resource = ConfigResource { resource_type: ConfigResourceType::Broker, name };
+    image.configs.value(&resource, WARNING_CONFIG)
+}
+
 impl Controller {
     pub(crate) fn restore(
         &mut self,
@@ -79,7 +93,9 @@ impl Controller {
             RestoreRequest::Cluster(backup) => {
                 self.restore_cluster(backup).map(|records| (records, None))
             }
-            RestoreRequest::Advance(phase) => Ok((self.advance_restore(*phase), None)),
+            RestoreRequest::Advance(phase) => {
+                self.advance_restore(*phase).map(|records| (records, None))
+            }
             RestoreRequest::Topic { topic, generation, validate_only } => {
                 let source = TopicRestore { generation: *generation, source_topic_id: topic.id };
                 self.restore_topic(topic, source).map(|(records, id)| {
@@ -101,7 +117,10 @@ impl Controller {
         }
         self.check_restorable(backup)?;
         if phase == Some(RestorePhase::Pending) {
-            return Ok([backup.source.records(), vec![RestorePhase::Metadata.record()]].concat());
+            let mut records = backup.source.records();
+            records.extend(backup.warning.clone().map(warning_record));
+            records.push(RestorePhase::Metadata.record());
+            return Ok(records);
         }
         let is_held = holds_listeners(&self.state, &self.config.file);
         // No topic exists before the ACLs that protect it.
@@ -142,7 +161,15 @@ impl Controller {
         Err(ApiError::new(ErrorCode::INVALID_REQUEST, message))
     }
 
-    fn advance_restore(&self, next: RestorePhase) -> Vec<MetadataRecord> {
+    fn advance_restore(&self, next: RestorePhase) -> Result<Vec<MetadataRecord>, ApiError> {
+        // A partition may have started to load again since the coordinator's check.
+        if next == RestorePhase::Independent
+            && RestorePhase::stored(&self.state) == Some(RestorePhase::Serving)
+            && let Some(topic) = self.state.topics.iter().find(|topic| topic.is_restoring())
+        {
+            let message = format!("topic {} is still loading: keep the source", topic.name);
+            return Err(ApiError::new(ErrorCode::INVALID_REQUEST, message));
+        }
         let is_allowed = match (RestorePhase::stored(&self.state), next) {
             (None, RestorePhase::Refused) => !self.state.topics.is_empty(),
             (Some(RestorePhase::Held), RestorePhase::Serving) => {
@@ -151,6 +178,15 @@ impl Controller {
             (Some(RestorePhase::Serving), RestorePhase::Independent) => true,
             _ => false,
         };
-        if is_allowed { vec![next.record()] } else { Vec::new() }
+        Ok(if is_allowed { vec![next.record()] } else { Vec::new() })
     }
+}
+
+fn warning_record(message: String) -> MetadataRecord {
+    MetadataRecord::Config(ConfigRecord {
+        resource_type: ConfigResourceType::Broker.value(),
+        resource_name: WARNING_RESOURCE.to_owned(),
+        name: WARNING_CONFIG.to_owned(),
+        value: Some(message),
+    })
 }

@@ -1,7 +1,6 @@
 //! Errors of restores.
 
-use std::path::PathBuf;
-
+use barnabas_backup::KeyFileError;
 use barnabas_backup_store::ReadError;
 use barnabas_controller::ApiError;
 use barnabas_partitions::PartitionError;
@@ -28,12 +27,17 @@ pub enum RestoreError {
     NoSource,
     #[error("the backup has this cluster's id: format the new cluster with another id")]
     SameClusterId,
-    #[error("cannot use barnabas.restore.key.file {}: {cause}", path.display())]
-    Key { path: PathBuf, cause: String },
+    #[error(transparent)]
+    Key(#[from] KeyFileError),
     #[error("object {0} is corrupt: find an intact generation with `barnabas backup verify`")]
     Corrupt(String),
     #[error("the backup lacks this partition: delete the topic")]
     MissingPartition,
+    #[error(
+        "{0} has no leader: start its last in-sync replica or, if that volume is lost, run an \
+         unclean election to load the partition again"
+    )]
+    Offline(String),
     #[error("the log is offline: check the broker's log directories")]
     NoReplica,
 }
