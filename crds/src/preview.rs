@@ -108,8 +108,8 @@ fn pod_settings(cluster: &KafkaCluster, pool: &NodePool) -> BTreeMap<String, Val
         || template.affinity.as_ref().is_none_or(|it| it.pod_anti_affinity.is_none());
     let topology_key = spec.rack.as_ref().map_or(ZONE, |rack| &rack.topology_key);
     let plaintext = cluster.metadata.annotations.as_ref().and_then(|it| it.get(PLAINTEXT_NODES));
-    let is_plaintext =
-        plaintext.is_some_and(|it| it == "true") && !spec.listeners.iter().any(Listener::has_tls);
+    let needs_tls = spec.listeners.iter().any(Listener::has_tls) || spec.restore_from.is_some();
+    let is_plaintext = plaintext.is_some_and(|it| it == "true") && !needs_tls;
     let fields = [
         ("image", json!(spec.image)),
         ("imagePullPolicy", spec.image_pull_policy.map_or(json!("IfNotPresent"), |it| json!(it))),

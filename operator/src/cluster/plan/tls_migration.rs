@@ -60,8 +60,10 @@ pub(crate) fn progress(
 /// Returns the currently desired stage.
 #[must_use]
 pub(crate) fn stage(cluster: &Cluster, observed: &Observed, live: Option<&KafkaState>) -> TlsStage {
+    // A restore needs the authorizer, which plaintext nodes do not have.
+    let needs_tls = cluster.has_tls() || cluster.has_restore_source();
     let is_plaintext =
-        !cluster.has_tls() && (cluster.plaintext_nodes || !may_have_tls(cluster, observed, live));
+        !needs_tls && (cluster.plaintext_nodes || !may_have_tls(cluster, observed, live));
     let desired = if is_plaintext { TlsStage::Plaintext } else { TlsStage::TlsOnly };
     let before = cluster.pools.iter().filter_map(|pool| observed.replicas(pool));
     if cluster.nodes().count() == 1 && before.sum::<i32>() <= 1 && observed.pods.len() <= 1 {
@@ -98,8 +100,7 @@ fn may_have_tls(cluster: &Cluster, observed: &Observed, live: Option<&KafkaState
     {
         return live.is_some_and(|live| !live.lacks_tls);
     }
-    // An image that can restore has TLS, and the restore needs the authorizer from the start.
-    cluster.has_restore_source() || image::tag_supports_tls(&cluster.image)
+    image::tag_supports_tls(&cluster.image)
 }
 
 /// Whether the cluster can keep running without certificates.
@@ -384,6 +385,14 @@ pub(crate) mod tests {
             TlsStage::Plaintext,
             "the migration is reverted"
         );
+    }
+
+    #[test]
+    fn restore_overrides_plaintext_annotation() {
+        let restored = Cluster { plaintext_nodes: true, ..cluster(with_restore) };
+        assert_eq!(stage(&restored, &Observed::default(), None), TlsStage::TlsOnly);
+        let started = running(&Cluster { stage: TlsStage::TlsOnly, ..restored.clone() });
+        assert_eq!(stage(&restored, &started, None), TlsStage::TlsOnly);
     }
 
     #[test]

@@ -9,6 +9,7 @@ use barnabas_crds::cluster::RestorePhase;
 use barnabas_crds::config::defaults::MIN_ISR;
 use barnabas_crds::config::dynamic::is_dynamic;
 use barnabas_crds::{KafkaCluster, KafkaUser};
+use barnabas_wire::ErrorCode;
 use kube::ResourceExt;
 use kube::runtime::events::EventType;
 
@@ -59,7 +60,12 @@ impl UserReconciler {
         let keep = cluster.spec.restore_from.as_ref().map_or(&[][..], |it| &it.keep_users);
         let current: BTreeSet<String> =
             self.context.members_of(&self.key).iter().flat_map(|it| it.user_names()).collect();
-        let steps = restored::revocations(&observe_all(&self.admin).await?, keep, &current);
+        let observed = observe_all(&self.admin).await?;
+        if observed.acls.is_none() {
+            // A broker without an authorizer hides the restored ACLs, which would apply later.
+            return Err(Error::Rejected(ErrorCode::SECURITY_DISABLED));
+        }
+        let steps = restored::revocations(&observed, keep, &current);
         let rejections = apply(&self.admin, plan::gather(&steps), Credentials::new()).await?;
         if let Some(rejection) = rejections.values().next() {
             return Err(Error::Rejected(rejection.code));

@@ -68,6 +68,20 @@ async fn opens_listeners_last_despite_crashes() {
 }
 
 #[tokio::test]
+async fn keeps_listeners_closed_while_acls_are_hidden() {
+    let mut world = restored().await;
+    world.kafka.state().is_open = true;
+    for _ in 0..3 {
+        assert!(world.reconcile(None).await.is_err());
+    }
+    assert!(!is_open(&world));
+    world.kafka.state().is_open = false;
+    world.settle().await;
+    assert!(is_open(&world));
+    assert_only_current_access(&world);
+}
+
+#[tokio::test]
 async fn rejected_resource_regains_no_access() {
     let mut world = restored().await;
     world.apply(("shop", "app"), &reads(&["salaries"]));
