@@ -119,3 +119,22 @@ pub(super) fn configs(
     }
     all
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::cluster::fixtures::{cluster, with_bucket};
+
+    #[test]
+    fn mounts_ca_keys_only_in_brokers_with_backup_key() {
+        let mounts_cas = |cluster: &Cluster, broker: bool| {
+            let pool = Pool { broker, ..cluster.pools[0].clone() };
+            secrets(cluster, &pool).iter().any(|it| it.name == cluster.ca_secret())
+        };
+        let mut cluster = cluster(with_bucket);
+        assert!(mounts_cas(&cluster, true));
+        assert!(!mounts_cas(&cluster, false));
+        cluster.bucket.as_mut().unwrap().storage.backup = None;
+        assert!(!mounts_cas(&cluster, true));
+    }
+}
