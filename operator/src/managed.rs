@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use barnabas_crds::topic::ClusterRef;
 use barnabas_crds::{KafkaCluster, KafkaClusterStatus, KafkaSchema, KafkaTopic, KafkaUser};
+use k8s_openapi::api::core::v1::Namespace;
 use kube::api::Api;
 use kube::core::NamespaceResourceScope;
 use kube::runtime::reflector::{ObjectRef, Store};
@@ -143,6 +144,21 @@ impl<K: ManagedResource> WorkerContext<K> {
     /// Whether the KafkaCluster exists and is not being deleted.
     pub(crate) fn cluster_exists(&self, key: &ClusterKey) -> bool {
         self.cluster(key).is_some_and(|cluster| cluster.metadata.deletion_timestamp.is_none())
+    }
+
+    /// Whether the cluster has a bucket and its namespace is being deleted. Kubernetes may delete
+    /// the KafkaCluster last, and a final backup would lack whatever finalizers deleted before.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the namespace cannot be read.
+    pub(crate) async fn preserves_data(&self, key: &ClusterKey) -> kube::Result<bool> {
+        if self.cluster(key).is_none_or(|cluster| cluster.spec.tiered_storage.is_none()) {
+            return Ok(false);
+        }
+        // Not cached: a namespace is marked before any of its objects is deleted.
+        let namespace = Api::<Namespace>::all(self.client.clone()).get(&key.namespace).await?;
+        Ok(namespace.metadata.deletion_timestamp.is_some())
     }
 
     /// The cluster's CAs, which are empty if its nodes have no certificates.

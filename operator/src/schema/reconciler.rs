@@ -87,7 +87,9 @@ impl Reconciler for SchemaReconciler {
             |_| ClaimState::New,
             |_| Amounts::default(),
         );
-        let cluster = self.context.cluster(&self.key);
+        let deletes = batch.iter().any(|schema| is_leaving(schema));
+        let is_gone = deletes && self.context.preserves_data(&self.key).await?;
+        let cluster = self.context.cluster(&self.key).filter(|_| !is_gone);
         let planner = SchemaPlanner::new(cluster.as_deref(), &admissions, &all);
         self.outage = None;
         for schema in batch {

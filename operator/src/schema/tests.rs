@@ -8,6 +8,7 @@ use tokio::time::timeout;
 
 use self::world::{Id, SCHEMAS, World};
 use super::{FINALIZER, wait_for_crd};
+use crate::cluster::fixtures::with_bucket;
 use crate::user::fake::api::{FakeApi, Fault};
 use crate::worker::Reconciler;
 
@@ -172,6 +173,22 @@ async fn deletes_subject_once_unreferenced() {
     world.sync().await;
     assert_eq!((world.api.list(SCHEMAS).len(), world.subjects().len()), (0, 0));
     assert!(world.registry.state().levels["b"].is_null());
+}
+
+#[tokio::test(start_paused = true)]
+async fn keeps_subject_for_last_backup_of_terminating_namespace() {
+    let mut world = World::new().await;
+    with_bucket(&mut world.cluster);
+    world.apply(A, DELETE);
+    world.apply(B, DELETE);
+    world.sync().await;
+    world.delete(A);
+    world.sync().await;
+    world.api.terminate_namespace("kafka");
+    world.delete(B);
+    world.sync().await;
+    assert_eq!(world.subjects(), ["b"]);
+    assert!(world.api.list(SCHEMAS).is_empty());
 }
 
 #[tokio::test(start_paused = true)]

@@ -95,7 +95,10 @@ impl Reconciler for TopicReconciler {
             self.publish(Requirements::new(), is_complete);
             return Ok(Vec::new());
         }
-        if !self.context.cluster_exists(&self.key) {
+        let deletes = topics.iter().any(|topic| topic.intent == Intent::Delete);
+        if !self.context.cluster_exists(&self.key)
+            || deletes && self.context.preserves_data(&self.key).await?
+        {
             let health = Health::reconciling(
                 "WaitingForCluster",
                 format!(

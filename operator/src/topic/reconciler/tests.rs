@@ -13,6 +13,7 @@ use crate::connections::Connections;
 use crate::event::Events;
 use crate::metrics::Metrics;
 use crate::tenant::Tenants;
+use crate::user::fake::api::FakeApi;
 
 /// The bodies of all writes.
 type Written = Arc<Mutex<Vec<Value>>>;
@@ -145,6 +146,30 @@ async fn creates_no_topic_ahead_of_restore() {
     // Succeeds despite unreachable brokers, because no request is sent.
     worker.reconcile(&topics, true).await.unwrap();
     assert!(written.lock().unwrap()[0].to_string().contains("WaitingForCluster"));
+}
+
+#[tokio::test]
+async fn keeps_topic_for_last_backup_of_terminating_namespace() {
+    let mut deleted = json!(topic("a", &in_sync()));
+    deleted["spec"]["deletionPolicy"] = json!("Delete");
+    deleted["metadata"]["finalizers"] = json!([crate::topic::FINALIZER]);
+    deleted["metadata"]["deletionTimestamp"] = json!("2026-11-21T12:00:00Z");
+    let api = FakeApi::default();
+    api.put("kafkatopics", ("kafka", "a"), deleted.clone());
+    let (mut worker, _) = worker(vec![serde_json::from_value(deleted).unwrap()]).await;
+    let mut cluster = Arc::unwrap_or_clone(worker.context.cluster(&worker.key).unwrap());
+    crate::cluster::fixtures::with_bucket(&mut cluster);
+    let (clusters, mut writer) = reflector::store();
+    writer.apply_watcher_event(&Event::Apply(cluster));
+    let context = Arc::get_mut(&mut worker.context).unwrap();
+    (context.clusters, context.client) = (clusters, api.client());
+    let topics = worker.next_batch(&mut BTreeSet::new(), true);
+    assert!(matches!(worker.reconcile(&topics, true).await, Err(ReconcileError::Kafka(_))));
+    assert_eq!(api.list("kafkatopics").len(), 1, "the deletion waits for the brokers");
+    api.terminate_namespace("kafka");
+    // Succeeds despite unreachable brokers, because no request is sent.
+    worker.reconcile(&topics, true).await.unwrap();
+    assert!(api.list("kafkatopics").is_empty());
 }
 
 #[tokio::test]

@@ -31,6 +31,8 @@ pub(crate) enum Fault {
 struct State {
     objects: BTreeMap<Id, Value>,
     fault: Fault,
+    /// The namespace that is being deleted.
+    terminating: Option<String>,
 }
 
 /// Clones share the objects. Each namespace exists, and has its name as the label `team`.
@@ -45,6 +47,10 @@ impl FakeApi {
 
     pub(crate) fn set_fault(&self, fault: Fault) {
         self.state().fault = fault;
+    }
+
+    pub(crate) fn terminate_namespace(&self, name: &str) {
+        self.state().terminating = Some(name.to_owned());
     }
 
     pub(crate) fn list(&self, kind: &str) -> Vec<Value> {
@@ -96,7 +102,10 @@ impl State {
             |items: Vec<&Value>| json!({"metadata": {"resourceVersion": "1"}, "items": items});
         let (namespace, kind, name) = match *path {
             ["namespaces", name] => {
-                let metadata = json!({"name": name, "labels": {"team": name}});
+                let mut metadata = json!({"name": name, "labels": {"team": name}});
+                if self.terminating.as_deref() == Some(name) {
+                    metadata["deletionTimestamp"] = json!("2026-11-21T12:00:00Z");
+                }
                 return Ok(json!({"apiVersion": "v1", "kind": "Namespace", "metadata": metadata}));
             }
             ["namespaces", namespace, "pods", name, "log"] => (namespace, "logs", Some(name)),
