@@ -1,11 +1,13 @@
-//! A namespace is deleted with its volumes, and its manifests are applied with `restoreFrom`.
+//! A namespace is deleted with its volumes. Its manifests are applied with `restoreFrom` in another
+//! namespace, under another cluster name.
 
 use std::collections::BTreeMap;
+use std::fs;
 use std::ops::Range;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use barnabas_testkit::error::{Context, Result};
+use barnabas_testkit::error::{Context, Failure, Result};
 use barnabas_testkit::seaweedfs::{BUCKET, SECRET_KEY};
 use barnabas_testkit::{ensure, process};
 use serde_json::{Value, json};
@@ -14,8 +16,8 @@ use super::context::{Fixture, READY_TIMEOUT, cluster, cluster_with};
 use super::store::{Store, apply_credentials, apply_secret, url};
 use super::user::User;
 
-const CLUSTER: &str = "events";
-const OBJECT: &str = "kafkacluster/events";
+const SOURCE: &str = "events";
+const RESTORED: &str = "restored";
 const LISTENERS: &str =
     "  - {name: scram, port: 9093, tls: true, authentication: {type: scram-sha-512}}
   - {name: mtls, port: 9094, tls: true, authentication: {type: tls}}
@@ -28,52 +30,89 @@ const POOLS: &str = "  - {name: control, roles: [controller], storage: {size: 1G
 const TOPICS: [&str; 3] = ["orders", "history", "prices"];
 const RESTORE_TIMEOUT: Duration = Duration::from_secs(300);
 
+/// Clients with the source's credentials, which only work later if passwords and CAs are restored.
+struct Clients<'a> {
+    app: User<'a>,
+    device: User<'a>,
+    /// The users whose KafkaUsers are not applied again.
+    by_password: User<'a>,
+    by_certificate: User<'a>,
+}
+
 pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     let store = Store::start(fixture)?;
+    let source = fixture.sibling("source");
+    source.kubernetes.restricted_namespace(&source.namespace)?;
+    let backed_up = back_up(&source, &store);
+    let deleted = delete_namespace(&source);
+    let (clients, expected) = backed_up?;
+    deleted?;
+
+    let source_objects = objects(&store, "first")?;
+    restore(fixture, &store)?;
+    let what = "the users' Secrets have the new addresses";
+    fixture.kubernetes.until(what, READY_TIMEOUT, || redirect(fixture, &clients).map(|()| true))?;
+    let Clients { app, device, by_password, by_certificate } = &clients;
+    ensure!(by_certificate.topics()?.is_empty(), "a deleted user has ACLs");
+    ensure!(!by_password.can_authenticate()?, "a deleted user has a password");
+    ensure!(device.receive("orders")?.lines().count() == 100, "the mTLS user misses records");
+    compare(&content(fixture, app)?, &expected)?;
+    let next = consume(app, 1)?;
+    ensure!(next.trim() == "40", "the group continued at offset {next}");
+
+    await_phase(fixture, &["Independent"])?;
+    ensure!(objects(&store, "first")? == source_objects, "the restore changed its source");
+    fixture.patch_spec(RESTORED, &json!({"restoreFrom": null}))?;
+    fixture.await_reconciled(RESTORED, RESTORE_TIMEOUT)?;
+    compare(&content(fixture, app)?, &expected).context("without the source")?;
+    app.send("orders", "after\n")?;
+    await_backup(fixture, RESTORED)
+}
+
+/// Creates and fills the source cluster, and waits for its backup.
+fn back_up<'a>(fixture: &'a Fixture<'a>, store: &Store) -> Result<(Clients<'a>, Content)> {
+    apply_credentials(fixture, SECRET_KEY)?;
     apply_key(fixture, "right")?;
-    apply_manifests(fixture, &store, "first", "")?;
-    fixture.await_reconciled(CLUSTER, RESTORE_TIMEOUT)?;
-    // The clients keep these files, so they only work later if passwords and CAs are the same.
+    apply_manifests(fixture, store, (SOURCE, "first"), "")?;
+    fixture.await_reconciled(SOURCE, RESTORE_TIMEOUT)?;
     let (app, device) = (User::load(fixture, "app")?, User::load(fixture, "device")?);
-    let by_password = User::create(fixture, (CLUSTER, "left"), "scram-sha-512", "orders")?;
-    let by_certificate = User::create(fixture, (CLUSTER, "lost"), "tls", "orders")?;
+    let by_password = User::create(fixture, (SOURCE, "left"), "scram-sha-512", "orders")?;
+    let by_certificate = User::create(fixture, (SOURCE, "lost"), "tls", "orders")?;
     fill(fixture, &app)?;
     ensure!(by_password.can_authenticate()? && by_certificate.topics()? == ["orders"], "no access");
     let expected = content(fixture, &app)?;
-    await_backup(fixture)?;
-    refuses_shared_prefix(fixture, &store)?;
+    await_backup(fixture, SOURCE)?;
+    refuses_shared_prefix(fixture, store)?;
+    Ok((Clients { app, device, by_password, by_certificate }, expected))
+}
 
-    delete_namespace(fixture)?;
-    let source = objects(&store, "first")?;
-    apply_credentials(fixture, SECRET_KEY)?;
+/// Applies the manifests with a wrong key, corrects it, and waits until the cluster serves.
+fn restore(fixture: &Fixture<'_>, store: &Store) -> Result<()> {
     apply_key(fixture, "wrong")?;
     let restore_from = format!("  restoreFrom: {}\n", json!({"url": url("first")}));
-    apply_manifests(fixture, &store, "second", &restore_from)?;
-    fixture.log(&fixture.until_condition(
-        CLUSTER,
-        "Stalled",
-        "BucketCheckFailed",
-        READY_TIMEOUT,
-    )?);
+    apply_manifests(fixture, store, (RESTORED, "second"), &restore_from)?;
+    let cause = fixture.until_condition(RESTORED, "Stalled", "BucketCheckFailed", READY_TIMEOUT)?;
+    fixture.log(&cause);
     let started_at = Instant::now();
     apply_key(fixture, "right")?;
     await_phase(fixture, &["Copying", "Independent"])?;
     fixture.log(&format!("listeners open after {} s", started_at.elapsed().as_secs()));
-    fixture.await_reconciled(CLUSTER, RESTORE_TIMEOUT)?;
-    ensure!(by_certificate.topics()?.is_empty(), "a deleted user has ACLs");
-    ensure!(!by_password.can_authenticate()?, "a deleted user has a password");
-    ensure!(device.receive("orders")?.lines().count() == 100, "the mTLS user misses records");
-    compare(&content(fixture, &app)?, &expected)?;
-    let next = consume(&app, 1)?;
-    ensure!(next.trim() == "40", "the group continued at offset {next}");
+    fixture.await_reconciled(RESTORED, RESTORE_TIMEOUT).map(drop)
+}
 
-    await_phase(fixture, &["Independent"])?;
-    ensure!(objects(&store, "first")? == source, "the restore changed its source");
-    fixture.patch_spec(CLUSTER, &json!({"restoreFrom": null}))?;
-    fixture.await_reconciled(CLUSTER, RESTORE_TIMEOUT)?;
-    compare(&content(fixture, &app)?, &expected).context("without the source")?;
-    app.send("orders", "after\n")?;
-    await_backup(fixture)
+/// Gives the clients the addresses of the restored cluster, and nothing else from the new Secrets.
+fn redirect(fixture: &Fixture<'_>, clients: &Clients<'_>) -> Result<()> {
+    let (scram, mtls) = (User::load(fixture, "app")?, User::load(fixture, "device")?);
+    for (client, current, key) in [
+        (&clients.app, &scram, "schema.registry.url"),
+        (&clients.app, &scram, "bootstrap.servers"),
+        (&clients.by_password, &scram, "bootstrap.servers"),
+        (&clients.device, &mtls, "bootstrap.servers"),
+        (&clients.by_certificate, &mtls, "bootstrap.servers"),
+    ] {
+        fs::write(client.files.path(key), current.files.text(key)?).context(key)?;
+    }
+    Ok(())
 }
 
 fn apply_key(fixture: &Fixture<'_>, word: &str) -> Result<()> {
@@ -81,11 +120,16 @@ fn apply_key(fixture: &Fixture<'_>, word: &str) -> Result<()> {
 }
 
 /// Applies everything at once, as GitOps does. `more` has further lines of the cluster's spec.
-fn apply_manifests(fixture: &Fixture<'_>, store: &Store, prefix: &str, more: &str) -> Result<()> {
+fn apply_manifests(
+    fixture: &Fixture<'_>,
+    store: &Store,
+    (cluster, prefix): (&str, &str),
+    more: &str,
+) -> Result<()> {
     apply_secret(fixture, "password", &json!({"password": "kept-in-a-vault"}))?;
     let backup = json!({"intervalSeconds": 5, "encryptionKeySecretName": "backup-key"});
-    let (cluster, bucket) = (cluster_with(CLUSTER, LISTENERS, POOLS), store.spec(prefix, &backup));
-    let mut all = vec![format!("{cluster}  tieredStorage: {bucket}\n{more}")];
+    let (manifest, bucket) = (cluster_with(cluster, LISTENERS, POOLS), store.spec(prefix, &backup));
+    let mut all = vec![format!("{manifest}  tieredStorage: {bucket}\n{more}")];
     let tiered = json!({
         "remote.storage.enable": "true", "segment.bytes": 1 << 20, "local.retention.bytes": 1,
     });
@@ -102,7 +146,11 @@ fn apply_manifests(fixture: &Fixture<'_>, store: &Store, prefix: &str, more: &st
         ("KafkaUser", "device", json!({"authentication": {"type": "tls"}, "acls": acls})),
         ("KafkaSchema", "orders-value", json!({"schema": "\"int\""})),
     ] {
-        spec["clusterRef"] = json!({"name": CLUSTER});
+        spec["clusterRef"] = json!({"name": cluster});
+        if kind != "KafkaUser" {
+            // The finalizers must not remove anything from the last backup.
+            spec["deletionPolicy"] = json!("Delete");
+        }
         let head = format!("apiVersion: kafka.barnabas.dev/v1alpha1\nkind: {kind}");
         all.push(format!("{head}\nmetadata: {{name: {name}}}\nspec: {spec}\n"));
     }
@@ -175,27 +223,33 @@ fn compare(found: &Content, expected: &Content) -> Result<()> {
 }
 
 /// Waits for a backup that started after this call.
-fn await_backup(fixture: &Fixture<'_>) -> Result<()> {
+fn await_backup(fixture: &Fixture<'_>, cluster: &str) -> Result<()> {
     let now = process::output(Command::new("date").args(["-u", "+%FT%TZ"]))?;
-    await_status(fixture, "a new backup is complete", |status| {
+    await_status(fixture, cluster, "a new backup is complete", |status| {
         let last = &status["tieredStorage"]["lastBackup"];
         last["time"].as_str() > Some(now.trim()) && last["includesCredentials"] == true
     })
 }
 
 fn await_phase(fixture: &Fixture<'_>, phases: &[&str]) -> Result<()> {
-    await_status(fixture, &format!("the restore is {}", phases[0]), |status| {
+    await_status(fixture, RESTORED, &format!("the restore is {}", phases[0]), |status| {
         phases.iter().any(|phase| status["restore"]["phase"] == *phase)
     })
 }
 
-fn await_status(fixture: &Fixture<'_>, what: &str, is_done: impl Fn(&Value) -> bool) -> Result<()> {
+fn await_status(
+    fixture: &Fixture<'_>,
+    cluster: &str,
+    what: &str,
+    is_done: impl Fn(&Value) -> bool,
+) -> Result<()> {
+    let object = format!("kafkacluster/{cluster}");
     let check = |cluster: &Value| {
         ensure!(is_done(&cluster["status"]), "{}", cluster["status"]["conditions"]);
         Ok(true)
     };
     let Fixture { kubernetes, namespace, .. } = fixture;
-    kubernetes.until_object(namespace, OBJECT, what, RESTORE_TIMEOUT, check).map(drop)
+    kubernetes.until_object(namespace, &object, what, RESTORE_TIMEOUT, check).map(drop)
 }
 
 fn refuses_shared_prefix(fixture: &Fixture<'_>, store: &Store) -> Result<()> {
@@ -203,20 +257,26 @@ fn refuses_shared_prefix(fixture: &Fixture<'_>, store: &Store) -> Result<()> {
     fixture.apply(&format!("{}  tieredStorage: {bucket}\n", cluster("twin")))?;
     let message = fixture.until_condition("twin", "Stalled", "BucketCheckFailed", READY_TIMEOUT)?;
     fixture.log(&message);
-    let owner = fixture.kubectl(&["get", OBJECT, "-o", "jsonpath={.status.clusterId}"])?;
+    let owner =
+        fixture.kubectl(&["get", "kafkacluster", SOURCE, "-o", "jsonpath={.status.clusterId}"])?;
     ensure!(message.contains(&owner), "the message does not name the owner");
     ensure!(fixture.get("statefulset/twin-brokers").is_err(), "the second cluster has nodes");
     Ok(())
 }
 
-/// Deletes the cluster first, so that no backup sees the revocation of its users.
+/// Deletes the namespace of the running cluster. Kubernetes rechecks it every half grace period.
 fn delete_namespace(fixture: &Fixture<'_>) -> Result<()> {
-    fixture.kubectl(&["delete", "kafkaclusters", "--all", "--timeout=120s"])?;
-    fixture.kubectl(&["delete", "pods", "--all", "--grace-period=0", "--force"])?;
-    fixture.kubectl(&["delete", "namespace", &fixture.namespace, "--timeout=180s"])?;
+    let Fixture { kubernetes, namespace, .. } = fixture;
+    let object = format!("namespace/{namespace}");
+    kubernetes.kubectl(&["delete", &object, "--wait=false"])?;
+    let is_gone = || match kubernetes.get(namespace, &object)? {
+        Some(found) => Err(Failure::new(found["status"].to_string())),
+        None => Ok(true),
+    };
+    let took = kubernetes.until("the namespace is gone", RESTORE_TIMEOUT, is_gone)?;
+    fixture.log(&format!("the namespace is gone after {} s", took.as_secs()));
     let is_stopped = || Ok(fixture.local_cluster.processes("barnabas-broker").is_empty());
-    fixture.kubernetes.until("the brokers have stopped", READY_TIMEOUT, is_stopped)?;
-    fixture.kubernetes.restricted_namespace(&fixture.namespace)
+    kubernetes.until("the brokers have stopped", READY_TIMEOUT, is_stopped).map(drop)
 }
 
 /// The S3 listing of a prefix, with modification times and ETags.
