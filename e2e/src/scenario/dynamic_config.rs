@@ -24,7 +24,8 @@ const BROKER: i8 = 4;
 /// Changes, removes and restores `log.retention.ms`.
 pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     let manifest = cluster_with_pools(CLUSTER, THREE_NODE_POOL);
-    fixture.apply(&format!("{manifest}  config: {{log.retention.ms: {HOUR}}}\n"))?;
+    let spec = format!("  config: {{log.retention.ms: {HOUR}}}\n  metadataVersion: '4.3'\n");
+    fixture.apply(&format!("{manifest}{spec}"))?;
     let cluster = fixture.await_reconciled_cluster(CLUSTER, READY_TIMEOUT)?;
     let brokers = Brokers::new(fixture, CLUSTER);
     brokers.create_topic("")?;
@@ -61,7 +62,8 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     ensure!(!claims.contains("dynamic-configs"), "overrides are left: {claims}");
     await_values(fixture, &pods, "segment.ms", [DAY; 3])?;
     await_values(fixture, &pods, "compression.type", ["lz4"; 3])?;
-    ensure!(brokers.list()? == pods, "a dynamic config restarted a broker");
+    metadata_version::raise_to_4_4(fixture, CLUSTER)?;
+    ensure!(brokers.list()? == pods, "a dynamic config or metadataVersion restarted a broker");
     metadata_version::run(fixture, cluster["status"]["image"].as_str().context("no image")?)
 }
 

@@ -1,9 +1,12 @@
-//! Raises `metadata.version` on a cluster whose volume was formatted with an older one.
+//! Raises `metadata.version` on clusters that were created or formatted with an older one.
 
+use barnabas_crds::cluster::{METADATA_VERSION, SHARE_VERSION};
 use barnabas_testkit::ensure;
 use barnabas_testkit::error::Result;
+use barnabas_wire::api::ApiVersionsRequest;
 use serde_json::json;
 
+use crate::scenario::brokers::Brokers;
 use crate::scenario::context::{Fixture, READY_TIMEOUT};
 
 const CLUSTER: &str = "older";
@@ -45,6 +48,30 @@ pub(super) fn run(fixture: &Fixture<'_>, image: &str) -> Result<()> {
     }
     ensure!(fixture.pod_uid(CLUSTER)? == pod, "metadataVersion restarted the broker");
     Ok(())
+}
+
+/// Checks the levels of a cluster that was created with `metadataVersion: '4.3'`, and raises them.
+pub(super) fn raise_to_4_4(fixture: &Fixture<'_>, cluster: &'static str) -> Result<()> {
+    let request = ApiVersionsRequest {
+        client_software_name: "barnabas-e2e".to_owned(),
+        client_software_version: "1".to_owned(),
+        ..ApiVersionsRequest::default()
+    };
+    let await_levels = |expected: [i16; 2]| {
+        fixture.kubernetes.until("the feature levels are finalized", READY_TIMEOUT, || {
+            let response = Brokers::new(fixture, cluster).query(|it| it.request(&request, 4))?;
+            let found = [METADATA_VERSION, SHARE_VERSION].map(|name| {
+                let feature = response.finalized_features.iter().find(|it| it.name == name);
+                feature.map_or(0, |it| it.max_version_level)
+            });
+            ensure!(found == expected, "the levels are {found:?} instead of {expected:?}");
+            Ok(true)
+        })
+    };
+    await_levels([30, 1])?;
+    fixture.patch_spec(cluster, &json!({"metadataVersion": "4.4"}))?;
+    await_levels([33, 2])?;
+    fixture.await_reconciled(cluster, READY_TIMEOUT).map(drop)
 }
 
 /// Creates the PVC of the cluster's only node, formatted for Kafka 4.1.
