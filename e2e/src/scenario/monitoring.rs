@@ -43,7 +43,7 @@ const COMMANDS: [&str; 3] = [
 ];
 const CHART: &str = "charts/barnabas-operator";
 /// Query fragments that have no series in a healthy test cluster.
-const QUIET: [&str; 6] = [
+const QUIET: [&str; 7] = [
     // Exported by the kubelet.
     "kubelet_volume_stats_",
     // A condition that does not hold is left out of most statuses.
@@ -53,6 +53,7 @@ const QUIET: [&str; 6] = [
     "barnabas_tiered_storage_",
     // These series appear with the first event.
     "barnabas_operator_failures_total",
+    "kafka_server_sharegroupmetrics_deadletterqueue",
     "kafka_server_request_throttle_time_ms_total",
 ];
 /// Metric name prefixes, apart from Prometheus's own `up`.
