@@ -3,6 +3,7 @@
 use std::net::SocketAddr;
 use std::path::Path;
 
+use barnabas_metadata_log::METADATA_DIR;
 use barnabas_security::SecurityProtocol;
 use barnabas_server::config::{BrokerConfig, Listener, Origin, Settings, SettingsError};
 
@@ -53,15 +54,22 @@ pub(crate) fn dev(arguments: &DevArguments) -> Result<BrokerConfig, SettingsErro
     BrokerConfig::new(settings)
 }
 
-/// Enables tiered storage, by default in `bucket` in the first log directory. An empty URL
+/// Enables tiered storage, by default in `bucket` in the metadata log's directory. An empty URL
 /// disables it.
+///
+/// Apache Kafka does not start if a log directory has a subdirectory that is not a partition, but
+/// ignores subdirectories of the metadata log. It exempts `remote-log-index-cache` too, but parses
+/// that directory's entries when tiered storage is enabled.
 fn add_bucket(settings: &mut Settings) -> Result<(), SettingsError> {
     let (url, enable) = ("barnabas.bucket.url", "remote.log.storage.system.enable");
+    let log_dirs = settings.list("log.dirs")?;
     if !settings.values().contains_key(url)
-        && let Some(dir) = settings.list("log.dirs")?.first()
+        && let Some(dir) =
+            settings.text("metadata.log.dir")?.or(log_dirs.first().map(String::as_str))
         && let Ok(dir) = std::path::absolute(dir)
     {
-        settings.set(url, &format!("file://{}", path(&dir.join("bucket"))), Origin::Preset)?;
+        let bucket = dir.join(METADATA_DIR).join("bucket");
+        settings.set(url, &format!("file://{}", path(&bucket)), Origin::Preset)?;
     }
     let has_bucket = settings.text(url)?.is_some_and(|it| !it.trim().is_empty());
     if has_bucket && !settings.values().contains_key(enable) {
@@ -86,6 +94,19 @@ mod tests {
     use std::net::Ipv4Addr;
 
     use super::*;
+
+    fn with(overrides: &[&str]) -> BrokerConfig {
+        let arguments = DevArguments {
+            dir: "data".into(),
+            listen: Ipv4Addr::LOCALHOST.into(),
+            port: 9092,
+            http: None,
+            page_port: None,
+            apis: DevApiArguments::default(),
+            overrides: overrides.iter().map(|text| (*text).to_owned()).collect(),
+        };
+        dev(&arguments).expect("config should be valid")
+    }
 
     #[test]
     fn advertises_localhost_only_for_wildcard_address() {
@@ -123,27 +144,21 @@ mod tests {
         assert_eq!(config.log_dirs, [Path::new("data")]);
         assert_eq!(config.settings().integer("num.partitions").ok(), Some(3));
         assert!(config.http.is_some());
-        let bucket = config.bucket.expect("dev should have a bucket");
-        assert!(bucket.tiering && bucket.store.url.prefix.ends_with("data/bucket"));
-        let overrides = vec!["barnabas.bucket.url=".to_owned()];
-        let config = dev(&DevArguments { overrides, ..arguments }).expect("config should be valid");
-        assert_eq!(config.bucket, None);
+    }
+
+    #[test]
+    fn keeps_bucket_in_metadata_log_unless_disabled() {
+        let bucket = |overrides: &[&str]| with(overrides).bucket;
+        let default = bucket(&[]).expect("dev should have a bucket");
+        assert!(default.tiering);
+        assert!(default.store.url.prefix.ends_with("data/__cluster_metadata-0/bucket"));
+        let moved = bucket(&["metadata.log.dir=/meta"]).expect("dev should have a bucket");
+        assert_eq!(moved.store.url.prefix, "meta/__cluster_metadata-0/bucket");
+        assert_eq!(bucket(&["barnabas.bucket.url="]), None);
     }
 
     #[test]
     fn secured_broker_is_not_open() {
-        let with = |overrides: &[&str]| {
-            let arguments = DevArguments {
-                dir: "data".into(),
-                listen: Ipv4Addr::LOCALHOST.into(),
-                port: 9092,
-                http: None,
-                page_port: None,
-                apis: DevApiArguments::default(),
-                overrides: overrides.iter().map(|text| (*text).to_owned()).collect(),
-            };
-            dev(&arguments).expect("config should be valid")
-        };
         assert!(is_open(&with(&[])));
         let class = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
         let authorizer = format!("authorizer.class.name={class}");

@@ -2,6 +2,7 @@
 //! same data after each switch.
 
 mod cluster_state;
+mod dev;
 mod old_records;
 mod outputs;
 mod server;
@@ -31,6 +32,7 @@ const LINES_SHOWN: usize = 20;
 /// Fails if data is lost or changed, or a broker does not start.
 pub fn run(binary: &Path) -> Result<()> {
     let system = System::Barnabas(binary.to_owned());
+    progress::step("Apache Kafka opens the data of `dev`", || dev::run(binary))?;
     println!("  The current release of Apache Kafka:");
     round_trip(&system, Release::Current).context("current release")?;
     println!("  The previous release of Apache Kafka:");

@@ -23,7 +23,7 @@ fn accepts_an_unclaimed_prefix_without_claiming_it() {
 fn rejects_the_prefix_that_dev_claimed() {
     let dir = TempDir::new().expect("temp dir should be created");
     let _dev = DevBroker::start(&dir.path().join("data"));
-    let bucket = dir.path().join("data/bucket");
+    let bucket = dir.path().join("data/__cluster_metadata-0/bucket");
     let deadline = Instant::now() + Duration::from_secs(60);
     while !bucket.join("cluster.json").exists() {
         assert!(Instant::now() < deadline, "dev should claim its bucket");

@@ -92,13 +92,28 @@ impl Server {
 
     /// Starts the node and waits until it accepts connections.
     pub(super) fn start(&self, system: &System) -> Result<Running> {
-        let mut command = if system.is_barnabas() {
+        let command = if system.is_barnabas() {
             system.broker(&self.dir)?
         } else {
             let mut kafka = self.java("kafka.Kafka");
             kafka.arg(self.properties());
             kafka
         };
+        self.spawn(command, system)
+    }
+
+    /// Starts `barnabas-broker dev` in place of the formatted directories.
+    pub(super) fn start_dev(&self, binary: &Path) -> Result<Running> {
+        let [first, second] = DIRECTORIES.map(|name| self.dir.join(name));
+        fs::remove_dir_all(&first)?;
+        fs::remove_dir_all(&second)?;
+        let mut dev = Command::new(binary);
+        dev.args(["dev", "--page-port", "0", "--port", &self.port.to_string()]);
+        dev.arg(format!("--override=log.dirs={},{}", first.display(), second.display()));
+        self.spawn(dev, &System::Barnabas(binary.to_owned()))
+    }
+
+    fn spawn(&self, mut command: Command, system: &System) -> Result<Running> {
         let log = File::options().create(true).append(true).open(self.log())?;
         command.stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log);
         let child = Some(command.spawn().context(system.name())?);
