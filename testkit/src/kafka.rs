@@ -20,7 +20,7 @@ use barnabas_wire::api::produce::{
     PartitionProduceData, ProduceRequest, ProduceResponse, TopicProduceData,
 };
 use barnabas_wire::{Decoder, ErrorCode, Message, Request, ResponseHeader, encode_request};
-use bytes::Bytes;
+use bytes::{Bytes, BytesMut};
 
 use crate::error::{Context, Failure, Result};
 use crate::{ensure, fail};
@@ -37,16 +37,22 @@ const CLIENT_ID: Option<&str> = Some("barnabas-e2e");
 /// A connection to one broker.
 pub struct Connection {
     stream: Socket,
+    /// Reused once the previous response is dropped. musl would map and fault in each large one.
+    buffer: BytesMut,
 }
 
 impl Connection {
+    fn new(stream: Socket) -> Self {
+        Self { stream, buffer: BytesMut::new() }
+    }
+
     /// Opens a plaintext connection.
     ///
     /// # Errors
     ///
     /// Fails if the address is unreachable.
     pub fn open(address: &str) -> Result<Self> {
-        Ok(Self { stream: Socket::connect(address)? })
+        Ok(Self::new(Socket::connect(address)?))
     }
 
     /// Sets the timeout for reading responses.
@@ -80,7 +86,7 @@ impl Connection {
     ///
     /// Fails if the socket cannot be duplicated or uses TLS.
     pub fn try_clone(&self) -> Result<Self> {
-        Ok(Self { stream: self.stream.try_clone()? })
+        Ok(Self::new(self.stream.try_clone()?))
     }
 
     /// Sends a request and waits for its response.
@@ -123,10 +129,9 @@ impl Connection {
         self.stream.read_exact(&mut size).context("the broker closed the connection")?;
         let size = usize::try_from(i32::from_be_bytes(size)).unwrap_or(usize::MAX);
         ensure!(size <= RESPONSE_MAX, "response too large: {size} bytes");
-        let mut body = Vec::with_capacity(size);
-        let read = (&mut self.stream).take(size as u64).read_to_end(&mut body)?;
-        ensure!(read == size, "response truncated after {read} of {size} bytes");
-        Ok(body.into())
+        self.buffer.resize(size, 0);
+        self.stream.read_exact(&mut self.buffer).context("the response is truncated")?;
+        Ok(self.buffer.split().freeze())
     }
 
     /// Produces a batch, retrying until the partition has a leader.

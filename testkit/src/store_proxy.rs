@@ -77,11 +77,26 @@ async fn forward(
     server.set_nodelay(true)?;
     let (requests, to_client) = client.split();
     let (responses, to_server) = server.split();
-    let requests = relay(requests, to_server, delay, is_hung.clone());
-    tokio::try_join!(requests, relay(responses, to_client, Duration::ZERO, is_hung)).map(drop)
+    let requests = relay_delayed(requests, to_server, delay, is_hung.clone());
+    tokio::try_join!(requests, relay(responses, to_client, is_hung)).map(drop)
 }
 
+/// Reuses one buffer, so that downloads take little CPU time from a benchmark.
 async fn relay(
+    mut from: ReadHalf<'_>,
+    mut to: WriteHalf<'_>,
+    mut is_hung: watch::Receiver<bool>,
+) -> io::Result<()> {
+    let mut chunk = Vec::with_capacity(CHUNK_BYTES);
+    while from.read_buf(&mut chunk).await? > 0 {
+        is_hung.wait_for(|it| !*it).await.map(drop).map_err(io::Error::other)?;
+        to.write_all(&chunk).await?;
+        chunk.clear();
+    }
+    to.shutdown().await
+}
+
+async fn relay_delayed(
     mut from: ReadHalf<'_>,
     mut to: WriteHalf<'_>,
     delay: Duration,

@@ -58,7 +58,7 @@ impl Connection {
             Some(config) => Socket::connect_with_tls(address, host, config)?,
             None => Socket::connect(address)?,
         };
-        let mut connection = Self { stream };
+        let mut connection = Self::new(stream);
         if let Some(login) = &access.login {
             connection.authenticate(login)?;
         }
