@@ -2,28 +2,27 @@
 
 mod backlog;
 mod download;
+mod uploads;
 
 use std::time::Duration;
 
-use barnabas_testkit::cluster::until;
+use barnabas_testkit::cache;
 use barnabas_testkit::error::{Context, Result};
-use barnabas_testkit::kafka::Connection;
 use barnabas_testkit::seaweedfs::SeaweedFs;
 use barnabas_testkit::store_proxy::StoreProxy;
-use barnabas_testkit::usage::PeakRss;
-use barnabas_testkit::{cache, ensure};
+use barnabas_testkit::usage::{self, PeakRss};
 
 use super::deployment::{Deployment, Resources};
 use super::session::{Samples, Session};
-use super::traffic::{LIVE, Traffic};
-use crate::load::PARTITIONS;
-use crate::measure::PACED;
 use crate::report::{Goal, Metric};
 
 const PREFIX: &str = "bench";
 const ADDED_LATENCY: Duration = Duration::from_millis(30);
+/// The broker's limit of concurrent downloads for one principal.
+const CONNECTIONS: i32 = 12;
 const READERS: i32 = 100;
-const PRODUCED_BYTES_PER_SECOND: f64 = 20e6;
+/// The time for each of the three workloads that read.
+const READ_BUDGET: Duration = Duration::from_secs(45);
 
 pub(super) fn run(session: &mut Session) -> Result<()> {
     // The temporary directory may be in memory.
@@ -34,47 +33,40 @@ pub(super) fn run(session: &mut Session) -> Result<()> {
     let (near, far) = (store.endpoint(), proxy.endpoint());
     let mut deployments = session.deploy(Resources::ONE_BROKER, |_| Ok(()))?;
     let deployment = deployments.first_mut().context("the broker did not start")?;
-    restart(deployment, &store, &near)?;
+    restart(deployment, &store, &near, false)?;
     backlog::write(deployment, session.scaled(64 << 20, 8 << 20))?;
     let keys = download::segment_keys(&store, PREFIX)?;
 
-    let budget = session.time_share(4);
     for (workload, endpoint) in [("local store", &near), ("30 ms added", &far)] {
-        session.take_turns(&mut deployments, workload, 3, budget, |deployment| {
-            restart(deployment, &store, endpoint)?;
-            replay(deployment, endpoint, &keys)
+        session.take_turns(&mut deployments, workload, 3, READ_BUDGET, |deployment| {
+            restart(deployment, &store, endpoint, false)?;
+            replay(deployment, &store, endpoint, &keys)
         });
     }
-    session.take_turns(&mut deployments, "100 readers", 3, budget, |deployment| {
-        restart(deployment, &store, &near)?;
-        let peak = PeakRss::watch(*deployment.pids().first().context("the broker exited")?);
-        let speed = backlog::read_scattered(deployment, READERS)?;
+    session.take_turns(&mut deployments, "100 readers", 3, READ_BUDGET, |deployment| {
+        restart(deployment, &store, &near, false)?;
+        let peak = PeakRss::watch(broker_pid(deployment)?);
+        let speed = backlog::read_scattered(deployment, READERS)?.mb_per_second();
         let memory = Metric::cost("peak RSS", "MiB").with_goal(Goal::AtMost(256.0));
         Ok(vec![(Metric::rate("replay", "MB/s"), speed), (memory, peak.mib())])
     });
-    let requests_per_second = PRODUCED_BYTES_PER_SECOND / PACED.bytes(1);
-    let traffic = Traffic { shape: PACED, requests_per_second, time: session.window(10) };
-    let segment_bytes = session.scaled("4194304", "1048576");
-    session.take_turns(&mut deployments, "producing 20 MB/s", 5, budget, |deployment| {
-        let without = produce_p99_ms(deployment, traffic, segment_bytes, false)?;
-        let with = produce_p99_ms(deployment, traffic, segment_bytes, true)?;
-        let ratio = Metric::cost("p99 with / without uploads", "×").with_goal(Goal::AtMost(1.1));
-        Ok(vec![
-            (Metric::context("p99 without uploads", "ms"), without),
-            (Metric::cost("p99 with uploads", "ms"), with),
-            (ratio, with / without),
-        ])
-    });
+    uploads::run(session, &mut deployments, &store);
     Ok(())
 }
 
 /// Points the broker at `endpoint`. The restart also empties its cache.
-fn restart(deployment: &mut Deployment, store: &SeaweedFs, endpoint: &str) -> Result<()> {
+fn restart(
+    deployment: &mut Deployment,
+    store: &SeaweedFs,
+    endpoint: &str,
+    has_backups: bool,
+) -> Result<()> {
     let node = deployment.cluster.node_mut(0)?;
     node.terminate()?;
     node.append_configs(&store.properties(PREFIX, endpoint))?;
     let configs = [
-        "barnabas.backup.enable=false",
+        &format!("barnabas.backup.enable={has_backups}"),
+        "barnabas.backup.interval.ms=2000",
         "log.retention.check.interval.ms=1000",
         "remote.log.manager.task.interval.ms=1000",
     ];
@@ -83,40 +75,34 @@ fn restart(deployment: &mut Deployment, store: &SeaweedFs, endpoint: &str) -> Re
     deployment.await_ready()
 }
 
-fn replay(deployment: &Deployment, endpoint: &str, keys: &[String]) -> Result<Samples> {
-    let parallel = download::mb_per_second(endpoint, keys, PARTITIONS)?;
-    let plain = download::mb_per_second(endpoint, keys, 1)?;
+fn replay(
+    deployment: &Deployment,
+    store: &SeaweedFs,
+    endpoint: &str,
+    keys: &[String],
+) -> Result<Samples> {
+    // Also fills the store's page cache for both sides of the comparison.
+    let single = download::mb_per_second(endpoint, keys, 1)?;
+    let parallel = download::mb_per_second(endpoint, keys, CONNECTIONS)?;
+    let pids = [broker_pid(deployment)?, store.pid(), std::process::id()];
+    let before = pids.map(usage::cpu_seconds);
     let replay = backlog::read_all(deployment)?;
-    let share = Metric::rate("replay / download", "%").with_goal(Goal::AtLeast(70.0));
-    Ok(vec![
-        (Metric::context("download", "MB/s"), plain),
-        (Metric::context("12 parallel downloads", "MB/s"), parallel),
-        (Metric::rate("replay", "MB/s"), replay),
-        (share, 100.0 * replay / plain),
-    ])
+    let after = pids.map(usage::cpu_seconds);
+    let share = Metric::rate(&format!("replay / download with {CONNECTIONS} connections"), "%");
+    let mut samples = vec![
+        (Metric::context("download with 1 connection", "MB/s"), single),
+        (Metric::context(&format!("download with {CONNECTIONS} connections"), "MB/s"), parallel),
+        (Metric::rate("replay", "MB/s"), replay.mb_per_second()),
+        (share.with_goal(Goal::AtLeast(70.0)), 100.0 * replay.mb_per_second() / parallel),
+    ];
+    let processes = ["broker", "store", "consumer and proxy"];
+    for ((process, before), after) in processes.into_iter().zip(before).zip(after) {
+        let metric = Metric::context(&format!("replay CPU of the {process}"), "s/GB");
+        samples.push((metric, (after? - before?) / replay.gigabytes));
+    }
+    Ok(samples)
 }
 
-/// Produces to a new topic, and deletes it afterwards.
-fn produce_p99_ms(
-    deployment: &Deployment,
-    traffic: Traffic,
-    segment_bytes: &str,
-    is_tiered: bool,
-) -> Result<f64> {
-    let enable = is_tiered.to_string();
-    let configs = [("segment.bytes", segment_bytes), ("remote.storage.enable", enable.as_str())];
-    deployment.cluster.create_topic(LIVE, PARTITIONS, &configs)?;
-    let mut admin = Connection::open(&deployment.address()?)?;
-    (0..PARTITIONS).try_for_each(|partition| admin.await_end_offset(LIVE, partition).map(drop))?;
-    deployment.volume.flush()?;
-    let outcome = traffic.run(deployment, &mut [])?;
-    if is_tiered {
-        until("the load has caused uploads", Duration::from_secs(30), || {
-            let tiered = backlog::offsets(&mut admin, LIVE, backlog::LATEST_TIERED)?;
-            ensure!(tiered.iter().any(|offset| *offset > 0), "nothing is uploaded");
-            Ok(None)
-        })?;
-    }
-    admin.delete_topic(LIVE)?;
-    Ok(outcome.p99_ms)
+fn broker_pid(deployment: &Deployment) -> Result<u32> {
+    deployment.pids().first().copied().context("the broker exited")
 }

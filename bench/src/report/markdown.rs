@@ -1,6 +1,6 @@
 //! Renders a report as Markdown.
 
-use super::{Environment, Goal, Report, Row, Side, format_number};
+use super::{Environment, Goal, Report, Row, Side, WITHOUT_BASELINE, format_number};
 use crate::measurements::{highest, lowest, median};
 
 /// The tables of a case, the rows in which the baseline keeps up, and the conditions of the run.
@@ -40,6 +40,10 @@ fn results(report: &Report) -> String {
             goal(row, has_kafka),
         ]
     });
+    if report.baseline.is_none() {
+        let rows = rows.map(|[label, samples, _, value, _, goal]| [label, samples, value, goal]);
+        return table(["Measurement", "Samples", candidate, "Goal"], rows);
+    }
     table(["Measurement", "Samples", baseline, candidate, "Ratio", "Goal"], rows)
 }
 
@@ -114,9 +118,11 @@ fn failures(report: &Report) -> String {
 fn conditions(report: &Report) -> String {
     let Environment { date, commit, cpu, cores, kernel, cgroup_version, java, .. } =
         &report.environment;
+    let is_java_used = report.case != WITHOUT_BASELINE;
+    let java = if is_java_used { format!(", {java}") } else { String::new() };
     let mut text = format!(
         "Measured on {date} at `{commit}` in {} min: {cores} cores ({cpu}),\n\
-         {kernel}, cgroup v{cgroup_version}, {java}.\n",
+         {kernel}, cgroup v{cgroup_version}{java}.\n",
         report.seconds.div_ceil(60)
     );
     for row in report.rows.iter().filter(|row| row.shows_unequal_load()) {

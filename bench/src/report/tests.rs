@@ -1,4 +1,5 @@
 use std::fs;
+use std::path::Path;
 
 use super::*;
 
@@ -17,6 +18,17 @@ fn report(metric: fn(&str, &str) -> Metric, baseline: &[f64], candidate: &[f64])
         }
     }
     report
+}
+
+fn block(file: &str) -> String {
+    let marker = format!("<!-- generated from bench/results{file}:");
+    format!("{marker} begin -->\nold{file}\n{marker} end -->\n")
+}
+
+fn write_pages(root: &Path, page: &str) {
+    fs::create_dir_all(root.join("docs/reference")).unwrap();
+    fs::write(root.join(files::PAGE), page).unwrap();
+    fs::write(root.join("README.md"), block("")).unwrap();
 }
 
 #[test]
@@ -89,13 +101,7 @@ fn groups_thousands() {
 fn generates_only_blocks_with_full_reports() {
     let dir = tempfile::tempdir().unwrap();
     let root = dir.path();
-    let block = |file: &str| {
-        let marker = format!("<!-- generated from bench/results{file}:");
-        format!("{marker} begin -->\nold{file}\n{marker} end -->\n")
-    };
-    fs::create_dir_all(root.join("docs/reference")).unwrap();
-    fs::write(root.join(files::PAGE), block("/replay.json") + &block("/memory.json")).unwrap();
-    fs::write(root.join("README.md"), block("")).unwrap();
+    write_pages(root, &(block("/replay.json") + &block("/memory.json")));
     let full = report(Metric::cost, &[5.0], &[20.0]);
     files::save(&full, &root.join(files::PUBLISHED)).unwrap();
 
@@ -107,4 +113,25 @@ fn generates_only_blocks_with_full_reports() {
 
     files::save(&Report { is_quick: true, ..full }, &root.join(files::PUBLISHED)).unwrap();
     assert!(files::documentation(root, &["replay"]).is_err());
+}
+
+#[test]
+fn publishes_case_without_baseline_outside_comparison() {
+    let dir = tempfile::tempdir().unwrap();
+    let (root, cases) = (dir.path(), ["replay", WITHOUT_BASELINE]);
+    write_pages(root, &(block("/replay.json") + &block("/tiered.json")));
+    let save = |report: &Report| files::save(report, &root.join(files::PUBLISHED)).unwrap();
+    save(&report(Metric::cost, &[5.0], &[20.0]));
+    let before = files::documentation(root, &cases).unwrap();
+
+    let alone = || Report { baseline: None, ..report(Metric::cost, &[], &[3.0]) };
+    save(&Report { case: WITHOUT_BASELINE.to_owned(), ..alone() });
+    let after = files::documentation(root, &cases).unwrap();
+    let table = "| Measurement | Samples | Barnabas | Goal |\n| --- | --- | --- | --- |\n\
+                 | a<b: p99, ms | 1 | 3.00 |  |\n";
+    assert!(after[0].1.contains(table), "{}", after[0].1);
+    assert_eq!(after[1..], before[1..], "the README and the chart show only comparisons");
+
+    save(&alone());
+    assert!(files::documentation(root, &cases).is_err(), "other cases need a baseline");
 }

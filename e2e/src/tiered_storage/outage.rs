@@ -1,16 +1,15 @@
 //! The store hangs under three brokers, which have the default request timeout.
 
 use std::path::Path;
-use std::process::Command;
 use std::time::{Duration, Instant};
 
 use barnabas_testkit::cluster::{Cluster, ClusterOptions, until};
+use barnabas_testkit::ensure;
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::kafka::{self, Connection, PRODUCE_VERSION};
 use barnabas_testkit::seaweedfs::SeaweedFs;
 use barnabas_testkit::store_proxy::StoreProxy;
 use barnabas_testkit::system::System;
-use barnabas_testkit::{ensure, process};
 use serde_json::Value;
 use tempfile::TempDir;
 
@@ -110,9 +109,5 @@ fn verify(broker: &mut Connection, offset: i64) -> Result<()> {
 
 /// The status from which the operator derives its condition.
 fn status(cluster: &Cluster, id: i32) -> Result<Value> {
-    let properties = std::fs::read_to_string(cluster.node(id)?.properties())?;
-    let address = properties.lines().find_map(|it| it.strip_prefix("barnabas.http.listener="));
-    let url = format!("http://{}/tiered-storage", address.context("no HTTP listener")?);
-    let arguments = ["--silent", "--fail", "--noproxy", "*", "--max-time", "10", &url];
-    Ok(serde_json::from_str(&process::output(Command::new("curl").args(arguments))?)?)
+    cluster.node(id)?.status("/tiered-storage")
 }

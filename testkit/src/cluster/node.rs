@@ -3,11 +3,12 @@
 use std::fs::{self, File};
 use std::io::Write;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Stdio};
+use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use barnabas_wire::Uuid;
 use rustix::process::Signal;
+use serde_json::Value;
 
 use super::{ClusterOptions, Controllers, FIRST_CONTROLLER, directory_id};
 use crate::cgroup::Cgroup;
@@ -281,6 +282,19 @@ impl Node {
         // As in Java, the last occurrence of a key wins.
         let mut file = File::options().append(true).open(self.properties())?;
         Ok(file.write_all((settings.join("\n") + "\n").as_bytes())?)
+    }
+
+    /// Returns the JSON at `path` of a Barnabas node's HTTP listener, such as `/backup`.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the node has no such listener, or the request fails.
+    pub fn status(&self, path: &str) -> Result<Value> {
+        let properties = fs::read_to_string(self.properties())?;
+        let address = properties.lines().find_map(|it| it.strip_prefix("barnabas.http.listener="));
+        let url = format!("http://{}{path}", address.context("no HTTP listener")?);
+        let arguments = ["--silent", "--fail", "--noproxy", "*", "--max-time", "10", &url];
+        Ok(serde_json::from_str(&process::output(Command::new("curl").args(arguments))?)?)
     }
 
     /// Counts the log lines that match a predicate.

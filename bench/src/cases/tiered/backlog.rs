@@ -16,12 +16,24 @@ use crate::cases::deployment::Deployment;
 use crate::consume::BULK;
 use crate::load::{self, PARTITIONS, Position};
 use crate::measure::LARGE;
-use crate::measurements::as_f64;
+use crate::measurements::{GB, as_f64};
 
 pub(super) const LATEST_TIERED: i64 = -5;
 const EARLIEST_LOCAL: i64 = -4;
 const LIST_OFFSETS_VERSION: i16 = 9;
 const TOPIC: &str = "backlog";
+
+/// What consumers have read.
+pub(super) struct Replay {
+    pub gigabytes: f64,
+    seconds: f64,
+}
+
+impl Replay {
+    pub(super) fn mb_per_second(&self) -> f64 {
+        self.gigabytes * 1e3 / self.seconds
+    }
+}
 
 /// Fills two segments of each partition, and waits until local retention has deleted them.
 pub(super) fn write(deployment: &Deployment, segment_bytes: u64) -> Result<()> {
@@ -54,8 +66,8 @@ pub(super) fn write(deployment: &Deployment, segment_bytes: u64) -> Result<()> {
     Ok(())
 }
 
-/// Reads the remote records with one consumer. Returns MB/s.
-pub(super) fn read_all(deployment: &Deployment) -> Result<f64> {
+/// Reads the remote records with one consumer.
+pub(super) fn read_all(deployment: &Deployment) -> Result<Replay> {
     let ends = (0..).zip(remote_ends(deployment)?);
     read(
         deployment,
@@ -63,8 +75,8 @@ pub(super) fn read_all(deployment: &Deployment) -> Result<f64> {
     )
 }
 
-/// Reads the remote records with consumers that each take a different range. Returns MB/s.
-pub(super) fn read_scattered(deployment: &Deployment, consumers: i32) -> Result<f64> {
+/// Reads the remote records with consumers that each take a different range.
+pub(super) fn read_scattered(deployment: &Deployment, consumers: i32) -> Result<Replay> {
     let mut ranges = Vec::new();
     for (partition, end) in (0..).zip(remote_ends(deployment)?) {
         let parts = i64::from((consumers + partition) / PARTITIONS);
@@ -97,7 +109,7 @@ fn remote_ends(deployment: &Deployment) -> Result<Vec<i64>> {
     offsets(&mut admin, TOPIC, EARLIEST_LOCAL)
 }
 
-fn read(deployment: &Deployment, consumers: Vec<Vec<Position>>) -> Result<f64> {
+fn read(deployment: &Deployment, consumers: Vec<Vec<Position>>) -> Result<Replay> {
     let address = deployment.address()?;
     let consume = |mut positions: Vec<Position>| -> Result<u64> {
         let (mut connection, mut bytes) = (Connection::open(&address)?, 0);
@@ -114,7 +126,10 @@ fn read(deployment: &Deployment, consumers: Vec<Vec<Position>>) -> Result<f64> {
             for worker in workers {
                 bytes += worker.join().map_err(|_| Failure::new("a consumer panicked"))??;
             }
-            Ok(as_f64(bytes) / 1e6 / started_at.elapsed().as_secs_f64())
+            Ok(Replay {
+                gigabytes: as_f64(bytes) / GB,
+                seconds: started_at.elapsed().as_secs_f64(),
+            })
         })
     })
 }
