@@ -127,15 +127,23 @@ impl Verify {
             reader.summary(Some(summary.generation)).await?;
         }
         let mut report = verdict(summary.generation, &verification);
-        let note = match (&summary.secrets, key) {
-            (None, _) => {
-                Some("the backup has no credentials, because the cluster had no backup key")
-            }
-            (Some(_), None) => Some("the credentials were not decrypted: use --key-file"),
-            (Some(_), Some(_)) => None,
-        };
-        report.warnings.extend(note.map(str::to_owned));
+        add_credentials_result(&mut report, summary.secrets.is_some(), key.is_some());
         Ok(report)
+    }
+}
+
+/// Success with `--key-file` must mean that the key restores the credentials.
+fn add_credentials_result(report: &mut Report, has_credentials: bool, has_key: bool) {
+    let absent = "the backup has no credentials, because the cluster had no backup key";
+    match (has_credentials, has_key) {
+        (false, false) => report.warnings.push(absent.to_owned()),
+        (false, true) => report.failures.push(Error::NotFound(format!(
+            "{absent}: give the key to the cluster, or omit --key-file"
+        ))),
+        (true, false) => {
+            report.warnings.push("the credentials were not decrypted: use --key-file".to_owned());
+        }
+        (true, true) => {}
     }
 }
 
@@ -246,6 +254,17 @@ mod tests {
         assert_eq!(report.failures[0].exit_code(), 3);
         assert!(verdict(7, &Verification::default()).failures.is_empty());
         assert_eq!(failure(&StoreError::Unavailable("503".to_owned()).into()).exit_code(), 1);
+    }
+
+    #[test]
+    fn key_check_fails_if_backup_has_no_credentials() {
+        let exit_code = |(has_credentials, has_key)| {
+            let mut report = Report::default();
+            add_credentials_result(&mut report, has_credentials, has_key);
+            report.failures.first().map(Error::exit_code)
+        };
+        let cases = [(false, true), (false, false), (true, false), (true, true)];
+        assert_eq!(cases.map(exit_code), [Some(3), None, None, None]);
     }
 
     #[test]
