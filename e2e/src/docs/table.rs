@@ -254,10 +254,7 @@ const STANDALONE: Section = &[
         "docs/how-to/standalone/acls.md",
         &[("kafka-acls.sh", RunBy(Security)), ("barnabas acl create", RunBy(Commands))],
     ),
-    (
-        "docs/how-to/standalone/backup-and-restore.md",
-        &[("hold.listeners", Skipped("it needs a restore: the broker's tests send this request"))],
-    ),
+    ("docs/how-to/standalone/backup-and-restore.md", &[("hold.listeners", RunBy(Commands))]),
     (
         "docs/how-to/standalone/delegation-tokens.md",
         &[("kafka-delegation-tokens.sh", RunBy(Security))],
@@ -293,11 +290,8 @@ const REFERENCE: Section = &[
         "docs/alerts.md",
         &[("describe certificates", Skipped("it needs cert-manager, which Debian does not have"))],
     ),
-    (
-        "docs/concepts/disaster-recovery.md",
-        &[("topic restore", Skipped("it needs a backup: the broker's tests restore topics"))],
-    ),
-    ("docs/reference/backups.md", &[("backup list", Skipped("it needs a bucket on Amazon S3"))]),
+    ("docs/concepts/disaster-recovery.md", &[("topic restore", RunBy(Commands))]),
+    ("docs/reference/backups.md", &[("backup list", RunBy(Commands))]),
     ("docs/reference/conditions.md", &[("get kafkacluster events", RunBy(Kubernetes))]),
     ("docs/reference/logging.md", &[("broker-loggers", RunBy(Configuration))]),
     (

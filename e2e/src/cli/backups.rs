@@ -1,0 +1,248 @@
+//! `barnabas backup` and `barnabas topic restore`, against `dev` brokers and their default buckets.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+use barnabas_testkit::clients::security::AUTHORIZER;
+use barnabas_testkit::cluster::until;
+use barnabas_testkit::error::{Context, Result};
+use barnabas_testkit::process::ChildGuard;
+use barnabas_testkit::{ensure, ports};
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+use super::{Cli, VISIBLE_TIMEOUT};
+use crate::docs::{DocTest, Page, Shell};
+
+const KEY: &str = "3q2+7wAAAAC7u7u7zMzMzN3d3d3u7u7u/////wECAwQ=\n";
+const KEY_FILE: &str = "backup.key";
+const FIRST_RECORDS: &str = "one\ntwo\nthree\n";
+const ALL_RECORDS: &str = "one\ntwo\nthree\nfour\n";
+
+/// A `dev` broker with backups. It is killed on drop.
+struct Dev<'a> {
+    cli: Cli<'a>,
+    bucket: PathBuf,
+    process: Option<ChildGuard>,
+}
+
+/// Follows the guides: backs up, restores a topic and then the cluster, and finds damage.
+pub(super) fn check(program: &Path, broker: &Path) -> Result<()> {
+    let dir = TempDir::with_prefix("barnabas-backups-")?;
+    let (dir, key) = (dir.path(), dir.path().join(KEY_FILE));
+    fs::write(&key, KEY)?;
+    let mut source = Dev::start(program, broker, &dir.join("source"), &key, &[])?;
+    source.cli.run("topic create orders --partitions 1 --set retention.ms=7200000")?;
+    source.cli.run("user create bob")?;
+    source.cli.run_with_input("produce orders", FIRST_RECORDS)?;
+    let first = source.await_backup("orders", 3)?;
+    source.cli.run_with_input("produce orders", "four\n")?;
+    let second = source.await_backup("orders", 4)?;
+    list_and_verify(&source, dir, second)?;
+    restore_topic(&source, dir, first)?;
+    let last = source.await_backup("orders-old", 3)?;
+    source.process = None;
+
+    let restore = [
+        format!("barnabas.restore.url={}", source.url()),
+        format!("barnabas.restore.key.file={}", key.display()),
+        "barnabas.restore.hold.listeners=true".to_owned(),
+        format!("authorizer.class.name={AUTHORIZER}"),
+        "super.users=User:ANONYMOUS".to_owned(),
+    ];
+    release(&Dev::start(program, broker, &dir.join("restored"), &key, &restore)?, dir)?;
+    find_damage(&source, last)
+}
+
+fn list_and_verify(dev: &Dev<'_>, dir: &Path, generation: u64) -> Result<()> {
+    let (cli, url) = (&dev.cli, dev.url());
+    let bucket = "s3://kafka/prod --region eu-west-1 --credentials-dir ./s3";
+    let page = Page::open("docs/reference/backups.md", DocTest::Commands)?;
+    let printed = page.run_last(&dev.shell(dir, vec![(bucket, url.clone())])?, "backup list")?;
+    ensure!(printed.contains("RECOVERY-POINT") && printed.contains("DAMAGED"), "{printed}");
+
+    let listed = cli.json(&format!("backup list {url}"))?;
+    let backup = row(&listed["backups"], "generation", &json!(generation))?;
+    let is_described = backup["recoveryPoint"].is_string() && backup["keyId"].is_string();
+    ensure!(is_described && listed["deletedTopics"] == json!([]), "listed {listed}");
+    for options in ["", " --quick", " --topic orders"] {
+        let found = cli.json(&format!("backup verify {url} --generation {generation}{options}"))?;
+        let totals = row(&found["backups"], "generation", &json!(generation))?;
+        let is_intact = totals["damaged"] == 0 && found["problems"] == json!([]);
+        ensure!(is_intact && totals["objects"].as_u64() > Some(0), "verify{options}: {found}");
+    }
+
+    let other_key = dir.join("other.key");
+    fs::write(&other_key, KEY.replace('A', "B"))?;
+    let absent = dir.join("absent");
+    for (line, code, message) in [
+        (format!("list file://{}", absent.display()), 3, "check the URL"),
+        (format!("list {url} --generation 999999"), 3, "does not exist"),
+        (format!("list {}", dev.bucket.display()), 2, "file://"),
+        (format!("verify {url} --generation 999999"), 3, "does not exist"),
+        (format!("verify {url} --topic missing"), 3, "not in the backup"),
+        (format!("verify {url} --key-file {}", other_key.display()), 1, "original key"),
+        (format!("verify {url} --key-file {}", absent.display()), 2, "cannot read"),
+    ] {
+        expect_failure(cli, &format!("backup {line}"), code, message)?;
+    }
+    Ok(())
+}
+
+fn restore_topic(dev: &Dev<'_>, dir: &Path, first: u64) -> Result<()> {
+    let cli = &dev.cli;
+    expect_failure(cli, "topic restore orders", 1, "--to")?;
+    expect_failure(cli, "topic restore missing", 3, "not in the backup")?;
+    expect_failure(cli, "topic restore orders --to new --generation 999999", 3, "999999")?;
+    let planned = cli.json("topic restore orders --to new --dry-run")?;
+    ensure!(planned == json!([{"name": "new", "result": "would be restored"}]), "{planned}");
+    ensure!(cli.exit_code("topic describe new")? == Some(3), "a dry run created a topic");
+
+    cli.run("topic delete orders")?;
+    let mut id = String::new();
+    until("the topic is listed as deleted", VISIBLE_TIMEOUT, || {
+        let listed = cli.json(&format!("backup list {}", dev.url()))?;
+        let topic = row(&listed["deletedTopics"], "deletedTopic", &json!("orders"))?;
+        topic["id"].as_str().context("no id")?.clone_into(&mut id);
+        Ok(None)
+    })?;
+    let shell = dev.shell(dir, vec![("--generation 41", format!("--generation {first}"))])?;
+    Page::open("docs/concepts/disaster-recovery.md", DocTest::Commands)?
+        .run_last(&shell, "topic restore")?;
+    let restored = cli.json(&format!("topic restore {id} --to by-id"))?;
+    ensure!(restored == json!([{"name": "by-id", "result": "restored"}]), "{restored}");
+    for (topic, records, retention) in [
+        ("orders", ALL_RECORDS, "7200000"),
+        ("orders-old", FIRST_RECORDS, "-1"),
+        ("by-id", ALL_RECORDS, "7200000"),
+    ] {
+        expect_records(cli, topic, records)?;
+        let described = cli.json(&format!("topic describe {topic}"))?;
+        let config = row(&described["configs"], "config", &json!("retention.ms"))?;
+        ensure!(config["value"] == retention, "{topic} has {config}");
+    }
+    Ok(())
+}
+
+/// Releases the listeners of a restored cluster, whose first backup shows that it is independent.
+fn release(dev: &Dev<'_>, dir: &Path) -> Result<()> {
+    until("the user is restored", VISIBLE_TIMEOUT, || {
+        row(&dev.cli.json("user list")?, "name", &json!("bob")).map(|_| None)
+    })?;
+    Page::open("docs/how-to/standalone/backup-and-restore.md", DocTest::Commands)?
+        .run_last(&dev.shell(dir, Vec::new())?, "hold.listeners")?;
+    dev.await_backup("orders-old", 3)?;
+    expect_records(&dev.cli, "orders-old", FIRST_RECORDS)
+}
+
+/// Corrupts and then deletes the segments in the bucket of a stopped broker.
+fn find_damage(dev: &Dev<'_>, generation: u64) -> Result<()> {
+    let verify = format!("backup verify {} --generation {generation}", dev.url());
+    let expect_damage = |options: &str| -> Result<()> {
+        let line = format!("{verify}{options} --output json");
+        let found: Value = serde_json::from_str(&expect_failure(&dev.cli, &line, 3, "damaged")?)?;
+        ensure!(found["backups"][0]["damaged"].as_u64() > Some(0), "{line}: {found}");
+        row(&found["problems"], "content", &json!("orders-old-0")).map(drop)
+    };
+    dev.cli.run(&verify)?;
+    let segments = segments(&dev.bucket)?;
+    for path in &segments {
+        let mut bytes = fs::read(path)?;
+        if let Some(byte) = bytes.last_mut() {
+            *byte ^= 1;
+        }
+        fs::write(path, bytes)?;
+    }
+    expect_damage("")?;
+    expect_damage(" --topic orders-old")?;
+    dev.cli.run(&format!("{verify} --quick")).context("the sizes are unchanged")?;
+    segments.iter().try_for_each(fs::remove_file)?;
+    expect_damage(" --quick")
+}
+
+impl<'a> Dev<'a> {
+    fn start(
+        program: &'a Path,
+        broker: &Path,
+        dir: &Path,
+        key: &Path,
+        overrides: &[String],
+    ) -> Result<Self> {
+        let [port] = ports::free()?;
+        let backups = [
+            "barnabas.backup.enable=true".to_owned(),
+            "barnabas.backup.interval.ms=500".to_owned(),
+            // No generation expires during the check.
+            "barnabas.backup.generations=1000".to_owned(),
+            format!("barnabas.backup.key.file={}", key.display()),
+        ];
+        let mut dev = Command::new(broker);
+        dev.args(["dev", "--page-port", "0", "--port", &port.to_string(), "--dir"]).arg(dir);
+        dev.args(backups.iter().chain(overrides).map(|it| format!("--override={it}")));
+        dev.env("BARNABAS_LOG", "warn").stdout(Stdio::null());
+        let process = Some(ChildGuard(dev.spawn().context("dev")?));
+        let cli = Cli { program, bootstrap: format!("127.0.0.1:{port}") };
+        until("the broker serves", VISIBLE_TIMEOUT, || cli.run("topic list").map(|_| None))?;
+        Ok(Self { cli, bucket: dir.join("__cluster_metadata-0/bucket"), process })
+    }
+
+    fn url(&self) -> String {
+        format!("file://{}", self.bucket.display())
+    }
+
+    fn shell(&self, dir: &Path, substitutions: Vec<(&'static str, String)>) -> Result<Shell> {
+        let shell = Shell::new(dir, substitutions);
+        let mut barnabas = Command::new(std::path::absolute(self.cli.program)?);
+        shell.install("barnabas", barnabas.args(["--bootstrap", &self.cli.bootstrap]))?;
+        Ok(shell)
+    }
+
+    /// Returns the latest generation, once it has `topic` up to `end_offset`.
+    fn await_backup(&self, topic: &str, end_offset: i64) -> Result<u64> {
+        let (list, mut latest) = (format!("backup list {}", self.url()), 0);
+        until(&format!("{topic} is backed up"), VISIBLE_TIMEOUT, || {
+            let listed = self.cli.json(&list)?;
+            let backups = listed["backups"].as_array().into_iter().flatten();
+            latest = backups.filter_map(|it| it["generation"].as_u64()).max().context(&listed)?;
+            let partitions = self.cli.json(&format!("{list} --generation {latest}"))?;
+            let found = row(&partitions, "topic", &json!(topic))?;
+            Ok((found["endOffset"] != end_offset).then(|| found.to_string()))
+        })?;
+        Ok(latest)
+    }
+}
+
+/// The first row of a JSON table with `value` in `column`.
+fn row<'a>(table: &'a Value, column: &str, value: &Value) -> Result<&'a Value> {
+    let mut rows = table.as_array().into_iter().flatten();
+    rows.find(|row| row[column] == *value).context(format!("no {column} {value} in {table}"))
+}
+
+fn expect_records(cli: &Cli<'_>, topic: &str, expected: &str) -> Result<()> {
+    let records = cli.run(&format!("consume {topic} --exit"))?;
+    ensure!(records == expected, "{topic} has {records:?}");
+    Ok(())
+}
+
+/// Checks the exit code and the error message, and returns the standard output.
+fn expect_failure(cli: &Cli<'_>, line: &str, code: i32, message: &str) -> Result<String> {
+    let output = cli.command(line).stdin(Stdio::null()).output().context(line)?;
+    let (status, errors) = (output.status, String::from_utf8_lossy(&output.stderr));
+    ensure!(status.code() == Some(code) && errors.contains(message), "{line}: {status}: {errors}");
+    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+}
+
+/// The `.log` objects at any depth below `dir`.
+fn segments(dir: &Path) -> Result<Vec<PathBuf>> {
+    let mut found = Vec::new();
+    for entry in fs::read_dir(dir)? {
+        let path = entry?.path();
+        if path.is_dir() {
+            found.extend(segments(&path)?);
+        } else if path.extension().is_some_and(|it| it == "log") {
+            found.push(path);
+        }
+    }
+    Ok(found)
+}
