@@ -78,6 +78,14 @@ fn reports_errors_of_any_node() {
 }
 
 #[test]
+fn warns_of_missing_topics_until_source_is_removed() {
+    let nodes = [json!({"tiering": {}, "restore": {"phase": "Independent", "warning": "orders"}})];
+    let (status, _) = reconcile(&mut edited(with_restore), 0, &nodes);
+    assert_eq!(status["conditions"][0]["reason"], "TopicsNotRestored");
+    assert_eq!(reconcile(&mut edited(with_bucket), 0, &nodes).0["conditions"], json!([]));
+}
+
+#[test]
 fn restore_advances_with_slowest_node() {
     let mut raw = edited(with_restore);
     let node = |phase: &str| json!({"restore": {"phase": phase}});

@@ -40,6 +40,10 @@ pub(super) fn all(
         ("RestoreRefused", (phase == Some(RestorePhase::Refused)).then(|| refusal.to_owned())),
         ("BackupOverdue", overdue_backup(settings, status, nodes, now).filter(|_| can_back_up)),
         ("SweepFailed", first(nodes, |node| node.backup.as_ref()?.sweep_error.clone())),
+        (
+            "TopicsNotRestored",
+            phase.and_then(|_| first(nodes, |node| node.restore.as_ref()?.warning.clone())),
+        ),
     ];
     let warning = |(reason, message): (_, Option<String>)| {
         Some(Warning { reason, message: truncate(&message?) })
