@@ -117,10 +117,11 @@ async fn is_independent(
             if checks.passed.get(&id) == Some(&partition.leader_epoch) {
                 continue;
             }
-            if !partition.has_leader() && !partition.is_restoring() {
+            let is_restored = partition.leader_epoch > partition.partition_epoch;
+            if is_restored && !partition.has_leader() && !partition.is_restoring() {
                 return Err(RestoreError::Offline(format!("{}-{number}", topic.name)));
             }
-            is_replicated &= partition.isr.len() >= partition.min_isr(2);
+            is_replicated &= partition.has_leader() && partition.isr.len() >= partition.min_isr(2);
             unknown.push((id, partition.leader_epoch));
         }
     }

@@ -94,11 +94,17 @@ impl Controller {
             is_acceptable(&self.state, partition, candidate)
         };
         let rules = self.rules(&self.state, &topic.name);
+        let election = self.election_type(&self.state, &topic.name);
+        // A log that was reported as lost returns intact, unless its broker may accept the loss.
+        let was_lost = |replica: &i32| partition.directory(*replica) == Some(Uuid::LOST_DIR);
+        let is_new = !was_lost(&broker)
+            || election == Election::Unclean
+            || partition.replicas.iter().all(was_lost);
         let mut change = PartitionChangeBuilder::new(topic_id, id, partition, &acceptable, rules)
             .directory(broker, directory)
             .incomplete(is_lost.then_some(broker))
-            .replaced(is_replaced.then_some(broker))
-            .election(self.election_type(&self.state, &topic.name));
+            .replaced((is_replaced && is_new).then_some(broker))
+            .election(election);
         if is_replaced && partition.replicas == [broker] {
             // There is no other log to wait for.
             change = change.election(Election::Unclean);

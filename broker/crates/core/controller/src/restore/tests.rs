@@ -144,13 +144,24 @@ fn loads_again_instead_of_electing_uncleanly() {
 }
 
 #[test]
-fn loads_again_if_last_leader_replaces_its_log() {
-    let mut cluster = loaded_once(false);
-    assign(&mut cluster, 0, Uuid::LOST_DIR);
-    assert!(!cluster.partition("t").is_restoring(), "the user may put the files back");
-    let directory = cluster.broker(0).log_dirs[0];
-    assign(&mut cluster, 0, directory);
-    assert!(cluster.partition("t").is_restoring());
+fn loads_again_only_if_last_leader_has_replaced_its_log() {
+    // While another replica has a log, a broker reopens its own only if the files are back.
+    for (lost, is_replaced) in [(&[0][..], false), (&[1, 0][..], true)] {
+        let mut cluster = loaded_once(false);
+        lost.iter().for_each(|broker| assign(&mut cluster, *broker, Uuid::LOST_DIR));
+        assert!(!cluster.partition("t").is_restoring());
+        let directory = cluster.broker(0).log_dirs[0];
+        assign(&mut cluster, 0, directory);
+        assert_eq!(cluster.partition("t").is_restoring(), is_replaced);
+    }
+}
+
+#[test]
+fn elects_uncleanly_once_source_is_removed() {
+    let mut cluster = loaded_once(true);
+    cluster.controller.config.file.remove(SOURCE_CONFIG);
+    cluster.expire_session(0);
+    assert_eq!(cluster.partition("t").leader, 1);
 }
 
 #[test]
