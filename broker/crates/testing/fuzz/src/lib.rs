@@ -1,4 +1,4 @@
-//! Fuzz targets for all code that parses external input: peers, files and configuration.
+//! Fuzz targets for all code that parses external input: peers, files, buckets and configuration.
 //!
 //! A target accepts arbitrary bytes. It panics if the parser panics, allocates disproportionately,
 //! or accepts input that does not round-trip. `tests/smoke.rs` runs each target on mutated seeds;
@@ -6,16 +6,22 @@
 
 pub mod acls;
 pub mod api;
+pub mod backup;
+pub mod backup_metadata;
 pub mod certificate;
+pub mod claim;
 pub mod consumer;
 pub mod control;
 pub mod directory;
 mod files;
 pub mod groups;
+mod json;
 pub mod log;
+pub mod manifest;
 pub mod memory;
 pub mod metadata;
 pub mod mutate;
+pub mod object_key;
 mod pairs;
 pub mod properties;
 pub mod quorum_state;
@@ -25,6 +31,7 @@ pub mod response;
 pub mod sasl;
 pub mod schemas;
 pub mod shares;
+pub mod slice_index;
 pub mod token;
 pub mod transactions;
 
@@ -75,6 +82,12 @@ pub const TARGETS: &[FuzzTarget] = &[
         run: |data| schemas::JSON.run(data),
         seed: |source| schemas::JSON.seed(source),
     },
+    FuzzTarget { name: "manifest", run: manifest::run, seed: manifest::seed },
+    FuzzTarget { name: "slice_index", run: slice_index::run, seed: slice_index::seed },
+    FuzzTarget { name: "object_key", run: object_key::run, seed: object_key::seed },
+    FuzzTarget { name: "claim", run: claim::run, seed: claim::seed },
+    FuzzTarget { name: "backup", run: backup::run, seed: backup::seed },
+    FuzzTarget { name: "backup_metadata", run: backup_metadata::run, seed: backup_metadata::seed },
 ];
 
 /// Generates input number `seed`: a valid input, usually mutated.

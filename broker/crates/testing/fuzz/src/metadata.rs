@@ -14,15 +14,12 @@ use crate::memory::proportional;
 
 /// Decodes record values, each prefixed by a two-byte length, and applies them to an empty image.
 /// An accepted record must decode again after encoding in the latest version.
-pub fn run(mut data: &[u8]) {
+pub fn run(data: &[u8]) {
     let empty = Image::default();
     let mut delta = Delta::new(&empty);
-    while let Some((length, rest)) = data.split_first_chunk::<2>() {
-        let length = usize::from(u16::from_be_bytes(*length)).min(rest.len());
-        let (value, rest) = rest.split_at(length);
-        data = rest;
+    for value in values(data) {
         let value = Bytes::copy_from_slice(value);
-        let decoded = proportional(length, || MetadataRecord::decode(value));
+        let decoded = proportional(value.len(), || MetadataRecord::decode(value));
         let Ok(record) = decoded else { continue };
         if let Ok(bytes) = record.encode(MetadataVersion::LATEST_PRODUCTION) {
             assert!(MetadataRecord::decode(bytes).is_ok(), "{record:?}");
@@ -30,6 +27,17 @@ pub fn run(mut data: &[u8]) {
         // Replay may fail, but must not panic.
         let _ = delta.replay(&record);
     }
+}
+
+/// Splits an input into record values.
+pub(crate) fn values(mut data: &[u8]) -> impl Iterator<Item = &[u8]> {
+    std::iter::from_fn(move || {
+        let (length, rest) = data.split_first_chunk::<2>()?;
+        let length = usize::from(u16::from_be_bytes(*length)).min(rest.len());
+        let (value, rest) = rest.split_at(length);
+        data = rest;
+        Some(value)
+    })
 }
 
 macro_rules! record_types {
