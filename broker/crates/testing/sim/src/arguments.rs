@@ -10,7 +10,8 @@ use rustix::time::{ClockId, clock_gettime};
 pub(crate) struct Arguments {
     /// Seed range, such as 0..500. An open range runs until interrupted. Seeds from 1000000 on also
     /// run the Schema Registry, 600000..700000 a dead-letter queue, and 700000..800000 tiered
-    /// storage, backups and restores.
+    /// storage: with backups and restores below 750000, and from there with unclean elections,
+    /// disabled tiering or lost volumes.
     #[arg(long, default_value = "0..100", value_parser = seeds)]
     pub(crate) seeds: Range<u64>,
     /// Simulate a single seed.

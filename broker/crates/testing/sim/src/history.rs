@@ -10,6 +10,7 @@ mod commits;
 mod departures;
 mod holders;
 mod keys;
+mod lineages;
 mod log;
 mod promise;
 mod schemas;
@@ -39,6 +40,7 @@ use commits::Commits;
 use holders::Holders;
 pub use keys::KeyedWrite;
 use keys::Keys;
+use lineages::Lineages;
 use log::PartitionHistory;
 pub use promise::{ClusterGuarantees, Guarantee};
 pub use schemas::Registration;
@@ -68,6 +70,7 @@ pub struct History {
 #[derive(Debug, Default)]
 struct State {
     partitions: BTreeMap<Partition, PartitionHistory>,
+    lineages: BTreeMap<Partition, Lineages>,
     commits: Commits,
     producer_ids: BTreeMap<(i64, i16), u64>,
     /// By group, generation and partition.

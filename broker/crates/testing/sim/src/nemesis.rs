@@ -1,6 +1,7 @@
 //! Injects faults, then heals all of them except a lasting fault.
 
 mod action;
+mod disruption;
 mod file_fault;
 mod lasting;
 mod links;

@@ -12,6 +12,7 @@ mod durability;
 mod elections;
 mod images;
 mod leaders;
+mod manifests;
 mod placement;
 mod progress;
 mod snapshots;
@@ -23,6 +24,7 @@ pub mod tiers;
 mod voters;
 
 pub(crate) use contents::{view, view_of_batches};
+pub use manifests::{AllowedLoss, ManifestChecker};
 pub use progress::{Exemptions, RecoveryGoal};
 
 use std::collections::BTreeSet;
@@ -56,6 +58,8 @@ pub type Finding = (ViolationKind, String);
 /// The state of all checkers.
 #[derive(Debug, Default)]
 pub struct Observer {
+    /// Sampled separately, because only some seeds have a bucket.
+    pub manifests: ManifestChecker,
     elections: ElectionChecker,
     voters: Voters,
     leaders: LeaderChecker,

@@ -2,6 +2,7 @@
 
 mod bucket;
 mod clients;
+mod disruption;
 mod final_checks;
 mod restore;
 
@@ -23,11 +24,12 @@ use crate::nemesis::Nemesis;
 use crate::network::SimNetwork;
 use crate::observer::{Exemptions, Observer, RecoveryGoal};
 use crate::random::Random;
-use crate::scenario::{STALL_SEEDS, Scenario};
+use crate::scenario::{Disruption, STALL_SEEDS, Scenario};
 use crate::store::SimStore;
 use crate::trace::Trace;
 use crate::workload::LONG_TRANSACTION_MS;
 use crate::{compaction, hanging, sharing, stalls, transfers};
+use disruption::DisruptedRun;
 
 /// Time allowed for recovery after the faults end.
 const RECOVERY_TIMEOUT: Duration = Duration::from_secs(90);
@@ -127,7 +129,12 @@ async fn run(scenario: &Scenario, print: bool) -> SimulationResult {
     let run = Run { scenario, world: &world, history: &history };
     let mut observer = Observer::default();
     if run.prepare(&mut cluster).await {
-        run.run_workload(&mut cluster, &mut observer).await;
+        match Disruption::of(scenario.seed) {
+            Some(it) => {
+                Box::pin(DisruptedRun::new(&run, it, &mut cluster, &mut observer).run()).await
+            }
+            None => run.run_workload(&mut cluster, &mut observer).await,
+        }
     }
     cluster.stop(STOP_TIMEOUT).await;
     if scenario.has_backups() && history.violations().is_empty() {
@@ -166,6 +173,7 @@ impl Run<'_> {
             return false;
         }
         if self.scenario.bucket().is_some()
+            && Disruption::of(self.scenario.seed).is_none()
             && timeout(RECOVERY_TIMEOUT, self.prepare_tiering(&mut router)).await.is_err()
         {
             self.history.unavailable("a first write to tiered topics");
@@ -247,7 +255,7 @@ impl Run<'_> {
             nemesis.run(cluster, next).await;
             observer.observe(cluster, self.history);
             if self.scenario.bucket().is_some() {
-                self.observe_bucket(cluster);
+                self.observe_bucket(cluster, observer);
             }
         }
     }

@@ -1,6 +1,7 @@
 //! Derives the cluster, topics, clients and faults from a seed.
 
 mod bucket;
+mod disruption;
 mod layout;
 mod limits;
 mod mix;
@@ -20,6 +21,7 @@ use crate::network::{CLIENT_PORT, CONTROLLER_PORT, REGISTRY_PORT, address_of};
 use crate::random::Random;
 use crate::workload::Workload;
 pub use bucket::{BUCKET_SEEDS, MAIN_BUCKET};
+pub use disruption::{DISRUPTION_SEEDS, Disruption};
 pub use layout::Layout;
 use limits::SNAPSHOT_BYTES;
 pub use mix::{FaultMix, FaultTarget, Traffic};
@@ -321,7 +323,7 @@ impl Scenario {
             // Segments are tiny, so a few records per second keep the bucket busy.
             self.pause_ms = self.pause_ms.max(300);
         }
-        self
+        self.with_disruption()
     }
 
     /// The URL of the cluster's bucket, if it has tiered storage.

@@ -152,13 +152,13 @@ pub async fn read_all(
     }
 }
 
-struct Fetched {
-    high_watermark: i64,
-    decoded: Decoded,
+pub(super) struct Fetched {
+    pub(super) high_watermark: i64,
+    pub(super) decoded: Decoded,
 }
 
 impl Fetched {
-    fn next(&self, offset: i64) -> i64 {
+    pub(super) fn next(&self, offset: i64) -> i64 {
         let last = self.decoded.reads.last().map(|read| read.offset + 1);
         // Skip a corrupt batch; another leader may have an intact copy.
         self.decoded.corrupt.map(|(_, end)| end).or(last).unwrap_or(offset)
@@ -172,7 +172,7 @@ impl Fetched {
     }
 }
 
-async fn fetch(
+pub(super) async fn fetch(
     router: &mut Router,
     partition: &Partition,
     offset: i64,
@@ -231,9 +231,9 @@ fn reads(data: &PartitionData, offset: i64) -> Result<Decoded, BatchError> {
 }
 
 #[derive(Debug, Default)]
-struct Decoded {
+pub(super) struct Decoded {
     /// Records before the first corrupt batch.
-    reads: Vec<Read>,
+    pub(super) reads: Vec<Read>,
     /// Base and end offset of the first corrupt batch.
     corrupt: Option<(i64, i64)>,
 }

@@ -31,8 +31,8 @@ const PRODUCER: u32 = 60_000;
 /// The records that `retention.bytes` keeps.
 const RETAINED: i64 = 30;
 const SEGMENT_RECORDS: i64 = 8;
-const EARLIEST: i64 = -2;
-const LATEST: i64 = -1;
+pub(super) const EARLIEST: i64 = -2;
+pub(super) const LATEST: i64 = -1;
 const VERSION: i16 = 7;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 const BACKOFF: Duration = Duration::from_millis(100);
@@ -82,7 +82,7 @@ impl Ledger {
         while !*stop.borrow() {
             sleep(self.router.random().millis(100..1_000)).await;
             let offset = self.history.start(&partition) + self.router.random().index(20) as i64;
-            let found = self.list_offset(&partition, EPOCH_MS + offset).await;
+            let found = list_offset(&mut self.router, &partition, EPOCH_MS + offset).await;
             // The record may not exist yet, or not on a deposed leader.
             if found != -1 {
                 self.check_lookup(offset, found);
@@ -101,7 +101,7 @@ impl Ledger {
             sleep(5 * BACKOFF).await;
         }
         let copy = Partition::new(LEDGER_COPY, 0);
-        let end = self.list_offset(&copy, LATEST).await;
+        let end = list_offset(&mut self.router, &copy, LATEST).await;
         let retained = (end - RETAINED).max(0)..end;
         let expected =
             retained.clone().map(|offset| (offset, u32::try_from(offset).ok().map(value)));
@@ -118,11 +118,11 @@ impl Ledger {
     pub async fn await_retention(&mut self) {
         let partition = Self::partition();
         let (start, end) = (self.history.start(&partition), self.history.end(&partition));
-        while self.list_offset(&partition, EARLIEST).await <= start - SEGMENT_RECORDS {
+        while list_offset(&mut self.router, &partition, EARLIEST).await <= start - SEGMENT_RECORDS {
             sleep(5 * BACKOFF).await;
         }
         for offset in (start..end).step_by(7) {
-            let found = self.list_offset(&partition, EPOCH_MS + offset).await;
+            let found = list_offset(&mut self.router, &partition, EPOCH_MS + offset).await;
             self.check_lookup(offset, found);
         }
     }
@@ -155,26 +155,6 @@ impl Ledger {
         }
         exists
     }
-
-    /// Sends ListOffsets until it succeeds.
-    async fn list_offset(&mut self, partition: &Partition, timestamp: i64) -> i64 {
-        let partition_index = partition.number;
-        let asked = ListOffsetsPartition { partition_index, current_leader_epoch: -1, timestamp };
-        let topic = ListOffsetsTopic { name: partition.topic.to_string(), partitions: vec![asked] };
-        let request =
-            ListOffsetsRequest { replica_id: -1, topics: vec![topic], ..Default::default() };
-        loop {
-            if let Ok(leader) = self.router.leader(partition).await
-                && let Ok(response) = leader.call(VERSION, &request, REQUEST_TIMEOUT).await
-                && let Some(found) = response.topics.first().and_then(|it| it.partitions.first())
-                && found.error_code == ErrorCode::NONE
-            {
-                return found.offset;
-            }
-            self.router.invalidate_leader(partition);
-            sleep(BACKOFF).await;
-        }
-    }
 }
 
 /// Writes the record for offset `number` exactly once. No other client may write meanwhile.
@@ -189,6 +169,25 @@ pub async fn write_entry(
         sleep(BACKOFF).await;
     }
     history.acked(partition, &[value(number)], Some(number.into()));
+}
+
+/// Sends ListOffsets until it succeeds.
+pub(super) async fn list_offset(router: &mut Router, partition: &Partition, timestamp: i64) -> i64 {
+    let partition_index = partition.number;
+    let asked = ListOffsetsPartition { partition_index, current_leader_epoch: -1, timestamp };
+    let topic = ListOffsetsTopic { name: partition.topic.to_string(), partitions: vec![asked] };
+    let request = ListOffsetsRequest { replica_id: -1, topics: vec![topic], ..Default::default() };
+    loop {
+        if let Ok(leader) = router.leader(partition).await
+            && let Ok(response) = leader.call(VERSION, &request, REQUEST_TIMEOUT).await
+            && let Some(found) = response.topics.first().and_then(|it| it.partitions.first())
+            && found.error_code == ErrorCode::NONE
+        {
+            return found.offset;
+        }
+        router.invalidate_leader(partition);
+        sleep(BACKOFF).await;
+    }
 }
 
 fn value(number: u32) -> Value {

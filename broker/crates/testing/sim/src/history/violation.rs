@@ -112,6 +112,8 @@ pub enum ViolationKind {
     ReplicasDiffer,
     /// A replica has deleted records that are not in the bucket.
     NotUploaded,
+    /// A segment was uploaded although tiering is disabled.
+    UnwantedUpload,
     /// An object that a manifest or a backup references does not exist.
     DanglingReference,
     /// An immutable object has changed, or a stale write has replaced a mutable one.

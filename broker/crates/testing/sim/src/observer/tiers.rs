@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use barnabas_metadata::Image;
 use barnabas_partitions::Replica;
-use barnabas_tiering::{Manifest, PartitionId};
+use barnabas_tiering::{EpochStart, Lineage, Manifest, PartitionId};
 
 use super::Finding;
 use crate::client::LEDGER_PRODUCER_ID;
@@ -49,6 +49,33 @@ pub fn find_backlog(cluster: &Cluster, bucket: &AuditedBucket) -> Option<Finding
     })
 }
 
+/// Finds a replica whose remote records are not in the manifest, or whose log has another lineage.
+#[must_use]
+pub fn find_mismatch(cluster: &Cluster, bucket: &AuditedBucket) -> Option<Finding> {
+    replicas(cluster).find_map(|(id, partition, replica)| {
+        let mut remote = replica.log.start_offset()..replica.log.local_start_offset();
+        let (manifest, lineage) = (manifest(bucket, &replica), lineage(&replica));
+        let segments = manifest.map(|it| it.segments_from(remote.start)).unwrap_or_default();
+        if let Some(other) = segments.iter().find(|segment| !lineage.contains(segment)) {
+            let text = format!("{partition} of {id} has {lineage:?}, the bucket {other:?}");
+            return Some((ViolationKind::ReplicasDiffer, text));
+        }
+        let offset = remote.find(|it| manifest.and_then(|all| all.segment_at(*it)).is_none())?;
+        let text = format!("{partition}: {offset} is neither on {id} nor in the bucket");
+        Some((ViolationKind::NotUploaded, text))
+    })
+}
+
+/// Finds a replica that starts below its local log, or whose manifest has segments.
+#[must_use]
+pub fn find_remote(cluster: &Cluster, bucket: &AuditedBucket) -> Option<Finding> {
+    let (id, partition, _) = replicas(cluster).find(|(_, _, replica)| {
+        replica.log.has_remote()
+            || manifest(bucket, replica).and_then(Manifest::end_offset).is_some()
+    })?;
+    Some((ViolationKind::NotDeleted, format!("{partition} of {id} still has remote records")))
+}
+
 /// Finds the manifest of a deleted topic.
 #[must_use]
 pub fn find_obsolete_manifest(image: &Image, bucket: &AuditedBucket) -> Option<Finding> {
@@ -69,6 +96,13 @@ pub fn replicas(cluster: &Cluster) -> impl Iterator<Item = (i32, Partition, Arc<
         let online = node.replicas.partitions.all().into_iter().filter(|it| !it.is_offline());
         online.map(move |it| (id, Partition::new(it.topic(), it.key.partition), it))
     })
+}
+
+pub(super) fn lineage(replica: &Replica) -> Lineage {
+    let epochs = replica.log.epochs();
+    let epochs =
+        epochs.iter().map(|it| EpochStart { epoch: it.epoch, start_offset: it.start_offset });
+    Lineage { epochs: epochs.collect(), end_offset: replica.log.end_offset() }
 }
 
 fn manifest<'a>(bucket: &'a AuditedBucket, replica: &Replica) -> Option<&'a Manifest> {

@@ -50,9 +50,10 @@ impl Run<'_> {
     }
 
     /// Checks that every record is on disk or in the bucket.
-    pub(super) fn observe_bucket(&self, cluster: &Cluster) {
+    pub(super) fn observe_bucket(&self, cluster: &Cluster, observer: &mut Observer) {
         self.world.store.deliver_late();
-        if let Some((kind, text)) = self.bucket(|it| tiers::find_gap(cluster, it, self.history)) {
+        let finding = self.bucket(|it| observer.manifests.observe(cluster, it, self.history));
+        if let Some((kind, text)) = finding {
             self.history.violation(kind, text);
         }
     }

@@ -31,6 +31,7 @@ pub struct AuditedBucket {
     /// The keys that each manifest and the catalog reference, directly or not.
     references: BTreeMap<String, BTreeSet<String>>,
     manifests: BTreeMap<PartitionId, Manifest>,
+    highest_ends: BTreeMap<PartitionId, i64>,
     catalog: Catalog,
     /// What was acknowledged when the running generation started.
     recovery_point: RecoveryPoint,
@@ -67,6 +68,7 @@ impl AuditedBucket {
             objects: MemoryStore::default(),
             references: BTreeMap::new(),
             manifests: BTreeMap::new(),
+            highest_ends: BTreeMap::new(),
             catalog: Catalog::default(),
             recovery_point: RecoveryPoint::default(),
             latest: None,
@@ -99,6 +101,12 @@ impl AuditedBucket {
     #[must_use]
     pub fn manifests(&self) -> &BTreeMap<PartitionId, Manifest> {
         &self.manifests
+    }
+
+    /// The highest end offset of any revision of a manifest, or 0.
+    #[must_use]
+    pub fn highest_end(&self, id: PartitionId) -> i64 {
+        self.highest_ends.get(&id).copied().unwrap_or(0)
     }
 
     /// The last generation that was started.
@@ -208,6 +216,8 @@ impl AuditedBucket {
         let manifest = Manifest::assemble(root, pages)?;
         let own = manifest.segments().iter().filter(|it| !it.is_foreign(cluster_of(key)));
         keys.extend(own.flat_map(keys_of));
+        let highest_end = self.highest_end(manifest.id()).max(manifest.end_offset().unwrap_or(0));
+        self.highest_ends.insert(manifest.id(), highest_end);
         let state = |it: &Manifest| (it.revision(), it.leader_epoch());
         let new = state(&manifest);
         let old = self.manifests.insert(manifest.id(), manifest).as_ref().map(state);
