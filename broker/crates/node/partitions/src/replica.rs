@@ -7,7 +7,9 @@ use arc_swap::ArcSwap;
 use barnabas_bugs::{Bug, invariant, is_seeded};
 use barnabas_metadata::image::is_internal;
 use barnabas_metrics::TopicCounters;
-use barnabas_replication::{LeaderEpoch, Metadata, Partition, ReadableBytes, RoleChange};
+use barnabas_replication::{
+    LeaderEpoch, Metadata, Partition, ReadableBytes, RecoveryState, RoleChange,
+};
 use barnabas_runtime::{DiskMutex, Unpoisoned};
 use barnabas_storage::{AppendInfo, DiskError, Log, LogError};
 
@@ -46,6 +48,8 @@ pub struct Replica {
     pub(super) has_readers: AtomicBool,
     /// Whether the partition is queued for a follower lag check.
     pub(super) is_lagging: AtomicBool,
+    /// Whether the bucket is known to have no records beyond this log.
+    pub(super) is_confirmed: AtomicBool,
 }
 
 /// A snapshot of the offsets that limit reads.
@@ -84,6 +88,7 @@ impl Replica {
             unflushed: AtomicI64::new(0),
             has_readers: AtomicBool::new(false),
             is_lagging: AtomicBool::new(false),
+            is_confirmed: AtomicBool::new(false),
         }
     }
 
@@ -253,6 +258,10 @@ impl Replica {
             // A new leader drops the remote segments that are outside its lineage.
             self.log.forget_uploaded();
         }
+        // A replica that was out of sync may have missed uploads.
+        if !core.is_in_isr() || metadata.recovery_state == RecoveryState::Recovering {
+            self.is_confirmed.store(false, Ordering::Relaxed);
+        }
         if starts_epoch {
             let (epoch, start) = (core.leader_epoch().0, core.end_offset());
             // A starting broker replays old metadata in which it may be leader. Keep the log's
@@ -300,7 +309,7 @@ impl Replica {
     ///
     /// # Errors
     ///
-    /// Fails with `NotLeader`, or `OutOfRange` above the high watermark.
+    /// Fails with `NotLeader`, `AwaitsManifest`, or `OutOfRange` above the high watermark.
     pub fn delete_records(&self, before: i64) -> Result<i64, PartitionError> {
         self.check_online()?;
         let high_watermark = {
@@ -308,6 +317,7 @@ impl Replica {
             if !core.is_leader() {
                 return Err(PartitionError::NotLeader);
             }
+            self.check_history(&core)?;
             core.high_watermark()
         };
         let offset = if before == -1 { high_watermark } else { before };

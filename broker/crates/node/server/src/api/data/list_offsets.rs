@@ -120,6 +120,11 @@ impl OffsetLookup<'_> {
         Ok(match requested.timestamp {
             LATEST => Plan::Known(replica.latest(self.kind).ok_or(self.unavailable())?),
             EARLIEST => Plan::Known(replica.earliest()),
+            // A follower that cannot read the bucket would restart its log there, and expire the
+            // remote records once it leads.
+            _ if is(EARLIEST_LOCAL) && self.kind == ReadKind::Replica => {
+                Plan::Known(replica.earliest())
+            }
             _ if is(EARLIEST_LOCAL) => Plan::Known(replica.earliest_local()),
             _ if is(LATEST_TIERED) => Plan::Known(replica.latest_tiered()),
             _ if is(EARLIEST_PENDING_UPLOAD) => {
