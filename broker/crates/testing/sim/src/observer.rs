@@ -120,6 +120,11 @@ impl Observer {
         }
     }
 
+    /// Announces a config that clients will set more than once.
+    pub fn expect_changes_of(&mut self, config: &'static str) {
+        self.durability.changed_configs.push(config);
+    }
+
     /// The newest image that any node has published.
     #[must_use]
     pub fn newest(&self) -> &Arc<Image> {

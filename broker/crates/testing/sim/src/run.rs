@@ -131,7 +131,7 @@ async fn run(scenario: &Scenario, print: bool) -> SimulationResult {
     if run.prepare(&mut cluster).await {
         match Disruption::of(scenario.seed) {
             Some(it) => {
-                Box::pin(DisruptedRun::new(&run, it, &mut cluster, &mut observer).run()).await
+                Box::pin(DisruptedRun::new(&run, it, &mut cluster, &mut observer).run()).await;
             }
             None => run.run_workload(&mut cluster, &mut observer).await,
         }

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use barnabas_broker::InitialVoters;
+use barnabas_metadata_log::METADATA_DIR;
 use barnabas_storage::SimDisk;
 use barnabas_storage::disk::{Disk, Fault};
 
@@ -51,6 +52,18 @@ impl Host {
             self.voters = InitialVoters::Known;
             self.metadata_losses += 1;
         }
+    }
+
+    /// Removes everything from a volume but `meta.properties` and the metadata log.
+    pub fn wipe_volume(&self, volume: &str) {
+        self.edit_files(|disk| {
+            let entries = disk.list(Path::new(volume)).unwrap_or_default();
+            let is_kept = |name: &str| name == "meta.properties" || name == METADATA_DIR;
+            for entry in entries.iter().filter(|entry| !is_kept(&entry.name)) {
+                let path = Path::new(volume).join(&entry.name);
+                let _ = disk.remove_file(&path).or_else(|_| disk.remove_dir(&path));
+            }
+        });
     }
 
     /// Whether the node can run without this log directory.

@@ -22,13 +22,16 @@ impl Nemesis {
         self.recover(cluster, Recovery::Start(survivor));
     }
 
-    /// Kills all brokers, and restarts them with empty volumes.
+    /// Kills all brokers, and restarts them with empty volumes. In half of the seeds, the log
+    /// directories keep their ids, so that the brokers detect the loss instead of the controller.
     pub fn lose_all_volumes(&mut self, cluster: &mut Cluster) {
+        let keeps_ids = self.scenario.seed.is_multiple_of(2);
         for index in brokers(cluster) {
             let host = &mut cluster.hosts[index];
             host.crash(CrashKind::Kill);
             for volume in host.layout().volumes() {
-                self.maintenance.schedule(host, MaintenanceTask::Replace(volume));
+                let task = if keeps_ids { MaintenanceTask::Wipe } else { MaintenanceTask::Replace };
+                self.maintenance.schedule(host, task(volume));
             }
             self.schedule(10..2_000, Recovery::Start(index));
         }

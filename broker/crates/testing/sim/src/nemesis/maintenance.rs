@@ -21,6 +21,8 @@ pub(super) enum MaintenanceTask {
     Repair(&'static str),
     /// A volume is replaced by an empty one.
     Replace(&'static str),
+    /// A volume loses everything but its directory id and the metadata log.
+    Wipe(&'static str),
     /// A log directory is removed from `log.dirs`.
     Remove(&'static str),
     /// Files are deleted or corrupted.
@@ -125,6 +127,7 @@ impl Maintenance {
         match task {
             MaintenanceTask::Repair(volume) => host.repair_volume(volume),
             MaintenanceTask::Replace(volume) => self.replace(host, volume),
+            MaintenanceTask::Wipe(volume) => host.wipe_volume(volume),
             MaintenanceTask::Remove(volume) => host.remove_log_dir(volume),
             MaintenanceTask::FileFault(file_fault) => {
                 let layout = host.layout().clone();

@@ -16,6 +16,8 @@ pub(super) struct DurabilityChecker {
     /// The end offset of each node's last image.
     last_checked: BTreeMap<i32, i64>,
     newest_end: i64,
+    /// Further configs that the clients of this seed change.
+    pub(super) changed_configs: Vec<&'static str>,
 }
 
 impl DurabilityChecker {
@@ -32,7 +34,7 @@ impl DurabilityChecker {
         }
         if end > self.newest_end {
             self.newest_end = end;
-            for fact in facts(image) {
+            for fact in facts(image, &self.changed_configs) {
                 self.facts.entry(fact).or_insert(end);
             }
         }
@@ -41,7 +43,7 @@ impl DurabilityChecker {
 }
 
 /// Everything in the image that no client removes or changes.
-fn facts(image: &Image) -> Vec<MetadataFact> {
+fn facts(image: &Image, changed_configs: &[&str]) -> Vec<MetadataFact> {
     let mut facts: Vec<MetadataFact> =
         image.cluster.brokers().map(|it| MetadataFact::Broker(it.id)).collect();
     for topic in image.topics.iter().filter(|topic| *topic.name != *RECREATED_TOPIC) {
@@ -54,7 +56,9 @@ fn facts(image: &Image) -> Vec<MetadataFact> {
     // The controller stores the progress of restores as configs.
     let is_lasting = |name: &str| name != RECREATED_TOPIC && !name.starts_with("restore");
     for (resource, configs) in image.configs.iter().filter(|(it, _)| is_lasting(&it.name)) {
-        let lasting = configs.iter().filter(|(name, _)| !is_changed(name));
+        let lasting = configs
+            .iter()
+            .filter(|(name, _)| !is_changed(name) && !changed_configs.contains(&name.as_str()));
         facts.extend(lasting.map(|(name, value)| MetadataFact::Config {
             resource: resource.clone(),
             name: name.clone(),

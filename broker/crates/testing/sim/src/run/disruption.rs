@@ -48,6 +48,9 @@ impl<'a> DisruptedRun<'a> {
             Disruption::DeleteOnDisable => AllowedLoss::Uploaded,
             Disruption::CopyDisabled | Disruption::LostVolumes => AllowedLoss::Nothing,
         });
+        for (name, _) in disruption.configs() {
+            observer.expect_changes_of(name);
+        }
         let nemesis = Nemesis::new(run.world.random.fork(), run.scenario, Arc::clone(run.history));
         let (workers, stop) = (JoinSet::new(), watch::Sender::new(false));
         Self { run, disruption, cluster, observer, nemesis, workers, stop, producers: 0 }
