@@ -190,7 +190,7 @@ impl Catalog {
 
     /// Starts the next generation.
     pub fn start(&mut self, now_ms: i64) {
-        self.last_started += 1;
+        self.last_started = self.last_started.saturating_add(1);
         let generation = self.last_started;
         self.running = Some(Running { generation, started_ms: now_ms, phase: Phase::Offsets });
     }

@@ -87,7 +87,7 @@ impl TopicBackup {
 
     /// The size of the record batches.
     pub fn log_bytes(&self) -> u64 {
-        self.segments().map(|segment| segment.log_bytes).sum()
+        self.segments().map(|segment| segment.log_bytes).fold(0, u64::saturating_add)
     }
 }
 
@@ -99,6 +99,7 @@ impl PartitionBackup {
         };
         (first.base_offset..first.end_offset).contains(&self.log_start_offset)
             && last.end_offset == self.end_offset
+            && self.segments.iter().all(|segment| segment.base_offset < segment.end_offset)
             && self.segments.windows(2).all(|pair| pair[0].end_offset == pair[1].base_offset)
     }
 }

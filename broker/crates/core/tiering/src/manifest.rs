@@ -127,6 +127,11 @@ impl Manifest {
         for segment in segments.skip_while(|segment| segment.end_offset <= log_start_offset) {
             manifest.append(segment).map_err(|error| FormatError::Corrupt(error.to_string()))?;
         }
+        // Leaves room to add the size of the local log.
+        let mut sizes = manifest.segments.iter().map(|segment| segment.log_bytes);
+        if sizes.try_fold(0, i64::checked_add_unsigned).is_none() {
+            return Err(FormatError::Corrupt("the segment sizes overflow".to_owned()));
+        }
         Ok(manifest)
     }
 

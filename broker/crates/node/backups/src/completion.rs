@@ -45,7 +45,11 @@ pub(crate) async fn complete(
         completed_ms: backups.clock().wall_ms(),
         topic_count: generation.topics.len(),
         partition_count: generation.topics.iter().map(|topic| topic.partitions.len()).sum(),
-        log_bytes: generation.topics.iter().map(TopicBackup::log_bytes).sum(),
+        log_bytes: generation
+            .topics
+            .iter()
+            .map(TopicBackup::log_bytes)
+            .fold(0, u64::saturating_add),
         topic_defaults,
         topics,
         metadata,

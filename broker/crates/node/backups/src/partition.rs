@@ -73,7 +73,7 @@ impl PartitionUpload {
             }
         }
         // The cleaner may since have removed records in favour of those after the end offset.
-        let bytes: u64 = segments.iter().map(|segment| segment.log_bytes).sum();
+        let bytes = segments.iter().map(|segment| segment.log_bytes).fold(0, u64::saturating_add);
         let is_consistent = snapshot.compacted_bytes.is_none_or(|expected| expected == bytes);
         let backup = PartitionBackup {
             partition: self.replica.key.partition,

@@ -176,7 +176,7 @@ impl Backups {
 
     /// Writes the next revision unless another write came first. Returns whether it did.
     pub(crate) async fn replace(&self, mut catalog: Catalog, condition: Condition) -> Result<bool> {
-        catalog.revision += 1;
+        catalog.revision = catalog.revision.saturating_add(1);
         let (store, key) = (self.bucket.store()?, catalog_key(self.bucket.cluster_id()));
         match store.put(&key, format::encode(&catalog).into(), condition).await {
             Ok(_) => Ok(true),
