@@ -253,7 +253,12 @@ fn dlq_simulation() -> Result<Tally> {
 fn bucket_simulation() -> Result<Tally> {
     let once = ["--seeds", "700000..700100", "--budget", "180"];
     let twice = ["--seeds", "700000..700008", "--budget", "40"];
-    Ok(simulate(&artifacts::optimized_simulator()?, &once, &twice))
+    let program = artifacts::optimized_simulator()?;
+    let mut tally = simulate(&program, &once, &twice);
+    let once = ["--seeds", "750000..750100", "--budget", "90"];
+    let twice = ["--seeds", "750000..750005", "--budget", "20"];
+    tally.add(simulate(&program, &once, &twice));
+    Ok(tally)
 }
 
 fn schema_simulation() -> Result<Tally> {

@@ -333,13 +333,17 @@ impl Partitions {
                 nth.map_or(AssignedDirectory::Unavailable, AssignedDirectory::Online)
             }
         };
+        // The log can continue after the bucket's records if the user accepts losing the others.
+        let is_replaceable =
+            opening.settings.log.is_tiered && opening.settings.unclean_leader_election;
+        let is_last = !is_replaceable && opening.image.isr.iter().all(|id| *id == me);
         let unplaced = UnplacedPartition {
             assigned,
             preferred: online.iter().position(|(dir, _)| Some(&dir.path) == preferred.as_ref()),
             is_old: self.is_old(&opening.key),
             has_offline_dirs: !self.absent.is_empty() || candidates.len() < self.dirs.len(),
             // Before this process is registered, the metadata may be old.
-            is_only_copy: !self.has_started() || opening.image.isr.iter().all(|id| *id == me),
+            is_only_copy: !self.has_started() || is_last,
         };
         let choice = choose_directory(&unplaced, &candidates);
         let nth = match choice {
@@ -359,7 +363,8 @@ impl Partitions {
                 tracing::error!(
                     %partition,
                     "the only in-sync replica is in a directory removed from log.dirs: restore \
-                     the directory or delete the topic"
+                     the directory or delete the topic; a tiered topic continues from the bucket \
+                     if you set unclean.leader.election.enable=true and restart this broker"
                 );
                 return None;
             }
