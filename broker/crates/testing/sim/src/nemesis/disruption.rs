@@ -22,9 +22,10 @@ impl Nemesis {
         self.recover(cluster, Recovery::Start(survivor));
     }
 
-    /// Kills all brokers, and restarts them with empty volumes.
+    /// Kills all brokers, and restarts them with empty volumes. In half of the seeds, the log
+    /// directories keep their ids, so that the brokers detect the loss instead of the controller.
     pub fn lose_all_volumes(&mut self, cluster: &mut Cluster) {
-        let keeps_ids = self.scenario.keeps_directory_ids();
+        let keeps_ids = self.scenario.seed.is_multiple_of(2);
         for index in brokers(cluster) {
             let host = &mut cluster.hosts[index];
             host.crash(CrashKind::Kill);

@@ -98,18 +98,10 @@ impl Scenario {
             configs: Vec::new(),
         }];
         bucket::tier(&mut self.topics, &random, false);
-        let has_new_volumes = disruption == Disruption::LostVolumes && !self.keeps_directory_ids();
         let topic = &mut self.topics[0];
         topic.set("internal.segment.bytes", &random.within(1_000..2_500));
         topic.set("min.insync.replicas", &self.min_isr);
-        topic.set("unclean.leader.election.enable", &(is_unclean || has_new_volumes));
+        topic.set("unclean.leader.election.enable", &!self.guarantees.durable);
         self
-    }
-
-    /// Whether lost volumes are wiped instead of replaced. Brokers detect the former, and the
-    /// controller the latter.
-    #[must_use]
-    pub fn keeps_directory_ids(&self) -> bool {
-        self.seed.is_multiple_of(2)
     }
 }
