@@ -40,6 +40,12 @@ pub struct SliceChunk {
 }
 
 impl SliceIndex {
+    /// A slice without records or state that ends at `offset`.
+    #[must_use]
+    pub fn empty_at(offset: i64) -> Self {
+        Self { base_offset: offset, end_offset: offset, ..Self::default() }
+    }
+
     /// Largest timestamp, in milliseconds; -1 if there is none.
     #[must_use]
     pub fn max_timestamp(&self) -> i64 {

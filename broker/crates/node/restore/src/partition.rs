@@ -71,7 +71,7 @@ impl PartitionLoad<'_> {
         let start = writer.manifest().log_start_offset();
         let index = match writer.manifest().segments().last() {
             Some(last) => bucket.index(last).await?,
-            None => empty_slice(start),
+            None => SliceIndex::empty_at(start),
         };
         self.install(start, index).await
     }
@@ -80,7 +80,7 @@ impl PartitionLoad<'_> {
     async fn download(&self) -> Result<bool, RestoreError> {
         let PartitionBackup { segments, end_offset, .. } = self.backup;
         let start = segments.first().map_or(*end_offset, |first| first.base_offset);
-        self.install(start, empty_slice(start)).await?;
+        self.install(start, SliceIndex::empty_at(start)).await?;
         let mut downloaded = 0;
         for segment in segments {
             let before = self.replica.log.end_offset();
@@ -172,8 +172,4 @@ impl PartitionLoad<'_> {
             (Arc::clone(&self.replica), Arc::clone(&self.context.partitions));
         Ok(self.context.bucket.blocking(move || job(&replica, &partitions)).await??)
     }
-}
-
-fn empty_slice(offset: i64) -> SliceIndex {
-    SliceIndex { base_offset: offset, end_offset: offset, ..SliceIndex::default() }
 }

@@ -80,7 +80,7 @@ impl Leader<'_> {
         let index = match manifest.segments().last() {
             Some(last) => self.bucket.index(last).await?,
             // Everything has expired, but consumers have committed these offsets.
-            None => SliceIndex { base_offset: next, end_offset: next, ..SliceIndex::default() },
+            None => SliceIndex::empty_at(next),
         };
         let (start, clock) =
             (start.max(manifest.log_start_offset()), Arc::clone(&self.bucket.clock));

@@ -89,7 +89,7 @@ impl Log {
                 Some(previous) => Producers::restore_all(previous.producers.clone(), from),
                 None => self.producers_at(view, from)?,
             };
-            let index = SliceIndex { base_offset: from, end_offset: from, ..SliceIndex::default() };
+            let index = SliceIndex::empty_at(from);
             let mut slice = LogSlice { ranges: Vec::new(), index, truncations };
             for (number, segment) in view.segments.iter().enumerate().skip(view.floor(from)) {
                 let until = view.end_of(number).min(request.until);
