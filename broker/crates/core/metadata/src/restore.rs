@@ -63,6 +63,12 @@ pub fn awaits_metadata(image: &Image, file: &BTreeMap<String, String>) -> bool {
     RestorePhase::of(image, file).is_some_and(|phase| phase <= RestorePhase::Metadata)
 }
 
+/// Whether the static configs in `file` name a backup to restore.
+#[must_use]
+pub fn has_source(file: &BTreeMap<String, String>) -> bool {
+    file.get(SOURCE_CONFIG).is_some_and(|url| !url.trim().is_empty())
+}
+
 /// The effective value of [`HOLD_CONFIG`] for the whole cluster.
 #[must_use]
 pub fn holds_listeners(image: &Image, file: &BTreeMap<String, String>) -> bool {
@@ -78,9 +84,8 @@ impl RestorePhase {
     /// The current phase, or `None` if no restore was requested. `file` has the static configs.
     #[must_use]
     pub fn of(image: &Image, file: &BTreeMap<String, String>) -> Option<Self> {
-        let is_requested = file.get(SOURCE_CONFIG).is_some_and(|url| !url.trim().is_empty());
         let initial = if image.topics.is_empty() { Self::Pending } else { Self::Refused };
-        Self::stored(image).or(is_requested.then_some(initial))
+        Self::stored(image).or(has_source(file).then_some(initial))
     }
 
     /// The phase in the metadata log.

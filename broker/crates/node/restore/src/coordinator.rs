@@ -117,8 +117,7 @@ async fn is_independent(
             if checks.passed.get(&id) == Some(&partition.leader_epoch) {
                 continue;
             }
-            let is_restored = partition.leader_epoch > partition.partition_epoch;
-            if is_restored && !partition.has_leader() && !partition.is_restoring() {
+            if partition.is_restored() && !partition.has_leader() && !partition.is_restoring() {
                 return Err(RestoreError::Offline(format!("{}-{number}", topic.name)));
             }
             is_replicated &= partition.has_leader() && partition.isr.len() >= partition.min_isr(2);

@@ -277,9 +277,7 @@ impl<'a> PartitionChangeBuilder<'a> {
     /// it is elected out of sync, or it is the only candidate and has lost its log.
     fn needs_reload(&self) -> bool {
         let PartitionImage { isr, elr, last_known_elr, .. } = self.partition;
-        // Only a restore starts the leader epoch above the partition epoch.
-        let is_restored = self.partition.leader_epoch > self.partition.partition_epoch;
-        if !self.rules.has_restore_source || !is_restored {
+        if !self.rules.has_restore_source || !self.partition.is_restored() {
             return false;
         }
         let candidates = || isr.iter().chain(elr).chain(last_known_elr);

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use barnabas_bugs::{Bug, is_seeded};
 use barnabas_metadata::image::{Image, PartitionImage};
 use barnabas_metadata::record::{MetadataRecord, PartitionChangeRecord};
-use barnabas_metadata::restore::{RestorePhase, SOURCE_CONFIG};
+use barnabas_metadata::restore::{RestorePhase, has_source};
 use barnabas_wire::Uuid;
 
 use super::{Election, ElectionRules, PartitionChangeBuilder};
@@ -165,7 +165,7 @@ impl Controller {
     fn rules_with(&self, min_isr: usize) -> ElectionRules {
         let phase = RestorePhase::stored(&self.state);
         let has_restore_source = phase.is_some_and(|phase| phase < RestorePhase::Independent)
-            && self.config.file.get(SOURCE_CONFIG).is_some_and(|url| !url.trim().is_empty());
+            && has_source(&self.config.file);
         ElectionRules {
             version: self.metadata_version(),
             elr_enabled: self.elr_enabled(),

@@ -57,13 +57,19 @@ impl PartitionImage {
         self.leader != NO_LEADER
     }
 
-    /// Whether the partition waits for a replica to load it from a backup. Only a restore starts
-    /// the leader epoch above the partition epoch, and an earlier leader would be in one of the
-    /// three sets.
+    /// Whether a restore created the partition. Only a restore starts the leader epoch above the
+    /// partition epoch.
+    #[must_use]
+    pub fn is_restored(&self) -> bool {
+        self.leader_epoch > self.partition_epoch
+    }
+
+    /// Whether the partition waits for a replica to load it from a backup. An earlier leader would
+    /// be in one of the three sets.
     #[must_use]
     pub fn is_restoring(&self) -> bool {
         self.leader_recovery_state == LeaderRecoveryState::Recovering
-            && self.leader_epoch > self.partition_epoch
+            && self.is_restored()
             && self.isr.is_empty()
             && self.elr.is_empty()
             && self.last_known_elr.is_empty()
