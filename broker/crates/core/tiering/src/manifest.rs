@@ -51,6 +51,14 @@ pub struct PageRef {
     pub end_offset: i64,
 }
 
+impl PageRef {
+    /// A page from [`Manifest::page`] may lack its first segments.
+    fn matches(&self, page: &Page) -> bool {
+        page.segments.first().is_some_and(|first| first.base_offset >= self.id.base_offset)
+            && page.segments.last().is_some_and(|last| last.end_offset == self.end_offset)
+    }
+}
+
 /// The content of a `.page` object.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Page {
@@ -106,8 +114,8 @@ impl Manifest {
 
     /// Joins a root with its pages, which must be in the root's order.
     pub fn assemble(root: ManifestRoot, pages: Vec<Page>) -> Result<Self, FormatError> {
-        let ends = pages.iter().map(|page| page.segments.last().map(|last| last.end_offset));
-        if !ends.eq(root.pages.iter().map(|page| Some(page.end_offset))) {
+        let is_match = |(reference, page): (&PageRef, &Page)| reference.matches(page);
+        if root.pages.len() != pages.len() || !root.pages.iter().zip(&pages).all(is_match) {
             return Err(FormatError::Corrupt("a page does not match the manifest".to_owned()));
         }
         let ManifestRoot { id, topic, leader_epoch, revision, log_start_offset, .. } = root;

@@ -81,6 +81,15 @@ fn rejects_unknown_versions_and_corrupt_objects() {
 }
 
 #[test]
+fn rejects_page_that_starts_below_its_reference() {
+    let (mut root, pages) = manifest(&[4; 130]).next_revision("c-1", 0);
+    let pages: Vec<_> = pages.into_iter().map(|(_, page)| page).collect();
+    assert!(Manifest::assemble(root.clone(), pages.clone()).is_ok());
+    root.pages[0].id.base_offset += 1;
+    assert!(Manifest::assemble(root, pages).is_err());
+}
+
+#[test]
 fn parses_only_keys_in_canonical_form() {
     let id = ObjectId { committer: Committer::Generation(7), ..segment(10, 0).id };
     let key = id.key(ObjectKind::Index);
