@@ -61,9 +61,10 @@ pub fn seed(source: &mut Source) -> Vec<u8> {
 /// A cluster with one partition and one user.
 pub(crate) fn image() -> Image {
     let topic_id = PARTITION.topic_id;
+    let partition = PartitionRecord { topic_id, partition_id: 0, ..Default::default() };
     let records: [MetadataRecord; 3] = [
         TopicRecord { name: "t".to_owned(), topic_id }.into(),
-        PartitionRecord { topic_id, replicas: vec![1], isr: vec![1], ..Default::default() }.into(),
+        PartitionRecord { replicas: vec![1], isr: vec![1], ..partition }.into(),
         UserScramCredentialRecord { name: "u".into(), mechanism: 1, ..Default::default() }.into(),
     ];
     Image::from_records(&records, Provenance::default()).unwrap_or_default()
