@@ -260,6 +260,8 @@ const DEPENDS_ON: &[(&str, &[&str])] = &[
     (
         "barnabas-fuzz",
         &[
+            "backup",
+            "tiering",
             "wire",
             "records",
             "storage",

@@ -6,8 +6,8 @@ use barnabas_wire::Source;
 
 use crate::json::{CLUSTER, PARTITION, segment};
 
-/// Parses a key. Only its canonical form may be accepted, and the sweeper may delete nothing outside
-/// the cluster's directory and the probes.
+/// Parses a key. Only its canonical form may be accepted, and the sweeper may delete nothing
+/// outside the cluster's directory and the probes.
 pub fn run(data: &[u8]) {
     let key = String::from_utf8_lossy(data);
     if let Some((id, kind)) = ObjectId::from_key(&key) {
@@ -21,11 +21,11 @@ pub fn run(data: &[u8]) {
     }
     let mut orphans = Orphans::default();
     // The first scan only marks an orphan.
-    for now_ms in 0..2 {
+    for time_ms in 0..2 {
         let mut scan = Scan::default();
         scan.add_key(CLUSTER, key.to_string());
         scan.retain_topics(|_| false);
-        for deleted in orphans.sweep(scan, &Catalog::default(), now_ms, 0).delete {
+        for deleted in orphans.sweep(scan, &Catalog::default(), time_ms, 0).delete {
             let is_own = deleted.split_once('/').is_some_and(|(first, _)| first == CLUSTER);
             assert!(is_own || deleted.starts_with(Scan::PROBES), "{deleted}");
         }

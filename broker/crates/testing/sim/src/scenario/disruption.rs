@@ -61,8 +61,8 @@ impl Disruption {
 }
 
 impl Scenario {
-    /// Reduces a scenario with a disruption to one tiered topic, and to faults that destroy no data.
-    /// The controller has its own node, so that the quorum outlives the brokers.
+    /// Reduces a scenario with a disruption to one tiered topic, and to faults that destroy no
+    /// data. The controller has its own node, so that the quorum outlives the brokers.
     pub(super) fn with_disruption(mut self) -> Self {
         let Some(disruption) = Disruption::of(self.seed) else { return self };
         let is_unclean = disruption == Disruption::UncleanElections;
