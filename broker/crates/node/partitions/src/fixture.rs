@@ -5,7 +5,9 @@ use std::sync::Arc;
 
 use barnabas_metadata::Image;
 use barnabas_metadata::image::{Delta, Provenance};
-use barnabas_metadata::record::{FeatureLevelRecord, MetadataRecord, PartitionRecord, TopicRecord};
+use barnabas_metadata::record::{
+    ConfigRecord, FeatureLevelRecord, MetadataRecord, PartitionRecord, TopicRecord,
+};
 use barnabas_metrics::Metrics;
 use barnabas_replication::{Config, NodeId};
 use barnabas_runtime::SystemClock;
@@ -30,6 +32,16 @@ pub(crate) fn start(disk: &SimDisk, absent: Vec<PathBuf>) -> Arc<Partitions> {
 
 /// Applies `t-0` on brokers 1 and 2, led by the first member of the ISR. Any other is in the ELR.
 pub(crate) async fn apply(partitions: &Arc<Partitions>, directory: Uuid, isr: &[i32]) {
+    apply_with(partitions, directory, isr, &[]).await;
+}
+
+/// Like [`apply`], with the topic configs in `enabled` set to `true`.
+pub(crate) async fn apply_with(
+    partitions: &Arc<Partitions>,
+    directory: Uuid,
+    isr: &[i32],
+    enabled: &[&str],
+) {
     let partition = PartitionRecord {
         topic_id: KEY.topic,
         partition_id: KEY.partition,
@@ -46,6 +58,11 @@ pub(crate) async fn apply(partitions: &Arc<Partitions>, directory: Uuid, isr: &[
     let mut delta = Delta::new(&image);
     for record in [MetadataRecord::from(version), topic.into(), partition.into()] {
         delta.replay(&record).unwrap();
+    }
+    for &name in enabled {
+        let (name, value) = (name.into(), Some("true".into()));
+        let config = ConfigRecord { resource_type: 2, resource_name: "t".into(), name, value };
+        delta.replay(&config.into()).unwrap();
     }
     let provenance = Provenance { offset: 1, epoch: 1, last_contained_log_timestamp: 0 };
     let (image, changes) = delta.finish(provenance);

@@ -5,7 +5,7 @@ use barnabas_storage::directory::{OffsetCheckpoint, TopicPartition};
 use barnabas_storage::disk::{CrashKind, Fault, FaultKind};
 use barnabas_wire::Uuid;
 
-use crate::fixture::{DIR, DIR_ID, KEY, apply, start};
+use crate::fixture::{DIR, DIR_ID, KEY, apply, apply_with, start};
 
 /// The disk after a clean shutdown, with an empty log.
 async fn stopped() -> SimDisk {
@@ -58,6 +58,17 @@ async fn leader_retries_handover_while_directory_is_absent() {
     partitions.set_started();
     apply(&partitions, Uuid::UNASSIGNED_DIR, &[1]).await;
     assert!(partitions.has_open_failures() && !partitions.assignments.has_lost());
+}
+
+#[tokio::test]
+async fn replaces_only_copy_if_topic_is_tiered_and_allows_unclean_election() {
+    let (tiered, unclean) = ("remote.storage.enable", "unclean.leader.election.enable");
+    for enabled in [&[][..], &[tiered], &[unclean], &[tiered, unclean]] {
+        let partitions = start(&SimDisk::new(0), Vec::new());
+        partitions.set_started();
+        apply_with(&partitions, Uuid([6; 16]), &[1], enabled).await;
+        assert_eq!(partitions.get(&KEY).is_some(), enabled.len() == 2, "{enabled:?}");
+    }
 }
 
 #[tokio::test]
