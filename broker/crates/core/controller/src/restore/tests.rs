@@ -1,6 +1,7 @@
 use barnabas_metadata::image::{ConfigResource, NO_LEADER};
 use barnabas_metadata::record::{
-    AccessControlEntryRecord, DelegationTokenRecord, ProducerIdsRecord, UserScramCredentialRecord,
+    AccessControlEntryRecord, ClientQuotaRecord, DelegationTokenRecord, EntityData,
+    ProducerIdsRecord, UserScramCredentialRecord,
 };
 use barnabas_metadata::restore::{HOLD_CONFIG, SOURCE_CONFIG};
 use barnabas_wire::api::alter_partition::{
@@ -38,7 +39,10 @@ fn backup(partitions: usize) -> RestoredCluster {
     old.configure(4, "", "log.retention.ms", Some("5"));
     old.configure(4, "", HOLD_CONFIG, Some("false"));
     old.configure(4, "0", "log.retention.ms", Some("6"));
+    let entity = vec![EntityData { entity_type: "user".to_owned(), entity_name: None }];
+    let key = "producer_byte_rate".to_owned();
     let records = [
+        ClientQuotaRecord { entity, key, value: 9.0, remove: false }.into(),
         AccessControlEntryRecord { id: Uuid([1; 16]), ..Default::default() }.into(),
         ProducerIdsRecord { next_producer_id: 3_000, ..Default::default() }.into(),
         DelegationTokenRecord { token_id: "token".to_owned(), ..Default::default() }.into(),
@@ -194,6 +198,8 @@ fn restores_metadata_in_bounded_batches() {
     assert_eq!(state.scram.get(1, "admin").unwrap().iterations, 8192);
     assert!(state.scram.get(1, "app").is_some() && state.tokens.get("token").is_some());
     assert!(state.producer_ids.next_producer_id > 3_000);
+    let quotas = state.quotas.get(&[("user".to_owned(), None)].into()).unwrap();
+    assert_eq!(quotas.get("producer_byte_rate"), Some(&9.0));
 }
 
 #[test]
