@@ -40,19 +40,24 @@ struct Clients<'a> {
 }
 
 pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
-    let store = Store::start(fixture)?;
+    let mut store = Store::start(fixture)?;
     let source = fixture.sibling("source");
     source.kubernetes.restricted_namespace(&source.namespace)?;
     let backed_up = back_up(&source, &store);
+    // A later backup would lack the users that the namespace deletion revokes.
+    let moved = store.change_endpoint();
     let deleted = delete_namespace(&source);
     let (clients, expected) = backed_up?;
-    deleted?;
+    moved.and(deleted)?;
 
     let source_objects = objects(&store, "first")?;
     restore(fixture, &store)?;
     let what = "the users' Secrets have the new addresses";
     fixture.kubernetes.until(what, READY_TIMEOUT, || redirect(fixture, &clients).map(|()| true))?;
     let Clients { app, device, by_password, by_certificate } = &clients;
+    let selector = "--field-selector=reason=RestoredUsersRevoked";
+    let revoked = fixture.kubectl(&["get", "events", selector])?;
+    ensure!(revoked.contains("left") && revoked.contains("lost"), "not revoked: {revoked}");
     ensure!(by_certificate.topics()?.is_empty(), "a deleted user has ACLs");
     ensure!(!by_password.can_authenticate()?, "a deleted user has a password");
     ensure!(device.receive("orders")?.lines().count() == 100, "the mTLS user misses records");
@@ -148,7 +153,7 @@ fn apply_manifests(
     ] {
         spec["clusterRef"] = json!({"name": cluster});
         if kind != "KafkaUser" {
-            // The finalizers must not remove anything from the last backup.
+            // These finalizers must not block the namespace deletion.
             spec["deletionPolicy"] = json!("Delete");
         }
         let head = format!("apiVersion: kafka.barnabas.dev/v1alpha1\nkind: {kind}");

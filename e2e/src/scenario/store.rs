@@ -26,6 +26,12 @@ impl Store {
         Ok(Self { proxy: StoreProxy::start(server.address(), Duration::ZERO)?, server, _dir: dir })
     }
 
+    /// Moves the store to another port, which cuts off the clusters that use it.
+    pub(super) fn change_endpoint(&mut self) -> Result<()> {
+        self.proxy = StoreProxy::start(self.server.address(), Duration::ZERO)?;
+        Ok(())
+    }
+
     /// The value of `spec.tieredStorage`.
     pub(super) fn spec(&self, prefix: &str, backup: &Value) -> Value {
         json!({
