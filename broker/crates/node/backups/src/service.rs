@@ -15,7 +15,7 @@ use barnabas_objects::{Condition, StoreError};
 use barnabas_partitions::Partitions;
 use barnabas_runtime::{Clock, Unpoisoned, machine};
 use barnabas_storage::Disk;
-use barnabas_tiered_storage::ClusterBucket;
+use barnabas_tiered_storage::{BucketError, ClusterBucket};
 use barnabas_tiering::format;
 use futures::future::BoxFuture;
 
@@ -102,7 +102,12 @@ impl Backups {
     /// The status, from memory.
     pub fn status(&self) -> BackupStatus {
         let [uploader, coordinator, sweep_error] = self.errors.lock().unpoisoned().clone();
-        let error = uploader.or(coordinator);
+        // No task runs, and so none fails, while another cluster owns the prefix.
+        let claim = match self.bucket.store() {
+            Err(BucketError::Claim(error)) if self.settings.enabled => Some(error.to_string()),
+            _ => None,
+        };
+        let error = claim.or(uploader).or(coordinator);
         BackupStatus { error, sweep_error, ..self.status.lock().unpoisoned().clone() }
     }
 
