@@ -16,6 +16,9 @@ use base64::engine::general_purpose::STANDARD;
 
 use crate::error::StartError;
 
+const MISSING_KEY: &str = "Warning: the backup's credentials will not be restored. Set \
+                           barnabas.restore.key.file before the first start to restore them.";
+
 /// Returns the lines to print. With a restore key, they include the backup's secret files, still
 /// encrypted, from which the operator recreates the CAs.
 pub(crate) async fn check(config: &BucketConfig) -> Result<Vec<String>, StartError> {
@@ -36,7 +39,10 @@ async fn check_source(config: &RestoreConfig) -> Result<Vec<String>, Box<dyn Err
     let mut lines = vec![format!("{url} has backup {generation} of cluster {id}.")];
     let warning = reader.catalog().await?.deleted_topics_warning(generation);
     lines.extend(warning.map(|warning| format!("Warning: {warning}")));
-    let Some(key) = key else { return Ok(lines) };
+    let Some(key) = key else {
+        lines.extend(summary.secrets.as_ref().map(|_| MISSING_KEY.to_owned()));
+        return Ok(lines);
+    };
     if let Some(secrets) = summary.secrets.as_ref().filter(|it| it.key_id != key.id()) {
         let (expected, given) = (secrets.key_id.clone(), key.id().to_owned());
         return Err(ReadError::WrongKey { expected, given }.into());

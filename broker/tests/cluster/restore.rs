@@ -5,6 +5,7 @@ mod fixture;
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
 use barnabas_records::{BatchOptions, ProducerFields};
 use barnabas_wire::api::alter_user_scram_credentials::ScramCredentialUpsertion;
@@ -121,6 +122,7 @@ fn loads_partitions_again_after_loss_of_only_loaded_replica() {
     let settings = format!("barnabas.restore.url=file://{}\n", source.display());
     let mut new = Fixture::start(dir.path(), NEW_CLUSTER, &settings);
     new.await_phase("Serving");
+    eventually(TIMEOUT, || new.nodes.stderr(0).contains("credentials are not restored"));
     assert_eq!(new.nodes.terminate(2), Some(0));
     fs::rename(&hidden, &data).unwrap();
     assert_eq!(TOPICS.map(|(topic, _)| new.content(topic)), expected);
@@ -136,6 +138,26 @@ fn loads_partitions_again_after_loss_of_only_loaded_replica() {
     new.await_phase("Independent");
     fs::remove_dir_all(&source).unwrap();
     assert_eq!(TOPICS.map(|(topic, _)| new.content(topic)), expected);
+}
+
+#[test]
+fn reports_missing_restore_key_and_claimed_prefix() {
+    let dir = shared_dir();
+    Fixture::start(dir.path(), CLUSTER, "").await_backup();
+    let source = dir.path().join(CLUSTER);
+    let empty = tempfile::tempdir().unwrap();
+    let output = Command::new(env!("CARGO_BIN_EXE_barnabas-broker"))
+        .arg("check-bucket")
+        .arg(format!("--override=barnabas.bucket.url=file://{}", empty.path().display()))
+        .arg(format!("--override=barnabas.restore.url=file://{}", source.display()))
+        .output()
+        .unwrap();
+    let printed = String::from_utf8_lossy(&output.stdout);
+    assert!(printed.contains("credentials will not be restored"), "{output:?}");
+
+    let settings = format!("barnabas.bucket.url=file://{}\n", source.display());
+    let twin = Fixture::start(dir.path(), NEW_CLUSTER, &settings);
+    eventually(TIMEOUT, || twin.status(1, "/backup")["error"].to_string().contains(CLUSTER));
 }
 
 #[test]

@@ -66,6 +66,9 @@ pub(crate) async fn cluster(context: &RestoreContext) -> Result<RestoredCluster,
         None => None,
     };
     let image = reader.image(&summary, key.as_ref()).await?;
+    if key.is_none() && summary.secrets.is_some() {
+        tracing::warn!("credentials are not restored: barnabas.restore.key.file is not set");
+    }
     let topics = reader.generation(&summary).await?.topics.iter().map(metadata_of).collect();
     let source = ClusterRestore {
         source_cluster_id: reader.cluster_id().to_owned(),
