@@ -416,7 +416,7 @@ pub enum NetworkPolicyMode {
     Unmanaged,
 }
 
-/// The pull policy of the broker image: `Always`, `IfNotPresent` (default) or `Never`.
+/// The image pull policy: `Always`, `IfNotPresent` (default) or `Never`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum ImagePullPolicy {
     /// Pull whenever a pod starts.

@@ -7,7 +7,10 @@ use kube::CustomResourceExt;
 use serde_json::Value;
 
 use crate::cluster::ListenerOauth;
-use crate::{KafkaCluster, KafkaSchema, KafkaTenant, KafkaTopic, KafkaUser, condition, tenant};
+use crate::{
+    KafkaCluster, KafkaConnect, KafkaConnector, KafkaMirror, KafkaSchema, KafkaTenant, KafkaTopic,
+    KafkaUser, condition, tenant,
+};
 
 /// Every CustomResourceDefinition, ready to apply.
 ///
@@ -21,6 +24,9 @@ pub fn definitions() -> Vec<CustomResourceDefinition> {
         KafkaUser::crd(),
         KafkaTenant::crd(),
         KafkaSchema::crd(),
+        KafkaConnect::crd(),
+        KafkaConnector::crd(),
+        KafkaMirror::crd(),
     ];
     all.into_iter().map(finish).collect()
 }

@@ -1,5 +1,6 @@
-//! The custom resources of Barnabas: `KafkaCluster`, `KafkaTopic`, `KafkaUser`, `KafkaSchema` and
-//! `KafkaTenant`, in the API group `kafka.barnabas.dev`.
+//! The custom resources of Barnabas: `KafkaCluster`, `KafkaTopic`, `KafkaUser`, `KafkaSchema`,
+//! `KafkaTenant`, `KafkaConnect`, `KafkaConnector` and `KafkaMirror`, in the API group
+//! `kafka.barnabas.dev`.
 //!
 //! Errors that do not depend on cluster state are rejected at admission, by the schema or by a CEL
 //! rule with an actionable message. [`definitions`] returns the CRDs, and the `crdgen` binary
@@ -10,10 +11,13 @@
 pub mod cluster;
 pub mod condition;
 pub mod config;
+pub mod connect;
+pub mod connector;
 mod definition;
 mod effective;
 #[cfg(debug_assertions)]
 pub mod instances;
+pub mod mirror;
 pub mod preview;
 pub mod schema;
 pub mod tenant;
@@ -21,7 +25,10 @@ pub mod topic;
 pub mod user;
 
 pub use cluster::{KafkaCluster, KafkaClusterSpec, KafkaClusterStatus};
+pub use connect::{KafkaConnect, KafkaConnectSpec, KafkaConnectStatus};
+pub use connector::{KafkaConnector, KafkaConnectorSpec, KafkaConnectorStatus};
 pub use definition::definitions;
+pub use mirror::{KafkaMirror, KafkaMirrorSpec, KafkaMirrorStatus};
 pub use schema::{KafkaSchema, KafkaSchemaSpec, KafkaSchemaStatus};
 pub use tenant::{KafkaTenant, KafkaTenantSpec, KafkaTenantStatus};
 pub use topic::{DeletionPolicy, KafkaTopic, KafkaTopicSpec, KafkaTopicStatus, Placement};

@@ -11,9 +11,11 @@ use serde_json::Value;
 use crate::topic::ClusterRef;
 use crate::{condition, effective};
 
+mod connect;
 mod limits;
 mod selector;
 
+pub use connect::TenantConnect;
 pub use limits::TenantLimits;
 pub(crate) use selector::reject_unknown_keys;
 pub use selector::{LabelOperator, LabelRequirement, NamespaceSelector};
@@ -131,6 +133,10 @@ pub struct KafkaTenantSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "limits::schema")]
     pub limits: Option<TenantLimits>,
+
+    /// Allows KafkaConnects in the tenant's namespaces. By default, they are rejected.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub connect: Option<TenantConnect>,
 }
 
 /// The observed state of the tenant.
@@ -181,6 +187,10 @@ pub struct TenantGrant {
     /// The value of each limit: an integer, or `unlimited`.
     #[schemars(schema_with = "effective::limits_schema")]
     pub limits: BTreeMap<String, Value>,
+
+    /// What KafkaConnects may run and read. Absent if they are not allowed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub connect: Option<TenantConnect>,
 }
 
 /// A namespace's usage of the tenant limits.
@@ -243,6 +253,7 @@ impl KafkaTenantSpec {
             read_only_topic_prefixes: self.read_only_topic_prefixes.clone(),
             topic_configs: effective::truncated(topic_configs),
             limits: effective::limits(&self.limits.unwrap_or_default().by_key()),
+            connect: self.connect.clone(),
         }
     }
 }

@@ -248,7 +248,7 @@ spec:
                 pattern: ^[^\s]+$
                 type: string
               imagePullPolicy:
-                description: 'The pull policy of the broker image: `Always`, `IfNotPresent` (default) or `Never`.'
+                description: 'The image pull policy: `Always`, `IfNotPresent` (default) or `Never`.'
                 enum:
                 - Always
                 - IfNotPresent

@@ -62,6 +62,37 @@ spec:
                 x-kubernetes-validations:
                 - message: 'a KafkaTenant must be in the namespace of its KafkaCluster: create it there, and remove clusterRef.namespace'
                   rule: '!has(self.__namespace__)'
+              connect:
+                description: Allows KafkaConnects in the tenant's namespaces. By default, they are rejected.
+                properties:
+                  images:
+                    description: The allowed plugin and worker images. A trailing `*` after `/`, `:` or `@` marks a prefix, and `*` alone allows all. The operator's default worker image is always allowed.
+                    items:
+                      maxLength: 512
+                      minLength: 1
+                      pattern: ^([*]|[^\s*]+([/:@][*])?)$
+                      type: string
+                    maxItems: 64
+                    type: array
+                    x-kubernetes-list-type: set
+                  maxReplicas:
+                    description: The maximum number of workers per namespace, over all its KafkaConnects.
+                    maximum: 1000.0
+                    minimum: 1.0
+                    type: integer
+                  secrets:
+                    description: The Secrets of its namespace that a KafkaConnect may list in `secrets` and `imagePullSecrets`. A trailing `*` marks a prefix. By default, none are allowed.
+                    items:
+                      maxLength: 253
+                      minLength: 1
+                      pattern: ^([a-z0-9][-a-z0-9.]*)?[a-z0-9*]$
+                      type: string
+                    maxItems: 64
+                    type: array
+                    x-kubernetes-list-type: set
+                required:
+                - maxReplicas
+                type: object
               groupPrefixes:
                 description: The allowed prefixes of consumer group IDs and transactional IDs. Defaults to `topicPrefixes`.
                 items:
@@ -250,6 +281,37 @@ spec:
               effectiveGrant:
                 description: The access that the stored spec grants, with defaults applied.
                 properties:
+                  connect:
+                    description: What KafkaConnects may run and read. Absent if they are not allowed.
+                    properties:
+                      images:
+                        description: The allowed plugin and worker images. A trailing `*` after `/`, `:` or `@` marks a prefix, and `*` alone allows all. The operator's default worker image is always allowed.
+                        items:
+                          maxLength: 512
+                          minLength: 1
+                          pattern: ^([*]|[^\s*]+([/:@][*])?)$
+                          type: string
+                        maxItems: 64
+                        type: array
+                        x-kubernetes-list-type: set
+                      maxReplicas:
+                        description: The maximum number of workers per namespace, over all its KafkaConnects.
+                        maximum: 1000.0
+                        minimum: 1.0
+                        type: integer
+                      secrets:
+                        description: The Secrets of its namespace that a KafkaConnect may list in `secrets` and `imagePullSecrets`. A trailing `*` marks a prefix. By default, none are allowed.
+                        items:
+                          maxLength: 253
+                          minLength: 1
+                          pattern: ^([a-z0-9][-a-z0-9.]*)?[a-z0-9*]$
+                          type: string
+                        maxItems: 64
+                        type: array
+                        x-kubernetes-list-type: set
+                    required:
+                    - maxReplicas
+                    type: object
                   groupPrefixes:
                     description: The allowed prefixes of consumer group IDs and transactional IDs.
                     items:
