@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use barnabas_broker::InitialVoters;
-use barnabas_metadata_log::METADATA_DIR;
+use barnabas_metadata_log::{METADATA_DIR, WATERMARK_FILE};
 use barnabas_storage::SimDisk;
 use barnabas_storage::disk::{Disk, Fault};
 
@@ -54,11 +54,13 @@ impl Host {
         }
     }
 
-    /// Removes everything from a volume but `meta.properties` and the metadata log.
+    /// Removes everything from a volume but `meta.properties` and the metadata log. The log keeps
+    /// its watermark, without which a node can mistake a torn tail for corruption.
     pub fn wipe_volume(&self, volume: &str) {
         self.edit_files(|disk| {
             let entries = disk.list(Path::new(volume)).unwrap_or_default();
-            let is_kept = |name: &str| name == "meta.properties" || name == METADATA_DIR;
+            let is_kept =
+                |name: &str| ["meta.properties", METADATA_DIR, WATERMARK_FILE].contains(&name);
             for entry in entries.iter().filter(|entry| !is_kept(&entry.name)) {
                 let path = Path::new(volume).join(&entry.name);
                 let _ = disk.remove_file(&path).or_else(|_| disk.remove_dir(&path));

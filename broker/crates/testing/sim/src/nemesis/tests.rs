@@ -1,6 +1,8 @@
-//! Tests for stopping a broker during startup.
+//! Tests for stopping a broker during startup, and for servicing its volumes.
 
+use barnabas_metadata_log::{METADATA_DIR, WATERMARK_FILE};
 use barnabas_storage::directory::CleanShutdown;
+use barnabas_storage::disk::Disk;
 
 use super::*;
 use crate::host::World;
@@ -73,5 +75,19 @@ async fn records_new_epoch_when_stopped_during_catch_up() {
     tokio::time::sleep(Duration::from_secs(5)).await;
     assert!(cluster.hosts[index].node().is_none(), "broker should still be catching up");
     assert!(stop(&mut cluster.hosts[index]).await > first);
+    cluster.stop(TIMEOUT).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn wiped_volume_keeps_metadata_log_with_its_watermark() {
+    let (mut cluster, _, index) = start();
+    wait_until(|| cluster.hosts[index].node().is_some()).await;
+    let host = &mut cluster.hosts[index];
+    host.crash(CrashKind::Power);
+    let volume = host.layout().metadata_dir;
+    host.wipe_volume(volume);
+    let entries = host.disk.list(Path::new(volume)).unwrap();
+    let names: BTreeSet<_> = entries.iter().map(|entry| entry.name.as_str()).collect();
+    assert_eq!(names, BTreeSet::from(["meta.properties", METADATA_DIR, WATERMARK_FILE]));
     cluster.stop(TIMEOUT).await;
 }
