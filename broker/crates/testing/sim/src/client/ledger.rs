@@ -102,13 +102,18 @@ impl Ledger {
         }
         let copy = Partition::new(LEDGER_COPY, 0);
         let end = list_offset(&mut self.router, &copy, LATEST).await;
-        let retained = (end - RETAINED).max(0)..end;
+        // Retention counts uncommitted records too, so a backup can have fewer than `RETAINED`.
+        let start = self.history.backup_start(&Self::partition(), end);
+        let retained = (end - RETAINED).max(start.unwrap_or(0))..end;
         let expected =
             retained.clone().map(|offset| (offset, u32::try_from(offset).ok().map(value)));
         let reads = read_range(&mut self.router, &copy, retained).await;
         let found = reads.iter().flatten().map(|read| (read.offset, read.value));
-        if end < backup_end || !found.eq(expected) {
-            let text = format!("{copy} ends at {end}, its backup at {backup_end}: {reads:?}");
+        if start.is_none() || end < backup_end || !found.eq(expected) {
+            let text = format!(
+                "{copy} ends at {end}, the latest backup at {backup_end}, and the restored one \
+                 starts at {start:?}: {reads:?}"
+            );
             self.history.violation(ViolationKind::WrongRestore, text);
         }
         self.history.restored();

@@ -18,6 +18,8 @@ pub struct RecoveryPoint {
 pub(super) struct Backups {
     /// The offsets in the latest generation.
     latest: BTreeMap<Partition, Range<i64>>,
+    /// The highest log start offset of the generations in which a partition has this end offset.
+    starts: BTreeMap<(Partition, i64), i64>,
     /// The topics whose deletion was requested.
     deleted_topics: BTreeSet<Uuid>,
 }
@@ -43,6 +45,10 @@ impl History {
         }
         let mut state = self.state();
         state.counts.backups += 1;
+        for (partition, range) in &ranges {
+            let start = state.backups.starts.entry((partition.clone(), range.end)).or_default();
+            *start = range.start.max(*start);
+        }
         state.backups.latest = ranges;
     }
 
@@ -50,6 +56,12 @@ impl History {
     #[must_use]
     pub fn backup_end(&self, partition: &Partition) -> i64 {
         self.state().backups.latest.get(partition).map_or(0, |range| range.end)
+    }
+
+    /// The log start offset of a partition's backup that ends at `end`, if there is one.
+    #[must_use]
+    pub fn backup_start(&self, partition: &Partition, end: i64) -> Option<i64> {
+        self.state().backups.starts.get(&(partition.clone(), end)).copied()
     }
 
     /// The committed offsets that a group may have after a restore to `point`.

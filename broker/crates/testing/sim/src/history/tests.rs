@@ -373,3 +373,22 @@ fn detects_wrong_access_level() {
         }
     }
 }
+
+#[test]
+fn backup_starts_where_retention_may_have_deleted() {
+    let fixture = Fixture::durable();
+    let Fixture { history, partition } = &fixture;
+    let back_up = |range| {
+        history.backed_up(&history.recovery_point(), [(partition.clone(), range)].into());
+    };
+    history.sent(partition, value(0), ALL);
+    history.acked(partition, &[value(0)], Some(140));
+    history.deleting(partition, 112);
+    back_up(104..141);
+    back_up(112..141);
+    assert_eq!(history.backup_start(partition, 141), Some(112));
+    assert_eq!(history.backup_start(partition, 140), None);
+    fixture.assert_valid();
+    back_up(113..141);
+    fixture.assert_violation(ViolationKind::BackupIncomplete);
+}
