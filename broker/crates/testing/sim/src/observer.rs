@@ -16,6 +16,7 @@ mod manifests;
 mod placement;
 mod progress;
 mod snapshots;
+mod stale_leaders;
 mod strays;
 mod syncs;
 #[cfg(test)]

@@ -3,11 +3,13 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use barnabas_metadata::Image;
 use barnabas_partitions::Replica;
 use barnabas_tiering::{Manifest, PartitionId, RemoteSegment};
 
 use super::Finding;
-use super::tiers::{find_gap, lineage, replicas};
+use super::stale_leaders::{StaleLeaders, epoch_at};
+use super::tiers::{find_gap, lineage, partition_id, replicas};
 use crate::cluster::Cluster;
 use crate::history::{History, Partition, ViolationKind};
 use crate::store::AuditedBucket;
@@ -19,6 +21,8 @@ pub enum AllowedLoss {
     Nothing,
     /// All that were uploaded, because tiering may be disabled.
     Uploaded,
+    /// Those that an out-of-sync leader lacks, unless its log was empty.
+    Diverged,
     /// Those that one of this many replicas lacks, because any replica may be elected.
     Unreplicated(usize),
 }
@@ -30,6 +34,9 @@ pub struct ManifestChecker {
     pub allowed_loss: Option<AllowedLoss>,
     /// The segments that have to stay.
     kept: BTreeMap<PartitionId, Vec<RemoteSegment>>,
+    stale_leaders: StaleLeaders,
+    /// The latest leader epoch in which a manifest lost segments by [`AllowedLoss::Diverged`].
+    diverged: BTreeMap<PartitionId, i32>,
 }
 
 impl ManifestChecker {
@@ -37,12 +44,17 @@ impl ManifestChecker {
     pub fn observe(
         &mut self,
         cluster: &Cluster,
+        image: &Arc<Image>,
         bucket: &AuditedBucket,
         history: &History,
     ) -> Option<Finding> {
         let Some(allowed_loss) = self.allowed_loss else {
-            return find_gap(cluster, bucket, history);
+            return find_gap(replicas(cluster), bucket, history);
         };
+        if allowed_loss == AllowedLoss::Diverged {
+            self.observe_leaders(cluster, image);
+            bucket.manifests().values().for_each(|manifest| self.forget_diverged(manifest));
+        }
         for (id, manifest) in bucket.manifests() {
             let partition = Partition::new(manifest.topic(), id.partition);
             let highest_end = bucket.highest_end(*id);
@@ -63,7 +75,46 @@ impl ManifestChecker {
         }
         // A deposed leader still refers to the segments that an unclean leader has dropped.
         let is_unclean = matches!(allowed_loss, AllowedLoss::Unreplicated(_));
-        if is_unclean { None } else { find_gap(cluster, bucket, history) }
+        let current = replicas(cluster).filter(|it| !is_unclean && !self.may_be_outdated(&it.2));
+        find_gap(current, bucket, history)
+    }
+
+    /// Whether a manifest has lost segments by [`AllowedLoss::Diverged`].
+    #[must_use]
+    pub fn has_diverged(&self, id: PartitionId) -> bool {
+        self.diverged.contains_key(&id)
+    }
+
+    fn observe_leaders(&mut self, cluster: &Cluster, image: &Arc<Image>) {
+        self.stale_leaders.observe_image(image);
+        for (broker, _, replica) in replicas(cluster) {
+            if let Some(epoch) = replica.leading_epoch() {
+                let (id, start) = (partition_id(&replica), replica.log.start_offset());
+                self.stale_leaders.observe_leader(id, broker, epoch.0, start, lineage(&replica));
+            }
+        }
+    }
+
+    /// Stops requiring the segments that are gone because a stale leader lacked their last record.
+    fn forget_diverged(&mut self, manifest: &Manifest) {
+        let id = manifest.id();
+        self.kept.entry(id).or_default().retain(|segment| {
+            let lacks = |epoch| self.stale_leaders.lack(id, segment.end_offset - 1, epoch);
+            let is_dropped = manifest.segment_at(segment.base_offset) != Some(segment)
+                && segment.last_epoch().is_some_and(lacks);
+            if is_dropped {
+                self.diverged.insert(id, manifest.leader_epoch());
+            }
+            !is_dropped
+        });
+    }
+
+    /// Whether the replica's remote records all predate a stale leader that dropped segments.
+    fn may_be_outdated(&self, replica: &Replica) -> bool {
+        self.diverged.get(&partition_id(replica)).is_some_and(|dropped_in| {
+            let last_remote = epoch_at(&lineage(replica), replica.log.local_start_offset() - 1);
+            last_remote.is_some_and(|epoch| epoch < *dropped_in)
+        })
     }
 }
 

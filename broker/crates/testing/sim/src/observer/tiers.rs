@@ -14,8 +14,12 @@ use crate::store::AuditedBucket;
 
 /// Finds records that are neither on a replica's disk nor in the bucket.
 #[must_use]
-pub fn find_gap(cluster: &Cluster, bucket: &AuditedBucket, history: &History) -> Option<Finding> {
-    replicas(cluster).find_map(|(id, partition, replica)| {
+pub fn find_gap(
+    mut replicas: impl Iterator<Item = (i32, Partition, Arc<Replica>)>,
+    bucket: &AuditedBucket,
+    history: &History,
+) -> Option<Finding> {
+    replicas.find_map(|(id, partition, replica)| {
         let start = replica.log.start_offset().max(history.start(&partition));
         let remote = start..replica.log.local_start_offset();
         let has =
@@ -105,7 +109,10 @@ pub(super) fn lineage(replica: &Replica) -> Lineage {
     Lineage { epochs: epochs.collect(), end_offset: replica.log.end_offset() }
 }
 
+pub(super) fn partition_id(replica: &Replica) -> PartitionId {
+    PartitionId { topic_id: replica.key.topic, partition: replica.key.partition }
+}
+
 fn manifest<'a>(bucket: &'a AuditedBucket, replica: &Replica) -> Option<&'a Manifest> {
-    let id = PartitionId { topic_id: replica.key.topic, partition: replica.key.partition };
-    bucket.manifests().get(&id)
+    bucket.manifests().get(&partition_id(replica))
 }

@@ -52,7 +52,9 @@ impl Run<'_> {
     /// Checks that every record is on disk or in the bucket.
     pub(super) fn observe_bucket(&self, cluster: &Cluster, observer: &mut Observer) {
         self.world.store.deliver_late();
-        let finding = self.bucket(|it| observer.manifests.observe(cluster, it, self.history));
+        let image = Arc::clone(observer.newest());
+        let finding =
+            self.bucket(|it| observer.manifests.observe(cluster, &image, it, self.history));
         if let Some((kind, text)) = finding {
             self.history.violation(kind, text);
         }

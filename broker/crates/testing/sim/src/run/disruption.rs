@@ -46,7 +46,9 @@ impl<'a> DisruptedRun<'a> {
                 AllowedLoss::Unreplicated(run.scenario.topics[0].replication.unsigned_abs().into())
             }
             Disruption::DeleteOnDisable => AllowedLoss::Uploaded,
-            Disruption::CopyDisabled | Disruption::LostVolumes => AllowedLoss::Nothing,
+            // The topic allows unclean elections, which the other faults can cause too.
+            Disruption::LostVolumes => AllowedLoss::Diverged,
+            Disruption::CopyDisabled => AllowedLoss::Nothing,
         });
         for (name, _) in disruption.configs() {
             observer.expect_changes_of(name);
@@ -151,10 +153,11 @@ impl<'a> DisruptedRun<'a> {
             let manifest =
                 bucket.manifests().values().find(|it| it.id().partition == partition.number);
             // A segment without batches spans the records that unclean elections have lost.
+            let is_unclean = self.disruption == Disruption::UncleanElections
+                || manifest.is_some_and(|it| self.observer.manifests.has_diverged(it.id()));
             let is_lost = |offset: i64| {
                 let segment = manifest.and_then(|it| it.segment_at(offset));
-                self.disruption == Disruption::UncleanElections
-                    && segment.is_some_and(|it| it.log_bytes == 0)
+                is_unclean && segment.is_some_and(|it| it.log_bytes == 0)
             };
             offsets.clone().find(|offset| !found.contains(offset) && !is_lost(*offset))
         });
