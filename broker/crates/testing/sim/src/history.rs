@@ -304,6 +304,12 @@ impl History {
         state.check(partition, |log| log.finish(reads, guarantees));
     }
 
+    /// Checks a full read against the producers from `first_producer` on. They must have started
+    /// after the faults, so that their records survive even if the cluster is not durable.
+    pub fn check_late_producers(&self, partition: &Partition, first_producer: u32, reads: &[Read]) {
+        self.state().check(partition, |log| log.find_lost(first_producer, reads));
+    }
+
     /// An offset is about to be committed.
     pub fn committing(&self, group: &str, partition: &Partition, offset: i64) {
         self.state().commits.committing(group, partition, offset);

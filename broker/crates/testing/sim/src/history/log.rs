@@ -168,6 +168,21 @@ impl PartitionHistory {
         acked.chain(seen).max().map_or(0, |last| last + 1)
     }
 
+    /// Finds the `acks=all` records of producers from `first_producer` on that `reads` lacks.
+    pub(super) fn find_lost(&self, first_producer: u32, reads: &[Read]) -> Findings {
+        let is_at = |value: Value, offset: Option<i64>| {
+            reads
+                .iter()
+                .any(|it| it.value == Some(value) && offset.is_none_or(|at| at == it.offset))
+        };
+        let values = self.values.range(Value { producer: first_producer, number: 0 }..);
+        let acked =
+            values.filter(|it| it.1.outcome == SendOutcome::Acked && it.1.guarantee.acks == -1);
+        let lost = acked.filter(|(value, sent)| !is_at(**value, sent.offset));
+        let texts = lost.map(|(value, sent)| format!("{value}, acknowledged at {:?}", sent.offset));
+        texts.map(|text| (ViolationKind::AckedLost, text)).collect()
+    }
+
     pub(super) fn finish(&mut self, reads: &[Read], guarantees: ClusterGuarantees) -> Findings {
         let mut findings = Findings::new();
         let mut offsets: BTreeMap<Value, Vec<i64>> = BTreeMap::new();

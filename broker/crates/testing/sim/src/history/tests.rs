@@ -392,3 +392,13 @@ fn backup_starts_where_retention_may_have_deleted() {
     back_up(113..141);
     fixture.assert_violation(ViolationKind::BackupIncomplete);
 }
+
+#[test]
+fn detects_loss_after_faults_without_durability() {
+    let fixture = Fixture::new(false).acked(ALL, &[(0, 0), (1, 1)]).acked(LEADER_ONLY, &[(2, 2)]);
+    fixture.history.check_late_producers(&fixture.partition, 2, &[]);
+    fixture.history.check_late_producers(&fixture.partition, 1, &reads(0, &[0, 1]));
+    fixture.assert_valid();
+    fixture.history.check_late_producers(&fixture.partition, 1, &reads(1, &[1]));
+    fixture.assert_violation(ViolationKind::AckedLost);
+}

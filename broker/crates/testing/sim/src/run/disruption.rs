@@ -32,6 +32,8 @@ pub(super) struct DisruptedRun<'a> {
     stop: watch::Sender<bool>,
     /// The number of producers so far.
     producers: u32,
+    /// The first producer that starts after the faults.
+    first_late_producer: u32,
 }
 
 impl<'a> DisruptedRun<'a> {
@@ -55,7 +57,17 @@ impl<'a> DisruptedRun<'a> {
         }
         let nemesis = Nemesis::new(run.world.random.fork(), run.scenario, Arc::clone(run.history));
         let (workers, stop) = (JoinSet::new(), watch::Sender::new(false));
-        Self { run, disruption, cluster, observer, nemesis, workers, stop, producers: 0 }
+        Self {
+            run,
+            disruption,
+            cluster,
+            observer,
+            nemesis,
+            workers,
+            stop,
+            producers: 0,
+            first_late_producer: 0,
+        }
     }
 
     /// Runs the workload under faults, then the final checks.
@@ -96,6 +108,7 @@ impl<'a> DisruptedRun<'a> {
     async fn check(&mut self) -> Option<()> {
         self.stop_workers().await?;
         self.await_recovery().await?;
+        self.first_late_producer = self.producers + 1;
         if !self.disruption.configs().is_empty() {
             self.set_tiering(true).await?;
             self.check_quiet().await?;
@@ -147,6 +160,8 @@ impl<'a> DisruptedRun<'a> {
         history.check_lineages(&partition);
         if history.guarantees().durable {
             history.check_final_read(&partition, &reads);
+        } else {
+            history.check_late_producers(&partition, self.first_late_producer, &reads);
         }
         let found: BTreeSet<i64> = reads.iter().map(|read| read.offset).collect();
         let missing = self.run.bucket(|bucket| {
