@@ -17,8 +17,8 @@ pub struct Cli {
 /// The operator's subcommands.
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// Reconcile KafkaCluster, KafkaTopic and KafkaUser resources.
-    Run(Run),
+    /// Reconcile the Barnabas custom resources.
+    Run(Box<Run>),
     /// Remove finalizers so that KafkaTopics and KafkaUsers can be deleted. Run this after
     /// uninstalling the operator.
     ///
@@ -59,7 +59,10 @@ pub struct Run {
     /// Broker image for KafkaClusters that do not specify one.
     #[arg(long, env = "BARNABAS_BROKER_IMAGE", default_value = crate::BROKER_IMAGE)]
     pub broker_image: String,
-    /// Let the platform assign the brokers' user and group IDs. Required on OpenShift, which
+    /// Worker image for KafkaConnects that do not specify one.
+    #[arg(long, env = "BARNABAS_CONNECT_IMAGE", default_value = crate::CONNECT_IMAGE)]
+    pub connect_image: String,
+    /// Let the platform assign the pods' user and group IDs. Required on OpenShift, which
     /// rejects IDs outside the namespace's range.
     #[arg(long, env = "BARNABAS_ASSIGNED_USERS")]
     pub assigned_users: bool,
@@ -119,7 +122,7 @@ mod tests {
     fn options(arguments: &[&str]) -> Option<Run> {
         let all = ["barnabas-operator", "run"].iter().chain(arguments);
         match Cli::try_parse_from(all).ok()?.command {
-            Command::Run(options) => Some(options),
+            Command::Run(options) => Some(*options),
             Command::ReleaseTopics(_) => None,
         }
     }

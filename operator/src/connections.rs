@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 
 use barnabas_registry_client::RegistryClient;
 
-use crate::kafka::{Admin, Tls, Transport, registry_client};
+use crate::kafka::{Admin, LagClient, Tls, Transport, registry_client};
 use crate::key::ClusterKey;
 use crate::pki::CaSet;
 use crate::placement::requirements::RequirementStore;
@@ -81,6 +81,13 @@ impl Connections {
     pub(crate) fn registry(&self, key: &ClusterKey) -> RegistryClient {
         let transport = self.clusters().entry(key.clone()).or_default().transport.clone();
         registry_client((self.address)(key), transport)
+    }
+
+    /// Creates a client that measures consumer lag in a cluster.
+    #[must_use]
+    pub(crate) fn lag(&self, key: &ClusterKey) -> LagClient {
+        let transport = self.clusters().entry(key.clone()).or_default().transport.clone();
+        LagClient::for_cluster(&(self.address)(key), transport)
     }
 
     /// Sets the TLS config for connections to a cluster's nodes.

@@ -2,6 +2,7 @@
 
 pub(crate) mod api_server;
 pub(crate) mod apply;
+pub(crate) mod availability;
 pub(crate) mod ownership;
 pub(crate) mod patch;
 pub(crate) mod pods;

@@ -1,4 +1,5 @@
-//! Reconciles KafkaCluster, KafkaTopic, KafkaUser, KafkaSchema and KafkaTenant resources.
+//! Reconciles KafkaCluster, KafkaTopic, KafkaUser, KafkaSchema, KafkaTenant, KafkaConnect,
+//! KafkaConnector and KafkaMirror resources.
 //!
 //! Each controller observes the current state, plans steps towards the spec, applies them and
 //! writes the status. Planning performs no I/O.
@@ -6,6 +7,7 @@
 pub mod cli;
 mod cluster;
 mod condition;
+mod connect;
 mod connections;
 mod dispatcher;
 mod event;
@@ -39,3 +41,6 @@ pub const MANAGER: &str = "barnabas-operator";
 
 /// The default broker image.
 pub const BROKER_IMAGE: &str = concat!("localhost/barnabas/broker:", env!("CARGO_PKG_VERSION"));
+
+/// The default image of Kafka Connect workers.
+pub const CONNECT_IMAGE: &str = "apache/kafka:4.3.1";

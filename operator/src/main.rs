@@ -29,7 +29,7 @@ async fn main() -> ExitCode {
         logs.init();
     }
     let outcome = match command {
-        Command::Run(options) => barnabas_operator::run(options).await,
+        Command::Run(options) => barnabas_operator::run(*options).await,
         Command::ReleaseTopics(options) => barnabas_operator::release_topics(options).await,
     };
     match outcome {

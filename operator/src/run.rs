@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use barnabas_crds::KafkaSchema;
 use futures::FutureExt;
 use futures::future::{BoxFuture, Shared, join_all, select, select_all};
 use kube::Client;
@@ -21,12 +22,13 @@ use crate::connections::Connections;
 use crate::dispatcher;
 use crate::event::{Events, error_text};
 use crate::k8s::api_server::{client, wait_until_available};
+use crate::k8s::availability::wait_for_crd;
 use crate::key::ClusterKey;
 use crate::lease::{self, Election};
 use crate::metrics::Metrics;
 use crate::tenant::{self, Tenants};
 use crate::worker::Reconciler;
-use crate::{http, schema, topic, uninstall, user};
+use crate::{connect, http, schema, topic, uninstall, user};
 
 /// Time for in-flight reconciliations to finish at shutdown.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(5);
@@ -232,6 +234,19 @@ async fn controllers(
     }));
     let (all_tenants, writer) = Tenants::new();
     metrics.resources.watch(all_tenants.store.clone());
+    let connects = connect::Context {
+        client: client.clone(),
+        events: events.clone(),
+        metrics: metrics.clone(),
+        connections: Arc::clone(&connections),
+        tenants: Arc::clone(&all_tenants),
+        defaults: connect::Defaults {
+            image: options.connect_image.clone(),
+            assigned_users: options.assigned_users,
+            operator_namespace: context.defaults.operator_namespace.clone(),
+        },
+    };
+    let connects = connect::run(connects, &with_clusters, stop.clone()).boxed();
     let sinks = (events.clone(), metrics.clone());
     let shared = (connections, Arc::clone(&all_tenants));
     let tenants = tenant::run(client.clone(), &namespaces, (all_tenants, writer), stop.clone());
@@ -241,13 +256,13 @@ async fn controllers(
     let schemas = async {
         tokio::select! {
             () = stop.clone() => return Ok(()),
-            () = schema::wait_for_crd(client, &namespaces) => {}
+            () = wait_for_crd::<KafkaSchema>(client, &namespaces) => {}
         }
         workers.run::<schema::SchemaReconciler>().await
     };
     let clusters = clusters.map(|_| Ok(())).boxed();
     let (ended, _, rest) =
-        select_all([clusters, topics, users, schemas.boxed(), tenants.boxed()]).await;
+        select_all([clusters, topics, users, schemas.boxed(), tenants.boxed(), connects]).await;
     if let Err(error) = ended {
         tracing::error!(%error, "a controller exited");
     }

@@ -4,7 +4,6 @@
 //! resync checks only the resources that are due.
 
 mod apply;
-mod availability;
 mod error;
 mod plan;
 mod reconciler;
@@ -15,7 +14,6 @@ mod tenancy;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use availability::wait_for_crd;
 pub(crate) use reconciler::SchemaReconciler;
 
 /// The finalizer of schemas whose subject is deleted with the resource.

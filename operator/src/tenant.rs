@@ -20,7 +20,7 @@ pub(crate) use admission::{Admissions, GrantRequest, admit};
 pub(crate) use controller::run;
 #[cfg(test)]
 pub(crate) use grant::tests::tenant;
-pub(crate) use grant::{Grant, Grants, Violation, name_list};
+pub(crate) use grant::{Grant, Grants, PrefixScope, Violation, name_list};
 pub(crate) use limits::{Amounts, ClaimState, UsageByTenant};
 pub(crate) use registry::{Tenants, UsageKind};
 pub(crate) use reserved::is_name_rejected;

@@ -335,6 +335,7 @@ const DEPENDS_ON: &[(&str, &[&str])] = &[
             "crds",
             "http",
             "http-api",
+            "properties",
             "registry-client",
             "security",
         ],

@@ -15,6 +15,7 @@ use rustls::{ClientConfig, RootCertStore};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
+use webpki_root_certs::TLS_SERVER_ROOT_CERTS;
 
 use crate::pki::Identity;
 use crate::poison::Unpoisoned;
@@ -23,11 +24,12 @@ use crate::poison::Unpoisoned;
 #[derive(Clone, Default)]
 pub(crate) struct Transport(Arc<Mutex<Option<Tls>>>);
 
-/// An mTLS client configuration.
+/// A TLS client configuration.
 #[derive(Clone)]
 pub(crate) struct Tls {
     connector: TlsConnector,
-    server: ServerName<'static>,
+    /// `None` verifies the name of the dialed host.
+    server: Option<ServerName<'static>>,
 }
 
 /// An invalid TLS configuration.
@@ -52,19 +54,56 @@ impl Tls {
     ///
     /// Fails if a certificate, the key or the name is invalid.
     pub(crate) fn new(identity: &Identity, trusted: &str, server: &str) -> Result<Self, TlsError> {
+        let server = Some(ServerName::try_from(server.to_owned())?);
+        Ok(Self { server, ..Self::for_any_host(Some(identity), Some(trusted))? })
+    }
+
+    /// Verifies the name of each dialed host. Trusts the public CAs if `trusted` is `None`.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a certificate or the key is invalid.
+    pub(crate) fn for_any_host(
+        identity: Option<&Identity>,
+        trusted: Option<&str>,
+    ) -> Result<Self, TlsError> {
         let mut roots = RootCertStore::empty();
-        for certificate in CertificateDer::pem_slice_iter(trusted.as_bytes()) {
+        if trusted.is_none() {
+            roots.add_parsable_certificates(TLS_SERVER_ROOT_CERTS.iter().cloned());
+        }
+        for certificate in CertificateDer::pem_slice_iter(trusted.unwrap_or_default().as_bytes()) {
             roots.add(certificate?)?;
         }
-        let certificate = CertificateDer::from_pem_slice(identity.certificate.as_bytes())?;
-        let key = PrivateKeyDer::from_pem_slice(identity.key.reveal().as_bytes())?;
         let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
-        let config = ClientConfig::builder_with_provider(provider)
+        let builder = ClientConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()?
-            .with_root_certificates(roots)
-            .with_client_auth_cert(vec![certificate], key)?;
-        let server = ServerName::try_from(server.to_owned())?;
-        Ok(Self { connector: TlsConnector::from(Arc::new(config)), server })
+            .with_root_certificates(roots);
+        let config = match identity {
+            None => builder.with_no_client_auth(),
+            Some(Identity { certificate, key }) => {
+                let chain = CertificateDer::pem_slice_iter(certificate.as_bytes());
+                let key = PrivateKeyDer::from_pem_slice(key.reveal().as_bytes())?;
+                builder.with_client_auth_cert(chain.collect::<Result<_, _>>()?, key)?
+            }
+        };
+        Ok(Self { connector: TlsConnector::from(Arc::new(config)), server: None })
+    }
+
+    /// A dialer that opens TCP connections with this configuration.
+    #[must_use]
+    pub(crate) fn dialer(self) -> Arc<dyn Dialer> {
+        Arc::new(ClusterDialer::new(Transport(Arc::new(Mutex::new(Some(self))))))
+    }
+
+    /// Performs the handshake on a connection to `host`.
+    pub(super) async fn connect(
+        self,
+        host: String,
+        stream: Box<dyn PeerStream>,
+    ) -> io::Result<Box<dyn PeerStream>> {
+        let server = self.server.map_or_else(|| ServerName::try_from(host), Ok);
+        let stream = self.connector.connect(server.map_err(io::Error::other)?, stream).await?;
+        Ok(Box::new(EncryptedStream(stream)))
     }
 }
 
@@ -107,13 +146,12 @@ impl ClusterDialer {
 
 impl Dialer for ClusterDialer {
     fn dial(&self, host: &str, port: u16) -> BoxFuture<'_, io::Result<Box<dyn PeerStream>>> {
-        let connecting = self.tcp.dial(host, port);
+        let (connecting, host) = (self.tcp.dial(host, port), host.to_owned());
         Box::pin(async move {
             let stream = connecting.await?;
             let tls = self.transport.0.lock().unpoisoned().clone();
-            let Some(Tls { connector, server }) = tls else { return Ok(stream) };
-            let stream = EncryptedStream(connector.connect(server, stream).await?);
-            Ok(Box::new(stream) as Box<dyn PeerStream>)
+            let Some(tls) = tls else { return Ok(stream) };
+            tls.connect(host, stream).await
         })
     }
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use barnabas_crds::KafkaTenant;
-use barnabas_crds::tenant::TenantLimits;
+use barnabas_crds::tenant::{NAMESPACE, TenantLimits};
 use kube::ResourceExt;
 
 use crate::condition::Health;
@@ -58,7 +58,7 @@ pub(crate) type Grants = BTreeMap<String, Option<Grant>>;
 
 /// The kind of name that a prefix applies to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum PrefixScope {
+pub(crate) enum PrefixScope {
     Topics,
     /// Consumer groups and transactional ids.
     Groups,
@@ -66,6 +66,16 @@ pub(super) enum PrefixScope {
 
 impl PrefixScope {
     pub(super) const ALL: [Self; 2] = [Self::Topics, Self::Groups];
+
+    /// What Kafka Connect puts before a name of its user, without a config to change it: for
+    /// MirrorMaker's offset syncs topic, and for the transactional ID of the leader.
+    #[must_use]
+    pub(crate) fn connect_prefix(self) -> &'static str {
+        match self {
+            Self::Topics => "mm2-offset-syncs.",
+            Self::Groups => "connect-cluster-",
+        }
+    }
 
     /// The prefixes in the spec, with `{namespace}` not filled in.
     pub(super) fn prefixes(self, tenant: &KafkaTenant) -> &[String] {
@@ -141,7 +151,35 @@ impl Grant {
     /// Whether a topic name or prefix is within the grant.
     #[must_use]
     pub(crate) fn allows_topic(&self, name: &str) -> bool {
-        self.topic_prefixes.iter().any(|prefix| name.starts_with(prefix))
+        self.allows(PrefixScope::Topics, name) || self.allows_for_connect(PrefixScope::Topics, name)
+    }
+
+    /// The expanded prefixes, without the withheld ones.
+    #[must_use]
+    pub(crate) fn prefixes(&self, scope: PrefixScope) -> &[String] {
+        match scope {
+            PrefixScope::Topics => &self.topic_prefixes,
+            PrefixScope::Groups => &self.group_prefixes,
+        }
+    }
+
+    /// A prefix for names that the operator derives, which no other namespace gets.
+    #[must_use]
+    pub(crate) fn exclusive_prefix(&self, scope: PrefixScope, namespace: &str) -> Option<String> {
+        let templates = scope.prefixes(&self.tenant).iter().filter(|it| it.contains(NAMESPACE));
+        let own = templates.map(|template| template.replace(NAMESPACE, namespace));
+        let granted = self.prefixes(scope);
+        let shared = || granted.iter().min().map(|prefix| format!("{prefix}{namespace}."));
+        own.filter(|prefix| granted.contains(prefix)).min().or_else(shared)
+    }
+
+    fn allows(&self, scope: PrefixScope, name: &str) -> bool {
+        self.prefixes(scope).iter().any(|prefix| name.starts_with(prefix))
+    }
+
+    fn allows_for_connect(&self, scope: PrefixScope, name: &str) -> bool {
+        let own = name.strip_prefix(scope.connect_prefix());
+        self.tenant.spec.connect.is_some() && own.is_some_and(|own| self.allows(scope, own))
     }
 
     /// Whether a topic name or prefix is within a read-only prefix. Implies no ownership.
@@ -151,10 +189,16 @@ impl Grant {
         prefixes.iter().any(|prefix| !prefix.is_empty() && name.starts_with(prefix))
     }
 
-    /// Whether a group ID, transactional ID or prefix of either is within the grant.
+    /// Whether a transactional ID or prefix is within the grant.
+    #[must_use]
+    pub(crate) fn allows_transactional_id(&self, name: &str) -> bool {
+        self.allows_group(name) || self.allows_for_connect(PrefixScope::Groups, name)
+    }
+
+    /// Whether a group ID or prefix is within the grant.
     #[must_use]
     pub(crate) fn allows_group(&self, name: &str) -> bool {
-        self.group_prefixes.iter().any(|prefix| name.starts_with(prefix))
+        self.allows(PrefixScope::Groups, name)
     }
 
     /// The topic prefixes, formatted for messages.
@@ -231,6 +275,30 @@ pub(super) mod tests {
         });
         json_patch::merge(&mut tenant["spec"], spec);
         Arc::new(serde_json::from_value(tenant).unwrap())
+    }
+
+    #[test]
+    fn connect_grant_adds_only_names_derived_from_own_prefixes() {
+        let with = Grant::new(tenant("a", &json!({"connect": {"maxReplicas": 1}})), "shop");
+        let without = Grant::new(tenant("a", &json!({})), "shop");
+        let (topic, id) = ("mm2-offset-syncs.shop.a.internal", "connect-cluster-shop.a");
+        assert!(with.allows_topic(topic) && with.allows_transactional_id(id));
+        assert!(!without.allows_topic(topic) && !without.allows_transactional_id(id));
+        assert!(!with.allows_group(id));
+        assert!(
+            !with.allows_topic("mm2-offset-syncs.") && !with.allows_topic("mm2-offset-syncs.b.")
+        );
+        assert!(!with.allows_transactional_id("connect-cluster-billing.a"));
+    }
+
+    #[test]
+    fn exclusive_prefix_differs_between_namespaces() {
+        let prefix = |prefixes: Value| {
+            let grant = Grant::new(tenant("a", &json!({"topicPrefixes": prefixes})), "shop");
+            grant.exclusive_prefix(PrefixScope::Topics, "shop").unwrap()
+        };
+        assert_eq!(prefix(json!(["a-shared.", "x-{namespace}.", "{namespace}_"])), "shop_");
+        assert_eq!(prefix(json!(["shared-"])), "shared-shop.");
     }
 
     #[test]

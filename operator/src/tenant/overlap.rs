@@ -6,7 +6,9 @@
 //! - from a namespace whose prefix covers those of other namespaces, such as `dlq` with
 //!   `{namespace}.` and `dlq.{namespace}.`;
 //! - from the newer of two colliding namespaces, such as `shop` and `dev-shop` with `{namespace}.`
-//!   and `dev-{namespace}.`.
+//!   and `dev-{namespace}.`;
+//! - if any tenant may run Kafka Connect, from a namespace whose prefix overlaps the names that
+//!   Connect derives, such as `connect-cluster-shop`.
 //!
 //! Literal prefixes let the cluster owner share topics and are never withheld.
 //!
@@ -67,7 +69,13 @@ pub(super) fn resolve(
     };
     let rank =
         |name: &str, info: &NamespaceInfo| (info.created.clone(), name.len(), name.to_owned());
+    let has_connect = tenants.iter().any(|tenant| tenant.spec.connect.is_some());
     for (scope, prefix) in expand_prefixes(&grant.tenant, namespace) {
+        let reserved = scope.connect_prefix();
+        if has_connect && (prefix.starts_with(reserved) || reserved.starts_with(&prefix)) {
+            grant.withhold(scope, &prefix, format!("{reserved} of Kafka Connect"));
+            continue;
+        }
         if let Some(template) = covered_template(tenants, scope, namespace, &prefix) {
             grant.withhold(scope, &prefix, format!("{template} of other namespaces"));
             continue;

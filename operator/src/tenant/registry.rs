@@ -117,7 +117,7 @@ impl Tenants {
     }
 
     /// The KafkaCluster store, once listed.
-    pub(super) fn clusters(&self) -> Option<&Store<KafkaCluster>> {
+    pub(crate) fn clusters(&self) -> Option<&Store<KafkaCluster>> {
         self.clusters.get()
     }
 

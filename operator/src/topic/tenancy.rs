@@ -8,6 +8,7 @@ use kube::ResourceExt;
 use super::step::TopicStep;
 use super::storage::Retention;
 use super::validate::{Intent, Topic};
+use crate::k8s::ownership::controller_of;
 use crate::tenant::{Admissions, Amounts, ClaimState, Grant, GrantRequest, Violation, name_list};
 
 const RETENTION: &str = "retention.bytes";
@@ -40,6 +41,9 @@ fn violations(topic: &KafkaTopic, grant: &Grant) -> Vec<Violation> {
         );
         violations.push(Violation { rule: "TopicPrefix", message });
     }
+    if is_internal_to_connect(topic, grant) {
+        return violations;
+    }
     if let Some(allowed) = &grant.tenant.spec.topic_configs
         && let Some(names) = name_list(spec.config.keys().filter(|name| !allowed.contains(*name)))
     {
@@ -70,6 +74,19 @@ fn violations(topic: &KafkaTopic, grant: &Grant) -> Vec<Violation> {
         violations.push(Violation { rule: "RetentionRequired", message });
     }
     violations
+}
+
+/// Whether the operator derived the topic for a KafkaConnect or a KafkaMirror. These must be
+/// compacted, which rules out size-based retention. A tenant that forges the owner gains nothing:
+/// its workers can write to the real ones.
+fn is_internal_to_connect(topic: &KafkaTopic, grant: &Grant) -> bool {
+    let owner = controller_of(&topic.metadata).map(|owner| owner.kind.as_str());
+    let is_compacted = topic.spec.config.get(POLICY).is_some_and(|it| it.to_string() == "compact");
+    grant.tenant.spec.connect.is_some()
+        && matches!(owner, Some("KafkaConnect" | "KafkaMirror"))
+        && is_compacted
+        && topic.spec.config.len() == 1
+        && topic.spec.partitions.is_some()
 }
 
 /// The retention that the spec requests. Size limits need the `delete` policy.

@@ -23,6 +23,10 @@ use crate::tenant::{
 
 /// `ResourceType.TOPIC`.
 const TOPIC: i8 = 2;
+/// `ResourceType.GROUP`.
+const GROUP: i8 = 3;
+/// `ResourceType.TRANSACTIONAL_ID`.
+const TRANSACTIONAL_ID: i8 = 5;
 /// `AclPermissionType.ALLOW`.
 const ALLOW: i8 = 3;
 /// All, Create, Alter and AlterConfigs, which let clients bypass a tenant's rules for KafkaTopics.
@@ -143,8 +147,8 @@ fn broken_rule(grant: &Grant, acl: &AclEntry) -> Option<AclRule> {
                 acl.permission_type == DENY || READ_OPERATIONS.contains(&acl.operation);
             (!is_allowed).then_some(AclRule::ReadOnly)
         }
-        // Groups and transactional ids.
-        3 | 5 if grant.allows_group(name) => None,
+        GROUP if grant.allows_group(name) => None,
+        TRANSACTIONAL_ID if grant.allows_transactional_id(name) => None,
         _ => Some(AclRule::Prefix),
     }
 }

@@ -1,0 +1,148 @@
+//! Samples the lag of sink connectors and mirrors in the background.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use barnabas_connect_client::{ConnectClient, Connector, ConnectorOffset};
+use barnabas_crds::KafkaMirror;
+use barnabas_crds::mirror::{MirrorSource, NameFilter, SourceAuthentication};
+use barnabas_security::sasl::{Mechanism, SaslCredentials, Secret};
+use futures::future::BoxFuture;
+use futures::{FutureExt, StreamExt, stream};
+use jiff::{SignedDuration, Timestamp};
+use tokio::task::JoinSet;
+use tokio::time::timeout;
+
+use super::desired::GROUP_ID;
+use super::references::{Form, unescape_jaas};
+use super::values::Values;
+use crate::connect::runtime::Runtime;
+use crate::kafka::{LagClient, Positions, SourceLag, Tls};
+use crate::pki::Identity;
+
+const INTERVAL: SignedDuration = SignedDuration::from_secs(14);
+const SAMPLE_TIMEOUT: Duration = Duration::from_secs(20);
+const CONCURRENCY: usize = 4;
+
+/// A measurement, with the name of its connector.
+pub(super) type Sample = (String, BoxFuture<'static, Option<SourceLag>>);
+
+/// The last measurements, and the round that is running.
+#[derive(Default)]
+pub(super) struct LagSampler {
+    round: JoinSet<BTreeMap<String, Option<SourceLag>>>,
+    started_at: Option<Timestamp>,
+    /// `None` if the measurement failed.
+    pub samples: BTreeMap<String, Option<SourceLag>>,
+}
+
+impl LagSampler {
+    /// Takes the results of a finished round, and starts the next when it is due.
+    pub(super) fn poll(&mut self, now: Timestamp, samples: impl FnOnce() -> Vec<Sample>) {
+        if let Some(Ok(finished)) = self.round.try_join_next() {
+            self.samples = finished;
+        }
+        if !self.round.is_empty()
+            || self.started_at.is_some_and(|at| now.duration_since(at) < INTERVAL)
+        {
+            return;
+        }
+        self.started_at = Some(now);
+        let bounded: Vec<_> = samples().into_iter().map(with_timeout).collect();
+        self.round.spawn(stream::iter(bounded).buffer_unordered(CONCURRENCY).collect());
+    }
+}
+
+fn with_timeout((name, sample): Sample) -> BoxFuture<'static, (String, Option<SourceLag>)> {
+    async move { (name, timeout(SAMPLE_TIMEOUT, sample).await.ok().flatten()) }.boxed()
+}
+
+/// Measures a sink's consumer group. The operator is a super user, so the group and the topics are
+/// checked against the grant first.
+pub(super) fn of_sink(
+    (name, live): (&str, &Connector),
+    client: &Arc<LagClient>,
+    runtime: &Runtime,
+) -> Option<Sample> {
+    let group = live.config.get(GROUP_ID).filter(|_| live.type_ == "sink")?.trim().to_owned();
+    if !runtime.scope.allows(|grant| grant.allows_group(&group)) {
+        return None;
+    }
+    let listed = live.config.get("topics").into_iter().flat_map(|topics| topics.split(','));
+    let mut topics: BTreeSet<String> = listed.map(|topic| topic.trim().to_owned()).collect();
+    topics.remove("");
+    let (client, scope) = (Arc::clone(client), runtime.scope.clone());
+    let sample = async move {
+        let positions = client.committed(&group).await.ok()?;
+        // With `topics.regex`, only the commits tell which topics are read.
+        if topics.is_empty() {
+            topics.extend(positions.keys().map(|(topic, _)| topic.clone()));
+        }
+        topics
+            .retain(|it| scope.allows(|grant| grant.allows_topic(it) || grant.allows_reading(it)));
+        client.lag_of(topics, &positions).await.ok()
+    };
+    Some((name.to_owned(), sample.boxed()))
+}
+
+/// Measures a mirror against its source. Errors are dropped: they would tell the author of the
+/// resource what the operator can reach.
+pub(super) fn of_mirror(
+    mirror: &KafkaMirror,
+    worker: &ConnectClient,
+    values: &Values,
+    runtime: &Runtime,
+) -> Option<Sample> {
+    let (name, worker) = (mirror.source_connector(), worker.clone());
+    let source = source_client(&mirror.spec.source, values)?;
+    let filter: NameFilter = mirror.spec.topic_filter(&runtime.storage);
+    let connector = name.clone();
+    let sample = async move {
+        let offsets = worker.offsets(&connector).await.ok()?;
+        let positions: Positions = offsets.iter().filter_map(position).collect();
+        source.lag_where(|topic| filter.selects(topic), &positions).await.ok()
+    };
+    Some((name, sample.boxed()))
+}
+
+/// MirrorMaker stores the offset of the last copied record.
+fn position(entry: &ConnectorOffset) -> Option<((String, i32), i64)> {
+    let (partition, offset) = (entry.partition.as_ref()?, entry.offset.as_ref()?);
+    let topic = partition.get("topic")?.as_str()?.to_owned();
+    let index = partition.get("partition")?.as_i64()?.try_into().ok()?;
+    Some(((topic, index), offset.get("offset")?.as_i64()?.saturating_add(1)))
+}
+
+/// Uses the values that the mirror's connectors use, so the same Secrets are allowed.
+fn source_client(source: &MirrorSource, values: &Values) -> Option<LagClient> {
+    let (mut identity, mut sasl) = (None, None);
+    if let Some(login) = &source.authentication {
+        let text = |key: &str, form| values.text(&login.secret_name, key, form);
+        let option = |key: &str| text(key, Form::Jaas).map(unescape_jaas);
+        if let Some(mechanism) = login.type_.sasl() {
+            sasl = Some(SaslCredentials {
+                mechanism: Mechanism::ALL.into_iter().find(|it| it.name() == mechanism)?,
+                user: login
+                    .username
+                    .clone()
+                    .or_else(|| option(SourceAuthentication::USERNAME_KEY))?,
+                password: Secret::new(option(login.effective_password_key())?),
+            });
+        } else {
+            identity = Some(Identity {
+                certificate: text(login.effective_certificate_key(), Form::Text)?.to_owned(),
+                key: Secret::new(text(login.effective_private_key_key(), Form::Text)?),
+            });
+        }
+    }
+    let mut tls = None;
+    if let Some(settings) = &source.tls {
+        let trusted = match &settings.ca {
+            Some(ca) => Some(values.text(&ca.secret_name, &ca.key, Form::Text)?),
+            None => None,
+        };
+        tls = Some(Tls::for_any_host(identity.as_ref(), trusted).ok()?);
+    }
+    Some(LagClient::for_source(&source.bootstrap_servers, tls, sasl))
+}

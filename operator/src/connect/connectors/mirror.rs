@@ -1,0 +1,198 @@
+//! The MirrorMaker 2 connectors and topics that a KafkaMirror requests. No I/O.
+
+use barnabas_connect_client::Config;
+use barnabas_crds::KafkaMirror;
+use barnabas_crds::connect::ConnectConfig;
+use barnabas_crds::mirror::{MirrorSource, NameFilter, SourceAuthentication, SourceMechanism};
+use kube::ResourceExt;
+
+use super::desired::{Desired, Problem, Template, find_class, user_config};
+use super::references::escape_jaas;
+use crate::connect::registry::is_registry;
+use crate::connect::runtime::{Runtime, mirror_alias_prefix};
+use crate::connect::topics::InternalTopic;
+use crate::tenant::PrefixScope;
+
+const SOURCE_CLASS: &str = "org.apache.kafka.connect.mirror.MirrorSourceConnector";
+const CHECKPOINT_CLASS: &str = "org.apache.kafka.connect.mirror.MirrorCheckpointConnector";
+const BYTES: &str = "org.apache.kafka.connect.converters.ByteArrayConverter";
+const TASKS: i32 = 4;
+const WITHOUT_TASKS: &str = "MirrorMaker has found no topic to copy: check spec.topics, and the \
+    source's address, credentials and ACLs. The workers' log shows connection errors";
+
+/// Defaults of both connectors.
+const DEFAULTS: [(&str, &str); 5] = [
+    ("key.converter", BYTES),
+    ("value.converter", BYTES),
+    ("header.converter", BYTES),
+    // Aborted records must not reach the target, where they would be visible.
+    ("consumer.isolation.level", "read_committed"),
+    ("heartbeats.replication.enabled", "false"),
+];
+const SOURCE_DEFAULTS: [(&str, &str); 6] = [
+    ("replication.factor", "-1"),
+    ("offset-syncs.topic.replication.factor", "-1"),
+    ("refresh.topics.interval.seconds", "30"),
+    ("sync.topic.configs.interval.seconds", "60"),
+    // KafkaUsers define the target's ACLs.
+    ("sync.topic.acls.enabled", "false"),
+    // MirrorMaker's defaults, and the configs that depend on features of the source cluster.
+    (
+        "config.properties.exclude",
+        ".*throttled.replicas,.*message.timestamp.*,min.insync.replicas,unclean.leader.*,remote.*,\
+         local.retention.*,confluent.*,redpanda.*,barnabas.*",
+    ),
+];
+const CHECKPOINT_DEFAULTS: [(&str, &str); 5] = [
+    ("checkpoints.topic.replication.factor", "-1"),
+    ("sync.group.offsets.enabled", "true"),
+    ("sync.group.offsets.interval.seconds", "5"),
+    ("emit.checkpoints.interval.seconds", "5"),
+    ("refresh.groups.interval.seconds", "30"),
+];
+
+/// The source connector, and the checkpoint connector if any group is selected.
+pub(super) fn connectors(mirror: &KafkaMirror, runtime: &Runtime) -> Vec<Desired> {
+    let (spec, settings) = (&mirror.spec, mirror.spec.mirror_maker.clone().unwrap_or_default());
+    let desired = |name| Desired { state: spec.state, ..Desired::new(mirror, name) };
+    let mut source =
+        Desired { without_tasks: Some(WITHOUT_TASKS), ..desired(mirror.source_connector()) };
+    let class = (SOURCE_CLASS, settings.tasks.unwrap_or(TASKS));
+    let configs = (pairs(&SOURCE_DEFAULTS), &settings.source_config);
+    source.config = template(mirror, &source, class, configs, runtime);
+    let groups = spec.group_filter(&runtime.storage);
+    if groups.include.is_empty() {
+        return vec![source];
+    }
+    let mut checkpoint = desired(mirror.checkpoint_connector());
+    let mut defaults = pairs(&CHECKPOINT_DEFAULTS);
+    defaults.extend(filter_configs("groups", &groups));
+    let configs = (defaults, &settings.checkpoint_config);
+    checkpoint.config = template(mirror, &checkpoint, (CHECKPOINT_CLASS, 1), configs, runtime);
+    vec![source, checkpoint]
+}
+
+/// MirrorMaker's topics in the target, whose names it derives from the source alias.
+pub(super) fn internal_topics(mirror: &KafkaMirror, runtime: &Runtime) -> [InternalTopic; 2] {
+    let (alias, syncs) = (alias(mirror, runtime), PrefixScope::Topics.connect_prefix());
+    let topic = |suffix: &str, topic: String| InternalTopic {
+        resource: format!("{}-mirror-{suffix}", mirror.name_any()),
+        topic,
+        partitions: 1,
+    };
+    [
+        topic("syncs", format!("{syncs}{alias}.internal")),
+        topic("checkpoints", format!("{alias}.checkpoints.internal")),
+    ]
+}
+
+fn alias(mirror: &KafkaMirror, runtime: &Runtime) -> String {
+    mirror_alias_prefix(&runtime.connect, &runtime.storage) + &mirror.name_any()
+}
+
+fn template(
+    mirror: &KafkaMirror,
+    desired: &Desired,
+    class: (&str, i32),
+    (mut config, overrides): (Config, &ConnectConfig),
+    runtime: &Runtime,
+) -> Result<Template, Problem> {
+    config.extend(pairs(&DEFAULTS));
+    config.extend(user_config(overrides, managed_by)?);
+    find_class(class.0, runtime)?;
+    config.extend(filter_configs("topics", &mirror.spec.topic_filter(&runtime.storage)));
+    config.extend(pairs(&[
+        ("source.cluster.alias", &alias(mirror, runtime)),
+        ("target.cluster.alias", "target"),
+        ("replication.policy.class", "org.apache.kafka.connect.mirror.IdentityReplicationPolicy"),
+        // Keeps the source read-only.
+        ("offset-syncs.topic.location", "target"),
+    ]));
+    let source = source_properties(&mirror.spec.source).into_iter();
+    config.extend(source.map(|(name, value)| (format!("source.cluster.{name}"), value)));
+    let target = runtime.client.keys().filter(|name| !is_registry(name));
+    config.extend(target.map(|it| (format!("target.cluster.{it}"), format!("${{cluster:{it}}}"))));
+    desired.template(config, class, runtime)
+}
+
+fn managed_by(name: &str) -> Option<&'static str> {
+    let is_any = |prefixes: &[&str]| prefixes.iter().any(|prefix| name.starts_with(prefix));
+    if is_any(&["topics", "topic.filter.", "groups", "group.filter."]) {
+        return Some("spec.topics and spec.groups");
+    }
+    if name.starts_with("source.cluster.") {
+        return Some("spec.source");
+    }
+    let is_fixed =
+        is_any(&["target.cluster.", "replication.policy.", "offset-syncs.topic.location"]);
+    is_fixed.then_some("spec.connectRef and spec.engine")
+}
+
+/// The client properties for the source, with references to its Secrets.
+fn source_properties(source: &MirrorSource) -> Config {
+    let mut properties = pairs(&[
+        ("bootstrap.servers", &source.bootstrap_servers),
+        ("security.protocol", source.security_protocol()),
+    ]);
+    if let Some(ca) = source.tls.as_ref().and_then(|tls| tls.ca.as_ref()) {
+        let certificates = format!("${{secret:{}:{}}}", ca.secret_name, ca.key);
+        properties.extend(pairs(&[
+            ("ssl.truststore.type", "PEM"),
+            ("ssl.truststore.certificates", &certificates),
+        ]));
+    }
+    let Some(login) = &source.authentication else { return properties };
+    let reference = |form: &str, key: &str| format!("${{{form}:{}:{key}}}", login.secret_name);
+    let Some(mechanism) = login.type_.sasl() else {
+        properties.extend(pairs(&[
+            ("ssl.keystore.type", "PEM"),
+            (
+                "ssl.keystore.certificate.chain",
+                &reference("secret", login.effective_certificate_key()),
+            ),
+            ("ssl.keystore.key", &reference("secret", login.effective_private_key_key())),
+        ]));
+        return properties;
+    };
+    let is_plain = login.type_ == SourceMechanism::Plain;
+    let module = if is_plain { "plain.PlainLoginModule" } else { "scram.ScramLoginModule" };
+    let from_secret = || reference("secretJaas", SourceAuthentication::USERNAME_KEY);
+    let jaas = format!(
+        "org.apache.kafka.common.security.{module} required username=\"{}\" password=\"{}\";",
+        login.username.as_deref().map_or_else(from_secret, escape_jaas),
+        reference("secretJaas", login.effective_password_key())
+    );
+    properties.extend(pairs(&[("sasl.mechanism", mechanism), ("sasl.jaas.config", &jaas)]));
+    properties
+}
+
+fn filter_configs(name: &str, filter: &NameFilter) -> Config {
+    let list = |all: &[String]| all.iter().map(|it| regex(it)).collect::<Vec<_>>().join(",");
+    pairs(&[(name, &list(&filter.include)), (&format!("{name}.exclude"), &list(&filter.exclude))])
+}
+
+/// Translates a pattern to a Java regular expression that survives a comma-separated list.
+fn regex(pattern: &str) -> String {
+    let translate = |character: char| match character {
+        '*' => ".*".to_owned(),
+        '.' => r"\.".to_owned(),
+        'a'..='z' | 'A'..='Z' | '0'..='9' | '-' | '_' => character.to_string(),
+        _ => format!(r"\x{{{:x}}}", u32::from(character)),
+    };
+    pattern.chars().map(translate).collect()
+}
+
+fn pairs(pairs: &[(&str, &str)]) -> Config {
+    pairs.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn escapes_everything_but_the_wildcard() {
+        assert_eq!(regex("shop.a-b_*"), r"shop\.a-b_.*");
+        assert_eq!(regex("a, |${ü"), r"a\x{2c}\x{20}\x{7c}\x{24}\x{7b}\x{fc}");
+    }
+}

@@ -1,0 +1,296 @@
+//! One round over the KafkaConnectors and KafkaMirrors of a KafkaConnect.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use barnabas_connect_client::ConnectClient;
+use barnabas_crds::connect::ConnectNames;
+use barnabas_crds::{KafkaConnector, KafkaMirror};
+use jiff::{SignedDuration, Timestamp};
+use kube::runtime::events::EventType;
+use kube::{Resource, ResourceExt};
+
+use super::desired::{self, Desired};
+use super::lag::{self, LagSampler, Sample};
+use super::mirror;
+use super::report::{Member, Statuses};
+use super::session::{Listing, Session};
+use super::sync::ValueSync;
+use crate::condition::Health;
+use crate::connect::context::{Context, Members};
+use crate::connect::owned::Parent;
+use crate::connect::runtime::{Availability, Runtime};
+use crate::connect::topics;
+
+/// Interval between rounds at rest, and while something changes.
+const AT_REST: Duration = Duration::from_secs(5);
+const IN_PROGRESS: Duration = Duration::from_secs(1);
+/// How long after the last step the rounds stay frequent.
+const WATCHFUL: SignedDuration = SignedDuration::from_secs(10);
+/// How long statuses keep their values while Connect cannot be asked.
+const OUTAGE_MAX: SignedDuration = SignedDuration::from_secs(20);
+/// How often the KafkaTopics of a working mirror are checked.
+const TOPICS_RESYNC: SignedDuration = SignedDuration::from_secs(60);
+/// Maximum number of resources of each kind per KafkaConnect.
+const MEMBERS_MAX: usize = 1000;
+
+/// Reconciles the connectors of one KafkaConnect.
+pub(in crate::connect) struct Connectors<'a> {
+    context: &'a Context,
+    names: ConnectNames,
+    /// With the UID of its KafkaConnect.
+    session: Option<(Option<String>, Session)>,
+    connectors: Statuses<KafkaConnector>,
+    mirrors: Statuses<KafkaMirror>,
+    sampler: LagSampler,
+    /// When the topics of each mirror, by UID, were last seen to exist.
+    topics_checked_at: BTreeMap<String, Timestamp>,
+    failing_since: Option<Timestamp>,
+    busy_at: Option<Timestamp>,
+    /// Selects the worker to ask. Changes only after a failure: workers can lag behind each other.
+    worker_index: usize,
+}
+
+/// The result of a round.
+pub(in crate::connect) struct Round {
+    /// The time until the next round.
+    pub next: Duration,
+    /// Whether a worker did not respond.
+    pub has_lost_worker: bool,
+}
+
+/// The resources of one kind, each with its connectors.
+type Requests<K> = Vec<(Arc<K>, Vec<Desired>)>;
+
+impl<'a> Connectors<'a> {
+    pub(in crate::connect) fn new(context: &'a Context, names: ConnectNames) -> Self {
+        Self {
+            context,
+            names,
+            session: None,
+            connectors: Statuses::default(),
+            mirrors: Statuses::default(),
+            sampler: LagSampler::default(),
+            topics_checked_at: BTreeMap::new(),
+            failing_since: None,
+            busy_at: None,
+            worker_index: 0,
+        }
+    }
+
+    pub(in crate::connect) async fn reconcile(
+        &mut self,
+        members: &Members,
+        availability: &Availability,
+        now: Timestamp,
+    ) -> Round {
+        self.connectors.retain(&members.connectors);
+        self.mirrors.retain(&members.mirrors);
+        let mut has_lost_worker = false;
+        let name = self.names.name.clone();
+        let result = match availability {
+            Availability::Unknown => return Round { next: AT_REST, has_lost_worker },
+            Availability::Missing => {
+                self.session = None;
+                let message = format!(
+                    "KafkaConnect {name} does not exist in this namespace: create it, or recreate \
+                     this resource with another connectRef"
+                );
+                Err(Health::stalled("ConnectNotFound", message))
+            }
+            Availability::Pending => Err(waiting(&name, "has no workers yet")),
+            Availability::Created(runtime) => {
+                Box::pin(self.run(members, runtime, &mut has_lost_worker, now)).await
+            }
+        };
+        match result {
+            Ok(()) => self.failing_since = None,
+            Err(health) => self.report_outage(members, &health, now).await,
+        }
+        let is_watchful = self.busy_at.is_some_and(|at| now.duration_since(at) < WATCHFUL);
+        Round { next: if is_watchful { IN_PROGRESS } else { AT_REST }, has_lost_worker }
+    }
+
+    async fn run(
+        &mut self,
+        members: &Members,
+        runtime: &Runtime,
+        has_lost_worker: &mut bool,
+        now: Timestamp,
+    ) -> Result<(), Health> {
+        let (context, client) = (self.context, &self.context.client);
+        let index = self.worker_index.checked_rem(runtime.workers.len());
+        let Some(worker) = index.map(|index| &runtime.workers[index].client) else {
+            return Err(waiting(&self.names.name, "has no ready worker"));
+        };
+        let connectors =
+            requests(&members.connectors, |it| vec![desired::of_connector(it, runtime)]);
+        let mut mirrors = requests(&members.mirrors, |it| mirror::connectors(it, runtime));
+        Box::pin(self.ensure_topics(&mut mirrors, runtime, now)).await;
+        let all =
+            || connectors.iter().flat_map(|it| &it.1).chain(mirrors.iter().flat_map(|it| &it.1));
+
+        let uid = runtime.connect.uid();
+        let session = match self.session.take().filter(|(owner, _)| *owner == uid) {
+            Some((_, session)) => session,
+            None => {
+                let (parent, name) = (Parent::from(&*runtime.connect), self.names.values_secret());
+                Session::new(ValueSync::load(client, parent, name, now).await?)
+            }
+        };
+        let (_, session) = self.session.insert((uid, session));
+        let wanted = all().flat_map(Desired::references).collect();
+        session.sync.read(client, (&wanted, runtime), now).await?;
+        session.sync.write(client, now).await?;
+        let listing = worker.connectors().await.map_err(|error| {
+            (*has_lost_worker, self.worker_index) = (true, self.worker_index.wrapping_add(1));
+            waiting(&self.names.name, &format!("does not list its connectors: {error}"))
+        })?;
+        let live = listing.values().map(|connector| &connector.config);
+        session.sync.values.expire(live.chain(session.jobs.configs()), now);
+        if session.jobs.configs().any(|config| !session.sync.is_visible(config)) {
+            session.sync.probe(client, &runtime.workers, now).await;
+        }
+        let (view, names) = ((&listing, runtime), all().map(|it| it.name.as_str()).collect());
+        session.begin(&names, view, now);
+        self.sampler.poll(now, || samples(context, (&connectors, &mirrors), session, worker, view));
+
+        let pass = Pass { context, view, sampler: &self.sampler, now };
+        pass.run(session, &connectors, &mut self.connectors).await;
+        pass.run(session, &mirrors, &mut self.mirrors).await;
+        let Session { jobs, sync, .. } = &mut *session;
+        let prepare = |config: &_| sync.is_visible(config).then(|| sync.values.redactor(config))?;
+        jobs.start(worker, prepare, now);
+        if session.jobs.is_busy(now) || session.is_settling() {
+            self.busy_at = Some(now);
+        }
+        Ok(())
+    }
+
+    /// Holds back the configs of mirrors whose internal topics do not exist yet.
+    async fn ensure_topics(
+        &mut self,
+        mirrors: &mut Requests<KafkaMirror>,
+        runtime: &Runtime,
+        now: Timestamp,
+    ) {
+        self.topics_checked_at.retain(|_, at| now.duration_since(*at) < TOPICS_RESYNC);
+        for (mirror, connectors) in mirrors {
+            let uid = mirror.uid().unwrap_or_default();
+            if self.topics_checked_at.contains_key(&uid)
+                || connectors.iter().any(|it| it.config.is_err())
+            {
+                continue;
+            }
+            let (parent, internal) =
+                (Parent::from(&**mirror), mirror::internal_topics(mirror, runtime));
+            let cluster = &runtime.connect.spec.cluster_ref;
+            match topics::ensure(&self.context.client, &parent, cluster, &internal).await {
+                Ok(()) => drop(self.topics_checked_at.insert(uid, now)),
+                Err(health) => {
+                    connectors.iter_mut().for_each(|it| it.config = Err(health.clone().into()));
+                }
+            }
+        }
+    }
+
+    /// A short outage, such as a worker's restart, changes only the statuses of changed resources.
+    async fn report_outage(&mut self, members: &Members, health: &Health, now: Timestamp) {
+        let since = *self.failing_since.get_or_insert(now);
+        let is_brief = health.stalled.is_none() && now.duration_since(since) < OUTAGE_MAX;
+        for connector in &members.connectors {
+            let observed = self.connectors.of(connector).observed_generation;
+            if !is_brief || observed != connector.metadata.generation {
+                self.connectors.write_unobserved(self.context, connector, health, now).await;
+            }
+        }
+        for mirror in &members.mirrors {
+            let observed = self.mirrors.of(mirror).observed_generation;
+            if !is_brief || observed != mirror.metadata.generation {
+                self.mirrors.write_unobserved(self.context, mirror, health, now).await;
+            }
+        }
+    }
+}
+
+/// Plans and reports the resources of one kind.
+struct Pass<'a> {
+    context: &'a Context,
+    view: (&'a Listing, &'a Runtime),
+    sampler: &'a LagSampler,
+    now: Timestamp,
+}
+
+impl Pass<'_> {
+    async fn run<K: Member>(
+        &self,
+        session: &mut Session,
+        requests: &Requests<K>,
+        statuses: &mut Statuses<K>,
+    ) {
+        for (resource, connectors) in requests {
+            let mut before = K::connectors(&statuses.of(resource)).into_iter();
+            let mut reports = Vec::new();
+            for desired in connectors {
+                let before = before.next().unwrap_or_default();
+                reports.extend(session.reconcile((desired, &before), self.view, self.now));
+                if session.was_restarted(&desired.name) {
+                    let note = format!("restarted what had failed in connector {}", desired.name);
+                    self.context
+                        .events
+                        .publish(&**resource, EventType::Normal, "Restarted", &note)
+                        .await;
+                }
+            }
+            if reports.len() == connectors.len() {
+                let lag = connectors.first().and_then(|it| self.sampler.samples.get(&it.name));
+                statuses.write(self.context, resource, (reports, lag.copied()), self.now).await;
+            }
+        }
+    }
+}
+
+/// The connectors of each resource, oldest first. Those beyond the limit are rejected.
+fn requests<K: Resource>(
+    resources: &[Arc<K>],
+    connectors: impl Fn(&K) -> Vec<Desired>,
+) -> Requests<K> {
+    let mut all: Requests<K> =
+        resources.iter().map(|it| (Arc::clone(it), connectors(it))).collect();
+    all.sort_by_cached_key(|(resource, _)| (resource.creation_timestamp(), resource.name_any()));
+    for desired in all.iter_mut().skip(MEMBERS_MAX).flat_map(|(_, connectors)| connectors) {
+        let message = format!(
+            "a KafkaConnect runs at most {MEMBERS_MAX} resources of this kind: use another one"
+        );
+        desired.config = Err(Health::stalled("TooManyConnectors", message).into());
+    }
+    all
+}
+
+/// A mirror is measured only while it has tasks, which shows that the workers reach its source.
+fn samples(
+    context: &Context,
+    (connectors, mirrors): (&Requests<KafkaConnector>, &Requests<KafkaMirror>),
+    session: &Session,
+    worker: &ConnectClient,
+    (listing, runtime): (&Listing, &Runtime),
+) -> Vec<Sample> {
+    let client = Arc::new(context.connections.lag(&runtime.cluster));
+    let names: BTreeSet<&String> =
+        connectors.iter().flat_map(|it| &it.1).map(|it| &it.name).collect();
+    let live = listing.iter().filter(|(name, _)| names.contains(name));
+    let sinks = live.filter_map(|(name, live)| lag::of_sink((name, live), &client, runtime));
+    let of_mirrors = mirrors.iter().map(|(mirror, _)| {
+        let name = mirror.source_connector();
+        let has_tasks = listing.get(&name).is_some_and(|live| !live.tasks.is_empty());
+        let sample =
+            has_tasks.then(|| lag::of_mirror(mirror, worker, &session.sync.values, runtime));
+        sample.flatten().unwrap_or_else(|| (name, Box::pin(std::future::ready(None))))
+    });
+    sinks.chain(of_mirrors).collect()
+}
+
+fn waiting(connect: &str, cause: &str) -> Health {
+    Health::reconciling("WaitingForConnect", format!("KafkaConnect {connect} {cause}"))
+}

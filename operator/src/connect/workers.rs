@@ -1,0 +1,18 @@
+//! Reconciles the workers of a KafkaConnect.
+//!
+//! `converge` applies the spec, and stops at the first obstacle. The existing workers are observed
+//! either way, so that a rejected change does not affect running connectors.
+
+mod access;
+mod converge;
+mod files;
+mod objects;
+mod observe;
+mod pod;
+mod properties;
+mod reconcile;
+mod roll;
+mod status;
+mod tenancy;
+
+pub(super) use reconcile::Workers;

@@ -1,0 +1,181 @@
+//! Applies an admitted KafkaConnect: its user, topics, Secrets and workload objects.
+
+use barnabas_crds::cluster::NetworkPolicyMode;
+use barnabas_crds::condition::{READY, STALLED};
+use barnabas_crds::connect::{ConnectNames, ConnectStorage};
+use barnabas_crds::{KafkaCluster, KafkaUser};
+use jiff::Timestamp;
+use k8s_openapi::api::apps::v1::StatefulSet;
+use k8s_openapi::api::core::v1::Secret;
+use k8s_openapi::api::networking::v1::NetworkPolicy;
+use kube::ResourceExt;
+use kube::api::{Api, PropagationPolicy};
+
+use super::access::{self, Login};
+use super::files::{self, CLIENT_FILE, LOGGING_FILE, REVISION, WORKER_FILE};
+use super::pod::Pods;
+use super::{objects, properties};
+use crate::condition::Health;
+use crate::connect::context::Context;
+use crate::connect::owned::{Parent, SecretData, TRYING_AGAIN, failure, secret_data};
+use crate::connect::runtime::ClientProperties;
+use crate::connect::topics::{self, InternalTopic};
+use crate::k8s::apply::delete;
+use crate::k8s::secret::has_owner_label;
+use crate::key::ClusterKey;
+use crate::tenant::Grant;
+
+/// An admitted KafkaConnect.
+pub(super) struct Target<'a> {
+    pub pods: Pods<'a>,
+    pub cluster: (&'a ClusterKey, &'a KafkaCluster),
+    pub grant: Option<&'a Grant>,
+    pub storage: &'a ConnectStorage,
+    /// Whether the StatefulSet exists. Its changes then do not wait for Kafka to be available.
+    pub has_workers: bool,
+}
+
+/// Applies everything in order, and returns the StatefulSet. Fails with the first obstacle.
+pub(super) async fn converge(
+    context: &Context,
+    target: &Target<'_>,
+    now: Timestamp,
+) -> Result<StatefulSet, Health> {
+    let (client, Pods { connect, names, .. }) = (&context.client, target.pods);
+    let parent = Parent::from(connect);
+    let settings = properties::user_settings(&connect.spec)?;
+    target.pods.check()?;
+    let mut created = Ok(());
+    if connect.spec.storage.is_none() {
+        let internal = internal_topics(names, target.storage);
+        created = topics::ensure(client, &parent, &connect.spec.cluster_ref, &internal).await;
+    }
+    let properties = Box::pin(client_properties(context, &parent, target)).await?;
+    created?;
+    let files = [
+        (WORKER_FILE, properties::worker(settings, names, target.storage, &properties)),
+        (LOGGING_FILE, properties::logging(connect.spec.log_level.unwrap_or_default())),
+        (CLIENT_FILE, properties::text(&properties)),
+    ];
+    let revision = write_secrets(context, (&parent, names), files, now).await?;
+    parent.ensure(client, objects::service_account(&parent, names)).await?;
+    Box::pin(parent.ensure(client, objects::headless_service(&parent, names))).await?;
+    Box::pin(parent.ensure(client, objects::api_service(&parent, names))).await?;
+    Box::pin(parent.ensure(client, objects::disruption_budget(&parent, names))).await?;
+    Box::pin(network_policy(context, &parent, target)).await?;
+    Box::pin(parent.ensure(client, objects::stateful_set(&parent, &target.pods, &revision))).await
+}
+
+/// Connect requires one partition for configs. The others hold a few records per task.
+fn internal_topics(names: &ConnectNames, storage: &ConnectStorage) -> [InternalTopic; 3] {
+    let topic = |suffix: &str, topic: &str, partitions| InternalTopic {
+        resource: format!("{}-{suffix}", names.workers()),
+        topic: topic.to_owned(),
+        partitions,
+    };
+    [
+        topic("configs", &storage.config_topic, 1),
+        topic("offsets", &storage.offset_topic, 5),
+        topic("status", &storage.status_topic, 1),
+    ]
+}
+
+async fn client_properties(
+    context: &Context,
+    parent: &Parent,
+    target: &Target<'_>,
+) -> Result<ClientProperties, Health> {
+    let ((key, cluster), Pods { connect, names, .. }) = (target.cluster, target.pods);
+    let type_ = match access::login(cluster, target.grant.is_some())? {
+        Login::User(type_) => type_,
+        Login::Anonymous(listener) => {
+            let trust = context.connections.trust(key).ok_or_else(|| waiting_for_cluster(key))?;
+            return Ok(access::anonymous_properties(cluster, listener, &trust));
+        }
+    };
+    let user = access::user((connect, names), type_, target.storage, target.grant);
+    let user = parent.ensure(&context.client, user).await?;
+    let name = user.name_any();
+    let waiting = || Health::reconciling("WaitingForUser", format!("waiting for KafkaUser {name}"));
+    if !is_ready(&user)? && !target.has_workers {
+        return Err(waiting());
+    }
+    let api = Api::<Secret>::namespaced(context.client.clone(), &names.namespace);
+    let secret = api.get_opt(&name).await.map_err(|it| failure(&format!("Secret {name}"), &it))?;
+    let uid = user.uid().unwrap_or_default();
+    let is_users = |secret: &Secret| {
+        has_owner_label(secret, &uid) || secret.owner_references().iter().any(|it| it.uid == uid)
+    };
+    let secret = secret.filter(is_users).map(secret_data);
+    let properties = secret.map(|data| files::client_properties(&data));
+    properties.filter(|it| it.contains_key("bootstrap.servers")).ok_or_else(waiting)
+}
+
+fn is_ready(user: &KafkaUser) -> Result<bool, Health> {
+    let status = user.status.iter().filter(|it| it.observed_generation == user.metadata.generation);
+    let mut conditions = status.flat_map(|it| &it.conditions).filter(|it| it.status == "True");
+    if let Some(stalled) = conditions.clone().find(|condition| condition.type_ == STALLED) {
+        let message = format!("KafkaUser {}: {}", user.name_any(), stalled.message);
+        return Err(Health::stalled("UserStalled", message));
+    }
+    Ok(conditions.any(|condition| condition.type_ == READY))
+}
+
+/// The health while the KafkaCluster is missing or not ready.
+pub(super) fn waiting_for_cluster(key: &ClusterKey) -> Health {
+    let ClusterKey { namespace, cluster } = key;
+    let message = format!("waiting for KafkaCluster {cluster} in namespace {namespace}");
+    Health::reconciling("WaitingForCluster", message)
+}
+
+/// Returns the revision of the configuration files.
+async fn write_secrets(
+    context: &Context,
+    (parent, names): (&Parent, &ConnectNames),
+    files: [(&str, String); 3],
+    now: Timestamp,
+) -> Result<String, Health> {
+    let client = &context.client;
+    let failed = |error: &dyn std::error::Error| {
+        Health::reconciling(TRYING_AGAIN, format!("cannot issue the REST certificate: {error}"))
+    };
+    let name = names.tls_secret();
+    let before = parent.read_secret(client, &name).await?;
+    let certificates = files::certificates(before.as_ref(), names, now.as_second());
+    let certificates = certificates.map_err(|error| failed(&error))?;
+    parent.write_secret(client, &name, before.as_ref(), &certificates).await?;
+
+    let name = names.config_secret();
+    let before = parent.read_secret(client, &name).await?;
+    let config = files::config(before.as_ref(), files, &certificates).map_err(|it| failed(&it))?;
+    parent.write_secret(client, &name, before.as_ref(), &config).await?;
+
+    // The connectors' loop fills this Secret. Pods must never mount another one with its name.
+    let name = names.values_secret();
+    if parent.read_secret(client, &name).await?.is_none() {
+        parent.write_secret(client, &name, None, &SecretData::new()).await?;
+    }
+    Ok(files::text(&config, REVISION).to_owned())
+}
+
+/// Follows `networkPolicy` of the KafkaCluster, which reflects the platform.
+async fn network_policy(
+    context: &Context,
+    parent: &Parent,
+    target: &Target<'_>,
+) -> Result<(), Health> {
+    let (names, operator) = (target.pods.names, context.defaults.operator_namespace.as_deref());
+    if target.cluster.1.spec.network_policy != Some(NetworkPolicyMode::Unmanaged) {
+        let policy = objects::network_policy(parent, names, operator);
+        return parent.ensure(&context.client, policy).await.map(drop);
+    }
+    let (api, name) = (
+        Api::<NetworkPolicy>::namespaced(context.client.clone(), &names.namespace),
+        names.workers(),
+    );
+    // A policy of another owner may have the name.
+    let Ok(Some(policy)) = parent.get(&api, &name).await else { return Ok(()) };
+    let uid = policy.uid().unwrap_or_default();
+    let deleted = delete(&api, &name, (&uid, None), PropagationPolicy::Background).await;
+    deleted.map_err(|error| failure(&format!("NetworkPolicy {name}"), &error))
+}

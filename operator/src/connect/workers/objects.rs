@@ -1,0 +1,119 @@
+//! The workload objects of a KafkaConnect. No I/O.
+
+use barnabas_crds::connect::{ConnectNames, REST_PORT};
+use k8s_openapi::api::apps::v1::{StatefulSet, StatefulSetSpec, StatefulSetUpdateStrategy};
+use k8s_openapi::api::core::v1::{Service, ServiceAccount, ServicePort, ServiceSpec};
+use k8s_openapi::api::networking::v1::{
+    NetworkPolicy, NetworkPolicyIngressRule, NetworkPolicyPeer, NetworkPolicyPort,
+    NetworkPolicySpec,
+};
+use k8s_openapi::api::policy::v1::{PodDisruptionBudget, PodDisruptionBudgetSpec};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
+use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
+
+use super::pod::{Pods, selector};
+use super::tenancy::DEFAULT_IMAGE;
+use crate::connect::owned::Parent;
+
+/// The StatefulSet. The operator replaces outdated pods itself, because the kubelet cannot tell
+/// whether a worker has joined the cluster.
+pub(super) fn stateful_set(parent: &Parent, pods: &Pods<'_>, revision: &str) -> StatefulSet {
+    let mut metadata = parent.metadata(&pods.names.workers());
+    metadata.annotations = Some([(DEFAULT_IMAGE.to_owned(), pods.defaults.image.clone())].into());
+    let on_delete = Some("OnDelete".to_owned());
+    let spec = StatefulSetSpec {
+        replicas: Some(pods.connect.spec.replicas),
+        service_name: Some(pods.names.workers()),
+        selector: selector(pods.names),
+        pod_management_policy: Some("Parallel".to_owned()),
+        update_strategy: Some(StatefulSetUpdateStrategy { type_: on_delete, rolling_update: None }),
+        template: pods.template(revision),
+        ..StatefulSetSpec::default()
+    };
+    StatefulSet { metadata, spec: Some(spec), status: None }
+}
+
+/// The headless Service, through which workers forward requests to the leader.
+pub(super) fn headless_service(parent: &Parent, names: &ConnectNames) -> Service {
+    let spec = ServiceSpec {
+        cluster_ip: Some("None".to_owned()),
+        publish_not_ready_addresses: Some(true),
+        ..service_spec(names)
+    };
+    Service { metadata: parent.metadata(&names.workers()), spec: Some(spec), status: None }
+}
+
+/// The Service of the REST API.
+pub(super) fn api_service(parent: &Parent, names: &ConnectNames) -> Service {
+    let metadata = parent.metadata(&names.api_service());
+    Service { metadata, spec: Some(service_spec(names)), status: None }
+}
+
+fn service_spec(names: &ConnectNames) -> ServiceSpec {
+    let port = ServicePort {
+        name: Some("https".to_owned()),
+        port: REST_PORT.into(),
+        protocol: Some("TCP".to_owned()),
+        ..ServicePort::default()
+    };
+    let selector = selector(names).match_labels;
+    ServiceSpec { selector, ports: Some(vec![port]), ..ServiceSpec::default() }
+}
+
+/// A ServiceAccount without permissions. `default` could carry a cloud identity.
+pub(super) fn service_account(parent: &Parent, names: &ConnectNames) -> ServiceAccount {
+    ServiceAccount {
+        metadata: parent.metadata(&names.workers()),
+        automount_service_account_token: Some(false),
+        ..ServiceAccount::default()
+    }
+}
+
+/// Lets a drain evict one worker at a time, and any worker that is not ready.
+pub(super) fn disruption_budget(parent: &Parent, names: &ConnectNames) -> PodDisruptionBudget {
+    let spec = PodDisruptionBudgetSpec {
+        max_unavailable: Some(IntOrString::Int(1)),
+        min_available: None,
+        selector: Some(selector(names)),
+        unhealthy_pod_eviction_policy: Some("AlwaysAllow".to_owned()),
+    };
+    PodDisruptionBudget {
+        metadata: parent.metadata(&names.workers()),
+        spec: Some(spec),
+        status: None,
+    }
+}
+
+/// Admits only the workers and the operator. The operator's pods are selected in any namespace if
+/// its own is unknown.
+pub(super) fn network_policy(
+    parent: &Parent,
+    names: &ConnectNames,
+    operator_namespace: Option<&str>,
+) -> NetworkPolicy {
+    let labelled = |name: &str, value: &str| LabelSelector {
+        match_labels: Some([(name.to_owned(), value.to_owned())].into()),
+        match_expressions: None,
+    };
+    let namespace = operator_namespace.map(|it| labelled("kubernetes.io/metadata.name", it));
+    let operator = NetworkPolicyPeer {
+        pod_selector: Some(labelled("app.kubernetes.io/name", "barnabas-operator")),
+        namespace_selector: Some(namespace.unwrap_or_default()),
+        ip_block: None,
+    };
+    let workers = NetworkPolicyPeer { pod_selector: Some(selector(names)), ..Default::default() };
+    let port = NetworkPolicyPort {
+        port: Some(IntOrString::Int(REST_PORT.into())),
+        protocol: Some("TCP".to_owned()),
+        end_port: None,
+    };
+    let rule =
+        NetworkPolicyIngressRule { from: Some(vec![workers, operator]), ports: Some(vec![port]) };
+    let spec = NetworkPolicySpec {
+        pod_selector: Some(selector(names)),
+        policy_types: Some(vec!["Ingress".to_owned()]),
+        ingress: Some(vec![rule]),
+        egress: None,
+    };
+    NetworkPolicy { metadata: parent.metadata(&names.workers()), spec: Some(spec) }
+}

@@ -1,0 +1,301 @@
+//! The workers' pod template. No I/O.
+
+use std::collections::BTreeMap;
+
+use barnabas_crds::cluster::{ImagePullPolicy, Resources, ZONE};
+use barnabas_crds::connect::{ConnectNames, LABEL, Plugin, REST_PORT};
+use barnabas_crds::{KafkaConnect, KafkaConnectSpec};
+use k8s_openapi::api::core::v1::{
+    Capabilities, Container, ContainerPort, DownwardAPIVolumeFile, DownwardAPIVolumeSource,
+    EmptyDirVolumeSource, EnvVar, ImageVolumeSource, LocalObjectReference, ObjectFieldSelector,
+    PodSecurityContext, PodSpec, PodTemplateSpec, Probe, ResourceRequirements, SeccompProfile,
+    SecretVolumeSource, SecurityContext, TCPSocketAction, TopologySpreadConstraint, Volume,
+    VolumeMount,
+};
+use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, ObjectMeta};
+use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
+
+use super::files::{LOGGING_FILE, WORKER_FILE};
+use super::properties::{CONFIG_MOUNT, PLUGINS_MOUNT, POD_MOUNT};
+use crate::condition::Health;
+use crate::connect::context::Defaults;
+use crate::connect::owned::Parent;
+use crate::connect::runtime::VALUES_MOUNT;
+use crate::fingerprint;
+use crate::k8s::pods::MainContainer;
+use crate::k8s::quantity;
+
+/// Pod annotation with the fingerprint of the template and the configuration files.
+pub(super) const TEMPLATE: &str = "kafka.barnabas.dev/template";
+pub(super) const WORKER_CONTAINER: MainContainer =
+    MainContainer { name: "connect", failure_reason: "WorkerFailed" };
+/// The start of the names of plugin containers and volumes.
+pub(super) const PLUGIN_PREFIX: &str = "plugin-";
+/// `appuser` of Apache's image.
+const USER: i64 = 1000;
+const GRACE_SECONDS: i64 = 120;
+const HEAP_PERCENT: u64 = 70;
+const DEFAULT_MEMORY_MIB: u64 = 1024;
+
+/// The inputs of the pod template.
+#[derive(Clone, Copy)]
+pub(super) struct Pods<'a> {
+    pub connect: &'a KafkaConnect,
+    pub names: &'a ConnectNames,
+    pub defaults: &'a Defaults,
+    pub has_image_volumes: bool,
+}
+
+/// Selects the workers' pods.
+pub(super) fn selector(names: &ConnectNames) -> LabelSelector {
+    let match_labels = Some([(LABEL.to_owned(), names.name.clone())].into());
+    LabelSelector { match_labels, match_expressions: None }
+}
+
+impl Pods<'_> {
+    /// Rejects a plugin that an init container cannot copy.
+    pub(super) fn check(&self) -> Result<(), Health> {
+        let mut plugins = self.connect.spec.plugins.iter();
+        match plugins.find(|plugin| !self.has_image_volumes && plugin.directory().is_empty()) {
+            None => Ok(()),
+            Some(plugin) => Err(Health::stalled(
+                "InvalidPlugin",
+                format!(
+                    "plugin {} has the path /, which requires image volumes: put its files in a \
+                     directory of an image with cp, or set pluginMount: ImageVolume",
+                    plugin.name
+                ),
+            )),
+        }
+    }
+
+    /// The template. `revision` is that of the configuration files.
+    pub(super) fn template(&self, revision: &str) -> PodTemplateSpec {
+        let template = self.connect.spec.template.as_ref();
+        let mut metadata = template.and_then(|it| it.metadata.clone()).unwrap_or_default();
+        metadata.labels.extend(Parent::from(self.connect).labels());
+        let spec = self.spec();
+        let identity = serde_json::json!([metadata, spec, revision]).to_string();
+        metadata.annotations.insert(TEMPLATE.to_owned(), fingerprint::compute(&identity));
+        PodTemplateSpec {
+            metadata: Some(ObjectMeta {
+                labels: Some(metadata.labels),
+                annotations: Some(metadata.annotations),
+                ..ObjectMeta::default()
+            }),
+            spec: Some(spec),
+        }
+    }
+
+    fn spec(&self) -> PodSpec {
+        let spec = &self.connect.spec;
+        let template = spec.template.clone().unwrap_or_default();
+        let mut spread = template.topology_spread_constraints;
+        if spread.is_empty() {
+            spread.extend([ZONE, "kubernetes.io/hostname"].map(|key| TopologySpreadConstraint {
+                max_skew: 1,
+                topology_key: key.to_owned(),
+                when_unsatisfiable: "ScheduleAnyway".to_owned(),
+                label_selector: Some(selector(self.names)),
+                ..TopologySpreadConstraint::default()
+            }));
+        }
+        let user = (!self.defaults.assigned_users).then_some(USER);
+        let seccomp = SeccompProfile { type_: "RuntimeDefault".into(), localhost_profile: None };
+        let pull_secrets = spec.image_pull_secrets.iter();
+        let pull_secrets = pull_secrets.map(|it| LocalObjectReference { name: it.name.clone() });
+        let copied = spec.plugins.iter().filter(|_| !self.has_image_volumes);
+        let grace = template.termination_grace_period_seconds.unwrap_or(GRACE_SECONDS);
+        PodSpec {
+            service_account_name: Some(self.names.workers()),
+            automount_service_account_token: Some(false),
+            enable_service_links: Some(false),
+            termination_grace_period_seconds: Some(grace),
+            security_context: Some(PodSecurityContext {
+                run_as_non_root: Some(true),
+                run_as_user: user,
+                run_as_group: user,
+                fs_group: user,
+                seccomp_profile: Some(seccomp),
+                ..PodSecurityContext::default()
+            }),
+            image_pull_secrets: Some(pull_secrets.collect()),
+            node_selector: Some(template.node_selector),
+            tolerations: Some(template.tolerations),
+            affinity: template.affinity,
+            topology_spread_constraints: Some(spread),
+            priority_class_name: template.priority_class_name,
+            init_containers: Some(copied.map(|plugin| self.copier(plugin)).collect()),
+            containers: vec![self.worker()],
+            volumes: Some(self.volumes()),
+            ..PodSpec::default()
+        }
+    }
+
+    fn worker(&self) -> Container {
+        let spec = &self.connect.spec;
+        let mut mounts = vec![
+            mount("config", CONFIG_MOUNT),
+            mount("values", VALUES_MOUNT),
+            mount("pod", POD_MOUNT),
+            // Writable, because the plugins' mount points are created in it.
+            VolumeMount { read_only: None, ..mount("plugins", PLUGINS_MOUNT) },
+            VolumeMount { read_only: None, ..mount("tmp", "/tmp") },
+        ];
+        mounts.extend(spec.plugins.iter().map(|plugin| {
+            let directory = Some(plugin.directory()).filter(|it| !it.is_empty());
+            let sub_path = directory.filter(|_| self.has_image_volumes).map(str::to_owned);
+            VolumeMount { sub_path, ..plugin_mount(plugin) }
+        }));
+        let environment = [
+            ("KAFKA_HEAP_OPTS", format!("-Xmx{}m -XX:+ExitOnOutOfMemoryError", heap_mib(spec))),
+            (
+                "KAFKA_LOG4J_OPTS",
+                format!("-Dlog4j2.configurationFile={CONFIG_MOUNT}/{LOGGING_FILE}"),
+            ),
+            ("LOG_DIR", "/tmp".to_owned()),
+        ];
+        let variable = |(name, value): (&str, String)| EnvVar {
+            name: name.to_owned(),
+            value: Some(value),
+            value_from: None,
+        };
+        let script = "/opt/kafka/bin/connect-distributed.sh".to_owned();
+        let image = spec.image.as_ref().unwrap_or(&self.defaults.image);
+        Container {
+            command: Some(vec![script, format!("{CONFIG_MOUNT}/{WORKER_FILE}")]),
+            env: Some(environment.map(variable).into()),
+            ports: Some(vec![ContainerPort {
+                name: Some("rest".to_owned()),
+                container_port: REST_PORT.into(),
+                protocol: Some("TCP".to_owned()),
+                ..ContainerPort::default()
+            }]),
+            startup_probe: Some(probe(1, 600)),
+            liveness_probe: Some(probe(10, 6)),
+            readiness_probe: Some(probe(5, 2)),
+            volume_mounts: Some(mounts),
+            ..self.container(WORKER_CONTAINER.name.to_owned(), image)
+        }
+    }
+
+    /// An init container that copies a plugin. It sees no Secret and no other plugin.
+    fn copier(&self, plugin: &Plugin) -> Container {
+        let target = VolumeMount { read_only: None, ..plugin_mount(plugin) };
+        let source = format!("/{}/.", plugin.directory());
+        Container {
+            command: Some(vec!["cp".into(), "-RL".into(), source, target.mount_path.clone()]),
+            volume_mounts: Some(vec![target]),
+            ..self.container(format!("{PLUGIN_PREFIX}{}", plugin.name), &plugin.image)
+        }
+    }
+
+    fn container(&self, name: String, image: &str) -> Container {
+        let Resources { requests, limits } = resources(&self.connect.spec);
+        Container {
+            name,
+            image: Some(image.to_owned()),
+            image_pull_policy: Some(self.pull_policy()),
+            resources: Some(ResourceRequirements {
+                requests: Some(requests),
+                limits: Some(limits),
+                claims: None,
+            }),
+            security_context: Some(SecurityContext {
+                allow_privilege_escalation: Some(false),
+                read_only_root_filesystem: Some(true),
+                capabilities: Some(Capabilities { drop: Some(vec!["ALL".to_owned()]), add: None }),
+                ..SecurityContext::default()
+            }),
+            termination_message_policy: Some("FallbackToLogsOnError".to_owned()),
+            ..Container::default()
+        }
+    }
+
+    fn volumes(&self) -> Vec<Volume> {
+        let named = |name: &str| Volume { name: name.to_owned(), ..Volume::default() };
+        let empty =
+            |name: &str| Volume { empty_dir: Some(EmptyDirVolumeSource::default()), ..named(name) };
+        let secret = |name: &str, secret: String| {
+            let (secret_name, default_mode) = (Some(secret), Some(0o440));
+            let source = SecretVolumeSource { secret_name, default_mode, ..Default::default() };
+            Volume { secret: Some(source), ..named(name) }
+        };
+        let (api_version, field_path) = (Some("v1".to_owned()), "metadata.name".to_owned());
+        let name = DownwardAPIVolumeFile {
+            path: "name".to_owned(),
+            field_ref: Some(ObjectFieldSelector { api_version, field_path }),
+            ..DownwardAPIVolumeFile::default()
+        };
+        let pod = DownwardAPIVolumeSource { items: Some(vec![name]), default_mode: None };
+        let mut volumes = vec![
+            secret("config", self.names.config_secret()),
+            secret("values", self.names.values_secret()),
+            Volume { downward_api: Some(pod), ..named("pod") },
+            empty("plugins"),
+            empty("tmp"),
+        ];
+        volumes.extend(self.connect.spec.plugins.iter().map(|plugin| {
+            let name = plugin_mount(plugin).name;
+            if !self.has_image_volumes {
+                return empty(&name);
+            }
+            let (reference, pull_policy) = (Some(plugin.image.clone()), Some(self.pull_policy()));
+            Volume { image: Some(ImageVolumeSource { reference, pull_policy }), ..named(&name) }
+        }));
+        volumes
+    }
+
+    fn pull_policy(&self) -> String {
+        let policy = match self.connect.spec.image_pull_policy {
+            Some(ImagePullPolicy::Always) => "Always",
+            Some(ImagePullPolicy::Never) => "Never",
+            Some(ImagePullPolicy::IfNotPresent) | None => "IfNotPresent",
+        };
+        policy.to_owned()
+    }
+}
+
+fn resources(spec: &KafkaConnectSpec) -> Resources {
+    spec.resources.clone().unwrap_or_else(|| {
+        let memory = ("memory".to_owned(), Quantity(format!("{DEFAULT_MEMORY_MIB}Mi")));
+        let cpu = ("cpu".to_owned(), Quantity("250m".to_owned()));
+        Resources { requests: [cpu, memory.clone()].into(), limits: BTreeMap::from([memory]) }
+    })
+}
+
+fn heap_mib(spec: &KafkaConnectSpec) -> u64 {
+    let Resources { requests, limits } = resources(spec);
+    let memory = limits.get("memory").or(requests.get("memory")).and_then(quantity::bytes);
+    memory.map_or(DEFAULT_MEMORY_MIB, |bytes| bytes >> 20) * HEAP_PERCENT / 100
+}
+
+fn mount(name: &str, path: &str) -> VolumeMount {
+    VolumeMount {
+        name: name.to_owned(),
+        mount_path: path.to_owned(),
+        read_only: Some(true),
+        ..VolumeMount::default()
+    }
+}
+
+fn plugin_mount(plugin: &Plugin) -> VolumeMount {
+    let name = &plugin.name;
+    mount(&format!("{PLUGIN_PREFIX}{name}"), &format!("{PLUGINS_MOUNT}/{name}"))
+}
+
+/// The kubelet has no client certificate, so it can only probe the port. The operator checks
+/// `/health` before it counts a worker as ready.
+fn probe(period_seconds: i32, failures: i32) -> Probe {
+    Probe {
+        tcp_socket: Some(TCPSocketAction { host: None, port: IntOrString::Int(REST_PORT.into()) }),
+        period_seconds: Some(period_seconds),
+        failure_threshold: Some(failures),
+        timeout_seconds: Some(5),
+        ..Probe::default()
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,376 @@
+//! One reconciliation of a KafkaConnect: admit, converge, observe, roll and report.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use barnabas_connect_client::State;
+use barnabas_crds::connect::{ConnectNames, ConnectStorage, PluginMount, REST_PORT};
+use barnabas_crds::{KafkaClusterStatus, KafkaConnect, KafkaConnectStatus};
+use jiff::{SignedDuration, Timestamp};
+use k8s_openapi::api::apps::v1::StatefulSet;
+use kube::ResourceExt;
+use kube::api::Api;
+use kube::runtime::events::EventType;
+use kube::runtime::reflector::ObjectRef;
+use serde_json::json;
+
+use super::converge::{Target, converge, waiting_for_cluster};
+use super::observe::{ObservedPod, Prober, list_pods};
+use super::pod::{Pods, TEMPLATE};
+use super::roll::{Restart, RollMember, next_restart};
+use super::tenancy::{self, DEFAULT_IMAGE, Request};
+use super::{files, status};
+use crate::condition::Health;
+use crate::connect::context::{Context, Stores};
+use crate::connect::owned::{Parent, TRYING_AGAIN, failure};
+use crate::connect::redact::Redactor;
+use crate::connect::runtime::{AccessScope, Availability, ClientProperties, Runtime, is_public};
+use crate::event::error_text;
+use crate::k8s::apply::{merge_patch, restart_pod};
+use crate::k8s::patch;
+use crate::key::ClusterKey;
+
+/// Interval between reconciliations at rest, and while stalled.
+const RESYNC: Duration = Duration::from_secs(10);
+/// Interval while something is in progress.
+const IN_PROGRESS: Duration = Duration::from_secs(2);
+/// How long a roll waits for unassigned tasks. Stale statuses must not block it forever.
+const ASSIGNMENT_MAX: SignedDuration = SignedDuration::from_mins(2);
+/// The first minor version of Kubernetes 1 that enables image volumes by default.
+const IMAGE_VOLUMES_SINCE: u32 = 35;
+const CLASSES_MAX: usize = 256;
+
+/// Reconciles the workers of one KafkaConnect.
+pub(in crate::connect) struct Workers<'a> {
+    context: &'a Context,
+    names: ConnectNames,
+    prober: Prober,
+    /// The UID of the resource and its last status, which the watch cache may not have yet.
+    written: Option<(Option<String>, KafkaConnectStatus)>,
+    /// Since when the next restart waits for unassigned tasks.
+    waiting_since: Option<Timestamp>,
+    /// Whether the Kubernetes version has image volumes, once known.
+    has_image_volumes: Option<bool>,
+}
+
+/// The result of a reconciliation that could read the workers.
+struct Outcome {
+    health: Health,
+    status: KafkaConnectStatus,
+    availability: Availability,
+}
+
+impl<'a> Workers<'a> {
+    pub(in crate::connect) fn new(context: &'a Context, names: ConnectNames) -> Self {
+        let prober = Prober::default();
+        Self { context, names, prober, written: None, waiting_since: None, has_image_volumes: None }
+    }
+
+    /// Makes the next reconciliation check the health of all workers.
+    pub(in crate::connect) fn suspect_workers(&mut self) {
+        self.prober.forget();
+    }
+
+    /// Returns the state of the workers, and the time until the next reconciliation.
+    pub(in crate::connect) async fn reconcile(
+        &mut self,
+        stores: &Stores,
+        now: Timestamp,
+    ) -> (Availability, Duration) {
+        let Some(cached) = stores.connect(&self.names) else {
+            return (Availability::Missing, RESYNC);
+        };
+        let mut connect = KafkaConnect::clone(&cached);
+        if let Some((_, status)) = self.written.as_ref().filter(|it| it.0 == connect.uid()) {
+            connect.status = Some(status.clone());
+        }
+        let connect = Arc::new(connect);
+        let Some(scope) = self.scope(&connect).await else {
+            return (Availability::Unknown, IN_PROGRESS);
+        };
+        let before = connect.status.clone().unwrap_or_default();
+        let outcome = Box::pin(self.run(&connect, stores, scope, now)).await;
+        let Outcome { health, status, availability } = outcome.unwrap_or_else(|health| {
+            let is_transient = health.stalled.is_none();
+            let availability =
+                if is_transient { Availability::Unknown } else { Availability::Pending };
+            let health = if is_transient { health.unobserved_for(Duration::ZERO) } else { health };
+            Outcome { health, status: before.clone(), availability }
+        });
+        if health.reconciling == Some(TRYING_AGAIN) {
+            self.context.metrics.failures.with_label_values(&["KafkaConnect"]).inc();
+        }
+        self.report(&connect, status, &health, now).await;
+        (availability, if health.reconciling.is_some() { IN_PROGRESS } else { RESYNC })
+    }
+
+    /// Returns `None` while the namespace's grant is unknown.
+    async fn scope(&self, connect: &KafkaConnect) -> Option<AccessScope> {
+        let (key, namespace) = (self.cluster_key(connect), &self.names.namespace);
+        if key.namespace == *namespace {
+            return Some(AccessScope::Owner);
+        }
+        let Context { tenants, client, .. } = self.context;
+        let mut grants = tenants.grants(client, &key, [namespace.clone()].into()).await;
+        Some(grants.remove(namespace)?.map_or(AccessScope::Denied, AccessScope::Tenant))
+    }
+
+    fn cluster_key(&self, connect: &KafkaConnect) -> ClusterKey {
+        let cluster = &connect.spec.cluster_ref;
+        let namespace = cluster.namespace.clone().unwrap_or_else(|| self.names.namespace.clone());
+        ClusterKey { namespace, cluster: cluster.name.clone() }
+    }
+
+    async fn run(
+        &mut self,
+        connect: &Arc<KafkaConnect>,
+        stores: &Stores,
+        scope: AccessScope,
+        now: Timestamp,
+    ) -> Result<Outcome, Health> {
+        let api =
+            Api::<StatefulSet>::namespaced(self.context.client.clone(), &self.names.namespace);
+        let found = Parent::from(&**connect).get(&api, &self.names.workers()).await?;
+        let request = Request {
+            connect,
+            siblings: &stores.siblings(&self.names),
+            running: found.as_ref().map_or(0, replicas),
+            default_image: &self.context.defaults.image,
+        };
+        let admitted = tenancy::admit(&request, &scope);
+        let storage = admitted.clone().ok().or_else(|| tenancy::chosen_storage(connect));
+        let converged = match admitted {
+            Ok(storage) => {
+                Box::pin(self.apply(connect, &scope, &storage, found.is_some(), now)).await
+            }
+            Err(rejection) => Err(rejection),
+        };
+        let (stateful_set, obstacle) = match (converged, found) {
+            (Ok(applied), _) => (applied, None),
+            (Err(obstacle), Some(found)) => {
+                self.revoke(&api, connect, &found, &scope).await?;
+                (found, Some(obstacle))
+            }
+            (Err(health), None) => {
+                let status = KafkaConnectStatus { storage, ..KafkaConnectStatus::default() };
+                return Ok(Outcome { health, status, availability: Availability::Pending });
+            }
+        };
+        let (scope, may_roll) = ((scope, storage), obstacle.is_none());
+        let mut outcome =
+            Box::pin(self.observe(connect, &stateful_set, scope, may_roll, now)).await?;
+        if let Some(obstacle) = obstacle {
+            if replicas(&stateful_set) == 0 {
+                outcome.health = obstacle;
+            } else {
+                outcome.health = outcome.health.with_failure(obstacle);
+            }
+        }
+        Ok(outcome)
+    }
+
+    async fn apply(
+        &mut self,
+        connect: &KafkaConnect,
+        scope: &AccessScope,
+        storage: &ConnectStorage,
+        has_workers: bool,
+        now: Timestamp,
+    ) -> Result<StatefulSet, Health> {
+        let key = self.cluster_key(connect);
+        let reference = ObjectRef::new(&key.cluster).within(&key.namespace);
+        let cluster = self.context.tenants.clusters().and_then(|store| store.get(&reference));
+        let cluster = cluster
+            .filter(|it| {
+                has_workers || it.status.as_ref().is_some_and(KafkaClusterStatus::accepts_changes)
+            })
+            .ok_or_else(|| waiting_for_cluster(&key))?;
+        let has_image_volumes = match connect.spec.plugin_mount.unwrap_or_default() {
+            PluginMount::Auto => self.supports_image_volumes().await?,
+            mount => mount == PluginMount::ImageVolume,
+        };
+        let (names, defaults) = (&self.names, &self.context.defaults);
+        let pods = Pods { connect, names, defaults, has_image_volumes };
+        let (cluster, grant) = ((&key, &*cluster), scope.grant());
+        converge(self.context, &Target { pods, cluster, grant, storage, has_workers }, now).await
+    }
+
+    async fn supports_image_volumes(&mut self) -> Result<bool, Health> {
+        if let Some(known) = self.has_image_volumes {
+            return Ok(known);
+        }
+        let version = self.context.client.apiserver_version().await;
+        let version = version.map_err(|error| failure("the Kubernetes version", &error))?;
+        // Managed services report versions such as `35+`.
+        let minor = version.minor.trim_end_matches('+').parse().unwrap_or(0);
+        Ok(*self.has_image_volumes.insert(IMAGE_VOLUMES_SINCE <= minor))
+    }
+
+    /// Stops workers that are outside their namespace's grant by now.
+    async fn revoke(
+        &self,
+        api: &Api<StatefulSet>,
+        connect: &KafkaConnect,
+        stateful_set: &StatefulSet,
+        scope: &AccessScope,
+    ) -> Result<(), Health> {
+        let earlier = stateful_set.annotations().get(DEFAULT_IMAGE).map_or("", String::as_str);
+        let defaults = [self.context.defaults.image.as_str(), earlier];
+        let pod = stateful_set.spec.as_ref().and_then(|spec| spec.template.spec.as_ref());
+        let is_granted = pod.is_none_or(|pod| tenancy::may_keep_running(pod, scope, &defaults));
+        if is_granted || replicas(stateful_set) == 0 {
+            return Ok(());
+        }
+        let (name, uid) = (self.names.workers(), stateful_set.metadata.uid.as_deref());
+        let stopped = merge_patch(api, &name, uid, json!({"spec": {"replicas": 0}})).await;
+        stopped.map_err(|error| failure(&format!("StatefulSet {name}"), &error))?;
+        let note = "stopped the workers, because the KafkaTenant no longer allows them";
+        self.context.events.publish(connect, EventType::Warning, "GrantRevoked", note).await;
+        Ok(())
+    }
+
+    async fn observe(
+        &mut self,
+        connect: &Arc<KafkaConnect>,
+        stateful_set: &StatefulSet,
+        (scope, storage): (AccessScope, Option<ConnectStorage>),
+        may_roll: bool,
+        now: Timestamp,
+    ) -> Result<Outcome, Health> {
+        let (client, parent) = (&self.context.client, Parent::from(&**connect));
+        let certificates = parent.read_secret(client, &self.names.tls_secret()).await?;
+        let config = parent.read_secret(client, &self.names.config_secret()).await?;
+        let properties = config.map(|data| files::client_properties(&data)).unwrap_or_default();
+        let tls = certificates.and_then(|data| files::client_tls(&data, &self.names));
+        let pods = list_pods(client, &self.names, stateful_set).await?;
+        let observed = self.prober.observe(pods, &self.names, tls.as_ref()).await;
+        let members = roll_members(&observed, stateful_set);
+        let (wanted, updated) =
+            (count_of(stateful_set), members.iter().filter(|it| it.is_updated).count());
+        let workers: Vec<_> = observed.iter().filter_map(|it| it.worker.clone()).collect();
+        let mut redactor = Redactor::default();
+        if workers.len() < observed.len() {
+            redactor = self.redactor(&parent, &properties).await?;
+        }
+        let health = status::health(&observed, (wanted, updated), &redactor, now);
+        let classes = self.prober.classes();
+        let listed = connect.status.iter().flat_map(|status| &status.connector_classes);
+        let listed = if workers.is_empty() { listed.cloned().collect() } else { classes.clone() };
+        let count = |count: usize| i32::try_from(count).unwrap_or(i32::MAX);
+        let status = KafkaConnectStatus {
+            replicas: count(observed.len()).max(replicas(stateful_set)),
+            ready_replicas: count(workers.len()),
+            updated_replicas: count(updated),
+            url: Some(format!("https://{}:{REST_PORT}", self.names.api_host())),
+            tls_secret_name: Some(self.names.tls_secret()),
+            storage: storage.clone(),
+            connector_classes: listed.into_iter().take(CLASSES_MAX).collect(),
+            ..KafkaConnectStatus::default()
+        };
+        // Until the StatefulSet controller has seen the template, it would recreate the old pod.
+        let seen = stateful_set.status.as_ref().and_then(|status| status.observed_generation);
+        if may_roll && seen == stateful_set.metadata.generation {
+            self.roll(connect, &observed, next_restart(&members, wanted), now).await?;
+        }
+        let availability = storage.map_or(Availability::Pending, |storage| {
+            Availability::Created(Arc::new(Runtime {
+                connect: Arc::clone(connect),
+                cluster: self.cluster_key(connect),
+                scope,
+                storage,
+                client: properties,
+                is_changing: health.reconciling.is_some(),
+                workers,
+                classes,
+            }))
+        });
+        Ok(Outcome { health, status, availability })
+    }
+
+    /// Hides everything that a crashed worker may have logged.
+    async fn redactor(
+        &self,
+        parent: &Parent,
+        client: &ClientProperties,
+    ) -> Result<Redactor, Health> {
+        let values = parent.read_secret(&self.context.client, &self.names.values_secret()).await?;
+        let values = values.iter().flatten().map(|(_, value)| value.as_slice());
+        let credentials = client.iter().filter(|(name, _)| !is_public(name));
+        Ok(Redactor::new(values.chain(credentials.map(|(_, value)| value.as_bytes()))))
+    }
+
+    async fn roll(
+        &mut self,
+        connect: &KafkaConnect,
+        observed: &[ObservedPod],
+        restart: Option<Restart>,
+        now: Timestamp,
+    ) -> Result<(), Health> {
+        let since = self.waiting_since.take().unwrap_or(now);
+        let Some(Restart::Repair(index) | Restart::Roll(index)) = restart else { return Ok(()) };
+        let may_wait = restart == Some(Restart::Roll(index));
+        if may_wait && now.duration_since(since) < ASSIGNMENT_MAX && !is_settled(observed).await {
+            self.waiting_since = Some(since);
+            return Ok(());
+        }
+        let pod = &observed[index].pod;
+        let (name, uid) = (pod.name_any(), pod.uid().unwrap_or_default());
+        let deleted = restart_pod(&self.context.client, &self.names.namespace, &name, &uid).await;
+        deleted.map_err(|error| failure(&format!("Pod {name}"), &error))?;
+        let note = format!("restarting worker {name} to apply a change");
+        self.context.events.publish(connect, EventType::Normal, "Restarting", &note).await;
+        Ok(())
+    }
+
+    async fn report(
+        &mut self,
+        connect: &KafkaConnect,
+        mut status: KafkaConnectStatus,
+        health: &Health,
+        now: Timestamp,
+    ) {
+        let before = connect.status.clone().unwrap_or_default();
+        status.observed_generation = connect.metadata.generation;
+        status.conditions = health.conditions(&before.conditions, status.observed_generation, now);
+        if status == before {
+            return;
+        }
+        let api = Api::namespaced(self.context.client.clone(), &self.names.namespace);
+        if let Err(error) = patch::status(&api, connect, &status).await {
+            let (connect, error) = (self.names.name.as_str(), error_text(&error));
+            return tracing::warn!(connect, error, "failed to write the status");
+        }
+        self.written = Some((connect.uid(), status));
+        self.context.events.transition(connect, &before.conditions, health).await;
+    }
+}
+
+/// Whether all workers pass a new health check, and every connector and task is assigned.
+async fn is_settled(observed: &[ObservedPod]) -> bool {
+    let workers = observed.iter().filter_map(|it| it.worker.as_ref());
+    let checks = futures::future::try_join_all(workers.clone().map(|it| it.client.health()));
+    let (Ok(_), Some(first)) = (checks.await, workers.into_iter().next()) else { return false };
+    first.client.connectors().await.is_ok_and(|connectors| {
+        let mut all = connectors.values().flat_map(|it| it.tasks.values().chain([&it.status]));
+        all.all(|status| status.state != State::Unassigned)
+    })
+}
+
+fn roll_members(observed: &[ObservedPod], stateful_set: &StatefulSet) -> Vec<RollMember> {
+    let template = stateful_set.spec.as_ref().and_then(|spec| spec.template.metadata.as_ref());
+    let current = template.and_then(|metadata| metadata.annotations.as_ref()?.get(TEMPLATE));
+    let member = |it: &ObservedPod| RollMember {
+        is_updated: it.pod.annotations().get(TEMPLATE) == current,
+        is_healthy: it.worker.is_some(),
+        is_terminating: it.pod.metadata.deletion_timestamp.is_some(),
+    };
+    observed.iter().map(member).collect()
+}
+
+fn replicas(stateful_set: &StatefulSet) -> i32 {
+    stateful_set.spec.as_ref().and_then(|spec| spec.replicas).unwrap_or(0)
+}
+
+fn count_of(stateful_set: &StatefulSet) -> usize {
+    replicas(stateful_set).try_into().unwrap_or(0)
+}

@@ -1,0 +1,172 @@
+//! Tenant rules for KafkaConnects. No I/O.
+
+use std::sync::Arc;
+
+use barnabas_crds::KafkaConnect;
+use barnabas_crds::connect::ConnectStorage;
+use barnabas_crds::tenant::TenantConnect;
+use k8s_openapi::api::core::v1::PodSpec;
+use kube::ResourceExt;
+
+use crate::condition::Health;
+use crate::connect::patterns::matches_any;
+use crate::connect::runtime::AccessScope;
+use crate::tenant::{Grant, PrefixScope, Violation, name_list};
+
+/// Annotation of the StatefulSet with the operator's default image at the time it was written.
+pub(super) const DEFAULT_IMAGE: &str = "kafka.barnabas.dev/default-image";
+
+/// A KafkaConnect with what its admission depends on.
+pub(super) struct Request<'a> {
+    pub connect: &'a KafkaConnect,
+    /// The other KafkaConnects in the namespace.
+    pub siblings: &'a [Arc<KafkaConnect>],
+    /// The replicas of the existing StatefulSet.
+    pub running: i32,
+    pub default_image: &'a str,
+}
+
+/// Checks a KafkaConnect against its namespace's grant, and returns its group and topics.
+pub(super) fn admit(request: &Request<'_>, scope: &AccessScope) -> Result<ConnectStorage, Health> {
+    let connect = request.connect;
+    if matches!(scope, AccessScope::Owner) {
+        return Ok(chosen_storage(connect).unwrap_or_else(|| derived_storage(connect, "", "")));
+    }
+    let granted = scope.grant().and_then(|it| Some((it, it.tenant.spec.connect.as_ref()?)));
+    let Some((grant, rules)) = granted else {
+        let message = format!(
+            "no KafkaTenant allows Kafka Connect in this namespace: ask the owner of KafkaCluster \
+             {} to set connect in the KafkaTenant that selects it",
+            connect.spec.cluster_ref.name
+        );
+        return Err(Health::stalled("ConnectNotGranted", message));
+    };
+    let storage = chosen_storage(connect).unwrap_or_else(|| {
+        let namespace = connect.namespace().unwrap_or_default();
+        let prefix = |scope| grant.exclusive_prefix(scope, &namespace).unwrap_or_default();
+        derived_storage(connect, &prefix(PrefixScope::Groups), &prefix(PrefixScope::Topics))
+    });
+    let violations = [
+        foreign_images(request, rules),
+        foreign_secrets(connect, rules),
+        annotations(connect),
+        too_many_replicas(request, rules),
+        foreign_storage(&storage, grant),
+    ];
+    match Violation::merge(violations.into_iter().flatten().collect()) {
+        Some(violation) => Err(violation.health()),
+        None => Ok(storage),
+    }
+}
+
+/// Whether existing workers are still within the grant. `default_images` are exempt.
+pub(super) fn may_keep_running(
+    pod: &PodSpec,
+    scope: &AccessScope,
+    default_images: &[&str],
+) -> bool {
+    scope.allows(|grant| {
+        let Some(rules) = &grant.tenant.spec.connect else { return false };
+        let containers = pod.containers.iter().chain(pod.init_containers.iter().flatten());
+        let mounted = pod.volumes.iter().flatten().filter_map(|it| it.image.as_ref());
+        let images = containers.map(|it| &it.image).chain(mounted.map(|it| &it.reference));
+        let mut secrets = pod.image_pull_secrets.iter().flatten();
+        let is_allowed =
+            |it: &String| default_images.contains(&it.as_str()) || matches_any(&rules.images, it);
+        images.flatten().all(is_allowed) && secrets.all(|it| matches_any(&rules.secrets, &it.name))
+    })
+}
+
+/// The names in the spec, or those derived earlier: a change to the grant must not move them.
+pub(super) fn chosen_storage(connect: &KafkaConnect) -> Option<ConnectStorage> {
+    connect.spec.storage.clone().or_else(|| connect.status.as_ref()?.storage.clone())
+}
+
+fn derived_storage(connect: &KafkaConnect, groups: &str, topics: &str) -> ConnectStorage {
+    let name = format!("{}-connect", connect.name_any());
+    ConnectStorage {
+        group_id: format!("{groups}{name}"),
+        config_topic: format!("{topics}{name}-configs"),
+        offset_topic: format!("{topics}{name}-offsets"),
+        status_topic: format!("{topics}{name}-status"),
+    }
+}
+
+fn foreign_images(request: &Request<'_>, rules: &TenantConnect) -> Option<Violation> {
+    let spec = &request.connect.spec;
+    let images = spec.image.iter().chain(spec.plugins.iter().map(|plugin| &plugin.image));
+    let images = images.filter(|image| *image != request.default_image);
+    let names = name_list(images.filter(|image| !matches_any(&rules.images, image)))?;
+    let message = format!(
+        "this namespace may not run {names}: use an allowed image ({}), or ask for it to be added \
+         to connect.images of the KafkaTenant",
+        listed(&rules.images)
+    );
+    Some(Violation { rule: "ImageNotGranted", message })
+}
+
+fn foreign_secrets(connect: &KafkaConnect, rules: &TenantConnect) -> Option<Violation> {
+    let spec = &connect.spec;
+    let secrets = spec.secrets.iter().chain(spec.image_pull_secrets.iter().map(|it| &it.name));
+    let names = name_list(secrets.filter(|name| !matches_any(&rules.secrets, name)))?;
+    let message = format!(
+        "workers in this namespace may not use the Secret {names}: use an allowed name ({}), or \
+         ask for it to be added to connect.secrets of the KafkaTenant",
+        listed(&rules.secrets)
+    );
+    Some(Violation { rule: "SecretNotGranted", message })
+}
+
+/// Sidecar injectors take images and Secrets from annotations.
+fn annotations(connect: &KafkaConnect) -> Option<Violation> {
+    let metadata = connect.spec.template.as_ref()?.metadata.as_ref()?;
+    let names = name_list(metadata.annotations.keys())?;
+    let message = format!(
+        "pod annotations could add images and Secrets outside the grant: remove {names} from \
+         template.metadata.annotations"
+    );
+    Some(Violation { rule: "AnnotationsNotGranted", message })
+}
+
+/// Existing workers take priority, then older resources. Lowering the limit only blocks growth.
+fn too_many_replicas(request: &Request<'_>, rules: &TenantConnect) -> Option<Violation> {
+    let rank = |it: &KafkaConnect| (it.creation_timestamp(), it.name_any());
+    let connect = request.connect;
+    let others =
+        request.siblings.iter().filter(|it| it.spec.cluster_ref == connect.spec.cluster_ref);
+    let used = others.map(|other| {
+        let running = other.status.as_ref().map_or(0, |status| status.replicas);
+        let competes = running > 0 || request.running > 0 || rank(other) < rank(connect);
+        running.max(if competes { other.spec.replicas } else { 0 })
+    });
+    let (used, wanted, limit) = (used.sum::<i32>(), connect.spec.replicas, rules.max_replicas);
+    (wanted > request.running && used + wanted > limit).then(|| {
+        let message = format!(
+            "this namespace may run {limit} workers, and its other KafkaConnects request {used}: \
+             lower replicas, or ask for a higher connect.maxReplicas in the KafkaTenant"
+        );
+        Violation { rule: "ReplicaLimit", message }
+    })
+}
+
+fn foreign_storage(storage: &ConnectStorage, grant: &Grant) -> Option<Violation> {
+    let has_topics = storage.topics().iter().all(|topic| grant.allows_topic(topic));
+    (!has_topics || !grant.allows_group(&storage.group_id)).then(|| {
+        let message = format!(
+            "the group {} must start with {}, and the topics {} with {}: recreate the KafkaConnect \
+             with such names in storage, or without storage",
+            storage.group_id,
+            grant.group_prefixes(),
+            storage.topics().join(", "),
+            grant.topic_prefixes()
+        );
+        Violation { rule: "StoragePrefix", message }
+    })
+}
+
+fn listed(patterns: &[String]) -> String {
+    name_list(patterns).unwrap_or_else(|| "none".to_owned())
+}
+
+#[cfg(test)]
+mod tests;
