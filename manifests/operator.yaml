@@ -56,14 +56,21 @@ metadata:
     app.kubernetes.io/managed-by: Helm
 rules:
 - apiGroups: [kafka.barnabas.dev]
-  resources: [kafkaclusters, kafkatenants]
+  resources: [kafkaclusters, kafkaconnectors, kafkaconnects, kafkamirrors, kafkatenants]
   verbs: [get, list, watch]
 - apiGroups: [kafka.barnabas.dev]
-  resources: [kafkaschemas, kafkatopics, kafkausers]
+  resources: [kafkaschemas]
   verbs: [get, list, watch, patch]
+# The operator creates the user and the internal topics of KafkaConnects and KafkaMirrors.
+- apiGroups: [kafka.barnabas.dev]
+  resources: [kafkatopics, kafkausers]
+  verbs: [get, list, watch, create, patch, delete]
 - apiGroups: [kafka.barnabas.dev]
   resources:
   - kafkaclusters/status
+  - kafkaconnectors/status
+  - kafkaconnects/status
+  - kafkamirrors/status
   - kafkaschemas/status
   - kafkatenants/status
   - kafkatopics/status
@@ -133,7 +140,15 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
 - apiGroups: [kafka.barnabas.dev]
-  resources: [kafkaclusters, kafkaschemas, kafkatenants, kafkatopics, kafkausers]
+  resources:
+  - kafkaclusters
+  - kafkaconnectors
+  - kafkaconnects
+  - kafkamirrors
+  - kafkaschemas
+  - kafkatenants
+  - kafkatopics
+  - kafkausers
   verbs: [get, list, watch]
 ---
 # Source: barnabas-operator/templates/user-facing-roles.yaml
@@ -147,9 +162,10 @@ metadata:
     app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
+# A KafkaConnect runs images and reads Secrets of its namespace, both of which `edit` already allows.
 rules:
 - apiGroups: [kafka.barnabas.dev]
-  resources: [kafkaschemas, kafkatopics, kafkausers]
+  resources: [kafkaconnectors, kafkaconnects, kafkamirrors, kafkaschemas, kafkatopics, kafkausers]
   verbs: [get, list, watch, create, update, patch, delete, deletecollection]
 ---
 # Source: barnabas-operator/templates/user-facing-roles.yaml
@@ -303,6 +319,9 @@ spec:
           valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
         - name: NODE_NAME
           valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
+        # Not a flag, which an operator pinned to an earlier image.tag would reject.
+        - name: BARNABAS_CONNECT_IMAGE
+          value: "apache/kafka:4.3.1"
         ports:
         - name: http
           containerPort: 8080

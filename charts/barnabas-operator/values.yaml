@@ -12,7 +12,8 @@ image:
   # Pull policy of the operator image.
   pullPolicy: IfNotPresent
   # Pull the operator and broker images from global.imageRegistry, under the same paths as in the
-  # release registry. Explicitly configured images are not affected.
+  # release registry, and the Kafka Connect image from apache/kafka there. Explicitly configured
+  # images are not affected.
   useGlobalRegistry: false
 # Pull Secrets for the operator image, such as [{name: registry}].
 imagePullSecrets: []
@@ -20,6 +21,9 @@ imagePullSecrets: []
 # Broker image for KafkaClusters without spec.image. Defaults to
 # localhost/barnabas/broker:<appVersion>.
 brokerImage: ""
+
+# Worker image for KafkaConnects without spec.image. Defaults to apache/kafka:4.3.1.
+connectImage: ""
 
 # Let the platform assign the UIDs of operator and broker pods. Enable this on OpenShift, which
 # rejects UID 65532. On other platforms, brokers would be unable to write to their volumes.
@@ -38,11 +42,13 @@ watchNamespaces: []
 
 # Further namespaces that hold only topics, users and schemas; needs watchNamespaces. The operator
 # gets a small Role there: its own resources, Secrets, Events and reading ConfigMaps, but no
-# workloads, volumes or network objects. A KafkaCluster in such a namespace is not reconciled.
+# workloads, volumes or network objects. A KafkaCluster, KafkaConnect, KafkaConnector or KafkaMirror
+# in such a namespace is not reconciled.
 tenantNamespaces: []
 
 # Aggregate RBAC permissions into the built-in `view`, `edit` and `admin` roles, so that teams can
-# manage topics, users and schemas in their namespaces. Ignored if watchNamespaces is set.
+# manage topics, users, schemas, Kafka Connect and mirrors in their namespaces. Ignored if
+# watchNamespaces is set.
 aggregateClusterRoles: true
 
 # Enable leader election with a Lease. Required for more than one replica. If disabled, an upgrade

@@ -85,19 +85,46 @@ fn operator_prefers_nodes_of_its_architecture() {
 
 /// A KafkaTenant affects other teams, and a KafkaUser's Secret contains its password.
 #[test]
-fn aggregated_roles_edit_only_topics_users_and_schemas() {
-    let all = ["kafkaclusters", "kafkaschemas", "kafkatenants", "kafkatopics", "kafkausers"];
+fn aggregated_roles_edit_all_kinds_but_clusters_and_tenants() {
+    let all = plurals();
+    let mut editable = all.clone();
+    editable.retain(|plural| plural != "kafkaclusters" && plural != "kafkatenants");
     assert_eq!(aggregated_resources("view", "get"), all);
     for verb in ["create", "update", "patch", "delete"] {
         assert!(aggregated_resources("view", verb).is_empty(), "{verb}");
-        assert_eq!(
-            aggregated_resources("edit", verb),
-            ["kafkaschemas", "kafkatopics", "kafkausers"],
-            "{verb}"
-        );
+        assert_eq!(aggregated_resources("edit", verb), editable, "{verb}");
         // `admin` needs no rules of its own, since it aggregates `edit`.
         assert!(aggregated_resources("admin", verb).is_empty(), "{verb}");
     }
+}
+
+#[test]
+fn operator_watches_every_kind_and_writes_its_status() {
+    let objects = objects();
+    let is_operators = |object: &&Value| {
+        object["kind"] == "ClusterRole" && object["metadata"]["name"] == "barnabas-operator"
+    };
+    let rules = objects.iter().find(is_operators).unwrap()["rules"].as_array().unwrap();
+    let allows = |verb: &str, resource: &str| {
+        let has = |list: &Value, item: &str| list.as_array().unwrap().contains(&json!(item));
+        rules.iter().any(|rule| has(&rule["verbs"], verb) && has(&rule["resources"], resource))
+    };
+    for plural in plurals() {
+        assert!(allows("list", &plural) && allows("watch", &plural), "{plural}");
+        assert!(allows("patch", &format!("{plural}/status")), "{plural}");
+        let is_derived = plural == "kafkatopics" || plural == "kafkausers";
+        assert_eq!([allows("create", &plural), allows("delete", &plural)], [is_derived; 2]);
+    }
+}
+
+/// The plural of every CRD, sorted.
+fn plurals() -> Vec<String> {
+    let files = std::fs::read_dir(barnabas_testkit::repository().join("manifests/crds")).unwrap();
+    let names = files.map(|file| file.unwrap().file_name().into_string().unwrap());
+    let mut plurals: Vec<String> =
+        names.filter_map(|name| Some(name.strip_suffix(".yaml")?.to_owned())).collect();
+    plurals.sort();
+    plurals
 }
 
 /// The resources for which the chart adds a verb to a role of Kubernetes.

@@ -56,3 +56,14 @@ a pod blocks all traffic that it does not list, so `auto` never creates the firs
   {{- end }}
   {{- end }}
 {{- end }}
+
+{{- /* Selects the namespaces in which the operator runs pods. */ -}}
+{{- define "operator.watchedNamespaceSelector" -}}
+{{- with .Values.watchNamespaces -}}
+namespaceSelector:
+  matchExpressions:
+  - {key: kubernetes.io/metadata.name, operator: In, values: {{ toJson . }}}
+{{- else -}}
+namespaceSelector: {}
+{{- end }}
+{{- end }}

@@ -11,14 +11,21 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 
 {{- define "operator.rules" -}}
 - apiGroups: [kafka.barnabas.dev]
-  resources: [kafkaclusters, kafkatenants]
+  resources: [kafkaclusters, kafkaconnectors, kafkaconnects, kafkamirrors, kafkatenants]
   verbs: [get, list, watch]
 - apiGroups: [kafka.barnabas.dev]
-  resources: [kafkaschemas, kafkatopics, kafkausers]
+  resources: [kafkaschemas]
   verbs: [get, list, watch, patch]
+# The operator creates the user and the internal topics of KafkaConnects and KafkaMirrors.
+- apiGroups: [kafka.barnabas.dev]
+  resources: [kafkatopics, kafkausers]
+  verbs: [get, list, watch, create, patch, delete]
 - apiGroups: [kafka.barnabas.dev]
   resources:
   - kafkaclusters/status
+  - kafkaconnectors/status
+  - kafkaconnects/status
+  - kafkamirrors/status
   - kafkaschemas/status
   - kafkatenants/status
   - kafkatopics/status
@@ -130,6 +137,12 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{- $published := printf "localhost/barnabas/broker:%s" .Chart.AppVersion }}
 {{- $published = include "operator.published" (dict "image" $published "values" .Values) }}
 {{- .Values.brokerImage | default $published }}
+{{- end }}
+
+{{- /* `helm upgrade --reuse-values` from an earlier chart leaves .Values.connectImage unset. */ -}}
+{{- define "operator.connectImage" -}}
+{{- $published := include "operator.published" (dict "image" "apache/kafka:4.3.1" "values" .Values) }}
+{{- .Values.connectImage | default $published }}
 {{- end }}
 
 {{- define "operator.podSecurity" -}}

@@ -69,6 +69,9 @@ spec:
           valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
         - name: NODE_NAME
           valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
+        # Not a flag, which an operator pinned to an earlier image.tag would reject.
+        - name: BARNABAS_CONNECT_IMAGE
+          value: {{ include "operator.connectImage" . | quote }}
         ports:
         - name: http
           containerPort: 8080

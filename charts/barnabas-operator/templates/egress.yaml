@@ -23,13 +23,15 @@ spec:
     - podSelector:
         matchExpressions:
         - {key: kafka.barnabas.dev/cluster, operator: Exists}
-      {{- with .Values.watchNamespaces }}
-      namespaceSelector:
+      {{- include "operator.watchedNamespaceSelector" . | nindent 6 }}
+  # The REST API of Kafka Connect workers.
+  - ports:
+    - {protocol: TCP, port: 8083}
+    to:
+    - podSelector:
         matchExpressions:
-        - {key: kubernetes.io/metadata.name, operator: In, values: {{ toJson . }}}
-      {{- else }}
-      namespaceSelector: {}
-      {{- end }}
+        - {key: kafka.barnabas.dev/connect, operator: Exists}
+      {{- include "operator.watchedNamespaceSelector" . | nindent 6 }}
 {{- end }}
 {{- $name = printf "%s-release" .Release.Name }}
 {{- $labels = dict "app.kubernetes.io/name" $name }}

@@ -13,7 +13,15 @@ metadata:
     {{- end }}
 rules:
 - apiGroups: [kafka.barnabas.dev]
-  resources: [kafkaclusters, kafkaschemas, kafkatenants, kafkatopics, kafkausers]
+  resources:
+  - kafkaclusters
+  - kafkaconnectors
+  - kafkaconnects
+  - kafkamirrors
+  - kafkaschemas
+  - kafkatenants
+  - kafkatopics
+  - kafkausers
   verbs: [get, list, watch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -25,9 +33,10 @@ metadata:
     {{- if .Values.aggregateClusterRoles }}
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     {{- end }}
+# A KafkaConnect runs images and reads Secrets of its namespace, both of which `edit` already allows.
 rules:
 - apiGroups: [kafka.barnabas.dev]
-  resources: [kafkaschemas, kafkatopics, kafkausers]
+  resources: [kafkaconnectors, kafkaconnects, kafkamirrors, kafkaschemas, kafkatopics, kafkausers]
   verbs: [get, list, watch, create, update, patch, delete, deletecollection]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
