@@ -186,6 +186,42 @@ groups:
     annotations:
       summary: 'Quotas of {{ $labels.kafka_barnabas_dev_cluster }} are throttling the clients of {{ $labels.user }}'
       runbook_url: docs/alerts.md#kafkaclientsthrottled
+- name: kafka-connect
+  rules:
+  - alert: KafkaConnectWorkersDown
+    # Suppressed while a rolling update makes progress and other workers are ready.
+    expr: |
+      barnabas_connect_workers{state="ready"} < ignoring (state) barnabas_connect_workers{state="expected"}
+      unless ignoring (state) (
+        barnabas_connect_workers{state="ready"} > 0
+        and ignoring (state) changes(barnabas_connect_workers{state="updated"}[10m]) > 0
+      )
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: 'KafkaConnect {{ $labels.name }} is missing workers: {{ $value }} are ready'
+      runbook_url: docs/alerts.md#kafkaconnectworkersdown
+  - alert: KafkaConnectorFailed
+    # The range bridges automatic restarts, after which a task runs briefly before it fails again.
+    expr: max_over_time(barnabas_connector_failed[2m]) == 1
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: '{{ $labels.kind }} {{ $labels.name }} or one of its tasks has failed'
+      runbook_url: docs/alerts.md#kafkaconnectorfailed
+  - alert: KafkaConnectorLagGrows
+    # The lag is updated in steps of a fifth, hence the long range. Without running tasks, the
+    # connector is paused, stopped or covered by another alert.
+    expr: |
+      barnabas_connector_lag_records > 1000
+      and delta(barnabas_connector_lag_records[2h]) > 0
+      and resets(barnabas_connector_lag_records[15m]) == 0
+      and ignoring (state) barnabas_connector_tasks{state="running"} > 0
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: '{{ $labels.kind }} {{ $labels.name }} is {{ $value | humanize }} records behind, and the lag is growing'
+      runbook_url: docs/alerts.md#kafkaconnectorlaggrows
 - name: kafka-operator
   rules:
   - alert: KafkaResourceStalled
@@ -201,7 +237,7 @@ groups:
       barnabas_resource_condition{type="Ready"} == 0
       unless ignoring (type) barnabas_resource_condition{type="Stalled"} == 1
       unless (
-        barnabas_resource_condition{kind=~"KafkaUser|KafkaSchema", type="Ready"}
+        barnabas_resource_condition{kind=~"KafkaUser|KafkaSchema|KafkaConnect|KafkaConnector|KafkaMirror", type="Ready"}
         and on () changes(barnabas_nodes_to_restart[15m]) > 0
       )
     for: 15m

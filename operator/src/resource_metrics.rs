@@ -1,4 +1,6 @@
-//! Metrics derived from resource statuses: conditions and certificate expiry.
+//! Metrics derived from resource statuses: conditions, counts and certificate expiry.
+
+mod connect;
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -44,6 +46,11 @@ pub(crate) trait StatusMetrics:
     /// The number of nodes pending restart, if the resource has nodes.
     fn to_restart(&self) -> Option<usize> {
         None
+    }
+
+    /// Additional series that are specific to this kind.
+    fn kind_series(&self) -> Vec<MetricFamily> {
+        Vec::new()
     }
 }
 
@@ -254,6 +261,7 @@ fn status_series<K: StatusMetrics>(resource: &K, now: Timestamp) -> Vec<MetricFa
     if let Some(count) = resource.to_restart() {
         series.extend(TO_RESTART.series([&*namespace, &*name], count as f64));
     }
+    series.extend(resource.kind_series());
     series
 }
 
@@ -317,6 +325,12 @@ mod tests {
         KafkaCluster { status: serde_json::from_value(status).unwrap(), ..fixtures::resource() }
     }
 
+    fn store_with<K: StatusMetrics>(resource: K) -> Store<K> {
+        let (store, mut writer) = reflector::store();
+        writer.apply_watcher_event(&Event::Apply(resource));
+        store
+    }
+
     #[test]
     fn exports_status_as_metrics() {
         let at = |text: &str| text.parse::<Timestamp>().unwrap();
@@ -372,9 +386,9 @@ mod tests {
     #[test]
     fn exports_all_metrics_used_by_chart() {
         let metrics = Metrics::new().unwrap();
-        let (store, mut writer) = reflector::store();
-        metrics.resources.watch(store);
-        writer.apply_watcher_event(&Event::Apply(stalled()));
+        metrics.resources.watch(store_with(stalled()));
+        metrics.resources.watch(store_with(connect::tests::degraded_connect()));
+        metrics.resources.watch(store_with(connect::tests::degraded_mirror()));
         metrics.failures.with_label_values(&["KafkaCluster"]).inc();
         let text = metrics.text();
         let chart = Path::new("../charts/barnabas-operator");

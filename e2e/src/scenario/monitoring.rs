@@ -43,7 +43,7 @@ const COMMANDS: [&str; 3] = [
 ];
 const CHART: &str = "charts/barnabas-operator";
 /// Query fragments that have no series in a healthy test cluster.
-const QUIET: [&str; 7] = [
+const QUIET: [&str; 9] = [
     // Exported by the kubelet.
     "kubelet_volume_stats_",
     // A condition that does not hold is left out of most statuses.
@@ -51,6 +51,9 @@ const QUIET: [&str; 7] = [
     // Only brokers with a bucket have these. The `alerts` stage covers them.
     "barnabas_backup_",
     "barnabas_tiered_storage_",
+    // Only Kafka Connect resources have these. The operator's unit tests check their names.
+    "barnabas_connect_",
+    "barnabas_connector_",
     // These series appear with the first event.
     "barnabas_operator_failures_total",
     "kafka_server_sharegroupmetrics_deadletterqueue",

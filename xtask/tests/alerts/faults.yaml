@@ -46,6 +46,12 @@ tests:
   - {series: 'barnabas_backup_enabled{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a"}', values: '1x400'}
   - {series: 'barnabas_backup_interval_seconds{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a"}', values: '300x400'}
   - {series: 'barnabas_backup_age_seconds{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a"}', values: '0+60x400'}
+  - {series: 'barnabas_connect_workers{namespace="shop", name="cdc", state="ready"}', values: '1x400'}
+  - {series: 'barnabas_connect_workers{namespace="shop", name="cdc", state="updated"}', values: '2x400'}
+  - {series: 'barnabas_connect_workers{namespace="shop", name="cdc", state="expected"}', values: '2x400'}
+  - {series: 'barnabas_connector_failed{kind="KafkaConnector", namespace="shop", name="orders"}', values: '1x400'}
+  - {series: 'barnabas_connector_lag_records{kind="KafkaMirror", namespace="shop", name="old"}', values: '0+600x400'}
+  - {series: 'barnabas_connector_tasks{kind="KafkaMirror", namespace="shop", name="old", state="running"}', values: '4x400'}
   promql_expr_test:
   - expr: count by (alertname) (ALERTS{alertstate="firing"})
     eval_time: 398m
@@ -54,6 +60,9 @@ tests:
     - {labels: '{alertname="KafkaBucketUnusable"}', value: 1}
     - {labels: '{alertname="KafkaCertificateExpires"}', value: 2}
     - {labels: '{alertname="KafkaClientsThrottled"}', value: 1}
+    - {labels: '{alertname="KafkaConnectWorkersDown"}', value: 1}
+    - {labels: '{alertname="KafkaConnectorFailed"}', value: 1}
+    - {labels: '{alertname="KafkaConnectorLagGrows"}', value: 1}
     - {labels: '{alertname="KafkaConsumerLagGrows"}', value: 1}
     - {labels: '{alertname="KafkaConsumerStuck"}', value: 1}
     - {labels: '{alertname="KafkaDeadLettersBlocked"}', value: 1}
@@ -118,3 +127,53 @@ tests:
     eval_time: 18m
     exp_samples:
     - {labels: '{alertname="KafkaOperatorDown"}', value: 1}
+# A rollout that is stuck, or that leaves no worker ready, counts. Scaling to zero does not.
+- interval: 1m
+  input_series:
+  - {series: 'barnabas_operator_leader', values: '1x30'}
+  - {series: 'barnabas_connect_workers{namespace="shop", name="stuck", state="ready"}', values: '2x30'}
+  - {series: 'barnabas_connect_workers{namespace="shop", name="stuck", state="updated"}', values: '0x4 1x25'}
+  - {series: 'barnabas_connect_workers{namespace="shop", name="stuck", state="expected"}', values: '3x30'}
+  - {series: 'barnabas_connect_workers{namespace="shop", name="broken", state="ready"}', values: '0x30'}
+  - {series: 'barnabas_connect_workers{namespace="shop", name="broken", state="updated"}', values: '0+1x30'}
+  - {series: 'barnabas_connect_workers{namespace="shop", name="broken", state="expected"}', values: '40x30'}
+  - {series: 'barnabas_connect_workers{namespace="shop", name="idle", state="ready"}', values: '0x30'}
+  - {series: 'barnabas_connect_workers{namespace="shop", name="idle", state="updated"}', values: '0x30'}
+  - {series: 'barnabas_connect_workers{namespace="shop", name="idle", state="expected"}', values: '0x30'}
+  promql_expr_test:
+  - expr: count by (alertname, name) (ALERTS{alertstate="firing"})
+    eval_time: 28m
+    exp_samples:
+    - {labels: '{alertname="KafkaConnectWorkersDown", name="broken"}', value: 1}
+    - {labels: '{alertname="KafkaConnectWorkersDown", name="stuck"}', value: 1}
+# A task that fails after every restart counts. One that a restart fixes does not.
+- interval: 1m
+  input_series:
+  - {series: 'barnabas_operator_leader', values: '1x10'}
+  - {series: 'barnabas_connector_failed{kind="KafkaConnector", namespace="shop", name="relapsing"}', values: '1 1 0 1 1 0 1 1 0 1 1'}
+  - {series: 'barnabas_connector_failed{kind="KafkaConnector", namespace="shop", name="recovered"}', values: '0x6 1 0x2'}
+  promql_expr_test:
+  - expr: count by (alertname, name) (ALERTS{alertstate="firing"})
+    eval_time: 9m
+    exp_samples:
+    - {labels: '{alertname="KafkaConnectorFailed", name="relapsing"}', value: 1}
+# Lag counts if it grows in rare steps, but not if it shrinks, oscillates, is small, or belongs to a
+# paused connector.
+- interval: 1m
+  input_series:
+  - {series: 'barnabas_operator_leader', values: '1x180'}
+  - {series: 'barnabas_connector_lag_records{kind="KafkaMirror", namespace="shop", name="growing"}', values: '50000x59 60000x59 72000x60'}
+  - {series: 'barnabas_connector_tasks{kind="KafkaMirror", namespace="shop", name="growing", state="running"}', values: '4x180'}
+  - {series: 'barnabas_connector_lag_records{kind="KafkaMirror", namespace="shop", name="catching-up"}', values: '90000x59 72000x59 57000x60'}
+  - {series: 'barnabas_connector_tasks{kind="KafkaMirror", namespace="shop", name="catching-up", state="running"}', values: '4x180'}
+  - {series: 'barnabas_connector_lag_records{kind="KafkaConnector", namespace="shop", name="oscillating"}', values: '2000x4 9000x4 2000x4 9000x4 2000x4 9000x4 2000x4 9000x4 2000x4 9000x4 2000x4 9000x4 2000x4 9000x4 2000x4 9000x4 2000x4 9000x4 2000x4 9000x4 2000x4 9000x4 2000x4 9000x4 2000x4 9000x4 2000x4 9000x4 2000x4 9000x4 2000x4 9000x4 2000x4 9000x4 2000x4 9000x4'}
+  - {series: 'barnabas_connector_tasks{kind="KafkaConnector", namespace="shop", name="oscillating", state="running"}', values: '1x180'}
+  - {series: 'barnabas_connector_lag_records{kind="KafkaConnector", namespace="shop", name="small"}', values: '0+5x180'}
+  - {series: 'barnabas_connector_tasks{kind="KafkaConnector", namespace="shop", name="small", state="running"}', values: '1x180'}
+  - {series: 'barnabas_connector_lag_records{kind="KafkaConnector", namespace="shop", name="paused"}', values: '0+600x180'}
+  - {series: 'barnabas_connector_tasks{kind="KafkaConnector", namespace="shop", name="paused", state="running"}', values: '0x180'}
+  promql_expr_test:
+  - expr: count by (alertname, name) (ALERTS{alertstate="firing"})
+    eval_time: 178m
+    exp_samples:
+    - {labels: '{alertname="KafkaConnectorLagGrows", name="growing"}', value: 1}

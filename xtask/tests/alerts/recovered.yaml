@@ -48,9 +48,15 @@ tests:
   - {series: 'barnabas_backup_enabled{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a"}', values: '1x260'}
   - {series: 'barnabas_backup_interval_seconds{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a"}', values: '300x260'}
   - {series: 'barnabas_backup_age_seconds{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a"}', values: '0+60x60 310x199'}
+  - {series: 'barnabas_connect_workers{namespace="shop", name="cdc", state="ready"}', values: '1x60 2x199'}
+  - {series: 'barnabas_connect_workers{namespace="shop", name="cdc", state="updated"}', values: '2x260'}
+  - {series: 'barnabas_connect_workers{namespace="shop", name="cdc", state="expected"}', values: '2x260'}
+  - {series: 'barnabas_connector_failed{kind="KafkaConnector", namespace="shop", name="orders"}', values: '1x60 0x199'}
+  - {series: 'barnabas_connector_lag_records{kind="KafkaMirror", namespace="shop", name="old"}', values: '0+600x60 0x199'}
+  - {series: 'barnabas_connector_tasks{kind="KafkaMirror", namespace="shop", name="old", state="running"}', values: '4x260'}
   promql_expr_test:
   # All but the one that says that no operator acts.
-  - {expr: 'count(count by (alertname) (ALERTS{alertstate="firing"}))', eval_time: 60m, exp_samples: [{labels: '{}', value: 26}]}
+  - {expr: 'count(count by (alertname) (ALERTS{alertstate="firing"}))', eval_time: 60m, exp_samples: [{labels: '{}', value: 29}]}
   - {expr: ALERTS, eval_time: 200m, exp_samples: []}
 # An operator acts again.
 - interval: 1m

@@ -43,5 +43,14 @@ tests:
   - {series: 'kafka_consumergroup_lag_sum{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="b", consumergroup="g", topic="t"}', values: '_x10 5x109'}
   - {series: 'kafka_consumergroup_current_offset_sum{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="b", consumergroup="g", topic="t"}', values: '_x10 7 7 7+60x107'}
   - {series: 'kafka_consumergroup_members{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="b", consumergroup="g"}', values: '_x10 3x109'}
+  # A large KafkaConnect is rolled too, and a new one waits for its user.
+  - {series: 'barnabas_connect_workers{namespace="shop", name="cdc", state="ready"}', values: '59x120'}
+  - {series: 'barnabas_connect_workers{namespace="shop", name="cdc", state="updated"}', values: '0+1x59 0+1x60'}
+  - {series: 'barnabas_connect_workers{namespace="shop", name="cdc", state="expected"}', values: '60x120'}
+  - {series: 'barnabas_resource_condition{kind="KafkaConnect", namespace="shop", name="new", type="Ready"}', values: '0x120'}
+  # A task fails once, and a mirror falls behind briefly.
+  - {series: 'barnabas_connector_failed{kind="KafkaConnector", namespace="shop", name="orders"}', values: '0x9 1 0x109'}
+  - {series: 'barnabas_connector_lag_records{kind="KafkaMirror", namespace="shop", name="old"}', values: '0x9 4000 8000 2000 0x107'}
+  - {series: 'barnabas_connector_tasks{kind="KafkaMirror", namespace="shop", name="old", state="running"}', values: '4x120'}
   promql_expr_test:
   - {expr: 'count_over_time(ALERTS{alertstate="firing"}[2h])', eval_time: 119m, exp_samples: []}

@@ -1,6 +1,6 @@
 //! Maps each alert of the chart to the fault that triggers it.
 
-use self::Cause::{Broker, Certificate, Consumer, Operator, Producer, Quorum, Standalone};
+use self::Cause::{Broker, Certificate, Connect, Consumer, Operator, Producer, Quorum, Standalone};
 
 /// A fault that triggers alerts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -16,6 +16,9 @@ pub(super) enum Cause {
     Consumer,
     /// A user-provided certificate that expires in ten days.
     Certificate,
+    /// Missing Connect workers, and connectors that fail or fall behind. These faults belong to
+    /// `connector-errors`, because no workers run here.
+    Connect,
     /// An operator that is down or lacks a permission. Tested in `chart-lifecycle`, because other
     /// scenarios share the operator here.
     Operator,
@@ -47,6 +50,9 @@ const ALERTS: &[(&str, Cause)] = &[
     ("KafkaDeadLettersBlocked", Standalone),
     ("KafkaTransactionsTimeOut", Standalone),
     ("KafkaClientsThrottled", Standalone),
+    ("KafkaConnectWorkersDown", Connect),
+    ("KafkaConnectorFailed", Connect),
+    ("KafkaConnectorLagGrows", Connect),
     ("KafkaResourceStalled", Broker),
     ("KafkaResourceNotReady", Broker),
     ("KafkaCertificateExpires", Certificate),
