@@ -20,6 +20,9 @@ data:
       end
     end
     return health
+  resource.customizations.health.kafka.barnabas.dev_KafkaConnect: *health
+  resource.customizations.health.kafka.barnabas.dev_KafkaConnector: *health
+  resource.customizations.health.kafka.barnabas.dev_KafkaMirror: *health
   resource.customizations.health.kafka.barnabas.dev_KafkaSchema: *health
   resource.customizations.health.kafka.barnabas.dev_KafkaTenant: *health
   resource.customizations.health.kafka.barnabas.dev_KafkaTopic: *health

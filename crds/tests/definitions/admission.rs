@@ -143,6 +143,20 @@ fn assert_deserializes(object: Value) {
             let tenant: barnabas_crds::KafkaTenant = serde_json::from_value(object).unwrap();
             assert!(tenant.spec.topic_prefixes_of("shop").all(|prefix| !prefix.contains('{')));
         }
+        "KafkaConnect" => {
+            let replicas = object["spec"]["replicas"].as_i64().unwrap_or(1);
+            let connect: barnabas_crds::KafkaConnect = serde_json::from_value(object).unwrap();
+            assert_eq!(i64::from(connect.spec.replicas), replicas);
+        }
+        "KafkaConnector" => {
+            let connector: barnabas_crds::KafkaConnector = serde_json::from_value(object).unwrap();
+            let mut values = connector.spec.config.values();
+            assert!(values.all(|value| barnabas_crds::connect::config_text(value).is_some()));
+        }
+        "KafkaMirror" => {
+            let mirror: barnabas_crds::KafkaMirror = serde_json::from_value(object).unwrap();
+            assert!(!mirror.spec.topics.is_empty());
+        }
         _ => {}
     }
 }

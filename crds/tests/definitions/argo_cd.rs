@@ -1,15 +1,26 @@
 //! Tests the Argo CD health checks with Argo CD's own evaluator, which depends on much of
 //! Kubernetes and takes minutes to compile.
 
+use std::collections::BTreeMap;
+
 use serde_json::{Value, json};
 
 use crate::go;
 
+const KEY_PREFIX: &str = "resource.customizations.health.kafka.barnabas.dev_";
+
+#[test]
+fn every_kind_has_health_check() {
+    let crds = barnabas_crds::definitions();
+    let mut kinds: Vec<String> = crds.into_iter().map(|crd| crd.spec.names.kind).collect();
+    kinds.sort();
+    assert_eq!(scripts().into_keys().collect::<Vec<_>>(), kinds);
+}
+
 #[test]
 #[ignore = "needs Go when the scripts or these conditions have changed"]
 fn argo_cd_health_follows_conditions() {
-    let file = std::fs::read_to_string("../manifests/argo-cd.yaml").unwrap();
-    let file: Value = serde_yaml::from_str(&file).unwrap();
+    let scripts = scripts();
     let ready = |status: &str| json!({"type": "Ready", "status": status, "message": "so it is"});
     let (reconciling, stalled) = (
         json!({"type": "Reconciling", "status": "True"}),
@@ -30,9 +41,7 @@ fn argo_cd_health_follows_conditions() {
         (status(&[ready("Unknown"), reconciling]), "Progressing: so it is"),
     ];
     let (mut input, mut expected) = (String::new(), Vec::new());
-    for kind in ["KafkaCluster", "KafkaSchema", "KafkaTenant", "KafkaTopic", "KafkaUser"] {
-        let key = format!("resource.customizations.health.kafka.barnabas.dev_{kind}");
-        let script = file["data"][&key].as_str().unwrap();
+    for (kind, script) in &scripts {
         for (status, health) in &cases {
             let resource = json!({"kind": kind, "metadata": {"generation": 2}, "status": status});
             input += &json!({"script": script, "resource": resource}).to_string();
@@ -44,4 +53,13 @@ fn argo_cd_health_follows_conditions() {
     go::unless_accepted("argo-cd", &texts, || {
         assert_eq!(go::run("argo-cd", &input), expected);
     });
+}
+
+/// The Lua script of each kind.
+fn scripts() -> BTreeMap<String, Value> {
+    let file = std::fs::read_to_string("../manifests/argo-cd.yaml").unwrap();
+    let file: Value = serde_yaml::from_str(&file).unwrap();
+    let kind = |key: &str| key.strip_prefix(KEY_PREFIX).unwrap().to_owned();
+    let entries = file["data"].as_object().unwrap().iter();
+    entries.map(|(key, script)| (kind(key), script.clone())).collect()
 }

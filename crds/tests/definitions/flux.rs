@@ -17,14 +17,16 @@ fn flux_accepts_example_and_health_follows_conditions() {
     let (mut misspelt, _) = cases[2].clone();
     misspelt["spec"]["targetNamespaces"] = json!("kafka");
     cases.push((misspelt, r#"strict decoding error: unknown field "spec.targetNamespaces""#));
-    cases.extend(with_conditions());
+    for crd in barnabas_crds::definitions() {
+        cases.extend(with_conditions(&crd.spec.names.kind));
+    }
     let resources: String = cases.iter().map(|(resource, _)| format!("{resource}\n")).collect();
     let expected: Vec<&str> = cases.iter().map(|(_, expected)| *expected).collect();
     assert_eq!(go::run("flux", &resources), expected);
 }
 
-/// Returns resources with the status that Flux should compute for each.
-fn with_conditions() -> Vec<(Value, &'static str)> {
+/// Returns resources of a kind with the status that Flux should compute for each.
+fn with_conditions(kind: &str) -> Vec<(Value, &'static str)> {
     let condition = |type_: &str, status: &str| json!({"type": type_, "status": status});
     let (reconciling, stalled) = (condition("Reconciling", "True"), condition("Stalled", "True"));
     let observed = |generation: i64, conditions: &[&Value]| {
@@ -48,9 +50,7 @@ fn with_conditions() -> Vec<(Value, &'static str)> {
     let resource = |status: &Value| {
         let metadata = json!({"name": "events", "generation": 2});
         let version = "kafka.barnabas.dev/v1alpha1";
-        json!({
-            "apiVersion": version, "kind": "KafkaCluster", "metadata": metadata, "status": status,
-        })
+        json!({"apiVersion": version, "kind": kind, "metadata": metadata, "status": status})
     };
     cases.map(|(status, expected)| (resource(&status), expected)).into()
 }

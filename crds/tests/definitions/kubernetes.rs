@@ -11,11 +11,11 @@ use crate::go;
 #[test]
 #[ignore = "needs Go when the definitions have changed"]
 fn oldest_kubernetes_accepts_crds() {
-    let kinds = ["kafkaclusters", "kafkaschemas", "kafkatenants", "kafkatopics", "kafkausers"];
-    let files = kinds.map(|kind| format!("../manifests/crds/{kind}.yaml"));
+    let plurals = barnabas_crds::definitions().into_iter().map(|crd| crd.spec.names.plural);
+    let files: Vec<_> = plurals.map(|plural| format!("../manifests/crds/{plural}.yaml")).collect();
     let texts: String = files.iter().map(|file| fs::read_to_string(file).unwrap()).collect();
     go::unless_accepted("kubernetes", &texts, || {
-        let files = files.map(|file| format!("../../{file}"));
+        let files = files.iter().map(|file| format!("../../{file}"));
         let mut check = Command::new("go");
         let output = check.args(["run", "."]).args(files).current_dir("tests/kubernetes").output();
         let output = output.unwrap();

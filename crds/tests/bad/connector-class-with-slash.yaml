@@ -1,0 +1,7 @@
+# rejected: spec.class
+apiVersion: kafka.barnabas.dev/v1alpha1
+kind: KafkaConnector
+metadata: {name: orders}
+spec:
+  connectRef: {name: cdc}
+  class: io/debezium/Connector

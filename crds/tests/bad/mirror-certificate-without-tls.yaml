@@ -1,0 +1,10 @@
+# rejected: a client certificate requires TLS
+apiVersion: kafka.barnabas.dev/v1alpha1
+kind: KafkaMirror
+metadata: {name: old}
+spec:
+  connectRef: {name: cdc}
+  source:
+    bootstrapServers: old.invalid:9092
+    authentication: {type: tls, secretName: old}
+  topics: [orders]

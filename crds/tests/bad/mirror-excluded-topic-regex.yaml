@@ -1,0 +1,9 @@
+# rejected: spec.excludeTopics[0]
+apiVersion: kafka.barnabas.dev/v1alpha1
+kind: KafkaMirror
+metadata: {name: old}
+spec:
+  connectRef: {name: cdc}
+  source: {bootstrapServers: 'old.invalid:9092'}
+  topics: [orders]
+  excludeTopics: ['test-[0-9]+']

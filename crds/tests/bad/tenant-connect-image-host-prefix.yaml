@@ -1,0 +1,9 @@
+# rejected: spec.connect.images[0]
+apiVersion: kafka.barnabas.dev/v1alpha1
+kind: KafkaTenant
+metadata: {name: shop}
+spec:
+  clusterRef: {name: events}
+  namespaceSelector: {matchLabels: {team: shop}}
+  topicPrefixes: [shop.]
+  connect: {maxReplicas: 2, images: ['registry.example.com*']}
