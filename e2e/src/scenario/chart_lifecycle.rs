@@ -190,9 +190,47 @@ spec:
     shop.await_ready("kafkauser/app")?;
     shop.await_ready("kafkaschema/shop.orders-key")?;
     shop.get("secret/app")?;
+    check_connect_permissions(owner, "shared")?;
     // The finalizers must be removed before the Role is deleted with the namespace.
     let kinds = "kafkatopics,kafkausers,kafkaschemas";
     shop.kubectl(&["delete", kinds, "--all", "--timeout=60s"]).map(drop)
+}
+
+/// Checks that the chart provides the CRDs and RBAC rules for Kafka Connect. Starts no worker.
+pub(super) fn check_connect_permissions(fixture: &Fixture<'_>, cluster: &str) -> Result<()> {
+    fixture.apply(&format!(
+        "apiVersion: kafka.barnabas.dev/v1alpha1
+kind: KafkaConnect
+metadata: {{name: idle}}
+spec: {{clusterRef: {{name: {cluster}}}, replicas: 0}}
+---
+apiVersion: kafka.barnabas.dev/v1alpha1
+kind: KafkaConnector
+metadata: {{name: orphan}}
+spec: {{connectRef: {{name: absent}}, class: Absent}}
+---
+apiVersion: kafka.barnabas.dev/v1alpha1
+kind: KafkaMirror
+metadata: {{name: orphan}}
+spec:
+  connectRef: {{name: absent}}
+  source: {{bootstrapServers: 'old.invalid:9092'}}
+  topics: [orders]
+"
+    ))?;
+    let (connect, user) = ("kafkaconnect/idle", "kafkauser/idle-connect");
+    let orphans = ["kafkaconnector/orphan", "kafkamirror/orphan"];
+    for object in [connect, user, "kafkatopic/idle-connect-configs"] {
+        fixture.await_ready(object)?;
+    }
+    for object in orphans {
+        fixture.kubernetes.wait(&fixture.namespace, object, "Stalled", READY_TIMEOUT)?;
+    }
+    // The user's finalizer must be removed while the operator still has its permissions.
+    for object in [connect, user].into_iter().chain(orphans) {
+        fixture.kubectl(&["delete", object, "--ignore-not-found", "--timeout=60s"])?;
+    }
+    Ok(())
 }
 
 /// Checks that the operator reconciles the cluster, using a change that needs no restart.

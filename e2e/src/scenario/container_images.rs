@@ -15,6 +15,8 @@ use crate::scenario::context::Fixture;
 
 /// Never contacted.
 const REGISTRY: &str = "registry.example.com:5000/mirror";
+/// The chart's default worker image.
+const CONNECT_IMAGE: &str = "apache/kafka:4.3.1";
 const TOPIC: &str = "greetings";
 const RECORD: &[u8] = b"hello from a container";
 
@@ -40,17 +42,21 @@ fn check_registry_override(fixture: &Fixture<'_>) -> Result<()> {
         let values = ["--set", "crds.enabled=false"];
         Ok(images(&fixture.kubernetes.helm(&[&render[..], &values, more].concat())?))
     };
-    let published = [BROKER_IMAGE, OPERATOR_IMAGE].map(str::to_owned);
-    let moved = published.clone().map(|it| it.replacen("localhost", REGISTRY, 1));
+    let published = [BROKER_IMAGE, OPERATOR_IMAGE, CONNECT_IMAGE].map(str::to_owned);
+    let moved = published.clone().map(|it| format!("{REGISTRY}/{}", it.replace("localhost/", "")));
     let found = render_images(&[])?;
     ensure!(found == BTreeSet::from(published), "without opt-in, the chart uses {found:?}");
     let opt_in = ["--set", "image.useGlobalRegistry=true"];
     let found = render_images(&opt_in)?;
     ensure!(found == BTreeSet::from(moved), "the chart names {found:?}");
 
-    let overrides = ["--set", "brokerImage=own/broker:1", "--set", "image.repository=own/operator"];
+    let overrides = [
+        "--set",
+        "brokerImage=own/broker:1,connectImage=own/kafka:1,image.repository=own/operator",
+    ];
     let found = render_images(&[&opt_in[..], &overrides].concat())?;
-    let expected = ["own/broker:1".to_owned(), format!("own/operator:{VERSION}")];
+    let expected =
+        ["own/broker:1".to_owned(), "own/kafka:1".to_owned(), format!("own/operator:{VERSION}")];
     ensure!(found == BTreeSet::from(expected), "the chart names {found:?}");
     Ok(())
 }
@@ -58,7 +64,10 @@ fn check_registry_override(fixture: &Fixture<'_>) -> Result<()> {
 /// The images in the manifests of the operator.
 fn images(manifests: &str) -> BTreeSet<String> {
     let lines = manifests.lines().map(str::trim);
-    let images = lines.filter_map(|line| {
+    let images = lines.clone().zip(lines.skip(1)).filter_map(|(previous, line)| {
+        if previous == "- name: BARNABAS_CONNECT_IMAGE" {
+            return line.strip_prefix("value: ");
+        }
         line.strip_prefix("image: ").or_else(|| line.strip_prefix("- --broker-image="))
     });
     images.map(|image| image.trim_matches('"').to_owned()).collect()

@@ -100,8 +100,9 @@ fn update(fixture: &Fixture<'_>, before: &str, after: &str) -> Result<Option<Str
     fixture.apply(before)?;
     let rejection = fixture.apply(after).err().map(|error| error.to_string());
     // The next update may reuse the object name.
-    let kinds = "kafkaclusters,kafkatenants,kafkatopics,kafkausers,kafkaschemas";
-    fixture.kubectl(&["delete", kinds, "--all", "--timeout=120s"])?;
+    let plurals = barnabas_crds::definitions().into_iter().map(|crd| crd.spec.names.plural);
+    let kinds = plurals.collect::<Vec<_>>().join(",");
+    fixture.kubectl(&["delete", &kinds, "--all", "--timeout=120s"])?;
     Ok(rejection)
 }
 

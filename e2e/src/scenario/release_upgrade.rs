@@ -14,6 +14,7 @@ use k8s_openapi::api::core::v1::Pod;
 use serde_json::json;
 
 use crate::scenario::brokers::{Brokers, ClientTimeout, THREE_NODE_POOL};
+use crate::scenario::chart_lifecycle::check_connect_permissions;
 use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_with_pools, topic_manifest};
 use crate::scenario::release_files;
 use crate::scenario::user::User;
@@ -63,7 +64,8 @@ pub(super) fn from_0_2_0(fixture: &Fixture<'_>) -> Result<()> {
         },
     )?;
     verify_record(&user)?;
-    enable_registry(fixture)
+    enable_registry(fixture)?;
+    check_connect_permissions(fixture, CLUSTER)
 }
 
 /// The upgraded chart must provide the CRD and its RBAC rules, and old Secrets must get the URL.

@@ -64,7 +64,7 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
 }
 
 /// Checks that live resources do not differ from their manifests, or GitOps tools would keep
-/// reapplying them. Temporarily adds a KafkaTenant and a fuller KafkaUser to cover more fields.
+/// reapplying them. Temporarily adds other resources, to cover more kinds and fields.
 fn check_no_diff(fixture: &Fixture<'_>) -> Result<()> {
     let read = |name: &str| {
         let path = repository().join("crds/tests/good").join(name);
@@ -74,9 +74,12 @@ fn check_no_diff(fixture: &Fixture<'_>) -> Result<()> {
     let (tenant, _) = tenant.split_once("---\n").context("tenant.yaml has only a KafkaTenant")?;
     // The user of the samples has the same name.
     let user = user.replace("metadata: {name: orders-app}", "metadata: {name: full}");
+    // Without a cluster, no worker starts.
+    let connect = read("connect-full.yaml")?.replace("{name: events}", "{name: absent}");
+    let (connector, mirror) = (read("connector-full.yaml")?, read("mirror-full.yaml")?);
     let dir = tempfile::tempdir()?;
     let more = dir.path().join("more.yaml");
-    std::fs::write(&more, format!("{tenant}---\n{user}"))?;
+    std::fs::write(&more, [tenant, &user, &connect, &connector, &mirror].join("---\n"))?;
     fixture.kubernetes.apply_path(&fixture.namespace, &more)?;
     let more = more.display().to_string();
     let samples = repository().join("manifests/samples").display().to_string();
