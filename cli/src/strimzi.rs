@@ -11,6 +11,7 @@
 mod advice;
 mod cluster;
 mod configs;
+mod connect;
 mod external;
 mod listeners;
 mod live;
@@ -32,6 +33,7 @@ use std::path::PathBuf;
 use clap::Args;
 use serde_json::{Value, json};
 
+use self::connect::{Surroundings, UserAccess};
 use self::names::cluster_name;
 use self::object::{Notes, Object};
 use crate::connection::ConnectionArguments;
@@ -75,8 +77,7 @@ pub(crate) async fn run(
     };
     let mut conversion = convert(all)?;
     if conversion.resources.is_empty() && conversion.failures.is_empty() {
-        let text = "no Strimzi Kafka, KafkaTopic or KafkaUser to convert: select a namespace with \
-                    -n, or files with -f";
+        let text = "no Strimzi resource to convert: select a namespace with -n, or files with -f";
         conversion.failures.push(Error::NotFound(text.to_owned()));
     }
     let texts: Vec<String> = conversion.resources.iter().map(yaml::text).collect();
@@ -110,13 +111,12 @@ fn convert(documents: Vec<Value>) -> Result<Conversion> {
     if let Some(Object { kind, .. }) = all.iter().find(|object| object.name.is_empty()) {
         return Err(Error::Usage(format!("a {kind} has no name: set `metadata.name` to a string")));
     }
-    let namespaces: BTreeSet<&str> = all.iter().map(|object| object.namespace.as_str()).collect();
-    let namespaces: Vec<&str> = namespaces.into_iter().filter(|name| !name.is_empty()).collect();
-    if namespaces.len() > 1 {
-        let text = "import one namespace at a time: the input has resources from";
-        return Err(Error::Usage(format!("{text} {}", namespaces.join(", "))));
-    }
+    let namespace = namespace(&all)?;
     let mut conversion = Conversion::default();
+    for object in all.extract_if(.., |it| !it.namespace.is_empty() && it.namespace != namespace) {
+        let text = format!("left out: import the namespace {} separately", object.namespace);
+        conversion.notes.add(&object.kind, &object.name, &text);
+    }
     for object in &others {
         conversion.notes.add(&object.kind, &object.name, skip_reason(object));
     }
@@ -124,6 +124,8 @@ fn convert(documents: Vec<Value>) -> Result<Conversion> {
         |kind: &str| -> Vec<Object> { all.extract_if(.., |object| object.kind == kind).collect() };
     let (clusters, mut pools) = (take_kind("Kafka"), take_kind("KafkaNodePool"));
     let (topics, users) = (take_kind("KafkaTopic"), take_kind("KafkaUser"));
+    let names = clusters.iter().map(|kafka| kafka.name.clone()).collect();
+    let mut surroundings = Surroundings { namespace, clusters: names, users: Vec::new() };
     // The super users of each cluster. Without authorization, all users have full access.
     let mut administrators = Vec::new();
     for mut kafka in clusters {
@@ -141,13 +143,17 @@ fn convert(documents: Vec<Value>) -> Result<Conversion> {
     for user in users {
         let entry = administrators.iter().find(|(cluster, _)| *cluster == user.cluster);
         let Some((_, names)) = entry else {
+            let has_full_access = !user.has("/spec/authorization");
+            surroundings.users.push(UserAccess::read(&user, has_full_access));
             conversion.notes.add(&user.kind, &user.name, WITHOUT_KAFKA);
             continue;
         };
         let principal = user::principal(&user);
         let has_full_access = names.as_ref().is_none_or(|names| names.contains(&principal));
+        surroundings.users.push(UserAccess::read(&user, has_full_access));
         conversion.add_user(user, has_full_access);
     }
+    conversion.add_connect_kinds(all, &surroundings);
     if !conversion.resources.is_empty() {
         let text = "apply the output in a different namespace from the Strimzi cluster, whose \
                     Secrets have the same names. `metadata.namespace`, `status` and \
@@ -155,6 +161,25 @@ fn convert(documents: Vec<Value>) -> Result<Conversion> {
         conversion.notes.add("", "", text);
     }
     Ok(conversion)
+}
+
+/// Returns the namespace to import, or an empty string if no resource names one. Connect often runs
+/// in other namespaces than its cluster, so it decides only if the input has nothing else.
+fn namespace(all: &[Object]) -> Result<String> {
+    let of_kinds = |is_connect: bool| -> BTreeSet<&str> {
+        let objects = all.iter().filter(|object| object.is_connect() == is_connect);
+        objects.map(|object| object.namespace.as_str()).filter(|name| !name.is_empty()).collect()
+    };
+    let has_only_connect = all.iter().all(Object::is_connect);
+    let mut namespaces = Vec::from_iter(of_kinds(has_only_connect));
+    if namespaces.is_empty() && of_kinds(true).len() == 1 {
+        namespaces.extend(of_kinds(true));
+    }
+    if namespaces.len() > 1 {
+        let text = "import one namespace at a time: the input has resources from";
+        return Err(Error::Usage(format!("{text} {}", namespaces.join(", "))));
+    }
+    Ok(namespaces.concat())
 }
 
 impl Conversion {
@@ -182,7 +207,7 @@ impl Conversion {
     }
 
     fn add_topic(&mut self, mut topic: Object) {
-        let cluster = self.cluster(&cluster_name(&topic.cluster));
+        let cluster = self.find("KafkaCluster", &cluster_name(&topic.cluster));
         if cluster.is_some_and(|cluster| cluster["spec"]["tieredStorage"].is_null()) {
             tiered_storage::disable_tiering(&mut topic);
         }
@@ -218,16 +243,15 @@ impl Conversion {
         }
     }
 
-    /// Finds a converted KafkaCluster.
-    fn cluster(&self, name: &str) -> Option<&Value> {
-        let mut clusters = self.resources.iter().filter(|it| it["kind"] == "KafkaCluster");
-        clusters.find(|cluster| cluster["metadata"]["name"] == name)
+    /// Finds a converted resource.
+    fn find(&self, kind: &str, name: &str) -> Option<&Value> {
+        self.resources.iter().find(|it| it["kind"] == kind && it["metadata"]["name"] == name)
     }
 
     /// Returns the user's authentication type if no listener of its KafkaCluster offers that type.
     fn missing_listener<'a>(&self, user: &'a Value) -> Option<&'a str> {
         let kind = user["authentication"]["type"].as_str()?.trim_end_matches("-external");
-        let cluster = self.cluster(user["clusterRef"]["name"].as_str()?)?;
+        let cluster = self.find("KafkaCluster", user["clusterRef"]["name"].as_str()?)?;
         let mut listeners = cluster["spec"]["listeners"].as_array()?.iter();
         let exists = listeners.any(|listener| listener["authentication"]["type"] == kind);
         (!exists).then_some(kind)
@@ -235,15 +259,20 @@ impl Conversion {
 }
 
 fn is_convertible(object: &Object) -> bool {
-    let belongs = ["KafkaNodePool", "KafkaTopic", "KafkaUser"].contains(&object.kind.as_str());
-    let is_supported = object.kind == "Kafka" || belongs && !object.cluster.is_empty();
+    let is_supported = match object.kind.as_str() {
+        "Kafka" | "KafkaConnect" | "KafkaMirrorMaker2" => true,
+        "KafkaNodePool" | "KafkaTopic" | "KafkaUser" | "KafkaConnector" => {
+            !object.cluster.is_empty()
+        }
+        _ => false,
+    };
     object.version.starts_with(GROUP) && is_supported
 }
 
 fn skip_reason(object: &Object) -> &'static str {
     match object.kind.as_str() {
         _ if !object.version.starts_with(GROUP) => "left out: not a Strimzi Kafka resource",
-        "KafkaNodePool" | "KafkaTopic" | "KafkaUser" => {
+        "KafkaNodePool" | "KafkaTopic" | "KafkaUser" | "KafkaConnector" => {
             "left out: the label strimzi.io/cluster is missing, so Strimzi also ignores this \
              resource"
         }

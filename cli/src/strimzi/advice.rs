@@ -61,17 +61,59 @@ const ADVICE: &[(&str, &str)] = &[
     ("authentication.validityDays", "left out: the operator renews certificates automatically"),
     ("authentication.renewalDays", "left out: the operator renews certificates automatically"),
 ];
+/// Hints for KafkaConnect, KafkaConnector and KafkaMirrorMaker2, which precede [`ADVICE`].
+const CONNECT_ADVICE: &[(&str, &str)] = &[
+    ("spec.version", "left out: the operator chooses the worker image, unless you set `image`"),
+    ("spec.image", "left out: workers run Apache Kafka's image. List additions in `plugins`"),
+    ("jvmOptions", "left out: the heap is 70 % of the memory in `resources`"),
+    ("jmxOptions", WORKER_METRICS),
+    ("metricsConfig", WORKER_METRICS),
+    ("spec.logging", "left out: set `logLevel`, which applies to all loggers"),
+    ("spec.tracing", "left out: add tracing interceptors as a plugin, and set them in `config`"),
+    ("spec.rack", WORKER_RACK),
+    ("spec.clientRackInitImage", WORKER_RACK),
+    ("externalConfiguration.env", WORKER_ENV),
+    ("connectContainer.env", WORKER_ENV),
+    ("externalConfiguration.volumes", WORKER_VOLUMES),
+    ("connectContainer.volumeMounts", WORKER_VOLUMES),
+    ("template.pod.volumes", WORKER_VOLUMES),
+    ("template.connectContainer", ""),
+    ("connectContainer.*", "left out: the operator configures the container"),
+    ("template.serviceAccount", "left out: annotate the ServiceAccount NAME-connect if needed"),
+    ("artifacts.pullPolicy", "left out: set `imagePullPolicy`, which applies to all images"),
+    ("autoRestart.maxRestarts", "left out: restarts are unlimited, unless `autoRestart` is false"),
+    ("sourceConnector.autoRestart", MIRROR_RESTARTS),
+    ("checkpointConnector.autoRestart", MIRROR_RESTARTS),
+    ("sourceConnector.version", MIRROR_VERSION),
+    ("checkpointConnector.version", MIRROR_VERSION),
+    ("checkpointConnector.tasksMax", "left out: the operator sets it"),
+    ("heartbeatConnector", "left out: monitor `status.lag` of the KafkaMirror instead"),
+    ("listOffsets", OFFSETS),
+    ("alterOffsets", OFFSETS),
+];
+const WORKER_METRICS: &str =
+    "left out: use the operator's metrics, which cover the state and the lag of connectors";
+const WORKER_RACK: &str = "left out: workers read from partition leaders. To spread the pods, set \
+    `template.topologySpreadConstraints`";
+const WORKER_ENV: &str = "left out, but references in connector configs are converted. If a plugin \
+    reads a variable itself, set its config with `${secret:NAME:KEY}` instead";
+const WORKER_VOLUMES: &str = "left out, but references in connector configs are converted. If a \
+    plugin finds a file itself, set its config with `${secretFile:NAME:KEY}` instead";
+const MIRROR_RESTARTS: &str = "left out: a KafkaMirror always restarts failed tasks";
+const MIRROR_VERSION: &str = "left out: MirrorMaker has the version of the worker image";
+const OFFSETS: &str = "left out: use `barnabas connector` to list and change offsets";
 pub(super) const BALANCING: &str = "left out: the operator proposes rebalances. To run them, set \
     `balancing.mode: Auto` in the KafkaCluster";
 const LABELS: &str = "left out, since some may belong to tools such as Helm: add your own again";
 const CA: &str = "left out: the operator generates the CAs. Set `caSecretName` to use your own";
 
 /// Returns the hint for a field path such as `spec.kafka.listeners[0].tls`.
-pub(super) fn advice(path: &str) -> Option<&'static str> {
+pub(super) fn advice(path: &str, is_connect: bool) -> Option<&'static str> {
     let plain: String = path.split(['[', ']']).step_by(2).collect();
     let parent = plain.rsplit_once('.').map(|(parent, _)| format!("{parent}.*"));
     let paths = [plain, parent.unwrap_or_default()];
-    let found = ADVICE.iter().find(|(end, _)| paths.iter().any(|path| ends_with(path, end)));
+    let mut hints = CONNECT_ADVICE.iter().filter(|_| is_connect).chain(ADVICE);
+    let found = hints.find(|(end, _)| paths.iter().any(|path| ends_with(path, end)));
     found.map(|(_, text)| *text).filter(|text| !text.is_empty())
 }
 
@@ -86,7 +128,7 @@ mod tests {
 
     #[test]
     fn matches_fields_at_any_depth() {
-        let hint = |path: &str| advice(path).unwrap_or_default();
+        let hint = |path: &str| advice(path, false).unwrap_or_default();
         assert!(hint("spec.jvmOptions").contains("no JVM"));
         assert!(hint("spec.kafka.jvmOptions").contains("no JVM"));
         assert!(hint("spec.kafka.listeners[2].configuration.bootstrap").contains("addresses"));
@@ -94,7 +136,7 @@ mod tests {
         assert!(hint("spec.template.pod.hostAliases").contains("template"));
         assert!(hint("spec.template.podSet").contains("only Strimzi"));
         for path in ["", "spec", "spec.kafka", "spec.template.pod", "spec.storage.volumes[0]"] {
-            assert_eq!(advice(path), None, "{path}");
+            assert_eq!(advice(path, false), None, "{path}");
         }
     }
 }

@@ -11,15 +11,15 @@ const GROUP: &str = "kafka.strimzi.io";
 /// Strimzi serves one or both versions. The older is tried first because it includes the deprecated
 /// fields.
 const VERSIONS: [&str; 2] = ["v1beta2", "v1"];
-/// Kinds that are converted, with their plurals.
+/// Kinds that must be readable, with their plurals.
 const IMPORTED: [(&str, &str); 4] = [
     ("Kafka", "kafkas"),
     ("KafkaNodePool", "kafkanodepools"),
     ("KafkaTopic", "kafkatopics"),
     ("KafkaUser", "kafkausers"),
 ];
-/// Kinds that are only reported in the notes.
-const LEFT_OUT: [(&str, &str); 5] = [
+/// Kinds that the user may lack permission to list, which results in a note.
+const OPTIONAL: [(&str, &str); 5] = [
     ("KafkaBridge", "kafkabridges"),
     ("KafkaConnect", "kafkaconnects"),
     ("KafkaConnector", "kafkaconnectors"),
@@ -30,10 +30,10 @@ const LEFT_OUT: [(&str, &str); 5] = [
 /// Lists all Strimzi resources as manifests.
 pub(super) async fn read(namespace: &Namespace) -> Result<Vec<Value>> {
     let mut all = Vec::new();
-    for kind in IMPORTED.into_iter().chain(LEFT_OUT) {
+    for kind in IMPORTED.into_iter().chain(OPTIONAL) {
         match list_kind(namespace, kind).await {
             Ok(found) => all.extend(found),
-            Err(error) if LEFT_OUT.contains(&kind) => print_note(&error.to_string()),
+            Err(error) if OPTIONAL.contains(&kind) => print_note(&error.to_string()),
             Err(error) => return Err(error),
         }
     }

@@ -23,6 +23,12 @@ pub(super) fn shorten(name: &str, max_len: usize) -> String {
     format!("{}-{:08x}", stem.trim_end_matches('-'), crc32c(name.as_bytes()))
 }
 
+/// Converts any name to a DNS label of at most `max_len` characters.
+pub(super) fn label(name: &str, max_len: usize) -> String {
+    let plain = name.to_ascii_lowercase().replace(|it: char| !it.is_ascii_alphanumeric(), "-");
+    shorten(plain.trim_matches('-'), max_len)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -76,6 +76,11 @@ impl Object {
         object
     }
 
+    /// Whether this resource describes Connect workers or a connector.
+    pub(super) fn is_connect(&self) -> bool {
+        ["KafkaConnect", "KafkaConnector", "KafkaMirrorMaker2"].contains(&self.kind.as_str())
+    }
+
     /// Removes and returns a field, which marks it as converted.
     pub(super) fn take(&mut self, path: &str) -> Value {
         self.fields.pointer_mut(path).map(Value::take).unwrap_or_default()
@@ -147,8 +152,9 @@ impl Object {
 
     /// Emits the notes and reports all remaining fields.
     pub(super) fn finish(self, notes: &mut Notes) {
+        let is_connect = self.is_connect();
         let mut texts = self.notes;
-        report_remaining(&self.fields, "", &mut texts);
+        report_remaining(&self.fields, "", is_connect, &mut texts);
         for text in texts {
             notes.add(&self.kind, &self.name, &text);
         }
@@ -185,20 +191,20 @@ fn dotted_path(pointer: &str) -> String {
 }
 
 /// Reports the remaining fields. An empty list or object is reported only if its path has a hint.
-fn report_remaining(value: &Value, path: &str, texts: &mut Vec<String>) {
+fn report_remaining(value: &Value, path: &str, is_connect: bool, texts: &mut Vec<String>) {
     if is_consumed(value) {
         return;
     }
-    match (value, advice(path)) {
+    match (value, advice(path, is_connect)) {
         (Value::Object(fields), None) => {
             for (name, field) in fields {
                 let dot = if path.is_empty() { "" } else { "." };
-                report_remaining(field, &format!("{path}{dot}{name}"), texts);
+                report_remaining(field, &format!("{path}{dot}{name}"), is_connect, texts);
             }
         }
         (Value::Array(items), None) => {
             for (index, item) in items.iter().enumerate() {
-                report_remaining(item, &format!("{path}[{index}]"), texts);
+                report_remaining(item, &format!("{path}[{index}]"), is_connect, texts);
             }
         }
         // Parts of a listener's settings are converted, so the note names the others.
@@ -208,6 +214,8 @@ fn report_remaining(value: &Value, path: &str, texts: &mut Vec<String>) {
             texts.push(format!("{path}: {hint}{fields}"));
         }
         (value, hint) => {
+            // Strimzi passes some unknown fields to connectors, so they can hold credentials.
+            let value = if is_connect { &Value::Null } else { value };
             texts.push(line(path, value, hint.unwrap_or("left out: Barnabas has no such field")));
         }
     }

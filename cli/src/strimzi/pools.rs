@@ -165,7 +165,7 @@ fn total(sizes: &[String]) -> Option<String> {
     Some(format!("{}{name}", sum / unit))
 }
 
-fn resources(object: &mut Object, at: &str) -> Value {
+pub(super) fn resources(object: &mut Object, at: &str) -> Value {
     let mut resources = Value::Null;
     for part in ["requests", "limits"] {
         let mut quantities = Value::Null;
@@ -178,7 +178,7 @@ fn resources(object: &mut Object, at: &str) -> Value {
 }
 
 /// Converts pod labels, annotations and scheduling settings.
-fn template(object: &mut Object, at: &str) -> Value {
+pub(super) fn template(object: &mut Object, at: &str) -> Value {
     let mut template = Value::Null;
     let cluster = if object.kind == "Kafka" { object.name.clone() } else { object.cluster.clone() };
     for name in POD {

@@ -6,13 +6,13 @@ const OLDER: &str = include_str!("tests/older.yaml");
 const TOPICS: &str = include_str!("tests/topics.yaml");
 const USERS: &str = include_str!("tests/users.yaml");
 
-fn imported(texts: &[&str]) -> Conversion {
+pub(super) fn imported(texts: &[&str]) -> Conversion {
     let all = texts.iter().flat_map(|text| documents::read(text).unwrap());
     convert(all.collect()).unwrap()
 }
 
 /// Reads manifests that the CRD tests and an API server scenario verify as valid.
-fn accepted(name: &str) -> Vec<Value> {
+pub(super) fn accepted(name: &str) -> Vec<Value> {
     let package = std::env::var("CARGO_MANIFEST_DIR").unwrap();
     let dir = std::path::Path::new(&package).join("../crds/tests/good");
     let file = dir.join(format!("{name}-from-strimzi.yaml"));
@@ -227,7 +227,7 @@ fn rejects_cluster_without_valid_pools() {
 
 #[test]
 fn skips_pools_and_users_without_their_kafka() {
-    let without = CLUSTER.replace("kind: Kafka\n", "kind: KafkaConnect\n");
+    let without = CLUSTER.replace("kind: Kafka\n", "kind: KafkaBridge\n");
     let converted = imported(&[without.as_str(), USERS]);
     assert!(converted.resources.is_empty());
     let notes = converted.notes.lines().join("\n");
@@ -239,14 +239,14 @@ fn skips_pools_and_users_without_their_kafka() {
 
 #[test]
 fn skips_and_reports_unsupported_kinds() {
-    let text = "apiVersion: kafka.strimzi.io/v1\nkind: KafkaConnect\nmetadata: {name: a}\n---\n\
+    let text = "apiVersion: kafka.strimzi.io/v1\nkind: KafkaBridge\nmetadata: {name: a}\n---\n\
                 apiVersion: v1\nkind: ConfigMap\nmetadata: {name: b}\n---\n\
                 apiVersion: core.strimzi.io/v1\nkind: StrimziPodSet\nmetadata: {name: d}\n---\n\
                 apiVersion: kafka.strimzi.io/v1\nkind: KafkaTopic\nmetadata: {name: c}\n";
     let converted = imported(&[text]);
     assert!(converted.resources.is_empty());
     let notes = converted.notes.lines();
-    let starts = ["ConfigMap b: left out", "KafkaConnect a: left out", "KafkaTopic c: left out"];
+    let starts = ["ConfigMap b: left out", "KafkaBridge a: left out", "KafkaTopic c: left out"];
     assert_eq!(notes.len(), starts.len());
     assert!(notes.iter().zip(starts).all(|(note, start)| note.starts_with(start)), "{notes:?}");
 }
