@@ -101,7 +101,7 @@ const WORKER_VOLUMES: &str = "left out, but references in connector configs are 
     plugin finds a file itself, set its config with `${secretFile:NAME:KEY}` instead";
 const MIRROR_RESTARTS: &str = "left out: a KafkaMirror always restarts failed tasks";
 const MIRROR_VERSION: &str = "left out: MirrorMaker has the version of the worker image";
-const OFFSETS: &str = "left out: use `barnabas connector` to list and change offsets";
+const OFFSETS: &str = "left out: use `barnabas connector offsets` and `reset-offsets`";
 pub(super) const BALANCING: &str = "left out: the operator proposes rebalances. To run them, set \
     `balancing.mode: Auto` in the KafkaCluster";
 const LABELS: &str = "left out, since some may belong to tools such as Helm: add your own again";

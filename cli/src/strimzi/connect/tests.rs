@@ -32,7 +32,7 @@ fn converts_workers_and_connectors() {
     let expected = [
         "cdc: spec.replicas: becomes 0",
         "then set 2",
-        "copy the topics connect-cluster-configs, cdc-offsets, connect-cluster-status",
+        "copy the topic cdc-offsets and the groups",
         "cannot express the deny ACLs",
         "spec.config.value.converter.basic.auth.user.info: left out",
         "spec.config.producer.ssl.protocol: left out",

@@ -35,7 +35,7 @@ impl<'a> ValueConverter<'a> {
         Self { providers, new_secret, new_keys: BTreeSet::new(), secrets }
     }
 
-    /// Converts the value of the config `name`, which was taken from `path`. Returns null to omit it.
+    /// Converts the value of the config `name`, which was taken from `path`. Null omits it.
     pub(super) fn convert(
         &mut self,
         object: &mut Object,

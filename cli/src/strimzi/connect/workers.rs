@@ -131,9 +131,9 @@ fn storage(
                     names of letters, digits, '.', '_' and '-'");
     }
     object.note_resource(&format!(
-        "keeps its offsets only if you copy the topics {} and the groups of its sink connectors \
-         to the new cluster",
-        names[1..].join(", ")
+        "keeps its offsets only if you copy the topic {} and the groups of its sink connectors to \
+         the new cluster",
+        storage["offsetTopic"].as_str().unwrap_or_default()
     ));
     Ok(storage)
 }
