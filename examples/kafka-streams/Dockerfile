@@ -1,0 +1,6 @@
+# Run `mvn package` first.
+FROM docker.io/library/eclipse-temurin:17.0.15_6-jre
+COPY target/lib /app/lib
+COPY target/order-counts.jar /app/
+USER 1000
+ENTRYPOINT ["java", "-jar", "/app/order-counts.jar"]
