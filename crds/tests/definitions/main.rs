@@ -7,6 +7,7 @@ mod admission;
 mod argo_cd;
 mod cluster_pruning;
 mod configs;
+mod examples;
 mod flux;
 mod generated;
 mod go;
