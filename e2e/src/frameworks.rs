@@ -3,10 +3,13 @@
 
 mod connect;
 mod copiers;
+mod example;
 mod flink;
 mod jvm;
 mod mirror_maker;
 mod reader;
+mod spark_example;
+mod streams_example;
 mod word_count;
 
 use std::time::Duration;
@@ -53,6 +56,8 @@ const CASES: &[Case] = &[
     Case { name: "mirror", run: mirror_maker::run },
     Case { name: "flink", run: flink::run_incrementing },
     Case { name: "flink-pool", run: flink::run_pooling },
+    Case { name: "streams-example", run: streams_example::run },
+    Case { name: "spark-example", run: spark_example::run },
 ];
 
 /// Returns the case names.

@@ -34,6 +34,7 @@ const VERSIONS: &[(&str, (&str, &str))] = &[
     ("Kafka Connect", PREVIOUS_POM),
     ("MirrorMaker 2", PREVIOUS_POM),
     ("Flink with its connector", ("e2e/clients/flink/pom.xml", "<connector.version>")),
+    ("Spark Structured Streaming", ("examples/spark/pom.xml", "<spark.version>")),
     ("command line tools of Apache Kafka", POM),
     ("three nodes with containerd", ("testkit/kubernetes/go.mod", "k8s.io/kubernetes v")),
     ("the same from conda-forge", ("testkit/src/test_cluster/binaries.rs", "kubernetes-server=")),

@@ -43,6 +43,13 @@ impl Reader {
         Ok(self.jvm.printed()?.bytes().filter(|byte| *byte == b'\n').count())
     }
 
+    /// Returns the records read so far.
+    pub(super) fn so_far(&self) -> Result<Vec<Record>> {
+        let printed = self.jvm.printed()?;
+        let (complete, _) = printed.rsplit_once('\n').unwrap_or_default();
+        complete.lines().map(parse).collect()
+    }
+
     /// Waits until `least` records have been read.
     ///
     /// # Errors
