@@ -27,6 +27,7 @@ mod enable_security;
 mod encryption_in_transit;
 mod external_access;
 mod full_cluster_crash;
+mod gitops_example;
 mod java_load;
 mod maintenance;
 mod manifest_validation;
@@ -169,6 +170,7 @@ const QUEUE: &[Scenario] = &[
     },
     Scenario { name: "dynamic-config", isolation: Isolation::SHARED, run: dynamic_config::run },
     Scenario { name: "multi-tenancy", isolation: Isolation::SHARED, run: multi_tenancy::run },
+    Scenario { name: "gitops-example", isolation: Isolation::SHARED, run: gitops_example::run },
     Scenario { name: "volume-expansion", isolation: Isolation::SHARED, run: volume_expansion::run },
     Scenario {
         name: "encryption-in-transit",
