@@ -169,7 +169,7 @@ pub fn schema_libs() -> Result<PathBuf> {
 }
 
 /// Downloads the dependencies of a `pom.xml` into `libs`.
-fn fetch(pom: &Path, libs: &Path) -> Result<()> {
+pub(crate) fn fetch(pom: &Path, libs: &Path) -> Result<()> {
     let mut maven = Command::new("mvn");
     maven
         .args(["-q", "-B", "-f"])

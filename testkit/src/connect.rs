@@ -1,0 +1,132 @@
+//! Images for Kafka Connect, assembled without a registry from Maven's jars and the host's JDK.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use crate::error::{Context, Result};
+use crate::image::{Entry, Image};
+use crate::test_cluster::{LocalCluster, packages};
+use crate::{cache, clients, process, progress, repository};
+
+/// The operator's default worker image, which the assembled one stands in for.
+pub const WORKER_IMAGE: &str = "docker.io/apache/kafka:4.3.1";
+/// The plugin image of `examples/postgres-cdc`.
+pub const DEBEZIUM_IMAGE: &str = "localhost/debezium-postgres:3.7.1";
+
+const ARCHIVE: &str = "image.tar";
+
+/// Loads both images into every node. The first call on a host builds them.
+///
+/// # Errors
+///
+/// Fails if an image cannot be built or containerd rejects it.
+pub fn load_images(cluster: &LocalCluster) -> Result<()> {
+    packages::ensure(&[
+        ("jlink", "openjdk-17-jdk-headless"),
+        ("mvn", "maven"),
+        ("busybox", "busybox-static"),
+    ])?;
+    cluster.load_archive(&archive("worker", WORKER_IMAGE, assemble_worker)?)?;
+    cluster.load_archive(&archive("debezium", DEBEZIUM_IMAGE, assemble_debezium)?)
+}
+
+/// Returns the cached archive of the image that `assemble` builds from `testkit/connect/SOURCES`.
+fn archive(
+    sources: &str,
+    image: &str,
+    assemble: fn(&Path, &Path) -> Result<()>,
+) -> Result<PathBuf> {
+    let name = format!("connect-{sources}");
+    let sources = repository().join("testkit/connect").join(sources);
+    let mut inputs = image.as_bytes().to_vec();
+    for file in files(&sources)? {
+        inputs.extend(fs::read(file)?);
+    }
+    let dir = cache::get_or_create(&name, &[&inputs], |dir| {
+        progress::step(&format!("build {image} (once)"), || {
+            let root = tempfile::tempdir_in(dir)?;
+            assemble(&sources, root.path())?;
+            from_root(image, root.path())?.write(&dir.join(ARCHIVE))
+        })
+    })?;
+    Ok(dir.join(ARCHIVE))
+}
+
+fn assemble_worker(sources: &Path, root: &Path) -> Result<()> {
+    clients::fetch(&sources.join("pom.xml"), &root.join("opt/kafka/libs"))?;
+    process::output(Command::new(sources.join("root.sh")).arg(root)).map(drop)
+}
+
+fn assemble_debezium(sources: &Path, root: &Path) -> Result<()> {
+    let downloads = tempfile::tempdir()?;
+    clients::fetch(&sources.join("pom.xml"), downloads.path())?;
+    let archive = files(downloads.path())?.pop().context("Maven fetched no plugin archive")?;
+    for dir in ["bin", "plugin"] {
+        fs::create_dir(root.join(dir))?;
+    }
+    fs::copy("/bin/busybox", root.join("bin/cp"))?;
+    let mut tar = Command::new("tar");
+    tar.arg("-xzf").arg(archive).args(["--strip-components=1", "-C"]).arg(root.join("plugin"));
+    process::output(&mut tar).map(drop)
+}
+
+/// An image of all files below `root`.
+fn from_root(name: &str, root: &Path) -> Result<Image> {
+    let mut entries = Vec::new();
+    for from in files(root)? {
+        entries.push(Entry { path: from.strip_prefix(root)?.display().to_string(), from });
+    }
+    Ok(Image {
+        name: name.to_owned(),
+        entries,
+        dirs: Vec::new(),
+        entrypoint: Vec::new(),
+        command: Vec::new(),
+        user: "1000:1000".to_owned(),
+        ports: Vec::new(),
+    })
+}
+
+/// The files below `dir` at any depth, sorted.
+fn files(dir: &Path) -> Result<Vec<PathBuf>> {
+    let mut found = Vec::new();
+    for entry in fs::read_dir(dir).context(dir.display())? {
+        let path = entry?.path();
+        if path.is_dir() {
+            found.extend(files(&path)?);
+        } else {
+            found.push(path);
+        }
+    }
+    found.sort();
+    Ok(found)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn read(path: &str) -> String {
+        fs::read_to_string(repository().join(path)).unwrap()
+    }
+
+    #[test]
+    fn worker_image_has_version_of_its_jars() {
+        let (_, tag) = WORKER_IMAGE.split_once(':').unwrap();
+        let version = format!("<kafka.version>{tag}</kafka.version>");
+        assert!(read("testkit/connect/worker/pom.xml").contains(&version));
+    }
+
+    #[test]
+    fn example_uses_tested_debezium_version() {
+        let (_, tag) = DEBEZIUM_IMAGE.split_once(':').unwrap();
+        for (path, expected) in [
+            ("testkit/connect/debezium/pom.xml", format!("<version>{tag}.Final</version>")),
+            ("examples/postgres-cdc/Dockerfile", format!("postgres-{tag}.Final-plugin.tar.gz")),
+            ("examples/postgres-cdc/connect.yaml", format!("image: {DEBEZIUM_IMAGE}\n")),
+        ] {
+            assert!(read(path).contains(&expected), "{path} lacks {expected}");
+        }
+    }
+}
