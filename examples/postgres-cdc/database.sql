@@ -1,0 +1,7 @@
+CREATE TABLE orders (
+    id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
+    item text NOT NULL
+);
+CREATE PUBLICATION debezium FOR TABLE orders;
+CREATE ROLE debezium LOGIN REPLICATION;
+GRANT SELECT ON orders TO debezium;
