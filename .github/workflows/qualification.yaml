@@ -18,6 +18,7 @@ jobs:
         - tiered-storage
         - kubernetes
         - day-2
+        - connect
         - installation
         - kind
         - upgrade

@@ -15,6 +15,7 @@ mod chart_lifecycle;
 mod cli_restart_drain;
 mod cli_ui;
 mod cluster_recreation;
+mod connect;
 mod container_images;
 mod context;
 mod controller_scaling;
@@ -254,6 +255,13 @@ const BUCKET: &[Scenario] = &[
     },
 ];
 
+/// Scenarios with Kafka Connect workers. They run in the `connect-scenarios` stage, or when named.
+const CONNECT: &[Scenario] = &[
+    Scenario { name: "debezium", isolation: Isolation::ALONE, run: connect::debezium::run },
+    Scenario { name: "connector-errors", isolation: Isolation::ALONE, run: connect::errors::run },
+    Scenario { name: "mirror", isolation: Isolation::ALONE, run: connect::mirror::run },
+];
+
 /// Timing-sensitive scenarios, which run alone after [`QUEUE`].
 const LAST: &[Scenario] = &[
     Scenario { name: "tenant-isolation", isolation: Isolation::ALONE, run: tenant_isolation::run },
@@ -316,6 +324,11 @@ pub fn with_bucket() -> Vec<String> {
     BUCKET.iter().map(|scenario| scenario.name.to_owned()).collect()
 }
 
+/// Returns the scenarios of the `connect-scenarios` stage.
+pub fn with_connect() -> Vec<String> {
+    CONNECT.iter().map(|scenario| scenario.name.to_owned()).collect()
+}
+
 /// Installs the operator and runs the named scenarios, or all but the long ones.
 ///
 /// # Errors
@@ -337,11 +350,16 @@ pub fn run(local_cluster: &LocalCluster, names: &[String]) -> Result<Tally> {
         deployment::install(&kubernetes, &[])
     })?;
     let is_named = |one: &&Scenario| names.iter().any(|name| name == one.name);
+    if CONNECT.iter().any(|one| is_named(&one)) {
+        step("load the Kafka Connect images", || {
+            barnabas_testkit::connect::load_images(local_cluster)
+        })?;
+    }
     let is_chosen = |one: &&Scenario| names.is_empty() || is_named(one);
     let queued = QUEUE
         .iter()
         .filter(is_chosen)
-        .chain(LONG.iter().chain(DAY_2).chain(BUCKET).filter(is_named));
+        .chain(LONG.iter().chain(DAY_2).chain(BUCKET).chain(CONNECT).filter(is_named));
     let queued: Vec<&Scenario> = queued.collect();
     let mut tally = run_concurrently(local_cluster, &kubernetes, queued.clone());
     tally.check("removal of their namespaces", || {
@@ -355,7 +373,7 @@ pub fn run(local_cluster: &LocalCluster, names: &[String]) -> Result<Tally> {
 }
 
 fn known_names() -> Vec<&'static str> {
-    let lists = [QUEUE, LONG, DAY_2, BUCKET, LAST, INSTALLATIONS];
+    let lists = [QUEUE, LONG, DAY_2, BUCKET, CONNECT, LAST, INSTALLATIONS];
     lists.into_iter().flatten().map(|scenario| scenario.name).collect()
 }
 

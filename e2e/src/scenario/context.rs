@@ -44,7 +44,17 @@ impl Fixture<'_> {
         name: &str,
         work: impl FnOnce(&Fixture<'_>) -> Result<()>,
     ) -> Result<()> {
-        let other = self.sibling(name);
+        self.in_namespace(&self.sibling(name).namespace, work)
+    }
+
+    /// Like [`Self::in_sibling`], in a namespace with exactly this name.
+    pub(super) fn in_namespace(
+        &self,
+        name: &str,
+        work: impl FnOnce(&Fixture<'_>) -> Result<()>,
+    ) -> Result<()> {
+        let kubernetes = self.kubernetes.clone();
+        let other = Fixture { namespace: name.to_owned(), kubernetes, ..*self };
         other.kubernetes.restricted_namespace(&other.namespace)?;
         let outcome = work(&other);
         let arguments = ["delete", "namespace", &other.namespace, "--timeout=120s"];

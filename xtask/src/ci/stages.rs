@@ -90,6 +90,7 @@ pub(super) const ALL: &[Stage] = &[
     stage("scenarios", "All scenarios on Kubernetes", scenarios),
     stage("day-2", "Scaling, rebalancing and rollouts under load", day_2),
     stage("bucket-scenarios", "Tiered storage and restores on Kubernetes", bucket_scenarios),
+    stage("connect-scenarios", "Debezium and MirrorMaker 2 on Kubernetes", connect_scenarios),
     stage("upgrade", "Upgrades from earlier releases under load", scenario::upgrade),
     stage("migration", "Migration from and to Apache Kafka", migration),
     stage("drop-in", "The drop-in image, and publishing", drop_in::run),
@@ -430,6 +431,10 @@ fn day_2() -> Result<Tally> {
 
 fn bucket_scenarios() -> Result<Tally> {
     on_new_cluster(&format!("bucket-{}", scenario::test_cluster_name()), &scenario::with_bucket())
+}
+
+fn connect_scenarios() -> Result<Tally> {
+    on_new_cluster(&format!("connect-{}", scenario::test_cluster_name()), &scenario::with_connect())
 }
 
 fn installations() -> Result<Tally> {

@@ -1,0 +1,13 @@
+//! Kafka Connect and MirrorMaker 2 as resources, with the manifests in `examples/`.
+
+mod apache;
+mod at_rest;
+mod database;
+pub(super) mod debezium;
+pub(super) mod errors;
+mod isolation;
+mod lifecycle;
+mod load;
+mod manifests;
+pub(super) mod mirror;
+mod workers;

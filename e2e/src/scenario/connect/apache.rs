@@ -1,0 +1,120 @@
+//! Apache Kafka on the host, in place of the Strimzi cluster of `examples/strimzi-migration`.
+
+use std::fs;
+use std::net::Ipv4Addr;
+
+use barnabas_security::sasl::ScramMechanism;
+use barnabas_testkit::cluster::{Cluster, ClusterOptions, Controllers};
+use barnabas_testkit::error::{Context, Result};
+use barnabas_testkit::kafka::Connection;
+use barnabas_testkit::pki::{Ca, Subject};
+use barnabas_testkit::system::System;
+use barnabas_testkit::{ensure, ports};
+use barnabas_wire::ErrorCode;
+use barnabas_wire::api::create_acls::{AclCreation, CreateAclsRequest};
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+use super::manifests::example;
+use super::workers::TIMEOUT;
+
+const USER: &str = "mirror";
+/// Has characters that need escaping in a JAAS configuration.
+const PASSWORD: &str = r#"source "pass\word";"#;
+/// The protocol's codes for the resource types and operations in Strimzi's ACLs.
+const ACL_CODES: [(&str, i8); 5] =
+    [("topic", 2), ("group", 3), ("Read", 3), ("Describe", 8), ("DescribeConfigs", 10)];
+const LITERAL: i8 = 3;
+const ALLOW: i8 = 3;
+
+/// One broker. Its plaintext listener on loopback has full access.
+pub(super) struct Apache {
+    pub cluster: Cluster,
+    /// The listener with TLS and SCRAM.
+    pub address: String,
+    certificates: TempDir,
+}
+
+impl Apache {
+    /// Starts the broker with its TLS listener on `ip`, and the user of `source-user.yaml`.
+    pub(super) fn start_on(ip: Ipv4Addr) -> Result<Self> {
+        let [port] = ports::free()?;
+        let (address, dir) = (format!("{ip}:{port}"), tempfile::tempdir()?);
+        Ca::create(dir.path())?.issue(&Subject {
+            file: "broker",
+            common_name: "broker",
+            organization: None,
+            names: &[],
+            addresses: &[ip],
+        })?;
+        let keystore = dir.path().join("broker.pem").display().to_string();
+        let properties = [
+            (
+                "listener.security.protocol.map",
+                "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SECURE:SASL_SSL",
+            ),
+            ("sasl.enabled.mechanisms", "SCRAM-SHA-512"),
+            (
+                "listener.name.secure.scram-sha-512.sasl.jaas.config",
+                "org.apache.kafka.common.security.scram.ScramLoginModule required;",
+            ),
+            ("ssl.keystore.type", "PEM"),
+            ("ssl.keystore.location", keystore.as_str()),
+            ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
+            ("super.users", "User:ANONYMOUS"),
+            ("offsets.topic.num.partitions", "1"),
+        ];
+        let options = ClusterOptions {
+            system: &System::Apache,
+            brokers: 1,
+            controllers: Controllers::Combined,
+            properties: &properties,
+        };
+        let cluster = Cluster::start_with(&options, |node| {
+            let (plain, controller) =
+                node.address().zip(node.controller()).context("no address")?;
+            let listeners = format!("PLAINTEXT://{plain},SECURE://{address}");
+            node.append_configs(&[
+                format!("listeners={listeners},CONTROLLER://{controller}"),
+                format!("advertised.listeners={listeners}"),
+            ])
+        })?;
+        create_user(&mut cluster.connect(0)?).map_err(|error| cluster.with_log_tails(&error))?;
+        Ok(Self { cluster, address, certificates: dir })
+    }
+
+    /// The entries of the mirror's Secret.
+    pub(super) fn credentials(&self) -> Result<Value> {
+        let ca = fs::read_to_string(self.certificates.path().join("ca.crt"))?;
+        Ok(json!({"password": PASSWORD, "ca.crt": ca}))
+    }
+}
+
+/// Does what Strimzi's user operator does with `source-user.yaml`.
+fn create_user(connection: &mut Connection) -> Result<()> {
+    connection.set_read_timeout(TIMEOUT)?;
+    connection.add_user(ScramMechanism::Sha512, USER, PASSWORD)?;
+    let user: Value = serde_yaml::from_str(&example("strimzi-migration/source-user.yaml")?)?;
+    let code = |name: &Value| {
+        let found = ACL_CODES.iter().find(|(known, _)| name == known);
+        found.map(|(_, code)| *code).context(format!("no code for {name} in an ACL"))
+    };
+    let mut creations = Vec::new();
+    for acl in user["spec"]["authorization"]["acls"].as_array().context("no ACLs")? {
+        for operation in acl["operations"].as_array().context("no operations")? {
+            creations.push(AclCreation {
+                resource_type: code(&acl["resource"]["type"])?,
+                resource_name: acl["resource"]["name"].as_str().context("no name")?.to_owned(),
+                resource_pattern_type: LITERAL,
+                principal: format!("User:{USER}"),
+                host: "*".to_owned(),
+                operation: code(operation)?,
+                permission_type: ALLOW,
+            });
+        }
+    }
+    for result in connection.request(&CreateAclsRequest { creations }, 3)?.results {
+        ensure!(result.error_code == ErrorCode::NONE, "failed to create an ACL: {result:?}");
+    }
+    Ok(())
+}

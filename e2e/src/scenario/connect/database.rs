@@ -1,0 +1,55 @@
+//! The database of `examples/postgres-cdc`, on the host's address in the test cluster's network.
+
+use barnabas_testkit::error::Result;
+use barnabas_testkit::postgres::Postgres;
+use serde_json::json;
+
+use super::manifests::example;
+use crate::scenario::context::Fixture;
+use crate::scenario::store::apply_secret;
+
+pub(super) const DATABASE: &str = "shop";
+pub(super) const PASSWORD: &str = "first-Zq7-database-secret";
+
+/// Starts the database, and creates its Service and its Secret, both named `postgres`.
+pub(super) fn start(fixture: &Fixture<'_>) -> Result<Postgres> {
+    let server = Postgres::start_on(fixture.local_cluster.slot().host().into())?;
+    server.query("postgres", &format!("CREATE DATABASE {DATABASE}"))?;
+    server.query(DATABASE, &example("postgres-cdc/database.sql")?)?;
+    let (ip, port) = (server.address().ip(), server.address().port());
+    fixture.apply(&format!(
+        "apiVersion: v1
+kind: Service
+metadata: {{name: postgres}}
+spec: {{ports: [{{name: sql, port: 5432}}]}}
+---
+apiVersion: discovery.k8s.io/v1
+kind: EndpointSlice
+metadata: {{name: postgres, labels: {{kubernetes.io/service-name: postgres}}}}
+addressType: IPv4
+endpoints: [{{addresses: [{ip}]}}]
+ports: [{{name: sql, port: {port}}}]
+"
+    ))?;
+    set_password(fixture, &server, PASSWORD)?;
+    Ok(server)
+}
+
+/// Changes the password in the database and then in the Secret. The Secret's value ends with a
+/// newline, like most that come from a file.
+pub(super) fn set_password(fixture: &Fixture<'_>, server: &Postgres, password: &str) -> Result<()> {
+    server.query(DATABASE, &format!("ALTER ROLE debezium PASSWORD '{password}'"))?;
+    apply_secret(fixture, "postgres", &json!({"password": format!("{password}\n")}))
+}
+
+/// Inserts `count` rows in one transaction.
+pub(super) fn insert(server: &Postgres, count: usize) -> Result<()> {
+    let sql = format!("INSERT INTO orders (item) SELECT 'book' FROM generate_series(1, {count})");
+    server.query(DATABASE, &sql).map(drop)
+}
+
+/// The IDs of all rows, ascending.
+pub(super) fn ids(server: &Postgres) -> Result<Vec<u64>> {
+    let rows = server.query(DATABASE, "SELECT id FROM orders ORDER BY id")?;
+    rows.lines().map(|id| Ok(id.parse()?)).collect()
+}
