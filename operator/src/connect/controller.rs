@@ -134,7 +134,9 @@ fn watch_all(context: &Context, scopes: &[Scope]) -> (Stores, Changes) {
             let observed = it.status.as_ref().and_then(|status| status.observed_generation);
             (it.spec.connect_ref.name.clone(), observed)
         });
-    //METRICS
+    context.metrics.resources.watch(connects.clone());
+    context.metrics.resources.watch(connectors.clone());
+    context.metrics.resources.watch(mirrors.clone());
     let changes = stream::select_all([of_connects, of_connectors, of_mirrors]).boxed();
     (Stores { connects, connectors, mirrors }, changes)
 }
