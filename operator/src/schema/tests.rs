@@ -7,8 +7,9 @@ use serde_json::json;
 use tokio::time::timeout;
 
 use self::world::{Id, SCHEMAS, World};
-use super::{FINALIZER, wait_for_crd};
+use super::FINALIZER;
 use crate::cluster::fixtures::with_bucket;
+use crate::k8s::availability::wait_for_crd;
 use crate::user::fake::api::{FakeApi, Fault};
 use crate::worker::Reconciler;
 
@@ -247,7 +248,7 @@ async fn spreads_checks_and_writes_nothing_when_settled() {
 async fn starts_once_crd_and_rbac_exist() {
     let api = FakeApi::default();
     let (client, scopes) = (api.client(), [Some("kafka".to_owned())]);
-    let mut started = Box::pin(wait_for_crd(&client, &scopes));
+    let mut started = Box::pin(wait_for_crd::<barnabas_crds::KafkaSchema>(&client, &scopes));
     for fault in [Fault::Kind(SCHEMAS, 404), Fault::Kind(SCHEMAS, 403), Fault::None] {
         api.set_fault(fault);
         let result = timeout(Duration::from_secs(100), &mut started).await;

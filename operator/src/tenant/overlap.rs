@@ -166,6 +166,20 @@ mod tests {
     use super::*;
     use crate::tenant::namespace_cache::tests::directory;
 
+    #[test]
+    fn withholds_prefixes_that_cover_names_derived_by_connect() {
+        let names = ["connect-cluster-shop", "mm2-offset-syncs"];
+        let selector = json!({"matchLabels": null});
+        let mut spec = json!({"namespaceSelector": selector});
+        let before = grants(&[tenant("a", &spec)], &names);
+        assert!(before[0].allows_transactional_id("connect-cluster-shop.cdc-connect"));
+        spec["connect"] = json!({"maxReplicas": 1});
+        let after = grants(&[tenant("a", &spec)], &names);
+        assert!(!after[0].allows_transactional_id("connect-cluster-shop.cdc-connect"));
+        assert!(!after[1].allows_topic("mm2-offset-syncs.shop.a.internal"));
+        assert!(after[0].allows_topic("connect-cluster-shop.orders"));
+    }
+
     /// The grants of namespaces that were created in this order.
     fn grants(tenants: &[Arc<KafkaTenant>], names: &[&str]) -> Vec<Grant> {
         let mut directory = directory(names);

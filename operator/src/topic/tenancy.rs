@@ -144,6 +144,27 @@ mod tests {
         grant_request(&topic, &Grant::new(tenant("a", grant), "shop"), &Amounts::default())
     }
 
+    #[test]
+    fn exempts_only_compacted_topics_of_connect_from_storage_rules() {
+        let rules = |connect: Value, owner: &str, config: Value| {
+            let grant =
+                json!({"limits": {"storageBytes": 1}, "topicConfigs": [], "connect": connect});
+            let owner = json!({"apiVersion": "", "kind": owner, "name": "a", "uid": "1", "controller": true});
+            let topic = json!({
+                "apiVersion": "kafka.barnabas.dev/v1alpha1", "kind": "KafkaTopic",
+                "metadata": {"name": "shop.a", "ownerReferences": [owner]},
+                "spec": {"clusterRef": {"name": "events"}, "partitions": 1, "config": config},
+            });
+            let grant = Grant::new(tenant("a", &grant), "shop");
+            violations(&serde_json::from_value(topic).unwrap(), &grant).len()
+        };
+        let (granted, compact) = (|| json!({"maxReplicas": 1}), || json!({POLICY: "compact"}));
+        assert_eq!(rules(granted(), "KafkaConnect", compact()), 0);
+        assert_eq!(rules(Value::Null, "KafkaConnect", compact()), 2);
+        assert_eq!(rules(granted(), "Deployment", compact()), 2);
+        assert_eq!(rules(granted(), "KafkaMirror", json!({POLICY: "compact", "segment.ms": 1})), 2);
+    }
+
     /// Returns the requested storage, or -1 for a foreign name, and the first violated rule.
     fn check(grant: &Value, topic: &Value) -> (i64, &'static str) {
         let GrantRequest { amounts, violations, is_foreign } = request(grant, topic);

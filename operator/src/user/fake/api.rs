@@ -11,6 +11,8 @@ use serde_json::{Value, json};
 use tower::service_fn;
 use warp::http::{Method, Request, Response, StatusCode};
 
+const MERGE_PATCH: &str = "application/merge-patch+json";
+
 /// Plural of the kind, namespace and name.
 type Id = (String, String, String);
 
@@ -31,6 +33,7 @@ pub(crate) enum Fault {
 struct State {
     objects: BTreeMap<Id, Value>,
     fault: Fault,
+    writes: usize,
     /// The namespace that is being deleted.
     terminating: Option<String>,
 }
@@ -47,6 +50,11 @@ impl FakeApi {
 
     pub(crate) fn set_fault(&self, fault: Fault) {
         self.state().fault = fault;
+    }
+
+    /// The number of requests other than reads.
+    pub(crate) fn writes(&self) -> usize {
+        self.state().writes
     }
 
     pub(crate) fn terminate_namespace(&self, name: &str) {
@@ -83,7 +91,8 @@ impl FakeApi {
         let body: Value = serde_json::from_slice(&body).unwrap_or_default();
         let path = head.uri.path().split('/').skip_while(|part| !part.starts_with("v1")).skip(1);
         let path: Vec<&str> = path.collect();
-        let found = self.state().handle(&head.method, &path, body);
+        let is_merge = head.headers.get("content-type").is_some_and(|it| it == MERGE_PATCH);
+        let found = self.state().handle(&head.method, &path, (body, is_merge));
         let (code, reply) = match found {
             Ok(found) => (200, found),
             Err(404) => (404, json!({"status": "Failure", "code": 404, "reason": "NotFound"})),
@@ -97,7 +106,13 @@ impl FakeApi {
 }
 
 impl State {
-    fn handle(&mut self, method: &Method, path: &[&str], body: Value) -> Result<Value, u16> {
+    fn handle(
+        &mut self,
+        method: &Method,
+        path: &[&str],
+        (body, is_merge): (Value, bool),
+    ) -> Result<Value, u16> {
+        self.writes += usize::from(*method != Method::GET);
         let list =
             |items: Vec<&Value>| json!({"metadata": {"resourceVersion": "1"}, "items": items});
         let (namespace, kind, name) = match *path {
@@ -126,6 +141,11 @@ impl State {
                 let mut object = self.objects.get(&id).cloned().ok_or(404_u16)?;
                 let patch: json_patch::Patch = serde_json::from_value(body).unwrap();
                 json_patch::patch(&mut object, &patch).map_err(|_| 422_u16)?;
+                object
+            }
+            _ if is_merge => {
+                let mut object = self.objects.get(&id).cloned().ok_or(404_u16)?;
+                json_patch::merge(&mut object, &body);
                 object
             }
             _ => body,

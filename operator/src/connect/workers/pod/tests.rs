@@ -1,1 +1,49 @@
+use serde_json::{Value, json};
 
+use super::*;
+use crate::connect::testing::{connect, defaults, names};
+
+fn template(spec: &Value, has_image_volumes: bool, revision: &str) -> Result<Value, Health> {
+    let pods =
+        Pods { connect: &connect(spec), names: &names(), defaults: &defaults(), has_image_volumes };
+    pods.check().map(|()| json!(pods.template(revision)))
+}
+
+#[test]
+fn mounts_plugins_as_images_or_copies_them() {
+    let spec = |path: &str| json!({"plugins": [{"name": "pg", "image": "ok/pg", "path": path}]});
+    let mounted = &template(&spec("/opt/pg/"), true, "").unwrap()["spec"];
+    assert_eq!(mounted["initContainers"], json!([]));
+    assert_eq!(mounted["volumes"][5]["image"]["reference"], "ok/pg");
+    assert_eq!(mounted["containers"][0]["volumeMounts"][5]["subPath"], "opt/pg");
+
+    let copier = &template(&spec("/opt/pg/"), false, "").unwrap()["spec"]["initContainers"][0];
+    assert_eq!(copier["command"], json!(["cp", "-RL", "/opt/pg/.", "/mnt/plugins/pg"]));
+    assert_eq!(
+        copier["volumeMounts"],
+        json!([{"name": "plugin-pg", "mountPath": "/mnt/plugins/pg"}])
+    );
+    assert!(template(&spec("/"), true, "").is_ok() && template(&spec("/"), false, "").is_err());
+}
+
+#[test]
+fn restarts_for_files_and_pod_settings_but_not_for_secrets_or_replicas() {
+    let fingerprint = |spec: Value, revision: &str| {
+        template(&spec, false, revision).unwrap()["metadata"]["annotations"][TEMPLATE].take()
+    };
+    let before = fingerprint(json!({}), "1");
+    assert_eq!(fingerprint(json!({"secrets": ["db"], "replicas": 3}), "1"), before);
+    assert_ne!(fingerprint(json!({}), "2"), before);
+    assert_ne!(fingerprint(json!({"template": {"metadata": {"labels": {"a": "b"}}}}), "1"), before);
+}
+
+#[test]
+fn sizes_heap_by_limit_or_request() {
+    let heap = |resources: Value| heap_mib(&connect(&json!({"resources": resources})).spec);
+    assert_eq!(
+        heap(json!({"requests": {"memory": "1000Mi"}, "limits": {"memory": "2000Mi"}})),
+        1400
+    );
+    assert_eq!(heap(json!({"requests": {"memory": "1000Mi"}})), 700);
+    assert_eq!(heap(json!({"requests": {"cpu": 1}})), heap(Value::Null));
+}

@@ -1,1 +1,91 @@
+use barnabas_crds::KafkaConnectStatus;
+use serde_json::{Value, json};
 
+use super::super::pod::Pods;
+use super::*;
+use crate::connect::testing::{connect, defaults, grant, names, storage};
+
+fn tenant() -> AccessScope {
+    AccessScope::Tenant(grant(&json!({})))
+}
+
+fn rejection(
+    connect: &KafkaConnect,
+    siblings: &[Arc<KafkaConnect>],
+    running: i32,
+) -> Option<String> {
+    let request = Request { connect, siblings, running, default_image: "apache/kafka:1" };
+    admit(&request, &tenant()).err().and_then(|health| health.stalled)
+}
+
+#[test]
+fn derives_names_within_prefix_and_keeps_them() {
+    let mut connect = connect(&json!({}));
+    let admitted = |connect: &KafkaConnect, scope: &AccessScope| {
+        admit(&Request { connect, siblings: &[], running: 0, default_image: "" }, scope)
+    };
+    assert_eq!(admitted(&connect, &tenant()), Ok(storage()));
+    assert_eq!(admitted(&connect, &AccessScope::Owner).unwrap().group_id, "cdc-connect");
+    connect.status = Some(KafkaConnectStatus { storage: Some(storage()), ..Default::default() });
+    let wider = grant(&json!({"topicPrefixes": ["a-{namespace}.", "{namespace}."]}));
+    assert_eq!(admitted(&connect, &AccessScope::Tenant(wider)), Ok(storage()));
+    for scope in [AccessScope::Denied, AccessScope::Tenant(grant(&json!({"connect": null})))] {
+        assert_eq!(admitted(&connect, &scope).unwrap_err().stalled.unwrap(), "ConnectNotGranted");
+    }
+}
+
+#[test]
+fn rejects_everything_outside_grant() {
+    let plugin = |image: &str| json!({"plugins": [{"name": "a", "image": image}]});
+    let mut foreign = json!(storage());
+    foreign["offsetTopic"] = json!("billing.offsets");
+    for (spec, reason) in [
+        (plugin("ok/debezium:1"), None),
+        (json!({"image": "apache/kafka:1", "secrets": ["db", "db-*"], "replicas": 3}), None),
+        (plugin("ok.example/debezium"), Some("ImageNotGranted")),
+        (json!({"image": "apache/kafka:2"}), Some("ImageNotGranted")),
+        (json!({"secrets": ["d*"]}), Some("SecretNotGranted")),
+        (json!({"imagePullSecrets": [{"name": "registry"}]}), Some("SecretNotGranted")),
+        (
+            json!({"template": {"metadata": {"annotations": {"a": ""}}}}),
+            Some("AnnotationsNotGranted"),
+        ),
+        (json!({"replicas": 4}), Some("ReplicaLimit")),
+        (json!({"storage": foreign}), Some("StoragePrefix")),
+    ] {
+        assert_eq!(rejection(&connect(&spec), &[], 0).as_deref(), reason, "{spec}");
+    }
+}
+
+#[test]
+fn limits_workers_per_namespace_without_revoking_any() {
+    let sibling = |name: &str, requested: i32, running: i32| {
+        let mut other = connect(&json!({"replicas": requested}));
+        other.metadata.name = Some(name.to_owned());
+        other.status = Some(KafkaConnectStatus { replicas: running, ..Default::default() });
+        [Arc::new(other)]
+    };
+    let two = connect(&json!({"replicas": 2}));
+    let fits = |siblings: &[_], running| rejection(&two, siblings, running).is_none();
+    assert!(!fits(&sibling("an-older", 2, 0), 0) && fits(&sibling("newer", 2, 0), 0));
+    assert!(!fits(&sibling("newer", 0, 2), 0), "workers count until they are gone");
+    assert!(!fits(&sibling("newer", 2, 1), 1) && fits(&sibling("an-older", 3, 3), 2));
+}
+
+#[test]
+fn stops_workers_whose_images_lost_their_grant() {
+    let connect = connect(&json!({"plugins": [{"name": "a", "image": "ok/a"}]}));
+    for has_image_volumes in [false, true] {
+        let pods =
+            Pods { connect: &connect, names: &names(), defaults: &defaults(), has_image_volumes };
+        let pod = pods.template("").spec.unwrap();
+        let keeps = |changes: Value| {
+            may_keep_running(&pod, &AccessScope::Tenant(grant(&changes)), &["apache/kafka:1"])
+        };
+        assert!(keeps(json!({"connect": {"maxReplicas": 0}})));
+        assert!(
+            !keeps(json!({"connect": {"images": ["ok/b"]}})) && !keeps(json!({"connect": null}))
+        );
+        assert!(!may_keep_running(&pod, &AccessScope::Denied, &["apache/kafka:1", "ok/a"]));
+    }
+}
