@@ -7,10 +7,12 @@ use crate::backup::BackupCommand;
 use crate::bench::BenchCommand;
 use crate::config::ConfigCommand;
 use crate::connection::ConnectionArguments;
+use crate::connector::ConnectorCommand;
 use crate::consume::Consume;
 use crate::feature::FeatureCommand;
 use crate::forward::Forward;
 use crate::group::GroupCommand;
+use crate::mirror::MirrorCommand;
 use crate::nodes::{Drain, Restart, Uncordon};
 use crate::output::Format;
 use crate::partition::PartitionCommand;
@@ -89,6 +91,12 @@ pub(crate) enum Command {
     /// Manage client quotas.
     #[command(subcommand)]
     Quota(QuotaCommand),
+    /// Inspect and restart Kafka Connect connectors in Kubernetes, and manage their offsets.
+    #[command(subcommand)]
+    Connector(ConnectorCommand),
+    /// Verify a KafkaMirror.
+    #[command(subcommand)]
+    Mirror(MirrorCommand),
     /// List and raise feature levels, such as `metadata.version`.
     #[command(subcommand)]
     Feature(FeatureCommand),
@@ -106,7 +114,7 @@ pub(crate) enum Command {
     Report(ReportArguments),
     /// Forward local ports to the cluster, for use by any Kafka client.
     Forward(Forward),
-    /// Explain why a KafkaCluster, KafkaTopic, KafkaUser or KafkaSchema is not ready.
+    /// Explain why a KafkaCluster or another Barnabas resource is not ready.
     Why(Why),
     /// Restart nodes in Kubernetes one at a time, waiting for replicas to be in sync.
     Restart(Restart),

@@ -58,7 +58,7 @@ pub(crate) struct Connector {
 }
 
 impl Connector {
-    fn new(resolved: &ResolvedConnection) -> Result<Self> {
+    pub(crate) fn new(resolved: &ResolvedConnection) -> Result<Self> {
         let dialer = resolved.properties.dialer(Arc::clone(&resolved.dialer))?;
         Ok(Self {
             dialer,

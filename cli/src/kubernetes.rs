@@ -3,17 +3,25 @@
 //! From outside Kubernetes, brokers are reached by port-forwarding under their advertised names.
 //! The names match the certificates and need no DNS resolution.
 
+mod connect;
+mod mirror;
+#[cfg(test)]
+pub(crate) mod mock;
 mod namespace;
 mod pods;
 mod registry;
 mod resource;
+mod secret;
 mod server;
+mod services;
 mod tunnel;
 
+pub(crate) use connect::ConnectResources;
 pub(crate) use namespace::{
-    ApiKind, CLAIM, EVENT, KAFKA_CLUSTER, KAFKA_SCHEMA, KAFKA_TENANT, KAFKA_TOPIC, KAFKA_USER,
-    Namespace, POD,
+    ApiKind, CLAIM, EVENT, KAFKA_CLUSTER, KAFKA_CONNECT, KAFKA_CONNECTOR, KAFKA_MIRROR,
+    KAFKA_SCHEMA, KAFKA_TENANT, KAFKA_TOPIC, KAFKA_USER, Namespace, POD,
 };
+pub(crate) use pods::is_ready;
 pub(crate) use resource::{Node, condition, items, nodes};
 
 use std::io::{self, IsTerminal};

@@ -2,7 +2,8 @@
 //! plugin's completer when named `kubectl_complete-barnabas`.
 //!
 //! The CLI talks to brokers only over the Kafka protocol, so it works with Kafka 3.0 and later.
-//! `why`, `restart`, `drain` and `uncordon` use the Kubernetes API and require the operator.
+//! `why`, `restart`, `drain`, `uncordon`, `connector` and `mirror` use the Kubernetes API and
+//! require the operator.
 //! Startup takes milliseconds: the runtime is single-threaded, and files and connections are opened
 //! on demand. The Kubernetes client is limited to reads, annotations, logs and port-forwards,
 //! without watches or CRD schemas.
@@ -32,6 +33,7 @@ mod cluster;
 mod completion;
 mod config;
 mod connection;
+mod connector;
 mod consume;
 mod documents;
 mod envelope;
@@ -43,6 +45,7 @@ mod interrupt;
 mod kafka_tools;
 mod kubernetes;
 mod manifest;
+mod mirror;
 mod nodes;
 mod output;
 mod partition;
@@ -198,6 +201,8 @@ async fn execute(arguments: &Arguments) -> Result<Report> {
         Command::Forward(command) => {
             forward::run(arguments.connection.connector().await?, command).await
         }
+        Command::Connector(it) => Box::pin(connector::run(&arguments.connection, it)).await,
+        Command::Mirror(command) => Box::pin(mirror::run(&arguments.connection, command)).await,
         Command::Why(command) => Box::pin(why::run(&arguments.connection, command)).await,
         Command::Restart(command) => Box::pin(nodes::restart(&arguments.connection, command)).await,
         Command::Drain(command) => Box::pin(nodes::drain(&arguments.connection, *command)).await,

@@ -1,6 +1,7 @@
 //! `barnabas report`: collects a support bundle.
 
 mod archive;
+mod connect;
 mod metrics;
 mod resources;
 
@@ -19,7 +20,8 @@ use crate::cluster::{Resource, ResourceKind};
 use crate::connection::ConnectionArguments;
 use crate::error::{Error, Result};
 use crate::kubernetes::{
-    EVENT, KAFKA_SCHEMA, KAFKA_TENANT, KAFKA_TOPIC, KAFKA_USER, KubernetesArguments, Namespace, POD,
+    ConnectResources, EVENT, KAFKA_CONNECT, KAFKA_SCHEMA, KAFKA_TENANT, KAFKA_TOPIC, KAFKA_USER,
+    KubernetesArguments, Namespace, POD,
 };
 use crate::output::{Format, Report};
 use crate::text::{print_note, printable_bytes, printable_json};
@@ -107,7 +109,10 @@ async fn collect_kafka(connection: &ConnectionArguments, archive: &mut Archive) 
 /// Collects resources, Events, logs and metrics. Never reads Secrets.
 async fn collect_kubernetes(kubernetes: &KubernetesArguments, archive: &mut Archive) -> Result<()> {
     let namespace = kubernetes.namespace().await?;
-    let cluster = kubernetes.cluster_in(&namespace).await?;
+    let cluster = match kubernetes.cluster_in(&namespace).await {
+        Ok(cluster) => cluster,
+        Err(error) => return Box::pin(collect_tenant(&namespace, error, archive)).await,
+    };
     let name = cluster.name_any();
     // Older installations have neither the CRD nor the permission to list it.
     let schemas = cluster.data["spec"]["schemaRegistry"].is_object().then_some(KAFKA_SCHEMA);
@@ -125,16 +130,50 @@ async fn collect_kubernetes(kubernetes: &KubernetesArguments, archive: &mut Arch
         let file = format!("kubernetes/{}s.json", kind.name.to_lowercase());
         archive.add(&file, &format!("the {}s of the namespace", kind.name), result);
     }
-    let events = namespace.list(EVENT, None).await.map(|mut all| {
-        all.retain(|event| resources::is_about(event, &name));
-        json(&all, resources::event)
-    });
-    archive.add("kubernetes/events.json", "Events about these resources and pods", events);
+    let found = namespace.connect_resources(Some(&name)).await;
+    connect::add(&namespace, &found, archive).await;
+    add_events(&namespace, Some(&name), &found, archive).await;
     let brokers = namespace.list(POD, Some(&format!("kafka.barnabas.dev/cluster={name}"))).await;
     add_pods(&namespace, "brokers", brokers, archive).await;
     let operators = namespace.list_all_namespaces(POD, OPERATOR).await;
     add_pods(&namespace, "operator", operators, archive).await;
     Ok(())
+}
+
+/// Collects the Connect resources of a namespace without a KafkaCluster. Fails with `no_cluster` if
+/// there are none.
+async fn collect_tenant(
+    namespace: &Namespace,
+    no_cluster: Error,
+    archive: &mut Archive,
+) -> Result<()> {
+    let found = namespace.connect_resources(None).await;
+    let is_shared = |it: &DynamicObject| {
+        let home = it.data["spec"]["clusterRef"]["namespace"].as_str();
+        home.is_some() && home != it.metadata.namespace.as_deref()
+    };
+    if matches!(no_cluster, Error::Usage(_)) || !found.of_kind(KAFKA_CONNECT).any(is_shared) {
+        return Err(no_cluster);
+    }
+    archive.add("kubernetes/cluster.json", "", Err(no_cluster));
+    connect::add(namespace, &found, archive).await;
+    add_events(namespace, None, &found, archive).await;
+    Ok(())
+}
+
+async fn add_events(
+    namespace: &Namespace,
+    cluster: Option<&str>,
+    found: &ConnectResources,
+    archive: &mut Archive,
+) {
+    let workers = found.of_kind(KAFKA_CONNECT).map(|it| format!("{}-connect", it.name_any()));
+    let owners: Vec<String> = workers.chain(cluster.map(str::to_owned)).collect();
+    let events = namespace.list(EVENT, None).await.map(|mut all| {
+        all.retain(|event| owners.iter().any(|owner| resources::is_about(event, owner)));
+        json(&all, |event| connect::event(event, found))
+    });
+    archive.add("kubernetes/events.json", "Events about these resources and pods", events);
 }
 
 async fn add_pods(
@@ -173,7 +212,7 @@ async fn add_pods(
     }
 }
 
-fn json(objects: &[DynamicObject], redact: fn(&DynamicObject) -> Value) -> String {
+fn json(objects: &[DynamicObject], redact: impl Fn(&DynamicObject) -> Value) -> String {
     let all: Value = objects.iter().map(redact).collect();
     printable_json(&format!("{all:#}\n"))
 }

@@ -1,5 +1,6 @@
 //! `barnabas status`.
 
+mod connect;
 mod disks;
 mod quorum;
 mod resource;
@@ -59,7 +60,10 @@ pub(crate) async fn run(
 async fn collect(cluster: &Cluster, connection: &ConnectionArguments, wait: u32) -> Result<Report> {
     let report = kafka_status(cluster, wait).await?;
     match connection.in_kubernetes() {
-        Some(kubernetes) => Ok(resource::add_to(report, kubernetes).await),
+        Some(kubernetes) => {
+            let report = resource::add_to(report, kubernetes).await;
+            Ok(connect::add_to(report, kubernetes).await)
+        }
         None => Ok(report),
     }
 }

@@ -1,5 +1,6 @@
 //! `barnabas ui`: serves the web UI with data from the Kafka protocol.
 
+mod connect;
 mod groups;
 mod query;
 mod records;
@@ -9,8 +10,11 @@ mod snapshot;
 use barnabas_runtime::machine;
 use barnabas_security::sasl::Secret;
 use barnabas_ui::snapshot::{Section, Snapshot};
-use barnabas_ui::{Access, Config, Member, NewestRecords, Query, SchemaSource, Source};
+use barnabas_ui::{
+    Access, Config, Member, NewestRecords, Query, SchemaSource, Source, SourceError,
+};
 use clap::Args;
+use futures::FutureExt;
 use kube::ResourceExt;
 use serde_json::{Value, json};
 use tokio::signal;
@@ -42,6 +46,8 @@ struct RemoteSource {
     cluster: Cluster,
     /// The KafkaCluster's namespace and name, or why it is unreadable. `None` without Kubernetes.
     resource: Option<Result<(Namespace, String)>>,
+    /// The selected namespace, which for a tenant has no KafkaCluster.
+    namespace: Option<Namespace>,
     schemas: Option<RemoteSchemas>,
 }
 
@@ -85,13 +91,17 @@ impl RemoteSource {
             Some(kubernetes) => Some(Box::pin(locate(kubernetes)).await),
             None => None,
         };
+        let namespace = match connection.in_kubernetes() {
+            Some(kubernetes) => Some(kubernetes.namespace().await?),
+            None => None,
+        };
         let name = match &resource {
             Some(Ok((_, name))) => name.clone(),
             _ => connector.bootstrap.first().cloned().unwrap_or_default(),
         };
         let sampler = Sampler::new(connector.cluster()?);
         let schemas = connection.optional_registry().await.transpose().map(RemoteSchemas::new);
-        Ok(Self { name, sampler, cluster: connector.cluster()?, resource, schemas })
+        Ok(Self { name, sampler, cluster: connector.cluster()?, resource, namespace, schemas })
     }
 
     async fn status(&self) -> std::result::Result<Option<Value>, String> {
@@ -142,6 +152,17 @@ impl Source for RemoteSource {
 
     fn schemas(&self) -> Option<&dyn SchemaSource> {
         self.schemas.as_ref().map(|it| it as _)
+    }
+
+    fn endpoint<'a>(&'a self, name: &'a str) -> Query<'a, String> {
+        Box::pin(async move {
+            let namespace = self.namespace.as_ref().filter(|_| name == "connect");
+            let namespace = namespace.ok_or_else(|| SourceError::not_found("Endpoint"))?;
+            let cluster = self.resource.iter().flatten().next().map(|(_, name)| name.as_str());
+            let found = timed(namespace.connect_resources(cluster).map(Ok::<_, Error>)).await;
+            let found = found.map_err(|error| SourceError::Unavailable(error.to_string()))?;
+            Ok(connect::summary(&found).to_string())
+        })
     }
 
     fn members<'a>(&'a self, group: &'a str) -> Query<'a, Vec<Member>> {

@@ -1,5 +1,7 @@
 //! `barnabas why`: explains a custom resource's status and why it is not ready.
 
+mod connect;
+
 use clap::Args;
 use jiff::Timestamp;
 use kube::ResourceExt;
@@ -10,7 +12,8 @@ use crate::cluster::Metadata;
 use crate::connection::ConnectionArguments;
 use crate::error::{Error, Result};
 use crate::kubernetes::{
-    ApiKind, KAFKA_CLUSTER, KAFKA_SCHEMA, KAFKA_TENANT, KAFKA_TOPIC, KAFKA_USER, condition, items,
+    ApiKind, KAFKA_CLUSTER, KAFKA_CONNECT, KAFKA_CONNECTOR, KAFKA_MIRROR, KAFKA_SCHEMA,
+    KAFKA_TENANT, KAFKA_TOPIC, KAFKA_USER, condition, items,
 };
 use crate::output::{Format, Report, Table};
 use crate::text::{print_note, printable};
@@ -22,6 +25,9 @@ const KINDS: &[(ApiKind, &str)] = &[
     (KAFKA_USER, "kus"),
     (KAFKA_TENANT, "kte"),
     (KAFKA_SCHEMA, "ksc"),
+    (KAFKA_CONNECT, "kco"),
+    (KAFKA_CONNECTOR, "kcr"),
+    (KAFKA_MIRROR, "kmi"),
 ];
 /// Maximum number of Events and partitions shown.
 const SHOWN_MAX: usize = 10;
@@ -40,8 +46,8 @@ fn resource(text: &str) -> std::result::Result<(ApiKind, String), String> {
     let is_match = |(one, short): &&(ApiKind, &str)| {
         kind == *short || kind.trim_end_matches('s') == one.name.to_ascii_lowercase()
     };
-    let invalid_kind =
-        "kind must be kafkacluster, kafkatopic, kafkauser, kafkaschema or kafkatenant";
+    let invalid_kind = "kind must be kafkacluster, kafkatopic, kafkauser, kafkaschema, \
+         kafkatenant, kafkaconnect, kafkaconnector or kafkamirror";
     let (kind, _) = KINDS.iter().find(is_match).ok_or(invalid_kind)?;
     if name.is_empty() || name.contains('/') {
         return Err("expected a single resource, e.g. kafkatopic/orders".to_owned());
@@ -71,22 +77,31 @@ pub(crate) async fn run(connection: &ConnectionArguments, why: &Why) -> Result<R
         }
     }
     let events = recent_events(namespace.events(kind, &name).await, SHOWN_MAX);
-    let details = [("nodes", nodes(&object.data)), ("partitions", partitions), ("events", events)];
+    let mut details = match kind {
+        KAFKA_CONNECT => connect::workers(&namespace, &name).await,
+        KAFKA_CONNECTOR | KAFKA_MIRROR => connect::connectors(kind, &object),
+        _ => vec![("nodes", nodes(&object.data)), ("partitions", partitions)],
+    };
+    details.push(("events", events));
     Ok(report(&format!("{} {name}", kind.name), &object, Timestamp::now(), details))
 }
 
-fn report(
-    title: &str,
-    object: &DynamicObject,
-    now: Timestamp,
-    details: [(&'static str, Table); 3],
-) -> Report {
+pub(crate) fn conditions(object: &DynamicObject) -> Table {
     let mut conditions = Table::new(&["type", "status", "since", "reason", "message"]);
     for it in items(&object.data["status"]["conditions"]) {
         let since = it["lastTransitionTime"].clone();
         let [kind, status] = ["type", "status"].map(|field| it[field].clone());
         conditions.push([kind, status, since, it["reason"].clone(), it["message"].clone()]);
     }
+    conditions
+}
+
+fn report(
+    title: &str,
+    object: &DynamicObject,
+    now: Timestamp,
+    details: Vec<(&'static str, Table)>,
+) -> Report {
     let add = |report: Report, (name, table): (&'static str, Table)| report.with_table(name, table);
     let shown = details.iter().cloned().fold(Report::default(), add).render(Format::Table);
     let (mut text, is_ready) = summarize(title, object, now);
@@ -94,7 +109,8 @@ fn report(
         text.push('\n');
         text.push_str(&shown);
     }
-    let mut report = details.into_iter().fold(Report::from_table("conditions", conditions), add);
+    let first = Report::from_table("conditions", conditions(object));
+    let mut report = details.into_iter().fold(first, add);
     if !is_ready {
         report.failures.push(Error::Unhealthy(format!("{title} is not ready")));
     }
@@ -235,6 +251,9 @@ mod tests {
             let (kind, name) = resource(text).unwrap();
             assert_eq!((kind.name, name.as_str()), ("KafkaTopic", "orders"), "{text}");
         }
+        for (text, kind) in [("kafkaconnects/a", KAFKA_CONNECT), ("kcr/a", KAFKA_CONNECTOR)] {
+            assert_eq!(resource(text).unwrap().0, kind);
+        }
         for wrong in ["orders", "pod/orders", "kafkatopic/", "kafkatopic/a/b"] {
             assert!(resource(wrong).is_err(), "{wrong}");
         }
@@ -281,7 +300,7 @@ mod tests {
         let failures = |ready: &str| {
             let details = ["nodes", "partitions", "events"].map(|it| (it, Table::new(&["name"])));
             let object = object(ready, &Value::Null);
-            let report = report("t", &object, Timestamp::UNIX_EPOCH, details);
+            let report = report("t", &object, Timestamp::UNIX_EPOCH, details.into());
             report.failures.iter().map(Error::exit_code).collect::<Vec<u8>>()
         };
         assert_eq!(failures("False"), [3]);

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 use super::resource::belongs_to;
 use super::{api_error, pods};
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::text::print_note;
 
 pub(crate) const KAFKA_CLUSTER: ApiKind = custom_kind("KafkaCluster", "kafkaclusters");
@@ -20,10 +20,14 @@ pub(crate) const KAFKA_TOPIC: ApiKind = custom_kind("KafkaTopic", "kafkatopics")
 pub(crate) const KAFKA_USER: ApiKind = custom_kind("KafkaUser", "kafkausers");
 pub(crate) const KAFKA_SCHEMA: ApiKind = custom_kind("KafkaSchema", "kafkaschemas");
 pub(crate) const KAFKA_TENANT: ApiKind = custom_kind("KafkaTenant", "kafkatenants");
+pub(crate) const KAFKA_CONNECT: ApiKind = custom_kind("KafkaConnect", "kafkaconnects");
+pub(crate) const KAFKA_CONNECTOR: ApiKind = custom_kind("KafkaConnector", "kafkaconnectors");
+pub(crate) const KAFKA_MIRROR: ApiKind = custom_kind("KafkaMirror", "kafkamirrors");
 pub(crate) const POD: ApiKind = core_kind("Pod", "pods");
 pub(crate) const CLAIM: ApiKind = core_kind("PersistentVolumeClaim", "persistentvolumeclaims");
 pub(crate) const EVENT: ApiKind = core_kind("Event", "events");
 pub(super) const SECRET: ApiKind = core_kind("Secret", "secrets");
+pub(super) const SERVICE: ApiKind = core_kind("Service", "services");
 
 /// Maximum number of objects in a list.
 const OBJECTS_MAX: u32 = 5_000;
@@ -125,6 +129,14 @@ impl Namespace {
         labels: Option<&str>,
     ) -> Result<Vec<DynamicObject>> {
         list_limited(&self.api(kind), kind, labels).await
+    }
+
+    /// Like [`Self::list`], but a kind without a CRD has no objects.
+    pub(crate) async fn list_if_installed(&self, kind: ApiKind) -> Result<Vec<DynamicObject>> {
+        match self.list(kind, None).await {
+            Err(Error::NotFound(_)) => Ok(Vec::new()),
+            other => other,
+        }
     }
 
     /// Lists all objects of a kind, without a limit.

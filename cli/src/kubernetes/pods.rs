@@ -6,8 +6,10 @@ use std::io;
 use barnabas_runtime::network::{Dialer, PeerStream};
 use futures::future::BoxFuture;
 use k8s_openapi::api::core::v1::Pod;
+use kube::api::DynamicObject;
 use kube::{Api, Client};
 
+use super::resource::condition;
 use super::tunnel::Tunnel;
 
 /// Port-forwards to brokers, addressed by their in-cluster DNS names.
@@ -38,6 +40,25 @@ impl Dialer for PodDialer {
             connect(&Api::namespaced(self.client.clone(), namespace), pod, port).await
         })
     }
+}
+
+/// Port-forwards to one pod behind a Service. TLS and HTTP still use the name of the Service.
+#[derive(Debug)]
+pub(super) struct ServiceDialer {
+    pub pods: Api<Pod>,
+    pub pod: String,
+}
+
+impl Dialer for ServiceDialer {
+    fn dial(&self, _: &str, port: u16) -> BoxFuture<'_, io::Result<Box<dyn PeerStream>>> {
+        Box::pin(connect(&self.pods, &self.pod, port))
+    }
+}
+
+/// Whether a pod is ready and not being deleted.
+pub(crate) fn is_ready(pod: &DynamicObject) -> bool {
+    pod.metadata.deletion_timestamp.is_none()
+        && condition(&pod.data, "Ready").is_some_and(|it| it["status"] == "True")
 }
 
 /// Connects to a port of a pod.

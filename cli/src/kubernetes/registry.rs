@@ -1,32 +1,18 @@
 //! Discovers the Schema Registry of a KafkaCluster.
 
-use std::io;
 use std::sync::Arc;
 
-use barnabas_runtime::network::{Dialer, PeerStream};
-use futures::future::BoxFuture;
+use barnabas_runtime::network::Dialer;
 use k8s_openapi::api::core::v1::Pod;
 use kube::{Api, ResourceExt};
 
 use super::namespace::KAFKA_CLUSTER;
+use super::pods::ServiceDialer;
 use super::resource::{broker_pods, items};
-use super::{KubernetesArguments, login_properties, only_user, pods};
+use super::{KubernetesArguments, login_properties, only_user};
 use crate::error::{Error, Result};
 use crate::properties::Properties;
 use crate::registry::{Endpoint, URL};
-
-/// Port-forwards to one pod behind a Service. TLS and HTTP still use the name of the Service.
-#[derive(Debug)]
-struct ServiceDialer {
-    pods: Api<Pod>,
-    pod: String,
-}
-
-impl Dialer for ServiceDialer {
-    fn dial(&self, _: &str, port: u16) -> BoxFuture<'_, io::Result<Box<dyn PeerStream>>> {
-        Box::pin(pods::connect(&self.pods, &self.pod, port))
-    }
-}
 
 impl KubernetesArguments {
     /// Resolves the registry: direct inside Kubernetes, else port-forwarded.

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use crate::kubernetes::items;
 
-const HIDDEN: &str = "[hidden]";
+pub(super) const HIDDEN: &str = "[hidden]";
 /// Substrings that mark a Kafka config name as sensitive.
 const SENSITIVE: [&str; 5] = ["password", "secret", "jaas", "token", "keystore.key"];
 

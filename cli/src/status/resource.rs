@@ -6,8 +6,9 @@ use kube::api::DynamicObject;
 use serde_json::{Value, json};
 
 use super::query_or_warn;
+use crate::connector::summary;
 use crate::error::Result;
-use crate::kubernetes::{KAFKA_CLUSTER, KubernetesArguments, condition, items};
+use crate::kubernetes::{KAFKA_CLUSTER, KubernetesArguments, items};
 use crate::output::{Report, Table};
 use crate::why::{days_left, recent_events};
 
@@ -30,11 +31,7 @@ async fn collect(kubernetes: &KubernetesArguments) -> Result<[Table; 3]> {
 
 /// Shows readiness and the most important condition: `Stalled`, then `Reconciling`, then `Ready`.
 fn readiness(cluster: &DynamicObject) -> Table {
-    let find = |kind| condition(&cluster.data, kind).cloned();
-    let ready = find("Ready").unwrap_or_default();
-    let status = ready["status"].clone();
-    let now = find("Stalled").or_else(|| find("Reconciling")).unwrap_or(ready);
-    let [reason, message] = ["reason", "message"].map(|field| now[field].clone());
+    let [status, reason, message] = summary::readiness(cluster);
     let mut table = Table::new(&["cluster", "ready", "reason", "message"]);
     table.push([json!(cluster.name_any()), status, reason, message]);
     table

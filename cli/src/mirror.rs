@@ -1,0 +1,151 @@
+//! `barnabas mirror`.
+
+mod comparison;
+mod outcome;
+mod partition;
+mod progress;
+mod survey;
+mod verify;
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use barnabas_crds::connect::ConnectStorage;
+use barnabas_crds::{KafkaConnectSpec, KafkaMirrorSpec};
+use clap::{Args, Subcommand};
+use jiff::SignedDuration;
+use kube::ResourceExt;
+use kube::api::DynamicObject;
+use serde::de::DeserializeOwned;
+
+use self::verify::Verification;
+use crate::connection::{ConnectionArguments, Connector};
+use crate::error::{Error, Result};
+use crate::kubernetes::{KAFKA_CONNECT, KAFKA_MIRROR};
+use crate::output::Report;
+
+const WAIT_MAX: Duration = Duration::from_secs(7 * 86_400);
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum MirrorCommand {
+    /// Compare the topics, records and group offsets on both sides of a KafkaMirror.
+    ///
+    /// Reads every committed record from both clusters, and changes nothing. Exits with 3 unless
+    /// all records that the source had at the start are copied, and no group would skip a record.
+    Verify(Verify),
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct Verify {
+    /// Name of the KafkaMirror.
+    name: String,
+    /// Wait up to this long, such as 90s or 2m, for topics, records and group offsets to be copied.
+    #[arg(long, value_name = "DURATION", value_parser = duration)]
+    wait: Option<Duration>,
+    /// Accept records that were copied more than once.
+    #[arg(long)]
+    allow_duplicates: bool,
+    /// Profile of the source cluster (default: the KafkaMirror's address and Secrets).
+    #[arg(long, value_name = "NAME", conflicts_with = "source_properties")]
+    source_profile: Option<String>,
+    /// Java client properties file for the source cluster.
+    #[arg(long, value_name = "PATH")]
+    source_properties: Option<PathBuf>,
+    /// Profile of the target cluster (default: the KafkaConnect's cluster, as --user or as the
+    /// workers' KafkaUser).
+    #[arg(long, value_name = "NAME", conflicts_with = "target_properties")]
+    target_profile: Option<String>,
+    /// Java client properties file for the target cluster.
+    #[arg(long, value_name = "PATH")]
+    target_properties: Option<PathBuf>,
+}
+
+pub(crate) async fn run(
+    connection: &ConnectionArguments,
+    MirrorCommand::Verify(verify): &MirrorCommand,
+) -> Result<Report> {
+    let kubernetes = connection.kubernetes()?;
+    let namespace = kubernetes.namespace().await?;
+    let mirror: KafkaMirrorSpec = spec(&namespace.get(KAFKA_MIRROR, &verify.name).await?)?;
+    let name = &mirror.connect_ref.name;
+    let resource = namespace.get(KAFKA_CONNECT, name).await?;
+    let (connect, storage): (KafkaConnectSpec, _) = (spec(&resource)?, storage(&resource)?);
+    let source = match explicit(&verify.source_profile, &verify.source_properties) {
+        Some(arguments) => Box::pin(arguments.connector()).await,
+        None => {
+            let resolved = kubernetes.mirror_source(&mirror.source, &connect.secrets);
+            Box::pin(resolved).await.and_then(|it| Connector::new(&it))
+        }
+    };
+    let target = match explicit(&verify.target_profile, &verify.target_properties) {
+        Some(arguments) => Box::pin(arguments.connector()).await,
+        None => {
+            let resolved = kubernetes.connect_cluster(name, &connect.cluster_ref);
+            Box::pin(resolved).await.and_then(|it| Connector::new(&it))
+        }
+    };
+    let source = source.and_then(|it| it.cluster()).map_err(|it| on_side("source", it))?;
+    let target = target.and_then(|it| it.cluster()).map_err(|it| on_side("target", it))?;
+    let verification = Verification {
+        clusters: [&source, &target],
+        topics: mirror.topic_filter(&storage),
+        groups: mirror.group_filter(&storage),
+        wait: verify.wait.unwrap_or_default(),
+    };
+    Ok(Box::pin(verification.run()).await?.report(verify.allow_duplicates))
+}
+
+/// Names the cluster that failed. The usual advice is replaced, because its flags do not apply.
+fn on_side(side: &str, error: Error) -> Error {
+    let hint = format!("To use other addresses or credentials, pass --{side}-properties.");
+    match error {
+        Error::Usage(text) => Error::Usage(format!("{side} cluster: {text}")),
+        Error::Unreachable { address, reason, .. } => {
+            Error::Failed(format!("{side} cluster: cannot connect to {address}: {reason}\n{hint}"))
+        }
+        error => Error::Failed(format!("{side} cluster: {error}\n{hint}")),
+    }
+}
+
+fn explicit(profile: &Option<String>, properties: &Option<PathBuf>) -> Option<ConnectionArguments> {
+    (profile.is_some() || properties.is_some())
+        .then(|| ConnectionArguments::from_profile_or_file(profile.clone(), properties.clone()))
+}
+
+fn spec<T: DeserializeOwned>(resource: &DynamicObject) -> Result<T> {
+    T::deserialize(&resource.data["spec"]).map_err(|error| {
+        let name = resource.name_any();
+        Error::Failed(format!("cannot read the spec of {name}: {error}: upgrade this CLI"))
+    })
+}
+
+fn storage(connect: &DynamicObject) -> Result<ConnectStorage> {
+    serde_json::from_value(connect.data["status"]["storage"].clone()).map_err(|_| {
+        let name = connect.name_any();
+        Error::Unhealthy(format!(
+            "KafkaConnect {name} has not started: see `barnabas why kafkaconnect/{name}`"
+        ))
+    })
+}
+
+/// Parses a duration. A number without a unit is in seconds, as in other commands.
+fn duration(text: &str) -> std::result::Result<Duration, &'static str> {
+    let with_unit = || Duration::try_from(text.parse::<SignedDuration>().ok()?).ok();
+    let parsed = text.parse().ok().map(Duration::from_secs).or_else(with_unit);
+    parsed.filter(|it| *it <= WAIT_MAX).ok_or("expected a duration such as 90s or 2m, up to 168h")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn parses_durations() {
+        for (text, seconds) in [("90", 90), ("90s", 90), ("2m", 120), ("1h30m", 5400)] {
+            assert_eq!(duration(text), Ok(Duration::from_secs(seconds)));
+        }
+        for wrong in ["", "-1s", "soon", "169h", "18446744073709551615"] {
+            assert!(duration(wrong).is_err(), "{wrong}");
+        }
+    }
+}

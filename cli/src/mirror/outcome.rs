@@ -1,0 +1,294 @@
+//! Turns the counts of a verification into results and a report. No I/O.
+
+use std::collections::BTreeMap;
+
+use serde_json::json;
+
+use super::comparison::{GroupPosition, SOURCE, TARGET, Tally};
+use crate::cluster::Partition;
+use crate::error::Error;
+use crate::output::{Report, Table};
+use crate::position::OffsetRange;
+
+const VERIFIED: &str = "verified";
+
+/// A reason why something is not verified.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Problem {
+    TopicAbsent,
+    FewerPartitions,
+    AppendTime,
+    Missing,
+    Extra,
+    Duplicates,
+    Unchecked,
+    Pending,
+    Ahead,
+    OutOfRange,
+    OffsetAbsent,
+}
+
+#[derive(Default)]
+pub(super) struct Outcome {
+    pub topics: Vec<TopicOutcome>,
+    pub partitions: Vec<PartitionOutcome>,
+    pub warnings: Vec<String>,
+}
+
+pub(super) struct TopicOutcome {
+    pub name: String,
+    /// The partition counts. 0 means that the topic is absent.
+    pub partitions: [usize; 2],
+    /// Whether the target replaces timestamps.
+    pub has_append_time: bool,
+}
+
+pub(super) struct PartitionOutcome {
+    pub partition: Partition,
+    pub logs: [OffsetRange; 2],
+    pub tally: Tally,
+    pub groups: Vec<GroupPosition>,
+}
+
+/// The number of rows with each problem.
+#[derive(Default)]
+struct Problems(BTreeMap<Problem, usize>);
+
+impl Outcome {
+    pub(super) fn report(self, allows_duplicates: bool) -> Report {
+        let mut problems = Problems::default();
+        let mut topics = Table::new(&["topic", "result", "sourcePartitions", "targetPartitions"]);
+        for topic in &self.topics {
+            let (result, [source, target]) = (problems.result(topic.problem()), topic.partitions);
+            topics.push([json!(topic.name), json!(result), json!(source), json!(target)]);
+        }
+        let partitions = self.partition_table(allows_duplicates, &mut problems);
+        let groups = self.group_table(&mut problems);
+        let mut report = Report::from_table("topics", topics)
+            .with_table("partitions", partitions)
+            .with_table("groups", groups);
+        report.warnings = self.warnings;
+        report.failures.extend(problems.0.into_iter().map(|(problem, count)| {
+            let (_, subject, advice) = problem.texts();
+            Error::Unhealthy(format!("{subject}: {count}: {advice}"))
+        }));
+        report
+    }
+
+    fn partition_table(&self, allows_duplicates: bool, problems: &mut Problems) -> Table {
+        let mut table = Table::new(&[
+            "topic",
+            "partition",
+            "result",
+            "matched",
+            "missing",
+            "pending",
+            "duplicates",
+            "extra",
+            "trimmed",
+            "unchecked",
+        ]);
+        for PartitionOutcome { partition: (topic, index), tally, .. } in &self.partitions {
+            let found = [
+                (Problem::Missing, tally.missing),
+                (Problem::Extra, tally.extra),
+                (Problem::Duplicates, if allows_duplicates { 0 } else { tally.duplicates }),
+                (Problem::Unchecked, tally.unchecked),
+                (Problem::Pending, tally.pending),
+            ];
+            let found = found.into_iter().filter(|(_, count)| *count > 0).map(|it| it.0);
+            table.push([
+                json!(topic),
+                json!(index),
+                json!(problems.result(found)),
+                json!(tally.matched),
+                json!(tally.missing),
+                json!(tally.pending),
+                json!(tally.duplicates),
+                json!(tally.extra),
+                json!(tally.trimmed),
+                json!(tally.unchecked),
+            ]);
+        }
+        table
+    }
+
+    fn group_table(&self, problems: &mut Problems) -> Table {
+        let mut table = Table::new(&[
+            "group",
+            "topic",
+            "partition",
+            "result",
+            "sourceOffset",
+            "targetOffset",
+            "skipped",
+            "repeated",
+        ]);
+        let all = self.partitions.iter().flat_map(|it| it.groups.iter().map(move |g| (g, it)));
+        let mut all: Vec<_> = all.collect();
+        all.sort_by_key(|&(group, _)| &group.name);
+        for (group, outcome) in all {
+            let (topic, index) = &outcome.partition;
+            table.push([
+                json!(group.name),
+                json!(topic),
+                json!(index),
+                json!(problems.result(outcome.group_problem(group))),
+                json!(group.source_offset),
+                json!(group.target_offset),
+                json!(group.target_offset.map(|_| group.skipped())),
+                json!(group.target_offset.map(|_| group.repeated)),
+            ]);
+        }
+        table
+    }
+}
+
+impl TopicOutcome {
+    fn problem(&self) -> Option<Problem> {
+        match self.partitions {
+            [_, 0] => Some(Problem::TopicAbsent),
+            [source, target] if target < source => Some(Problem::FewerPartitions),
+            _ => self.has_append_time.then_some(Problem::AppendTime),
+        }
+    }
+}
+
+impl PartitionOutcome {
+    fn group_problem(&self, group: &GroupPosition) -> Option<Problem> {
+        let (source, target) = (self.logs[SOURCE], self.logs[TARGET]);
+        let has_records = source.start < source.end;
+        match group.target_offset {
+            None => has_records.then_some(Problem::OffsetAbsent),
+            Some(offset) if offset > target.end => Some(Problem::OutOfRange),
+            Some(_) if group.skipped() > 0 => Some(Problem::Ahead),
+            Some(offset) => (has_records && offset < target.start).then_some(Problem::OutOfRange),
+        }
+    }
+}
+
+impl Problems {
+    /// Counts the problems of a row, and returns the name of the first.
+    fn result(&mut self, found: impl IntoIterator<Item = Problem>) -> &'static str {
+        let mut first = None;
+        for problem in found {
+            *self.0.entry(problem).or_default() += 1;
+            first.get_or_insert(problem);
+        }
+        first.map_or(VERIFIED, |problem| problem.texts().0)
+    }
+}
+
+impl Problem {
+    /// The value of `result`, what is counted, and the next step.
+    fn texts(self) -> (&'static str, &'static str, &'static str) {
+        const WAIT: &str = "use --wait, or check the KafkaMirror with `barnabas why`";
+        match self {
+            Self::TopicAbsent => ("absent", "topics that the target lacks or hides", WAIT),
+            Self::FewerPartitions => ("too-few-partitions", "topics that lack partitions", WAIT),
+            Self::AppendTime => (
+                "append-time",
+                "topics that replace timestamps, and were not compared",
+                "set message.timestamp.type=CreateTime in the target, and copy them again",
+            ),
+            Self::Missing => (
+                "missing",
+                "partitions that lost records",
+                "keep the source, and copy them again into an empty topic",
+            ),
+            Self::Extra => (
+                "extra",
+                "partitions with records that the source lacks",
+                "check for other producers in the target",
+            ),
+            Self::Duplicates => (
+                "duplicates",
+                "partitions with duplicates",
+                "use --allow-duplicates if your consumers tolerate them",
+            ),
+            Self::Unchecked => (
+                "unchecked",
+                "compacted partitions with too many keys to check",
+                "run the command again when both sides are equally compacted",
+            ),
+            Self::Pending => ("pending", "partitions with records that are not copied yet", WAIT),
+            Self::Ahead => (
+                "ahead",
+                "group offsets that would skip records",
+                "unless the group has moved already, rewind it with `barnabas group reset`",
+            ),
+            Self::OutOfRange => (
+                "out-of-range",
+                "group offsets outside the target's log",
+                "set them with `barnabas group reset`",
+            ),
+            Self::OffsetAbsent => (
+                "absent",
+                "group offsets that are not copied",
+                "use --wait, check the target's ACLs, or set them with `barnabas group reset`",
+            ),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::Value;
+
+    use super::*;
+    use crate::kubernetes::items;
+    use crate::output::Format;
+
+    fn partition(tally: Tally, source_end: i64, offsets: &[Option<i64>]) -> PartitionOutcome {
+        let logs = [OffsetRange { start: 0, end: source_end }, OffsetRange { start: 2, end: 9 }];
+        let groups = offsets.iter().map(|it| GroupPosition::new("g".to_owned(), 0, *it)).collect();
+        PartitionOutcome { partition: ("t".to_owned(), 0), logs, tally, groups }
+    }
+
+    /// The results in one table, and the exit codes.
+    fn results(outcome: Outcome, allows_duplicates: bool, table: &str) -> (String, Vec<u8>) {
+        let report = outcome.report(allows_duplicates);
+        let json: Value = serde_json::from_str(&report.render(Format::Json)).unwrap();
+        let results: Vec<_> = items(&json[table]).filter_map(|it| it["result"].as_str()).collect();
+        (results.join(" "), report.failures.iter().map(Error::exit_code).collect())
+    }
+
+    #[test]
+    fn every_difference_fails() {
+        let none = Tally::default();
+        for (tally, allows_duplicates, result, failures) in [
+            (Tally { matched: 1, trimmed: 1, ..none }, false, "verified", 0),
+            (Tally { duplicates: 1, ..none }, true, "verified", 0),
+            (Tally { duplicates: 1, ..none }, false, "duplicates", 1),
+            (Tally { missing: 1, pending: 1, ..none }, true, "missing", 2),
+            (Tally { extra: 1, ..none }, true, "extra", 1),
+            (Tally { unchecked: 1, ..none }, true, "unchecked", 1),
+        ] {
+            let outcome =
+                Outcome { partitions: vec![partition(tally, 5, &[])], ..Outcome::default() };
+            let expected = (result.to_owned(), vec![3; failures]);
+            assert_eq!(results(outcome, allows_duplicates, "partitions"), expected);
+        }
+    }
+
+    #[test]
+    fn requires_enough_partitions_and_original_timestamps() {
+        let topics = [(0, false), (1, false), (2, true), (3, false)].map(|(target, appends)| {
+            TopicOutcome { name: "t".to_owned(), partitions: [2, target], has_append_time: appends }
+        });
+        let outcome = Outcome { topics: topics.into(), ..Outcome::default() };
+        let expected = "absent too-few-partitions append-time verified".to_owned();
+        assert_eq!(results(outcome, false, "topics"), (expected, vec![3; 3]));
+    }
+
+    #[test]
+    fn requires_usable_group_offsets_unless_source_is_empty() {
+        let shown = |source_end| {
+            let offsets = [None, Some(1), Some(2), Some(9), Some(10)];
+            let partitions = vec![partition(Tally::default(), source_end, &offsets)];
+            results(Outcome { partitions, ..Outcome::default() }, false, "groups").0
+        };
+        assert_eq!(shown(5), "absent out-of-range verified verified out-of-range");
+        assert_eq!(shown(0), "verified verified verified verified out-of-range");
+    }
+}

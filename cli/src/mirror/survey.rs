@@ -1,0 +1,118 @@
+//! Reads the topics and group offsets of both clusters.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use barnabas_crds::mirror::NameFilter;
+use barnabas_wire::ErrorCode;
+use futures::{StreamExt, TryStreamExt, stream};
+
+use super::comparison::{GroupPosition, SOURCE, TARGET};
+use super::on_side;
+use crate::cluster::{Cluster, Isolation, Metadata, Partition};
+use crate::error::{Error, Result};
+use crate::group::list_all;
+use crate::position::{OffsetRange, Position, locate};
+
+pub(super) const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// Groups that are queried concurrently.
+const GROUP_QUERIES: usize = 8;
+
+/// The selected part of the source when the command started.
+pub(super) struct Selection {
+    pub metadata: Metadata,
+    pub logs: BTreeMap<Partition, OffsetRange>,
+    groups: Vec<String>,
+}
+
+/// What the mirror has created in the target.
+pub(super) struct Survey {
+    pub metadata: Metadata,
+    /// The groups that have an offset in the source.
+    pub groups: BTreeMap<Partition, Vec<GroupPosition>>,
+}
+
+/// Attributes an error to [`SOURCE`] or [`TARGET`].
+pub(super) fn on<E: Into<Error>>(side: usize) -> impl Fn(E) -> Error {
+    move |error| on_side(if side == SOURCE { "source" } else { "target" }, error.into())
+}
+
+impl Selection {
+    pub(super) async fn read(
+        source: &Cluster,
+        topics: &NameFilter,
+        groups: &NameFilter,
+    ) -> Result<Self> {
+        let mut metadata = source.metadata(None).await?;
+        metadata.topics.retain(|name, topic| !topic.is_internal && topics.selects(name));
+        let mut partitions = Vec::new();
+        for topic in metadata.topics.keys() {
+            partitions.extend(metadata.partitions(topic)?);
+        }
+        let logs = locate(source, &metadata, &partitions, Position::Start, Isolation::Committed);
+        let logs = Box::pin(logs).await?;
+        let mut names = Vec::new();
+        if !groups.include.is_empty() {
+            names.extend(list_all(source).await?.into_keys().filter(|name| groups.selects(name)));
+        }
+        Ok(Self { metadata, logs, groups: names })
+    }
+
+    pub(super) async fn survey(&self, clusters: [&Cluster; 2]) -> Result<Survey> {
+        let metadata = clusters[TARGET].metadata(None).await.map_err(on(TARGET))?;
+        let queries = self.groups.iter().map(|name| Box::pin(positions(clusters, name)));
+        let all: Vec<_> = stream::iter(queries).buffered(GROUP_QUERIES).try_collect().await?;
+        let mut groups: BTreeMap<Partition, Vec<GroupPosition>> = BTreeMap::new();
+        for (partition, position) in all.into_iter().flatten() {
+            if self.logs.contains_key(&partition) {
+                groups.entry(partition).or_default().push(position);
+            }
+        }
+        Ok(Survey { metadata, groups })
+    }
+
+    /// Describes something that the mirror has yet to create, other than records.
+    pub(super) fn awaited(&self, survey: &Survey) -> Option<String> {
+        self.logs.iter().find_map(|(partition, log)| {
+            let (topic, index) = partition;
+            if usize::try_from(*index).is_ok_and(|it| it >= survey.partitions(topic)) {
+                return Some(format!("partition {topic}-{index}"));
+            }
+            // MirrorMaker cannot translate an offset until it has copied a record.
+            let groups = survey.groups.get(partition).filter(|_| log.start < log.end)?;
+            let absent = groups.iter().any(|it| it.target_offset.is_none());
+            absent.then(|| format!("group offsets of {topic}-{index}"))
+        })
+    }
+}
+
+impl Survey {
+    /// The partition count in the target, or 0 if the topic is absent.
+    pub(super) fn partitions(&self, topic: &str) -> usize {
+        self.metadata.topic(topic).map_or(0, |it| it.partitions.len())
+    }
+}
+
+/// Reads the target first: an active group would otherwise seem to be ahead there.
+async fn positions(clusters: [&Cluster; 2], name: &str) -> Result<Vec<(Partition, GroupPosition)>> {
+    let target = match committed(clusters[TARGET], name).await {
+        // Matters only if the group reads a selected topic, and is then reported as not copied.
+        Err(Error::Rejected(rejection)) if rejection.is_unauthorized() => BTreeMap::new(),
+        other => other.map_err(on(TARGET))?,
+    };
+    let source = committed(clusters[SOURCE], name).await.map_err(on(SOURCE))?;
+    let position = |(partition, offset): (Partition, i64)| {
+        let position = GroupPosition::new(name.to_owned(), offset, target.get(&partition).copied());
+        (partition, position)
+    };
+    Ok(source.into_iter().map(position).collect())
+}
+
+async fn committed(cluster: &Cluster, group: &str) -> Result<BTreeMap<Partition, i64>> {
+    match Box::pin(cluster.committed(&cluster.coordinator(group).await?, group)).await {
+        Err(Error::Rejected(rejection)) if rejection.code == ErrorCode::GROUP_ID_NOT_FOUND => {
+            Ok(BTreeMap::new())
+        }
+        other => other,
+    }
+}

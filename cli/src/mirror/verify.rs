@@ -1,0 +1,117 @@
+//! Runs the steps of `barnabas mirror verify`.
+
+use std::time::Duration;
+
+use barnabas_crds::mirror::NameFilter;
+use futures::{StreamExt, TryStreamExt, stream};
+use tokio::time::{Instant, sleep};
+
+use super::comparison::{SOURCE, TARGET};
+use super::outcome::{Outcome, TopicOutcome};
+use super::partition::{PartitionCheck, TopicSide};
+use super::progress::Progress;
+use super::survey::{POLL_INTERVAL, Selection, Survey, on};
+use crate::cluster::{Cluster, Metadata, Resource, ResourceKind};
+use crate::error::{Error, Result};
+
+/// Partitions that are compared concurrently.
+const PARTITIONS_AT_ONCE: usize = 4;
+
+pub(super) struct Verification<'a> {
+    pub clusters: [&'a Cluster; 2],
+    pub topics: NameFilter,
+    pub groups: NameFilter,
+    pub wait: Duration,
+}
+
+impl Verification<'_> {
+    pub(super) async fn run(&self) -> Result<Outcome> {
+        let deadline = Instant::now() + self.wait;
+        let selection = Selection::read(self.clusters[SOURCE], &self.topics, &self.groups);
+        let selection = Box::pin(selection).await.map_err(on(SOURCE))?;
+        if selection.logs.is_empty() {
+            let text = "no source topic matches the KafkaMirror: check spec.topics, and that the \
+                 source's ACLs allow Describe";
+            return Err(Error::NotFound(text.to_owned()));
+        }
+        let progress =
+            Progress::new(selection.logs.values().map(|it| it.end.abs_diff(it.start)).sum());
+        let survey = loop {
+            let survey = Box::pin(selection.survey(self.clusters)).await?;
+            match selection.awaited(&survey).filter(|_| Instant::now() < deadline) {
+                Some(awaited) => progress.advance(0, format!("waiting for {awaited}")),
+                None => break survey,
+            }
+            sleep(POLL_INTERVAL).await;
+        };
+        let mut outcome = Outcome::default();
+        for name in selection.metadata.topics.keys() {
+            let Some(sides) = Box::pin(self.topic(name, &selection, &survey, &mut outcome)).await
+            else {
+                continue;
+            };
+            let shared = selection.metadata.partitions(name)?.into_iter();
+            let checks = shared.take(survey.partitions(name)).map(|partition| {
+                let groups = survey.groups.get(&partition).cloned().unwrap_or_default();
+                let goal = selection.logs.get(&partition).map_or(i64::MAX, |it| it.end);
+                let (sides, progress) = (&sides, &progress);
+                Box::pin(PartitionCheck { sides, partition, goal, deadline, progress }.run(groups))
+            });
+            let compared: Vec<_> =
+                stream::iter(checks).buffered(PARTITIONS_AT_ONCE).try_collect().await?;
+            outcome.partitions.extend(compared);
+        }
+        Ok(outcome)
+    }
+
+    /// Adds the topic to `outcome`, and returns its sides if their records can be compared.
+    async fn topic(
+        &self,
+        name: &str,
+        selection: &Selection,
+        survey: &Survey,
+        outcome: &mut Outcome,
+    ) -> Option<[TopicSide<'_>; 2]> {
+        let source = selection.metadata.topic(name).map_or(0, |it| it.partitions.len());
+        let partitions = [source, survey.partitions(name)];
+        let mut topic = TopicOutcome { name: name.to_owned(), partitions, has_append_time: false };
+        let mut sides = None;
+        if partitions[TARGET] > 0 {
+            let (source, _) = self.side(SOURCE, name, &selection.metadata, outcome).await;
+            let (target, has_append_time) =
+                self.side(TARGET, name, &survey.metadata, outcome).await;
+            topic.has_append_time = has_append_time;
+            sides = (!has_append_time).then_some([source, target]);
+        }
+        outcome.topics.push(topic);
+        sides
+    }
+
+    /// Also returns whether the topic replaces timestamps.
+    async fn side(
+        &self,
+        side: usize,
+        name: &str,
+        all: &Metadata,
+        outcome: &mut Outcome,
+    ) -> (TopicSide<'_>, bool) {
+        let cluster = self.clusters[side];
+        let resource = Resource { kind: ResourceKind::Topic, name: name.to_owned() };
+        let configs = Box::pin(cluster.configs(&resource)).await.unwrap_or_else(|error| {
+            let cause = on(side)(error).to_string();
+            let cause = cause.lines().next().unwrap_or_default();
+            outcome.warnings.push(format!("assuming that {name} is not compacted: {cause}"));
+            Vec::new()
+        });
+        let has = |config: &str, part: &str| {
+            let found = configs.iter().find(|it| it.name == config);
+            found.and_then(|it| it.value.as_deref()).is_some_and(|value| value.contains(part))
+        };
+        let topics = all.topics.get(name).map(|it| (name.to_owned(), it.clone())).into_iter();
+        let metadata =
+            Metadata { brokers: all.brokers.clone(), controller: None, topics: topics.collect() };
+        let is_compacted = has("cleanup.policy", "compact");
+        let has_append_time = has("message.timestamp.type", "LogAppendTime");
+        (TopicSide { cluster, metadata, is_compacted }, has_append_time)
+    }
+}
