@@ -26,6 +26,7 @@ const FILES: &[(&str, &str)] = embed![
     "/table.js",
     "/widgets.js",
     "/views/brokers.js",
+    "/views/connect.js",
     "/views/groups.js",
     "/views/operations.js",
     "/views/overview.js",

@@ -6,6 +6,7 @@ import { clock, compact } from "./format.js";
 import { record, totals } from "./history.js";
 import { installSearch } from "./search.js";
 import { brokersView } from "./views/brokers.js";
+import { connectView, inKubernetes } from "./views/connect.js";
 import { groupView, groupsView } from "./views/groups.js";
 import { operationsView } from "./views/operations.js";
 import { overview } from "./views/overview.js";
@@ -21,6 +22,7 @@ const SECTIONS = /** @type {const} */ ([
   ["topics", "Topics"],
   ["schemas", "Schemas"],
   ["groups", "Consumer groups"],
+  ["connect", "Connect"],
   ["operations", "Operations"],
 ]);
 
@@ -52,6 +54,7 @@ function view(data, [section, name, tab]) {
     case "topics": return name ? topicView(data, name, tab) : topicsView(data);
     case "schemas": return name ? subjectView(name, tab) : schemasView(data);
     case "groups": return name === undefined ? groupsView(data) : groupView(data, name);
+    case "connect": return connectView(data, name, tab);
     case "operations": return operationsView(data);
     default: return heading("Page not found");
   }
@@ -85,7 +88,8 @@ function navigation() {
     groups: cluster?.groups.length,
     operations: cluster?.moves.length,
   };
-  return SECTIONS.map(([name, label]) =>
+  const shown = SECTIONS.filter(([name]) => name !== "connect" || cluster && inKubernetes(cluster));
+  return shown.map(([name, label]) =>
     el("a", [icon(name), label, counts[name] ? el("small", compact(counts[name])) : null], {
       href: href(name),
       "aria-current": name === route()[0] && "page",

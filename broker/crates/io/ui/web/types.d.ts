@@ -81,6 +81,41 @@ interface SubjectDetail extends SchemaVersion {
   references: [name: string, subject: string, version: number][];
 }
 
+/** The response of `/api/connect` (see cli/src/ui/connect.rs). */
+interface ConnectSummary {
+  connects: ConnectCluster[];
+  connectors: ConnectorResource[];
+  mirrors: ConnectorResource[];
+  gaps: string[];
+}
+
+interface Readiness {
+  name: string;
+  is_ready: boolean;
+  reason: string | null;
+  message: string | null;
+}
+
+interface ConnectCluster extends Readiness { workers: Measure; ready_workers: Measure }
+
+/** A KafkaConnector or a KafkaMirror. `origin` is the class or the source's address. */
+interface ConnectorResource extends Readiness {
+  connect: string;
+  origin: string;
+  lag: Measure;
+  instances: Connector[];
+}
+
+interface Connector {
+  name: string;
+  state: string | null;
+  running: Measure;
+  failed: Measure;
+  restarts: Measure;
+  tasks: { id: number; state: string; worker: string; error?: string }[];
+  config_errors: { field: string; message: string }[];
+}
+
 /** With a `schema_id` and no `error`, the text is decoded JSON. */
 interface Excerpt {
   text: string;

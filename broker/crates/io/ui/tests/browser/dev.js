@@ -116,6 +116,39 @@ test("shows a KafkaCluster status", () => withPage(url, async (page) => {
   await see(page, ".empty", "has not reported a rollout");
 }));
 
+const CONNECTOR = {
+  name: "orders", is_ready: false, reason: "TaskFailed", message: MARKUP,
+  connect: "cdc", origin: "a.Sink", lag: 1234,
+  instances: [{
+    name: "orders", state: "RUNNING", running: 1, failed: 1, restarts: 2,
+    tasks: [{ id: 1, state: "FAILED", worker: "cdc-connect-0", error: MARKUP }],
+    config_errors: [{ field: "database.port", message: MARKUP }],
+  }],
+};
+const CONNECT = {
+  connects: [{ name: "cdc", is_ready: true, reason: "Running", workers: 2, ready_workers: 2 }],
+  connectors: [CONNECTOR],
+  mirrors: [],
+  gaps: ["failed to list KafkaMirrors: forbidden"],
+};
+
+test("shows Connect resources only through Kubernetes", () => withPage(url, async (page) => {
+  await see(page, "h1", "Overview");
+  assert.equal(await page.getByRole("link", { name: "Connect" }).count(), 0);
+  await page.route("**/api/connect", (route) => route.fulfill({ json: CONNECT }));
+  await override(page, { status: {} });
+  await follow(page, "Connect");
+  await see(page, "tr", /cdc.*Running.*2 of 2/);
+  await see(page, "tr", /orders.*Task failed.*1,234/);
+  await see(page, ".notice", "forbidden");
+  await audit(page, "connect");
+  await follow(page, "orders");
+  await see(page, "tr", "cdc-connect-0");
+  assert.equal(await page.locator("td", { hasText: MARKUP }).count(), 2);
+  assert.equal(await page.locator("main :is(img, script)").count(), 0);
+  await audit(page, "connector");
+}));
+
 test("marks data as stale when the server stops", () => withPage(url, async (page) => {
   await see(page, "h1", "Overview");
   broker.kill();
