@@ -1,5 +1,7 @@
 //! `KafkaConnect`: Apache Kafka Connect workers for a `KafkaCluster`.
 
+use std::collections::BTreeMap;
+
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::{CustomResource, KubeSchema};
 use schemars::JsonSchema;
@@ -7,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::cluster::{ImagePullPolicy, PodTemplate, Resources};
 use crate::condition;
+use crate::scalar::scalars;
 use crate::topic::ClusterRef;
 use crate::user::Quotas;
 
@@ -123,7 +126,7 @@ pub struct KafkaConnectSpec {
 
     /// Kafka Connect worker configs, for example `value.converter`. Addresses, security settings,
     /// the REST listener, the group and the internal topics are set by the operator.
-    #[serde(default, skip_serializing_if = "ConnectConfig::is_empty")]
+    #[serde(default, deserialize_with = "scalars", skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(schema_with = "config_schema")]
     pub config: ConnectConfig,
 

@@ -1,5 +1,7 @@
 //! `KafkaConnector`: a connector that runs on a `KafkaConnect`.
 
+use std::collections::BTreeMap;
+
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use kube::{CustomResource, KubeSchema};
 use schemars::JsonSchema;
@@ -7,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::condition;
 use crate::connect::{ConnectConfig, config_schema, one};
+use crate::scalar::scalars;
 
 /// Annotation that, with the value `true`, lets a resource take over an existing connector.
 pub const ADOPT: &str = "kafka.barnabas.dev/adopt";
@@ -105,7 +108,7 @@ pub struct KafkaConnectorSpec {
     /// KafkaConnect lists in `secrets`, and `${secretFile:NAME:KEY}` for the path of a file with
     /// that value. `${cluster:KEY}` stands for a client setting of the KafkaCluster, such as
     /// `bootstrap.servers`.
-    #[serde(default, skip_serializing_if = "ConnectConfig::is_empty")]
+    #[serde(default, deserialize_with = "scalars", skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(schema_with = "config_schema")]
     pub config: ConnectConfig,
 
@@ -243,7 +246,8 @@ pub struct Restarts {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Lag {
-    /// The sum over all partitions, in offsets. Transaction markers count as records.
+    /// The sum over all partitions, in offsets. Transaction markers count as records, except at the
+    /// end of a partition that is read completely.
     pub records: i64,
     /// When this value was measured.
     pub sample_time: Time,

@@ -1,5 +1,7 @@
 //! `KafkaMirror`: copies topics and group offsets from another Kafka cluster.
 
+use std::collections::BTreeMap;
+
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::{CustomResource, KubeSchema};
 use schemars::JsonSchema;
@@ -8,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use crate::condition;
 use crate::connect::{ConnectConfig, config_schema};
 use crate::connector::{ConnectRef, ConnectorStatus, Lag, TargetState};
+use crate::scalar::scalars;
 
 mod filter;
 mod source;
@@ -160,12 +163,12 @@ pub struct MirrorMakerSettings {
     pub tasks: Option<i32>,
 
     /// Configs of the `MirrorSourceConnector`, which copies records and topic configs.
-    #[serde(default, skip_serializing_if = "ConnectConfig::is_empty")]
+    #[serde(default, deserialize_with = "scalars", skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(schema_with = "config_schema")]
     pub source_config: ConnectConfig,
 
     /// Configs of the `MirrorCheckpointConnector`, which synchronizes group offsets.
-    #[serde(default, skip_serializing_if = "ConnectConfig::is_empty")]
+    #[serde(default, deserialize_with = "scalars", skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(schema_with = "config_schema")]
     pub checkpoint_config: ConnectConfig,
 }
@@ -187,6 +190,10 @@ pub struct KafkaMirrorStatus {
     /// The source records that are not copied yet. Absent while the operator cannot read the source.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lag: Option<Lag>,
+
+    /// The cluster ID of the source. If it changes, the mirror stops until its spec is edited.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub source_cluster_id: Option<String>,
 
     /// The number of source topics that the spec selects.
     #[serde(default, skip_serializing_if = "Option::is_none")]

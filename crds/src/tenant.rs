@@ -134,7 +134,8 @@ pub struct KafkaTenantSpec {
     #[schemars(schema_with = "limits::schema")]
     pub limits: Option<TenantLimits>,
 
-    /// Allows KafkaConnects in the tenant's namespaces. By default, they are rejected.
+    /// Allows KafkaConnects in the tenant's namespaces. By default, they are rejected. Storage
+    /// limits do not cover their compacted internal topics.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub connect: Option<TenantConnect>,
 }

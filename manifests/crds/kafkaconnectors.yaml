@@ -193,7 +193,7 @@ spec:
                 description: The committed lag of a sink connector's consumer group. Absent for a source connector.
                 properties:
                   records:
-                    description: The sum over all partitions, in offsets. Transaction markers count as records.
+                    description: The sum over all partitions, in offsets. Transaction markers count as records, except at the end of a partition that is read completely.
                     format: int64
                     type: integer
                   sampleTime:

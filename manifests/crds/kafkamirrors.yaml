@@ -128,6 +128,9 @@ spec:
               source:
                 description: The cluster to copy from. It is only read.
                 properties:
+                  allowPlaintext:
+                    description: Allows the authentication type `plain` without `tls`, which exposes the password.
+                    type: boolean
                   authentication:
                     description: The credentials. By default, the connection is not authenticated.
                     properties:
@@ -208,6 +211,8 @@ spec:
                 x-kubernetes-validations:
                 - message: 'a client certificate requires TLS: set source.tls'
                   rule: '!has(self.authentication) || self.authentication.type != ''tls'' || has(self.tls)'
+                - message: 'SASL/PLAIN would send the password unencrypted: set source.tls, or source.allowPlaintext: true'
+                  rule: '!has(self.authentication) || self.authentication.type != ''plain'' || has(self.tls) || (has(self.allowPlaintext) && self.allowPlaintext)'
               state:
                 default: running
                 description: The requested state.
@@ -293,7 +298,7 @@ spec:
                 description: The source records that are not copied yet. Absent while the operator cannot read the source.
                 properties:
                   records:
-                    description: The sum over all partitions, in offsets. Transaction markers count as records.
+                    description: The sum over all partitions, in offsets. Transaction markers count as records, except at the end of a partition that is read completely.
                     format: int64
                     type: integer
                   sampleTime:
@@ -474,6 +479,9 @@ spec:
                 description: The number of partitions of those topics.
                 format: int32
                 type: integer
+              sourceClusterId:
+                description: The cluster ID of the source. If it changes, the mirror stops until its spec is edited.
+                type: string
               topics:
                 description: The number of source topics that the spec selects.
                 format: int32

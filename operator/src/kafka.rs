@@ -18,6 +18,7 @@ mod partition;
 pub(crate) mod probe;
 mod reassignment;
 mod registry;
+mod restricted;
 #[cfg(test)]
 mod tests;
 mod transport;

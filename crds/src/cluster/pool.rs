@@ -9,6 +9,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{Value, json};
 
 use super::template::PodTemplate;
+use crate::scalar::scalars;
 
 /// A group of nodes that share roles, storage, resources and scheduling.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, KubeSchema)]
@@ -195,7 +196,7 @@ fn lenient<'de, D: Deserializer<'de>>(given: D) -> Result<BTreeMap<String, Quant
         Value::String(_) | Value::Number(_) => Quantity::deserialize(value).ok(),
         other => Some(Quantity(other.to_string())),
     };
-    let given = BTreeMap::<String, Value>::deserialize(given)?.into_iter();
+    let given = scalars(given)?.into_iter();
     Ok(given.filter_map(|(name, value)| Some((name, quantity(value)?))).collect())
 }
 

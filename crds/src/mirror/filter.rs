@@ -6,7 +6,7 @@ use crate::connect::ConnectStorage;
 /// A copy of these would corrupt the target's own, or be mirrored back.
 const INTERNAL_TOPICS: [&str; 5] =
     ["__*", "_schemas", "mm2*.internal", "*.checkpoints.internal", "*.replica"];
-/// MirrorMaker's default, without `connect-*`: sink connectors migrate with their groups.
+/// MirrorMaker's default, without `connect-*`, so that sink connectors can migrate too.
 const INTERNAL_GROUPS: [&str; 2] = ["__*", "console-consumer-*"];
 
 /// Name patterns in which `*` matches any characters.

@@ -17,7 +17,13 @@ const ADDRESSES: &str = r"^[-_.:\[\]a-zA-Z0-9]+:[0-9]{1,5}( *, *[-_.:\[\]a-zA-Z0
     validation = Rule::new(
         "!has(self.authentication) || self.authentication.type != 'tls' || has(self.tls)"
     )
-    .message("a client certificate requires TLS: set source.tls")
+    .message("a client certificate requires TLS: set source.tls"),
+    validation = Rule::new(
+        "!has(self.authentication) || self.authentication.type != 'plain' || has(self.tls) || \
+         (has(self.allowPlaintext) && self.allowPlaintext)"
+    )
+    .message("SASL/PLAIN would send the password unencrypted: set source.tls, or \
+              source.allowPlaintext: true")
 )]
 pub struct MirrorSource {
     /// Comma-separated `host:port` addresses.
@@ -31,6 +37,10 @@ pub struct MirrorSource {
     /// The credentials. By default, the connection is not authenticated.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub authentication: Option<SourceAuthentication>,
+
+    /// Allows the authentication type `plain` without `tls`, which exposes the password.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub allow_plaintext: Option<bool>,
 }
 
 /// TLS settings for the source.

@@ -17,17 +17,20 @@ use kube::runtime::watcher::{self, Event};
 use kube::{Resource, ResourceExt};
 use tokio::sync::{Notify, watch};
 use tokio::task::JoinSet;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, MissedTickBehavior, interval_at, sleep, timeout};
 
 use super::connectors::Connectors;
 use super::context::{Context, Stores};
 use super::runtime::Availability;
-use super::workers::Workers;
+use super::workers::{Workers, stop_orphans};
+use crate::event::error_text;
 use crate::k8s::availability::wait_for_crd;
 use crate::k8s::watch::{Scope, watch as watch_kind};
 
 /// The shortest pause between two reconciliations, which batches changes.
 const PAUSE_MIN: Duration = Duration::from_millis(500);
+/// Interval between checks for workers without a KafkaConnect.
+const SWEEP_INTERVAL: Duration = Duration::from_secs(30);
 const KINDS: usize = 3;
 
 /// The part of a watch event that matters here.
@@ -75,7 +78,9 @@ async fn supervise(context: Arc<Context>, scopes: &[Scope]) -> Result<(), watche
     let mut listed = vec![BTreeSet::new(); scopes.len()];
     let mut waiting = vec![BTreeSet::new(); scopes.len()];
     let mut running: BTreeMap<ConnectNames, Arc<Wakers>> = BTreeMap::new();
-    let mut tasks = JoinSet::new();
+    let (mut tasks, mut sweep) = (JoinSet::new(), JoinSet::new());
+    let mut sweeps = interval_at(Instant::now() + SWEEP_INTERVAL, SWEEP_INTERVAL);
+    sweeps.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         let due = tokio::select! {
             change = changes.try_next() => {
@@ -93,6 +98,13 @@ async fn supervise(context: Arc<Context>, scopes: &[Scope]) -> Result<(), watche
                 }
                 std::mem::take(&mut waiting[scope])
             }
+            _ = sweeps.tick(), if sweep.is_empty() => {
+                let complete = scopes.iter().zip(&listed).filter(|(_, it)| it.len() == KINDS);
+                let complete = complete.map(|(scope, _)| scope.clone()).collect();
+                sweep.spawn(sweep_orphans(Arc::clone(&context), complete, stores.clone()));
+                continue;
+            }
+            Some(_) = sweep.join_next() => continue,
             Some(ended) = tasks.join_next() => {
                 let names: ConnectNames =
                     ended.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()));
@@ -108,6 +120,14 @@ async fn supervise(context: Arc<Context>, scopes: &[Scope]) -> Result<(), watche
                 let wakers = Arc::clone(running.entry(names.clone()).or_default());
                 tasks.spawn(manage(Arc::clone(&context), stores.clone(), names, wakers));
             }
+        }
+    }
+}
+
+async fn sweep_orphans(context: Arc<Context>, scopes: Vec<Scope>, stores: Stores) {
+    for scope in scopes {
+        if let Err(error) = stop_orphans(&context.client, scope.as_deref(), &stores).await {
+            tracing::warn!(error = error_text(&error), "failed to check for orphaned workers");
         }
     }
 }

@@ -36,6 +36,8 @@ pub(super) enum Availability {
 pub(super) struct Runtime {
     pub connect: Arc<KafkaConnect>,
     pub cluster: ClusterKey,
+    /// The ID of that cluster, if it is known.
+    pub cluster_id: Option<String>,
     pub scope: AccessScope,
     pub storage: ConnectStorage,
     /// The settings with which the workers connect to the cluster.
@@ -107,10 +109,9 @@ impl Runtime {
 /// The start of the source alias, and thereby of the internal topics, of every mirror. It is within
 /// the prefix of the config topic, and the capital letter keeps it out of any `{namespace}.` prefix.
 /// MirrorMaker stores its offsets under the alias, so this must never change.
-pub(super) fn mirror_alias_prefix(connect: &KafkaConnect, storage: &ConnectStorage) -> String {
+pub(super) fn mirror_alias_prefix(storage: &ConnectStorage) -> String {
     let topic = storage.config_topic.as_str();
-    let stem = topic.strip_suffix("-configs").filter(|_| connect.spec.storage.is_none());
-    format!("{}-Mirror-", stem.unwrap_or(topic))
+    format!("{}-Mirror-", topic.strip_suffix("-configs").unwrap_or(topic))
 }
 
 /// Whether a client property is known to hold no credentials.

@@ -2,13 +2,15 @@
 //! they are subject to a tenant's limits, and need no `Create` ACL.
 
 use barnabas_crds::condition::STALLED;
-use barnabas_crds::config::ConfigValue;
+use barnabas_crds::config::{ConfigValue, Configs};
 use barnabas_crds::topic::ClusterRef;
 use barnabas_crds::{DeletionPolicy, KafkaTopic, KafkaTopicSpec};
 use kube::Client;
 
 use super::owned::Parent;
 use crate::condition::Health;
+
+const SMALL_SEGMENT_BYTES: i64 = 4 << 20;
 
 /// An internal topic.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -17,6 +19,8 @@ pub(super) struct InternalTopic {
     pub resource: String,
     pub topic: String,
     pub partitions: i32,
+    /// Whether Connect reads the whole topic often. Small segments get compacted early.
+    pub is_reread: bool,
 }
 
 /// Creates the KafkaTopics. Fails until all topics exist.
@@ -35,13 +39,18 @@ pub(super) async fn ensure(
 }
 
 fn resource(parent: &Parent, cluster: &ClusterRef, topic: &InternalTopic) -> KafkaTopic {
+    let mut config =
+        Configs::from([("cleanup.policy".into(), ConfigValue::Text("compact".into()))]);
+    if topic.is_reread {
+        config.insert("segment.bytes".to_owned(), ConfigValue::Number(SMALL_SEGMENT_BYTES));
+    }
     let spec = KafkaTopicSpec {
         cluster_ref: cluster.clone(),
         topic_name: Some(topic.topic.clone()),
         partitions: Some(topic.partitions),
         replicas: None,
         placement: None,
-        config: [("cleanup.policy".to_owned(), ConfigValue::Text("compact".to_owned()))].into(),
+        config,
         // A recreated owner continues from the stored offsets.
         deletion_policy: DeletionPolicy::Retain,
     };

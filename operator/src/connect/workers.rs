@@ -11,8 +11,10 @@ mod observe;
 mod pod;
 mod properties;
 mod reconcile;
+mod revocation;
 mod roll;
 mod status;
 mod tenancy;
 
 pub(super) use reconcile::Workers;
+pub(super) use revocation::stop_orphans;

@@ -1,41 +1,46 @@
-//! Measures lag. Unlike admin requests, these go to partition leaders and group coordinators, so
-//! the dialers restrict the addresses that a cluster can advertise.
+//! Measures lag. Unlike admin requests, these go to partition leaders and group coordinators.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io;
-use std::net::IpAddr;
 use std::sync::Arc;
 
 use barnabas_client::cluster::{
-    Client, ClientConfig, ClientError, ConnectionMode, EARLIEST, Isolation, LATEST, Metadata,
-    Partition, Rejection,
+    AbortedFilter, Client, ClientConfig, ClientError, ConnectionMode, EARLIEST, Isolation, LATEST,
+    Metadata, Partition, Rejection, metadata_request,
 };
 use barnabas_client::{Credentials, SaslDialer};
-use barnabas_runtime::network::{Dialer, PeerStream, TcpDialer};
+use barnabas_records::Batches;
 use barnabas_security::sasl::SaslCredentials;
-use barnabas_wire::api::OffsetFetchRequest;
-use futures::future::BoxFuture;
-use tokio::net::lookup_host;
+use barnabas_wire::Records;
+use barnabas_wire::api::fetch::{FetchPartition, FetchTopic, PartitionData};
+use barnabas_wire::api::{FetchRequest, OffsetFetchRequest};
 
 use super::config::{client_config, split_address};
+use super::restricted::{ServiceDialer, SourceDialer};
 use super::transport::ClusterDialer;
 use super::{Tls, Transport};
 
 /// The last OffsetFetch version for a single group.
 const OFFSET_FETCH_VERSION: i16 = 7;
-/// The controller and replication ports. NetworkPolicies open them to the operator, but not to
-/// whoever chooses a mirror's source.
-const INTERNAL_PORTS: [u16; 2] = [9090, 9091];
+/// The Fetch versions with transactions and topic names.
+const FETCH_VERSIONS: (i16, i16) = (4, 12);
+/// The largest lag of a partition that is checked for markers, and the bytes fetched for that.
+const NEAR_END: i64 = 8;
+const MARKERS_BYTES_MAX: i32 = 1 << 10;
+const CLUSTER_ID_BYTES_MAX: usize = 64;
 
 /// The next offset to read in each partition.
 pub(crate) type Positions = BTreeMap<Partition, i64>;
 
 /// The lag of a reader, and the size of what it reads.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct SourceLag {
     pub records: i64,
     pub topics: usize,
     pub partitions: usize,
+    /// A partition whose log ends before the reader's position.
+    pub overrun: Option<Partition>,
+    /// Only set by [`LagClient::lag_where`].
+    pub cluster_id: Option<String>,
 }
 
 /// A client for one round of measurements.
@@ -104,7 +109,11 @@ impl LagClient {
         selects: impl Fn(&str) -> bool,
         positions: &Positions,
     ) -> Result<SourceLag, ClientError> {
-        self.measure(&self.0.metadata(None).await?, selects, positions).await
+        let metadata = self.0.metadata(None).await?;
+        let broker = metadata.brokers.values().next().ok_or(ClientError::NoBrokers)?;
+        let cluster_id = self.0.send(broker, metadata_request(Some(&[]))).await?.cluster_id;
+        let cluster_id = cluster_id.filter(|id| id.len() <= CLUSTER_ID_BYTES_MAX);
+        Ok(SourceLag { cluster_id, ..self.measure(&metadata, selects, positions).await? })
     }
 
     async fn measure(
@@ -119,9 +128,82 @@ impl LagClient {
         let (earliest, latest): (Positions, Positions) = (at(EARLIEST), at(LATEST));
         let starts = self.0.offsets(metadata, &earliest, Isolation::Committed).await?;
         let ends = self.0.offsets(metadata, &latest, Isolation::Committed).await?;
-        let records = total_lag(&starts, &ends, positions);
-        Ok(SourceLag { records, topics: topics.len(), partitions: ends.len() })
+        let mut positions = positions.clone();
+        positions.retain(|partition, _| ends.contains_key(partition));
+        let mut overrun = None;
+        if first_overrun(&positions, &ends).is_some() {
+            // The reader may read past the last stable offset.
+            let ends = self.0.offsets(metadata, &latest, Isolation::Uncommitted).await?;
+            overrun = first_overrun(&positions, &ends);
+        }
+        self.skip_markers(metadata, &mut positions, &ends).await?;
+        let (records, partitions) = (total_lag(&starts, &ends, &positions), ends.len());
+        Ok(SourceLag { records, topics: topics.len(), partitions, overrun, cluster_id: None })
     }
+
+    /// Advances positions near the end past transaction markers and aborted batches. Readers commit
+    /// only after a record, so the lag of a transactional topic would otherwise never reach 0.
+    async fn skip_markers(
+        &self,
+        metadata: &Metadata,
+        positions: &mut Positions,
+        ends: &Positions,
+    ) -> Result<(), ClientError> {
+        let mut near_end = positions.clone();
+        near_end.retain(|partition, next| {
+            ends.get(partition)
+                .is_some_and(|end| (1..=NEAR_END).contains(&end.saturating_sub(*next)))
+        });
+        for (leader, partitions) in metadata.group_by_leader(&near_end)? {
+            let (min, max) = FETCH_VERSIONS;
+            let response = self.0.send_in(leader, min, max, fetch_request(partitions)).await?;
+            for topic in response.responses {
+                for data in topic.partitions {
+                    let key = (topic.topic.clone(), data.partition_index);
+                    if let Some(next) = positions.get_mut(&key) {
+                        *next = first_visible(data, *next);
+                    }
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+fn fetch_request(positions: Positions) -> FetchRequest {
+    let mut topics: BTreeMap<String, Vec<FetchPartition>> = BTreeMap::new();
+    for ((topic, partition), fetch_offset) in positions {
+        let (partition_max_bytes, rest) = (MARKERS_BYTES_MAX, FetchPartition::default());
+        let partition = FetchPartition { partition, fetch_offset, partition_max_bytes, ..rest };
+        topics.entry(topic).or_default().push(partition);
+    }
+    let topic = |(topic, partitions)| FetchTopic { topic, partitions, ..FetchTopic::default() };
+    FetchRequest {
+        max_wait_ms: 0,
+        min_bytes: 0,
+        max_bytes: 4 << 20,
+        isolation_level: Isolation::Committed.code(),
+        topics: topics.into_iter().map(topic).collect(),
+        ..FetchRequest::default()
+    }
+}
+
+/// The first offset from `next` that is not in a hidden batch. Reads only batch headers.
+fn first_visible(data: PartitionData, mut next: i64) -> i64 {
+    let mut aborted = AbortedFilter::new(data.aborted_transactions.unwrap_or_default());
+    let records = data.records.as_ref().and_then(Records::bytes).cloned();
+    for batch in Batches::new(records.unwrap_or_default()).map_while(Result::ok) {
+        if !aborted.hides(&batch.header) {
+            break;
+        }
+        next = next.max(batch.header.next_offset());
+    }
+    next
+}
+
+fn first_overrun(positions: &Positions, ends: &Positions) -> Option<Partition> {
+    let mut all = ends.iter().filter(|(_, end)| **end >= 0);
+    all.find(|(partition, end)| positions.get(*partition) > Some(*end)).map(|it| it.0.clone())
 }
 
 /// A reader without a position, or behind the log start offset, reads from the start.
@@ -133,72 +215,10 @@ fn total_lag(starts: &Positions, ends: &Positions, positions: &Positions) -> i64
     lags.fold(0, i64::saturating_add)
 }
 
-/// Dials only a headless Service and its pods.
-#[derive(Debug)]
-struct ServiceDialer {
-    service: String,
-    inner: ClusterDialer,
-}
-
-impl Dialer for ServiceDialer {
-    fn dial(&self, host: &str, port: u16) -> BoxFuture<'_, io::Result<Box<dyn PeerStream>>> {
-        let is_pod = host.split_once('.').is_some_and(|(_, domain)| domain == self.service);
-        if host == self.service || is_pod {
-            return self.inner.dial(host, port);
-        }
-        Box::pin(std::future::ready(Err(not_allowed())))
-    }
-}
-
-/// Dials addresses that a user chose, except those that only the operator can reach.
-struct SourceDialer {
-    tls: Option<Tls>,
-}
-
-impl Dialer for SourceDialer {
-    fn dial(&self, host: &str, port: u16) -> BoxFuture<'_, io::Result<Box<dyn PeerStream>>> {
-        let host = host.to_owned();
-        Box::pin(async move {
-            let addresses: Vec<_> = lookup_host((host.as_str(), port)).await?.collect();
-            let mut connected = Err(not_allowed());
-            for address in addresses.iter().filter(|it| is_allowed(it.ip(), port)) {
-                connected = TcpDialer.dial(&address.ip().to_string(), port).await;
-                if connected.is_ok() {
-                    break;
-                }
-            }
-            match self.tls.clone() {
-                Some(tls) => tls.connect(host, connected?).await,
-                None => connected,
-            }
-        })
-    }
-}
-
-impl std::fmt::Debug for SourceDialer {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("SourceDialer").finish_non_exhaustive()
-    }
-}
-
-fn is_allowed(address: IpAddr, port: u16) -> bool {
-    let address = address.to_canonical();
-    let is_link_local = match address {
-        IpAddr::V4(address) => address.is_link_local(),
-        IpAddr::V6(address) => address.is_unicast_link_local(),
-    };
-    !(is_link_local
-        || address.is_loopback()
-        || address.is_unspecified()
-        || INTERNAL_PORTS.contains(&port))
-}
-
-fn not_allowed() -> io::Error {
-    io::Error::new(io::ErrorKind::PermissionDenied, "the operator does not connect to this address")
-}
-
 #[cfg(test)]
 mod tests {
+    use barnabas_records::{BatchBuilder, BatchOptions};
+
     use super::*;
 
     #[test]
@@ -209,15 +229,27 @@ mod tests {
         // Within the log, behind its start, ahead of its end, and without a position.
         let (starts, ends) = (offsets(&[0, 50, 0, 7]), offsets(&[10, 60, 5, 1007]));
         assert_eq!(total_lag(&starts, &ends, &offsets(&[9, 3, 6])), 1 + 10 + 1000);
+        assert_eq!(first_overrun(&offsets(&[10, 3, 6]), &ends), Some(("t".to_owned(), 2)));
+        assert_eq!(first_overrun(&offsets(&[10, 60]), &ends), None);
     }
 
     #[test]
-    fn sources_exclude_local_addresses_and_internal_ports() {
-        let allows = |address: &str, port| is_allowed(address.parse().unwrap(), port);
-        assert!(allows("10.0.0.1", 9092) && allows("fd00::1", 9092));
-        assert!(!allows("10.0.0.1", 9091));
-        for local in ["127.0.0.1", "::1", "0.0.0.0", "169.254.0.1", "::ffff:127.0.0.1", "fe80::1"] {
-            assert!(!allows(local, 9092), "{local}");
-        }
+    fn skips_markers_but_not_records() {
+        let batch = |base_offset: i64, is_control: bool| {
+            let mut builder =
+                BatchBuilder::new(BatchOptions { base_offset, ..BatchOptions::default() });
+            builder.append(0, Some(&[0, 0, 0, 1]), None);
+            let mut bytes = builder.build().to_bytes().to_vec();
+            // The low byte of the attributes: transactional and control.
+            bytes[22] |= if is_control { 0x30 } else { 0 };
+            bytes
+        };
+        let visible = |batches: &[Vec<u8>]| {
+            let records = Some(Records::Inline(batches.concat().into()));
+            first_visible(PartitionData { records, ..PartitionData::default() }, 5)
+        };
+        assert_eq!(visible(&[batch(5, true), batch(6, true)]), 7);
+        assert_eq!(visible(&[batch(5, true), batch(6, false), batch(7, true)]), 6);
+        assert_eq!(visible(&[]), 5);
     }
 }

@@ -76,17 +76,21 @@ fn violations(topic: &KafkaTopic, grant: &Grant) -> Vec<Violation> {
     violations
 }
 
-/// Whether the operator derived the topic for a KafkaConnect or a KafkaMirror. These must be
-/// compacted, which rules out size-based retention. A tenant that forges the owner gains nothing:
-/// its workers can write to the real ones.
+/// Whether the topic looks like an internal one of a KafkaConnect or a KafkaMirror. These must be
+/// compacted, which rules out size-based retention. A tenant can forge the owner, so the grant of
+/// Connect itself is what allows compacted topics outside the storage limits.
 fn is_internal_to_connect(topic: &KafkaTopic, grant: &Grant) -> bool {
     let owner = controller_of(&topic.metadata).map(|owner| owner.kind.as_str());
-    let is_compacted = topic.spec.config.get(POLICY).is_some_and(|it| it.to_string() == "compact");
+    let is_expected = |(name, value): (&String, &config::ConfigValue)| match name.as_str() {
+        POLICY => value.to_string() == "compact",
+        "segment.bytes" => value.to_string().parse().is_ok_and(|bytes: i64| bytes >= 4 << 20),
+        _ => false,
+    };
     grant.tenant.spec.connect.is_some()
         && matches!(owner, Some("KafkaConnect" | "KafkaMirror"))
-        && is_compacted
-        && topic.spec.config.len() == 1
-        && topic.spec.partitions.is_some()
+        && topic.spec.config.contains_key(POLICY)
+        && topic.spec.config.iter().all(is_expected)
+        && topic.spec.partitions.is_some_and(|partitions| partitions <= 5)
 }
 
 /// The retention that the spec requests. Size limits need the `delete` policy.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use barnabas_connect_client::Config;
+use barnabas_connect_client::{Config, Connector};
 use barnabas_crds::KafkaConnector;
 use barnabas_crds::connect::{ConnectConfig, ConnectorClass, config_text};
 use barnabas_crds::connector::{ADOPT, ConfigError, TargetState};
@@ -10,6 +10,7 @@ use kube::{Resource, ResourceExt};
 
 use super::references::{self, Part, Reference};
 use crate::condition::Health;
+use crate::connect::redact::Redactor;
 use crate::connect::registry::{is_registry, needs_registry};
 use crate::connect::runtime::Runtime;
 
@@ -143,6 +144,28 @@ pub(super) fn of_connector(connector: &KafkaConnector, runtime: &Runtime) -> Des
     desired
 }
 
+/// Rejects the adoption of a sink that would get the default group, and so start over.
+pub(super) fn keep_group(
+    desired: &Desired,
+    config: Config,
+    (live, runtime): (&Connector, &Runtime),
+) -> Result<Config, Problem> {
+    let is_adoption = desired.may_adopt && live.type_ == "sink" && !live.config.contains_key(OWNER);
+    let current = live.config.get(GROUP_ID).cloned();
+    let current = current.unwrap_or_else(|| format!("connect-{}", desired.name));
+    let default = default_group(&desired.name, runtime);
+    if is_adoption && config.get(GROUP_ID) == Some(&default) && current != default {
+        let message = format!("set it to {current}, or the adopted sink reads all records again");
+        Problem::check(vec![config_error(GROUP_ID, Redactor::default().line(&message))])?;
+    }
+    Ok(config)
+}
+
+/// Connect's default, `connect-NAME`, is outside a tenant's prefixes and not unique.
+fn default_group(name: &str, runtime: &Runtime) -> String {
+    format!("{}-{name}", runtime.storage.group_id)
+}
+
 /// Checks the configs of a spec. `managed_by` returns the field that replaces a config, if any.
 pub(super) fn user_config(
     config: &ConnectConfig,
@@ -214,8 +237,7 @@ pub(super) fn find_class<'a>(
 fn add_defaults(config: &mut Config, name: &str, class: &ConnectorClass, runtime: &Runtime) {
     let mut defaults = Vec::new();
     if class.type_ == "sink" {
-        // Connect's default, `connect-NAME`, is outside a tenant's prefixes and not unique.
-        defaults.push((GROUP_ID.to_owned(), format!("{}-{name}", runtime.storage.group_id)));
+        defaults.push((GROUP_ID.to_owned(), default_group(name, runtime)));
     } else {
         // Without these, a task waits forever for a topic that it may not create.
         let names = ["partitions", "replication.factor"];

@@ -175,6 +175,10 @@ async fn run(
     let sent = match &step {
         Step::Create(config, state) => client.create(&name, config, state_of(*state)).await,
         Step::Update(config) => client.update(&name, config).await,
+        Step::StopAndUpdate(config) => {
+            client.stop(&name).await.map_err(failed)?;
+            client.update(&name, config).await
+        }
         Step::SetState(state) => set_state(&client, &name, *state).await,
         Step::SetStateAndRestart(state) => {
             set_state(&client, &name, *state).await.map_err(failed)?;

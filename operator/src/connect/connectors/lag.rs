@@ -4,13 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use barnabas_connect_client::{ConnectClient, Connector, ConnectorOffset};
+use barnabas_connect_client::{ConnectClient, Connector};
 use barnabas_crds::KafkaMirror;
 use barnabas_crds::mirror::{MirrorSource, NameFilter, SourceAuthentication};
 use barnabas_security::sasl::{Mechanism, SaslCredentials, Secret};
 use futures::future::BoxFuture;
 use futures::{FutureExt, StreamExt, stream};
 use jiff::{SignedDuration, Timestamp};
+use serde::Deserialize;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
@@ -38,11 +39,20 @@ pub(super) struct LagSampler {
 }
 
 impl LagSampler {
-    /// Takes the results of a finished round, and starts the next when it is due.
-    pub(super) fn poll(&mut self, now: Timestamp, samples: impl FnOnce() -> Vec<Sample>) {
+    /// Drops all measurements, including those in progress.
+    pub(super) fn reset(&mut self) {
+        *self = Self { started_at: self.started_at, ..Self::default() };
+    }
+
+    /// Takes the results of a finished round.
+    pub(super) fn collect(&mut self) {
         if let Some(Ok(finished)) = self.round.try_join_next() {
             self.samples = finished;
         }
+    }
+
+    /// Starts the next round if it is due.
+    pub(super) fn start(&mut self, now: Timestamp, samples: impl FnOnce() -> Vec<Sample>) {
         if !self.round.is_empty()
             || self.started_at.is_some_and(|at| now.duration_since(at) < INTERVAL)
         {
@@ -99,19 +109,36 @@ pub(super) fn of_mirror(
     let filter: NameFilter = mirror.spec.topic_filter(&runtime.storage);
     let connector = name.clone();
     let sample = async move {
-        let offsets = worker.offsets(&connector).await.ok()?;
-        let positions: Positions = offsets.iter().filter_map(position).collect();
+        let offsets = worker.offsets_as::<MirrorOffset>(&connector).await.ok()?;
+        let positions: Positions = offsets.into_iter().filter_map(MirrorOffset::position).collect();
         source.lag_where(|topic| filter.selects(topic), &positions).await.ok()
     };
     Some((name, sample.boxed()))
 }
 
-/// MirrorMaker stores the offset of the last copied record.
-fn position(entry: &ConnectorOffset) -> Option<((String, i32), i64)> {
-    let (partition, offset) = (entry.partition.as_ref()?, entry.offset.as_ref()?);
-    let topic = partition.get("topic")?.as_str()?.to_owned();
-    let index = partition.get("partition")?.as_i64()?.try_into().ok()?;
-    Some(((topic, index), offset.get("offset")?.as_i64()?.saturating_add(1)))
+#[derive(Deserialize)]
+struct MirrorOffset {
+    partition: Option<MirroredPartition>,
+    offset: Option<LastOffset>,
+}
+
+#[derive(Deserialize)]
+struct MirroredPartition {
+    topic: String,
+    partition: i32,
+}
+
+#[derive(Deserialize)]
+struct LastOffset {
+    offset: i64,
+}
+
+impl MirrorOffset {
+    /// MirrorMaker stores the offset of the last copied record.
+    fn position(self) -> Option<((String, i32), i64)> {
+        let MirroredPartition { topic, partition } = self.partition?;
+        Some(((topic, partition), self.offset?.offset.saturating_add(1)))
+    }
 }
 
 /// Uses the values that the mirror's connectors use, so the same Secrets are allowed.

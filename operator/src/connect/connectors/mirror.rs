@@ -29,19 +29,26 @@ const DEFAULTS: [(&str, &str); 5] = [
     ("consumer.isolation.level", "read_committed"),
     ("heartbeats.replication.enabled", "false"),
 ];
-const SOURCE_DEFAULTS: [(&str, &str); 6] = [
+const SOURCE_DEFAULTS: [(&str, &str); 9] = [
     ("replication.factor", "-1"),
     ("offset-syncs.topic.replication.factor", "-1"),
     ("refresh.topics.interval.seconds", "30"),
-    ("sync.topic.configs.interval.seconds", "60"),
+    // A new topic still gets the source's configs. Later syncs would remove the target's own
+    // settings, such as a longer retention, and fight its KafkaTopic.
+    ("sync.topic.configs.enabled", "false"),
     // KafkaUsers define the target's ACLs.
     ("sync.topic.acls.enabled", "false"),
-    // MirrorMaker's defaults, and the configs that depend on features of the source cluster.
+    // The configs that depend on the source cluster, or would reject or restamp old records.
     (
         "config.properties.exclude",
-        ".*throttled.replicas,.*message.timestamp.*,min.insync.replicas,unclean.leader.*,remote.*,\
-         local.retention.*,confluent.*,redpanda.*,barnabas.*",
+        ".*throttled.replicas,message.timestamp.(type|difference.*|before.*),min.insync.replicas,\
+         unclean.leader.*,remote.*,local.retention.*,confluent.*,redpanda.*,barnabas.*",
     ),
+    // By default, a missing target partition blocks a task forever while it reports RUNNING.
+    ("producer.override.max.block.ms", "60000"),
+    ("producer.override.max.request.size", "16777216"),
+    // The consumer decompresses. Uncompressed copies would reach `retention.bytes` early.
+    ("producer.override.compression.type", "lz4"),
 ];
 const CHECKPOINT_DEFAULTS: [(&str, &str); 5] = [
     ("checkpoints.topic.replication.factor", "-1"),
@@ -79,6 +86,7 @@ pub(super) fn internal_topics(mirror: &KafkaMirror, runtime: &Runtime) -> [Inter
         resource: format!("{}-mirror-{suffix}", mirror.name_any()),
         topic,
         partitions: 1,
+        is_reread: false,
     };
     [
         topic("syncs", format!("{syncs}{alias}.internal")),
@@ -87,7 +95,7 @@ pub(super) fn internal_topics(mirror: &KafkaMirror, runtime: &Runtime) -> [Inter
 }
 
 fn alias(mirror: &KafkaMirror, runtime: &Runtime) -> String {
-    mirror_alias_prefix(&runtime.connect, &runtime.storage) + &mirror.name_any()
+    mirror_alias_prefix(&runtime.storage) + &mirror.name_any()
 }
 
 fn template(
@@ -120,7 +128,8 @@ fn managed_by(name: &str) -> Option<&'static str> {
     if is_any(&["topics", "topic.filter.", "groups", "group.filter."]) {
         return Some("spec.topics and spec.groups");
     }
-    if name.starts_with("source.cluster.") {
+    let is_connection = |it: &str| ["bootstrap", "security", "sasl", "ssl"].contains(&it);
+    if name.starts_with("source.cluster.") || name.split('.').any(is_connection) {
         return Some("spec.source");
     }
     let is_fixed =

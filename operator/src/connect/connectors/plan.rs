@@ -16,6 +16,9 @@ pub(super) enum Step {
     Create(Config, TargetState),
     /// Validates the config, and replaces the connector's.
     Update(Config),
+    /// Like `Update`, but stops the connector first. Connect does not reconfigure paused tasks, so
+    /// they would resume with the old config.
+    StopAndUpdate(Config),
     SetState(TargetState),
     /// Like `SetState`, for a failed connector, which takes on the state only when restarted.
     SetStateAndRestart(TargetState),
@@ -27,7 +30,7 @@ pub(super) enum Step {
 /// The steps for one connector. They are independent, so a slow validation cannot delay a stop.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Plan {
-    /// `Create` or `Update`.
+    /// A step with a config.
     pub configure: Option<Step>,
     /// Any other step.
     pub control: Option<Step>,
@@ -48,7 +51,9 @@ impl Step {
     /// The config that the step writes.
     pub(super) fn config(&self) -> Option<&Config> {
         match self {
-            Self::Create(config, _) | Self::Update(config) => Some(config),
+            Self::Create(config, _) | Self::Update(config) | Self::StopAndUpdate(config) => {
+                Some(config)
+            }
             _ => None,
         }
     }
@@ -84,7 +89,9 @@ pub(super) fn plan(facts: &Facts<'_>) -> Plan {
     };
     let target = if facts.is_revoked { TargetState::Stopped } else { facts.desired.state };
     let is_current = facts.config == Some(&live.config);
-    let configure = facts.config.filter(|_| !is_current).cloned().map(Step::Update);
+    let update =
+        if live.status.state == State::Paused { Step::StopAndUpdate } else { Step::Update };
+    let configure = facts.config.filter(|_| !is_current).cloned().map(update);
     let may_restart = facts.desired.auto_restart && facts.is_restart_due && has_failed(live);
     let control = match (live.status.state, target) {
         (State::Unassigned | State::Restarting, TargetState::Running) => None,
@@ -93,6 +100,7 @@ pub(super) fn plan(facts: &Facts<'_>) -> Plan {
             is_current.then_some(Step::SetState(target))
         }
         (_, TargetState::Running) => may_restart.then_some(Step::Restart),
+        (State::Stopped, TargetState::Paused) if configure.is_some() => None,
         (State::Failed, _) => Some(Step::SetStateAndRestart(target)),
         (state, _) => (state != state_of(target)).then_some(Step::SetState(target)),
     };

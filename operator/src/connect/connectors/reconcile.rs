@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use barnabas_connect_client::ConnectClient;
 use barnabas_crds::connect::ConnectNames;
+use barnabas_crds::connector::TargetState;
 use barnabas_crds::{KafkaConnector, KafkaMirror};
 use jiff::{SignedDuration, Timestamp};
 use kube::runtime::events::EventType;
@@ -13,10 +14,10 @@ use kube::{Resource, ResourceExt};
 
 use super::desired::{self, Desired};
 use super::lag::{self, LagSampler, Sample};
-use super::mirror;
 use super::report::{Member, Statuses};
 use super::session::{Listing, Session};
 use super::sync::ValueSync;
+use super::{guard, mirror};
 use crate::condition::Health;
 use crate::connect::context::{Context, Members};
 use crate::connect::owned::Parent;
@@ -122,26 +123,25 @@ impl<'a> Connectors<'a> {
         let (context, client) = (self.context, &self.context.client);
         let index = self.worker_index.checked_rem(runtime.workers.len());
         let Some(worker) = index.map(|index| &runtime.workers[index].client) else {
+            // Revoked values leave the pods even if no worker responds.
+            let session = Self::load(&mut self.session, context, &self.names, runtime, now).await?;
+            session.sync.values.revoke(runtime);
+            session.sync.write(client, now).await?;
             return Err(waiting(&self.names.name, "has no ready worker"));
         };
         let connectors =
             requests(&members.connectors, |it| vec![desired::of_connector(it, runtime)]);
         let mut mirrors = requests(&members.mirrors, |it| mirror::connectors(it, runtime));
+        self.sampler.collect();
+        self.guard(&mut mirrors, runtime);
         Box::pin(self.ensure_topics(&mut mirrors, runtime, now)).await;
         let all =
             || connectors.iter().flat_map(|it| &it.1).chain(mirrors.iter().flat_map(|it| &it.1));
 
-        let uid = runtime.connect.uid();
-        let session = match self.session.take().filter(|(owner, _)| *owner == uid) {
-            Some((_, session)) => session,
-            None => {
-                let (parent, name) = (Parent::from(&*runtime.connect), self.names.values_secret());
-                Session::new(ValueSync::load(client, parent, name, now).await?)
-            }
-        };
-        let (_, session) = self.session.insert((uid, session));
+        let session =
+            &mut *Self::load(&mut self.session, context, &self.names, runtime, now).await?;
         let wanted = all().flat_map(Desired::references).collect();
-        session.sync.read(client, (&wanted, runtime), now).await?;
+        session.sync.read(client, (&wanted, runtime), now).await;
         session.sync.write(client, now).await?;
         let listing = worker.connectors().await.map_err(|error| {
             (*has_lost_worker, self.worker_index) = (true, self.worker_index.wrapping_add(1));
@@ -154,7 +154,8 @@ impl<'a> Connectors<'a> {
         }
         let (view, names) = ((&listing, runtime), all().map(|it| it.name.as_str()).collect());
         session.begin(&names, view, now);
-        self.sampler.poll(now, || samples(context, (&connectors, &mirrors), session, worker, view));
+        self.sampler
+            .start(now, || samples(context, (&connectors, &mirrors), session, worker, view));
 
         let pass = Pass { context, view, sampler: &self.sampler, now };
         pass.run(session, &connectors, &mut self.connectors).await;
@@ -166,6 +167,45 @@ impl<'a> Connectors<'a> {
             self.busy_at = Some(now);
         }
         Ok(())
+    }
+
+    /// The session of the current KafkaConnect. A recreated one gets a new session.
+    async fn load<'s>(
+        slot: &'s mut Option<(Option<String>, Session)>,
+        context: &Context,
+        names: &ConnectNames,
+        runtime: &Runtime,
+        now: Timestamp,
+    ) -> Result<&'s mut Session, Health> {
+        let uid = runtime.connect.uid();
+        let session = if let Some((_, session)) = slot.take().filter(|(owner, _)| *owner == uid) {
+            session
+        } else {
+            let (parent, name) = (Parent::from(&*runtime.connect), names.values_secret());
+            Session::new(ValueSync::load(&context.client, parent, name, now).await?)
+        };
+        Ok(&mut slot.insert((uid, session)).1)
+    }
+
+    /// Stops the mirrors that [`guard::check`] rejects.
+    fn guard(&mut self, mirrors: &mut Requests<KafkaMirror>, runtime: &Runtime) {
+        let is_edited =
+            |it: &KafkaMirror| self.mirrors.of(it).observed_generation != it.metadata.generation;
+        if mirrors.iter().any(|(mirror, _)| is_edited(mirror)) {
+            self.sampler.reset();
+        }
+        for (mirror, connectors) in mirrors {
+            let status = (&self.mirrors.of(mirror), mirror.metadata.generation);
+            let sample =
+                self.sampler.samples.get(&mirror.source_connector()).and_then(Option::as_ref);
+            let Some(health) = guard::check(status, sample, runtime.cluster_id.as_deref()) else {
+                continue;
+            };
+            for desired in connectors {
+                (desired.state, desired.config) =
+                    (TargetState::Stopped, Err(health.clone().into()));
+            }
+        }
     }
 
     /// Holds back the configs of mirrors whose internal topics do not exist yet.
@@ -206,8 +246,11 @@ impl<'a> Connectors<'a> {
             }
         }
         for mirror in &members.mirrors {
-            let observed = self.mirrors.of(mirror).observed_generation;
-            if !is_brief || observed != mirror.metadata.generation {
+            let (status, generation) = (self.mirrors.of(mirror), mirror.metadata.generation);
+            // Another reason would release a mirror that the guard has stopped.
+            let held = guard::check((&status, generation), None, None);
+            let health = held.as_ref().unwrap_or(health);
+            if !is_brief || status.observed_generation != generation {
                 self.mirrors.write_unobserved(self.context, mirror, health, now).await;
             }
         }
@@ -245,7 +288,7 @@ impl Pass<'_> {
             }
             if reports.len() == connectors.len() {
                 let lag = connectors.first().and_then(|it| self.sampler.samples.get(&it.name));
-                statuses.write(self.context, resource, (reports, lag.copied()), self.now).await;
+                statuses.write(self.context, resource, (reports, lag.cloned()), self.now).await;
             }
         }
     }
@@ -268,7 +311,8 @@ fn requests<K: Resource>(
     all
 }
 
-/// A mirror is measured only while it has tasks, which shows that the workers reach its source.
+/// A mirror is measured only while it has tasks for the requested source, which shows that the
+/// workers can reach it too.
 fn samples(
     context: &Context,
     (connectors, mirrors): (&Requests<KafkaConnector>, &Requests<KafkaMirror>),
@@ -283,7 +327,10 @@ fn samples(
     let sinks = live.filter_map(|(name, live)| lag::of_sink((name, live), &client, runtime));
     let of_mirrors = mirrors.iter().map(|(mirror, _)| {
         let name = mirror.source_connector();
-        let has_tasks = listing.get(&name).is_some_and(|live| !live.tasks.is_empty());
+        let has_tasks = listing.get(&name).is_some_and(|live| {
+            let servers = live.config.get("source.cluster.bootstrap.servers");
+            !live.tasks.is_empty() && servers == Some(&mirror.spec.source.bootstrap_servers)
+        });
         let sample =
             has_tasks.then(|| lag::of_mirror(mirror, worker, &session.sync.values, runtime));
         sample.flatten().unwrap_or_else(|| (name, Box::pin(std::future::ready(None))))

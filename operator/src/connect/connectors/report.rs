@@ -127,8 +127,8 @@ impl<K: Member> Statuses<K> {
 
 impl NewStatus {
     fn lag(&self, before: Option<&Lag>) -> Option<Lag> {
-        let Some(measured) = self.lag else { return before.cloned() };
-        measured.map(|lag| status::lag(before, lag.records, self.now))
+        let Some(measured) = &self.lag else { return before.cloned() };
+        measured.as_ref().map(|lag| status::lag(before, lag.records, self.now))
     }
 }
 
@@ -176,9 +176,12 @@ impl Member for KafkaMirror {
 
     fn status(&self, before: &Self::Status, new: NewStatus) -> Self::Status {
         let count = |count: usize| i32::try_from(count).unwrap_or(i32::MAX);
-        let sizes =
-            |lag: Option<SourceLag>| lag.map(|it| (count(it.topics), count(it.partitions))).unzip();
-        let (topics, partitions) = new.lag.map_or((before.topics, before.partitions), sizes);
+        let sample = new.lag.as_ref().map(Option::as_ref);
+        let sizes = |lag: Option<&SourceLag>| {
+            lag.map(|it| (count(it.topics), count(it.partitions))).unzip()
+        };
+        let (topics, partitions) = sample.map_or((before.topics, before.partitions), sizes);
+        let source_cluster_id = sample.flatten().and_then(|it| it.cluster_id.clone());
         let lag = new.lag(before.lag.as_ref());
         let mut connectors = new.connectors.into_iter();
         let source = connectors.next().unwrap_or_default();
@@ -186,6 +189,7 @@ impl Member for KafkaMirror {
             observed_generation: self.metadata.generation,
             conditions: new.conditions,
             lag,
+            source_cluster_id: source_cluster_id.or_else(|| before.source_cluster_id.clone()),
             topics,
             partitions,
             mirror_maker: Some(MirrorMakerStatus { source, checkpoint: connectors.next() }),

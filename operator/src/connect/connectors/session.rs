@@ -7,7 +7,7 @@ use barnabas_crds::connector::{ConnectorStatus, Restarts};
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 
-use super::desired::{Desired, OWNER, Problem, owner_prefix};
+use super::desired::{Desired, OWNER, Problem, keep_group, owner_prefix};
 use super::jobs::{Jobs, Lane};
 use super::plan::{self, Facts, Step};
 use super::report::Report;
@@ -93,6 +93,10 @@ impl Session {
         let config = match &desired.config {
             Ok(template) => self.sync.values.resolve(template, runtime)?,
             Err(problem) => Err(problem.clone()),
+        };
+        let config = match live {
+            Some(live) => config.and_then(|config| keep_group(desired, config, (live, runtime))),
+            None => config,
         };
         let revoked = live.and_then(|live| revocation(&live.config, runtime));
         let has_failed = live.is_some_and(plan::has_failed);

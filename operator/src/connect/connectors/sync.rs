@@ -15,8 +15,9 @@ use super::desired::CLASS;
 use super::references::{Form, Reference};
 use super::values::{REVISION, Values, files_in, is_allowed, provider_reference};
 use crate::condition::Health;
-use crate::connect::owned::{Parent, SecretData, failure, secret_data};
+use crate::connect::owned::{Parent, SecretData, secret_data};
 use crate::connect::runtime::{Runtime, Worker, is_public};
+use crate::event::error_text;
 use crate::k8s::apply::annotate_pod;
 
 /// How often a Secret is read. The operator may not watch Secrets.
@@ -68,7 +69,7 @@ impl ValueSync {
         client: &Client,
         (wanted, runtime): (&BTreeSet<&Reference>, &Runtime),
         now: Timestamp,
-    ) -> Result<(), Health> {
+    ) {
         self.values.restrict(wanted, runtime);
         let version = random_text(&rand::random::<[u8; 8]>());
         let mut by_secret: BTreeMap<&str, Vec<&Reference>> = BTreeMap::new();
@@ -91,15 +92,20 @@ impl ValueSync {
         known.truncate(REFRESHES_MAX);
         let api = Api::<Secret>::namespaced(client.clone(), &self.parent.namespace);
         for (name, references) in new.into_iter().take(READS_MAX).chain(known) {
-            let found = api.get_opt(name).await;
-            let found = found.map_err(|error| failure(&format!("Secret {name}"), &error))?;
-            let source = found.map(secret_data);
-            for reference in references {
-                self.values.update(reference, source.as_ref(), &version);
-            }
             self.read_at.insert(name.to_owned(), now);
+            match api.get_opt(name).await.map(|found| found.map(secret_data)) {
+                Ok(source) => {
+                    for reference in references {
+                        self.values.update(reference, source.as_ref(), &version);
+                    }
+                }
+                Err(error) => {
+                    let (namespace, error) = (&self.parent.namespace, error_text(&error));
+                    tracing::warn!(namespace, name, error, "failed to read a connector's Secret");
+                    references.into_iter().for_each(|it| self.values.mark_unreadable(it));
+                }
+            }
         }
-        Ok(())
     }
 
     /// Writes the Secret if the values have changed, or if it was modified or deleted.

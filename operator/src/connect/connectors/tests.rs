@@ -165,6 +165,39 @@ async fn leaves_foreign_connectors_alone_until_adopted() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn keeps_group_of_adopted_sink() {
+    let mut world = World::new();
+    let config = [("connector.class".to_owned(), "FileSink".to_owned())].into();
+    let foreign = Stored { config, state: "RUNNING".into(), failure: None, starts: 1 };
+    world.worker.state().connectors.insert("a".to_owned(), foreign);
+    world.apply("a", &json!({"class": "FileSink"}));
+    let mut resource = world.api.get(KIND, ("shop", "a")).unwrap();
+    resource["metadata"]["annotations"] = json!({ADOPT: "true"});
+    world.api.put(KIND, ("shop", "a"), resource);
+    world.run(30).await;
+    assert_eq!(world.status("a")["configErrors"][0]["field"], "consumer.override.group.id");
+    assert_eq!(starts(&world), [1]);
+    world.apply(
+        "a",
+        &json!({"class": "FileSink", "config": {"consumer.override.group.id": "connect-a"}}),
+    );
+    world.run(30).await;
+    assert_eq!(world.reason("a"), "Running");
+}
+
+#[tokio::test(start_paused = true)]
+async fn removes_revoked_values_while_workers_are_down() {
+    let mut world = running().await;
+    (world.secrets, world.has_workers) = (json!(["db-b"]), false);
+    world.restart_operator();
+    world.run(10).await;
+    let files = world.worker.state().files.clone();
+    assert!(
+        !files.values().any(|it| it == b"first-a") && files.values().any(|it| it == b"first-b")
+    );
+}
+
+#[tokio::test(start_paused = true)]
 async fn reports_only_lasting_outages() {
     let mut world = running().await;
     let writes = world.api.writes();

@@ -13,7 +13,7 @@ use kube::ResourceExt;
 use super::desired::{Problem, Template};
 use super::references::{Form, Part, Reference, escape_jaas, is_key_character};
 use crate::condition::Health;
-use crate::connect::owned::SecretData;
+use crate::connect::owned::{SecretData, TRYING_AGAIN};
 use crate::connect::redact::Redactor;
 use crate::connect::runtime::{PROVIDER, Runtime, VALUES_MOUNT, is_public};
 
@@ -30,6 +30,7 @@ const FORMS: [(Form, char); 4] =
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Unresolved {
     NoSecret,
+    Unreadable,
     NoKey,
     NotText,
     TooLarge,
@@ -96,11 +97,21 @@ impl Values {
         self.resolved.insert(reference.clone(), file);
     }
 
-    /// Removes the files of Secrets that are no longer allowed, and forgets other references than
-    /// `wanted`.
+    /// Records that a reference's Secret could not be read. A known value stays in use.
+    pub(super) fn mark_unreadable(&mut self, reference: &Reference) {
+        self.resolved.entry(reference.clone()).or_insert(Err(Unresolved::Unreadable));
+    }
+
+    /// Like [`Self::revoke`], and forgets other references than `wanted`.
     pub(super) fn restrict(&mut self, wanted: &BTreeSet<&Reference>, runtime: &Runtime) {
+        self.revoke(runtime);
+        self.resolved.retain(|reference, _| wanted.contains(reference));
+    }
+
+    /// Removes the files of Secrets that are no longer allowed.
+    pub(super) fn revoke(&mut self, runtime: &Runtime) {
         self.files.retain(|_, file| is_allowed(&file.reference, runtime));
-        self.resolved.retain(|it, _| wanted.contains(it) && is_allowed(it, runtime));
+        self.resolved.retain(|reference, _| is_allowed(reference, runtime));
     }
 
     /// Removes the files that neither a resource nor a `live` config has referenced for a while.
@@ -162,6 +173,10 @@ impl Values {
             Ok(file) => return Some(Ok(provider_reference(file))),
             Err(Unresolved::NoSecret) => {
                 ("SecretNotFound", format!("Secret {secret} does not exist: create it"))
+            }
+            Err(Unresolved::Unreadable) => {
+                let message = format!("the operator cannot read Secret {secret}; see its log");
+                return Some(Err(Health::reconciling(TRYING_AGAIN, message)));
             }
             Err(Unresolved::NoKey) => {
                 ("SecretNotFound", format!("Secret {secret} has no key {key}: add it"))

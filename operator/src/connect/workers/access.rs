@@ -122,7 +122,7 @@ fn acls(connect: &KafkaConnect, storage: &ConnectStorage, grant: Option<&Grant>)
             read_only = prefixed(&grant.tenant.spec.read_only_topic_prefixes);
         }
     }
-    let mirrors = format!("{}*", mirror_alias_prefix(connect, storage));
+    let mirrors = format!("{}*", mirror_alias_prefix(storage));
     topics.extend(storage.topics().map(str::to_owned));
     topics.extend([format!("{}{mirrors}", PrefixScope::Topics.connect_prefix()), mirrors]);
     let mut operations = vec![Read, Write, DescribeConfigs];

@@ -3,7 +3,7 @@
 use barnabas_crds::cluster::NetworkPolicyMode;
 use barnabas_crds::condition::{READY, STALLED};
 use barnabas_crds::connect::{ConnectNames, ConnectStorage};
-use barnabas_crds::{KafkaCluster, KafkaUser};
+use barnabas_crds::{KafkaCluster, KafkaConnect, KafkaUser};
 use jiff::Timestamp;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::Secret;
@@ -72,6 +72,7 @@ fn internal_topics(names: &ConnectNames, storage: &ConnectStorage) -> [InternalT
         resource: format!("{}-{suffix}", names.workers()),
         topic: topic.to_owned(),
         partitions,
+        is_reread: suffix == "offsets",
     };
     [
         topic("configs", &storage.config_topic, 1),
@@ -109,6 +110,21 @@ async fn client_properties(
     let secret = secret.filter(is_users).map(secret_data);
     let properties = secret.map(|data| files::client_properties(&data));
     properties.filter(|it| it.contains_key("bootstrap.servers")).ok_or_else(waiting)
+}
+
+/// Updates the ACLs of an existing KafkaUser, so that a narrower `access` takes effect even while
+/// the rest of the spec is rejected. Errors surface once the spec is accepted.
+pub(super) async fn update_user(
+    context: &Context,
+    (connect, names): (&KafkaConnect, &ConnectNames),
+    storage: &ConnectStorage,
+    grant: Option<&Grant>,
+) {
+    let (parent, client) = (Parent::from(connect), &context.client);
+    let api = Api::<KafkaUser>::namespaced(client.clone(), &names.namespace);
+    let Ok(Some(found)) = parent.get(&api, &names.workers()).await else { return };
+    let user = access::user((connect, names), found.spec.authentication.type_, storage, grant);
+    let _ = parent.ensure(client, user).await;
 }
 
 fn is_ready(user: &KafkaUser) -> Result<bool, Health> {

@@ -12,14 +12,14 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
 use super::pod::{Pods, selector};
-use super::tenancy::DEFAULT_IMAGE;
+use super::revocation::{CLUSTER, cluster_of};
 use crate::connect::owned::Parent;
 
 /// The StatefulSet. The operator replaces outdated pods itself, because the kubelet cannot tell
 /// whether a worker has joined the cluster.
 pub(super) fn stateful_set(parent: &Parent, pods: &Pods<'_>, revision: &str) -> StatefulSet {
     let mut metadata = parent.metadata(&pods.names.workers());
-    metadata.annotations = Some([(DEFAULT_IMAGE.to_owned(), pods.defaults.image.clone())].into());
+    metadata.annotations = Some([(CLUSTER.to_owned(), cluster_of(pods.connect))].into());
     let on_delete = Some("OnDelete".to_owned());
     let spec = StatefulSetSpec {
         replicas: Some(pods.connect.spec.replicas),

@@ -7,6 +7,7 @@ use std::time::Duration;
 use barnabas_connect_client::{ConnectClient, ConnectorPlugin, HttpTransport};
 use barnabas_crds::connect::{ConnectNames, ConnectorClass, REST_PORT};
 use futures::future::join_all;
+use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::Pod;
 use kube::api::{Api, ListParams};
@@ -24,6 +25,12 @@ use crate::kafka::Tls;
 /// A starting worker holds a health check for 10 s. Giving up earlier keeps the status current.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 
+/// A worker that has lost Kafka still lists its connectors as running, so its health is checked
+/// again after this long.
+const RECHECK: SignedDuration = SignedDuration::from_secs(60);
+/// How long after its last success a worker may fail the check, as it does in a slow rebalance.
+const UNHEALTHY_AFTER: SignedDuration = SignedDuration::from_secs(100);
+
 /// A pod, and its worker if that is healthy.
 pub(super) struct ObservedPod {
     pub pod: Pod,
@@ -32,11 +39,17 @@ pub(super) struct ObservedPod {
     pub error: Option<String>,
 }
 
-/// Remembers the workers that passed their health check, so that none is polled at rest.
+/// Remembers the workers that passed their health check, so that they are rarely polled at rest.
 #[derive(Default)]
 pub(super) struct Prober {
-    /// The connector classes by pod UID and restart count.
-    healthy: BTreeMap<(String, i32), Vec<ConnectorClass>>,
+    /// By pod UID and restart count.
+    healthy: BTreeMap<(String, i32), Healthy>,
+}
+
+#[derive(Clone)]
+struct Healthy {
+    classes: Vec<ConnectorClass>,
+    checked_at: Timestamp,
 }
 
 /// Lists the pods of the StatefulSet. Any pod can have their label, so the owner is checked.
@@ -60,12 +73,13 @@ impl Prober {
         self.healthy.clear();
     }
 
-    /// Checks the ready pods that are not known to be healthy.
+    /// Checks the ready pods that are new or due.
     pub(super) async fn observe(
         &mut self,
         pods: Vec<Pod>,
         names: &ConnectNames,
         tls: Option<&Tls>,
+        now: Timestamp,
     ) -> Vec<ObservedPod> {
         let known = std::mem::take(&mut self.healthy);
         let known = &known;
@@ -73,16 +87,15 @@ impl Prober {
             let id = (pod.uid().unwrap_or_default(), pods::restart_count(&pod, WORKER_CONTAINER));
             let worker =
                 tls.filter(|_| pods::is_serving(&pod)).and_then(|it| worker(&pod, names, it));
-            let classes = match (&worker, known.get(&id)) {
+            let healthy = match (&worker, known.get(&id)) {
                 (None, _) => Err(None),
-                (Some(_), Some(classes)) => Ok(classes.clone()),
-                (Some(worker), None) => probe(&worker.client).await.map_err(Some),
+                (Some(worker), known) => probe(&worker.client, known, now).await.map_err(Some),
             };
-            (id, ObservedPod { pod, worker, error: None }, classes)
+            (id, ObservedPod { pod, worker, error: None }, healthy)
         }));
-        let results = results.await.into_iter().map(|(id, observed, classes)| match classes {
-            Ok(classes) => {
-                self.healthy.insert(id, classes);
+        let results = results.await.into_iter().map(|(id, observed, healthy)| match healthy {
+            Ok(healthy) => {
+                self.healthy.insert(id, healthy);
                 observed
             }
             Err(error) => ObservedPod { worker: None, error, ..observed },
@@ -92,7 +105,7 @@ impl Prober {
 
     /// The classes that all healthy workers have, so that any of them can run a new connector.
     pub(super) fn classes(&self) -> Vec<ConnectorClass> {
-        let mut lists = self.healthy.values();
+        let mut lists = self.healthy.values().map(|healthy| &healthy.classes);
         let mut common = lists.next().cloned().unwrap_or_default();
         for list in lists {
             let names: BTreeSet<&String> = list.iter().map(|it| &it.class).collect();
@@ -113,13 +126,53 @@ fn worker(pod: &Pod, names: &ConnectNames, tls: &Tls) -> Option<Worker> {
     Some(Worker { pod: pod.name_any(), pod_uid: pod.uid()?, client })
 }
 
-async fn probe(client: &ConnectClient) -> Result<Vec<ConnectorClass>, String> {
-    let check = async {
-        client.health().await?;
-        client.plugins().await
-    };
-    let plugins = timeout(PROBE_TIMEOUT, check).await.map_err(|_| "no response".to_owned())?;
+async fn probe(
+    client: &ConnectClient,
+    known: Option<&Healthy>,
+    now: Timestamp,
+) -> Result<Healthy, String> {
+    let younger_than = |age| known.filter(|it| now.duration_since(it.checked_at) < age).cloned();
+    if let Some(fresh) = younger_than(RECHECK) {
+        return Ok(fresh);
+    }
     let class =
         |ConnectorPlugin { class, type_, version }| ConnectorClass { class, type_, version };
-    Ok(plugins.map_err(|error| error.to_string())?.into_iter().map(class).collect())
+    let check = async {
+        client.health().await?;
+        match known {
+            Some(known) => Ok(known.classes.clone()),
+            None => client.plugins().await.map(|plugins| plugins.into_iter().map(class).collect()),
+        }
+    };
+    let checked = timeout(PROBE_TIMEOUT, check).await.map_err(|_| "no response".to_owned());
+    match checked.and_then(|result| result.map_err(|error| error.to_string())) {
+        Ok(classes) => Ok(Healthy { classes, checked_at: now }),
+        Err(error) => younger_than(UNHEALTHY_AFTER).ok_or(error),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use barnabas_connect_client::{ConnectError, Request, Response, Transport};
+    use futures::future::BoxFuture;
+
+    use super::*;
+
+    #[derive(Debug)]
+    struct Hangs;
+
+    impl Transport for Hangs {
+        fn send(&self, _: Request) -> BoxFuture<'_, Result<Response, ConnectError>> {
+            Box::pin(std::future::pending())
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn reports_worker_that_stays_unhealthy() {
+        let (client, start) = (ConnectClient::new(Arc::new(Hangs)), Timestamp::UNIX_EPOCH);
+        let known = Healthy { classes: Vec::new(), checked_at: start };
+        assert!(probe(&client, None, start).await.is_err());
+        assert!(probe(&client, Some(&known), start + RECHECK).await.is_ok());
+        assert!(probe(&client, Some(&known), start + UNHEALTHY_AFTER).await.is_err());
+    }
 }

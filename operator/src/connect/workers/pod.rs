@@ -18,6 +18,7 @@ use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
 use super::files::{LOGGING_FILE, WORKER_FILE};
 use super::properties::{CONFIG_MOUNT, PLUGINS_MOUNT, POD_MOUNT};
+use super::revocation::{NEEDS, needs_of};
 use crate::condition::Health;
 use crate::connect::context::Defaults;
 use crate::connect::owned::Parent;
@@ -75,6 +76,7 @@ impl Pods<'_> {
         let template = self.connect.spec.template.as_ref();
         let mut metadata = template.and_then(|it| it.metadata.clone()).unwrap_or_default();
         metadata.labels.extend(Parent::from(self.connect).labels());
+        metadata.annotations.insert(NEEDS.to_owned(), needs_of(self.connect, &self.defaults.image));
         let spec = self.spec();
         let identity = serde_json::json!([metadata, spec, revision]).to_string();
         metadata.annotations.insert(TEMPLATE.to_owned(), fingerprint::compute(&identity));

@@ -4,21 +4,24 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use barnabas_connect_client::State;
-use barnabas_crds::connect::{ConnectNames, ConnectStorage, PluginMount, REST_PORT};
-use barnabas_crds::{KafkaClusterStatus, KafkaConnect, KafkaConnectStatus};
+use barnabas_crds::connect::{
+    ConnectNames, ConnectStorage, ConnectorClass, PluginMount, REST_PORT,
+};
+use barnabas_crds::{KafkaCluster, KafkaClusterStatus, KafkaConnect, KafkaConnectStatus};
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::apps::v1::StatefulSet;
+use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt;
 use kube::api::Api;
 use kube::runtime::events::EventType;
 use kube::runtime::reflector::ObjectRef;
-use serde_json::json;
 
-use super::converge::{Target, converge, waiting_for_cluster};
+use super::converge::{Target, converge, update_user, waiting_for_cluster};
 use super::observe::{ObservedPod, Prober, list_pods};
 use super::pod::{Pods, TEMPLATE};
+use super::revocation::{self, replicas};
 use super::roll::{Restart, RollMember, next_restart};
-use super::tenancy::{self, DEFAULT_IMAGE, Request};
+use super::tenancy::{self, Request};
 use super::{files, status};
 use crate::condition::Health;
 use crate::connect::context::{Context, Stores};
@@ -26,7 +29,7 @@ use crate::connect::owned::{Parent, TRYING_AGAIN, failure};
 use crate::connect::redact::Redactor;
 use crate::connect::runtime::{AccessScope, Availability, ClientProperties, Runtime, is_public};
 use crate::event::error_text;
-use crate::k8s::apply::{merge_patch, restart_pod};
+use crate::k8s::apply::restart_pod;
 use crate::k8s::patch;
 use crate::key::ClusterKey;
 
@@ -115,6 +118,10 @@ impl<'a> Workers<'a> {
         Some(grants.remove(namespace)?.map_or(AccessScope::Denied, AccessScope::Tenant))
     }
 
+    fn cluster(&self, key: &ClusterKey) -> Option<Arc<KafkaCluster>> {
+        self.context.tenants.clusters()?.get(&ObjectRef::new(&key.cluster).within(&key.namespace))
+    }
+
     fn cluster_key(&self, connect: &KafkaConnect) -> ClusterKey {
         let cluster = &connect.spec.cluster_ref;
         let namespace = cluster.namespace.clone().unwrap_or_else(|| self.names.namespace.clone());
@@ -131,6 +138,17 @@ impl<'a> Workers<'a> {
         let api =
             Api::<StatefulSet>::namespaced(self.context.client.clone(), &self.names.namespace);
         let found = Parent::from(&**connect).get(&api, &self.names.workers()).await?;
+        let cluster = revocation::cluster_of(connect);
+        if found
+            .as_ref()
+            .is_some_and(|it| it.annotations().get(revocation::CLUSTER) != Some(&cluster))
+        {
+            let message = format!(
+                "StatefulSet {} was created for another KafkaCluster: delete it",
+                self.names.workers()
+            );
+            return Err(Health::stalled("NameTaken", message));
+        }
         let request = Request {
             connect,
             siblings: &stores.siblings(&self.names),
@@ -148,7 +166,11 @@ impl<'a> Workers<'a> {
         let (stateful_set, obstacle) = match (converged, found) {
             (Ok(applied), _) => (applied, None),
             (Err(obstacle), Some(found)) => {
-                self.revoke(&api, connect, &found, &scope).await?;
+                self.revoke(connect, &found, &scope).await?;
+                if let Some(storage) = storage.as_ref().filter(|_| scope.allows(|_| true)) {
+                    let target = (&**connect, &self.names);
+                    Box::pin(update_user(self.context, target, storage, scope.grant())).await;
+                }
                 (found, Some(obstacle))
             }
             (Err(health), None) => {
@@ -178,9 +200,8 @@ impl<'a> Workers<'a> {
         now: Timestamp,
     ) -> Result<StatefulSet, Health> {
         let key = self.cluster_key(connect);
-        let reference = ObjectRef::new(&key.cluster).within(&key.namespace);
-        let cluster = self.context.tenants.clusters().and_then(|store| store.get(&reference));
-        let cluster = cluster
+        let cluster = self
+            .cluster(&key)
             .filter(|it| {
                 has_workers || it.status.as_ref().is_some_and(KafkaClusterStatus::accepts_changes)
             })
@@ -206,24 +227,20 @@ impl<'a> Workers<'a> {
         Ok(*self.has_image_volumes.insert(IMAGE_VOLUMES_SINCE <= minor))
     }
 
-    /// Stops workers that are outside their namespace's grant by now.
+    /// Stops all workers if their template is outside the namespace's grant by now.
     async fn revoke(
         &self,
-        api: &Api<StatefulSet>,
         connect: &KafkaConnect,
         stateful_set: &StatefulSet,
         scope: &AccessScope,
     ) -> Result<(), Health> {
-        let earlier = stateful_set.annotations().get(DEFAULT_IMAGE).map_or("", String::as_str);
-        let defaults = [self.context.defaults.image.as_str(), earlier];
-        let pod = stateful_set.spec.as_ref().and_then(|spec| spec.template.spec.as_ref());
-        let is_granted = pod.is_none_or(|pod| tenancy::may_keep_running(pod, scope, &defaults));
-        if is_granted || replicas(stateful_set) == 0 {
+        let template = stateful_set.spec.as_ref().and_then(|spec| spec.template.metadata.as_ref());
+        if revocation::is_granted(template, scope) || replicas(stateful_set) == 0 {
             return Ok(());
         }
-        let (name, uid) = (self.names.workers(), stateful_set.metadata.uid.as_deref());
-        let stopped = merge_patch(api, &name, uid, json!({"spec": {"replicas": 0}})).await;
-        stopped.map_err(|error| failure(&format!("StatefulSet {name}"), &error))?;
+        let stopped = revocation::stop(&self.context.client, stateful_set).await;
+        stopped
+            .map_err(|error| failure(&format!("StatefulSet {}", self.names.workers()), &error))?;
         let note = "stopped the workers, because the KafkaTenant no longer allows them";
         self.context.events.publish(connect, EventType::Warning, "GrantRevoked", note).await;
         Ok(())
@@ -243,7 +260,12 @@ impl<'a> Workers<'a> {
         let properties = config.map(|data| files::client_properties(&data)).unwrap_or_default();
         let tls = certificates.and_then(|data| files::client_tls(&data, &self.names));
         let pods = list_pods(client, &self.names, stateful_set).await?;
-        let observed = self.prober.observe(pods, &self.names, tls.as_ref()).await;
+        // A halted roll must not keep a revoked image running.
+        let running = pods.iter().filter(|pod| pod.metadata.deletion_timestamp.is_none());
+        for pod in running.filter(|pod| !revocation::is_granted(Some(&pod.metadata), &scope)) {
+            self.restart(connect, pod, "because the KafkaTenant no longer allows it").await?;
+        }
+        let observed = self.prober.observe(pods, &self.names, tls.as_ref(), now).await;
         let members = roll_members(&observed, stateful_set);
         let (wanted, updated) =
             (count_of(stateful_set), members.iter().filter(|it| it.is_updated).count());
@@ -254,28 +276,20 @@ impl<'a> Workers<'a> {
         }
         let health = status::health(&observed, (wanted, updated), &redactor, now);
         let classes = self.prober.classes();
-        let listed = connect.status.iter().flat_map(|status| &status.connector_classes);
-        let listed = if workers.is_empty() { listed.cloned().collect() } else { classes.clone() };
-        let count = |count: usize| i32::try_from(count).unwrap_or(i32::MAX);
-        let status = KafkaConnectStatus {
-            replicas: count(observed.len()).max(replicas(stateful_set)),
-            ready_replicas: count(workers.len()),
-            updated_replicas: count(updated),
-            url: Some(format!("https://{}:{REST_PORT}", self.names.api_host())),
-            tls_secret_name: Some(self.names.tls_secret()),
-            storage: storage.clone(),
-            connector_classes: listed.into_iter().take(CLASSES_MAX).collect(),
-            ..KafkaConnectStatus::default()
-        };
+        let status = self.status(connect, (&members, wanted), &classes, storage.clone());
         // Until the StatefulSet controller has seen the template, it would recreate the old pod.
         let seen = stateful_set.status.as_ref().and_then(|status| status.observed_generation);
         if may_roll && seen == stateful_set.metadata.generation {
             self.roll(connect, &observed, next_restart(&members, wanted), now).await?;
         }
+        let cluster = self.cluster_key(connect);
         let availability = storage.map_or(Availability::Pending, |storage| {
             Availability::Created(Arc::new(Runtime {
                 connect: Arc::clone(connect),
-                cluster: self.cluster_key(connect),
+                cluster_id: self
+                    .cluster(&cluster)
+                    .and_then(|it| it.status.as_ref()?.cluster_id.clone()),
+                cluster,
                 scope,
                 storage,
                 client: properties,
@@ -285,6 +299,30 @@ impl<'a> Workers<'a> {
             }))
         });
         Ok(Outcome { health, status, availability })
+    }
+
+    /// The status without its conditions. Keeps the known classes while no worker is healthy.
+    fn status(
+        &self,
+        connect: &KafkaConnect,
+        (members, wanted): (&[RollMember], usize),
+        classes: &[ConnectorClass],
+        storage: Option<ConnectStorage>,
+    ) -> KafkaConnectStatus {
+        let count = |count: usize| i32::try_from(count).unwrap_or(i32::MAX);
+        let ready = members.iter().filter(|member| member.is_healthy).count();
+        let known = connect.status.as_ref().filter(|_| ready == 0);
+        let classes = known.map_or(classes, |status| &status.connector_classes);
+        KafkaConnectStatus {
+            replicas: count(members.len().max(wanted)),
+            ready_replicas: count(ready),
+            updated_replicas: count(members.iter().filter(|member| member.is_updated).count()),
+            url: Some(format!("https://{}:{REST_PORT}", self.names.api_host())),
+            tls_secret_name: Some(self.names.tls_secret()),
+            storage,
+            connector_classes: classes.iter().take(CLASSES_MAX).cloned().collect(),
+            ..KafkaConnectStatus::default()
+        }
     }
 
     /// Hides everything that a crashed worker may have logged.
@@ -313,11 +351,14 @@ impl<'a> Workers<'a> {
             self.waiting_since = Some(since);
             return Ok(());
         }
-        let pod = &observed[index].pod;
+        self.restart(connect, &observed[index].pod, "to apply a change").await
+    }
+
+    async fn restart(&self, connect: &KafkaConnect, pod: &Pod, cause: &str) -> Result<(), Health> {
         let (name, uid) = (pod.name_any(), pod.uid().unwrap_or_default());
         let deleted = restart_pod(&self.context.client, &self.names.namespace, &name, &uid).await;
         deleted.map_err(|error| failure(&format!("Pod {name}"), &error))?;
-        let note = format!("restarting worker {name} to apply a change");
+        let note = format!("restarting worker {name} {cause}");
         self.context.events.publish(connect, EventType::Normal, "Restarting", &note).await;
         Ok(())
     }
@@ -365,10 +406,6 @@ fn roll_members(observed: &[ObservedPod], stateful_set: &StatefulSet) -> Vec<Rol
         is_terminating: it.pod.metadata.deletion_timestamp.is_some(),
     };
     observed.iter().map(member).collect()
-}
-
-fn replicas(stateful_set: &StatefulSet) -> i32 {
-    stateful_set.spec.as_ref().and_then(|spec| spec.replicas).unwrap_or(0)
 }
 
 fn count_of(stateful_set: &StatefulSet) -> usize {

@@ -5,16 +5,12 @@ use std::sync::Arc;
 use barnabas_crds::KafkaConnect;
 use barnabas_crds::connect::ConnectStorage;
 use barnabas_crds::tenant::TenantConnect;
-use k8s_openapi::api::core::v1::PodSpec;
 use kube::ResourceExt;
 
 use crate::condition::Health;
 use crate::connect::patterns::matches_any;
 use crate::connect::runtime::AccessScope;
 use crate::tenant::{Grant, PrefixScope, Violation, name_list};
-
-/// Annotation of the StatefulSet with the operator's default image at the time it was written.
-pub(super) const DEFAULT_IMAGE: &str = "kafka.barnabas.dev/default-image";
 
 /// A KafkaConnect with what its admission depends on.
 pub(super) struct Request<'a> {
@@ -57,24 +53,6 @@ pub(super) fn admit(request: &Request<'_>, scope: &AccessScope) -> Result<Connec
         Some(violation) => Err(violation.health()),
         None => Ok(storage),
     }
-}
-
-/// Whether existing workers are still within the grant. `default_images` are exempt.
-pub(super) fn may_keep_running(
-    pod: &PodSpec,
-    scope: &AccessScope,
-    default_images: &[&str],
-) -> bool {
-    scope.allows(|grant| {
-        let Some(rules) = &grant.tenant.spec.connect else { return false };
-        let containers = pod.containers.iter().chain(pod.init_containers.iter().flatten());
-        let mounted = pod.volumes.iter().flatten().filter_map(|it| it.image.as_ref());
-        let images = containers.map(|it| &it.image).chain(mounted.map(|it| &it.reference));
-        let mut secrets = pod.image_pull_secrets.iter().flatten();
-        let is_allowed =
-            |it: &String| default_images.contains(&it.as_str()) || matches_any(&rules.images, it);
-        images.flatten().all(is_allowed) && secrets.all(|it| matches_any(&rules.secrets, &it.name))
-    })
 }
 
 /// The names in the spec, or those derived earlier: a change to the grant must not move them.

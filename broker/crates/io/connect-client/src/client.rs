@@ -17,10 +17,17 @@ use crate::model::{
 };
 use crate::transport::{Request, Transport};
 
-/// Timeout of calls that a worker serves from memory.
-const READ_TIMEOUT: Duration = Duration::from_secs(15);
-/// Timeout of calls that run plugin code or wait for the leader. The worker's own is 90 s.
-const WRITE_TIMEOUT: Duration = Duration::from_secs(100);
+/// A call's timeout, and the maximum size of its response.
+type Limits = (Duration, usize);
+
+/// Calls that a worker serves from memory.
+const READ: Limits = (Duration::from_secs(15), 256 << 10);
+/// The configs and stack traces of a few thousand connectors.
+const LIST: Limits = (READ.0, 8 << 20);
+/// Calls that run plugin code or wait for the leader. The worker's own timeout is 90 s.
+const WRITE: Limits = (Duration::from_secs(100), 4 << 20);
+/// The offsets of about 50,000 partitions.
+const OFFSETS: Limits = (WRITE.0, 8 << 20);
 const SEGMENT: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_');
 
 type Result<T> = std::result::Result<T, ConnectError>;
@@ -40,19 +47,19 @@ impl ConnectClient {
 
     /// Succeeds if the worker has joined its group and read the config topic.
     pub async fn health(&self) -> Result<()> {
-        self.call(Method::GET, "/health".to_owned(), None, READ_TIMEOUT).await.map(drop)
+        self.call(Method::GET, "/health".to_owned(), None, READ).await.map(drop)
     }
 
     /// Lists the installed connector classes.
     pub async fn plugins(&self) -> Result<Vec<ConnectorPlugin>> {
-        parse(&self.call(Method::GET, "/connector-plugins".to_owned(), None, READ_TIMEOUT).await?)
+        parse(&self.call(Method::GET, "/connector-plugins".to_owned(), None, READ).await?)
     }
 
     /// Lists all connectors in one request. A new connector is missing until it has a status.
     pub async fn connectors(&self) -> Result<BTreeMap<String, Connector>> {
         let target = "/connectors?expand=status&expand=info".to_owned();
         let listed: BTreeMap<String, Listed> =
-            parse(&self.call(Method::GET, target, None, READ_TIMEOUT).await?)?;
+            parse(&self.call(Method::GET, target, None, LIST).await?)?;
         Ok(listed.into_iter().filter_map(|(name, it)| Some((name, it.connector()?))).collect())
     }
 
@@ -103,8 +110,13 @@ impl ConnectClient {
 
     /// Lists a connector's committed offsets.
     pub async fn offsets(&self, name: &str) -> Result<Vec<ConnectorOffset>> {
-        let body = self.call(Method::GET, path(name, "/offsets"), None, WRITE_TIMEOUT).await?;
-        Ok(parse::<Offsets>(&body)?.offsets)
+        self.offsets_as(name).await
+    }
+
+    /// Like [`Self::offsets`], for a connector whose entries have a known form.
+    pub async fn offsets_as<T: DeserializeOwned>(&self, name: &str) -> Result<Vec<T>> {
+        let body = self.call(Method::GET, path(name, "/offsets"), None, OFFSETS).await?;
+        Ok(parse::<Offsets<T>>(&body)?.offsets)
     }
 
     /// Sets offsets of a stopped connector. Returns the worker's message.
@@ -115,16 +127,16 @@ impl ConnectClient {
 
     /// Removes all offsets of a stopped connector. Returns the worker's message.
     pub async fn reset_offsets(&self, name: &str) -> Result<String> {
-        let body = self.call(Method::DELETE, path(name, "/offsets"), None, WRITE_TIMEOUT).await?;
+        let body = self.call(Method::DELETE, path(name, "/offsets"), None, WRITE).await?;
         Ok(parse::<Message>(&body)?.message)
     }
 
     async fn command(&self, method: Method, target: String) -> Result<()> {
-        self.call(method, target, None, WRITE_TIMEOUT).await.map(drop)
+        self.call(method, target, None, WRITE).await.map(drop)
     }
 
     async fn write(&self, method: Method, target: String, body: Value) -> Result<Bytes> {
-        self.call(method, target, Some(body), WRITE_TIMEOUT).await
+        self.call(method, target, Some(body), WRITE).await
     }
 
     async fn call(
@@ -132,10 +144,10 @@ impl ConnectClient {
         method: Method,
         target: String,
         body: Option<Value>,
-        limit: Duration,
+        (limit, response_bytes_max): Limits,
     ) -> Result<Bytes> {
         let body = body.map(|body| Bytes::from(body.to_string())).unwrap_or_default();
-        let sent = self.transport.send(Request { method, target, body });
+        let sent = self.transport.send(Request { method, target, body, response_bytes_max });
         let response = tokio::time::timeout(limit, sent).await;
         let response = response.map_err(|_| ConnectError::Timeout(limit))??;
         let status = response.status;
@@ -169,8 +181,8 @@ struct Message {
 }
 
 #[derive(Deserialize)]
-struct Offsets {
-    offsets: Vec<ConnectorOffset>,
+struct Offsets<T> {
+    offsets: Vec<T>,
 }
 
 /// Either part is null if the connector was deleted during the request.

@@ -6,17 +6,23 @@ use std::pin::pin;
 use std::sync::Arc;
 
 use barnabas_runtime::network::Dialer;
+use bytes::Bytes;
 use futures::future::BoxFuture;
-use http_body_util::{BodyExt, Full, LengthLimitError, Limited};
+use http_body_util::{BodyExt, Full};
+use hyper::body::Incoming;
 use hyper::client::conn::http1::Builder;
 use hyper::header::{ACCEPT, CONTENT_TYPE, HOST, USER_AGENT};
 use hyper_util::rt::TokioIo;
+use tokio::sync::Semaphore;
 
 use crate::error::ConnectError;
 use crate::transport::{Request, Response, Transport};
 
-/// Maximum size of a response body: the configs and stack traces of a few thousand connectors.
-pub(crate) const BODY_BYTES_MAX: usize = 16 << 20;
+/// The memory for all responses that this process is receiving. Workers run their users' code, so
+/// they cannot be trusted to send little.
+static BUDGET: Semaphore = Semaphore::const_new(24 << 20);
+/// This much of each response is outside the budget, so that large ones cannot starve the others.
+const UNCOUNTED_MAX: usize = 64 << 10;
 const HEAD_BYTES_MAX: usize = 64 << 10;
 const JSON: &str = "application/json";
 
@@ -34,7 +40,7 @@ pub struct HttpTransport {
 impl Transport for HttpTransport {
     fn send(&self, request: Request) -> BoxFuture<'_, Result<Response, ConnectError>> {
         Box::pin(async move {
-            let (address, port) = &self.address;
+            let ((address, port), bytes_max) = (&self.address, request.response_bytes_max);
             let request = hyper::Request::builder()
                 .method(request.method)
                 .uri(request.target)
@@ -51,9 +57,7 @@ impl Transport for HttpTransport {
             let mut exchange = pin!(async {
                 let response = sender.send_request(request).await;
                 let (head, body) = response.map_err(|error| failure(&error))?.into_parts();
-                let body = Limited::new(body, BODY_BYTES_MAX).collect().await;
-                let body = body.map_err(|error| body_failure(&*error))?;
-                Ok(Response { status: head.status, body: body.to_bytes() })
+                Ok(Response { status: head.status, body: receive(body, bytes_max).await? })
             });
             tokio::select! {
                 biased;
@@ -66,11 +70,24 @@ impl Transport for HttpTransport {
     }
 }
 
-fn body_failure(error: &(dyn Error + 'static)) -> ConnectError {
-    if error.is::<LengthLimitError>() {
-        return ConnectError::Response(format!("it exceeds {} MiB", BODY_BYTES_MAX >> 20));
+async fn receive(mut body: Incoming, bytes_max: usize) -> Result<Bytes, ConnectError> {
+    let (mut received, mut permits) = (Vec::new(), Vec::new());
+    while let Some(frame) = body.frame().await {
+        let Ok(data) = frame.map_err(|error| failure(&error))?.into_data() else { continue };
+        let length = received.len() + data.len();
+        if length > bytes_max {
+            return Err(ConnectError::Response(format!("it exceeds {} KiB", bytes_max >> 10)));
+        }
+        if length > UNCOUNTED_MAX {
+            // Waiting could deadlock with other partly received responses.
+            let permit =
+                u32::try_from(data.len()).ok().and_then(|it| BUDGET.try_acquire_many(it).ok());
+            let busy = || ConnectError::Response("too many large responses at once".to_owned());
+            permits.push(permit.ok_or_else(busy)?);
+        }
+        received.extend_from_slice(&data);
     }
-    failure(error)
+    Ok(received.into())
 }
 
 fn failure(error: &dyn Error) -> ConnectError {

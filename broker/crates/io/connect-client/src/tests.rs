@@ -114,7 +114,7 @@ async fn sends_certificate_name_as_host_and_reads_until_close() {
 #[tokio::test]
 async fn rejects_oversized_responses() {
     let mut response = b"HTTP/1.1 200 OK\r\n\r\n".to_vec();
-    response.resize(response.len() + http::BODY_BYTES_MAX + 1, b' ');
+    response.resize(response.len() + (256 << 10) + 1, b' ');
     let (result, _) = serve(response).await.unwrap();
-    assert_eq!(result, Err(ConnectError::Response("it exceeds 16 MiB".to_owned())));
+    assert_eq!(result, Err(ConnectError::Response("it exceeds 256 KiB".to_owned())));
 }

@@ -23,6 +23,8 @@ pub struct Request {
     pub target: String,
     /// JSON, or empty.
     pub body: Bytes,
+    /// The maximum size of the response body.
+    pub response_bytes_max: usize,
 }
 
 /// A complete response.

@@ -123,6 +123,7 @@ impl WorkerState {
         let new =
             Stored { config: Config::new(), state: "RUNNING".into(), failure: None, starts: 0 };
         let stored = self.connectors.entry(name.to_owned()).or_insert(new);
+        assert!(stored.state != "PAUSED", "the paused tasks of {name} would keep their config");
         (stored.config, stored.failure, stored.starts) = (config, None, stored.starts + 1);
         stored
     }
@@ -143,12 +144,15 @@ impl WorkerState {
 
     fn listing(&self) -> Value {
         let entry = |stored: &Stored| {
+            let is_sink =
+                stored.config.get("connector.class").is_some_and(|it| it.contains("Sink"));
+            let type_ = if is_sink { "sink" } else { "source" };
             let state = if stored.failure.is_some() { "FAILED" } else { &stored.state };
             let task =
                 json!({"id": 0, "state": state, "worker_id": "w.a:1", "trace": stored.failure});
             let tasks = Vec::from_iter((stored.state != "STOPPED").then_some(task));
             let status =
-                json!({"connector": {"state": stored.state}, "tasks": tasks, "type": "source"});
+                json!({"connector": {"state": stored.state}, "tasks": tasks, "type": type_});
             json!({"info": {"config": stored.config}, "status": status})
         };
         self.connectors.iter().map(|(name, stored)| (name.clone(), entry(stored))).collect()

@@ -33,6 +33,7 @@ pub(super) struct World {
     /// `spec.secrets` of the KafkaConnect. The grant allows `db*`.
     pub secrets: Value,
     pub has_kubelet: bool,
+    pub has_workers: bool,
     pub now: Timestamp,
     context: &'static Context,
     operator: Connectors<'static>,
@@ -54,6 +55,7 @@ impl World {
             worker: Arc::default(),
             secrets: json!(["db*"]),
             has_kubelet: true,
+            has_workers: true,
             now: Timestamp::from_second(1_800_000_000).unwrap(),
             context,
             operator: Connectors::new(context, names()),
@@ -151,10 +153,15 @@ impl World {
         Runtime {
             connect: Arc::new(connect(&json!({"secrets": self.secrets}))),
             cluster: ClusterKey { namespace: "kafka".to_owned(), cluster: "events".to_owned() },
+            cluster_id: None,
             scope: AccessScope::Tenant(grant(&json!({}))),
             storage: storage(),
             client: client.map(|(name, value)| (name.to_owned(), value.to_owned())).into(),
-            workers: vec![Worker { pod: "w".to_owned(), pod_uid: "w".to_owned(), client: worker }],
+            workers: Vec::from_iter(self.has_workers.then(|| Worker {
+                pod: "w".to_owned(),
+                pod_uid: "w".to_owned(),
+                client: worker,
+            })),
             classes: classes.map(class).into(),
             is_changing: false,
         }

@@ -1,9 +1,8 @@
 use barnabas_crds::KafkaConnectStatus;
-use serde_json::{Value, json};
+use serde_json::json;
 
-use super::super::pod::Pods;
 use super::*;
-use crate::connect::testing::{connect, defaults, grant, names, storage};
+use crate::connect::testing::{connect, grant, storage};
 
 fn tenant() -> AccessScope {
     AccessScope::Tenant(grant(&json!({})))
@@ -70,22 +69,4 @@ fn limits_workers_per_namespace_without_revoking_any() {
     assert!(!fits(&sibling("an-older", 2, 0), 0) && fits(&sibling("newer", 2, 0), 0));
     assert!(!fits(&sibling("newer", 0, 2), 0), "workers count until they are gone");
     assert!(!fits(&sibling("newer", 2, 1), 1) && fits(&sibling("an-older", 3, 3), 2));
-}
-
-#[test]
-fn stops_workers_whose_images_lost_their_grant() {
-    let connect = connect(&json!({"plugins": [{"name": "a", "image": "ok/a"}]}));
-    for has_image_volumes in [false, true] {
-        let pods =
-            Pods { connect: &connect, names: &names(), defaults: &defaults(), has_image_volumes };
-        let pod = pods.template("").spec.unwrap();
-        let keeps = |changes: Value| {
-            may_keep_running(&pod, &AccessScope::Tenant(grant(&changes)), &["apache/kafka:1"])
-        };
-        assert!(keeps(json!({"connect": {"maxReplicas": 0}})));
-        assert!(
-            !keeps(json!({"connect": {"images": ["ok/b"]}})) && !keeps(json!({"connect": null}))
-        );
-        assert!(!may_keep_running(&pod, &AccessScope::Denied, &["apache/kafka:1", "ok/a"]));
-    }
 }

@@ -1,0 +1,78 @@
+//! Stops a mirror whose offsets do not belong to its source. No I/O.
+//!
+//! MirrorMaker seeks to its stored offsets in whatever cluster it reaches, and would skip records
+//! without an error. A stopped mirror is not measured, so it stays stopped until its spec changes.
+
+use barnabas_crds::KafkaMirrorStatus;
+use barnabas_crds::condition::STALLED;
+
+use crate::condition::Health;
+use crate::kafka::SourceLag;
+
+const IS_TARGET: &str = "SourceIsTarget";
+const CHANGED: &str = "SourceChanged";
+const OUT_OF_RANGE: &str = "OffsetsOutOfRange";
+const RESET: &str = "set state: stopped, run barnabas connector reset-offsets for the mirror's \
+                     source connector, and set state: running";
+
+/// The health of a mirror that must be stopped.
+pub(super) fn check(
+    (status, generation): (&KafkaMirrorStatus, Option<i64>),
+    sample: Option<&SourceLag>,
+    target_id: Option<&str>,
+) -> Option<Health> {
+    let mut conditions = status.conditions.iter().filter(|it| it.observed_generation == generation);
+    let held = conditions.find(|it| {
+        it.type_ == STALLED && [IS_TARGET, CHANGED, OUT_OF_RANGE].contains(&&*it.reason)
+    });
+    if let Some(held) = held {
+        return Some(Health::stalled(&held.reason, &held.message));
+    }
+    let (sample, known) = (sample?, status.source_cluster_id.as_deref());
+    let id = sample.cluster_id.as_deref();
+    if id.is_some() && id == target_id {
+        let message = "the source has the cluster ID of the target, so records would be copied in \
+                       a loop: correct source.bootstrapServers";
+        return Some(Health::stalled(IS_TARGET, message));
+    }
+    if let Some((id, known)) = id.zip(known).filter(|(id, known)| id != known) {
+        let message = format!(
+            "the source's cluster ID changed from {known} to {id}, so records may be skipped. To \
+             copy from the start, {RESET}"
+        );
+        return Some(Health::stalled(CHANGED, message));
+    }
+    let (topic, partition) = sample.overrun.as_ref()?;
+    let message = format!(
+        "{topic}-{partition} ends before the mirror's offset, so it was recreated or truncated, and \
+         records would be skipped. To copy from the start, {RESET}"
+    );
+    Some(Health::stalled(OUT_OF_RANGE, message))
+}
+
+#[cfg(test)]
+mod tests {
+    use jiff::Timestamp;
+
+    use super::*;
+
+    #[test]
+    fn stops_on_wrong_source_until_spec_changes() {
+        let known =
+            KafkaMirrorStatus { source_cluster_id: Some("old".into()), ..Default::default() };
+        let sample = |id: &str| SourceLag { cluster_id: Some(id.into()), ..SourceLag::default() };
+        let overrun = SourceLag { overrun: Some(("t".into(), 0)), ..sample("old") };
+        assert_eq!(check((&known, Some(1)), Some(&sample("old")), Some("target")), None);
+        assert_eq!(check((&Default::default(), Some(1)), Some(&SourceLag::default()), None), None);
+        for (sample, reason) in
+            [(sample("target"), IS_TARGET), (sample("new"), CHANGED), (overrun, OUT_OF_RANGE)]
+        {
+            let health = check((&known, Some(1)), Some(&sample), Some("target")).unwrap();
+            assert_eq!(health.stalled.as_deref(), Some(reason));
+            let conditions = health.conditions(&[], Some(1), Timestamp::UNIX_EPOCH);
+            let stalled = KafkaMirrorStatus { conditions, ..known.clone() };
+            assert_eq!(check((&stalled, Some(1)), None, None), Some(health));
+            assert_eq!(check((&stalled, Some(2)), None, None), None);
+        }
+    }
+}
