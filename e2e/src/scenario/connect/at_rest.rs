@@ -36,6 +36,12 @@ const BACKGROUND: [&str; 5] = [
 
 pub(super) fn run(workers: &Workers<'_>) -> Result<()> {
     create(workers)?;
+    workers.until("the Secret values of deleted connectors are removed", || {
+        let values = workers.fixture.get(&format!("secret/{}", workers.names.values_secret()))?;
+        let keys = Vec::from_iter(values["data"].as_object().into_iter().flatten().map(|it| it.0));
+        ensure!(keys.iter().all(|key| *key == "revision"), "it has {keys:?}");
+        Ok(())
+    })?;
     workers.request("PUT", ACCESS_LOG, Some(&json!({"level": "INFO"})))?;
     std::thread::sleep(SETTLING_TIME);
 

@@ -86,7 +86,7 @@ fn copy(workers: &Workers<'_>, source: &Apache, app: &User<'_>) -> Result<BTreeS
 
     let mut kcat = Command::new("kcat");
     kcat.args(["-b", &source.cluster.bootstrap().join(",")]);
-    let consumed = consume(&kcat, "earliest")?;
+    let mut consumed = consume(&kcat, "earliest")?;
     workers.until("the consumed records are copied", || {
         let copied: BTreeSet<usize> = numbers(&app.receive(TOPIC)?)?.into_iter().collect();
         ensure!(copied.is_superset(&consumed), "{} of {}", copied.len(), consumed.len());
@@ -99,6 +99,8 @@ fn copy(workers: &Workers<'_>, source: &Apache, app: &User<'_>) -> Result<BTreeS
     await_lag(workers, "has lag", |records| records >= 1000)?;
     workers.patch(MIRROR, &json!({"state": "running"}))?;
     workers.await_running(MIRROR)?;
+    // As before a real cut-over, the group catches up. Translation is coarse far from the end.
+    consumed.extend(consume(&kcat, "error")?);
     Ok(consumed)
 }
 

@@ -87,11 +87,16 @@ pub(super) fn plan(facts: &Facts<'_>) -> Plan {
         let configure = facts.config.map(|it| Step::Create(it.clone(), facts.desired.state));
         return Plan { configure, control: None };
     };
-    let target = if facts.is_revoked { TargetState::Stopped } else { facts.desired.state };
     let is_current = facts.config == Some(&live.config);
     let update =
         if live.status.state == State::Paused { Step::StopAndUpdate } else { Step::Update };
     let configure = facts.config.filter(|_| !is_current).cloned().map(update);
+    // A connector that is about to be paused is stopped instead, until it has its new config.
+    let defers_pause = facts.desired.state == TargetState::Paused
+        && configure.is_some()
+        && live.status.state != State::Paused;
+    let target =
+        if facts.is_revoked || defers_pause { TargetState::Stopped } else { facts.desired.state };
     let may_restart = facts.desired.auto_restart && facts.is_restart_due && has_failed(live);
     let control = match (live.status.state, target) {
         (State::Unassigned | State::Restarting, TargetState::Running) => None,
@@ -100,7 +105,6 @@ pub(super) fn plan(facts: &Facts<'_>) -> Plan {
             is_current.then_some(Step::SetState(target))
         }
         (_, TargetState::Running) => may_restart.then_some(Step::Restart),
-        (State::Stopped, TargetState::Paused) if configure.is_some() => None,
         (State::Failed, _) => Some(Step::SetStateAndRestart(target)),
         (state, _) => (state != state_of(target)).then_some(Step::SetState(target)),
     };

@@ -22,7 +22,7 @@ pub(super) const REVISION: &str = "revision";
 /// Below the 1 MiB limit of a Secret.
 const BYTES_MAX: usize = 900 << 10;
 /// How long an unreferenced file is kept. Task configs and failure traces can still refer to it.
-const GRACE: SignedDuration = SignedDuration::from_mins(5);
+const GRACE: SignedDuration = SignedDuration::from_mins(2);
 const FORMS: [(Form, char); 4] =
     [(Form::Text, 't'), (Form::Jaas, 'j'), (Form::File, 'f'), (Form::Cluster, 'c')];
 
