@@ -4,6 +4,7 @@ use std::error::Error;
 use std::iter;
 use std::pin::pin;
 use std::sync::Arc;
+use std::time::Duration;
 
 use barnabas_runtime::network::Dialer;
 use bytes::Bytes;
@@ -14,13 +15,17 @@ use hyper::client::conn::http1::Builder;
 use hyper::header::{ACCEPT, CONTENT_TYPE, HOST, USER_AGENT};
 use hyper_util::rt::TokioIo;
 use tokio::sync::Semaphore;
+use tokio::time::timeout;
 
 use crate::error::ConnectError;
 use crate::transport::{Request, Response, Transport};
 
-/// The memory for all responses that this process is receiving. Workers run their users' code, so
-/// they cannot be trusted to send little.
-static BUDGET: Semaphore = Semaphore::const_new(24 << 20);
+/// The memory for the responses that this process is receiving. Workers run their users' code, so
+/// they cannot be trusted to send little. Listings have their own pool, since all else needs them.
+static LISTINGS: Semaphore = Semaphore::const_new(16 << 20);
+static OTHERS: Semaphore = Semaphore::const_new(16 << 20);
+/// Limits how long an incomplete body holds memory.
+const RECEIVE_TIMEOUT: Duration = Duration::from_secs(10);
 /// This much of each response is outside the budget, so that large ones cannot starve the others.
 const UNCOUNTED_MAX: usize = 64 << 10;
 const HEAD_BYTES_MAX: usize = 64 << 10;
@@ -41,6 +46,7 @@ impl Transport for HttpTransport {
     fn send(&self, request: Request) -> BoxFuture<'_, Result<Response, ConnectError>> {
         Box::pin(async move {
             let ((address, port), bytes_max) = (&self.address, request.response_bytes_max);
+            let pool = if request.target.starts_with("/connectors?") { &LISTINGS } else { &OTHERS };
             let request = hyper::Request::builder()
                 .method(request.method)
                 .uri(request.target)
@@ -57,7 +63,9 @@ impl Transport for HttpTransport {
             let mut exchange = pin!(async {
                 let response = sender.send_request(request).await;
                 let (head, body) = response.map_err(|error| failure(&error))?.into_parts();
-                Ok(Response { status: head.status, body: receive(body, bytes_max).await? })
+                let body = timeout(RECEIVE_TIMEOUT, receive(body, bytes_max, pool)).await;
+                let body = body.map_err(|_| ConnectError::Timeout(RECEIVE_TIMEOUT))??;
+                Ok(Response { status: head.status, body })
             });
             tokio::select! {
                 biased;
@@ -70,7 +78,11 @@ impl Transport for HttpTransport {
     }
 }
 
-async fn receive(mut body: Incoming, bytes_max: usize) -> Result<Bytes, ConnectError> {
+async fn receive(
+    mut body: Incoming,
+    bytes_max: usize,
+    pool: &Semaphore,
+) -> Result<Bytes, ConnectError> {
     let (mut received, mut permits) = (Vec::new(), Vec::new());
     while let Some(frame) = body.frame().await {
         let Ok(data) = frame.map_err(|error| failure(&error))?.into_data() else { continue };
@@ -81,7 +93,7 @@ async fn receive(mut body: Incoming, bytes_max: usize) -> Result<Bytes, ConnectE
         if length > UNCOUNTED_MAX {
             // Waiting could deadlock with other partly received responses.
             let permit =
-                u32::try_from(data.len()).ok().and_then(|it| BUDGET.try_acquire_many(it).ok());
+                u32::try_from(data.len()).ok().and_then(|it| pool.try_acquire_many(it).ok());
             let busy = || ConnectError::Response("too many large responses at once".to_owned());
             permits.push(permit.ok_or_else(busy)?);
         }
