@@ -5,6 +5,7 @@
 
 use barnabas_crds::KafkaMirrorStatus;
 use barnabas_crds::condition::STALLED;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 
 use crate::condition::Health;
 use crate::kafka::SourceLag;
@@ -12,8 +13,6 @@ use crate::kafka::SourceLag;
 const IS_TARGET: &str = "SourceIsTarget";
 const CHANGED: &str = "SourceChanged";
 const OUT_OF_RANGE: &str = "OffsetsOutOfRange";
-const RESET: &str = "set state: stopped, run barnabas connector reset-offsets for the mirror's \
-                     source connector, and set state: running";
 
 /// The health of a mirror that must be stopped.
 pub(super) fn check(
@@ -21,10 +20,7 @@ pub(super) fn check(
     sample: Option<&SourceLag>,
     target_id: Option<&str>,
 ) -> Option<Health> {
-    let mut conditions = status.conditions.iter().filter(|it| it.observed_generation == generation);
-    let held = conditions.find(|it| {
-        it.type_ == STALLED && [IS_TARGET, CHANGED, OUT_OF_RANGE].contains(&&*it.reason)
-    });
+    let held = hold(&status.conditions).filter(|it| it.observed_generation == generation);
     if let Some(held) = held {
         return Some(Health::stalled(&held.reason, &held.message));
     }
@@ -32,22 +28,30 @@ pub(super) fn check(
     let id = sample.cluster_id.as_deref();
     if id.is_some() && id == target_id {
         let message = "the source has the cluster ID of the target, so records would be copied in \
-                       a loop: correct source.bootstrapServers";
+                       a loop: replace this with a KafkaMirror of another name and source";
         return Some(Health::stalled(IS_TARGET, message));
     }
     if let Some((id, known)) = id.zip(known).filter(|(id, known)| id != known) {
         let message = format!(
-            "the source's cluster ID changed from {known} to {id}, so records may be skipped. To \
-             copy from the start, {RESET}"
+            "the source's cluster ID changed from {known} to {id}, so records would be skipped: \
+             restore source.bootstrapServers, or copy from the start with a KafkaMirror of another \
+             name"
         );
         return Some(Health::stalled(CHANGED, message));
     }
     let (topic, partition) = sample.overrun.as_ref()?;
     let message = format!(
         "{topic}-{partition} ends before the mirror's offset, so it was recreated or truncated, and \
-         records would be skipped. To copy from the start, {RESET}"
+         records would be skipped: set state: stopped, remove this topic's offsets with \
+         barnabas connector reset-offsets --file, and set state: running"
     );
     Some(Health::stalled(OUT_OF_RANGE, message))
+}
+
+/// The condition with which [`check`] has stopped a mirror.
+pub(super) fn hold(conditions: &[Condition]) -> Option<&Condition> {
+    let reasons = [IS_TARGET, CHANGED, OUT_OF_RANGE];
+    conditions.iter().find(|it| it.type_ == STALLED && reasons.contains(&it.reason.as_str()))
 }
 
 #[cfg(test)]

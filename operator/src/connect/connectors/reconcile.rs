@@ -169,6 +169,13 @@ impl<'a> Connectors<'a> {
         Ok(())
     }
 
+    /// Replaces the last measurement of a connector.
+    #[cfg(test)]
+    pub(super) fn set_sample(&mut self, connector: &str, sample: crate::kafka::SourceLag) {
+        self.sampler.reset();
+        self.sampler.samples.insert(connector.to_owned(), Some(sample));
+    }
+
     /// The session of the current KafkaConnect. A recreated one gets a new session.
     async fn load<'s>(
         slot: &'s mut Option<(Option<String>, Session)>,

@@ -13,7 +13,7 @@ use kube::{Api, Resource, ResourceExt};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::status;
+use super::{guard, status};
 use crate::condition::Health;
 use crate::connect::context::Context;
 use crate::event::error_text;
@@ -181,7 +181,10 @@ impl Member for KafkaMirror {
             lag.map(|it| (count(it.topics), count(it.partitions))).unzip()
         };
         let (topics, partitions) = sample.map_or((before.topics, before.partitions), sizes);
-        let source_cluster_id = sample.flatten().and_then(|it| it.cluster_id.clone());
+        // The offsets belong to the first accepted source for good.
+        let accepted = sample.flatten().filter(|_| guard::hold(&new.conditions).is_none());
+        let source_cluster_id =
+            before.source_cluster_id.clone().or_else(|| accepted?.cluster_id.clone());
         let lag = new.lag(before.lag.as_ref());
         let mut connectors = new.connectors.into_iter();
         let source = connectors.next().unwrap_or_default();
@@ -189,7 +192,7 @@ impl Member for KafkaMirror {
             observed_generation: self.metadata.generation,
             conditions: new.conditions,
             lag,
-            source_cluster_id: source_cluster_id.or_else(|| before.source_cluster_id.clone()),
+            source_cluster_id,
             topics,
             partitions,
             mirror_maker: Some(MirrorMakerStatus { source, checkpoint: connectors.next() }),

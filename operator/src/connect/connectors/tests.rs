@@ -1,14 +1,13 @@
+mod mirror;
 mod model;
 mod worker;
 mod world;
 
-use barnabas_crds::KafkaMirror;
 use barnabas_crds::connector::ADOPT;
 use serde_json::{Value, json};
 
 use self::worker::{Fault, Stored};
 use self::world::{KIND, World};
-use crate::connect::testing::resource;
 
 fn with_password(secret: &str) -> Value {
     json!({"config": {"password": format!("${{secret:{secret}:password}}")}})
@@ -236,40 +235,4 @@ async fn derives_group_and_registry_settings() {
     assert_eq!(config["value.converter.schema.registry.url"], "https://registry");
     assert_eq!(world.resolved("out", "value.converter.basic.auth.user.info"), "user:worker-secret");
     assert!(!format!("{config:?}").contains("worker-secret"));
-}
-
-#[tokio::test(start_paused = true)]
-async fn runs_mirror_once_its_topics_exist() {
-    let mut world = World::new();
-    world.set_password("db-source", "a\"b\\");
-    let login = json!({"type": "plain", "secretName": "db-source", "username": "u"});
-    // The operator never dials this port, so the lag is not measured.
-    let source = json!({"bootstrapServers": "127.0.0.1:9091", "authentication": login, "tls": {}});
-    let spec = json!({"connectRef": {"name": "cdc"}, "source": source, "topics": ["shop.*"]});
-    let apply = |world: &World, changes: Value| {
-        let mirror: KafkaMirror = resource(("KafkaMirror", "old"), spec.clone(), &changes);
-        world.api.put("kafkamirrors", ("shop", "old"), json!(mirror));
-    };
-    apply(&world, json!({}));
-    world.run(20).await;
-    assert!(world.worker.state().connectors.is_empty());
-    for mut topic in world.api.list("kafkatopics") {
-        topic["status"] = json!({"topicId": "1"});
-        let name = topic["metadata"]["name"].as_str().unwrap().to_owned();
-        world.api.put("kafkatopics", ("shop", &name), topic);
-    }
-    world.run(20).await;
-    for name in ["old_source", "old_checkpoint"] {
-        let jaas = world.resolved(name, "source.cluster.sasl.jaas.config");
-        assert!(
-            jaas.ends_with(r#"PlainLoginModule required username="u" password="a\"b\\";"#),
-            "{jaas}"
-        );
-        assert_eq!(world.resolved(name, "target.cluster.sasl.jaas.config"), "worker-secret");
-        assert_eq!(world.resolved(name, "source.cluster.alias"), "shop.cdc-connect-Mirror-old");
-        assert_eq!(world.resolved(name, "topics"), r"shop\..*");
-    }
-    apply(&world, json!({"groups": []}));
-    world.run(20).await;
-    assert!(world.worker.state().connectors.keys().eq(["old_source"]));
 }

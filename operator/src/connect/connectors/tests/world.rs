@@ -36,7 +36,7 @@ pub(super) struct World {
     pub has_workers: bool,
     pub now: Timestamp,
     context: &'static Context,
-    operator: Connectors<'static>,
+    pub operator: Connectors<'static>,
 }
 
 impl World {
@@ -153,7 +153,7 @@ impl World {
         Runtime {
             connect: Arc::new(connect(&json!({"secrets": self.secrets}))),
             cluster: ClusterKey { namespace: "kafka".to_owned(), cluster: "events".to_owned() },
-            cluster_id: None,
+            cluster_id: Some("target".to_owned()),
             scope: AccessScope::Tenant(grant(&json!({}))),
             storage: storage(),
             client: client.map(|(name, value)| (name.to_owned(), value.to_owned())).into(),
