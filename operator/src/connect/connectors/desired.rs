@@ -198,11 +198,15 @@ pub(super) fn config_error(field: &str, message: String) -> ConfigError {
 /// config topic.
 fn is_inline_secret(name: &str, text: &str) -> bool {
     let is_literal = |value: &str| !value.is_empty() && !value.starts_with("${");
-    if name.ends_with("jaas.config") {
-        let values = text.split("password=").skip(1);
-        return values.map(|value| value.trim_start_matches(['"', '\''])).any(is_literal);
-    }
+    // A JAAS option, or a parameter of a URL such as JDBC's.
+    let separators: &[char] =
+        if name.ends_with("jaas.config") { &[' ', '\n'] } else { &['?', '&', ';'] };
+    let mut options = text.split(separators).skip(1).filter_map(|it| it.strip_prefix("password="));
+    let authority = text.split_once("://").and_then(|(_, rest)| rest.split('/').next());
+    let user_info = authority.and_then(|it| it.rsplit_once('@')).map(|(user_info, _)| user_info);
     (name == "password" || name.ends_with(".password")) && is_literal(text)
+        || options.any(|value| is_literal(value.trim_start_matches(['"', '\''])))
+        || user_info.is_some_and(|it| it.contains(':') && !it.ends_with('}'))
 }
 
 /// Finds a class by its name, or by an alias that Connect accepts.
@@ -253,5 +257,29 @@ fn add_defaults(config: &mut Config, name: &str, class: &ConnectorClass, runtime
     }
     for (name, value) in defaults {
         config.entry(name).or_insert(value);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn finds_passwords_in_plain_text() {
+        for (name, text) in [
+            ("db.password", "PW"),
+            ("a.sasl.jaas.config", r#"M required username="u" password="PW";"#),
+            ("url", "jdbc:postgresql://db/shop?user=u&password=PW"),
+            ("url", "mongodb://u:PW@db:27017/shop"),
+        ] {
+            assert!(is_inline_secret(name, text), "{text}");
+            assert!(
+                !is_inline_secret(name, &text.replace("PW", "${secret:db:password}")),
+                "{text}"
+            );
+        }
+        for text in ["SELECT 1 WHERE password='a'", "https://db:443/a@b", "abfs://data@host"] {
+            assert!(!is_inline_secret("query", text), "{text}");
+        }
     }
 }
