@@ -53,11 +53,11 @@ pub(super) struct Runtime {
 /// What the namespace of a KafkaConnect may do.
 #[derive(Clone, Debug)]
 pub(super) enum AccessScope {
-    /// It is the namespace of the KafkaCluster.
+    /// The namespace of the KafkaCluster.
     Owner,
-    /// A KafkaTenant selects it. The grant need not allow Connect.
+    /// A namespace that a KafkaTenant selects. The grant need not allow Connect.
     Tenant(Grant),
-    /// No KafkaTenant selects it.
+    /// A namespace that no KafkaTenant selects.
     Denied,
 }
 

@@ -87,6 +87,9 @@ impl Pipeline<'_> {
             }),
             ("REST requires a certificate", &|| isolation::requires_certificate(workers)),
             ("the grant is enforced", &|| isolation::enforces_grant(workers)),
+            ("workers stop without a grant", &|| {
+                isolation::stops_ungranted_workers(self.platform, workers)
+            }),
         ])
     }
 

@@ -114,3 +114,27 @@ pub(super) fn enforces_grant(workers: &Workers<'_>) -> Result<()> {
     ensure!(!values["data"].to_string().contains(&copied), "the workers got the Secret's value");
     Ok(())
 }
+
+/// Workers stop when their image loses its grant, and when their KafkaConnect is deleted without
+/// them. This deletes the KafkaConnect.
+pub(super) fn stops_ungranted_workers(platform: &Fixture<'_>, workers: &Workers<'_>) -> Result<()> {
+    let set_images = |images: &serde_json::Value| {
+        let patch = json!({"spec": {"connect": {"images": images}}}).to_string();
+        platform.kubectl(&["patch", "kafkatenant/shop", "--type=merge", "-p", &patch])
+    };
+    let await_pods = |count: usize| {
+        workers.until(&format!("{count} workers exist"), || {
+            let pods = workers.pods()?;
+            ensure!(pods.len() == count, "{pods:?}");
+            Ok(())
+        })
+    };
+    let granted = platform.get("kafkatenant/shop")?["spec"]["connect"]["images"].take();
+    set_images(&json!([]))?;
+    workers.await_reason("kafkaconnect/cdc", "Stalled", "ImageNotGranted")?;
+    await_pods(0)?;
+    set_images(&granted)?;
+    await_pods(2)?;
+    workers.fixture.kubectl(&["delete", "kafkaconnect/cdc", "--cascade=orphan"])?;
+    await_pods(0).map(drop)
+}

@@ -113,7 +113,7 @@ async fn client_properties(
 }
 
 /// Updates the ACLs of an existing KafkaUser, so that a narrower `access` takes effect even while
-/// the rest of the spec is rejected. Errors surface once the spec is accepted.
+/// the rest of the spec is rejected.
 pub(super) async fn update_user(
     context: &Context,
     (connect, names): (&KafkaConnect, &ConnectNames),
@@ -124,7 +124,9 @@ pub(super) async fn update_user(
     let api = Api::<KafkaUser>::namespaced(client.clone(), &names.namespace);
     let Ok(Some(found)) = parent.get(&api, &names.workers()).await else { return };
     let user = access::user((connect, names), found.spec.authentication.type_, storage, grant);
-    let _ = parent.ensure(client, user).await;
+    if let Err(Health { message, .. }) = parent.ensure(client, user).await {
+        tracing::warn!(names.namespace, names.name, error = message, "failed to update the ACLs");
+    }
 }
 
 fn is_ready(user: &KafkaUser) -> Result<bool, Health> {

@@ -14,6 +14,7 @@ use serde_json::json;
 use crate::connect::context::Stores;
 use crate::connect::patterns::matches_any;
 use crate::connect::runtime::AccessScope;
+use crate::event::error_text;
 use crate::k8s::api_server::api;
 use crate::k8s::apply::merge_patch;
 use crate::k8s::ownership::MANAGED;
@@ -90,7 +91,11 @@ pub(in crate::connect) async fn stop_orphans(
             && is_orphan(stateful_set.annotations(), &names.namespace, owner.as_deref())
         {
             tracing::info!(names.namespace, names.name, "stopping workers without a KafkaConnect");
-            stop(client, &stateful_set).await?;
+            // One rejected patch must not shield the other orphans.
+            if let Err(error) = stop(client, &stateful_set).await {
+                let error = error_text(&error);
+                tracing::warn!(names.namespace, names.name, error, "failed to stop the workers");
+            }
         }
     }
     Ok(())
