@@ -22,6 +22,8 @@ const MIRROR: &str = "kafkamirror/strimzi";
 const TOPIC: &str = "orders";
 const PARTITIONS: i32 = 3;
 const GROUP: &str = "billing";
+/// MirrorMaker's `offset.lag.max`: the records per partition that a caught-up group may repeat.
+const OFFSET_LAG_MAX: u64 = 100;
 /// Records per partition and round of the load.
 const BATCH: usize = 10;
 
@@ -45,7 +47,7 @@ fn migrate(workers: &Workers<'_>, source: &Apache, app: &User<'_>) -> Result<()>
     producer.create_topic(TOPIC, PARTITIONS, &[])?;
     let mut written = 0;
     let write = || produce(&mut producer, &mut written);
-    let before = under_load(Duration::from_millis(150), write, || copy(workers, source, app))?;
+    let mut before = under_load(Duration::from_millis(150), write, || copy(workers, source, app))?;
 
     let stopped_at = Instant::now();
     let mirror = await_lag(workers, "has no lag", |records| records == 0)?;
@@ -54,6 +56,15 @@ fn migrate(workers: &Workers<'_>, source: &Apache, app: &User<'_>) -> Result<()>
     fixture.log(&format!("no lag {:.0?} after the load stopped", stopped_at.elapsed()));
     let verify = ["mirror", "verify", "strimzi", "--wait", "2m"];
     fixture.log(process::output(fixture.barnabas()?.args(verify))?.trim_end());
+    // As the manual advises, the group catches up. Translation is coarse far from the end.
+    before.extend(consume(&source_kcat(source), "error")?);
+    workers.until("the group's last offsets are translated", || {
+        let report = process::output(fixture.barnabas()?.args(verify).args(["--output", "json"]))?;
+        let report: Value = serde_json::from_str(&report)?;
+        let is_close = |it: &Value| it["repeated"].as_u64().is_some_and(|it| it <= OFFSET_LAG_MAX);
+        ensure!(report["groups"].as_array().is_some_and(|it| it.iter().all(is_close)), "{report}");
+        Ok(())
+    })?;
     let mut copied = numbers(&app.receive(TOPIC)?)?;
     copied.sort_unstable();
     ensure!(copied.iter().copied().eq(0..written), "{} copies of {written} records", copied.len());
@@ -71,7 +82,8 @@ fn migrate(workers: &Workers<'_>, source: &Apache, app: &User<'_>) -> Result<()>
         after.len()
     );
     fixture.log(&summary);
-    ensure!(lost == 0 && repeated < before.len(), "{summary}");
+    let repeats_max = OFFSET_LAG_MAX * u64::try_from(PARTITIONS)?;
+    ensure!(lost == 0 && u64::try_from(repeated)? <= repeats_max, "{summary}");
     Ok(())
 }
 
@@ -84,9 +96,7 @@ fn copy(workers: &Workers<'_>, source: &Apache, app: &User<'_>) -> Result<BTreeS
     workers.await_running(MIRROR)?;
     fixture.log(&format!("mirror apply to Ready: {:.0?}", started_at.elapsed()));
 
-    let mut kcat = Command::new("kcat");
-    kcat.args(["-b", &source.cluster.bootstrap().join(",")]);
-    let mut consumed = consume(&kcat, "earliest")?;
+    let consumed = consume(&source_kcat(source), "earliest")?;
     workers.until("the consumed records are copied", || {
         let copied: BTreeSet<usize> = numbers(&app.receive(TOPIC)?)?.into_iter().collect();
         ensure!(copied.is_superset(&consumed), "{} of {}", copied.len(), consumed.len());
@@ -99,9 +109,13 @@ fn copy(workers: &Workers<'_>, source: &Apache, app: &User<'_>) -> Result<BTreeS
     await_lag(workers, "has lag", |records| records >= 1000)?;
     workers.patch(MIRROR, &json!({"state": "running"}))?;
     workers.await_running(MIRROR)?;
-    // As before a real cut-over, the group catches up. Translation is coarse far from the end.
-    consumed.extend(consume(&kcat, "error")?);
     Ok(consumed)
+}
+
+fn source_kcat(source: &Apache) -> Command {
+    let mut kcat = Command::new("kcat");
+    kcat.args(["-b", &source.cluster.bootstrap().join(",")]);
+    kcat
 }
 
 fn await_lag(workers: &Workers<'_>, what: &str, predicate: fn(i64) -> bool) -> Result<Value> {
