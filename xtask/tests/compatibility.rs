@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 
 use barnabas_e2e::suites::Suite;
-use barnabas_e2e::{client_matrix, frameworks, tools};
+use barnabas_e2e::{client_matrix, frameworks, scenario, tools};
 use clap::ValueEnum;
 
 const POM: (&str, &str) = ("e2e/clients/java/pom.xml", "<kafka.version>");
@@ -102,6 +102,7 @@ fn every_check_has_a_row() {
         .map(|name| format!("clients {name}"))
         .chain(frameworks::names().map(|name| format!("frameworks {name}")))
         .chain(tools::names().map(|name| format!("tools {name}")))
+        .chain(scenario::with_connect().into_iter().map(|name| format!("scenarios {name}")))
         .chain(suites)
         .chain(["scenarios", "test kind", "test drop-in", "test serializers"].map(str::to_owned))
         .collect();
