@@ -162,10 +162,27 @@ metadata:
     app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
-# A KafkaConnect runs images and reads Secrets of its namespace, both of which `edit` already allows.
 rules:
 - apiGroups: [kafka.barnabas.dev]
-  resources: [kafkaconnectors, kafkaconnects, kafkamirrors, kafkaschemas, kafkatopics, kafkausers]
+  resources: [kafkaschemas, kafkatopics, kafkausers]
+  verbs: [get, list, watch, create, update, patch, delete, deletecollection]
+---
+# Source: barnabas-operator/templates/user-facing-roles.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: barnabas-operator-connect
+  labels:
+    app.kubernetes.io/name: barnabas-operator
+    app.kubernetes.io/instance: barnabas-operator
+    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/managed-by: Helm
+    rbac.authorization.k8s.io/aggregate-to-edit: "true"
+# A separate role, because a KafkaConnect runs images and reads Secrets of its namespace. The
+# built-in `edit` already allows both.
+rules:
+- apiGroups: [kafka.barnabas.dev]
+  resources: [kafkaconnectors, kafkaconnects, kafkamirrors]
   verbs: [get, list, watch, create, update, patch, delete, deletecollection]
 ---
 # Source: barnabas-operator/templates/user-facing-roles.yaml

@@ -98,6 +98,35 @@ fn aggregated_roles_edit_all_kinds_but_clusters_and_tenants() {
     }
 }
 
+/// The `-edit` role can be bound to people who may not run pods.
+#[test]
+fn connect_kinds_have_their_own_role() {
+    let objects = objects();
+    for (name, expected) in [
+        ("barnabas-operator-edit", ["kafkaschemas", "kafkatopics", "kafkausers"]),
+        ("barnabas-operator-connect", ["kafkaconnectors", "kafkaconnects", "kafkamirrors"]),
+    ] {
+        let role = objects.iter().find(|object| object["metadata"]["name"] == name).unwrap();
+        let rules = role["rules"].as_array().unwrap().iter();
+        let resources: Vec<Value> = rules.map(|rule| rule["resources"].clone()).collect();
+        assert_eq!(resources, [json!(expected)], "{name}");
+    }
+}
+
+#[test]
+fn default_connect_image_matches_operator() {
+    let read = |path| std::fs::read_to_string(barnabas_testkit::repository().join(path)).unwrap();
+    let source = read("operator/src/lib.rs");
+    let (_, rest) = source.split_once("const CONNECT_IMAGE: &str = \"").unwrap();
+    let (image, _) = rest.split_once('"').unwrap();
+    let helpers = read("charts/barnabas-operator/templates/_helpers.tpl");
+    assert!(helpers.contains(&format!("\"{image}\"")), "the chart does not default to {image}");
+    let operator = operator();
+    let variables = operator["containers"][0]["env"].as_array().unwrap();
+    let expected = json!({"name": "BARNABAS_CONNECT_IMAGE", "value": image});
+    assert!(variables.contains(&expected), "{variables:?}");
+}
+
 #[test]
 fn operator_watches_every_kind_and_writes_its_status() {
     let objects = objects();
@@ -134,7 +163,10 @@ fn aggregated_resources(role: &str, verb: &str) -> Vec<Value> {
     let roles = objects.iter().filter(|object| object["metadata"]["labels"][&label] == "true");
     let rules = roles.flat_map(|role| role["rules"].as_array().unwrap());
     let with_verb = rules.filter(|rule| rule["verbs"].as_array().unwrap().contains(&json!(verb)));
-    with_verb.flat_map(|rule| rule["resources"].as_array().unwrap()).cloned().collect()
+    let mut resources: Vec<Value> =
+        with_verb.flat_map(|rule| rule["resources"].as_array().unwrap()).cloned().collect();
+    resources.sort_by_key(Value::to_string);
+    resources
 }
 
 /// The type of each value that the schema has.

@@ -33,10 +33,25 @@ metadata:
     {{- if .Values.aggregateClusterRoles }}
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     {{- end }}
-# A KafkaConnect runs images and reads Secrets of its namespace, both of which `edit` already allows.
 rules:
 - apiGroups: [kafka.barnabas.dev]
-  resources: [kafkaconnectors, kafkaconnects, kafkamirrors, kafkaschemas, kafkatopics, kafkausers]
+  resources: [kafkaschemas, kafkatopics, kafkausers]
+  verbs: [get, list, watch, create, update, patch, delete, deletecollection]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: {{ .Release.Name }}-connect
+  labels:
+    {{- include "operator.labels" . | nindent 4 }}
+    {{- if .Values.aggregateClusterRoles }}
+    rbac.authorization.k8s.io/aggregate-to-edit: "true"
+    {{- end }}
+# A separate role, because a KafkaConnect runs images and reads Secrets of its namespace. The
+# built-in `edit` already allows both.
+rules:
+- apiGroups: [kafka.barnabas.dev]
+  resources: [kafkaconnectors, kafkaconnects, kafkamirrors]
   verbs: [get, list, watch, create, update, patch, delete, deletecollection]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
