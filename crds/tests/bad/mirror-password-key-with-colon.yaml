@@ -6,5 +6,6 @@ spec:
   connectRef: {name: cdc}
   source:
     bootstrapServers: old.invalid:9092
+    tls: {}
     authentication: {type: plain, secretName: old, passwordKey: 'a:b'}
   topics: [orders]
