@@ -128,9 +128,10 @@ pub(crate) enum Command {
     Approve(Approve),
     /// Convert Strimzi resources to Barnabas resources.
     ///
-    /// Reads a Kafka resource and its KafkaNodePools, KafkaTopics and KafkaUsers from a namespace
-    /// or from files, and prints the result without applying it. Settings that have no equivalent
-    /// are listed on stderr with a suggested action.
+    /// Reads a Kafka resource and its KafkaNodePools, KafkaTopics and KafkaUsers, and any
+    /// KafkaConnect, KafkaConnector and KafkaMirrorMaker2, from a namespace or from files, and
+    /// prints the result without applying it. Settings that have no equivalent are listed on stderr
+    /// with a suggested action.
     ImportStrimzi(ImportStrimzi),
     /// Print a shell completion script for commands, topics and groups.
     Completion {
@@ -207,6 +208,15 @@ mod tests {
         assert!(parses("produce t --size 100 --acks 1 --rate 5") && parses("e2e t --rate 5"));
         for line in ["consume t --size 100", "consume t --acks 1", "consume --rate 5"] {
             assert!(!parses(line), "{line}");
+        }
+    }
+
+    #[test]
+    fn import_strimzi_help_names_connect_kinds() {
+        let help = Arguments::try_parse_from(["barnabas", "import-strimzi", "--help"]);
+        let help = help.err().unwrap().to_string();
+        for kind in ["KafkaConnect,", "KafkaConnector", "KafkaMirrorMaker2"] {
+            assert!(help.contains(kind), "{kind} in {help}");
         }
     }
 

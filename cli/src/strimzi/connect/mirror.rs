@@ -26,8 +26,16 @@ const EXCLUDED_GROUPS: &str = "connect-.*";
 const CONVERTED: &str = "topics topics.exclude topics.blacklist groups groups.exclude \
     groups.blacklist replication.policy.class sync.group.offsets.enabled sync.topic.acls.enabled";
 /// Prefixes of the other configs that the operator sets.
-const MANAGED: [&str; 4] =
-    ["topics", "groups", "replication.policy.", "offset-syncs.topic.location"];
+const MANAGED: [&str; 6] = [
+    "topics",
+    "topic.filter.",
+    "groups",
+    "group.filter.",
+    "replication.policy.",
+    "offset-syncs.topic.location",
+];
+/// The operator rejects a config whose name has one of these as a dot-separated part.
+const CONNECTION_PARTS: [&str; 4] = ["bootstrap", "security", "sasl", "ssl"];
 const RENAMES: &str = "its replication policy renames topics, and a KafkaMirror keeps their names. \
     Keep it on Strimzi with the new cluster as its target, or write KafkaConnectors for \
     MirrorMaker's classes. If the names may change, set `replication.policy.class` to \
@@ -183,6 +191,12 @@ fn settings(object: &mut Object, at: &str, spec: &mut Value, converter: &mut Val
     if !acls.is_some_and(|it| it.eq_ignore_ascii_case("false")) {
         object.note(&source, &Value::Null, "ACLs are no longer copied: declare them in KafkaUsers");
     }
+    if config(object.peek(at), SOURCE, "sync.topic.configs.enabled").is_none() {
+        let text = "topic configs are now copied only when a topic is created: declare later \
+                    changes in KafkaTopics, or set `sync.topic.configs.enabled: true` in \
+                    `mirrorMaker.sourceConfig`";
+        object.note(&source, &Value::Null, text);
+    }
     let state = connector::state(object, &source);
     put(spec, "state", json!(state));
     let tasks = connector::tasks(object, &source);
@@ -212,8 +226,9 @@ fn connector_config(object: &mut Object, at: &str, converter: &mut ValueConverte
         if CONVERTED.split(' ').any(|it| it == name) {
             return false;
         }
-        let is_managed =
-            name.contains(".cluster.") || MANAGED.iter().any(|it| name.starts_with(it));
+        let is_managed = name.contains(".cluster.")
+            || MANAGED.iter().any(|it| name.starts_with(it))
+            || name.split('.').any(|part| CONNECTION_PARTS.contains(&part));
         if is_managed {
             let text = "left out: the operator sets it from the KafkaMirror's fields";
             object.note(&entry_path(&path, name), &Value::Null, text);

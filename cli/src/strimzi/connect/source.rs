@@ -35,6 +35,9 @@ pub(super) fn convert(cluster: &Value, namespace: &str) -> Result<Value, &'stati
     }
     let has_tls = !source["tls"].is_null();
     put(&mut source, "authentication", authentication(&cluster["authentication"], has_tls)?);
+    if sends_plain_password(cluster) {
+        source["allowPlaintext"] = json!(true);
+    }
     Ok(source)
 }
 
@@ -52,6 +55,11 @@ pub(super) fn take(object: &mut Object, at: &str) {
         };
         object.note(&path, &Value::Null, text);
     }
+    if sends_plain_password(object.peek(at)) {
+        let text = "sends the password unencrypted, so the KafkaMirror gets \
+                    `source.allowPlaintext: true`: set `source.tls` instead if the source has TLS";
+        object.note(&format!("{at}/authentication"), &Value::Null, text);
+    }
     for field in CONVERTED {
         object.take(&format!("{at}/{field}"));
     }
@@ -68,6 +76,10 @@ pub(super) fn take(object: &mut Object, at: &str) {
                     `source.consumer.`";
         object.note(&entry_path(&path, name), &Value::Null, text);
     }
+}
+
+fn sends_plain_password(cluster: &Value) -> bool {
+    cluster["authentication"]["type"] == "plain" && cluster["tls"].is_null()
 }
 
 /// Validates `HOST:PORT`. Qualifies a Service name, because the mirror runs in another namespace.

@@ -104,6 +104,60 @@ fn does_not_drop_source_authentication() {
 }
 
 #[test]
+fn allows_plaintext_only_for_plain_without_tls() {
+    for (kind, tls, expected) in [
+        ("plain", Value::Null, json!(true)),
+        ("plain", json!({}), Value::Null),
+        ("scram-sha-512", Value::Null, Value::Null),
+    ] {
+        let (resources, notes) = changed(MIRROR, |all| {
+            let source = &mut all[0]["spec"]["clusters"][0];
+            source["authentication"]["type"] = json!(kind);
+            source["tls"] = tls;
+        });
+        assert_eq!(resources[1]["spec"]["source"]["allowPlaintext"], expected);
+        assert_eq!(notes.contains("sends the password unencrypted"), !expected.is_null());
+    }
+}
+
+#[test]
+fn notes_config_sync_unless_it_is_explicit() {
+    let (name, note) = ("sync.topic.configs.enabled", "copied only when a topic is created");
+    let converted = |value: Option<bool>| {
+        changed(MIRROR, |all| {
+            all.remove(0);
+            if let Some(value) = value {
+                all[0]["spec"]["mirrors"][0]["sourceConnector"]["config"][name] = json!(value);
+            }
+        })
+    };
+    assert_has(&converted(None).1, &[note]);
+    let (resources, notes) = converted(Some(true));
+    assert_eq!(resources[1]["spec"]["mirrorMaker"]["sourceConfig"][name], true);
+    assert!(!notes.contains(note), "{notes}");
+}
+
+#[test]
+fn drops_mirror_configs_that_the_operator_rejects() {
+    for name in [
+        "producer.override.bootstrap.servers",
+        "source.consumer.security.protocol",
+        "target.admin.sasl.mechanism",
+        "ssl.protocol",
+        "topic.filter.option",
+        "group.filter.option",
+    ] {
+        let (resources, notes) = changed(MIRROR, |all| {
+            for connector in ["sourceConnector", "checkpointConnector"] {
+                all[0]["spec"]["mirrors"][0][connector]["config"][name] = json!("hunter2");
+            }
+        });
+        assert_eq!(resources, accepted("mirror"), "{name}");
+        assert_has(&notes, &[&format!("config.{name}: left out")]);
+    }
+}
+
+#[test]
 fn skips_connectors_without_usable_workers() {
     let (resources, notes) =
         changed(CONNECT, |all| all[1]["spec"]["bootstrapServers"] = json!("cloud.example:9092"));
