@@ -4,6 +4,7 @@ mod comparison;
 mod outcome;
 mod partition;
 mod progress;
+mod retention;
 mod survey;
 mod verify;
 
@@ -18,6 +19,7 @@ use kube::ResourceExt;
 use kube::api::DynamicObject;
 use serde::de::DeserializeOwned;
 
+use self::outcome::Tolerance;
 use self::verify::Verification;
 use crate::connection::{ConnectionArguments, Connector};
 use crate::error::{Error, Result};
@@ -31,7 +33,8 @@ pub(crate) enum MirrorCommand {
     /// Compare the topics, records and group offsets on both sides of a KafkaMirror.
     ///
     /// Reads every committed record from both clusters, and changes nothing. Exits with 3 unless
-    /// all records that the source had at the start are copied, and no group would skip a record.
+    /// all records that the source had at the start are copied, the target keeps them as long as
+    /// the source, and no group would skip a record.
     Verify(Verify),
 }
 
@@ -45,6 +48,9 @@ pub(crate) struct Verify {
     /// Accept records that were copied more than once.
     #[arg(long)]
     allow_duplicates: bool,
+    /// Accept topics whose retention or cleanup policy keeps less in the target, or is unknown.
+    #[arg(long)]
+    allow_shorter_retention: bool,
     /// Profile of the source cluster (default: the KafkaMirror's address and Secrets).
     #[arg(long, value_name = "NAME", conflicts_with = "source_properties")]
     source_profile: Option<String>,
@@ -73,7 +79,7 @@ pub(crate) async fn run(
     let source = match explicit(&verify.source_profile, &verify.source_properties) {
         Some(arguments) => Box::pin(arguments.connector()).await,
         None => {
-            let resolved = kubernetes.mirror_source(&mirror.source, &connect.secrets);
+            let resolved = kubernetes.mirror_source(&mirror.source, &resource);
             Box::pin(resolved).await.and_then(|it| Connector::new(&it))
         }
     };
@@ -92,7 +98,11 @@ pub(crate) async fn run(
         groups: mirror.group_filter(&storage),
         wait: verify.wait.unwrap_or_default(),
     };
-    Ok(Box::pin(verification.run()).await?.report(verify.allow_duplicates))
+    let tolerance = Tolerance {
+        duplicates: verify.allow_duplicates,
+        shorter_retention: verify.allow_shorter_retention,
+    };
+    Ok(Box::pin(verification.run()).await?.report(tolerance))
 }
 
 /// Names the cluster that failed. The usual advice is replaced, because its flags do not apply.

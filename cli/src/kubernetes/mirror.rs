@@ -2,24 +2,30 @@
 
 use std::sync::Arc;
 
+use barnabas_crds::condition::{READY, RECONCILING, STALLED};
 use barnabas_crds::mirror::{MirrorSource, NameFilter, SourceAuthentication};
 use barnabas_runtime::network::{Dialer, TcpDialer};
 use barnabas_security::sasl::{Mechanism, Secret};
+use kube::ResourceExt;
+use kube::api::DynamicObject;
 
 use super::services::ClusterDialer;
-use super::{KubernetesArguments, Namespace, ResolvedConnection};
+use super::{KubernetesArguments, Namespace, ResolvedConnection, condition, items};
 use crate::error::{Error, Result};
 use crate::properties::{Properties, from_password};
 
+/// Reasons of `Reconciling` that the operator reports only for an accepted spec.
+const ACCEPTED_REASONS: [&str; 2] = ["Rolling", "Starting"];
+
 impl KubernetesArguments {
-    /// `allowed` is `spec.secrets` of the KafkaConnect.
+    /// Reads only Secrets that the KafkaConnect `connect` may use.
     pub(crate) async fn mirror_source(
         &self,
         source: &MirrorSource,
-        allowed: &[String],
+        connect: &DynamicObject,
     ) -> Result<ResolvedConnection> {
         let namespace = self.namespace().await?;
-        let properties = properties(&namespace, source, allowed).await?;
+        let properties = properties(&namespace, source, connect).await?;
         let dialer: Arc<dyn Dialer> = if Box::pin(self.server()).await?.is_in_cluster {
             Arc::new(TcpDialer)
         } else {
@@ -33,12 +39,11 @@ impl KubernetesArguments {
 async fn properties(
     namespace: &Namespace,
     source: &MirrorSource,
-    allowed: &[String],
+    connect: &DynamicObject,
 ) -> Result<Properties> {
     // The KafkaMirror's author must not get other Secrets sent to an address of their choice.
-    let allowed = NameFilter { include: allowed.to_vec(), exclude: Vec::new() };
     let read = async |name: &str| {
-        if !allowed.selects(name) {
+        if !allowed_secrets(connect)?.selects(name) {
             let text =
                 format!("Secret {name} is not allowed: add it to the KafkaConnect's secrets");
             return Err(Error::Failed(text));
@@ -74,6 +79,27 @@ async fn properties(
         .with("bootstrap.servers", source.bootstrap_servers.clone()))
 }
 
+/// Returns `spec.secrets` if the operator has accepted it. A tenant can write any list there, and
+/// only the status shows whether its KafkaTenant allows that list.
+fn allowed_secrets(connect: &DynamicObject) -> Result<NameFilter> {
+    let observed = connect.data["status"]["observedGeneration"].as_i64();
+    let active = |kind| condition(&connect.data, kind).filter(|it| it["status"] == "True");
+    let is_accepted = observed.is_some()
+        && observed == connect.metadata.generation
+        && active(READY).is_some()
+        && active(STALLED).is_none()
+        && active(RECONCILING).is_none_or(|it| ACCEPTED_REASONS.iter().any(|r| it["reason"] == *r));
+    if !is_accepted {
+        let name = connect.name_any();
+        return Err(Error::Failed(format!(
+            "KafkaConnect {name} is not ready with its current spec, so its Secrets are not used: \
+             fix what `barnabas why kafkaconnect/{name}` reports"
+        )));
+    }
+    let names = items(&connect.data["spec"]["secrets"]).filter_map(serde_json::Value::as_str);
+    Ok(NameFilter { include: names.map(str::to_owned).collect(), exclude: Vec::new() })
+}
+
 #[cfg(test)]
 mod tests {
     use base64::Engine;
@@ -83,7 +109,25 @@ mod tests {
     use super::*;
     use crate::kubernetes::mock::serve;
 
+    const RUNNING: [&str; 3] = [READY, "True", "Running"];
+
+    /// A KafkaConnect of generation 2.
+    fn connect(allowed: &str, observed: Option<i64>, conditions: &[[&str; 3]]) -> DynamicObject {
+        let entry = |it: &[&str; 3]| json!({"type": it[0], "status": it[1], "reason": it[2]});
+        let conditions: Value = conditions.iter().map(entry).collect();
+        let object = json!({
+            "metadata": {"name": "cdc", "generation": 2},
+            "spec": {"secrets": [allowed]},
+            "status": {"observedGeneration": observed, "conditions": conditions},
+        });
+        serde_json::from_value(object).unwrap()
+    }
+
     async fn resolved(authentication: Value, allowed: &str) -> Result<Properties> {
+        resolved_for(authentication, &connect(allowed, Some(2), &[RUNNING])).await
+    }
+
+    async fn resolved_for(authentication: Value, connect: &DynamicObject) -> Result<Properties> {
         let data = [
             ("username", "app"),
             ("password", "p\"w\n"),
@@ -99,7 +143,35 @@ mod tests {
             "authentication": authentication,
         });
         let source = serde_json::from_value(source).unwrap();
-        properties(&namespace, &source, &[allowed.to_owned()]).await
+        properties(&namespace, &source, connect).await
+    }
+
+    #[tokio::test]
+    async fn reads_secrets_only_for_accepted_spec() {
+        let reconciling = |reason| vec![RUNNING, [RECONCILING, "True", reason]];
+        for (observed, conditions, is_accepted) in [
+            (Some(2), reconciling("Rolling"), true),
+            (Some(2), reconciling("Starting"), true),
+            (Some(2), reconciling("WaitingForCluster"), false),
+            (Some(2), vec![RUNNING, [STALLED, "True", "NotAllowed"]], false),
+            (Some(2), vec![[READY, "False", "Starting"]], false),
+            (Some(2), vec![[READY, "Unknown", "Unreachable"]], false),
+            (Some(2), vec![], false),
+            (Some(1), vec![RUNNING], false),
+            (None, vec![RUNNING], false),
+        ] {
+            let login = json!({"type": "plain", "secretName": "old"});
+            let error = resolved_for(login, &connect("*", observed, &conditions)).await.err();
+            assert_eq!(error.is_none(), is_accepted, "{observed:?} {conditions:?}");
+            assert!(error.is_none_or(|it| it.to_string().contains("why kafkaconnect/cdc")));
+        }
+    }
+
+    #[tokio::test]
+    async fn source_without_secrets_needs_no_ready_workers() {
+        let source = serde_json::from_value(json!({"bootstrapServers": "a:1"})).unwrap();
+        let found = properties(&serve(json!({})).await, &source, &connect("*", None, &[])).await;
+        assert_eq!(found.unwrap().bootstrap().unwrap(), ["a:1"]);
     }
 
     #[tokio::test]

@@ -18,6 +18,7 @@ enum Problem {
     TopicAbsent,
     FewerPartitions,
     AppendTime,
+    ShorterRetention,
     Missing,
     Extra,
     Duplicates,
@@ -28,6 +29,13 @@ enum Problem {
     OffsetAbsent,
 }
 
+/// The differences that the user accepts.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Tolerance {
+    pub duplicates: bool,
+    pub shorter_retention: bool,
+}
+
 #[derive(Default)]
 pub(super) struct Outcome {
     pub topics: Vec<TopicOutcome>,
@@ -35,12 +43,15 @@ pub(super) struct Outcome {
     pub warnings: Vec<String>,
 }
 
+#[derive(Default)]
 pub(super) struct TopicOutcome {
     pub name: String,
     /// The partition counts. 0 means that the topic is absent.
     pub partitions: [usize; 2],
     /// Whether the target replaces timestamps.
     pub has_append_time: bool,
+    /// The configs with which the target may keep less than the source, and their values.
+    pub shorter_retention: Vec<String>,
 }
 
 pub(super) struct PartitionOutcome {
@@ -55,14 +66,31 @@ pub(super) struct PartitionOutcome {
 struct Problems(BTreeMap<Problem, usize>);
 
 impl Outcome {
-    pub(super) fn report(self, allows_duplicates: bool) -> Report {
+    pub(super) fn report(self, tolerance: Tolerance) -> Report {
         let mut problems = Problems::default();
-        let mut topics = Table::new(&["topic", "result", "sourcePartitions", "targetPartitions"]);
+        let mut topics = Table::new(&[
+            "topic",
+            "result",
+            "sourcePartitions",
+            "targetPartitions",
+            "shorterRetention",
+        ]);
         for topic in &self.topics {
-            let (result, [source, target]) = (problems.result(topic.problem()), topic.partitions);
-            topics.push([json!(topic.name), json!(result), json!(source), json!(target)]);
+            let is_shorter = !topic.shorter_retention.is_empty();
+            let retention =
+                (is_shorter && !tolerance.shorter_retention).then_some(Problem::ShorterRetention);
+            let result = problems.result(topic.problem().into_iter().chain(retention));
+            let [source, target] = topic.partitions;
+            let configs = is_shorter.then(|| topic.shorter_retention.join("; "));
+            topics.push([
+                json!(topic.name),
+                json!(result),
+                json!(source),
+                json!(target),
+                json!(configs),
+            ]);
         }
-        let partitions = self.partition_table(allows_duplicates, &mut problems);
+        let partitions = self.partition_table(tolerance.duplicates, &mut problems);
         let groups = self.group_table(&mut problems);
         let mut report = Report::from_table("topics", topics)
             .with_table("partitions", partitions)
@@ -191,6 +219,12 @@ impl Problem {
                 "topics that replace timestamps, and were not compared",
                 "set message.timestamp.type=CreateTime in the target, and copy them again",
             ),
+            Self::ShorterRetention => (
+                "shorter-retention",
+                "topics of which the target may keep less than the source",
+                "set the listed configs in the target and copy again what it has deleted, or use \
+                 --allow-shorter-retention",
+            ),
             Self::Missing => (
                 "missing",
                 "partitions that lost records",
@@ -246,8 +280,8 @@ mod tests {
     }
 
     /// The results in one table, and the exit codes.
-    fn results(outcome: Outcome, allows_duplicates: bool, table: &str) -> (String, Vec<u8>) {
-        let report = outcome.report(allows_duplicates);
+    fn results(outcome: Outcome, duplicates: bool, table: &str) -> (String, Vec<u8>) {
+        let report = outcome.report(Tolerance { duplicates, ..Tolerance::default() });
         let json: Value = serde_json::from_str(&report.render(Format::Json)).unwrap();
         let results: Vec<_> = items(&json[table]).filter_map(|it| it["result"].as_str()).collect();
         (results.join(" "), report.failures.iter().map(Error::exit_code).collect())
@@ -273,12 +307,34 @@ mod tests {
 
     #[test]
     fn requires_enough_partitions_and_original_timestamps() {
-        let topics = [(0, false), (1, false), (2, true), (3, false)].map(|(target, appends)| {
-            TopicOutcome { name: "t".to_owned(), partitions: [2, target], has_append_time: appends }
-        });
+        let topics =
+            [(0, false), (1, false), (2, true), (3, false)].map(|(target, appends)| TopicOutcome {
+                partitions: [2, target],
+                has_append_time: appends,
+                ..TopicOutcome::default()
+            });
         let outcome = Outcome { topics: topics.into(), ..Outcome::default() };
         let expected = "absent too-few-partitions append-time verified".to_owned();
         assert_eq!(results(outcome, false, "topics"), (expected, vec![3; 3]));
+    }
+
+    #[test]
+    fn shorter_retention_fails_unless_allowed() {
+        let config = "retention.ms: source -1, target 1";
+        for (is_allowed, result, codes) in
+            [(false, "shorter-retention", vec![3]), (true, "verified", vec![])]
+        {
+            let shorter_retention = vec![config.to_owned()];
+            let topic =
+                TopicOutcome { partitions: [1, 1], shorter_retention, ..TopicOutcome::default() };
+            let outcome = Outcome { topics: vec![topic], ..Outcome::default() };
+            let report =
+                outcome.report(Tolerance { duplicates: true, shorter_retention: is_allowed });
+            let json: Value = serde_json::from_str(&report.render(Format::Json)).unwrap();
+            assert_eq!(json["topics"][0]["result"], result);
+            assert_eq!(json["topics"][0]["shorterRetention"], config);
+            assert_eq!(report.failures.iter().map(Error::exit_code).collect::<Vec<_>>(), codes);
+        }
     }
 
     #[test]

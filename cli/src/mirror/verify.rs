@@ -10,6 +10,7 @@ use super::comparison::{SOURCE, TARGET};
 use super::outcome::{Outcome, TopicOutcome};
 use super::partition::{PartitionCheck, TopicSide};
 use super::progress::Progress;
+use super::retention::{TopicConfigs, shortfalls};
 use super::survey::{POLL_INTERVAL, Selection, Survey, on};
 use crate::cluster::{Cluster, Metadata, Resource, ResourceKind};
 use crate::error::{Error, Result};
@@ -74,44 +75,47 @@ impl Verification<'_> {
     ) -> Option<[TopicSide<'_>; 2]> {
         let source = selection.metadata.topic(name).map_or(0, |it| it.partitions.len());
         let partitions = [source, survey.partitions(name)];
-        let mut topic = TopicOutcome { name: name.to_owned(), partitions, has_append_time: false };
+        let mut topic =
+            TopicOutcome { name: name.to_owned(), partitions, ..TopicOutcome::default() };
         let mut sides = None;
         if partitions[TARGET] > 0 {
-            let (source, _) = self.side(SOURCE, name, &selection.metadata, outcome).await;
-            let (target, has_append_time) =
-                self.side(TARGET, name, &survey.metadata, outcome).await;
-            topic.has_append_time = has_append_time;
-            sides = (!has_append_time).then_some([source, target]);
+            let (source, given) = self.side(SOURCE, name, &selection.metadata, outcome).await;
+            let (target, copied) = self.side(TARGET, name, &survey.metadata, outcome).await;
+            topic.has_append_time = has(&copied, "message.timestamp.type", "LogAppendTime");
+            topic.shorter_retention = shortfalls(&[given, copied]);
+            sides = (!topic.has_append_time).then_some([source, target]);
         }
         outcome.topics.push(topic);
         sides
     }
 
-    /// Also returns whether the topic replaces timestamps.
+    /// Also returns the topic's configs, which are empty if they cannot be read.
     async fn side(
         &self,
         side: usize,
         name: &str,
         all: &Metadata,
         outcome: &mut Outcome,
-    ) -> (TopicSide<'_>, bool) {
+    ) -> (TopicSide<'_>, TopicConfigs) {
         let cluster = self.clusters[side];
         let resource = Resource { kind: ResourceKind::Topic, name: name.to_owned() };
         let configs = Box::pin(cluster.configs(&resource)).await.unwrap_or_else(|error| {
             let cause = on(side)(error).to_string();
             let cause = cause.lines().next().unwrap_or_default();
-            outcome.warnings.push(format!("assuming that {name} is not compacted: {cause}"));
+            let text = format!("configs of {name} are unknown, assuming no compaction: {cause}");
+            outcome.warnings.push(text);
             Vec::new()
         });
-        let has = |config: &str, part: &str| {
-            let found = configs.iter().find(|it| it.name == config);
-            found.and_then(|it| it.value.as_deref()).is_some_and(|value| value.contains(part))
-        };
+        let configs: TopicConfigs =
+            configs.into_iter().filter_map(|it| Some((it.name, it.value?))).collect();
         let topics = all.topics.get(name).map(|it| (name.to_owned(), it.clone())).into_iter();
         let metadata =
             Metadata { brokers: all.brokers.clone(), controller: None, topics: topics.collect() };
-        let is_compacted = has("cleanup.policy", "compact");
-        let has_append_time = has("message.timestamp.type", "LogAppendTime");
-        (TopicSide { cluster, metadata, is_compacted }, has_append_time)
+        let is_compacted = has(&configs, "cleanup.policy", "compact");
+        (TopicSide { cluster, metadata, is_compacted }, configs)
     }
+}
+
+fn has(configs: &TopicConfigs, name: &str, part: &str) -> bool {
+    configs.get(name).is_some_and(|value| value.contains(part))
 }
