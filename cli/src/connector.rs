@@ -12,6 +12,7 @@ use kube::api::DynamicObject;
 
 use self::summary::{ManagedConnector, config_errors, overview, tasks};
 use crate::changes::Changes;
+use crate::conditions::conditions;
 use crate::connection::ConnectionArguments;
 use crate::error::{Error, Result};
 use crate::kubernetes::{ApiKind, KAFKA_CONNECTOR, KAFKA_MIRROR, Namespace};
@@ -118,7 +119,7 @@ async fn list(namespace: &Namespace) -> Result<Report> {
 fn describe(connector: ManagedConnector<'_>) -> Report {
     let only = [connector];
     Report::from_table("connectors", overview(&only))
-        .with_table("conditions", crate::why::conditions(only[0].resource))
+        .with_table("conditions", conditions(only[0].resource))
         .with_table("tasks", tasks(&only, |_| true))
         .with_table("configErrors", config_errors(&only))
 }

@@ -31,6 +31,7 @@ mod bench;
 mod changes;
 mod cluster;
 mod completion;
+mod conditions;
 mod config;
 mod connection;
 mod connector;

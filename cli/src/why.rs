@@ -9,6 +9,7 @@ use kube::api::DynamicObject;
 use serde_json::{Value, json};
 
 use crate::cluster::Metadata;
+use crate::conditions::conditions;
 use crate::connection::ConnectionArguments;
 use crate::error::{Error, Result};
 use crate::kubernetes::{
@@ -84,16 +85,6 @@ pub(crate) async fn run(connection: &ConnectionArguments, why: &Why) -> Result<R
     };
     details.push(("events", events));
     Ok(report(&format!("{} {name}", kind.name), &object, Timestamp::now(), details))
-}
-
-pub(crate) fn conditions(object: &DynamicObject) -> Table {
-    let mut conditions = Table::new(&["type", "status", "since", "reason", "message"]);
-    for it in items(&object.data["status"]["conditions"]) {
-        let since = it["lastTransitionTime"].clone();
-        let [kind, status] = ["type", "status"].map(|field| it[field].clone());
-        conditions.push([kind, status, since, it["reason"].clone(), it["message"].clone()]);
-    }
-    conditions
 }
 
 fn report(

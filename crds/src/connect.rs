@@ -227,7 +227,8 @@ pub struct ConnectStorage {
 
 const KAFKA_NAME: &str = r"^[a-zA-Z0-9._-]+$";
 
-/// The log level: `Error`, `Warn`, `Info` (default) or `Debug`. At `Debug`, plugins may log secrets.
+/// The log level: `Error`, `Warn`, `Info` (default) or `Debug`. At `Debug`, plugins may log
+/// secrets.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum LogLevel {
     /// Errors only.

@@ -152,8 +152,8 @@ pub struct KafkaConnectorStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
 
-    /// The connector's conditions. `Ready` is always present; `Reconciling` and `Stalled` only while
-    /// true.
+    /// The connector's conditions. `Ready` is always present; `Reconciling` and `Stalled` only
+    /// while true.
     #[serde(default)]
     #[schemars(schema_with = "condition::conditions")]
     pub conditions: Vec<Condition>,

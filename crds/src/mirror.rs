@@ -34,7 +34,8 @@ const GROUP_PATTERN: &str = r"^[^\x00-\x1f]+$";
     status = "KafkaMirrorStatus",
     derive = "PartialEq",
     doc = "KafkaMirror copies topics and consumer group offsets from another Kafka cluster, under \
-         the same names. It runs MirrorMaker 2 on a KafkaConnect, whose KafkaCluster is the target.",
+         the same names. It runs MirrorMaker 2 on a KafkaConnect, whose KafkaCluster is the \
+         target.",
     printcolumn(
         name = "Ready",
         type_ = "string",
@@ -187,7 +188,8 @@ pub struct KafkaMirrorStatus {
     #[schemars(schema_with = "condition::conditions")]
     pub conditions: Vec<Condition>,
 
-    /// The source records that are not copied yet. Absent while the operator cannot read the source.
+    /// The source records that are not copied yet. Absent while the operator cannot read the
+    /// source.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lag: Option<Lag>,
 

@@ -33,6 +33,7 @@ const VERSIONS: &[(&str, (&str, &str))] = &[
     ("Kafka Streams, exactly once", POM),
     ("Kafka Connect", PREVIOUS_POM),
     ("MirrorMaker 2", PREVIOUS_POM),
+    ("Debezium", ("testkit/connect/debezium/pom.xml", "-postgres</artifactId>\n      <version>")),
     ("Flink with its connector", ("e2e/clients/flink/pom.xml", "<connector.version>")),
     ("Spark Structured Streaming", ("examples/spark/pom.xml", "<spark.version>")),
     ("command line tools of Apache Kafka", POM),
@@ -75,7 +76,7 @@ fn version(file: &str, before: &str) -> String {
     let text = read(file);
     let (_, rest) = text.split_once(before).unwrap_or_else(|| panic!("{file} has no {before}"));
     let is_other = |letter: char| !letter.is_ascii_digit() && !".+".contains(letter);
-    let version = rest.split(is_other).next().unwrap();
+    let version = rest.split(is_other).next().unwrap().trim_end_matches('.');
     // In `4.10.0+2.12.1`, the suffix is the bundled library's version.
     version.rsplit('+').next().unwrap().to_owned()
 }

@@ -1,5 +1,5 @@
-//! Creates and updates the objects that a KafkaConnect or a KafkaMirror owns. An object with another
-//! owner is never changed or used.
+//! Creates and updates the objects that a KafkaConnect or a KafkaMirror owns. An object with
+//! another owner is never changed or used.
 
 use std::collections::BTreeMap;
 

@@ -107,7 +107,7 @@ impl Runtime {
 }
 
 /// The start of the source alias, and thereby of the internal topics, of every mirror. It is within
-/// the prefix of the config topic, and the capital letter keeps it out of any `{namespace}.` prefix.
+/// the prefix of the config topic, and the capital letter keeps it out of any `{namespace}.`.
 /// MirrorMaker stores its offsets under the alias, so this must never change.
 pub(super) fn mirror_alias_prefix(storage: &ConnectStorage) -> String {
     let topic = storage.config_topic.as_str();

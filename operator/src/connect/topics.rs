@@ -1,5 +1,5 @@
-//! The KafkaTopics for the compacted internal topics of Kafka Connect and MirrorMaker. As resources,
-//! they are subject to a tenant's limits, and need no `Create` ACL.
+//! The KafkaTopics for the compacted internal topics of Kafka Connect and MirrorMaker. As
+//! resources, they are subject to a tenant's limits, and need no `Create` ACL.
 
 use barnabas_crds::condition::STALLED;
 use barnabas_crds::config::{ConfigValue, Configs};

@@ -153,7 +153,9 @@ mod tests {
         let rules = |connect: Value, owner: &str, config: Value| {
             let grant =
                 json!({"limits": {"storageBytes": 1}, "topicConfigs": [], "connect": connect});
-            let owner = json!({"apiVersion": "", "kind": owner, "name": "a", "uid": "1", "controller": true});
+            let owner = json!({
+                "apiVersion": "", "kind": owner, "name": "a", "uid": "1", "controller": true,
+            });
             let topic = json!({
                 "apiVersion": "kafka.barnabas.dev/v1alpha1", "kind": "KafkaTopic",
                 "metadata": {"name": "shop.a", "ownerReferences": [owner]},

@@ -41,8 +41,8 @@ pub(super) fn check(
     }
     let (topic, partition) = sample.overrun.as_ref()?;
     let message = format!(
-        "{topic}-{partition} ends before the mirror's offset, so it was recreated or truncated, and \
-         records would be skipped: set state: stopped, remove this topic's offsets with \
+        "{topic}-{partition} ends before the mirror's offset, so it was recreated or truncated, \
+         and records would be skipped: set state: stopped, remove this topic's offsets with \
          barnabas connector reset-offsets --file, and set state: running"
     );
     Some(Health::stalled(OUT_OF_RANGE, message))

@@ -11,7 +11,10 @@ fn cluster(listeners: &Value) -> KafkaCluster {
 #[test]
 fn prefers_internal_authenticated_listener_and_never_lets_tenant_in_anonymously() {
     let open = json!({"name": "plain", "port": 9092});
-    let secured = |type_: &str, kind: &str| json!({"name": type_, "port": 1, "tls": true, "type": kind, "authentication": {"type": type_}});
+    let secured = |type_: &str, kind: &str| {
+        let login = json!({"type": type_});
+        json!({"name": type_, "port": 1, "tls": true, "type": kind, "authentication": login})
+    };
     let all =
         cluster(&json!([open, secured("scram-sha-512", "nodePort"), secured("tls", "internal")]));
     assert_eq!(login(&all, true), Ok(Login::User(AuthenticationType::Tls)));

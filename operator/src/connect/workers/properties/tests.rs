@@ -52,7 +52,9 @@ fn rejects_configs_that_change_security_or_identity() {
 #[test]
 fn gives_registry_credentials_only_to_converters_of_own_registry() {
     let avro = "io.confluent.connect.avro.AvroConverter";
-    let config = json!({"value.converter": avro, "key.converter": avro, "key.converter.schema.registry.url": "x"});
+    let config = json!({
+        "value.converter": avro, "key.converter": avro, "key.converter.schema.registry.url": "x",
+    });
     let properties = parsed(&config).unwrap();
     let with_credentials = properties.iter().filter(|(_, value)| *value == "a:b");
     assert_eq!(
