@@ -113,6 +113,10 @@ pub(super) fn ownership(workers: &Workers<'_>) -> Result<()> {
 
     foreign["metadata"]["annotations"] = json!({ADOPT: "true"});
     workers.apply(&foreign)?;
+    // The operator's default group would make the sink start over.
+    workers.await_reason("kafkaconnector/foreign", "Stalled", "InvalidConfig")?;
+    foreign["spec"]["config"]["consumer.override.group.id"] = json!("connect-foreign");
+    workers.apply(&foreign)?;
     workers.await_running("kafkaconnector/foreign")?;
     let found = workers.request("GET", path, None)?;
     ensure!(found["file"] == "/tmp/adopted", "the adopted connector has {found}");
