@@ -8,7 +8,9 @@ use barnabas_crds::condition::STALLED;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 
 use crate::condition::Health;
+use crate::connect::runtime::Runtime;
 use crate::kafka::SourceLag;
+use crate::key::ClusterKey;
 
 const IS_TARGET: &str = "SourceIsTarget";
 const CHANGED: &str = "SourceChanged";
@@ -27,8 +29,9 @@ pub(super) fn check(
     let (sample, known) = (sample?, status.source_cluster_id.as_deref());
     let id = sample.cluster_id.as_deref();
     if id.is_some() && id == target_id {
-        let message = "the source has the cluster ID of the target, so records would be copied in \
-                       a loop: replace this with a KafkaMirror of another name and source";
+        let message = "the source has the cluster ID of the target, so records were copied in a \
+                       loop: check the topics for duplicates, and replace this with a KafkaMirror \
+                       of another name and source";
         return Some(Health::stalled(IS_TARGET, message));
     }
     if let Some((id, known)) = id.zip(known).filter(|(id, known)| id != known) {
@@ -46,6 +49,30 @@ pub(super) fn check(
          barnabas connector reset-offsets --file, and set state: running"
     );
     Some(Health::stalled(OUT_OF_RANGE, message))
+}
+
+/// Rejects a source address that names the target, before any record is copied. [`check`] finds
+/// other addresses of the target only once the mirror runs.
+pub(super) fn check_address(servers: &str, runtime: &Runtime) -> Result<(), Health> {
+    let ClusterKey { namespace, cluster } = &runtime.cluster;
+    let is_local = runtime.connect.metadata.namespace.as_ref() == Some(namespace);
+    let own = runtime.client.get("bootstrap.servers").map_or("", String::as_str);
+    let services = ["bootstrap", "brokers"].map(|suffix| format!("{cluster}-{suffix}"));
+    let is_target = |address: &&str| {
+        let host = address.rsplit_once(':').map_or(*address, |(host, _)| host).to_lowercase();
+        let host = host.split_once(".svc").map_or(&*host, |(short, _)| short);
+        let is_service = |name: &String| {
+            is_local && host == name
+                || format!(".{host}").ends_with(&format!(".{name}.{namespace}"))
+        };
+        own.split(',').any(|it| it == *address) || services.iter().any(is_service)
+    };
+    let Some(address) = servers.split(',').map(str::trim).find(is_target) else { return Ok(()) };
+    let message = format!(
+        "{address} is the mirror's target, so records would be copied in a loop: correct \
+         source.bootstrapServers"
+    );
+    Err(Health::stalled(IS_TARGET, message))
 }
 
 /// The condition with which [`check`] has stopped a mirror.

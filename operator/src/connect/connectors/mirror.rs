@@ -7,6 +7,7 @@ use barnabas_crds::mirror::{MirrorSource, NameFilter, SourceAuthentication, Sour
 use kube::ResourceExt;
 
 use super::desired::{Desired, Problem, Template, find_class, user_config};
+use super::guard::check_address;
 use super::references::escape_jaas;
 use crate::connect::registry::is_registry;
 use crate::connect::runtime::{Runtime, mirror_alias_prefix};
@@ -107,6 +108,7 @@ fn template(
 ) -> Result<Template, Problem> {
     config.extend(pairs(&DEFAULTS));
     config.extend(user_config(overrides, managed_by)?);
+    check_address(&mirror.spec.source.bootstrap_servers, runtime)?;
     find_class(class.0, runtime)?;
     config.extend(filter_configs("topics", &mirror.spec.topic_filter(&runtime.storage)));
     config.extend(pairs(&[

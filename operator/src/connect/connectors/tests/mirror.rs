@@ -95,3 +95,19 @@ async fn stops_for_wrong_source_and_remembers_only_first_accepted_one() {
     edit(&mut world).await;
     assert_eq!(measure(&mut world, "first").await, json!(["Running", "RUNNING", "first"]));
 }
+
+#[tokio::test(start_paused = true)]
+async fn never_starts_with_address_of_target() {
+    let mut world = started().await;
+    for (servers, reason) in [
+        ("events:9093", "SourceIsTarget"),
+        ("127.0.0.1:9091, events-bootstrap.kafka.svc.cluster.local:9091", "SourceIsTarget"),
+        ("events-a-0.events-brokers.kafka:9091", "SourceIsTarget"),
+        ("127.0.0.2:9091", "Running"),
+    ] {
+        apply(&world, &json!({"source": {"bootstrapServers": servers}}));
+        world.run(20).await;
+        let live = world.resolved("old_source", "source.cluster.bootstrap.servers");
+        assert_eq!((&outcome(&world)[0], live == servers), (&json!(reason), reason == "Running"));
+    }
+}
