@@ -229,8 +229,8 @@ pub(super) fn find_class<'a>(
         }
         let listed = classes.iter().take(CLASSES_LISTED).map(|it| it.class.as_str());
         let message = format!(
-            "KafkaConnect {connect} has no class {name}: correct spec.class, or add its plugin. \
-             status.connectorClasses lists {}{}",
+            "KafkaConnect {connect} has no class {name}: correct spec.class, or add its plugin \
+             with the right path. status.connectorClasses lists {}{}",
             listed.collect::<Vec<_>>().join(", "),
             if classes.len() > CLASSES_LISTED { " and more" } else { "" }
         );

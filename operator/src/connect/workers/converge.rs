@@ -133,7 +133,11 @@ fn is_ready(user: &KafkaUser) -> Result<bool, Health> {
     let status = user.status.iter().filter(|it| it.observed_generation == user.metadata.generation);
     let mut conditions = status.flat_map(|it| &it.conditions).filter(|it| it.status == "True");
     if let Some(stalled) = conditions.clone().find(|condition| condition.type_ == STALLED) {
-        let message = format!("KafkaUser {}: {}", user.name_any(), stalled.message);
+        let message = format!(
+            "KafkaUser {}, which is derived from access and quotas of this KafkaConnect: {}",
+            user.name_any(),
+            stalled.message
+        );
         return Err(Health::stalled("UserStalled", message));
     }
     Ok(conditions.any(|condition| condition.type_ == READY))
