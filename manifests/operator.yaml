@@ -17,7 +17,7 @@ metadata:
   labels:
     app.kubernetes.io/name: barnabas-operator
     app.kubernetes.io/instance: barnabas-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   podSelector:
@@ -40,7 +40,7 @@ metadata:
   labels:
     app.kubernetes.io/name: barnabas-operator
     app.kubernetes.io/instance: barnabas-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
 automountServiceAccountToken: false
 ---
@@ -52,7 +52,7 @@ metadata:
   labels:
     app.kubernetes.io/name: barnabas-operator
     app.kubernetes.io/instance: barnabas-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
 rules:
 - apiGroups: [kafka.barnabas.dev]
@@ -135,7 +135,7 @@ metadata:
   labels:
     app.kubernetes.io/name: barnabas-operator
     app.kubernetes.io/instance: barnabas-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
@@ -159,7 +159,7 @@ metadata:
   labels:
     app.kubernetes.io/name: barnabas-operator
     app.kubernetes.io/instance: barnabas-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
 rules:
@@ -175,7 +175,7 @@ metadata:
   labels:
     app.kubernetes.io/name: barnabas-operator
     app.kubernetes.io/instance: barnabas-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
 # A separate role, because a KafkaConnect runs images and reads Secrets of its namespace. The
@@ -193,7 +193,7 @@ metadata:
   labels:
     app.kubernetes.io/name: barnabas-operator
     app.kubernetes.io/instance: barnabas-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
 # Not aggregated into `admin`: a KafkaTenant affects other namespaces, and a KafkaCluster causes the
 # operator to create TLSRoutes, which `admin` may not create.
@@ -210,7 +210,7 @@ metadata:
   labels:
     app.kubernetes.io/name: barnabas-operator
     app.kubernetes.io/instance: barnabas-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -230,7 +230,7 @@ metadata:
   labels:
     app.kubernetes.io/name: barnabas-operator
     app.kubernetes.io/instance: barnabas-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
 rules:
 - apiGroups: [coordination.k8s.io]
@@ -256,7 +256,7 @@ metadata:
   labels:
     app.kubernetes.io/name: barnabas-operator
     app.kubernetes.io/instance: barnabas-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -276,7 +276,7 @@ metadata:
   labels:
     app.kubernetes.io/name: barnabas-operator
     app.kubernetes.io/instance: barnabas-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   selector:
@@ -296,7 +296,7 @@ metadata:
   labels:
     app.kubernetes.io/name: barnabas-operator
     app.kubernetes.io/instance: barnabas-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   replicas: 1
@@ -322,12 +322,12 @@ spec:
           type: RuntimeDefault
       containers:
       - name: operator
-        image: "localhost/barnabas/operator:0.2.0"
+        image: "localhost/barnabas/operator:0.3.0"
         imagePullPolicy: IfNotPresent
         args:
         - run
         - --json
-        - --broker-image=localhost/barnabas/broker:0.2.0
+        - --broker-image=localhost/barnabas/broker:0.3.0
         - --lease-name=barnabas-operator
         env:
         - name: POD_NAME
