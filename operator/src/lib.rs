@@ -14,6 +14,7 @@ mod event;
 mod failure;
 mod fingerprint;
 mod http;
+mod java;
 mod k8s;
 mod kafka;
 mod key;

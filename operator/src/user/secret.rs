@@ -1,7 +1,6 @@
 //! Builds a user's Secret with credentials and client configs. No I/O.
 
 use std::collections::BTreeMap;
-use std::fmt::Write;
 
 use barnabas_crds::KafkaUser;
 use barnabas_crds::cluster::HttpApiKind;
@@ -15,6 +14,7 @@ use super::client_config::{ClientConnection, HttpAccess};
 use super::password::{self, Password};
 use super::secret_template;
 use super::step::{TRYING_AGAIN, UserStep};
+use crate::java;
 use crate::k8s::secret::has_owner_label;
 use crate::pki::Identity;
 
@@ -222,22 +222,16 @@ fn add_bearer(entries: &mut Entries, java: &mut Entries) {
 
 /// Formats a Java properties file.
 fn properties(entries: &Entries) -> String {
-    let mut text = String::new();
-    for (name, value) in entries {
-        let value = value.trim_end_matches(['\r', '\n']).replace('\\', "\\\\").replace('\n', "\\n");
-        let _ = writeln!(text, "{name}={value}");
-    }
-    text
+    java::properties(entries.iter().map(|(name, it)| (name, it.trim_end_matches(['\r', '\n']))))
 }
 
 /// The `sasl.jaas.config` value for Java clients.
 fn jaas(user: &str, password: &str) -> String {
-    let quoted = |text: &str| text.replace('\\', "\\\\").replace('"', "\\\"");
     format!(
         "org.apache.kafka.common.security.scram.ScramLoginModule required username=\"{}\" \
          password=\"{}\";",
-        quoted(user),
-        quoted(password)
+        java::escape_jaas(user),
+        java::escape_jaas(password)
     )
 }
 

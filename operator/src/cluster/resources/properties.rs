@@ -56,7 +56,8 @@ fn managed(cluster: &Cluster, pool: &Pool) -> [(&'static str, String); 5] {
     ]
 }
 
-/// Escapes a value for the Java properties format.
+/// Escapes a value for the Java properties format. Brokers read UTF-8, and any other escaping would
+/// change the pods of existing clusters.
 fn escaped(value: &str) -> String {
     let escaped = value.replace('\\', "\\\\").replace('\n', "\\n").replace('\r', "\\r");
     match escaped.strip_prefix(' ') {

@@ -16,9 +16,10 @@ use tokio::task::JoinSet;
 use tokio::time::timeout;
 
 use super::desired::GROUP_ID;
-use super::references::{Form, unescape_jaas};
+use super::references::Form;
 use super::values::Values;
 use crate::connect::runtime::Runtime;
+use crate::java::unescape_jaas;
 use crate::kafka::{LagClient, Positions, SourceLag, Tls};
 use crate::pki::Identity;
 
@@ -34,20 +35,31 @@ pub(super) type Sample = (String, BoxFuture<'static, Option<SourceLag>>);
 pub(super) struct LagSampler {
     round: JoinSet<BTreeMap<String, Option<SourceLag>>>,
     started_at: Option<Timestamp>,
+    /// The connectors whose results in the running round are discarded.
+    outdated: BTreeSet<String>,
     /// `None` if the measurement failed.
     pub samples: BTreeMap<String, Option<SourceLag>>,
 }
 
 impl LagSampler {
-    /// Drops all measurements, including those in progress.
-    pub(super) fn reset(&mut self) {
-        *self = Self { started_at: self.started_at, ..Self::default() };
+    /// Drops a connector's measurement, including one in progress.
+    pub(super) fn forget(&mut self, connector: String) {
+        self.samples.remove(&connector);
+        self.outdated.insert(connector);
+    }
+
+    /// Replaces a connector's measurement, and cancels the running round.
+    #[cfg(test)]
+    pub(super) fn replace(&mut self, connector: &str, sample: SourceLag) {
+        self.round = JoinSet::new();
+        self.samples.insert(connector.to_owned(), Some(sample));
     }
 
     /// Takes the results of a finished round.
     pub(super) fn collect(&mut self) {
         if let Some(Ok(finished)) = self.round.try_join_next() {
             self.samples = finished;
+            self.samples.retain(|name, _| !self.outdated.contains(name));
         }
     }
 
@@ -59,6 +71,7 @@ impl LagSampler {
             return;
         }
         self.started_at = Some(now);
+        self.outdated.clear();
         let bounded: Vec<_> = samples().into_iter().map(with_timeout).collect();
         self.round.spawn(stream::iter(bounded).buffer_unordered(CONCURRENCY).collect());
     }
@@ -149,7 +162,7 @@ fn source_client(source: &MirrorSource, values: &Values) -> Option<LagClient> {
         let option = |key: &str| text(key, Form::Jaas).map(unescape_jaas);
         if let Some(mechanism) = login.type_.sasl() {
             sasl = Some(SaslCredentials {
-                mechanism: Mechanism::ALL.into_iter().find(|it| it.name() == mechanism)?,
+                mechanism: Mechanism::from_name(mechanism)?,
                 user: login
                     .username
                     .clone()
@@ -172,4 +185,31 @@ fn source_client(source: &MirrorSource, values: &Values) -> Option<LagClient> {
         tls = Some(Tls::for_any_host(identity.as_ref(), trusted).ok()?);
     }
     Some(LagClient::for_source(&source.bootstrap_servers, tls, sasl))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn forgets_one_connector_until_it_is_measured_again() {
+        let mut sampler = LagSampler::default();
+        let mut measure = async |round: i32, forgotten: Option<&str>| {
+            let sample = |name: &str| (name.to_owned(), std::future::ready(None).boxed());
+            sampler
+                .start(Timestamp::UNIX_EPOCH + INTERVAL * round, || ["a", "b"].map(sample).into());
+            if let Some(name) = forgotten {
+                sampler.forget(name.to_owned());
+                assert_eq!(sampler.samples.len(), 1);
+            }
+            while !sampler.round.is_empty() {
+                tokio::task::yield_now().await;
+                sampler.collect();
+            }
+            sampler.samples.keys().cloned().collect::<Vec<_>>()
+        };
+        assert_eq!(measure(0, None).await, ["a", "b"]);
+        assert_eq!(measure(1, Some("a")).await, ["b"]);
+        assert_eq!(measure(2, None).await, ["a", "b"]);
+    }
 }

@@ -8,10 +8,10 @@ use kube::ResourceExt;
 
 use super::desired::{Desired, Problem, Template, find_class, user_config};
 use super::guard::check_address;
-use super::references::escape_jaas;
 use crate::connect::registry::is_registry;
 use crate::connect::runtime::{Runtime, mirror_alias_prefix};
 use crate::connect::topics::InternalTopic;
+use crate::java::escape_jaas;
 use crate::tenant::PrefixScope;
 
 const SOURCE_CLASS: &str = "org.apache.kafka.connect.mirror.MirrorSourceConnector";

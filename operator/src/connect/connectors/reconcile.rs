@@ -172,8 +172,7 @@ impl<'a> Connectors<'a> {
     /// Replaces the last measurement of a connector.
     #[cfg(test)]
     pub(super) fn set_sample(&mut self, connector: &str, sample: crate::kafka::SourceLag) {
-        self.sampler.reset();
-        self.sampler.samples.insert(connector.to_owned(), Some(sample));
+        self.sampler.replace(connector, sample);
     }
 
     /// The session of the current KafkaConnect. A recreated one gets a new session.
@@ -196,13 +195,11 @@ impl<'a> Connectors<'a> {
 
     /// Stops the mirrors that [`guard::check`] rejects.
     fn guard(&mut self, mirrors: &mut Requests<KafkaMirror>, runtime: &Runtime) {
-        let is_edited =
-            |it: &KafkaMirror| self.mirrors.of(it).observed_generation != it.metadata.generation;
-        if mirrors.iter().any(|(mirror, _)| is_edited(mirror)) {
-            self.sampler.reset();
-        }
         for (mirror, connectors) in mirrors {
             let status = (&self.mirrors.of(mirror), mirror.metadata.generation);
+            if status.0.observed_generation != status.1 {
+                self.sampler.forget(mirror.source_connector());
+            }
             let sample =
                 self.sampler.samples.get(&mirror.source_connector()).and_then(Option::as_ref);
             let Some(health) = guard::check(status, sample, runtime.cluster_id.as_deref()) else {

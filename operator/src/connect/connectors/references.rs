@@ -107,28 +107,9 @@ pub(super) fn is_key_character(character: char) -> bool {
     character.is_ascii_alphanumeric() || "-._".contains(character)
 }
 
-/// Escapes the text between the quotes of a JAAS option.
-pub(super) fn escape_jaas(text: &str) -> String {
-    text.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n").replace('\r', "\\r")
-}
-
-/// Reverses [`escape_jaas`].
-pub(super) fn unescape_jaas(text: &str) -> String {
-    let unescape =
-        |part: &str| part.replace("\\\"", "\"").replace("\\n", "\n").replace("\\r", "\r");
-    text.split("\\\\").map(unescape).collect::<Vec<_>>().join("\\")
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn jaas_escaping_round_trips() {
-        for text in ["a\"b", "\\n", "\\\n\\\\\"\r", "\\"] {
-            assert_eq!(unescape_jaas(&escape_jaas(text)), text);
-        }
-    }
 
     #[test]
     fn splits_references_and_keeps_other_placeholders() {

@@ -11,11 +11,12 @@ use jiff::{SignedDuration, Timestamp};
 use kube::ResourceExt;
 
 use super::desired::{Problem, Template};
-use super::references::{Form, Part, Reference, escape_jaas, is_key_character};
+use super::references::{Form, Part, Reference, is_key_character};
 use crate::condition::Health;
 use crate::connect::owned::{SecretData, TRYING_AGAIN};
 use crate::connect::redact::Redactor;
 use crate::connect::runtime::{PROVIDER, Runtime, VALUES_MOUNT, is_public};
+use crate::java::escape_jaas;
 
 /// The file whose content changes with every write, and shows what a worker sees.
 pub(super) const REVISION: &str = "revision";

@@ -20,6 +20,7 @@ use crate::connect::context::Context;
 use crate::connect::owned::{Parent, SecretData, TRYING_AGAIN, failure, secret_data};
 use crate::connect::runtime::ClientProperties;
 use crate::connect::topics::{self, InternalTopic};
+use crate::java;
 use crate::k8s::apply::delete;
 use crate::k8s::secret::has_owner_label;
 use crate::key::ClusterKey;
@@ -55,7 +56,7 @@ pub(super) async fn converge(
     let files = [
         (WORKER_FILE, properties::worker(settings, names, target.storage, &properties)),
         (LOGGING_FILE, properties::logging(connect.spec.log_level.unwrap_or_default())),
-        (CLIENT_FILE, properties::text(&properties)),
+        (CLIENT_FILE, java::properties(&properties)),
     ];
     let revision = write_secrets(context, (&parent, names), files, now).await?;
     parent.ensure(client, objects::service_account(&parent, names)).await?;

@@ -1,7 +1,6 @@
 //! The workers' configuration files. No I/O.
 
 use std::collections::BTreeMap;
-use std::fmt::Write;
 
 use barnabas_crds::KafkaConnectSpec;
 use barnabas_crds::connect::{ConnectNames, ConnectStorage, LogLevel, REST_PORT, config_text};
@@ -9,6 +8,7 @@ use barnabas_crds::connect::{ConnectNames, ConnectStorage, LogLevel, REST_PORT, 
 use crate::condition::Health;
 use crate::connect::registry::{is_registry, needs_registry};
 use crate::connect::runtime::{ClientProperties, PROVIDER, VALUES_MOUNT};
+use crate::java;
 use crate::tenant::name_list;
 
 /// The directory of the Secret with the configuration files.
@@ -133,7 +133,7 @@ pub(super) fn worker(
         ("listeners.https.ssl.truststore.location", &format!("{CONFIG_MOUNT}/{TRUST_STORE}")),
         ("listeners.https.ssl.truststore.password", STORE_PASSWORD),
     ]));
-    text(&settings)
+    java::properties(&settings)
 }
 
 /// `log4j2.properties`.
@@ -162,38 +162,7 @@ pub(super) fn logging(level: LogLevel) -> String {
         settings.insert(format!("logger.{id}.name"), name.to_owned());
         settings.insert(format!("logger.{id}.level"), level.to_owned());
     }
-    text(&settings)
-}
-
-/// Formats a properties file. Java reads it as ISO 8859-1, so the output is ASCII.
-pub(super) fn text(properties: &Properties) -> String {
-    let mut text = String::new();
-    for (name, value) in properties {
-        let _ = writeln!(text, "{}={}", escape(name, " =:#!"), escape(value, ""));
-    }
-    text
-}
-
-fn escape(text: &str, special: &str) -> String {
-    let mut escaped = String::new();
-    for (at, character) in text.char_indices() {
-        match character {
-            '\n' => escaped.push_str("\\n"),
-            ' '..='~' => {
-                let is_leading_space = at == 0 && character == ' ';
-                if character == '\\' || is_leading_space || special.contains(character) {
-                    escaped.push('\\');
-                }
-                escaped.push(character);
-            }
-            _ => {
-                for unit in character.encode_utf16(&mut [0; 2]) {
-                    let _ = write!(escaped, "\\u{unit:04x}");
-                }
-            }
-        }
-    }
-    escaped
+    java::properties(&settings)
 }
 
 fn owned<const N: usize>(pairs: [(&str, &str); N]) -> Properties {
