@@ -9,4 +9,5 @@ pub(crate) mod pods;
 pub(crate) mod quantity;
 pub(crate) mod rendered;
 pub(crate) mod secret;
+pub(crate) mod security;
 pub(crate) mod watch;

@@ -10,7 +10,7 @@ use tokio::net::lookup_host;
 use super::transport::{ClusterDialer, Tls};
 
 /// The controller and replication ports. NetworkPolicies open them to the operator, but not to
-/// whoever chooses a mirror's source.
+/// the author of a KafkaMirror.
 const INTERNAL_PORTS: [u16; 2] = [9090, 9091];
 
 /// Dials only a headless Service and its pods.

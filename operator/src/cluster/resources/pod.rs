@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::iter;
 
 use k8s_openapi::api::core::v1::{
-    Affinity, Capabilities, ConfigMapKeySelector, Container, ContainerPort, DownwardAPIVolumeFile,
+    Affinity, ConfigMapKeySelector, Container, ContainerPort, DownwardAPIVolumeFile,
     DownwardAPIVolumeSource, EnvVar, EnvVarSource, HTTPGetAction, ObjectFieldSelector, Pod,
     PodAffinityTerm, PodAntiAffinity, PodSecurityContext, PodSpec, PodTemplateSpec, Probe,
-    ResourceRequirements, SeccompProfile, SecretVolumeSource, SecurityContext,
-    TopologySpreadConstraint, Volume, VolumeMount, WeightedPodAffinityTerm,
+    ResourceRequirements, SecretVolumeSource, TopologySpreadConstraint, Volume, VolumeMount,
+    WeightedPodAffinityTerm,
 };
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, ObjectMeta};
@@ -23,6 +23,7 @@ use super::{
 use crate::cluster::spec::image;
 use crate::cluster::spec::{Cluster, Pool, TlsStage};
 use crate::k8s::pods::MainContainer;
+use crate::k8s::security::{container_context, pod_context};
 
 /// Annotation with the configuration file of a pod.
 pub(crate) const CONFIG: &str = "kafka.barnabas.dev/server.properties";
@@ -205,7 +206,7 @@ fn container(cluster: &Cluster, pool: &Pool) -> Container {
             limits: quantities(&pool.resources.limits),
             claims: None,
         }),
-        security_context: Some(container_security()),
+        security_context: Some(container_context()),
         // The broker's final log output appears in the cluster status.
         termination_message_policy: Some("FallbackToLogsOnError".to_owned()),
         startup_probe: Some(probe("/livez", 1, 600)),
@@ -323,27 +324,9 @@ fn probe(path: &str, period_seconds: i32, failures: i32) -> Probe {
 }
 
 fn pod_security(cluster: &Cluster) -> PodSecurityContext {
-    let user = (!cluster.assigned_users).then_some(USER);
     PodSecurityContext {
-        run_as_non_root: Some(true),
-        run_as_user: user,
-        run_as_group: user,
-        fs_group: user,
         fs_group_change_policy: Some("OnRootMismatch".to_owned()),
-        seccomp_profile: Some(SeccompProfile {
-            type_: "RuntimeDefault".to_owned(),
-            localhost_profile: None,
-        }),
-        ..PodSecurityContext::default()
-    }
-}
-
-fn container_security() -> SecurityContext {
-    SecurityContext {
-        allow_privilege_escalation: Some(false),
-        read_only_root_filesystem: Some(true),
-        capabilities: Some(Capabilities { drop: Some(vec!["ALL".to_owned()]), add: None }),
-        ..SecurityContext::default()
+        ..pod_context((!cluster.assigned_users).then_some(USER))
     }
 }
 

@@ -6,11 +6,10 @@ use barnabas_crds::cluster::{ImagePullPolicy, Resources, ZONE};
 use barnabas_crds::connect::{ConnectNames, LABEL, Plugin, REST_PORT};
 use barnabas_crds::{KafkaConnect, KafkaConnectSpec};
 use k8s_openapi::api::core::v1::{
-    Capabilities, Container, ContainerPort, DownwardAPIVolumeFile, DownwardAPIVolumeSource,
-    EmptyDirVolumeSource, EnvVar, ImageVolumeSource, LocalObjectReference, ObjectFieldSelector,
-    PodSecurityContext, PodSpec, PodTemplateSpec, Probe, ResourceRequirements, SeccompProfile,
-    SecretVolumeSource, SecurityContext, TCPSocketAction, TopologySpreadConstraint, Volume,
-    VolumeMount,
+    Container, ContainerPort, DownwardAPIVolumeFile, DownwardAPIVolumeSource, EmptyDirVolumeSource,
+    EnvVar, ImageVolumeSource, LocalObjectReference, ObjectFieldSelector, PodSpec, PodTemplateSpec,
+    Probe, ResourceRequirements, SecretVolumeSource, TCPSocketAction, TopologySpreadConstraint,
+    Volume, VolumeMount,
 };
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, ObjectMeta};
@@ -26,6 +25,7 @@ use crate::connect::runtime::VALUES_MOUNT;
 use crate::fingerprint;
 use crate::k8s::pods::MainContainer;
 use crate::k8s::quantity;
+use crate::k8s::security::{container_context, pod_context};
 
 /// Pod annotation with the fingerprint of the template and the configuration files.
 pub(super) const TEMPLATE: &str = "kafka.barnabas.dev/template";
@@ -104,7 +104,6 @@ impl Pods<'_> {
             }));
         }
         let user = (!self.defaults.assigned_users).then_some(USER);
-        let seccomp = SeccompProfile { type_: "RuntimeDefault".into(), localhost_profile: None };
         let pull_secrets = spec.image_pull_secrets.iter();
         let pull_secrets = pull_secrets.map(|it| LocalObjectReference { name: it.name.clone() });
         let copied = spec.plugins.iter().filter(|_| !self.has_image_volumes);
@@ -114,14 +113,7 @@ impl Pods<'_> {
             automount_service_account_token: Some(false),
             enable_service_links: Some(false),
             termination_grace_period_seconds: Some(grace),
-            security_context: Some(PodSecurityContext {
-                run_as_non_root: Some(true),
-                run_as_user: user,
-                run_as_group: user,
-                fs_group: user,
-                seccomp_profile: Some(seccomp),
-                ..PodSecurityContext::default()
-            }),
+            security_context: Some(pod_context(user)),
             image_pull_secrets: Some(pull_secrets.collect()),
             node_selector: Some(template.node_selector),
             tolerations: Some(template.tolerations),
@@ -204,12 +196,7 @@ impl Pods<'_> {
                 limits: Some(limits),
                 claims: None,
             }),
-            security_context: Some(SecurityContext {
-                allow_privilege_escalation: Some(false),
-                read_only_root_filesystem: Some(true),
-                capabilities: Some(Capabilities { drop: Some(vec!["ALL".to_owned()]), add: None }),
-                ..SecurityContext::default()
-            }),
+            security_context: Some(container_context()),
             termination_message_policy: Some("FallbackToLogsOnError".to_owned()),
             ..Container::default()
         }
