@@ -8,7 +8,6 @@ use std::fs;
 use std::path::PathBuf;
 use std::process::Command;
 
-use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -20,7 +19,6 @@ const RELEASES: [&str; 2] =
 
 #[test]
 fn rejects_bad_manifests() {
-    let crds = barnabas_crds::definitions();
     let mut mismatches = Vec::new();
     let files = yaml_files("tests/bad");
     assert!(files.len() >= 60, "{} files", files.len());
@@ -29,10 +27,10 @@ fn rejects_bad_manifests() {
         let expected = text.lines().next().unwrap().strip_prefix("# rejected: ").unwrap();
         let documents = documents(&text);
         let admission_errors = match documents.as_slice() {
-            [object] => support::admission_errors(&crds, object, None),
+            [object] => support::admission_errors(object, None),
             [before, after] => {
-                assert_eq!(support::admission_errors(&crds, before, None), Vec::<String>::new());
-                support::admission_errors(&crds, after, Some(before))
+                assert_eq!(support::admission_errors(before, None), Vec::<String>::new());
+                support::admission_errors(after, Some(before))
             }
             _ => panic!("{}: expected one or two documents", file.display()),
         };
@@ -48,13 +46,12 @@ fn rejects_bad_manifests() {
 
 #[test]
 fn samples_are_accepted() {
-    let crds = barnabas_crds::definitions();
     let mut files = yaml_files("../manifests/samples");
     files.extend(yaml_files("tests/good"));
     assert!(files.len() >= 4);
     for file in files {
         let text = fs::read_to_string(&file).unwrap();
-        let admission_errors = admission_errors(&crds, &documents(&text));
+        let admission_errors = admission_errors(&documents(&text));
         assert_eq!(admission_errors, Vec::<String>::new(), "{}", file.display());
     }
 }
@@ -66,7 +63,6 @@ fn accepts_manifests_of_earlier_releases() {
 }
 
 fn accepts_manifests_of(release: &str) {
-    let crds = barnabas_crds::definitions();
     let dirs = ["crds/tests/good/", "crds/tests/bad/", "manifests/samples/"];
     let files = git(&[&["ls-tree", "--name-only", release][..], &dirs].concat());
     let mut accepted = 0;
@@ -76,7 +72,7 @@ fn accepts_manifests_of(release: &str) {
             // Only the last document is invalid.
             documents.pop();
         }
-        assert_eq!(admission_errors(&crds, &documents), Vec::<String>::new(), "{file}");
+        assert_eq!(admission_errors(&documents), Vec::<String>::new(), "{file}");
         accepted += documents.len();
         documents.into_iter().for_each(assert_deserializes);
     }
@@ -91,13 +87,13 @@ fn git(arguments: &[&str]) -> String {
 }
 
 /// Validates the documents of a file. Each may be an update of the previous one.
-fn admission_errors(crds: &[CustomResourceDefinition], documents: &[Value]) -> Vec<String> {
+fn admission_errors(documents: &[Value]) -> Vec<String> {
     let mut admission_errors = Vec::new();
     let mut before: Option<&Value> = None;
     for object in documents.iter().filter(|object| object["kind"] != "Namespace") {
         let old = before
             .filter(|old| old["kind"] == object["kind"] && old["metadata"] == object["metadata"]);
-        admission_errors.extend(support::admission_errors(crds, object, old));
+        admission_errors.extend(support::admission_errors(object, old));
         before = Some(object);
     }
     admission_errors
@@ -164,7 +160,6 @@ fn assert_deserializes(object: Value) {
 /// Server-side apply keeps `null` for a key that a manifest leaves empty.
 #[test]
 fn null_is_rejected_or_treated_as_absent() {
-    let crds = barnabas_crds::definitions();
     let (mut accepted, mut rejected) = (Vec::new(), 0);
     for file in ["cluster-full", "topic-moves"] {
         let text = fs::read_to_string(format!("tests/good/{file}.yaml")).unwrap();
@@ -172,7 +167,7 @@ fn null_is_rejected_or_treated_as_absent() {
         for path in paths(&object["spec"], "/spec") {
             let mut emptied = object.clone();
             *emptied.pointer_mut(&path).unwrap() = Value::Null;
-            if support::admission_errors(&crds, &emptied, None).is_empty() {
+            if support::admission_errors(&emptied, None).is_empty() {
                 assert_deserializes(emptied);
                 accepted.push(path);
             } else {

@@ -17,8 +17,7 @@ fn rejections(pointer: &str, fields: &Value) -> String {
     });
     let object = cluster.pointer_mut(pointer).unwrap().as_object_mut().unwrap();
     object.extend(fields.as_object().unwrap().clone());
-    let crds = barnabas_crds::definitions();
-    support::admission_errors(&crds, &support::pruned(&crds, &cluster), None).join("\n")
+    support::admission_errors(&support::pruned(&cluster), None).join("\n")
 }
 
 #[test]

@@ -10,14 +10,13 @@ use crate::support;
 
 #[test]
 fn accepts_manifests_in_examples() {
-    let crds = barnabas_crds::definitions();
     let mut checked = 0;
     for file in yaml_files(Path::new("../examples")) {
         for object in documents(&fs::read_to_string(&file).unwrap()).iter().filter(|it| is_ours(it))
         {
             let location = format!("{}: {}", file.display(), object["metadata"]["name"]);
             assert_eq!(object["apiVersion"], "kafka.barnabas.dev/v1alpha1", "{location}");
-            let admission_errors = support::admission_errors(&crds, object, None);
+            let admission_errors = support::admission_errors(object, None);
             assert_eq!(admission_errors, Vec::<String>::new(), "{location}");
             checked += 1;
         }

@@ -29,14 +29,13 @@ const SKIPPED: [&str; 4] = ["Certificate", "Cluster", "monitoring", "serviceAcco
 
 #[test]
 fn accepts_manifests_in_docs() {
-    let crds = barnabas_crds::definitions();
     let mut checked = 0;
     for page in pages(Path::new("../docs")).into_iter().chain(["../README.md".into()]) {
         for (line, block) in manifests(&fs::read_to_string(&page).unwrap()) {
             let location = format!("{}:{line}", page.display());
             for object in documents(&block).into_iter().filter_map(|it| complete(it, &location)) {
                 assert_eq!(object["apiVersion"], "kafka.barnabas.dev/v1alpha1", "{location}");
-                let admission_errors = support::admission_errors(&crds, &object, None);
+                let admission_errors = support::admission_errors(&object, None);
                 assert_eq!(admission_errors, Vec::<String>::new(), "{location}");
                 checked += 1;
             }

@@ -32,12 +32,11 @@ spec:
 
 /// The `status.effectiveGrant` of a manifest, or why the API server rejects it.
 fn install(manifest: &str) -> Result<Value, String> {
-    let crds = barnabas_crds::definitions();
     let mut object = documents(manifest).remove(0);
     object["apiVersion"] = json!("kafka.barnabas.dev/v1alpha1");
     object["metadata"] = json!({"name": "shop"});
-    let stored = support::pruned(&crds, &object);
-    let admission_errors = support::admission_errors(&crds, &stored, None);
+    let stored = support::pruned(&object);
+    let admission_errors = support::admission_errors(&stored, None);
     if !admission_errors.is_empty() {
         return Err(admission_errors.join("\n"));
     }

@@ -7,7 +7,6 @@ use crate::support::admission_errors;
 
 #[test]
 fn accepts_updates_of_stored_violations() {
-    let crds = barnabas_crds::definitions();
     for manifest in [
         include_str!("../bad/listener-node-port-high.yaml"),
         include_str!("../bad/listener-node-ports-overlap.yaml"),
@@ -15,7 +14,7 @@ fn accepts_updates_of_stored_violations() {
         let stored = documents(manifest).pop().unwrap();
         let mut edited = stored.clone();
         edited["spec"]["image"] = json!("barnabas/broker:next");
-        assert_eq!(admission_errors(&crds, &edited, None).len(), 1);
-        assert_eq!(admission_errors(&crds, &edited, Some(&stored)).join("\n"), "");
+        assert_eq!(admission_errors(&edited, None).len(), 1);
+        assert_eq!(admission_errors(&edited, Some(&stored)).join("\n"), "");
     }
 }

@@ -1,22 +1,17 @@
 //! Admission of OAuth listeners, their users, and Secret templates, after pruning as with Helm.
 
-use std::sync::LazyLock;
-
-use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
 use serde_json::{Value, json};
 
 use crate::support::{admission_errors, pruned};
 
-static CRDS: LazyLock<Vec<CustomResourceDefinition>> = LazyLock::new(barnabas_crds::definitions);
-
 fn object(kind: &str, spec: &Value) -> Value {
     let version = "kafka.barnabas.dev/v1alpha1";
     let metadata = json!({"name": "events", "namespace": "kafka"});
-    pruned(&CRDS, &json!({"apiVersion": version, "kind": kind, "metadata": metadata, "spec": spec}))
+    pruned(&json!({"apiVersion": version, "kind": kind, "metadata": metadata, "spec": spec}))
 }
 
 fn errors(object: &Value, old: Option<&Value>) -> String {
-    admission_errors(&CRDS, object, old).join("\n")
+    admission_errors(object, old).join("\n")
 }
 
 /// Replaces fields of `base`. Null removes a field.

@@ -1,32 +1,42 @@
 //! Emulates API server admission: structural schema validation, strict field validation as
 //! requested by `kubectl`, and CEL rules.
 
-use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
-use kube_cel::{ErrorKind, Validator};
+use std::collections::BTreeMap;
+use std::sync::{LazyLock, Mutex};
+
+use kube_cel::{CompiledSchema, ErrorKind, Validator, compile_schema};
 use regex::Regex;
 use serde_json::Value;
 
+/// The schema of each kind. Compiling its rules takes much longer than evaluating them.
+static SCHEMAS: LazyLock<BTreeMap<String, (Value, CompiledSchema)>> = LazyLock::new(|| {
+    let schemas = barnabas_crds::definitions().into_iter().map(|crd| {
+        let schema = crd.spec.versions[0].schema.as_ref().unwrap();
+        // This CEL implementation lacks `type()`, and binds an absent `oldSelf` to null.
+        let schema = serde_json::to_string(&schema.open_api_v3_schema)
+            .unwrap()
+            .replace("oldSelf.hasValue()", "oldSelf != null")
+            .replace("oldSelf.value()", "oldSelf")
+            .replace("type(self) in [int]", "string(self) != self")
+            .replace("type(self) in [string]", "string(self) == self");
+        let schema = serde_json::from_str(&schema).unwrap();
+        let rules = compile_schema(&schema);
+        (crd.spec.names.kind, (schema, rules))
+    });
+    schemas.collect()
+});
+static PATTERNS: Mutex<BTreeMap<String, Regex>> = Mutex::new(BTreeMap::new());
+
 /// Validates `object`, as an update of `old` if given. The result is empty if it is accepted.
-pub(crate) fn admission_errors(
-    crds: &[CustomResourceDefinition],
-    object: &Value,
-    old: Option<&Value>,
-) -> Vec<String> {
-    let schema = schema_of(crds, object).to_string();
-    // This CEL implementation lacks `type()`, and binds an absent `oldSelf` to null.
-    let schema = schema
-        .replace("oldSelf.hasValue()", "oldSelf != null")
-        .replace("oldSelf.value()", "oldSelf")
-        .replace("type(self) in [int]", "string(self) != self")
-        .replace("type(self) in [string]", "string(self) == self");
-    let schema = serde_json::from_str(&schema).unwrap();
+pub(crate) fn admission_errors(object: &Value, old: Option<&Value>) -> Vec<String> {
+    let (schema, rules) = schema_of(object);
     let mut violations = Vec::new();
-    check(&schema, object, "", &mut violations);
+    check(schema, object, "", &mut violations);
     if violations.is_empty()
-        && let Err(errors) = Validator::new().validate(&schema, object, old)
+        && let Err(errors) = Validator::new().validate_compiled(rules, object, old)
     {
         violations.extend(errors.iter().map(|error| match error.kind {
-            ErrorKind::EvaluationError => format!("{error}: {}", message_of(&schema, &error.rule)),
+            ErrorKind::EvaluationError => format!("{error}: {}", message_of(schema, &error.rule)),
             _ => error.to_string(),
         }));
     }
@@ -34,9 +44,9 @@ pub(crate) fn admission_errors(
 }
 
 /// Prunes unknown fields, as the API server does for Helm (`fieldValidation=Warn`).
-pub(crate) fn pruned(crds: &[CustomResourceDefinition], object: &Value) -> Value {
+pub(crate) fn pruned(object: &Value) -> Value {
     let mut pruned = object.clone();
-    prune(&schema_of(crds, object)["properties"]["spec"], &mut pruned["spec"]);
+    prune(&schema_of(object).0["properties"]["spec"], &mut pruned["spec"]);
     pruned
 }
 
@@ -52,11 +62,8 @@ fn prune(schema: &Value, value: &mut Value) {
     }
 }
 
-fn schema_of(crds: &[CustomResourceDefinition], object: &Value) -> Value {
-    let kind = object["kind"].as_str().unwrap();
-    let crd = crds.iter().find(|crd| crd.spec.names.kind == kind).unwrap();
-    let schema = crd.spec.versions[0].schema.as_ref().unwrap();
-    serde_json::to_value(schema.open_api_v3_schema.as_ref().unwrap()).unwrap()
+fn schema_of(object: &Value) -> &'static (Value, CompiledSchema) {
+    &SCHEMAS[object["kind"].as_str().unwrap()]
 }
 
 fn field_schema<'a>(schema: &'a Value, name: &str) -> Option<&'a Value> {
@@ -178,10 +185,18 @@ fn check_text(schema: &Value, text: &str, path: &str, violations: &mut Vec<Strin
         violations.push(format!("{path}: wrong length"));
     }
     if let Some(pattern) = schema["pattern"].as_str()
-        && !Regex::new(pattern).unwrap().is_match(text)
+        && !is_match(pattern, text)
     {
         violations.push(format!("{path}: should match '{pattern}'"));
     }
+}
+
+fn is_match(pattern: &str, text: &str) -> bool {
+    let mut patterns = PATTERNS.lock().unwrap();
+    patterns
+        .entry(pattern.to_owned())
+        .or_insert_with(|| Regex::new(pattern).unwrap())
+        .is_match(text)
 }
 
 fn join(path: &str, name: &str) -> String {

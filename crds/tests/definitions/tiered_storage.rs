@@ -1,13 +1,8 @@
 //! Admission of `tieredStorage` and `restoreFrom`, including the rules that read the status.
 
-use std::sync::LazyLock;
-
-use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
 use serde_json::Value;
 
 use crate::support::admission_errors;
-
-static CRDS: LazyLock<Vec<CustomResourceDefinition>> = LazyLock::new(barnabas_crds::definitions);
 
 fn cluster(spec: &str, status: &str) -> Value {
     let text = format!(
@@ -28,7 +23,7 @@ fn restore(url: &str, more: &str) -> String {
 
 /// An empty `expected` means that the object is accepted.
 fn assert_result(new: &Value, old: Option<&Value>, expected: &str) {
-    let errors = admission_errors(&CRDS, new, old).join("\n");
+    let errors = admission_errors(new, old).join("\n");
     let is_expected = errors.contains(expected) && errors.is_empty() == expected.is_empty();
     assert!(is_expected, "{new}: expected {expected:?}, got {errors:?}");
 }

@@ -100,9 +100,9 @@ fn update(fixture: &Fixture<'_>, before: &str, after: &str) -> Result<Option<Str
     fixture.apply(before)?;
     let rejection = fixture.apply(after).err().map(|error| error.to_string());
     // The next update may reuse the object name.
-    let plurals = barnabas_crds::definitions().into_iter().map(|crd| crd.spec.names.plural);
-    let kinds = plurals.collect::<Vec<_>>().join(",");
-    fixture.kubectl(&["delete", &kinds, "--all", "--timeout=120s"])?;
+    let object: Value = serde_yaml::from_str(before)?;
+    let kind = object["kind"].as_str().context("no kind")?;
+    fixture.kubectl(&["delete", kind, "--all", "--timeout=120s"])?;
     Ok(rejection)
 }
 
