@@ -6,8 +6,8 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use barnabas_testkit::ensure;
 use barnabas_testkit::error::Result;
+use barnabas_testkit::{ensure, fail};
 use serde_json::{Value, json};
 
 use super::manifests::file_sink;
@@ -20,7 +20,13 @@ const CONNECTORS: usize = 200;
 const CREATION_TIMEOUT: Duration = Duration::from_secs(900);
 /// Covers the first lag sample, and the operator's return to its normal polling interval.
 const SETTLING_TIME: Duration = Duration::from_secs(35);
-const WINDOW: Duration = Duration::from_secs(45);
+/// Longer than the interval at which the operator samples the brokers' usage.
+const WINDOW: Duration = Duration::from_secs(65);
+/// Number of windows in which the [`MEASUREMENTS`] must stop changing.
+const WINDOWS_MAX: usize = 8;
+/// Statuses with measurements of the brokers. They report the burst of records that created the
+/// connectors over several samples, and a KafkaCluster only at its next resync.
+const MEASUREMENTS: [&str; 2] = [r#"resource="kafkaclusters""#, r#"resource="kafkatopics""#];
 /// The shortest acceptable average time between two requests.
 const REQUEST_INTERVAL_MIN: Duration = Duration::from_secs(3);
 /// The logger of the worker's access log.
@@ -44,7 +50,34 @@ pub(super) fn run(workers: &Workers<'_>) -> Result<()> {
     })?;
     workers.request("PUT", ACCESS_LOG, Some(&json!({"level": "INFO"})))?;
     std::thread::sleep(SETTLING_TIME);
+    for _ in 0..WINDOWS_MAX {
+        let before = cluster_status(workers)?;
+        let written = watch(workers)?;
+        if written.is_empty() {
+            return Ok(());
+        }
+        let is_measurement = |labels: &String| {
+            labels.contains(r#"subresource="status""#)
+                && MEASUREMENTS.iter().any(|resource| labels.contains(resource))
+        };
+        ensure!(written.keys().all(is_measurement), "these counters grew: {written:#?}");
+        let after = cluster_status(workers)?;
+        for (field, new) in after.as_object().into_iter().flatten() {
+            if before[field] != *new {
+                let old = &before[field];
+                workers.fixture.log(&format!("the cluster's {field} changed from {old} to {new}"));
+            }
+        }
+    }
+    fail!("KafkaCluster or KafkaTopic statuses were written in each of {WINDOWS_MAX} windows")
+}
 
+fn cluster_status(workers: &Workers<'_>) -> Result<Value> {
+    Ok(workers.fixture.get("kafkaclusters")?["items"][0]["status"].take())
+}
+
+/// Checks the requests to Connect during one window, and returns the write counters that grew.
+fn watch(workers: &Workers<'_>) -> Result<BTreeMap<String, String>> {
     let (started_at, before) = (Instant::now(), writes(workers)?);
     std::thread::sleep(WINDOW);
     let mut written = writes(workers)?;
@@ -62,8 +95,7 @@ pub(super) fn run(workers: &Workers<'_>) -> Result<()> {
     // At least one request shows that the access log is on.
     let allowed = 1..=usize::try_from(window / REQUEST_INTERVAL_MIN.as_secs())?;
     ensure!(allowed.contains(&requests.len()), "the requests:\n{:.4000}", requests.join("\n"));
-    ensure!(written.is_empty(), "these counters of the API server grew: {written:#?}");
-    Ok(())
+    Ok(written)
 }
 
 fn create(workers: &Workers<'_>) -> Result<()> {
