@@ -25,8 +25,9 @@ brokerImage: ""
 # Worker image for KafkaConnects without spec.image. Defaults to apache/kafka:4.3.1.
 connectImage: ""
 
-# Let the platform assign the UIDs of operator and broker pods. Enable this on OpenShift, which
-# rejects UID 65532. On other platforms, brokers would be unable to write to their volumes.
+# Let the platform assign the UIDs of operator, broker and Kafka Connect pods. Enable this on
+# OpenShift, which rejects UID 65532. On other platforms, brokers would be unable to write to their
+# volumes.
 assignedUsers: false
 
 # Number of operator pods. One is the leader and the others are on standby.
