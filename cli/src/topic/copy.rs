@@ -75,6 +75,12 @@ pub(super) async fn run(cluster: &Cluster, copy: &CopyTopic) -> Result<Report> {
         if let Some(error) = create_topics(target, &create).await?.failures.into_iter().next() {
             return Err(error);
         }
+        if configs.iter().any(|it| it.config_source == SET_ON_TOPIC && is_validation(&it.name)) {
+            print_note(&format!(
+                "{to} does not inherit the schema validation of {from}: register the schemas under \
+                 its subjects, then enable it with `barnabas config alter`"
+            ));
+        }
         configs
     };
     if value(&configs, "message.timestamp.type") == Some("LogAppendTime") {
@@ -172,8 +178,11 @@ fn destination_spec(
 ) -> Create {
     // Throttle configs refer to the source topic's replicas.
     let is_throttle = |name: &str| name.ends_with(".replication.throttled.replicas");
-    let is_excluded =
-        |name: &str| is_throttle(name) || is_cross_cluster && name == "min.insync.replicas";
+    let is_excluded = |name: &str| {
+        is_throttle(name)
+            || is_validation(name)
+            || is_cross_cluster && name == "min.insync.replicas"
+    };
     let set = configs.iter().filter(|it| it.config_source == SET_ON_TOPIC);
     let set = set.filter(|it| !is_excluded(&it.name));
     let replicas = i16::try_from(replicas(source)).unwrap_or(i16::MAX);
@@ -185,6 +194,11 @@ fn destination_spec(
         dry_run: copy.dry_run,
         yaml: false,
     }
+}
+
+/// Schema validation would reject the copied records: the new topic's subjects have no schemas.
+fn is_validation(config: &str) -> bool {
+    config.contains("schema.validation") || config.ends_with(".subject.name.strategy")
 }
 
 fn value<'a>(configs: &'a [DescribeConfigsResourceResult], name: &str) -> Option<&'a str> {

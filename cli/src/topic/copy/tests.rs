@@ -209,6 +209,9 @@ fn destination_inherits_source_settings() {
         ("retention.ms", "5"),
         ("segment.ms", "9"),
         ("leader.replication.throttled.replicas", "0:1"),
+        ("value.schema.validation", "id"),
+        ("key.subject.name.strategy", "record"),
+        ("schema.validation.mode", "enforce"),
     ]
     .map(config);
     let partition = MetadataResponsePartition {
