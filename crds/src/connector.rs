@@ -242,7 +242,7 @@ pub struct Restarts {
     pub last_time: Time,
 }
 
-/// The approximate lag, updated only after significant changes.
+/// The approximate lag. Small changes are reported with a delay.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Lag {

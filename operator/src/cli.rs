@@ -19,8 +19,8 @@ pub struct Cli {
 pub enum Command {
     /// Reconcile the Barnabas custom resources.
     Run(Box<Run>),
-    /// Remove finalizers so that KafkaTopics and KafkaUsers can be deleted. Run this after
-    /// uninstalling the operator.
+    /// Remove finalizers so that KafkaTopics, KafkaUsers and KafkaSchemas can be deleted. Run this
+    /// after uninstalling the operator.
     ///
     /// Applies to every KafkaTopic with deletionPolicy: Delete and to every KafkaUser. Topics and
     /// users are retained in Kafka.
@@ -47,7 +47,7 @@ pub struct Run {
     /// Comma-separated namespaces to watch. Defaults to all namespaces.
     #[arg(long, env = "BARNABAS_NAMESPACES", value_delimiter = ',')]
     pub namespaces: Vec<String>,
-    /// Additional comma-separated namespaces to watch for KafkaTopics and KafkaUsers only. The
+    /// Additional comma-separated namespaces to watch for topics, users and schemas only. The
     /// operator needs no workload permissions in them.
     #[arg(
         long,
@@ -103,7 +103,7 @@ pub struct Run {
 }
 
 impl Run {
-    /// The namespaces whose KafkaTopics and KafkaUsers are reconciled, each once; empty for all.
+    /// The namespaces whose topics, users and schemas are reconciled, each once; empty for all.
     #[must_use]
     pub fn watched_namespaces(&self) -> Vec<String> {
         if self.namespaces.is_empty() {

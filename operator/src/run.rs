@@ -170,7 +170,7 @@ async fn release_on_shutdown(client: &Client, operator_ns: &str, namespaces: &[S
              release-topics`"
         ),
         Err(_) => tracing::warn!(
-            "timed out removing finalizers from KafkaTopics and KafkaUsers: run \
+            "timed out removing finalizers from topics, users and schemas: run \
              `barnabas-operator release-topics`"
         ),
     }
@@ -189,7 +189,7 @@ pub async fn release_topics(options: ReleaseTopics) -> Result<(), Error> {
         Election::new(client.clone(), &namespace, name, "").wait_until_free().await??;
     }
     let released = uninstall::release(&client, &scopes(&options.namespaces)).await?;
-    tracing::info!(released, "KafkaTopics and KafkaUsers can be deleted without the operator");
+    tracing::info!(released, "topics, users and schemas can be deleted without the operator");
     Ok(())
 }
 
