@@ -9,6 +9,7 @@ use barnabas_testkit::artifacts::Binaries;
 use barnabas_testkit::earlier_release::{EarlierRelease, V0_1_0, V0_2_0};
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::image::Image;
+use barnabas_testkit::release::LOCAL_REGISTRY;
 use barnabas_testkit::{deployment, ensure, release};
 use k8s_openapi::api::core::v1::Pod;
 use serde_json::json;
@@ -21,11 +22,6 @@ use crate::scenario::user::User;
 use crate::scenario::watch::{PodHistory, Watch, ensure_always_ready};
 
 const CLUSTER: &str = "veteran";
-/// Image of the earlier release. The current release uses the chart's default names.
-const BROKER: &str = "localhost/barnabas/broker:earlier";
-const OPERATOR: &str = "localhost/barnabas/operator:earlier";
-/// The chart's defaults. Helm reuses the previous release's values unless some are given.
-const DEFAULTS: &[&str] = &["image.tag=", "brokerImage="];
 /// Timeout for up to four restarts of every node.
 const ROLLOUT_TIMEOUT: Duration = Duration::from_secs(480);
 
@@ -35,21 +31,21 @@ const RECORD: &str = "a record";
 
 /// Nodes of 0.1.0 have no TLS, and must replicate with upgraded nodes until all use it.
 pub(super) fn from_0_1_0(fixture: &Fixture<'_>) -> Result<()> {
-    let release = install_earlier(fixture, V0_1_0)?;
+    let release = install_earlier(fixture, "0.1.0", V0_1_0)?;
     upgrade(fixture, ROLLS_FROM_0_1_0..=ROLLS_FROM_0_1_0, || Ok(()))?;
     accepts_manifests_of(fixture, &release)
 }
 
 /// Security is enabled during the upgrade, which restarts already upgraded nodes once more.
 pub(super) fn from_0_1_0_with_security(fixture: &Fixture<'_>) -> Result<()> {
-    install_earlier(fixture, V0_1_0)?;
+    install_earlier(fixture, "0.1.0", V0_1_0)?;
     upgrade(fixture, ROLLS_FROM_0_1_0..=ROLLS_FROM_0_1_0 + 1, || enable_security(fixture))?;
     verify_record(&create_user_and_produce(fixture)?)
 }
 
 /// The credentials, ACLs and certificates that 0.2.0 created still work after one rolling restart.
 pub(super) fn from_0_2_0(fixture: &Fixture<'_>) -> Result<()> {
-    install_earlier(fixture, V0_2_0)?;
+    let release = install_earlier(fixture, "0.2.0", V0_2_0)?;
     enable_security(fixture)?;
     fixture.await_reconciled(CLUSTER, ROLLOUT_TIMEOUT)?;
     let user = create_user_and_produce(fixture)?;
@@ -64,6 +60,7 @@ pub(super) fn from_0_2_0(fixture: &Fixture<'_>) -> Result<()> {
         },
     )?;
     verify_record(&user)?;
+    accepts_manifests_of(fixture, &release)?;
     enable_registry(fixture)?;
     check_connect_permissions(fixture, CLUSTER)
 }
@@ -148,24 +145,25 @@ fn upgrade(
 fn install_next(fixture: &Fixture<'_>) -> Result<String> {
     let Some(dir) = release_files::prebuilt_dir() else {
         deployment::load_images(fixture.local_cluster, &Binaries::build()?)?;
-        deployment::install(&fixture.kubernetes, DEFAULTS)?;
+        deployment::install(&fixture.kubernetes, &[])?;
         return Ok(deployment::BROKER_IMAGE.to_owned());
     };
     release_files::load(fixture.local_cluster, &dir)?;
-    deployment::install_chart(&fixture.kubernetes, &dir.join(release::chart_file()), DEFAULTS)?;
+    deployment::install_chart(&fixture.kubernetes, &dir.join(release::chart_file()), &[])?;
     release_files::images(&dir)?.into_iter().next().context("a release without images")
 }
 
-/// Installs the release of `commit`, and a cluster of three combined nodes.
-fn install_earlier(fixture: &Fixture<'_>, commit: &str) -> Result<EarlierRelease> {
+/// Installs the release of `commit` with the chart's defaults, and a cluster of three nodes.
+fn install_earlier(fixture: &Fixture<'_>, version: &str, commit: &str) -> Result<EarlierRelease> {
     let release = EarlierRelease::build(commit)?;
     let Binaries { broker, operator } = release.binaries();
-    fixture.local_cluster.load(&Image::for_binary(BROKER, &broker, "barnabas-broker"))?;
-    fixture.local_cluster.load(&Image::for_binary(OPERATOR, &operator, "barnabas-operator"))?;
-    let values = ["image.tag=earlier", &format!("brokerImage={BROKER}")];
-    deployment::install_chart(&fixture.kubernetes, &release.chart(), &values)?;
+    for (name, binary) in [("broker", broker), ("operator", operator)] {
+        let (image, program) =
+            (format!("{LOCAL_REGISTRY}/{name}:{version}"), format!("barnabas-{name}"));
+        fixture.local_cluster.load(&Image::for_binary(&image, &binary, &program))?;
+    }
+    deployment::install_chart(&fixture.kubernetes, &release.chart(), &[])?;
     fixture.apply(&cluster_with_pools(CLUSTER, THREE_NODE_POOL))?;
-    // 0.2.0 restarts each node of this new cluster three times, to enable mTLS.
     fixture.await_reconciled(CLUSTER, ROLLOUT_TIMEOUT)?;
     Ok(release)
 }
