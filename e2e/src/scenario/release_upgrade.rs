@@ -80,12 +80,15 @@ fn enable_registry(fixture: &Fixture<'_>) -> Result<()> {
     fixture.kubernetes.until("the Secret has the registry's URL", READY_TIMEOUT, has_url).map(drop)
 }
 
+/// Uses an empty namespace, where no manifest is an update of the scenario's own resources.
 fn accepts_manifests_of(fixture: &Fixture<'_>, release: &EarlierRelease) -> Result<()> {
-    for file in release.manifests()? {
-        let file = file.display().to_string();
-        fixture.kubectl(&["apply", "--dry-run=server", "-f", &file]).context(&file)?;
-    }
-    Ok(())
+    fixture.in_sibling("manifests", |empty| {
+        for file in release.manifests()? {
+            let file = file.display().to_string();
+            empty.kubectl(&["apply", "--dry-run=server", "-f", &file]).context(&file)?;
+        }
+        Ok(())
+    })
 }
 
 fn enable_security(fixture: &Fixture<'_>) -> Result<()> {
