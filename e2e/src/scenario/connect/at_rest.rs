@@ -6,8 +6,8 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
+use barnabas_testkit::ensure;
 use barnabas_testkit::error::Result;
-use barnabas_testkit::{ensure, fail};
 use serde_json::{Value, json};
 
 use super::manifests::file_sink;
@@ -22,11 +22,10 @@ const CREATION_TIMEOUT: Duration = Duration::from_secs(900);
 const SETTLING_TIME: Duration = Duration::from_secs(35);
 /// Longer than the interval at which the operator samples the brokers' usage.
 const WINDOW: Duration = Duration::from_secs(65);
-/// Number of windows in which the [`MEASUREMENTS`] must stop changing.
-const WINDOWS_MAX: usize = 8;
-/// Statuses with measurements of the brokers. They report the burst of records that created the
-/// connectors over several samples, and a KafkaCluster only at its next resync.
-const MEASUREMENTS: [&str; 2] = [r#"resource="kafkaclusters""#, r#"resource="kafkatopics""#];
+/// The operator delays an update of a topic's usage by up to its age divided by this.
+const USAGE_PAUSE_DIVISOR: u32 = 4;
+/// The smallest change of a topic's bytes per second that the operator reports.
+const RATE_STEP: i64 = 256;
 /// The shortest acceptable average time between two requests.
 const REQUEST_INTERVAL_MIN: Duration = Duration::from_secs(3);
 /// The logger of the worker's access log.
@@ -40,7 +39,8 @@ const BACKGROUND: [&str; 5] = [
     r#"subresource="token""#,
 ];
 
-pub(super) fn run(workers: &Workers<'_>) -> Result<()> {
+/// No KafkaTopic of the workers' namespace is older than `started_at`.
+pub(super) fn run(workers: &Workers<'_>, started_at: Instant) -> Result<()> {
     create(workers)?;
     workers.until("the Secret values of deleted connectors are removed", || {
         let values = workers.fixture.get(&format!("secret/{}", workers.names.values_secret()))?;
@@ -48,36 +48,10 @@ pub(super) fn run(workers: &Workers<'_>) -> Result<()> {
         ensure!(keys.iter().all(|key| *key == "revision"), "it has {keys:?}");
         Ok(())
     })?;
+    await_usage_reports(workers, started_at.elapsed())?;
     workers.request("PUT", ACCESS_LOG, Some(&json!({"level": "INFO"})))?;
     std::thread::sleep(SETTLING_TIME);
-    for _ in 0..WINDOWS_MAX {
-        let before = cluster_status(workers)?;
-        let written = watch(workers)?;
-        if written.is_empty() {
-            return Ok(());
-        }
-        let is_measurement = |labels: &String| {
-            labels.contains(r#"subresource="status""#)
-                && MEASUREMENTS.iter().any(|resource| labels.contains(resource))
-        };
-        ensure!(written.keys().all(is_measurement), "these counters grew: {written:#?}");
-        let after = cluster_status(workers)?;
-        for (field, new) in after.as_object().into_iter().flatten() {
-            if before[field] != *new {
-                let old = &before[field];
-                workers.fixture.log(&format!("the cluster's {field} changed from {old} to {new}"));
-            }
-        }
-    }
-    fail!("KafkaCluster or KafkaTopic statuses were written in each of {WINDOWS_MAX} windows")
-}
 
-fn cluster_status(workers: &Workers<'_>) -> Result<Value> {
-    Ok(workers.fixture.get("kafkaclusters")?["items"][0]["status"].take())
-}
-
-/// Checks the requests to Connect during one window, and returns the write counters that grew.
-fn watch(workers: &Workers<'_>) -> Result<BTreeMap<String, String>> {
     let (started_at, before) = (Instant::now(), writes(workers)?);
     std::thread::sleep(WINDOW);
     let mut written = writes(workers)?;
@@ -95,7 +69,26 @@ fn watch(workers: &Workers<'_>) -> Result<BTreeMap<String, String>> {
     // At least one request shows that the access log is on.
     let allowed = 1..=usize::try_from(window / REQUEST_INTERVAL_MIN.as_secs())?;
     ensure!(allowed.contains(&requests.len()), "the requests:\n{:.4000}", requests.join("\n"));
-    Ok(written)
+    ensure!(written.is_empty(), "these counters of the API server grew: {written:#?}");
+    Ok(())
+}
+
+/// Waits until the KafkaTopics and the KafkaCluster have reported the records and partitions that
+/// the connectors added.
+fn await_usage_reports(workers: &Workers<'_>, topic_age: Duration) -> Result<()> {
+    let fixture = workers.fixture;
+    // A delayed update cannot be observed, so this waits for the longest delay and the next sample.
+    std::thread::sleep(topic_age / USAGE_PAUSE_DIVISOR + WINDOW);
+    fixture.kubernetes.until("no KafkaTopic reports traffic", CREATION_TIMEOUT, || {
+        for topic in fixture.get("kafkatopics")?["items"].as_array().into_iter().flatten() {
+            let (name, usage) = (&topic["metadata"]["name"], &topic["status"]["usage"]);
+            let is_low = |rate: &str| usage[rate].as_i64().unwrap_or_default() < RATE_STEP;
+            ensure!(is_low("bytesInPerSecond") && is_low("bytesOutPerSecond"), "{name}: {usage}");
+        }
+        Ok(true)
+    })?;
+    // An idle cluster of one node is otherwise reconciled only every five minutes.
+    fixture.kubectl(&["annotate", "kafkaclusters", "--all", "touched=true"]).map(drop)
 }
 
 fn create(workers: &Workers<'_>) -> Result<()> {

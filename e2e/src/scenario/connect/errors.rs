@@ -24,6 +24,7 @@ const GOAL: Duration = Duration::from_secs(30);
 const SLACK: u32 = 3;
 
 pub(in crate::scenario) fn run(fixture: &Fixture<'_>) -> Result<()> {
+    let started_at = Instant::now();
     fixture.apply(&scram_cluster(CLUSTER))?;
     let workers = Workers::new(fixture, "cdc");
     let spec = json!({
@@ -45,7 +46,7 @@ pub(in crate::scenario) fn run(fixture: &Fixture<'_>) -> Result<()> {
         ("states, lag and offsets", &|| lifecycle::pause_and_reset(&workers, &writer)),
         ("restarts with backoff", &|| lifecycle::restart_with_backoff(&workers)),
         ("drift, ownership and deletion", &|| lifecycle::ownership(&workers)),
-        ("200 connectors at rest", &|| at_rest::run(&workers)),
+        ("200 connectors at rest", &|| at_rest::run(&workers, started_at)),
     ])
 }
 
