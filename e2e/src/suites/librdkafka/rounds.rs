@@ -22,12 +22,12 @@ const WORKERS: usize = 8;
 /// Concurrent tests on one cluster of three brokers.
 const CLUSTER_WORKERS: usize = 3;
 /// Tests that take a minute or more, longest first. They start first, so that none ends up last.
-const LONG: [&str; 19] = [
+const LONG: [&str; 18] = [
     "0113", "0170", "0172", "0184", "0174", "0171", "0178", "0177", "0173", "0176", "0077", "0033",
-    "0185", "0180", "0179", "0089", "0181", "0091", "0094",
+    "0185", "0179", "0089", "0181", "0091", "0094",
 ];
-/// Tests that need several brokers, network latency or authentication.
-const DEMANDING: [&str; 6] = ["0081", "0097", "0103", "0115", "0135", "0142"];
+/// Tests that need several brokers, network latency, authentication or other broker properties.
+const DEMANDING: [&str; 7] = ["0081", "0097", "0103", "0115", "0135", "0142", "0180"];
 /// Tests that use group membership or offsets. They run with both group protocols, as 0045 does in
 /// [`with_latency`].
 const GROUPS: [&str; 46] = [
@@ -86,6 +86,7 @@ pub(super) fn run(runner: &Runner<'_>, binary: &Path, numbers: &[String]) -> Res
         rounds.push(scope.spawn(move || {
             without_auto_create(runner, binary)?;
             with_latency(runner, binary)?;
+            with_frequent_heartbeats(runner, binary)?;
             with_certificates(runner, binary)
         }));
         rounds.into_iter().try_for_each(|round| {
@@ -202,6 +203,25 @@ fn with_latency(runner: &Runner<'_>, binary: &Path) -> Result<()> {
     let dir = runner.dir.join("far-away");
     let mut broker = Broker::start_on(port, binary, &dir, &properties)?;
     runner.run(tests, 1);
+    broker.terminate()
+}
+
+/// Runs 0180, which expects a share consumer's fetch connection to become idle.
+///
+/// Its idle timeout is 3 to 5 s. Slower heartbeats let the coordinator connection expire too, and
+/// each new coordinator lookup keeps the fetch connection active.
+fn with_frequent_heartbeats(runner: &Runner<'_>, binary: &Path) -> Result<()> {
+    let [port] = ports::free()?;
+    let test = Test::plaintext("0180", &format!("127.0.0.1:{port}"));
+    if !runner.is_selected(&test) {
+        return Ok(());
+    }
+    // No multiple is near 5 s: see `PROPERTIES`.
+    let heartbeats =
+        ["group.share.min.heartbeat.interval.ms=2200", "group.share.heartbeat.interval.ms=2200"];
+    let properties = [PROPERTIES, &heartbeats].concat();
+    let mut broker = Broker::start_on(port, binary, &runner.dir.join("heartbeats"), &properties)?;
+    runner.run(vec![test], 1);
     broker.terminate()
 }
 
