@@ -29,12 +29,12 @@ const LONG: [&str; 18] = [
 /// Tests that need several brokers, network latency, authentication or other broker properties.
 const DEMANDING: [&str; 7] = ["0081", "0097", "0103", "0115", "0135", "0142", "0180"];
 /// Tests that use group membership or offsets. They run with both group protocols, as 0045 does in
-/// [`with_latency`].
-const GROUPS: [&str; 46] = [
+/// [`with_latency`] and 0113 in [`subscription_changes`].
+const GROUPS: [&str; 45] = [
     "0014", "0015", "0018", "0020", "0022", "0026", "0029", "0030", "0033", "0040", "0042", "0049",
     "0050", "0051", "0052", "0056", "0060", "0061", "0064", "0067", "0069", "0073", "0076", "0077",
     "0082", "0083", "0084", "0089", "0090", "0091", "0093", "0094", "0099", "0102", "0109", "0112",
-    "0113", "0118", "0119", "0122", "0125", "0127", "0129", "0130", "0137", "0140",
+    "0118", "0119", "0122", "0125", "0127", "0129", "0130", "0137", "0140",
 ];
 /// The password-based SASL mechanisms.
 const PASSWORDS: [AuthMethod; 3] =
@@ -83,10 +83,11 @@ pub(super) fn run(runner: &Runner<'_>, binary: &Path, numbers: &[String]) -> Res
             }),
         );
         rounds.push(scope.spawn(move || replicated(runner, binary)));
+        rounds.push(scope.spawn(move || subscription_changes(runner, binary)));
         rounds.push(scope.spawn(move || {
             without_auto_create(runner, binary)?;
             with_latency(runner, binary)?;
-            with_frequent_heartbeats(runner, binary)?;
+            idle_connections(runner, binary)?;
             with_certificates(runner, binary)
         }));
         rounds.into_iter().try_for_each(|round| {
@@ -210,17 +211,38 @@ fn with_latency(runner: &Runner<'_>, binary: &Path) -> Result<()> {
 ///
 /// Its idle timeout is 3 to 5 s. Slower heartbeats let the coordinator connection expire too, and
 /// each new coordinator lookup keeps the fetch connection active.
-fn with_frequent_heartbeats(runner: &Runner<'_>, binary: &Path) -> Result<()> {
+fn idle_connections(runner: &Runner<'_>, binary: &Path) -> Result<()> {
+    // No multiple is near 5 s: see `PROPERTIES`.
+    with_heartbeats(runner, binary, ("share", 2200), |address| Test::plaintext("0180", address))
+}
+
+/// Runs 0113 with the consumer protocol.
+///
+/// librdkafka fails if a consumer is unsubscribed or destroyed before it has handled an assignment.
+/// The test does so 2, 5, 7, 8, 30, 32 and 39 s after subscribing, so no heartbeat may fall on
+/// these times. It also expects a heartbeat within 3 s.
+fn subscription_changes(runner: &Runner<'_>, binary: &Path) -> Result<()> {
+    let test = |address: &str| Test::plaintext("0113", address).with_consumer_protocol();
+    with_heartbeats(runner, binary, ("consumer", 2850), test)
+}
+
+/// Runs a test on its own broker, with this heartbeat interval for one type of group.
+fn with_heartbeats(
+    runner: &Runner<'_>,
+    binary: &Path,
+    (group_type, interval_ms): (&str, u32),
+    test: fn(&str) -> Test,
+) -> Result<()> {
     let [port] = ports::free()?;
-    let test = Test::plaintext("0180", &format!("127.0.0.1:{port}"));
+    let test = test(&format!("127.0.0.1:{port}"));
     if !runner.is_selected(&test) {
         return Ok(());
     }
-    // No multiple is near 5 s: see `PROPERTIES`.
-    let heartbeats =
-        ["group.share.min.heartbeat.interval.ms=2200", "group.share.heartbeat.interval.ms=2200"];
-    let properties = [PROPERTIES, &heartbeats].concat();
-    let mut broker = Broker::start_on(port, binary, &runner.dir.join("heartbeats"), &properties)?;
+    let min = format!("group.{group_type}.min.heartbeat.interval.ms={interval_ms}");
+    let interval = format!("group.{group_type}.heartbeat.interval.ms={interval_ms}");
+    let properties = [PROPERTIES, &[min.as_str(), interval.as_str()]].concat();
+    let dir = runner.dir.join(format!("{group_type}-heartbeats"));
+    let mut broker = Broker::start_on(port, binary, &dir, &properties)?;
     runner.run(vec![test], 1);
     broker.terminate()
 }
@@ -325,9 +347,9 @@ mod tests {
 
     #[test]
     fn orders_long_tests_first() {
-        let numbers = ["0001", "0081", "0113", "0170"].map(str::to_owned);
+        let numbers = ["0001", "0077", "0081", "0170"].map(str::to_owned);
         let names: Vec<String> = cases(&numbers).iter().map(|case| case.test("").name).collect();
-        assert_eq!(names[..3], ["0113", "0113 consumer", "0170"]);
+        assert_eq!(names[..3], ["0170", "0077", "0077 consumer"]);
         assert!(names.iter().any(|name| name == "0001"));
         assert_eq!(names.len(), 3 + GROUPS.len());
     }
