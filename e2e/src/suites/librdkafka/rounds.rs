@@ -40,8 +40,9 @@ const GROUPS: [&str; 45] = [
 const PASSWORDS: [AuthMethod; 3] =
     [AuthMethod::Plain, AuthMethod::ScramSha256, AuthMethod::ScramSha512];
 /// Simulated network latency. Over loopback a broker can respond before the client starts to wait,
-/// and librdkafka then reports a rejected certificate as a broken connection.
-const LATENCY: Duration = Duration::from_millis(5);
+/// and librdkafka then reports a rejected certificate as a broken connection. It exceeds the
+/// client's scheduling delay on a busy machine.
+const LATENCY: Duration = Duration::from_millis(50);
 /// SASL session lifetime in ms.
 const SESSION_MAX: &str = "4000";
 
@@ -51,6 +52,8 @@ const PROPERTIES: &[&str] = &[
     // Some tests expect two consumers that start together to join the first generation.
     "group.initial.rebalance.delay.ms=1000",
     "group.min.session.timeout.ms=1000",
+    // 0052 writes timestamps of 1970, so a retention check would delete its records.
+    "log.retention.ms=-1",
     "transaction.state.log.replication.factor=1",
     "transaction.state.log.min.isr=1",
     "share.coordinator.state.topic.min.isr=1",
