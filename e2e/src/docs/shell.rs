@@ -209,6 +209,12 @@ impl BackgroundJob {
     fn stop(&mut self) -> std::io::Result<ExitStatus> {
         // The PID of an exited process may have been reused.
         if self.shell.try_wait()?.is_none() {
+            // `timeout` does not forward a signal that arrives before it waits for its child.
+            let stat = format!("/proc/{}/stat", self.shell.id());
+            let is_busy = |stat: String| stat.contains(") R ") || stat.contains(") D ");
+            while fs::read_to_string(&stat).is_ok_and(is_busy) {
+                std::thread::sleep(std::time::Duration::from_millis(1));
+            }
             signal_process(self.shell.id(), Signal::TERM);
         }
         self.shell.wait()
@@ -257,7 +263,7 @@ mod tests {
         let shell = Shell::new(dir.path(), Vec::new());
         // Write the file with a builtin, because `timeout` also signals child processes. Trap TERM
         // instead of EXIT, because its second SIGTERM would interrupt an EXIT trap.
-        let job = shell.start("trap 'echo >ended; exit' TERM; echo begun; sleep 1000 & wait")?;
+        let job = shell.start("trap 'echo >ended; exit' TERM; sleep 1000 & echo begun; wait")?;
         job.await_output("begun")?;
         assert!(!dir.path().join("ended").exists());
         drop(job);
@@ -270,7 +276,7 @@ mod tests {
         let dir = tempfile::tempdir()?;
         let shell = Shell::new(dir.path(), Vec::new());
         for (status, is_clean) in [(0, true), (3, false)] {
-            let script = format!("trap \"exit {status}\" TERM; echo begun; sleep 1000 & wait");
+            let script = format!("trap \"exit {status}\" TERM; sleep 1000 & echo begun; wait");
             let job = shell.start(&format!("sh -c '{script}'"))?;
             job.await_output("begun")?;
             assert_eq!(job.terminate().is_ok(), is_clean);
