@@ -242,10 +242,16 @@ pub fn stop_process(pid: u32) -> Result<()> {
     Ok(())
 }
 
+/// Whether a process is running or in uninterruptible sleep.
+#[must_use]
+pub fn is_busy(pid: u32) -> bool {
+    state(pid).is_some_and(|state| ["R", "D"].contains(&state.as_str()))
+}
+
 fn has_live_thread(pid: u32) -> bool {
     let threads = std::fs::read_dir(format!("/proc/{pid}/task")).into_iter().flatten().flatten();
     let ids = threads.filter_map(|thread| thread.file_name().to_str()?.parse().ok());
-    let mut states = ids.filter_map(|id| stat_fields(id)?.into_iter().next());
+    let mut states = ids.filter_map(state);
     // Running, sleeping, or waiting for a disk.
     states.any(|state| ["R", "S", "D"].contains(&state.as_str()))
 }
@@ -261,7 +267,11 @@ fn start_time(pid: u32) -> Option<u64> {
 }
 
 fn is_zombie(pid: u32) -> bool {
-    stat_fields(pid).is_none_or(|fields| fields.first().is_some_and(|state| state == "Z"))
+    state(pid).is_none_or(|state| state == "Z")
+}
+
+fn state(pid: u32) -> Option<String> {
+    stat_fields(pid)?.into_iter().next()
 }
 
 /// The fields of `/proc/PID/stat` from the third (the state) on.

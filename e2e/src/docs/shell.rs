@@ -210,10 +210,8 @@ impl BackgroundJob {
         // The PID of an exited process may have been reused.
         if self.shell.try_wait()?.is_none() {
             // `timeout` does not forward a signal that arrives before it waits for its child.
-            let stat = format!("/proc/{}/stat", self.shell.id());
-            let is_busy = |stat: String| stat.contains(") R ") || stat.contains(") D ");
-            while fs::read_to_string(&stat).is_ok_and(is_busy) {
-                std::thread::sleep(std::time::Duration::from_millis(1));
+            while process::is_busy(self.shell.id()) {
+                std::thread::sleep(Duration::from_millis(1));
             }
             signal_process(self.shell.id(), Signal::TERM);
         }

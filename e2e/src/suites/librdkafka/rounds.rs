@@ -59,8 +59,8 @@ const PROPERTIES: &[&str] = &[
     "share.coordinator.state.topic.min.isr=1",
     // Some tests wait for record locks to expire.
     "group.share.min.record.lock.duration.ms=1000",
-    // librdkafka hangs if a share consumer receives its assignment while it closes. 0171 and 0180
-    // close one after 5 s, which is when the default interval delivers the first assignment.
+    // librdkafka hangs if a share consumer receives its assignment while it closes. 0171 closes
+    // one after 5 s, which is when the default interval delivers the first assignment.
     "group.share.min.heartbeat.interval.ms=4500",
     "group.share.heartbeat.interval.ms=4500",
     "allow.everyone.if.no.acl.found=true",
@@ -198,16 +198,9 @@ fn with_latency(runner: &Runner<'_>, binary: &Path) -> Result<()> {
     let proxy = Proxy::with_delay(port, LATENCY)?;
     let test = |number| Test::plaintext(number, &proxy.address());
     let tests = vec![test("0045").with_consumer_protocol(), test("0115")];
-    if !tests.iter().any(|test| runner.is_selected(test)) {
-        return Ok(());
-    }
     let advertised = format!("advertised.listeners=PLAINTEXT://{}", proxy.address());
     let authorizer = format!("authorizer.class.name={AUTHORIZER}");
-    let properties = [&[advertised.as_str(), authorizer.as_str()], PROPERTIES].concat();
-    let dir = runner.dir.join("far-away");
-    let mut broker = Broker::start_on(port, binary, &dir, &properties)?;
-    runner.run(tests, 1);
-    broker.terminate()
+    dedicated_broker(runner, binary, port, &[&advertised, &authorizer], tests)
 }
 
 /// Runs 0180, which expects a share consumer's fetch connection to become idle.
@@ -238,15 +231,25 @@ fn with_heartbeats(
 ) -> Result<()> {
     let [port] = ports::free()?;
     let test = test(&format!("127.0.0.1:{port}"));
-    if !runner.is_selected(&test) {
-        return Ok(());
-    }
     let min = format!("group.{group_type}.min.heartbeat.interval.ms={interval_ms}");
     let interval = format!("group.{group_type}.heartbeat.interval.ms={interval_ms}");
-    let properties = [PROPERTIES, &[min.as_str(), interval.as_str()]].concat();
-    let dir = runner.dir.join(format!("{group_type}-heartbeats"));
-    let mut broker = Broker::start_on(port, binary, &dir, &properties)?;
-    runner.run(vec![test], 1);
+    dedicated_broker(runner, binary, port, &[&min, &interval], vec![test])
+}
+
+/// If any test is selected, runs the tests on a new broker. `overrides` replace [`PROPERTIES`].
+fn dedicated_broker(
+    runner: &Runner<'_>,
+    binary: &Path,
+    port: u16,
+    overrides: &[&str],
+    tests: Vec<Test>,
+) -> Result<()> {
+    if !tests.iter().any(|test| runner.is_selected(test)) {
+        return Ok(());
+    }
+    let dir = runner.dir.join(format!("broker-{port}"));
+    let mut broker = Broker::start_on(port, binary, &dir, &[PROPERTIES, overrides].concat())?;
+    runner.run(tests, 1);
     broker.terminate()
 }
 
