@@ -45,6 +45,11 @@ const PASSWORDS: [AuthMethod; 3] =
 const LATENCY: Duration = Duration::from_millis(50);
 /// SASL session lifetime in ms.
 const SESSION_MAX: &str = "4000";
+/// Client properties for 0142, which closes a consumer after its password was rejected. If the
+/// coordinator connection is authenticating when librdkafka closes it or rebootstraps, the test
+/// fails with a transport error.
+const NO_RECONNECTS: &str =
+    "reconnect.backoff.ms=60000\nreconnect.backoff.max.ms=60000\nmetadata.recovery.strategy=none\n";
 
 /// Single-broker properties. Resources without ACLs are open to all users.
 const PROPERTIES: &[&str] = &[
@@ -291,9 +296,6 @@ fn replicated(runner: &Runner<'_>, binary: &Path) -> Result<()> {
         ("ssl.keystore.location", keystore.as_str()),
         ("ssl.truststore.location", truststore.as_str()),
         ("connections.max.reauth.ms", SESSION_MAX),
-        // 0142 fails if librdkafka forgets its coordinator while it waits for a rejection: it
-        // closes that connection itself, and reports a transport error.
-        ("connection.failed.authentication.delay.ms", "0"),
     ];
     three_brokers(runner, binary, &properties, users::add, |bootstrap| {
         let secured = |number, method| {
@@ -302,12 +304,18 @@ fn replicated(runner: &Runner<'_>, binary: &Path) -> Result<()> {
             test.settings += &format!("bootstrap.servers={bootstrap}\n");
             test
         };
+        let reauthentication = |method| {
+            let mut test = secured("0142", method);
+            test.settings += NO_RECONNECTS;
+            test
+        };
         // 0135 and 0142 use fixed group ids, so their variants must not overlap.
-        let mut lists =
-            PASSWORDS.map(|method| vec![secured("0142", method), secured("0135", method)]).to_vec();
+        let mut lists = PASSWORDS
+            .map(|method| vec![reauthentication(method), secured("0135", method)])
+            .to_vec();
         let transactions = Test::plaintext("0103", bootstrap);
         lists.push(vec![
-            secured("0142", AuthMethod::Plain).with_consumer_protocol(),
+            reauthentication(AuthMethod::Plain).with_consumer_protocol(),
             transactions.clone(),
             transactions.with_consumer_protocol(),
         ]);
