@@ -18,11 +18,6 @@ use crate::format::{FormatError, text};
 /// The key of the [`Claim`](crate::Claim).
 pub const CLAIM_KEY: &str = "cluster.json";
 
-/// The directory of a cluster's segments and manifest pages.
-pub fn data_prefix(cluster_id: &str) -> String {
-    format!("{cluster_id}/data/")
-}
-
 /// The directory of a cluster's manifests.
 pub fn manifests_prefix(cluster_id: &str) -> String {
     format!("{cluster_id}/partitions/")

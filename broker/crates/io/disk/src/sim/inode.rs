@@ -10,7 +10,6 @@ pub(super) struct Inode {
     content: Vec<u8>,
     durable: Vec<u8>,
     unsynced: Vec<FileChange>,
-    pub(super) modified_ms: i64,
 }
 
 #[derive(Clone, Debug)]
@@ -39,10 +38,9 @@ impl Inode {
         end.saturating_sub(self.size())
     }
 
-    pub(super) fn apply(&mut self, change: FileChange, now_ms: i64) {
+    pub(super) fn apply(&mut self, change: FileChange) {
         change.apply(&mut self.content);
         self.unsynced.push(change);
-        self.modified_ms = now_ms;
     }
 
     pub(super) fn sync(&mut self) {
@@ -78,12 +76,7 @@ impl Inode {
                 _ => change.tear(random).apply(&mut content),
             }
         }
-        Self {
-            durable: content.clone(),
-            content,
-            unsynced: Vec::new(),
-            modified_ms: self.modified_ms,
-        }
+        Self { durable: content.clone(), content, unsynced: Vec::new() }
     }
 }
 

@@ -47,7 +47,6 @@ pub struct SimDisk {
 struct SimState {
     tree: Tree,
     random: Random,
-    now_ms: i64,
     operations: u64,
     trace: Option<Vec<String>>,
     crash_at: Option<u64>,
@@ -83,7 +82,6 @@ impl SimDisk {
         let state = SimState {
             tree,
             random,
-            now_ms: 0,
             operations: 0,
             trace: Some(Vec::new()),
             crash_at: None,
@@ -165,7 +163,6 @@ impl SimDisk {
         let mut random = Random::new(seed);
         let tree = survivors(&state.tree, kind, &mut random);
         let next = Self::with_tree(tree, seed, random);
-        next.state.lock().unpoisoned().now_ms = state.now_ms;
         next.state.lock().unpoisoned().limits.clone_from(&state.limits);
         next
     }
@@ -183,12 +180,6 @@ impl SimDisk {
     /// Limits the bytes of all files together; beyond it writes fail as on a full volume.
     pub fn limit_capacity(&self, bytes: u64) {
         self.state.lock().unpoisoned().capacity = bytes;
-    }
-
-    /// Limits the capacity to the current usage plus `bytes`.
-    pub fn limit_growth(&self, bytes: u64) {
-        let mut state = self.state.lock().unpoisoned();
-        state.capacity = state.tree.bytes().saturating_add(bytes);
     }
 
     /// Leaves `usable` bytes free on one volume of `total` bytes, as if other data filled the rest.
@@ -214,11 +205,6 @@ impl SimDisk {
     #[must_use]
     pub fn failures(&self) -> u64 {
         self.state.lock().unpoisoned().failures
-    }
-
-    /// Sets the modification time for later writes.
-    pub fn set_time(&self, now_ms: i64) {
-        self.state.lock().unpoisoned().now_ms = now_ms;
     }
 
     /// Flips one bit of a file to simulate corruption.
@@ -448,14 +434,12 @@ impl SimDisk {
             path,
             |state| {
                 state.check_capacity(path, state.tree.inode(inode).growth(&change))?;
-                let now_ms = state.now_ms;
-                state.tree.inode_mut(inode).apply(change, now_ms);
+                state.tree.inode_mut(inode).apply(change);
                 Ok(())
             },
             |state| {
-                let now_ms = state.now_ms;
                 let torn = torn.tear(&mut state.random);
-                state.tree.inode_mut(inode).apply(torn, now_ms);
+                state.tree.inode_mut(inode).apply(torn);
             },
         )
     }

@@ -185,7 +185,7 @@ impl Tree {
             Node::Dir => Metadata { is_dir: true, size: 0, modified_ms: 0 },
             Node::File(inode) => {
                 let inode = self.inode(inode);
-                Metadata { is_dir: false, size: inode.size(), modified_ms: inode.modified_ms }
+                Metadata { is_dir: false, size: inode.size(), modified_ms: 0 }
             }
         }
     }
