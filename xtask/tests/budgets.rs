@@ -334,7 +334,6 @@ const DEPENDS_ON: &[(&str, &[&str])] = &[
             "connect-client",
             "crds",
             "http",
-            "http-api",
             "properties",
             "registry-client",
             "security",

@@ -6,11 +6,11 @@
 use std::sync::{Arc, Mutex};
 use std::{fmt, io};
 
-use barnabas_http_api::header::{CONTENT_TYPE, HeaderValue};
-use barnabas_http_api::{ApiKind, ApiRequest, submit};
+use barnabas_client::http_envelope::{ForwardedRequest, SCHEMA_REGISTRY, submit};
 use barnabas_registry_client::{MEDIA_TYPE, RegistryClient, RegistryError, Request, Response};
 use barnabas_runtime::network::{Dialer, PeerStream};
 use futures::future::BoxFuture;
+use hyper::StatusCode;
 use tokio::time::timeout;
 
 use super::config::{CONNECT_TIMEOUT, REQUEST_TIMEOUT, split_address};
@@ -48,17 +48,24 @@ impl EnvelopeTransport {
         &self,
         Request { method, path, query, body }: Request,
     ) -> io::Result<Response> {
-        // The operator is a super user, so it must not follow an alias that a tenant has set.
-        let mut request = ApiRequest::new(method, &format!("{path}?exact=true&{query}"), body);
-        request.headers.insert(CONTENT_TYPE, HeaderValue::from_static(MEDIA_TYPE));
+        let request = ForwardedRequest {
+            api: SCHEMA_REGISTRY.to_owned(),
+            method: method.to_string(),
+            path,
+            // The operator is a super user, so it must not follow an alias that a tenant has set.
+            query: format!("exact=true&{query}"),
+            headers: vec!["content-type".into(), MEDIA_TYPE.into()],
+            body,
+            is_encrypted: false,
+        };
         let mut stream = self.connect().await?;
-        let response =
-            submit(&mut stream, ApiKind::SchemaRegistry, request, RESPONSE_BYTES_MAX).await?;
+        let response = submit(&mut stream, request, RESPONSE_BYTES_MAX).await?;
+        let status = StatusCode::from_u16(response.status).map_err(io::Error::other)?;
         // Another broker may be able to reach the leader.
-        if !response.status.is_server_error() {
+        if !status.is_server_error() {
             *self.idle.lock().unpoisoned() = Some(stream);
         }
-        Ok(Response { status: response.status, retry_after: None, body: response.body })
+        Ok(Response { status, retry_after: None, body: response.body })
     }
 }
 

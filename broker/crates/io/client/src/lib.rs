@@ -15,6 +15,7 @@ pub mod cluster;
 mod connection;
 mod credentials;
 mod error;
+pub mod http_envelope;
 mod job;
 mod link;
 mod logging;

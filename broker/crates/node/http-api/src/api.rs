@@ -2,6 +2,7 @@
 
 use std::fmt::Debug;
 
+use barnabas_client::http_envelope::SCHEMA_REGISTRY;
 use futures::future::BoxFuture;
 
 use crate::{ApiRequest, ApiResponse, Caller};
@@ -39,7 +40,7 @@ impl ApiKind {
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
-            Self::SchemaRegistry => "schema-registry",
+            Self::SchemaRegistry => SCHEMA_REGISTRY,
             Self::RestProxy => "rest-proxy",
         }
     }

@@ -1,74 +1,34 @@
-//! What brokers send each other in Envelope requests on the inter-broker listener.
-//!
-//! The principal and address are encoded as in KIP-590. The payload starts with a negative kind
-//! where a forwarded Kafka request has its API key.
+//! Converts requests, responses and callers to and from the messages of [`http_envelope`].
 
-use std::io;
-use std::net::IpAddr;
-
-use barnabas_runtime::network::PeerStream;
+use barnabas_client::http_envelope::{self, ForwardedRequest, ForwardedResponse, Payload};
 use barnabas_wire::api::envelope::DefaultPrincipalData;
-use barnabas_wire::api::{EnvelopeRequest, EnvelopeResponse};
-use barnabas_wire::{
-    ApiKey, Decoder, EncodeError, Encoder, ErrorCode, Message, ResponseHeader, SecretBytes,
-    encode_request,
-};
+use barnabas_wire::{Decoder, EncodeError, Encoder, Message};
 use bytes::Bytes;
 use hyper::header::{HeaderName, HeaderValue};
 use hyper::{HeaderMap, StatusCode};
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use crate::{ApiKind, ApiRequest, ApiResponse, Caller};
 
-const DELEGATE: i16 = -1;
-const FORWARD: i16 = -2;
-const SUBMIT: i16 = -3;
-
-/// The payload of an envelope.
+/// A [`Payload`] with a parsed request.
 #[derive(Debug)]
 pub enum EnvelopePayload {
-    /// All further requests on this connection are the caller's. This cannot be undone.
+    /// See [`Payload::Delegate`].
     Delegate,
-    /// One HTTP request of the caller.
+    /// See [`Payload::Forward`].
     Forward(ApiKind, Box<ApiRequest>),
-    /// One HTTP request of the connection's own principal, which the broker may forward. The
-    /// envelope's caller is ignored.
+    /// See [`Payload::Submit`].
     Submit(ApiKind, Box<ApiRequest>),
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, Message)]
-#[message(versions = "0", flexible = "0+")]
-struct ForwardedRequest {
-    api: String,
-    method: String,
-    path: String,
-    query: String,
-    /// Alternating names and values.
-    headers: Vec<Bytes>,
-    body: Bytes,
-    is_encrypted: bool,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, Message)]
-#[message(versions = "0", flexible = "0+")]
-struct ForwardedResponse {
-    status: u16,
-    /// Alternating names and values.
-    headers: Vec<Bytes>,
-    body: Bytes,
 }
 
 impl EnvelopePayload {
     /// Returns `None` if the payload is malformed or of an unknown kind.
     #[must_use]
     pub fn decode(payload: &Bytes) -> Option<Self> {
-        let is_forwarded = match i16::from_be_bytes(*payload.first_chunk()?) {
-            DELEGATE => return Some(Self::Delegate),
-            FORWARD => true,
-            SUBMIT => false,
-            _ => return None,
+        let (message, is_forwarded) = match Payload::decode(payload)? {
+            Payload::Delegate => return Some(Self::Delegate),
+            Payload::Forward(message) => (message, true),
+            Payload::Submit(message) => (message, false),
         };
-        let message = ForwardedRequest::decode(&mut Decoder::new(payload.slice(2..)), 0).ok()?;
         let api = ApiKind::ALL.into_iter().find(|api| api.name() == message.api)?;
         let request = ApiRequest {
             method: message.method.parse().ok()?,
@@ -90,65 +50,27 @@ impl EnvelopePayload {
     ///
     /// Fails if a string is too long for the Kafka protocol.
     pub fn into_frame(self, caller: &Caller) -> Result<Bytes, EncodeError> {
-        let mut payload = Encoder::new();
-        let (kind, call) = match self {
-            Self::Delegate => (DELEGATE, None),
-            Self::Forward(api, request) => (FORWARD, Some((api, request))),
-            Self::Submit(api, request) => (SUBMIT, Some((api, request))),
+        let message = |api: ApiKind, request: ApiRequest| ForwardedRequest {
+            api: api.name().to_owned(),
+            method: request.method.to_string(),
+            path: request.path,
+            query: request.query,
+            headers: encode_headers(&request.headers),
+            body: request.body,
+            is_encrypted: request.is_encrypted,
         };
-        payload.put(&kind.to_be_bytes());
-        if let Some((api, request)) = call {
-            let message = ForwardedRequest {
-                api: api.name().to_owned(),
-                method: request.method.to_string(),
-                path: request.path,
-                query: request.query,
-                headers: encode_headers(&request.headers),
-                body: request.body,
-                is_encrypted: request.is_encrypted,
-            };
-            message.encode(&mut payload, 0)?;
-        }
+        let payload = match self {
+            Self::Delegate => Payload::Delegate,
+            Self::Forward(api, request) => Payload::Forward(message(api, *request)),
+            Self::Submit(api, request) => Payload::Submit(message(api, *request)),
+        };
         let principal = DefaultPrincipalData {
             principal_type: "User".to_owned(),
             name: caller.principal().name().to_owned(),
             token_authenticated: caller.principal().is_token_authenticated(),
         };
-        let envelope = EnvelopeRequest {
-            request_data: SecretBytes(payload.into_bytes()),
-            request_principal: (!caller.is_broker()).then_some(principal.to_bytes()?),
-            client_host_address: match caller.address() {
-                IpAddr::V4(address) => Bytes::copy_from_slice(&address.octets()),
-                IpAddr::V6(address) => Bytes::copy_from_slice(&address.octets()),
-            },
-        };
-        Ok(encode_request(0, 0, Some("http-api"), &envelope)?.bytes)
+        http_envelope::frame(payload, (!caller.is_broker()).then_some(&principal), caller.address())
     }
-}
-
-/// Calls an API over a connection to an inter-broker listener, as the connection's principal. The
-/// operator does this, because it has no credentials for client listeners.
-///
-/// # Errors
-///
-/// Fails if there is no valid response. The stream is unusable after an error or a cancellation.
-pub async fn submit(
-    stream: &mut Box<dyn PeerStream>,
-    api: ApiKind,
-    request: ApiRequest,
-    max_response_bytes: usize,
-) -> io::Result<ApiResponse> {
-    let frame = EnvelopePayload::Submit(api, Box::new(request)).into_frame(&Caller::broker());
-    let response = exchange(stream, frame.map_err(io::Error::other)?, max_response_bytes).await?;
-    let cause = match response.error_code {
-        ErrorCode::NONE => {
-            let decoded = response.response_data.and_then(|data| decode_forwarded_response(data.0));
-            return decoded.ok_or_else(|| io::Error::other("malformed response"));
-        }
-        ErrorCode::UNSUPPORTED_VERSION => format!("{} is not enabled on the broker", api.name()),
-        code => format!("the broker rejected the request: {code}"),
-    };
-    Err(io::Error::other(cause))
 }
 
 /// Encodes the response to an HTTP request in an envelope.
@@ -167,34 +89,6 @@ pub(crate) fn decode_forwarded_response(payload: Bytes) -> Option<ApiResponse> {
     let message = ForwardedResponse::decode(&mut Decoder::new(payload), 0).ok()?;
     let status = StatusCode::from_u16(message.status).ok()?;
     Some(ApiResponse { status, headers: decode_headers(&message.headers)?, body: message.body })
-}
-
-/// Sends one envelope and reads its response. Brokers do not advertise Envelope, so there is no
-/// version negotiation. The stream is unusable after an error or a cancellation.
-pub(crate) async fn exchange(
-    stream: &mut Box<dyn PeerStream>,
-    frame: Bytes,
-    max_response_bytes: usize,
-) -> io::Result<EnvelopeResponse> {
-    stream.write_all(&frame).await?;
-    stream.flush().await?;
-    drop(frame);
-    let size = u64::from(stream.read_u32().await.map_err(explain_closed)?);
-    if size > max_response_bytes as u64 {
-        return Err(io::Error::other(format!("the response of {size} bytes is too large")));
-    }
-    let mut response = Vec::new();
-    stream.take(size).read_to_end(&mut response).await?;
-    let mut body = Decoder::new(response.into());
-    ResponseHeader::decode(&mut body, ApiKey::Envelope, 0).map_err(io::Error::other)?;
-    EnvelopeResponse::decode(&mut body, 0).map_err(io::Error::other)
-}
-
-fn explain_closed(error: io::Error) -> io::Error {
-    if error.kind() != io::ErrorKind::UnexpectedEof {
-        return error;
-    }
-    io::Error::new(error.kind(), "connection closed; the broker has stopped or has no HTTP API")
 }
 
 fn encode_headers(headers: &HeaderMap) -> Vec<Bytes> {

@@ -31,7 +31,7 @@ pub use api::{Api, ApiKind};
 pub use barnabas_security::{Operation, Principal, Resource};
 pub use caller::{AccessControl, Caller};
 pub use cluster::{ClusterAccess, ForwardError};
-pub use envelope::{EnvelopePayload, encode_forwarded_response, submit};
+pub use envelope::{EnvelopePayload, encode_forwarded_response};
 pub use error::ApiError;
 pub use host::{ListenerEvents, UserStore};
 pub use hyper::{HeaderMap, Method, StatusCode, header};

@@ -8,6 +8,7 @@ use std::time::Duration;
 use std::{fmt, io};
 
 use barnabas_client::PeerAddress;
+use barnabas_client::http_envelope::exchange;
 use barnabas_runtime::Unpoisoned;
 use barnabas_runtime::network::{Dialer, PeerStream};
 use barnabas_wire::ErrorCode;
@@ -15,7 +16,7 @@ use futures::FutureExt;
 use tokio::io::AsyncReadExt;
 use tokio::time::{Instant, timeout_at};
 
-use crate::envelope::{decode_forwarded_response, exchange};
+use crate::envelope::decode_forwarded_response;
 use crate::{ApiKind, ApiRequest, ApiResponse, Caller, EnvelopePayload, ForwardError};
 
 /// Maximum number of idle forwarding connections, to all brokers together.

@@ -5,9 +5,10 @@ use std::time::Duration;
 
 use barnabas_client::PeerAddress;
 use barnabas_client::cluster::metadata_request;
+use barnabas_client::http_envelope::{ForwardedRequest, submit};
 use barnabas_http_api::{
     AccessControl, Api, ApiKind, ApiRequest, ApiResponse, Caller, ClusterAccess, EnvelopePayload,
-    ForwardError, Method, header, submit,
+    ForwardError, Method, header,
 };
 use barnabas_net::{ListenerConfig, ListenerRole, Session, bind};
 use barnabas_runtime::network::{Dialer, SocketBuffers, TcpDialer, TcpNetwork};
@@ -195,10 +196,16 @@ async fn long_poll_and_throttle_delay_no_other_caller() {
 async fn authorizes_submitted_requests_as_the_connection() {
     let brokers = TwoBrokers::start().await;
     let mut stream = TcpDialer.dial("127.0.0.1", brokers.addresses[0].port).await.unwrap();
-    let request = || ApiRequest::new(Method::POST, "/submitted", vec![0; 100]);
-    assert_eq!(submit(&mut stream, KIND, request(), 200).await.unwrap().status, 403);
+    let request = |kind: ApiKind| ForwardedRequest {
+        api: kind.name().to_owned(),
+        method: "POST".to_owned(),
+        path: "/submitted".to_owned(),
+        body: vec![0; 100].into(),
+        ..ForwardedRequest::default()
+    };
+    assert_eq!(submit(&mut stream, request(KIND), 200).await.unwrap().status, 403);
     for (kind, expected) in [(ApiKind::SchemaRegistry, "not enabled"), (KIND, "too large")] {
-        let error = submit(&mut stream, kind, request(), 100).await.unwrap_err();
+        let error = submit(&mut stream, request(kind), 100).await.unwrap_err();
         assert!(error.to_string().contains(expected), "{error}");
     }
 }
