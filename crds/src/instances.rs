@@ -1,17 +1,18 @@
-//! Instantiates the serde code of built-in Kubernetes types once, to speed up debug builds.
+//! Instantiates the serde code of the largest Kubernetes types once, to speed up debug builds.
 //!
 //! Each crate normally monomorphizes its own copy, which made up a third of the operator and of its
 //! tests. At low optimization levels, rustc reuses the instantiations of dependencies. Release
 //! builds exclude this module.
 
 use k8s_openapi::api::apps::v1::StatefulSet;
-use k8s_openapi::api::core::v1::{ConfigMap, PersistentVolumeClaim, Pod, Service, ServiceAccount};
+use k8s_openapi::api::core::v1::{ConfigMap, PersistentVolumeClaim, Pod, Service};
 use k8s_openapi::api::networking::v1::NetworkPolicy;
-use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use kube::core::WatchEvent;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use serde_json::{Error, Value};
+use serde_json::{Error, Value, from_str, from_value};
+
+use crate::{KafkaCluster, KafkaTenant, KafkaTopic, KafkaUser};
 
 /// Serializes and deserializes each type in every way that the operator does. Never called: it
 /// exists only to force the instantiations.
@@ -19,23 +20,22 @@ use serde_json::{Error, Value};
 /// # Errors
 /// Fails if `text` does not deserialize as each of the types.
 pub fn read_and_write(text: &str) -> Result<(), Error> {
-    read::<Pod>(text)?;
-    let set = write(&read::<StatefulSet>(text)?)?;
-    serde_json::from_value::<StatefulSet>(set)?;
-    let claim = write(&read::<PersistentVolumeClaim>(text)?)?;
-    serde_json::from_value::<PersistentVolumeClaim>(claim)?;
-    write(&read::<Service>(text)?)?;
-    write(&read::<ServiceAccount>(text)?)?;
-    write(&read::<ConfigMap>(text)?)?;
-    write(&read::<NetworkPolicy>(text)?)?;
-    write(&read::<PodDisruptionBudget>(text)?)?;
-    Ok(())
+    from_str::<Pod>(text)?;
+    from_value::<StatefulSet>(write(&from_str::<StatefulSet>(text)?)?)?;
+    from_value::<PersistentVolumeClaim>(write(&from_str::<PersistentVolumeClaim>(text)?)?)?;
+    write(&from_str::<Service>(text)?)?;
+    write(&from_str::<ConfigMap>(text)?)?;
+    write(&from_str::<NetworkPolicy>(text)?)?;
+    watch::<KafkaCluster>(text)?;
+    watch::<KafkaTenant>(text)?;
+    watch::<KafkaTopic>(text)?;
+    watch::<KafkaUser>(text)
 }
 
 /// Deserializes a response body and a watch event.
-fn read<K: DeserializeOwned>(text: &str) -> Result<K, Error> {
-    serde_json::from_str::<WatchEvent<K>>(text)?;
-    serde_json::from_str(text)
+fn watch<K: DeserializeOwned>(text: &str) -> Result<(), Error> {
+    from_str::<K>(text)?;
+    from_str::<WatchEvent<K>>(text).map(drop)
 }
 
 /// Serializes to a request body and to a JSON value.

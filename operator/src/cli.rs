@@ -8,7 +8,7 @@ use clap::{Args, Parser, Subcommand};
 /// Run Kafka clusters in Kubernetes.
 #[derive(Debug, Parser)]
 #[command(name = "barnabas-operator", version)]
-pub struct Cli {
+pub(crate) struct Cli {
     /// The subcommand to run.
     #[command(subcommand)]
     pub command: Command,
@@ -16,7 +16,7 @@ pub struct Cli {
 
 /// The operator's subcommands.
 #[derive(Debug, Subcommand)]
-pub enum Command {
+pub(crate) enum Command {
     /// Reconcile the Barnabas custom resources.
     Run(Box<Run>),
     /// Remove finalizers so that KafkaTopics, KafkaUsers and KafkaSchemas can be deleted. Run this
@@ -29,7 +29,7 @@ pub enum Command {
 
 /// Options of `release-topics`.
 #[derive(Clone, Debug, Args)]
-pub struct ReleaseTopics {
+pub(crate) struct ReleaseTopics {
     /// Comma-separated namespaces of the resources. Defaults to all namespaces.
     #[arg(long, env = "BARNABAS_NAMESPACES", value_delimiter = ',')]
     pub namespaces: Vec<String>,
@@ -43,7 +43,7 @@ pub struct ReleaseTopics {
 
 /// Options of `run`. Each can also be set by an environment variable.
 #[derive(Clone, Debug, Args)]
-pub struct Run {
+pub(crate) struct Run {
     /// Comma-separated namespaces to watch. Defaults to all namespaces.
     #[arg(long, env = "BARNABAS_NAMESPACES", value_delimiter = ',')]
     pub namespaces: Vec<String>,
@@ -105,7 +105,7 @@ pub struct Run {
 impl Run {
     /// The namespaces whose topics, users and schemas are reconciled, each once; empty for all.
     #[must_use]
-    pub fn watched_namespaces(&self) -> Vec<String> {
+    pub(crate) fn watched_namespaces(&self) -> Vec<String> {
         if self.namespaces.is_empty() {
             return Vec::new();
         }

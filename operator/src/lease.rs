@@ -36,7 +36,7 @@ const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(30);
 #[error(
     "operator {holder} is running (it holds the lease {name}) and would undo this: remove it first"
 )]
-pub struct LeaseHeldError {
+pub(crate) struct LeaseHeldError {
     holder: String,
     name: String,
 }

@@ -4,12 +4,13 @@
 //! Each controller observes the current state, plans steps towards the spec, applies them and
 //! writes the status. Planning performs no I/O.
 
-pub mod cli;
+mod cli;
 mod cluster;
 mod condition;
 mod connect;
 mod connections;
 mod dispatcher;
+mod entry;
 mod event;
 mod failure;
 mod fingerprint;
@@ -35,7 +36,7 @@ mod usage;
 mod user;
 mod worker;
 
-pub use run::{Error, release_topics, run};
+pub use entry::main;
 
 /// Field manager of everything that the operator applies.
 pub const MANAGER: &str = "barnabas-operator";

@@ -40,8 +40,7 @@ const NAMESPACE_FILE: &str = "/var/run/secrets/kubernetes.io/serviceaccount/name
 
 /// A fatal operator error.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
-pub enum Error {
+pub(crate) enum Error {
     /// The API server is not configured or is unreachable.
     #[error("cannot reach a Kubernetes API server: {0}")]
     Client(#[from] kube::Error),
@@ -75,7 +74,7 @@ type Stop = Shared<BoxFuture<'static, ()>>;
 /// # Errors
 ///
 /// Fails if the operator cannot start.
-pub async fn run(options: Run) -> Result<(), Error> {
+pub(crate) async fn run(options: Run) -> Result<(), Error> {
     let (mut term, mut int) = (signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?);
     let signalled = async move {
         select(term.recv().boxed(), int.recv().boxed()).await;
@@ -181,7 +180,7 @@ async fn release_on_shutdown(client: &Client, operator_ns: &str, namespaces: &[S
 /// # Errors
 ///
 /// Fails if an operator is still running or an API request fails.
-pub async fn release_topics(options: ReleaseTopics) -> Result<(), Error> {
+pub(crate) async fn release_topics(options: ReleaseTopics) -> Result<(), Error> {
     let client = client().await?;
     if let Some(name) = &options.lease_name {
         let namespace = options.lease_namespace;

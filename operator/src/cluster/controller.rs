@@ -18,8 +18,9 @@ use super::reconcile::{reconcile, report_failure};
 use super::resources::labels;
 use super::{Context, Error, evict, key_of};
 use crate::fingerprint;
-use crate::k8s::api_server::{api, watcher_config};
+use crate::k8s::api_server::{Metadata, api, metadata_api, watcher_config};
 use crate::k8s::ownership::MANAGED;
+use crate::k8s::rendered::api as kind;
 use crate::key::ClusterKey;
 
 /// Watch events within this interval trigger a single reconciliation.
@@ -46,29 +47,25 @@ pub(crate) fn run(
     let (cordon_sender, cordon_changes) = futures::channel::mpsc::channel(0);
     // A namespace-scoped operator may not read Nodes.
     let node_context = namespace.is_none().then(|| Arc::clone(&context));
-    let controller = Controller::for_stream(clusters, reader)
+    let mut controller = Controller::for_stream(clusters, reader);
+    for kind in [
+        kind::<StatefulSet>(),
+        kind::<ConfigMap>(),
+        kind::<Service>(),
+        kind::<ServiceAccount>(),
+        kind::<PodDisruptionBudget>(),
+        kind::<Pod>(),
+        kind::<PersistentVolumeClaim>(),
+    ] {
+        let api = metadata_api(client, namespace, &kind);
+        controller = controller.watches_with(api, kind, managed_only(), cluster_mapper(&context));
+    }
+    let policies = kind::<NetworkPolicy>();
+    let policy_api = metadata_api(client, namespace, &policies);
+    let controller = controller
+        .watches_with(policy_api, policies, watcher_config().page_size(100), policy_mapper)
         .reconcile_all_on(cordon_changes)
         .reconcile_on(topic_changes)
-        .watches(api::<StatefulSet>(client, namespace), managed_only(), cluster_mapper(&context))
-        .watches(api::<ConfigMap>(client, namespace), managed_only(), cluster_mapper(&context))
-        .watches(api::<Service>(client, namespace), managed_only(), cluster_mapper(&context))
-        .watches(api::<ServiceAccount>(client, namespace), managed_only(), cluster_mapper(&context))
-        .watches(
-            api::<NetworkPolicy>(client, namespace),
-            watcher_config().page_size(100),
-            policy_mapper,
-        )
-        .watches(
-            api::<PodDisruptionBudget>(client, namespace),
-            managed_only(),
-            cluster_mapper(&context),
-        )
-        .watches(api::<Pod>(client, namespace), managed_only(), cluster_mapper(&context))
-        .watches(
-            api::<PersistentVolumeClaim>(client, namespace),
-            managed_only(),
-            cluster_mapper(&context),
-        )
         .with_config(Config::default().debounce(DEBOUNCE).concurrency(CONCURRENCY))
         .graceful_shutdown_on(stop)
         .run(timed_reconcile, retry, context)
@@ -107,9 +104,9 @@ fn trigger_hash(cluster: &KafkaCluster) -> Option<u64> {
 }
 
 /// Returns a mapper from a changed object to its cluster, which also invalidates the cache.
-fn cluster_mapper<K: Resource>(
+fn cluster_mapper(
     context: &Arc<Context>,
-) -> impl Fn(K) -> Option<ObjectRef<KafkaCluster>> + use<K> {
+) -> impl Fn(Metadata) -> Option<ObjectRef<KafkaCluster>> + use<> {
     let context = Arc::clone(context);
     move |object| {
         let cluster = cluster_of(&object)?;
@@ -126,7 +123,7 @@ fn cluster_mapper<K: Resource>(
 fn policy_mapper(
     context: &Arc<Context>,
     clusters: reflector::Store<KafkaCluster>,
-) -> impl Fn(NetworkPolicy) -> Vec<ObjectRef<KafkaCluster>> + use<> {
+) -> impl Fn(Metadata) -> Vec<ObjectRef<KafkaCluster>> + use<> {
     let context = Arc::clone(context);
     move |policy| {
         let owner = cluster_of(&policy).filter(|owner| *owner == policy.name_any());

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use kube::client::AuthError;
-use kube::core::{NamespaceResourceScope, Status};
+use kube::core::{ApiResource, DynamicObject, NamespaceResourceScope, PartialObjectMeta, Status};
 use kube::runtime::watcher;
 use kube::{Api, Client, Config, Error, Resource};
 use serde::de::DeserializeOwned;
@@ -93,6 +93,22 @@ where
     namespace.map_or_else(
         || Api::all(client.clone()),
         |namespace| Api::namespaced(client.clone(), namespace),
+    )
+}
+
+/// The metadata of an object of any kind. Each type that is watched or requested adds a copy of
+/// kube's client code to the build, so prefer this one where the spec and status are not read.
+pub(crate) type Metadata = PartialObjectMeta<DynamicObject>;
+
+/// Like [`api`], for the metadata of `kind`.
+pub(crate) fn metadata_api(
+    client: &Client,
+    namespace: Option<&str>,
+    kind: &ApiResource,
+) -> Api<Metadata> {
+    namespace.map_or_else(
+        || Api::all_with(client.clone(), kind),
+        |namespace| Api::namespaced_with(client.clone(), namespace, kind),
     )
 }
 
