@@ -143,6 +143,7 @@ fn check(client: &mut Client, acked: &[Acked]) {
 /// Measures crash recovery time and idle memory with 1,000 partitions. The bounds allow for a debug
 /// build on a busy machine. Prints the measurements.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "reads /proc")]
 fn restarts_quickly_with_1000_partitions() {
     let dir = tempfile::tempdir().unwrap();
     let broker = Broker::start(dir.path());

@@ -125,6 +125,7 @@ fn stops_cleanly_while_waiting_for_quorum() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs GNU env")]
 fn stops_cleanly_on_sighup_and_sigquit() {
     let dir = TempDir::new().expect("temp dir should be created");
     let data = dir.path().join("data");

@@ -52,7 +52,9 @@ fn counter_names_match_kafka_dashboards() {
         assert_eq!(line(&metrics, expected).as_deref(), Some(expected));
     }
     let resident = line(&metrics, "process_resident_memory_bytes ").expect("series should exist");
-    assert_ne!(resident, "process_resident_memory_bytes 0");
+    if cfg!(target_os = "linux") {
+        assert_ne!(resident, "process_resident_memory_bytes 0");
+    }
 }
 
 #[test]

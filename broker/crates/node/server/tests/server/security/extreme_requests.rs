@@ -30,6 +30,7 @@ const VOCABULARY: Vocabulary = Vocabulary {
 };
 
 #[tokio::test]
+#[cfg_attr(not(target_os = "linux"), ignore = "reads /proc")]
 async fn extreme_requests_get_response_or_disconnect() {
     let mut responses = 0;
     macro_rules! visit {
