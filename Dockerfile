@@ -23,7 +23,7 @@ ARG PROFILE=release
 # Parallel compiler processes. By default, as many as fit into the available memory.
 ARG BUILD_JOBS=auto
 ENV BUILD_PROFILE=${PROFILE} BUILD_JOBS=${BUILD_JOBS}
-COPY hack/image/compile.sh /scripts/
+COPY hack/image/compile.sh hack/image/jobs.sh /scripts/
 COPY --from=skeleton /skeleton/ ./
 RUN sh /scripts/compile.sh
 
@@ -36,12 +36,10 @@ COPY broker/crates/io broker/crates/io
 RUN sh /scripts/compile.sh broker/crates
 
 FROM libraries AS build-tools
-# The operator sends registry requests in this crate's envelope format.
-COPY broker/crates/node/http-api broker/crates/node/http-api
 COPY crds crds
 COPY operator operator
 COPY cli cli
-RUN sh /scripts/compile.sh broker/crates/node/http-api crds operator cli
+RUN sh /scripts/compile.sh crds operator cli
 
 FROM libraries AS build-broker
 COPY broker/crates/node broker/crates/node
@@ -49,6 +47,13 @@ RUN sh /scripts/compile.sh broker/crates/node
 COPY broker/src broker/src
 RUN sh /scripts/compile.sh broker/src \
     && mkdir -p /directories/tmp /directories/var/lib/kafka/data /directories/bitnami/kafka/data
+
+# Continues from the broker. BuildKit would run two independent stages at once, and each assumes
+# that it has all the memory.
+FROM build-broker AS build-kafka
+COPY crds crds
+COPY cli cli
+RUN sh /scripts/compile.sh crds cli
 
 FROM scratch AS operator
 COPY --from=build-tools /out/barnabas-operator /barnabas-operator
@@ -68,8 +73,7 @@ RUN sh /scripts/layout.sh /layout
 # other architectures without emulation.
 FROM ${RUNTIME_IMAGE} AS kafka
 COPY --from=kafka-layout /layout/ /
-COPY --from=build-tools /out/barnabas /usr/local/bin/
-COPY --from=build-broker /out/barnabas-broker /usr/local/bin/
+COPY --from=build-kafka /out/barnabas /out/barnabas-broker /usr/local/bin/
 ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/opt/kafka/bin \
     BARNABAS_LOG_FORMAT=text
 USER 1000:1000

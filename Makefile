@@ -3,20 +3,32 @@
 # Go needs HOME, which some CI services do not set.
 export HOME ?= /root
 
-# Output of cargo is kept outside the checkout, so that a fresh clone starts warm.
+# BARNABAS_SHARED_TARGET=1 lets clones and worktrees reuse each other's build output: see
+# CONTRIBUTING.md.
+SHARED := $(filter 1,$(BARNABAS_SHARED_TARGET))
 CACHE := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/barnabas
-export CARGO_TARGET_DIR ?= $(CACHE)/target
+export CARGO_TARGET_DIR ?= $(if $(SHARED),$(CACHE),$(CURDIR))/target
 
 CARGO ?= cargo
 MUSL = x86_64-unknown-linux-musl
 CHECKED = $(CARGO_TARGET_DIR)/$(MUSL)/debug
-# `ci-build` is an alias in .cargo/config.toml. The first build takes minutes, so it shows progress.
-built = $(CARGO) ci-build --bin $(1) \
-	$(if $(wildcard $(CHECKED)/$(1)),--quiet) && CARGO_MANIFEST_DIR='$(CURDIR)/xtask' '$(CHECKED)/$(1)'
-E2E = $(call built,barnabas-e2e)
-SOAK = $(CARGO) run --locked $(if $(wildcard $(CARGO_TARGET_DIR)/soak/barnabas-sim),--quiet) \
+# The first build of a file takes minutes, so it shows progress.
+quiet = $$(test ! -e '$(1)' || echo --quiet)
+# After sudo, the owner of the checkout must still be able to run cargo.
+KEEP_OWNER = $(if $(SUDO_UID),trap 'test ! -d target || chown -Rh --reference=. target' EXIT; \
+	trap 'exit 130' INT TERM;)
+IN_CHECKOUT = CARGO_MANIFEST_DIR='$(CURDIR)/xtask'
+# `ci-build` and `up-build` are aliases in .cargo/config.toml.
+E2E_BINS = --bin barnabas-e2e
+E2E = $(KEEP_OWNER) $(CARGO) ci-build $(E2E_BINS) $(call quiet,$(CHECKED)/barnabas-e2e) && \
+	$(IN_CHECKOUT) '$(CHECKED)/barnabas-e2e'
+# `make up` shares intermediate files with the tests, but has its own directory for binaries.
+UP_BINARY = $(CARGO_TARGET_DIR)/up/$(MUSL)/debug/barnabas-up
+UP = $(KEEP_OWNER) CARGO_BUILD_BUILD_DIR='$(CARGO_TARGET_DIR)' $(CARGO) up-build --bin barnabas-up \
+	--target-dir '$(CARGO_TARGET_DIR)/up' $(call quiet,$(UP_BINARY)) && $(IN_CHECKOUT) '$(UP_BINARY)'
+SOAK = $(CARGO) run --locked $(call quiet,$(CARGO_TARGET_DIR)/soak/barnabas-sim) \
 	--config .cargo/soak.toml --profile soak -p barnabas-sim --features seeded-bugs --
-BENCH = $(CARGO) run --locked $(if $(wildcard $(CARGO_TARGET_DIR)/release/barnabas-e2e),--quiet) \
+BENCH = $(KEEP_OWNER) $(CARGO) run --locked $(call quiet,$(CARGO_TARGET_DIR)/release/barnabas-e2e) \
 	--release -p barnabas-xtask -- bench
 TARGET ?= local
 # Lets `make up` include the initial build in its reported time.
@@ -50,33 +62,58 @@ image: ## Build one image with Docker or Podman (IMAGE=name: a target of the Doc
 LAYER_LINTS = $(CARGO_TARGET_DIR)/layer-lints
 .PHONY: times
 times:
+ifdef SHARED
 	@cat broker/crates/*/clippy.toml | cmp -s - '$(LAYER_LINTS)' || rm -f '$(CARGO_TARGET_DIR)/built-from'
 	@.cargo/times.sh '$(CARGO_TARGET_DIR)'
 	@cat broker/crates/*/clippy.toml >'$(LAYER_LINTS)'
+endif
 
 # The toolchain for static binaries.
 APT = DEBIAN_FRONTEND=noninteractive apt-get -q -o DPkg::Lock::Timeout=300
 MUSL_TOOLS = $(APT) install -y --no-install-recommends musl-tools
-.PHONY: musl
+# The two downloads run in parallel. rustc would warn that it cannot reach the job server.
+.PHONY: musl musl-gcc musl-std
 musl: times
+	@$(MAKE) --no-print-directory $(if $(findstring jobserver,$(MAKEFLAGS)),,-j2) musl-gcc musl-std
+
+musl-gcc:
 	@command -v musl-gcc >/dev/null || { echo '  install musl-tools'; \
 		{ $(MUSL_TOOLS) || { $(APT) update && $(MUSL_TOOLS); }; } >/dev/null 2>&1; } || \
 		{ echo 'musl-gcc is missing: install musl-tools' >&2; exit 1; }
-	@test -d "$$(rustc --print target-libdir --target $(MUSL))" || rustup target add $(MUSL)
 
-.PHONY: check-up
-check-up:
-	@hack/check-up.sh '$(TARGET)'
+musl-std:
+	@test -d "$$(MAKEFLAGS= rustc --print target-libdir --target $(MUSL))" || rustup target add $(MUSL)
+
+# Other programs use the name PROFILE in the environment, so foreign values there are ignored.
+UP_PROFILE = $(or $(if $(filter command,$(origin PROFILE)),$(PROFILE),$(filter release,$(PROFILE))),dev)
+
+.PHONY: check-target check-up
+check-target:
+	@case '$(TARGET)' in local | bed | current) ;; \
+		*) echo "error: TARGET must be local or current, not '$(TARGET)'" >&2; exit 2 ;; esac
+
+check-up: check-target
+	@hack/check-up.sh '$(TARGET)' '$(UP_PROFILE)'
 
 .PHONY: up
-up: check-up musl ## Deploy the operator and samples (TARGET=current: use the KUBECONFIG cluster)
-	@$(E2E) up --target $(TARGET)
+up: check-up musl ## Deploy the operator and samples (TARGET=current: to your cluster; PROFILE=release)
+	@export CARGO_BUILD_JOBS=$${CARGO_BUILD_JOBS:-$$(hack/image/jobs.sh $(UP_PROFILE))} \
+		$(if $(filter release,$(UP_PROFILE)),BARNABAS_OPERATOR=released); \
+		$(UP) up --target $(TARGET)
+
+NOTHING_IS_UP = $(if $(wildcard /var/lib/barnabas/[0-9]*),,$(filter local bed,$(TARGET)))
+BUILD_AND_DOWN = $(MAKE) --no-print-directory musl || exit; $(UP) down --target $(TARGET)
 
 # With TARGET=current, deletes the namespace kafka, every KafkaCluster in it and the operator's Helm
-# release, even if `make up` did not create them.
+# release, even if `make up` did not create them. Any existing build can do this, and each running
+# test cluster has a copy of the program that started it.
 .PHONY: down
-down: musl ## Undo `make up` (TARGET=current: delete the operator and the namespace kafka)
-	@$(E2E) down --target $(TARGET)
+down: check-target ## Undo `make up` (TARGET=current: delete the operator and the namespace kafka)
+	@for program in '$(UP_BINARY)' '$(CHECKED)/barnabas-e2e' \
+		/var/lib/barnabas/*/programs/barnabas-e2e; do \
+		test ! -x "$$program" || exec env $(IN_CHECKOUT) "$$program" down --target $(TARGET); \
+	done; \
+	$(if $(NOTHING_IS_UP),echo 'no test cluster is running',$(BUILD_AND_DOWN))
 
 # GHCR=OWNER/REPOSITORY selects GitHub's registry, which accepts only lower case.
 ifdef GHCR
@@ -101,6 +138,8 @@ advisories: ## Check dependencies against the RustSec advisory database
 	@hack/advisories.sh $(ARGS)
 
 .PHONY: test
+# The other programs keep all cores busy while the harness compiles.
+test: E2E_BINS = --bins
 test: musl ## Run the CI gate: format, lints, tests, simulation, clients, core scenarios
 	@$(E2E) test
 
@@ -108,9 +147,16 @@ test: musl ## Run the CI gate: format, lints, tests, simulation, clients, core s
 qualify: musl ## Run the slower checks (SHARD=name: one shard; an unknown name lists them)
 	@$(E2E) qualify $(SHARD)
 
+# The test harness needs Linux.
+HOST_CRATES = --workspace --locked \
+	$(if $(filter Linux,$(shell uname)),,$(patsubst %,--exclude barnabas-%,bench e2e testkit xtask))
+
 .PHONY: check
-check: musl ## Run pre-commit checks: format, lints and fast tests
-	@$(E2E) test format lints quick
+check: times ## Run pre-commit checks with the host's toolchain: format, lints and fast tests
+	$(CARGO) fmt --all --check
+	$(KEEP_OWNER) $(CARGO) clippy $(HOST_CRATES) --all-targets -- -D warnings
+	$(KEEP_OWNER) $(CARGO) test $(HOST_CRATES) --tests --no-fail-fast -- --quiet \
+		$$(sed 's/^/--skip /' xtask/long-tests.txt)
 
 .PHONY: clients
 clients: musl ## Run the client compatibility matrix
@@ -148,11 +194,11 @@ faults: musl ## Like `cluster`, with enough repetitions for percentiles; writes 
 
 .PHONY: soak
 soak: times ## Simulate clusters under faults until a seed fails or Ctrl-C (SEEDS=0..500: only these)
-	@$(SOAK) --seeds $(or $(SEEDS),0..) $(ARGS)
+	@$(KEEP_OWNER) $(SOAK) --seeds $(or $(SEEDS),0..) $(ARGS)
 
 .PHONY: bugs
 bugs: times ## Check that the simulator finds every seeded bug, and record the seeds
-	@$(SOAK) --bugs --seeds $(or $(SEEDS),0..1000) --seconds 20 \
+	@$(KEEP_OWNER) $(SOAK) --bugs --seeds $(or $(SEEDS),0..1000) --seconds 20 \
 		--memory broker/crates/testing/sim/found-by.json $(ARGS)
 
 COVERAGE = $(CARGO_TARGET_DIR)/coverage
@@ -161,7 +207,7 @@ COVERAGE = $(CARGO_TARGET_DIR)/coverage
 .PHONY: coverage
 coverage: times ## Measure the broker's line coverage under simulation (SEEDS=0..500)
 	@rm -rf '$(COVERAGE)'
-	@RUSTC_WORKSPACE_WRAPPER='$(CURDIR)/.cargo/instrument.sh' \
+	@$(KEEP_OWNER) RUSTC_WORKSPACE_WRAPPER='$(CURDIR)/.cargo/instrument.sh' \
 		LLVM_PROFILE_FILE='$(COVERAGE)/simulation.profraw' \
 		$(SOAK) --seeds $(or $(SEEDS),0..500) --jobs 1 --keep-going $(ARGS)
 	@.cargo/coverage-report.sh '$(CARGO_TARGET_DIR)/soak/barnabas-sim' '$(COVERAGE)'

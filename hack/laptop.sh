@@ -11,7 +11,7 @@ Usage: hack/laptop.sh kind|minikube up     Create or reuse the cluster "barnabas
 
 Settings, as environment or make variables (paths are relative to the repository):
   CONTAINER_ENGINE  docker or podman (default: the first that is running)
-  PROFILE           release (default), or dev for a faster build of slower binaries
+  PROFILE           dev (unoptimized; the default of "up") or release (the default of "image")
   BUILD_JOBS        parallel compiler processes (default: as many as fit into memory)
   BUILD_FLAGS       extra options for `docker build` or `podman build`
   BUILDER_IMAGE     Debian-based Rust image to compile in
@@ -26,7 +26,7 @@ END
 CDPATH='' cd -- "$(dirname -- "$0")/.."
 
 CLUSTER=barnabas
-PROFILE=${PROFILE:-release}
+if [ "${1-}" = image ]; then PROFILE=${PROFILE:-release}; else PROFILE=${PROFILE:-dev}; fi
 KIND_CONFIG=${KIND_CONFIG:-hack/kind.yaml}
 TIMEOUT=${TIMEOUT:-600}
 STATE_DIR=${STATE_DIR:-.barnabas}
@@ -66,21 +66,52 @@ select_platform() {
 		HELM_KUBEINSECURE_SKIP_TLS_VERIFY HELM_KUBETLS_SERVER_NAME
 }
 
+start_cluster() {
+	step "Starting the $PLATFORM cluster $CLUSTER"
+	"${PLATFORM}_start"
+}
+
+start_cluster_in_background() {
+	step "Starting the $PLATFORM cluster during the build"
+	# A cluster that is half created cannot be reused, so Ctrl-C or a failed build waits for it.
+	# Job control gives the job a process group that Ctrl-C does not reach.
+	set -m
+	start_cluster >"$STATE/start.log" 2>&1 </dev/null &
+	set +m
+	STARTING=$!
+	trap 'echo "Waiting for $PLATFORM. To delete the cluster: make $PLATFORM-down" >&2; wait' EXIT
+}
+
+wait_for_background_start() {
+	local status=0
+	step "Waiting for $PLATFORM (its output is in $STATE/start.log)"
+	wait "$STARTING" || status=$?
+	trap - EXIT
+	cat "$STATE/start.log"
+	return "$status"
+}
+
 up() {
 	check_prerequisites "$PLATFORM" kubectl helm
-	warn_about_resources
-	# Build first, so that the compiler does not compete with a new cluster for memory.
-	local target broker operator cli
-	for target in broker operator cli; do build_image "$target"; done
+	check_memory
+	mkdir -p "$STATE"
+	chmod 700 "$STATE"
+	echo "$ENGINE" >"$STATE/engine"
+
+	local broker operator cli
+	STARTING=''
+	# With less memory, the compiler needs all of it. minikube runs podman with sudo, which may prompt.
+	[ "$ENGINE_MIB" -lt 7000 ] || [ "$PLATFORM/$ENGINE" = minikube/podman ] ||
+		start_cluster_in_background
+	build_image broker
+	[ -z "$STARTING" ] || wait_for_background_start
+	build_image operator
+	build_image cli
 	broker=$(tag_by_content broker)
 	operator=$(tag_by_content operator)
 	cli=$(tag_by_content cli)
 
-	step "Starting the $PLATFORM cluster $CLUSTER"
-	mkdir -p "$STATE"
-	chmod 700 "$STATE"
-	echo "$ENGINE" >"$STATE/engine"
-	"${PLATFORM}_start"
+	[ -n "$STARTING" ] || start_cluster
 	wait_until 'the Kubernetes API server' is_api_ready
 	load_images "$broker" "$operator" "$cli"
 	install_operator "$operator" "$broker"
@@ -94,7 +125,7 @@ up() {
 down() {
 	check_prerequisites "$PLATFORM"
 	"${PLATFORM}_delete"
-	rm -f "$STATE"/{engine,kubeconfig,ca.crt,client.properties,kcat.conf}
+	rm -f "$STATE"/{engine,kubeconfig,ca.crt,client.properties,kcat.conf,start.log}
 	rmdir "$STATE" "$STATE_DIR" 2>/dev/null || true
 	echo "The $PLATFORM cluster $CLUSTER is deleted. Images and the build cache remain in $ENGINE."
 }

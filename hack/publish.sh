@@ -72,7 +72,7 @@ build_drop_in() {
   tar -xf "$release/barnabas_${VERSION}_linux_$1.tar.gz" -C "$dir/out" barnabas
   build_stage kafka "$image" --platform "linux/$1" \
     --build-context "kafka-layout=container-image://$layout" \
-    --build-context "build-broker=$dir" --build-context "build-tools=$dir"
+    --build-context "build-kafka=$dir"
   [ "$(podman image inspect --format '{{.Architecture}}' "$image")" = "$1" ] ||
     fail "the base image has no variant for $1: set RUNTIME_IMAGE"
   podman manifest add "$scratch" "containers-storage:$image"

@@ -34,4 +34,7 @@ jobs:
       with:
         persist-credentials: false
     - uses: ./.github/actions/setup
+    - uses: ./.github/actions/cache
+      with:
+        save: ${{ github.ref == 'refs/heads/main' }}
     - run: make test

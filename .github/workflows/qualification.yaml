@@ -21,6 +21,8 @@ jobs:
         - connect
         - installation
         - kind
+        - docker-kind
+        - docker-compose
         - upgrade
         - performance
         - suites
@@ -51,6 +53,7 @@ jobs:
         # The upgrade tests build earlier releases from the history.
         fetch-depth: 0
     - uses: ./.github/actions/setup
+    - uses: ./.github/actions/cache
     - run: make qualify
       env:
         SHARD: ${{ matrix.shard }}

@@ -48,6 +48,7 @@ jobs:
         # The upgrade tests build earlier releases from the history.
         fetch-depth: 0
     - uses: ./.github/actions/setup
+    # No cache: published binaries are built from the sources alone.
     - run: make release
       env:
         GHCR: ${{ github.repository }}

@@ -17,6 +17,6 @@ END
 export RUNTIME_IMAGE=localhost/barnabas-test/drop-in-base:1
 podman build --pull=never --tag "$RUNTIME_IMAGE" "$work"
 
-flags="--pull=never --build-context build-broker=$work --build-context build-tools=$work"
+flags="--pull=never --build-context build-kafka=$work"
 CONTAINER_ENGINE=podman BUILD_FLAGS=$flags eval "$MAKE_IMAGE"
 podman image prune --force

@@ -2,19 +2,16 @@
 //! or gives the reason for skipping it.
 
 mod shell;
-mod table;
 
+pub use barnabas_checks::manual::{Block, DocTest};
 pub use shell::{BackgroundJob, Shell};
-pub use table::{Coverage, DocTest, Row, pages, rows};
 
 use std::collections::VecDeque;
 use std::fs;
 
-use barnabas_testkit::error::{Context, Result};
-use barnabas_testkit::{ensure, fail};
-
-/// The fence language of command blocks.
-const COMMANDS: &str = "sh";
+use barnabas_checks::manual::{COMMANDS, Coverage, Row, blocks, coverage, rows};
+use barnabas_testkit::ensure;
+use barnabas_testkit::error::{Context, Failure, Result};
 
 /// A documentation page and one test's position in it.
 pub struct Page {
@@ -22,17 +19,6 @@ pub struct Page {
     configurations: Vec<Block>,
     /// The blocks that this test has yet to run.
     commands: VecDeque<Block>,
-}
-
-/// A fenced code block.
-#[derive(Clone, Debug)]
-pub struct Block {
-    /// Line number of the first content line.
-    pub line: usize,
-    /// The fence language.
-    pub language: String,
-    /// The content, with a trailing newline.
-    pub text: String,
 }
 
 impl Page {
@@ -48,7 +34,7 @@ impl Page {
     }
 
     fn read(name: &'static str, text: &str, rows: &[Row], test: DocTest) -> Result<Self> {
-        let assigned = coverage(name, text, rows)?.into_iter();
+        let assigned = coverage(name, text, rows).map_err(Failure::new)?.into_iter();
         let assigned = assigned
             .filter(|(_, block_coverage)| *block_coverage == Coverage::RunBy(test))
             .map(|(block, _)| block);
@@ -123,47 +109,6 @@ impl Page {
     }
 }
 
-/// Pairs each command block of a page with its test coverage.
-///
-/// # Errors
-///
-/// Fails if `rows` do not match the page.
-pub fn coverage(name: &str, text: &str, rows: &[Row]) -> Result<Vec<(Block, Coverage)>> {
-    let table = "e2e/src/docs/table.rs";
-    let mut rows = rows.iter();
-    let mut found = Vec::new();
-    for block in blocks(text).into_iter().filter(|block| block.language == COMMANDS) {
-        let row = rows.next().filter(|(part, _)| block.text.contains(part));
-        let Some((_, block_coverage)) = row else {
-            fail!("{name}:{}: this block has no row in {table}", block.line)
-        };
-        found.push((block, *block_coverage));
-    }
-    if let Some((part, _)) = rows.next() {
-        fail!("{name} has no more commands, and {table} has `{part}`");
-    }
-    Ok(found)
-}
-
-/// Returns the fenced code blocks of a page.
-pub fn blocks(text: &str) -> Vec<Block> {
-    let mut found = Vec::new();
-    let mut open: Option<Block> = None;
-    for (index, line) in text.lines().enumerate() {
-        let fence = line.trim_start().strip_prefix("```");
-        match (fence, &mut open) {
-            (Some(language), None) => {
-                let language = language.trim().to_owned();
-                open = Some(Block { line: index + 2, language, text: String::new() });
-            }
-            (Some(_), Some(_)) => found.extend(open.take()),
-            (None, Some(block)) => block.text.extend([line, "\n"]),
-            (None, None) => {}
-        }
-    }
-    found
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -204,8 +149,7 @@ mod tests {
 
     #[test]
     fn detects_blocks_missing_from_the_table() {
-        let rejection =
-            |rows: &[Row]| coverage("page.md", PAGE, rows).err().map(|it| it.to_string());
+        let rejection = |rows: &[Row]| coverage("page.md", PAGE, rows).err();
         assert_eq!(rejection(&ROWS), None);
         let fewer = rejection(&ROWS[..2]).unwrap();
         assert!(fewer.contains("page.md:18"), "{fewer}");

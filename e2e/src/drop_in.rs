@@ -12,7 +12,7 @@ use barnabas_testkit::podman::Podman;
 use barnabas_testkit::release::{self, LOCAL_REGISTRY, ReleaseBinaries, VERSION};
 use barnabas_testkit::results::Tally;
 use barnabas_testkit::test_cluster::{binaries, packages};
-use barnabas_testkit::{cache, clients, process, progress, repository};
+use barnabas_testkit::{clients, process, progress, repository};
 
 use crate::docs::{DocTest, Page};
 
@@ -42,7 +42,7 @@ pub fn run() -> Result<Tally> {
     let mut page = Page::open("docs/getting-started/docker-compose.md", DocTest::DropIn)?;
     let make_image = page.take("make image")?.text;
     progress::step("build the drop-in image", || {
-        let netcat = unpacked("netcat-traditional")?.join("bin/nc.traditional");
+        let netcat = packages::unpacked("netcat-traditional")?.join("bin/nc.traditional");
         process::output(
             script("build").env("NETCAT", netcat).env("MAKE_IMAGE", make_image).args(programs),
         )
@@ -73,15 +73,10 @@ fn publish(mut script: Command) -> Result<String> {
     let files = dir.path().join("release");
     release::write(&files, REGISTRY, &[amd64?, arm64?])?;
     // Installing the package would start a registry service.
-    let registry = unpacked("docker-registry")?.join("usr/bin/docker-registry");
+    let registry = packages::unpacked("docker-registry")?.join("usr/bin/docker-registry");
     let path = std::env::var("PATH").unwrap_or_default();
     script.env("PATH", format!("{}:{path}", binaries::dir()?.display()));
     process::output(script.env("BARNABAS_RELEASE", files).arg(registry))
-}
-
-/// The cached files of a Debian package.
-fn unpacked(package: &str) -> Result<PathBuf> {
-    cache::get_or_create(package, &[package.as_bytes()], |dir| packages::unpack(package, dir))
 }
 
 /// Files that contain their name and architecture, which shows where each one is published.

@@ -1,5 +1,5 @@
-//! Follows the kind quickstart on real kind with podman: install, produce and consume, deploy a
-//! change to the broker, and remove everything.
+//! Follows the kind quickstart on real kind: install, produce and consume, deploy a change to the
+//! broker, and remove everything. Also follows the Compose guide on Docker.
 
 mod laptop;
 mod rollout;
@@ -11,6 +11,7 @@ use std::time::{Duration, SystemTime};
 use barnabas_testkit::cluster::until;
 use barnabas_testkit::ensure;
 use barnabas_testkit::error::{Context, Result};
+use barnabas_testkit::kind::Engine;
 use barnabas_testkit::results::Tally;
 use barnabas_testkit::test_cluster::packages;
 use tempfile::NamedTempFile;
@@ -30,10 +31,10 @@ const TIMEOUT: Duration = Duration::from_secs(120);
 /// # Errors
 ///
 /// Fails if the sandbox or its base images cannot be prepared.
-pub fn run() -> Result<Tally> {
+pub fn run(engine: Engine) -> Result<Tally> {
     let mut page = Page::open("docs/getting-started/kind.md", DocTest::Kind)?;
     packages::ensure(&[("kcat", "kcat")])?;
-    let laptop = &Laptop::start()?;
+    let laptop = &Laptop::start(engine)?;
     let mut tally = Tally::default();
     if tally.check("make kind", || laptop.make(&page.take("make kind")?.text)).is_none() {
         return Ok(tally);
@@ -51,9 +52,42 @@ pub fn run() -> Result<Tally> {
         tally.check("only the changed crate is compiled", || check_layer_reuse(&log));
     }
     tally.check("the user's kubeconfig is untouched", || laptop.check_user_kubeconfig());
-    tally.check("make kind-down", || remove(laptop, &page.take("make kind-down")?.text));
-    tally.check("the drop-in image builds and starts", || start_drop_in_image(laptop));
+    tally.check("make kind-down", || remove(laptop, engine, &page.take("make kind-down")?.text));
+    if matches!(engine, Engine::Podman) {
+        tally.check("the drop-in image builds and starts", || start_drop_in_image(laptop));
+    }
     page.finish()?;
+    Ok(tally)
+}
+
+/// Follows the Compose guide on Docker, including its release build.
+///
+/// # Errors
+///
+/// Fails if the sandbox cannot be prepared, or the image does not build.
+pub fn run_compose_guide() -> Result<Tally> {
+    let mut page = Page::open("docs/getting-started/docker-compose.md", DocTest::DropIn)?;
+    packages::ensure(&[("kcat", "kcat")])?;
+    let laptop = &Laptop::start(Engine::Docker)?;
+    laptop.make(&page.take("make image")?.text)?;
+    let mut tally = Tally::ONE;
+    tally.check("docker run", || {
+        laptop.run(&page.take("docker run")?.text)?;
+        check_container(laptop, Engine::Docker)?;
+        laptop.run("docker stop kafka")
+    });
+    tally.check("Docker Compose", || {
+        laptop.run(&page.take("create-topics")?.text)?;
+        round_trip(laptop, &page.take("kafka-console-producer.sh")?.text, 1)?;
+        laptop.run(&page.take("down")?.text)?;
+        page.finish()
+    });
+    tally.check("compose.yaml with the minimal image", || {
+        laptop.make("make image")?;
+        laptop.run("docker compose up --detach")?;
+        round_trip_from_host(laptop)?;
+        laptop.run("docker compose down --volumes")
+    });
     Ok(tally)
 }
 
@@ -144,17 +178,20 @@ fn check_layer_reuse(log: &str) -> Result<()> {
 }
 
 fn compiled_crates(log: &str) -> Vec<&str> {
-    let lines = log.lines().filter_map(|line| line.trim_start().strip_prefix("Compiling "));
+    let lines = log.lines().filter_map(|line| Some(line.split_once("  Compiling ")?.1));
     lines.filter_map(|line| line.split(' ').next()).collect()
 }
 
-fn remove(laptop: &Laptop, command: &str) -> Result<()> {
+fn remove(laptop: &Laptop, engine: Engine, command: &str) -> Result<()> {
     // The second run finds nothing to remove, and must succeed too.
     for _ in 0..2 {
         laptop.make(command)?;
         for listing in [
-            "podman ps --all --external --format '{{.Names}}'",
-            "podman volume ls --quiet",
+            match engine {
+                Engine::Docker => "docker ps --all --format '{{.Names}}'",
+                Engine::Podman => "podman ps --all --external --format '{{.Names}}'",
+            },
+            &format!("{} volume ls --quiet", engine.program()),
             "ss --no-header --listening --tcp --numeric",
             "find . -path './.barnabas*'",
         ] {
@@ -166,13 +203,25 @@ fn remove(laptop: &Laptop, command: &str) -> Result<()> {
 }
 
 fn start_drop_in_image(laptop: &Laptop) -> Result<()> {
-    laptop.make("make image IMAGE=kafka")?;
+    laptop.make("make image IMAGE=kafka PROFILE=dev")?;
     let image = concat!("localhost/barnabas/kafka:", env!("CARGO_PKG_VERSION"));
     laptop.run(&format!("podman run --pull=never -d --name kafka -p 9092:9092 {image}"))?;
+    check_container(laptop, Engine::Podman)
+}
+
+/// Sends a record through the container `kafka`, from the host.
+fn check_container(laptop: &Laptop, engine: Engine) -> Result<()> {
     until("the container logs that it is ready", TIMEOUT, || {
-        let log = laptop.run("podman logs kafka 2>&1")?;
+        let log = laptop.run(&format!("{} logs kafka 2>&1", engine.program()))?;
         Ok((!log.contains("Kafka Server started")).then_some(log))
     })?;
+    round_trip_from_host(laptop)
+}
+
+fn round_trip_from_host(laptop: &Laptop) -> Result<()> {
     let kcat = "kcat -b localhost:9092 -X broker.address.family=v4 -m 60 -t greetings";
+    until("the broker responds", TIMEOUT, || {
+        Ok(laptop.run(&format!("{kcat} -L")).err().map(|error| error.to_string()))
+    })?;
     round_trip(laptop, &format!("echo hello | {kcat} -P; {kcat} -C -e"), 1)
 }

@@ -42,12 +42,23 @@ write_client_settings() (
 	} >"$STATE/kcat.conf"
 )
 
+describe_build() {
+	if [ "$PROFILE" = release ]; then
+		echo 'This is a release build.'
+	else
+		echo 'This is an unoptimized build: quick to compile, but too slow for measurements.'
+		echo "For a release build: make $PLATFORM PROFILE=release"
+	fi
+}
+
 print_next_steps() {
 	local quoted
 	quoted=$(printf %q "$STATE")
 	cat <<END
 
 Barnabas is running on $PLATFORM after $((SECONDS / 60)) min $((SECONDS % 60)) s.
+
+$(describe_build)
 
 Point this shell at the cluster (your own kubeconfig is unchanged):
   export KUBECONFIG=$quoted/kubeconfig

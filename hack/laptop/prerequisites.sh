@@ -63,13 +63,17 @@ select_engine() {
 	fi
 }
 
-warn_about_resources() {
+# Sets ENGINE_MIB to the engine's memory, or to 0 if that is unknown.
+check_memory() {
 	local field=.MemTotal bytes
+	ENGINE_MIB=0
 	[ "$ENGINE" != podman ] || field=.Host.MemTotal
 	bytes=$("$ENGINE" info --format "{{$field}}" 2>/dev/null) || return 0
+	[[ $bytes =~ ^[0-9]+$ ]] || return 0
+	ENGINE_MIB=$((bytes >> 20))
 	# A VM with 4 GiB reports somewhat less.
-	if [[ $bytes =~ ^[0-9]+$ ]] && [ "$bytes" -lt $((3500 << 20)) ]; then
-		echo "warning: $ENGINE has only $((bytes >> 20)) MiB of memory. Give it at least 4 GiB," \
+	if [ "$ENGINE_MIB" -lt 3500 ]; then
+		echo "warning: $ENGINE has only $ENGINE_MIB MiB of memory. Give it at least 4 GiB," \
 			"in Docker Desktop's settings or with 'podman machine set --memory 4096'." >&2
 	fi
 }

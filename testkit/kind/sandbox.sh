@@ -21,6 +21,7 @@ flock --nonblock 9 || { echo "  waiting for another user of $store" >&2 && flock
 for dir in /run /dev/shm /etc/containers; do
   mount -t tmpfs tmpfs "$dir"
 done
+touch /run/barnabas-sandbox
 mount --bind "$store/containers" /var/lib/containers
 mount --bind "$store/tmp" /var/tmp
 # kind mounts this directory into its nodes. A kernel without modules has none.

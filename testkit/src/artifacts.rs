@@ -6,7 +6,7 @@ use std::sync::OnceLock;
 
 use crate::error::{Context, Result};
 use crate::test_cluster::packages;
-use crate::{cache, process, progress, zig};
+use crate::{process, progress, zig};
 
 /// The target of static binaries.
 const MUSL: &str = "x86_64-unknown-linux-musl";
@@ -24,9 +24,10 @@ const MACOS_MIN: &str = "13.0";
 /// The environment variable that overrides the operator binary.
 const OPERATOR: &str = "BARNABAS_OPERATOR";
 
-/// Cargo's target directory: `CARGO_TARGET_DIR`, or a directory in the cache.
+/// Cargo's target directory: `CARGO_TARGET_DIR`, or `target` in the repository.
 pub fn target() -> PathBuf {
-    std::env::var_os("CARGO_TARGET_DIR").map_or_else(|| cache::root().join("target"), PathBuf::from)
+    let root = crate::repository();
+    std::env::var_os("CARGO_TARGET_DIR").map_or_else(|| root.join("target"), |dir| root.join(dir))
 }
 
 /// `cargo` in the root of the repository.
@@ -98,14 +99,32 @@ impl Binaries {
     ///
     /// Fails if the build fails.
     pub fn build() -> Result<Self> {
+        Self::build_with(build)
+    }
+
+    /// Like [`Self::build`], with the settings of `make up`.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the build fails.
+    pub fn build_unoptimized() -> Result<Self> {
+        Self::build_with(build_unoptimized)
+    }
+
+    /// The binaries in `BARNABAS_BROKER` and `BARNABAS_OPERATOR`, if both are set.
+    pub fn from_env() -> Option<Self> {
+        Some(Self { broker: broker_from_env()?, operator: path_from_env(OPERATOR)? })
+    }
+
+    fn build_with(build: fn([&str; 2]) -> Result<[PathBuf; 2]>) -> Result<Self> {
         if wants_release() {
             let operator = progress::step("build the operator (release)", || {
                 release(Architecture::Amd64, "barnabas-operator", "barnabas-operator")
             })?;
             return Ok(Self { broker: released_broker()?, operator });
         }
-        if let (Some(broker), Some(operator)) = (broker_from_env(), path_from_env(OPERATOR)) {
-            return Ok(Self { broker, operator });
+        if let Some(binaries) = Self::from_env() {
+            return Ok(binaries);
         }
         let [broker, operator] = progress::step("build the broker and the operator", || {
             build(["barnabas-broker", "barnabas-operator"])
@@ -212,7 +231,7 @@ pub fn release(architecture: Architecture, package: &str, program: &str) -> Resu
         }
         Architecture::Arm64 => (in_repository(zig::cargo_build()?), Vec::new()),
     };
-    build.args(["--quiet", "--release", "--locked", "-p", package]);
+    build.args(["--release", "--locked", "-p", package]);
     compile_release(&mut build, triple, &link)?;
     Ok(target().join(triple).join("release").join(program))
 }
@@ -306,15 +325,32 @@ fn path_from_env(name: &str) -> Option<PathBuf> {
 /// Builds binaries with the same configuration as the tests.
 fn build<const N: usize>(names: [&str; N]) -> Result<[PathBuf; N]> {
     prepare(Architecture::Amd64)?;
-    let programs = names.map(|name| target().join(MUSL).join("debug").join(name));
-    let mut cargo = cargo();
-    cargo.arg("ci-build");
+    compile(cargo().arg("ci-build"), &target(), names)
+}
+
+/// Builds binaries as the Makefile builds `barnabas-up`.
+fn build_unoptimized<const N: usize>(names: [&str; N]) -> Result<[PathBuf; N]> {
+    // `prepare` would wait for the lock of apt, which is installing Kubernetes' packages.
+    if process::exists("musl-gcc") { ensure_target(MUSL) } else { prepare(Architecture::Amd64) }?;
+    let output = target().join("up");
+    // Kubernetes starts at the same time, and has timeouts.
+    let mut cargo = in_repository(Command::new("nice"));
+    cargo.args(["cargo", "up-build", "--target-dir"]).arg(&output);
+    compile(cargo.env("CARGO_BUILD_BUILD_DIR", target()), &output, names)
+}
+
+fn compile<const N: usize>(
+    cargo: &mut Command,
+    output: &Path,
+    names: [&str; N],
+) -> Result<[PathBuf; N]> {
+    let programs = names.map(|name| output.join(MUSL).join("debug").join(name));
     cargo.args(names.iter().flat_map(|name| ["--bin", name]));
     // The first build takes minutes, so it shows progress.
     if programs.iter().all(|program| program.exists()) {
         cargo.arg("--quiet");
     }
-    process::run(&mut cargo)?;
+    process::run(cargo)?;
     Ok(programs)
 }
 

@@ -3,7 +3,7 @@
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 
-use sha2::{Digest, Sha256};
+use aws_lc_rs::digest::{self, SHA256};
 
 use crate::error::{Context, Result};
 
@@ -81,14 +81,19 @@ pub fn contains(name: &str, inputs: &[&[u8]]) -> bool {
     root().join(format!("{name}-{}", hash(inputs))).exists()
 }
 
+/// The SHA-256 digest of `content`.
+pub fn sha256(content: impl AsRef<[u8]>) -> Vec<u8> {
+    digest::digest(&SHA256, content.as_ref()).as_ref().to_vec()
+}
+
 /// Hashes the inputs to 16 hex digits.
 pub fn hash(parts: &[&[u8]]) -> String {
-    let mut hasher = Sha256::new();
+    let mut hasher = digest::Context::new(&SHA256);
     for part in parts {
-        hasher.update(part.len().to_le_bytes());
+        hasher.update(&part.len().to_le_bytes());
         hasher.update(part);
     }
-    hasher.finalize().iter().take(8).map(|byte| format!("{byte:02x}")).collect()
+    hasher.finish().as_ref().iter().take(8).map(|byte| format!("{byte:02x}")).collect()
 }
 
 #[cfg(test)]

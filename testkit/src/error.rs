@@ -2,6 +2,7 @@
 
 use std::error::Error;
 use std::fmt;
+use std::process::ExitCode;
 
 /// A failure of the test harness or the system under test.
 pub struct Failure {
@@ -64,6 +65,17 @@ impl<T, E: Into<Failure>> Context<T> for std::result::Result<T, E> {
 impl<T> Context<T> for Option<T> {
     fn context(self, what: impl fmt::Display) -> Result<T> {
         self.ok_or_else(|| Failure::new(what.to_string()))
+    }
+}
+
+/// Prints the error of a program, if any, and returns its exit code.
+pub fn exit_code(outcome: Result<()>) -> ExitCode {
+    match outcome {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(error) => {
+            println!("error: {error}");
+            ExitCode::FAILURE
+        }
     }
 }
 

@@ -4,9 +4,9 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
-use sha2::{Digest, Sha256};
 use tar::{Builder, Header};
 
+use crate::cache::sha256;
 use crate::error::{Context, Result};
 
 /// The image of every pod's sandbox.
@@ -104,9 +104,9 @@ impl Image {
     /// Fails if a file cannot be read or the archive not written.
     pub fn write(&self, archive: &Path) -> Result<()> {
         let layer = self.layer()?;
-        let layer_hash = hex(&Sha256::digest(&layer));
+        let layer_hash = hex(&sha256(&layer));
         let config = self.config("amd64", "1970-01-01T00:00:00Z", &layer).to_string();
-        let config_name = format!("{}.json", hex(&Sha256::digest(&config)));
+        let config_name = format!("{}.json", hex(&sha256(&config)));
         let layer_name = format!("{layer_hash}/layer.tar");
         let manifest = json!([{
             "Config": config_name,
@@ -140,7 +140,7 @@ impl Image {
             },
             "rootfs": {
                 "type": "layers",
-                "diff_ids": [format!("sha256:{}", hex(&Sha256::digest(layer)))],
+                "diff_ids": [format!("sha256:{}", hex(&sha256(layer)))],
             },
             "history": [{"created": created}],
         })

@@ -9,7 +9,9 @@ use std::process::Command;
 use serde_json::Value;
 
 use crate::error::{Context, Result};
+use crate::go_tool::COMPOSE;
 use crate::podman::{Podman, asset};
+use crate::test_cluster::packages;
 use crate::{artifacts, cache, process, progress};
 
 /// conda-forge packages for the host and the nodes.
@@ -39,7 +41,26 @@ const BUILDER_CONFIG: &[&str] = &[
     "ENV SCCACHE_IDLE_TIMEOUT=0",
 ];
 
-/// A sandbox with podman, kind, kubectl, helm and local base images.
+/// The container engine of a [`KindHost`].
+#[derive(Clone, Copy, Debug)]
+pub enum Engine {
+    /// Docker Engine with BuildKit and Compose, limited to 4 GiB of memory.
+    Docker,
+    /// Rootful Podman.
+    Podman,
+}
+
+impl Engine {
+    /// The name of the engine's CLI.
+    pub fn program(self) -> &'static str {
+        match self {
+            Self::Docker => "docker",
+            Self::Podman => "podman",
+        }
+    }
+}
+
+/// A sandbox with a container engine, kind, kubectl, helm and local base images.
 pub struct KindHost {
     podman: Podman,
     environment: Vec<(&'static str, String)>,
@@ -51,29 +72,54 @@ impl KindHost {
     /// # Errors
     ///
     /// Fails without root, micromamba or Go, or if a package cannot be fetched.
-    pub fn start() -> Result<Self> {
+    pub fn start(engine: Engine) -> Result<Self> {
         process::require(&[("micromamba", "micromamba"), ("go", "Go")])?;
         let podman = Podman::start("kind")?;
         // Every change to the sources adds layers to the store.
         podman.run(&["image", "prune", "--all", "--force", "--filter", "until=72h"])?;
         let bin = conda_prefix("kind", TOOLS)?.join("bin");
-        let environment = vec![
-            ("PATH", format!("{}:{}", bin.display(), std::env::var("PATH")?)),
-            ("CONTAINER_ENGINE", "podman".to_owned()),
-            ("NODE_IMAGE", node_image(&podman, &bin)?),
-            ("BUILDER_IMAGE", builder_image(&podman)?),
-            ("RUNTIME_IMAGE", podman.runtime_image()?),
-            ("BUILD_FLAGS", build_flags()?),
-            ("PROFILE", "dev".to_owned()),
-        ];
-        Ok(Self { podman, environment })
+        let path = format!("{}:{}", bin.display(), std::env::var("PATH")?);
+        let node = node_image(&podman, &bin)?;
+        let (builder, runtime) = (builder_image(&podman)?, podman.runtime_image()?);
+        let mut host = Self { podman, environment: vec![("NODE_IMAGE", node.clone())] };
+        match engine {
+            Engine::Docker => host.start_docker(&path, [builder, runtime, node])?,
+            Engine::Podman => host.environment.extend([
+                ("PATH", path),
+                ("CONTAINER_ENGINE", engine.program().to_owned()),
+                ("BUILDER_IMAGE", builder),
+                ("RUNTIME_IMAGE", runtime),
+                ("BUILD_FLAGS", build_flags()?),
+            ]),
+        }
+        Ok(host)
+    }
+
+    fn start_docker(&mut self, path: &str, images: [String; 3]) -> Result<()> {
+        packages::ensure(&[("containerd", "containerd"), ("jq", "jq"), ("tini-static", "tini")])?;
+        // Installing the package would start an engine on the host.
+        let usr = packages::unpacked("docker.io")?.join("usr");
+        let store = cache::root().join("docker");
+        let plugins = store.join("cli-plugins");
+        fs::create_dir_all(&plugins).context(plugins.display())?;
+        let compose = COMPOSE.find()?.display().to_string();
+        process::write_wrapper(&plugins.join("docker-compose"), "", [compose])?;
+        self.environment.extend([
+            ("PATH", format!("{0}/bin:{0}/sbin:{path}", usr.display())),
+            ("DOCKER_CONFIG", store.display().to_string()),
+            // As in a VM with 4 GiB and two CPUs. Containers see the host's memory, not the limit.
+            ("BUILD_JOBS", "2".to_owned()),
+        ]);
+        let mut start = self.command(asset("docker.sh"));
+        start.arg(store).arg(crates()?).args(images);
+        progress::step("start Docker Engine", || process::output(&mut start)).map(drop)
     }
 
     /// A command in the sandbox, with the tools on its path and the settings of `make kind`.
     pub fn command(&self, program: impl AsRef<OsStr>) -> Command {
         let mut command = self.podman.command(program);
         command.envs(self.environment.iter().cloned());
-        for inherited in ["KIND_CONFIG", "MAKEFLAGS", "MAKELEVEL", "STATE_DIR"] {
+        for inherited in ["KIND_CONFIG", "MAKEFLAGS", "MAKELEVEL", "PROFILE", "STATE_DIR"] {
             command.env_remove(inherited);
         }
         command
@@ -109,18 +155,22 @@ fn builder_image(podman: &Podman) -> Result<String> {
 /// Options for an offline `podman build`. The host's crates are mounted as an overlay, so that the
 /// builder image does not depend on `Cargo.lock`.
 fn build_flags() -> Result<String> {
-    process::output(artifacts::cargo().args(["fetch", "--locked"]))?;
-    let home = std::env::var_os("CARGO_HOME").map(PathBuf::from);
-    let home = home.or_else(|| Some(std::env::home_dir()?.join(".cargo")));
-    let crates = home.context("neither CARGO_HOME nor HOME is set")?.join("registry");
     let objects = cache::root().join("kind-sccache");
     fs::create_dir_all(&objects).context(objects.display())?;
     // sccache needs a loopback interface. The "host" network is that of the sandbox.
     Ok(format!(
         "--pull=never --network=host --volume={}:/cargo/registry:O --volume={}:/sccache",
-        crates.display(),
+        crates()?.display(),
         objects.display()
     ))
+}
+
+/// Cargo's registry directory, with all crates of the workspace.
+fn crates() -> Result<PathBuf> {
+    process::output(artifacts::cargo().args(["fetch", "--locked"]))?;
+    let home = std::env::var_os("CARGO_HOME").map(PathBuf::from);
+    let home = home.or_else(|| Some(std::env::home_dir()?.join(".cargo")));
+    Ok(home.context("neither CARGO_HOME nor HOME is set")?.join("registry"))
 }
 
 /// Returns a directory with local-path-provisioner and its manifest.

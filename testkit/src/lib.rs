@@ -38,18 +38,9 @@ pub mod security_config;
 pub mod store_proxy;
 pub mod system;
 pub mod test_cluster;
+pub mod up;
 pub mod usage;
 pub mod user_secret;
 pub mod zig;
 
-/// The repository root, from `CARGO_MANIFEST_DIR` at run time, or else at build time. The two may
-/// differ because checkouts share a target directory.
-pub fn repository() -> &'static std::path::Path {
-    static ROOT: std::sync::OnceLock<std::path::PathBuf> = std::sync::OnceLock::new();
-    ROOT.get_or_init(|| {
-        let running = std::env::var_os("CARGO_MANIFEST_DIR");
-        let dir = running.unwrap_or_else(|| env!("CARGO_MANIFEST_DIR").into());
-        let dir = std::path::PathBuf::from(dir);
-        dir.parent().map(std::path::Path::to_path_buf).unwrap_or(dir)
-    })
-}
+pub use barnabas_checks::repository;

@@ -11,9 +11,8 @@ pub mod samples;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use sha2::{Digest, Sha256};
-
 use crate::artifacts::Architecture;
+use crate::cache::sha256;
 use crate::error::{Context, Result};
 use crate::image::{Image, hex};
 use crate::repository;
@@ -131,7 +130,7 @@ fn checksums(dir: &Path) -> Result<String> {
     files.sort();
     let mut lines = String::new();
     for file in files {
-        let digest = hex(&Sha256::digest(fs::read(&file).context(file.display())?));
+        let digest = hex(&sha256(fs::read(&file).context(file.display())?));
         let name = file.file_name().unwrap_or_default().to_string_lossy();
         lines.push_str(&format!("{digest}  {name}\n"));
     }

@@ -162,7 +162,12 @@ impl LocalCluster {
         let mut clusters = Vec::new();
         for slot in (0..address::SLOTS).map(Slot) {
             let path = Path::new(ROOT).join(slot.to_string()).join("bed.json");
-            let Ok(content) = fs::read(&path) else { continue };
+            let content = match fs::read(&path) {
+                Err(error) if error.kind() == std::io::ErrorKind::NotFound => continue,
+                read => {
+                    read.context(format!("cannot read {}, which needs root", path.display()))?
+                }
+            };
             let record: ClusterState = serde_json::from_slice(&content).context(path.display())?;
             let layout = Layout { slot, programs: record.programs.clone() };
             clusters.push(Self { layout, record });
@@ -298,10 +303,12 @@ impl LocalCluster {
     ///
     /// Fails if containerd rejects it.
     pub fn load_archive(&self, archive: &Path) -> Result<()> {
-        for node in self.layout.nodes() {
-            node.load(archive).context(archive.display())?;
-        }
-        Ok(())
+        let loaded = std::thread::scope(|scope| {
+            let nodes = self.layout.nodes();
+            let loads: Vec<_> = nodes.map(|node| scope.spawn(move || node.load(archive))).collect();
+            loads.into_iter().try_for_each(|load| load.join().ok().context("a load panicked")?)
+        });
+        loaded.context(archive.display())
     }
 
     /// Tags an image on every node. Both names must be fully qualified.

@@ -4,7 +4,6 @@ mod ci;
 mod deny;
 mod promtool;
 mod release;
-mod up;
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -15,11 +14,12 @@ use barnabas_e2e::faults::RunOptions;
 use barnabas_e2e::suites::Suite;
 use barnabas_e2e::{authorization, cli, faults, partitions, scenario, tiered_storage};
 use barnabas_testkit::artifacts::Architecture;
-use barnabas_testkit::error::{Context, Result};
+use barnabas_testkit::error::{Context, Result, exit_code};
 use barnabas_testkit::load;
 use barnabas_testkit::progress::step;
 use barnabas_testkit::system::System;
-use barnabas_testkit::test_cluster::{LocalCluster, storage};
+use barnabas_testkit::test_cluster::LocalCluster;
+use barnabas_testkit::up::command::DeployCommand;
 use barnabas_testkit::user_secret::UserFiles;
 use clap::{Args, Parser, Subcommand};
 
@@ -35,21 +35,8 @@ struct Arguments {
 
 #[derive(Subcommand)]
 enum Command {
-    /// Manage three-node Kubernetes test clusters on this host.
-    #[command(subcommand, visible_alias = "bed")]
-    TestCluster(TestClusterCommand),
-    /// Deploy the operator and a sample cluster, then verify a produce and consume round trip.
-    Up {
-        /// The Kubernetes cluster to deploy to.
-        #[arg(long, value_enum, default_value = "local")]
-        target: up::Target,
-    },
-    /// Remove the resources that `up` created.
-    Down {
-        /// The Kubernetes cluster that `up` deployed to.
-        #[arg(long, value_enum, default_value = "local")]
-        target: up::Target,
-    },
+    #[command(flatten)]
+    Deploy(DeployCommand),
     /// Build and verify the release artifacts of the current commit.
     Release {
         /// The image registry that the chart and manifest refer to.
@@ -328,60 +315,13 @@ struct LoadArguments {
     secret: Option<PathBuf>,
 }
 
-#[derive(Subcommand)]
-enum TestClusterCommand {
-    /// Start a test cluster unless it is already running.
-    Up {
-        /// The test cluster's name. Several clusters can run concurrently.
-        #[arg(long, default_value = "bed")]
-        name: String,
-    },
-    /// Stop a test cluster and remove its resources.
-    Down {
-        /// The test cluster's name.
-        #[arg(long, default_value = "bed")]
-        name: String,
-    },
-    /// List this host's test clusters and their processes.
-    Status,
-    /// Kill a node's kubelet, containerd and pods. Volumes are kept.
-    KillNode {
-        /// The test cluster's name.
-        #[arg(long, default_value = "bed")]
-        name: String,
-        /// The node: node1, node2 or node3.
-        node: String,
-    },
-    /// Restart a killed node.
-    StartNode {
-        /// The test cluster's name.
-        #[arg(long, default_value = "bed")]
-        name: String,
-        /// The node: node1, node2 or node3.
-        node: String,
-    },
-    /// Run the volume provisioner (started by `test-cluster up`).
-    #[command(hide = true)]
-    Provisioner {
-        /// The parent directory of the volumes.
-        #[arg(long)]
-        folder: PathBuf,
-    },
-}
-
 fn main() -> ExitCode {
-    match run(Arguments::parse().command) {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(error) => {
-            println!("error: {error}");
-            ExitCode::FAILURE
-        }
-    }
+    exit_code(run(Arguments::parse().command))
 }
 
 fn run(command: Command) -> Result<()> {
     match command {
-        Command::TestCluster(command) => test_cluster(command),
+        Command::Deploy(command) => command.run(),
         Command::Clients(arguments) => clients(&arguments),
         Command::Cli { broker, program, only } => cli::run(&program, &broker, &only).conclude(),
         Command::Robustness { broker } => barnabas_e2e::robustness::run(&broker)?.conclude(),
@@ -400,8 +340,6 @@ fn run(command: Command) -> Result<()> {
         Command::Tools(arguments) => tools(&arguments),
         Command::Frameworks(arguments) => frameworks(&arguments),
         Command::Load(arguments) => load(&arguments),
-        Command::Up { target } => up::up(target),
-        Command::Down { target } => up::down(target),
         Command::Release { registry, arm64, macos, files_only } => {
             build_release(&registry, arm64, macos, files_only)
         }
@@ -520,47 +458,6 @@ fn clients(arguments: &ClientsArguments) -> Result<()> {
         }
     };
     barnabas_e2e::client_matrix::run(&target, arguments.only.as_deref().as_slice())?.conclude()
-}
-
-fn find_cluster(name: &str) -> Result<LocalCluster> {
-    LocalCluster::find(name)?.context(format!("test cluster {name} not found"))
-}
-
-fn test_cluster(command: TestClusterCommand) -> Result<()> {
-    match command {
-        TestClusterCommand::Up { name } => {
-            let local = LocalCluster::up(&name)?;
-            println!("export KUBECONFIG={}", local.kubeconfig().display());
-            println!("export PATH={}:$PATH", local.bin_dir().display());
-        }
-        TestClusterCommand::Down { name } => match LocalCluster::find(&name)? {
-            Some(local) => {
-                local.down();
-                println!("{name} is down");
-            }
-            None => println!("test cluster {name} not found"),
-        },
-        TestClusterCommand::KillNode { name, node } => find_cluster(&name)?.kill_node(&node)?,
-        TestClusterCommand::StartNode { name, node } => find_cluster(&name)?.start_node(&node)?,
-        TestClusterCommand::Status => {
-            for local in LocalCluster::all()? {
-                let state = if local.is_alive() { "running" } else { "broken" };
-                println!("{} {state} {}", local.name(), local.kubeconfig().display());
-                for daemon in local.daemons() {
-                    let state = if daemon.is_alive() { "running" } else { "ended" };
-                    println!("  {:<26} {:>8} {state}", daemon.name, daemon.pid);
-                }
-            }
-        }
-        TestClusterCommand::Provisioner { folder } => {
-            let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-            runtime.block_on(async {
-                let client = kube::Client::try_default().await?;
-                storage::serve(client, folder).await
-            })?;
-        }
-    }
-    Ok(())
 }
 
 #[cfg(test)]

@@ -2,8 +2,10 @@
 
 #![expect(clippy::unwrap_used, reason = "test code")]
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::os::unix::fs::{PermissionsExt, symlink};
+use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
 use std::process::Command;
 
@@ -14,8 +16,8 @@ use tempfile::TempDir;
 
 /// The only real programs on the `PATH`.
 const UTILITIES: &str =
-    "bash cat chmod date dirname make mkdir mktemp rm rmdir sed sha256sum uname";
-const MOCKS: &str = "docker podman kind minikube kubectl helm cargo sleep";
+    "bash cat chmod date dirname env make mkdir mktemp rm rmdir sed sha256sum uname";
+const MOCKS: &str = "docker podman kind minikube kubectl helm cargo musl-gcc nproc rustc sleep";
 const USER_KUBECONFIG: &str = "current-context: production\n";
 
 /// A home directory with a space in its path, and mock tools.
@@ -266,26 +268,121 @@ fn container_build_matches_workspace() {
     }
 }
 
-/// The stage starts with placeholders for the crates of the node layer.
+/// BuildKit runs independent stages at the same time, each with jobs for all the memory.
 #[test]
-fn tools_stage_compiles_its_node_crates() {
-    let read = |name: &str| fs::read_to_string(repository().join(name)).unwrap();
-    let dockerfile = read("Dockerfile");
-    let stage = dockerfile.split("\nFROM ").find(|it| it.contains("AS build-tools")).unwrap();
-    let (copied, compiled) = stage.split_once("compile.sh").unwrap();
-    let mut pending = Vec::from(["cli", "crds", "operator"].map(str::to_owned));
-    while let Some(dir) = pending.pop() {
-        assert_contains(copied, &[&format!("COPY {dir} {dir}\n")]);
-        assert_contains(compiled, &[&dir]);
-        let manifest = read(&format!("{dir}/Cargo.toml"));
-        let shipped = manifest.lines().take_while(|line| *line != "[dev-dependencies]");
-        let names = shipped.filter_map(|it| it.strip_prefix("barnabas-")?.split(['.', ' ']).next());
-        let dirs = names.map(|name| format!("broker/crates/node/{name}"));
-        pending.extend(dirs.filter(|it| repository().join(it).exists()));
+fn each_image_copies_from_one_compiling_stage() {
+    let dockerfile = fs::read_to_string(repository().join("Dockerfile")).unwrap();
+    let sources = |stage: &str| {
+        let names = stage.split_whitespace().filter(|word| word.starts_with("--from=build-"));
+        names.collect::<BTreeSet<_>>().len()
+    };
+    assert_eq!(dockerfile.split("\nFROM ").map(sources).max(), Some(1));
+}
+
+#[test]
+fn clusters_default_to_dev_and_images_to_release() {
+    for (arguments, profile, message) in [
+        (&["kind"][..], "PROFILE=dev", "make kind PROFILE=release"),
+        (&["minikube"], "PROFILE=dev", "make minikube PROFILE=release"),
+        (&["kind", "PROFILE=release"], "PROFILE=release", "This is a release build"),
+        (&["image"], "PROFILE=release", "(release profile)"),
+    ] {
+        let laptop = Laptop::new();
+        assert_contains(&laptop.make(arguments).unwrap(), &[message]);
+        assert_contains(&laptop.calls("build --target broker")[0], &[profile]);
     }
 }
 
 #[test]
+fn starts_cluster_during_build_only_with_enough_memory() {
+    for (memory, is_started) in
+        [("MOCK_MEMORY=8000000000", true), ("MOCK_MEMORY=4000000000", false)]
+    {
+        let laptop = Laptop::new();
+        let error = laptop.make(&["kind", memory, "MOCK_FAIL=create cluster"]).unwrap_err();
+        assert_contains(&error, &["kind could not create the cluster"]);
+        assert!(laptop.calls("helm").is_empty());
+        laptop.make(&["kind", memory, "MOCK_FAIL=--target broker"]).unwrap_err();
+        assert_eq!(laptop.path("cluster").exists(), is_started);
+        laptop.make(&["kind", memory]).unwrap();
+    }
+}
+
+#[test]
+fn interrupted_build_leaves_complete_cluster() {
+    let laptop = Laptop::new();
+    let mut script = Command::new("env");
+    script.env_clear().args(["--default-signal=INT", "MOCK_INTERRUPT=1"]);
+    // The mock signals its process group, as a terminal does.
+    let error = laptop.run(script.args(["hack/laptop.sh", "kind", "up"]).process_group(0));
+    assert_contains(&error.unwrap_err(), &["make kind-down"]);
+    assert!(laptop.path("cluster").exists());
+}
+
+#[test]
+fn limits_compiler_jobs_by_memory_and_cpus() {
+    let laptop = Laptop::new();
+    for (profile, mib, expected) in
+        [("dev", 500, 1), ("dev", 3_400, 3), ("release", 3_400, 2), ("release", 64_000, 8)]
+    {
+        laptop.write("meminfo", &format!("MemFree: 1 kB\nMemAvailable: {} kB\n", mib * 1024));
+        let mut jobs = Command::new(repository().join("hack/image/jobs.sh"));
+        let printed = laptop.run(jobs.arg(profile).arg(laptop.path("meminfo"))).unwrap();
+        assert_eq!(printed, format!("{expected}\n"), "{profile} with {mib} MiB");
+    }
+}
+
+#[test]
+fn shares_target_directory_only_on_request() {
+    let laptop = Laptop::new();
+    let default = laptop.make(&["--dry-run", "test"]).unwrap();
+    assert!(!default.contains("times.sh"), "{default}");
+    assert_contains(&default, &[&repository().join("target").display().to_string()]);
+    let shared = laptop.make(&["--dry-run", "test", "BARNABAS_SHARED_TARGET=1"]).unwrap();
+    assert_contains(&shared, &["times.sh", ".cache/barnabas/target"]);
+}
+
+#[test]
+fn check_needs_only_cargo() {
+    let laptop = Laptop::new();
+    laptop.make(&["check"]).unwrap();
+    assert_contains(&laptop.read("calls"), &["cargo fmt", "cargo clippy", "cargo test", "--skip"]);
+    laptop.make(&["check", "MOCK_FAIL=clippy"]).unwrap_err();
+}
+
+#[test]
+#[cfg_attr(not(target_arch = "x86_64"), ignore = "`make up` needs x86-64")]
+fn up_builds_only_its_program_and_down_reuses_it() {
+    let laptop = Laptop::new();
+    let dir = laptop.path("target/up/x86_64-unknown-linux-musl/debug");
+    fs::create_dir_all(&dir).unwrap();
+    symlink(laptop.path("bin/cargo"), dir.join("barnabas-up")).unwrap();
+    let target = format!("CARGO_TARGET_DIR={}", laptop.path("target").display());
+    for (profile, operator) in [("PROFILE=dev", "\n"), ("PROFILE=release", "released\n")] {
+        laptop.make(&["up", "TARGET=current", profile, &target]).unwrap();
+        assert_eq!(laptop.calls("cargo ").len(), 1);
+        assert_contains(
+            &laptop.read("calls"),
+            &["up-build --bin barnabas-up ", "up --target current"],
+        );
+        assert_eq!(laptop.read("operator"), operator);
+    }
+    laptop.make(&["down", &target]).unwrap();
+    assert_eq!(laptop.read("calls"), "barnabas-up down --target local\n");
+    laptop.make(&["down", &target, "MOCK_FAIL=down"]).unwrap_err();
+}
+
+#[test]
+fn up_rejects_typos_before_building() {
+    let laptop = Laptop::new();
+    for (setting, message) in [("TARGET=curent", "'curent'"), ("PROFILE=relase", "'relase'")] {
+        assert_contains(&laptop.make(&["up", setting]).unwrap_err(), &[message]);
+        assert_eq!(laptop.read("calls"), "");
+    }
+}
+
+#[test]
+#[cfg_attr(not(target_arch = "x86_64"), ignore = "`make up` needs x86-64")]
 fn up_checks_cluster_before_building() {
     let laptop = Laptop::without(&["minikube"]);
     let error = laptop.make(&["up", "TARGET=current", "MOCK_FAIL=get nodes"]).unwrap_err();

@@ -56,7 +56,7 @@ fn follow_quickstart(program: &Path, broker: &Path) -> Result<[Duration; 2]> {
     shell.install("barnabas", barnabas.args(["--bootstrap", &format!("127.0.0.1:{port}")]))?;
     let mut page = Page::open("docs/getting-started/local-broker.md", DocTest::Commands)?;
     let started_at = Instant::now();
-    let dev = page.start(&shell, "-p barnabas-broker -- dev")?;
+    let dev = page.start(&shell, "-p barnabas-broker")?;
     dev.await_port(port)?;
     dev.await_port(page_port)?;
     let ready = started_at.elapsed();

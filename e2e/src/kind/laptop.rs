@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use barnabas_testkit::error::{Context, Result};
-use barnabas_testkit::kind::KindHost;
+use barnabas_testkit::kind::{Engine, KindHost};
 use barnabas_testkit::{ensure, process, repository};
 use tempfile::TempDir;
 
@@ -29,8 +29,8 @@ pub(super) struct Laptop {
 }
 
 impl Laptop {
-    pub(super) fn start() -> Result<Self> {
-        let laptop = Self { host: KindHost::start()?, home: tempfile::tempdir()? };
+    pub(super) fn start(engine: Engine) -> Result<Self> {
+        let laptop = Self { host: KindHost::start(engine)?, home: tempfile::tempdir()? };
         fs::create_dir(laptop.home.path().join(".kube"))?;
         fs::write(laptop.user_kubeconfig(), USER_KUBECONFIG)?;
         copy_checkout(&laptop.checkout())?;
@@ -55,7 +55,7 @@ impl Laptop {
         let mut printed = String::new();
         let mut shell = self.shell(&format!("exec >&2; {command}"), BUILD_TIMEOUT);
         let outcome = process::watch(&mut shell, |line| {
-            if line.starts_with("==> ") || line.trim_start().starts_with("Finished ") {
+            if line.starts_with("==> ") || line.contains(" Finished ") {
                 println!("    {line}");
             }
             printed.extend([line, "\n"]);
@@ -92,10 +92,7 @@ impl Laptop {
 
 /// Copies the files that git does not ignore, with uncommitted changes.
 fn copy_checkout(destination: &Path) -> Result<()> {
-    let mut git = Command::new("git");
-    git.args(["ls-files", "-z", "--cached", "--others", "--exclude-standard"]);
-    let listed = process::output(git.current_dir(repository()))?;
-    for name in listed.split('\0').filter(|name| repository().join(name).is_file()) {
+    for name in &barnabas_checks::files("*")? {
         let copy = destination.join(name);
         fs::create_dir_all(copy.parent().unwrap_or(destination))?;
         fs::copy(repository().join(name), copy).context(name)?;

@@ -8,12 +8,12 @@ use std::path::Path;
 
 use flate2::read::GzDecoder;
 use serde_json::{Value, json};
-use sha2::{Digest, Sha256};
 use tar::Builder;
 
 use super::commit::Commit;
 use super::{VERSION, archive};
 use crate::artifacts::Architecture;
+use crate::cache::sha256;
 use crate::error::{Context, Result};
 use crate::image::{Image, append, hex};
 
@@ -83,7 +83,7 @@ pub fn unpack(archive: &Path, architecture: Architecture, target: &Path) -> Resu
 impl Blobs {
     /// Stores a blob and returns its descriptor.
     fn add(&mut self, media_type: &str, content: Vec<u8>) -> Value {
-        let digest = format!("sha256:{}", hex(&Sha256::digest(&content)));
+        let digest = format!("sha256:{}", hex(&sha256(&content)));
         let size = content.len();
         self.0.insert(path(&digest), content);
         json!({"mediaType": media_type, "digest": digest, "size": size})

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Mutex;
 
@@ -76,6 +76,15 @@ pub fn unpack(package: &str, dir: &Path) -> Result<()> {
     }
     fs::remove_dir_all(&archives)?;
     Ok(())
+}
+
+/// The cached files of a package.
+///
+/// # Errors
+///
+/// Fails if it cannot be fetched.
+pub fn unpacked(package: &str) -> Result<PathBuf> {
+    cache::get_or_create(package, &[package.as_bytes()], |dir| unpack(package, dir))
 }
 
 fn missing<'a>(programs: &[(&str, &'a str)]) -> Vec<&'a str> {

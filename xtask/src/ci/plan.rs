@@ -34,7 +34,10 @@ pub(super) struct Shard {
 
 /// `make test`: at most 20 minutes with warm caches on two cores, and no release build.
 pub(super) const GATE: &[Phase<'static>] = &[
-    Phase::alone(&["format", "lints", "scripts", "python", "workflows", "dependencies"]),
+    Phase {
+        foreground: &["format", "lints"],
+        background: &[(&["scripts", "python", "workflows", "dependencies"], IO_BOUND)],
+    },
     Phase {
         foreground: &["unit", "up"],
         background: &[
@@ -88,6 +91,8 @@ pub(super) const SHARDS: &[Shard] = &[
     Shard { name: "installation", phases: &[Phase::alone(&["installation", "redeploy"])] },
     Shard { name: "upgrade", phases: &[Phase::alone(&["upgrade"])] },
     Shard { name: "kind", phases: &[Phase::alone(&["kind", "drop-in"])] },
+    Shard { name: "docker-kind", phases: &[Phase::alone(&["docker-kind"])] },
+    Shard { name: "docker-compose", phases: &[Phase::alone(&["docker-compose"])] },
     // These stages are timing-sensitive, so nothing runs concurrently.
     Shard {
         name: "performance",

@@ -15,33 +15,24 @@ use barnabas_e2e::{
 };
 use barnabas_testkit::clients;
 use barnabas_testkit::error::{Context, Result};
+use barnabas_testkit::kind::Engine;
 use barnabas_testkit::results::Tally;
 use barnabas_testkit::system::System;
 use barnabas_testkit::test_cluster::{LocalCluster, packages};
-use barnabas_testkit::{artifacts, checkov, ensure, pip, process};
+use barnabas_testkit::{artifacts, checkov, ensure, pip, process, up};
 
 use super::output::{
     SHOWN_LINES, is_progress, is_warning_summary, parse_bug_line, parse_checkov_line,
     parse_seed_line, parse_test_line, run_and_tally, run_quietly,
 };
 use super::{unprivileged, workflows};
-use crate::{deny, promtool, up};
+use crate::{deny, promtool};
 
 /// The CLI's startup time limit on a fast machine.
 const START_MAX: Duration = Duration::from_millis(10);
-/// Name fragments of the tests that `quick` leaves out: they simulate, fuzz, crash a log at each
-/// step, or wait for clusters.
-const LONG_TESTS: &[&str] = &[
-    "guarantees_hold_under_faults",
-    "transactions_are_atomic_under_faults",
-    "share_group_loses_nothing_under_faults",
-    "the_same_seed_is_the_same_simulation",
-    "targets_survive_mutated_inputs",
-    "tests::crash::",
-    "log::tests::clean_crash::",
-    "cluster_survives_token_and_key_rotation",
-    "upgrades_static_quorum_to_dynamic",
-];
+/// Name fragments of the tests that `quick` and `make check` leave out: they simulate, fuzz, crash
+/// a log at each step, or wait for clusters.
+const LONG_TESTS: &str = include_str!("../../long-tests.txt");
 /// Shell scripts that predate the ShellCheck stage.
 const UNCHECKED_SCRIPTS: &[&str] =
     &[".cargo/rustc.sh", ".cargo/times.sh", "e2e/clients/kcat/kcat.sh"];
@@ -86,7 +77,9 @@ pub(super) const ALL: &[Stage] = &[
     stage("redeploy", "A second make up as a rolling upgrade", redeploy),
     stage("smoke-simulation", "Short simulation", smoke_simulation),
     stage("installation", "Operator install, upgrade and uninstall", installations),
-    stage("kind", "make kind on kind with podman", kind::run),
+    stage("kind", "make kind with Podman", || kind::run(Engine::Podman)),
+    stage("docker-kind", "make kind with Docker", || kind::run(Engine::Docker)),
+    stage("docker-compose", "The Compose guide with Docker", kind::run_compose_guide),
     stage("scenarios", "All scenarios on Kubernetes", scenarios),
     stage("day-2", "Scaling, rebalancing and rollouts under load", day_2),
     stage("bucket-scenarios", "Tiered storage and restores on Kubernetes", bucket_scenarios),
@@ -200,7 +193,7 @@ fn alerts() -> Result<Tally> {
 
 fn quick_tests() -> Result<Tally> {
     let mut cargo = artifacts::tests();
-    cargo.arg("--").args(LONG_TESTS.iter().flat_map(|name| ["--skip", name]));
+    cargo.arg("--").args(LONG_TESTS.lines().flat_map(|name| ["--skip", name]));
     Ok(run_and_tally(&mut cargo, parse_test_line))
 }
 
@@ -443,12 +436,12 @@ fn installations() -> Result<Tally> {
 }
 
 fn redeploy() -> Result<Tally> {
-    up::redeploy_test(&format!("redeploy-{}", scenario::test_cluster_name()))?;
+    up::checks::redeploy_test(&format!("redeploy-{}", scenario::test_cluster_name()))?;
     Ok(Tally::ONE)
 }
 
 fn up() -> Result<Tally> {
-    up::smoke_test(&format!("up-{}", scenario::test_cluster_name()))?;
+    up::checks::smoke_test(&format!("up-{}", scenario::test_cluster_name()))?;
     Ok(Tally::ONE)
 }
 
@@ -484,7 +477,7 @@ mod tests {
 
     #[test]
     fn long_tests_name_existing_functions() {
-        for name in LONG_TESTS.iter().filter(|name| !name.ends_with("::")) {
+        for name in LONG_TESTS.lines().filter(|name| !name.ends_with("::")) {
             let mut git = Command::new("git");
             git.args(["grep", "--quiet", "--fixed-strings", &format!("fn {name}("), "--", ":/"]);
             assert!(git.status().unwrap().success(), "no test is named {name}");

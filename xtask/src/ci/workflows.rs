@@ -61,6 +61,14 @@ mod tests {
     }
 
     #[test]
+    fn only_test_jobs_use_the_cache() {
+        for (name, job) in jobs() {
+            let is_cached = job["steps"].to_string().contains("./.github/actions/cache");
+            assert_eq!(is_cached, name == "test" || name == "qualify", "{name}");
+        }
+    }
+
+    #[test]
     fn only_publishing_has_write_access() {
         for workflow in workflows() {
             assert_eq!(workflow["permissions"], json!({"contents": "read"}));

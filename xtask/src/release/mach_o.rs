@@ -1,12 +1,12 @@
 //! Static checks of macOS binaries, which need no Mac.
 
 use barnabas_testkit::artifacts::Architecture;
+use barnabas_testkit::cache::sha256;
 use barnabas_testkit::ensure;
 use barnabas_testkit::error::{Context, Result};
 use object::macho::{self, MachHeader64};
 use object::read::macho::{LoadCommandVariant, MachHeader};
 use object::{LittleEndian, ReadRef};
-use sha2::{Digest, Sha256};
 
 /// Libraries that ship with macOS.
 const SYSTEM_LIBRARIES: [&str; 3] = [
@@ -71,7 +71,7 @@ fn is_signature_of(code: &[u8], signature: &[u8]) -> Option<bool> {
     let (kind, flags) = (number(directory, 0)?, number(directory, 12)?);
     let hashes = directory.get(number(directory, 16)?..)?;
     let page_bytes = 1_usize.checked_shl(u32::from(*directory.get(39)?))?;
-    let expected: Vec<u8> = code.chunks(page_bytes).flat_map(Sha256::digest).collect();
+    let expected: Vec<u8> = code.chunks(page_bytes).flat_map(sha256).collect();
     Some(kind == CODE_DIRECTORY && flags & AD_HOC != 0 && hashes.starts_with(&expected))
 }
 
@@ -95,7 +95,7 @@ mod tests {
 
     fn signed(library: &str, flags: u32) -> Vec<u8> {
         let mut binary = unsigned(library, flags, 2);
-        let hash = Sha256::digest(&binary);
+        let hash = sha256(&binary);
         let index = [0xfade_0cc0, 92, 1, 0, 20];
         let directory = [0xfade_0c02, 72, 0, 2, 40, 0, 0, 1, 256, 0x2002_000c];
         binary.extend(index.into_iter().chain(directory).flat_map(u32::to_be_bytes));

@@ -13,6 +13,17 @@ helm*) [ -z "${HELM_KUBEAPISERVER-}" ] ;;
 kind*) echo "$KIND_EXPERIMENTAL_PROVIDER" >provider ;;
 esac
 
+# Ctrl-C during the build, while the cluster is being created.
+await_file() { timeout 60 sh -c "until [ -f $1 ]; do sleep 0.05; done"; }
+case ${MOCK_INTERRUPT:+$call} in
+'kind create'*) touch creating && await_file interrupted ;;
+'docker build'*)
+	await_file creating
+	trap 'touch interrupted; exit 130' INT
+	kill -INT 0
+	;;
+esac
+
 # Prints the first line of a file and removes it, unless it is the only one.
 next_response() {
 	head -n 1 "$1"
@@ -20,6 +31,9 @@ next_response() {
 }
 
 case $call in
+rustc*) echo "$HOME" ;;
+barnabas-up*) echo "${BARNABAS_OPERATOR-}" >operator ;;
+nproc*) echo 8 ;;
 *MemTotal*) echo "${MOCK_MEMORY:-8000000000}" ;;
 *'image inspect'*broker:*) echo "broker ${MOCK_BROKER-}" ;;
 *'image inspect'*) echo "$last" ;;

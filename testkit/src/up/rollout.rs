@@ -3,9 +3,9 @@
 
 use std::time::Duration;
 
-use barnabas_testkit::error::{Context, Result};
-use barnabas_testkit::kubernetes::{Kubernetes, condition};
-use barnabas_testkit::{ensure, fail};
+use crate::error::{Context, Result};
+use crate::kubernetes::{Kubernetes, condition};
+use crate::{ensure, fail};
 use serde_json::Value;
 
 /// Allows for the several rolling restarts that enable security on a cluster of earlier samples.

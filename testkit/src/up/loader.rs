@@ -2,11 +2,11 @@
 
 use std::process::Command;
 
-use barnabas_testkit::deployment::{BROKER_IMAGE, OPERATOR_IMAGE};
-use barnabas_testkit::error::{Context, Result};
-use barnabas_testkit::image::Image;
-use barnabas_testkit::kubernetes::Kubernetes;
-use barnabas_testkit::{ensure, process};
+use crate::deployment::{BROKER_IMAGE, OPERATOR_IMAGE};
+use crate::error::{Context, Result};
+use crate::image::Image;
+use crate::kubernetes::Kubernetes;
+use crate::{ensure, process};
 use serde_json::Value;
 
 /// Loads images into every node of a cluster.

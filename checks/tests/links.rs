@@ -6,16 +6,15 @@
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
-use std::process::Command;
 
-use barnabas_testkit::{process, repository};
+use barnabas_checks::{files, repository};
 
 const INDEX: &str = "docs/README.md";
 
 #[test]
 fn markdown_links_resolve() {
     let mut broken = Vec::new();
-    for file in files("*.md") {
+    for file in files("*.md").unwrap() {
         for link in links(&read(&file)) {
             let target = if link.starts_with('#') {
                 format!("{file}{link}")
@@ -33,7 +32,7 @@ fn markdown_links_resolve() {
 #[test]
 fn mentioned_pages_exist() {
     let mut mentions = Vec::new();
-    for file in files("*") {
+    for file in files("*").unwrap() {
         mentions.extend(page_paths(&read(&file)).map(|path| (file.clone(), path.to_owned())));
     }
     assert!(mentions.len() >= 100, "only {} mentions", mentions.len());
@@ -46,7 +45,7 @@ fn mentioned_pages_exist() {
 fn index_links_every_page() {
     let page = |link: &String| format!("docs/{}", link.split('#').next().unwrap());
     let linked: BTreeSet<String> = links(&read(INDEX)).iter().map(page).collect();
-    let mut unlisted = files("docs/*.md");
+    let mut unlisted = files("docs/*.md").unwrap();
     unlisted.retain(|page| page != INDEX && !linked.contains(page));
     assert!(unlisted.is_empty(), "add these pages to {INDEX}: {unlisted:#?}");
 }
@@ -63,17 +62,6 @@ fn finds_local_links_and_anchors_outside_code() {
 fn finds_page_paths_but_not_urls() {
     let text = "See docs/alerts.md. (../docs/README.md#concepts) https://example.com/docs/a.md";
     assert_eq!(Vec::from_iter(page_paths(text)), ["docs/alerts.md", "docs/README.md#concepts"]);
-}
-
-/// The files that match a git pathspec, including untracked ones.
-fn files(pathspec: &str) -> Vec<String> {
-    let mut git = Command::new("git");
-    git.args(["ls-files", "--cached", "--others", "--exclude-standard", pathspec]);
-    let listed = process::output(git.current_dir(repository())).unwrap();
-    let present = listed.lines().filter(|file| repository().join(file).is_file());
-    let files: Vec<String> = present.map(str::to_owned).collect();
-    assert!(!files.is_empty(), "no file matches {pathspec}");
-    files
 }
 
 fn read(file: &str) -> String {

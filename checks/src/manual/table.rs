@@ -14,7 +14,7 @@ pub enum DocTest {
     Configuration,
     /// The `security` test of the stage `tools`.
     Security,
-    /// The stage `kind`.
+    /// The stages `kind` and `docker-kind`.
     Kind,
     /// The scenario `doc-examples`.
     Kubernetes,
@@ -24,7 +24,7 @@ pub enum DocTest {
     ServiceAccounts,
     /// The scenario `release-install`.
     Release,
-    /// The stage `drop-in`.
+    /// The stages `drop-in` and `docker-compose`.
     DropIn,
 }
 
@@ -49,18 +49,7 @@ const MOCKED: Coverage = Skipped("it needs minikube: xtask/tests/laptop.rs runs 
 const SECTIONS: [Section; 6] = [GETTING_STARTED, HOW_TO, CLI, STANDALONE, REFERENCE, INTERNALS];
 
 const GETTING_STARTED: Section = &[
-    (
-        "README.md",
-        &[
-            (
-                "make test",
-                Skipped(
-                    "it would start itself: the stages `kind` and `up` cover the other targets",
-                ),
-            ),
-            ("deploy/cli", RunBy(Kind)),
-        ],
-    ),
+    ("README.md", &[("deploy/cli", RunBy(Kind))]),
     (
         "docs/getting-started/docker-compose.md",
         &[
@@ -103,10 +92,7 @@ const GETTING_STARTED: Section = &[
     ),
     (
         "docs/getting-started/local-broker.md",
-        &[
-            ("-p barnabas-broker -- dev", RunBy(Commands)),
-            ("barnabas produce greetings", RunBy(Commands)),
-        ],
+        &[("-p barnabas-broker", RunBy(Commands)), ("barnabas produce greetings", RunBy(Commands))],
     ),
     (
         "docs/getting-started/minikube.md",

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 #[test]
 fn schema_matches_chart_values() {
-    let chart = barnabas_testkit::repository().join("charts/barnabas-operator");
+    let chart = barnabas_checks::repository().join("charts/barnabas-operator");
     let read = |name| std::fs::read(chart.join(name)).unwrap();
     let values: Value = serde_yaml::from_slice(&read("values.yaml")).unwrap();
     let schema: Value = serde_json::from_slice(&read("values.schema.json")).unwrap();
@@ -26,7 +26,7 @@ fn schema_matches_chart_values() {
 /// Grafana adds the columns `Time` and `Value` to the labels of a query.
 #[test]
 fn dashboard_tables_label_value_columns() {
-    let dir = barnabas_testkit::repository().join("charts/barnabas-operator/dashboards");
+    let dir = barnabas_checks::repository().join("charts/barnabas-operator/dashboards");
     for file in std::fs::read_dir(dir).unwrap() {
         let text = std::fs::read(file.unwrap().path()).unwrap();
         let dashboard: Value = serde_json::from_slice(&text).unwrap();
@@ -43,7 +43,7 @@ fn dashboard_tables_label_value_columns() {
 /// Argo CD reports fields that a CRD defaults inside a list as drift.
 #[test]
 fn relabelings_state_their_action() {
-    let chart = barnabas_testkit::repository().join("charts/barnabas-operator");
+    let chart = barnabas_checks::repository().join("charts/barnabas-operator");
     let template = std::fs::read_to_string(chart.join("templates/monitoring.yaml")).unwrap();
     let rules: Vec<&str> = template.lines().filter(|line| line.contains("targetLabel:")).collect();
     assert!(!rules.is_empty() && rules.iter().all(|rule| rule.contains("action:")), "{rules:#?}");
@@ -51,7 +51,7 @@ fn relabelings_state_their_action() {
 
 /// The objects that the chart installs by default.
 fn objects() -> Vec<Value> {
-    let file = barnabas_testkit::repository().join("manifests/operator.yaml");
+    let file = barnabas_checks::repository().join("manifests/operator.yaml");
     let text = std::fs::read_to_string(file).unwrap();
     let objects = serde_yaml::Deserializer::from_str(&text);
     objects.map(|object| Value::deserialize(object).unwrap()).collect()
@@ -115,7 +115,7 @@ fn connect_kinds_have_their_own_role() {
 
 #[test]
 fn default_connect_image_matches_operator() {
-    let read = |path| std::fs::read_to_string(barnabas_testkit::repository().join(path)).unwrap();
+    let read = |path| std::fs::read_to_string(barnabas_checks::repository().join(path)).unwrap();
     let source = read("operator/src/lib.rs");
     let (_, rest) = source.split_once("const CONNECT_IMAGE: &str = \"").unwrap();
     let (image, _) = rest.split_once('"').unwrap();
@@ -148,7 +148,7 @@ fn operator_watches_every_kind_and_writes_its_status() {
 
 /// The plural of every CRD, sorted.
 fn plurals() -> Vec<String> {
-    let files = std::fs::read_dir(barnabas_testkit::repository().join("manifests/crds")).unwrap();
+    let files = std::fs::read_dir(barnabas_checks::repository().join("manifests/crds")).unwrap();
     let names = files.map(|file| file.unwrap().file_name().into_string().unwrap());
     let mut plurals: Vec<String> =
         names.filter_map(|name| Some(name.strip_suffix(".yaml")?.to_owned())).collect();

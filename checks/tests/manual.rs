@@ -7,14 +7,14 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use barnabas_e2e::docs::{Coverage, blocks, coverage, pages, rows};
+use barnabas_checks::manual::{Coverage, blocks, coverage, pages, rows};
 
 /// Allowed code fence languages. Untagged blocks contain output.
 const LANGUAGES: [&str; 5] = ["", "mermaid", "properties", "sh", "yaml"];
 
 /// The README and all pages of `docs/`, by their names.
 fn texts() -> Vec<(String, String)> {
-    let root = barnabas_testkit::repository();
+    let root = barnabas_checks::repository();
     let mut found = vec![root.join("README.md")];
     found.extend(files(&root.join("docs"), "md"));
     let name = |path: &Path| path.strip_prefix(root).unwrap().display().to_string();
@@ -39,11 +39,8 @@ fn sources(dir: &Path) -> Vec<String> {
 #[test]
 fn every_command_block_is_tested_or_skipped() {
     let texts = texts();
-    let violations: Vec<String> = texts
-        .iter()
-        .filter_map(|(name, text)| coverage(name, text, rows(name)).err())
-        .map(|error| error.to_string())
-        .collect();
+    let violations: Vec<String> =
+        texts.iter().filter_map(|(name, text)| coverage(name, text, rows(name)).err()).collect();
     assert!(violations.is_empty(), "{}", violations.join("\n"));
     let missing: Vec<&str> =
         pages().filter(|page| !texts.iter().any(|(name, _)| name == page)).collect();
@@ -52,7 +49,7 @@ fn every_command_block_is_tested_or_skipped() {
 
 #[test]
 fn every_test_opens_its_assigned_pages() {
-    let sources = sources(&barnabas_testkit::repository().join("e2e/src"));
+    let sources = sources(&barnabas_checks::repository().join("e2e/src"));
     for page in pages() {
         let expected_calls: BTreeSet<String> = rows(page)
             .iter()
@@ -65,6 +62,14 @@ fn every_test_opens_its_assigned_pages() {
             assert!(sources.iter().any(|text| text.contains(&call)), "no test calls {call}");
         }
     }
+}
+
+/// The README shows the command in a table, where no test runs it.
+#[test]
+fn readme_starts_local_broker_like_its_guide() {
+    let read = |name: &str| fs::read_to_string(barnabas_checks::repository().join(name)).unwrap();
+    let command = blocks(&read("docs/getting-started/local-broker.md")).remove(0).text;
+    assert!(quoted(&read("README.md")).iter().any(|code| code == command.trim()), "{command}");
 }
 
 /// Commands in a block with another language would go untested.
@@ -113,7 +118,7 @@ fn finds_inline_code_across_lines() {
 /// The scenarios substitute this version's tools for the image.
 #[test]
 fn client_pod_uses_tested_kafka_version() {
-    let read = |name: &str| fs::read_to_string(barnabas_testkit::repository().join(name)).unwrap();
+    let read = |name: &str| fs::read_to_string(barnabas_checks::repository().join(name)).unwrap();
     let versions = read("e2e/clients/java/pom.xml");
     let (_, version) = versions.split_once("<kafka.version>").unwrap();
     let (version, _) = version.split_once('<').unwrap();

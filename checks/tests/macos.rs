@@ -9,7 +9,7 @@ const CALLERS: [&str; 3] = ["iana-time-zone", "rustls-native-certs", "rustls-pla
 
 #[test]
 fn stubs_cover_callers_of_frameworks() {
-    let lock = std::fs::read_to_string(barnabas_testkit::repository().join("Cargo.lock")).unwrap();
+    let lock = std::fs::read_to_string(barnabas_checks::repository().join("Cargo.lock")).unwrap();
     let is_binding = |name: &str| BINDINGS.iter().any(|prefix| name.starts_with(prefix));
     let callers = lock.split("[[package]]\nname = \"").skip(1).filter_map(|package| {
         let (name, rest) = package.split_once('"')?;

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use barnabas_testkit::deployment::uninstall;
-use barnabas_testkit::ensure;
-use barnabas_testkit::error::Result;
-use barnabas_testkit::kubernetes::Kubernetes;
-use barnabas_testkit::progress::step;
+use crate::deployment::uninstall;
+use crate::ensure;
+use crate::error::Result;
+use crate::kubernetes::Kubernetes;
+use crate::progress::step;
 use serde_json::Value;
 
 const VOLUMES_TIMEOUT: Duration = Duration::from_secs(90);

@@ -6,7 +6,7 @@ use serde_yaml::Value;
 
 #[test]
 fn every_alert_has_runbook() {
-    let root = barnabas_testkit::repository();
+    let root = barnabas_checks::repository();
     let rules = std::fs::read(root.join("charts/barnabas-operator/alerts.yaml")).unwrap();
     let rules: Value = serde_yaml::from_slice(&rules).unwrap();
     let groups = rules["groups"].as_sequence().unwrap().iter();

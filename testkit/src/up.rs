@@ -1,25 +1,25 @@
 //! `make up` and `make down`: deploys the operator and the samples, and verifies a round trip.
 
+pub mod checks;
+pub mod command;
 mod loader;
 mod rollout;
 mod teardown;
 
-use std::fs;
-use std::process::Command;
+use std::thread;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use barnabas_testkit::artifacts::Binaries;
-use barnabas_testkit::deployment::{ImageNames, OPERATOR_NAMESPACE, images, load_images};
-use barnabas_testkit::error::{Context, Result};
-use barnabas_testkit::kafka::{self, Connection};
-use barnabas_testkit::kubernetes::{Kubernetes, condition};
-use barnabas_testkit::progress::step;
-use barnabas_testkit::test_cluster::{self, LocalCluster, binaries, packages};
-use barnabas_testkit::usage::{self, Stopwatch};
-use barnabas_testkit::user_secret::UserFiles;
-use barnabas_testkit::{cache, ensure, process, repository};
-
 use self::loader::Loader;
+use crate::artifacts::{self, Binaries};
+use crate::deployment::{ImageNames, images, load_images};
+use crate::error::{Context, Result};
+use crate::kafka::{self, Connection};
+use crate::kubernetes::{Kubernetes, condition};
+use crate::progress::step;
+use crate::test_cluster::{self, LocalCluster, binaries, packages};
+use crate::usage::{self, Stopwatch};
+use crate::user_secret::UserFiles;
+use crate::{cache, ensure, process, repository};
 
 /// The samples' namespace.
 const NAMESPACE: &str = "kafka";
@@ -27,8 +27,6 @@ const NAMESPACE: &str = "kafka";
 const USER: &str = "orders-app";
 /// The heading of the suggested commands that modify the samples.
 const CHANGES_HEADING: &str = "Try next:";
-/// Timeout in seconds for the suggested commands above that heading.
-const COMMANDS_TIMEOUT_S: &str = "120";
 const READY_TIMEOUT: Duration = Duration::from_secs(120);
 /// The KafkaUser needs longer: enabling security on a cluster from earlier samples takes several
 /// restarts.
@@ -36,7 +34,7 @@ const USER_READY_TIMEOUT: Duration = Duration::from_secs(420);
 
 /// The Kubernetes cluster to deploy to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
-pub(crate) enum Target {
+pub enum Target {
     /// A test cluster on this host.
     #[value(alias = "bed")]
     Local,
@@ -49,14 +47,32 @@ pub(crate) enum Target {
 /// # Errors
 ///
 /// Fails if a deployment step or the round trip fails.
-pub(crate) fn up(target: Target) -> Result<()> {
+fn up(target: Target) -> Result<()> {
     let started = std::env::var("MAKE_STARTED_S").ok();
     let before = elapsed_since(started.as_deref(), SystemTime::now());
     let stopwatch = Stopwatch::start();
-    let suggested = start(target, &cluster_name())?;
+    process::require(&[("cargo", "Rust")])?;
+    let suggested = match target {
+        Target::Local => {
+            describe_build() + &build_and_start(&cluster_name(), Binaries::build_unoptimized)?
+        }
+        Target::Current => start_current()?,
+    };
     let total = usage::format_duration(before + stopwatch.elapsed().wall);
     println!("\nBarnabas is up after {total}.\n\n{suggested}");
     Ok(())
+}
+
+fn describe_build() -> String {
+    let text = if artifacts::wants_release() {
+        "This is a release build."
+    } else if Binaries::from_env().is_some() {
+        "The binaries are those of BARNABAS_BROKER and BARNABAS_OPERATOR."
+    } else {
+        "This is an unoptimized build: quick to compile, but too slow for measurements.\n\
+         For a release build, repeat the command with PROFILE=release."
+    };
+    format!("{text}\n\n")
 }
 
 /// Time since `make` started, given in Unix seconds; zero if this binary runs without `make`.
@@ -66,24 +82,32 @@ fn elapsed_since(started_s: Option<&str>, now: SystemTime) -> Duration {
     started.map_or(Duration::ZERO, |started| now.saturating_sub(started))
 }
 
-/// Implements `up`, with `name` for a local test cluster. Returns the suggested next steps.
-fn start(target: Target, name: &str) -> Result<String> {
-    process::require(&[("cargo", "Rust")])?;
-    match target {
-        Target::Local => {
-            // Fail before the long build.
-            binaries::check()?;
-            test_cluster::ensure_root()?;
-            start_local(name, &Binaries::build()?)
-        }
-        Target::Current => start_current(),
+/// Starts the named test cluster while `build` runs, and deploys to it. Returns the suggested next
+/// steps.
+fn build_and_start(name: &str, build: fn() -> Result<Binaries>) -> Result<String> {
+    // Fail before the long build.
+    binaries::check()?;
+    test_cluster::ensure_root()?;
+    let building = thread::spawn(build);
+    let started = start_cluster(name);
+    if let Err(error) = &started
+        && !building.is_finished()
+    {
+        println!("error: {error}\nFinishing the build for the next run. Press Ctrl-C to stop it.");
     }
+    let built = building.join().ok().context("the build thread panicked")?;
+    started?;
+    start_local(name, &built.context("Kubernetes runs until `make down`, but the build failed")?)
+}
+
+fn start_cluster(name: &str) -> Result<LocalCluster> {
+    // The suggested commands use kcat.
+    packages::ensure(&[("kcat", "kcat")])?;
+    LocalCluster::up(name)
 }
 
 fn start_local(name: &str, binaries: &Binaries) -> Result<String> {
-    // The suggested commands use kcat.
-    packages::ensure(&[("kcat", "kcat")])?;
-    let local = LocalCluster::up(name)?;
+    let local = start_cluster(name)?;
     let names = ImageNames::by_content(binaries)?;
     step("load the images", || {
         load_images(&local, binaries)?;
@@ -104,7 +128,7 @@ fn start_current() -> Result<String> {
         println!("    using the images on its nodes: changes in this checkout are not deployed");
         return deploy(&kubernetes, None, &ImageNames::by_version());
     };
-    let binaries = Binaries::build()?;
+    let binaries = Binaries::build_unoptimized()?;
     let names = ImageNames::by_content(&binaries)?;
     step("load the images", || {
         for (mut image, name) in images(&binaries).into_iter().zip([&names.broker, &names.operator])
@@ -119,7 +143,7 @@ fn start_current() -> Result<String> {
         kubernetes.context()? == context,
         "the current context changed during the build: switch back to {context} and retry"
     );
-    deploy(&kubernetes, None, &names)
+    Ok(describe_build() + &deploy(&kubernetes, None, &names)?)
 }
 
 /// Deploys images that the nodes have. Returns the suggested next steps.
@@ -194,7 +218,7 @@ fn apply_samples(kubernetes: &Kubernetes) -> Result<()> {
 /// # Errors
 ///
 /// Fails if the cluster cannot be reached, or does not delete the volumes.
-pub(crate) fn down(target: Target) -> Result<()> {
+fn down(target: Target) -> Result<()> {
     match target {
         Target::Local => remove_cluster(&cluster_name()),
         Target::Current => teardown::run(&Kubernetes::current()?, NAMESPACE),
@@ -205,101 +229,16 @@ pub(crate) fn down(target: Target) -> Result<()> {
 fn remove_cluster(name: &str) -> Result<()> {
     match LocalCluster::find(name)? {
         Some(local) => {
+            test_cluster::ensure_root()?;
             local.down();
             println!(
-                "the test cluster is down; build output remains in {}",
+                "the test cluster is down; build output remains in {} and downloads in {}",
+                artifacts::target().display(),
                 cache::root().display()
             );
         }
         None => println!("no test cluster is running"),
     }
-    Ok(())
-}
-
-/// Tests `up` and `down` on the named test cluster. In between, runs the suggested commands that do
-/// not modify the samples.
-///
-/// # Errors
-///
-/// Fails if any step fails.
-pub(crate) fn smoke_test(name: &str) -> Result<()> {
-    let outcome = start(Target::Local, name).and_then(|suggested| run_suggested(&suggested));
-    let removed = remove_cluster(name);
-    outcome?;
-    removed
-}
-
-/// Like [`smoke_test`], and then repeats `up` with the same broker and with a changed one.
-///
-/// # Errors
-///
-/// Fails unless `up` replaces the brokers exactly when their binary changes.
-pub(crate) fn redeploy_test(name: &str) -> Result<()> {
-    let outcome = redeploy(name);
-    let removed = remove_cluster(name);
-    outcome?;
-    removed
-}
-
-fn redeploy(name: &str) -> Result<()> {
-    let binaries = Binaries::build()?;
-    run_suggested(&start_local(name, &binaries)?)?;
-    let local = LocalCluster::find(name)?.context("the test cluster is gone")?;
-    let kubernetes = Kubernetes::for_local_cluster(&local);
-    let list = |namespace: &str, kind: &str, field: &str| -> Result<Vec<String>> {
-        let path = format!("-o=jsonpath={{.items[*].{field}}}");
-        let listed = kubernetes.kubectl(&["get", kind, "-n", namespace, &path])?;
-        Ok(listed.split_whitespace().map(str::to_owned).collect())
-    };
-    let pods = || list(NAMESPACE, "pods", "metadata.uid");
-    let brokers = || list(NAMESPACE, "pods", "status.containerStatuses[0].imageID");
-    let operator = || list(OPERATOR_NAMESPACE, "deploy", "spec.template.spec.containers[0].image");
-    let (old_pods, old_brokers, old_operator) = (pods()?, brokers()?, operator()?);
-
-    let patch = r#"{"spec":{"partitions":6}}"#;
-    kubernetes.kubectl(&[
-        "patch",
-        "-n",
-        NAMESPACE,
-        "kafkatopic/orders",
-        "--type=merge",
-        "-p",
-        patch,
-    ])?;
-    start_local(name, &binaries)?;
-    ensure!(pods()? == old_pods, "unchanged brokers were restarted");
-    ensure!(list(NAMESPACE, "kafkatopics", "spec.partitions")? == ["6"], "an edit was reverted");
-
-    // Trailing bytes change the image, but not the behaviour of an ELF file.
-    let changed = tempfile::NamedTempFile::new()?;
-    fs::write(&changed, [fs::read(&binaries.broker)?, b"changed".to_vec()].concat())?;
-    start_local(name, &Binaries { broker: changed.path().to_owned(), ..binaries })?;
-    let new_brokers = brokers()?;
-    ensure!(
-        new_brokers.len() == 3 && new_brokers.iter().all(|id| !old_brokers.contains(id)),
-        "not all brokers were upgraded: from {old_brokers:?} to {new_brokers:?}"
-    );
-    ensure!(operator()? == old_operator, "the unchanged operator got a new image");
-
-    teardown::run(&kubernetes, NAMESPACE)?;
-    let volumes = list(NAMESPACE, "persistentvolumes", "metadata.name")?;
-    ensure!(volumes.is_empty(), "volumes remain after `down`: {volumes:?}");
-    Ok(())
-}
-
-fn run_suggested(suggested: &str) -> Result<()> {
-    packages::ensure(&[("curl", "curl")])?;
-    let (harmless, _) = suggested
-        .split_once(CHANGES_HEADING)
-        .context("no heading for changes in the suggested commands")?;
-    let commands = harmless.lines().filter_map(|line| line.strip_prefix("  "));
-    let script = commands.collect::<Vec<_>>().join("\n");
-    let printed =
-        process::output(Command::new("timeout").args([COMMANDS_TIMEOUT_S, "sh", "-ec", &script]))?;
-    ensure!(
-        printed.lines().any(|line| line == "hello") && printed.contains(r#""error_code":null"#),
-        "unexpected output of the suggested commands:\n{printed}"
-    );
     Ok(())
 }
 
