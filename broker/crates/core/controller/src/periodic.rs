@@ -43,7 +43,7 @@ impl Controller {
             self.push_batch(&mut batches, now_ms, records)?;
         }
         if due(self.schedule.preferred_ms) {
-            let records = self.elect_preferred();
+            let records = self.elect_preferred(now_ms);
             let period_ms = self.config.leader_imbalance_check_ms;
             self.schedule.preferred_ms = Some(now_ms + next_run(&records, period_ms));
             self.push_batch(&mut batches, now_ms, records)?;
@@ -96,11 +96,18 @@ impl Controller {
         Some(self.fence_records(&self.state, stale.id, stale.epoch))
     }
 
-    fn elect_preferred(&self) -> Vec<MetadataRecord> {
+    /// Skips brokers that started within a fifth of the interval, a minute by default. Clients may
+    /// still have their previous IP address cached.
+    fn elect_preferred(&self, now_ms: u64) -> Vec<MetadataRecord> {
+        let is_settled =
+            |id| self.sessions.age_ms(id, now_ms) >= self.config.leader_imbalance_check_ms / 5;
         let mut records = self.changes(
             &self.state,
             |partition| {
-                partition.replicas.first() != Some(&partition.leader)
+                partition
+                    .replicas
+                    .first()
+                    .is_some_and(|&id| id != partition.leader && is_settled(id))
                     && !self.is_preferred_full(partition)
             },
             |_, _, change, _| change.election(Election::Preferred).build(),

@@ -6,6 +6,8 @@ use std::collections::BTreeMap;
 #[derive(Clone, Copy, Debug, Default)]
 struct Session {
     epoch: i64,
+    /// When this controller first heard from the process.
+    first_contact_ms: Option<u64>,
     last_contact_ms: u64,
     /// Whether the broker has shut down or was reported unreachable.
     ended: bool,
@@ -32,7 +34,14 @@ impl Sessions {
             *session = Session { epoch, ..Session::default() };
         }
         session.ended = false;
+        session.first_contact_ms.get_or_insert(now_ms);
         session.last_contact_ms = session.last_contact_ms.max(now_ms);
+    }
+
+    /// How long this controller has known the broker's current process.
+    pub(crate) fn age_ms(&self, broker: i32, now_ms: u64) -> u64 {
+        let since = self.brokers.get(&broker).and_then(|session| session.first_contact_ms);
+        now_ms.saturating_sub(since.unwrap_or(now_ms))
     }
 
     /// Ends the broker's session immediately.

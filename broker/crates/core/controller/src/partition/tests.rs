@@ -100,19 +100,22 @@ fn unclean_election_requires_config() {
 }
 
 #[test]
-fn periodically_elects_preferred_leaders() {
+fn periodically_elects_preferred_leaders_unless_just_started() {
     let mut cluster = Cluster::new(2);
     cluster.create_on("t", &[0, 1]);
     cluster.expire_session(0);
+    cluster.now += 280_000;
     cluster.restart(0, true);
     assert_eq!(cluster.partition("t").leader, 1);
     assert_eq!(cluster.alter_isr("t", &[0, 1]), ErrorCode::NONE);
-    cluster.now += 300_000;
-    for broker in [0, 1] {
-        cluster.heartbeat(heartbeat(broker, cluster.broker(broker).epoch));
+    for (wait_ms, leader) in [(20_000, 1), (300_000, 0)] {
+        cluster.now += wait_ms;
+        for broker in [0, 1] {
+            cluster.heartbeat(heartbeat(broker, cluster.broker(broker).epoch));
+        }
+        cluster.controller.tick(cluster.now).unwrap();
+        assert_eq!(cluster.partition("t").leader, leader);
     }
-    cluster.controller.tick(cluster.now).unwrap();
-    assert_eq!(cluster.partition("t").leader, 0);
 }
 
 fn alteration(cluster: &Cluster, isr: &[i32]) -> RequestPartitionData {
