@@ -34,7 +34,7 @@ impl Plugin {
 
 /// How plugins are mounted. `ImageVolume` mounts their images, which the container runtime must
 /// support. `InitContainer` copies their files. `Auto` (default) uses init containers, unless a
-/// plugin has the path `/` or the workers have image volumes from an earlier release.
+/// plugin has the path `/` or no `cp`, or the workers have image volumes from an earlier release.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum PluginMount {
     /// Init containers where possible.

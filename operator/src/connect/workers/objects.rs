@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use barnabas_crds::connect::{ConnectNames, REST_PORT};
+use barnabas_crds::connect::{ConnectNames, PluginMount, REST_PORT};
 use k8s_openapi::api::apps::v1::{StatefulSet, StatefulSetSpec, StatefulSetUpdateStrategy};
 use k8s_openapi::api::core::v1::{Service, ServiceAccount, ServicePort, ServiceSpec};
 use k8s_openapi::api::networking::v1::{
@@ -13,7 +13,9 @@ use k8s_openapi::api::policy::v1::{PodDisruptionBudget, PodDisruptionBudgetSpec}
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
-use super::pod::{IMAGE_VOLUMES, METRICS_PORT, Pods, inherits_images, selector};
+use super::pod::{
+    IMAGE_VOLUMES, METRICS_PORT, Pods, inherits_images, needs_image_volumes, selector,
+};
 use super::revocation::{CLUSTER, cluster_of};
 use crate::connect::owned::Parent;
 
@@ -27,7 +29,10 @@ pub(super) fn stateful_set(
 ) -> StatefulSet {
     let mut metadata = parent.metadata(&pods.names.workers());
     metadata.annotations = Some([(CLUSTER.to_owned(), cluster_of(pods.connect))].into());
-    if pods.has_image_volumes && !found.is_some_and(inherits_images) {
+    let spec = &pods.connect.spec;
+    let is_requested =
+        spec.plugin_mount == Some(PluginMount::ImageVolume) || needs_image_volumes(spec, None);
+    if pods.has_image_volumes && is_requested && !found.is_some_and(inherits_images) {
         let annotations = metadata.annotations.get_or_insert_default();
         annotations.insert(IMAGE_VOLUMES.to_owned(), "requested".to_owned());
     }

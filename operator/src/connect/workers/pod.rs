@@ -8,9 +8,9 @@ use barnabas_crds::{KafkaConnect, KafkaConnectSpec};
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{
     Container, ContainerPort, DownwardAPIVolumeFile, DownwardAPIVolumeSource, EmptyDirVolumeSource,
-    EnvVar, ImageVolumeSource, LocalObjectReference, ObjectFieldSelector, PodSpec, PodTemplateSpec,
-    Probe, ResourceRequirements, SecretVolumeSource, TCPSocketAction, TopologySpreadConstraint,
-    Volume, VolumeMount,
+    EnvVar, ImageVolumeSource, LocalObjectReference, ObjectFieldSelector, Pod, PodSpec,
+    PodTemplateSpec, Probe, ResourceRequirements, SecretVolumeSource, TCPSocketAction,
+    TopologySpreadConstraint, Volume, VolumeMount,
 };
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, ObjectMeta};
@@ -71,8 +71,18 @@ pub(super) fn needs_image_volumes(spec: &KafkaConnectSpec, found: Option<&Statef
     spec.plugins.iter().any(|it| it.directory().is_empty()) || found.is_some_and(inherits_images)
 }
 
-/// Whether the image volumes date from a release that used them by default. Such images may lack
-/// `cp`.
+/// Whether the container runtime found no `cp` in the image of a plugin.
+pub(super) fn lacks_cp(pod: &Pod) -> bool {
+    let all = pod.status.iter().flat_map(|it| it.init_container_statuses.iter().flatten());
+    let copiers = all.filter(|it| it.name.starts_with(PLUGIN_PREFIX));
+    let states = copiers.flat_map(|it| it.state.iter().chain(&it.last_state));
+    let messages = states.flat_map(|it| {
+        [it.waiting.as_ref().map(|it| &it.message), it.terminated.as_ref().map(|it| &it.message)]
+    });
+    messages.flatten().flatten().any(|it| it.contains("not found in $PATH"))
+}
+
+/// Whether the operator chose the image volumes, because the images may lack `cp`.
 pub(super) fn inherits_images(stateful_set: &StatefulSet) -> bool {
     mounts_images(stateful_set) && !stateful_set.annotations().contains_key(IMAGE_VOLUMES)
 }

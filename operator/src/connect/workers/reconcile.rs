@@ -18,7 +18,7 @@ use kube::runtime::reflector::ObjectRef;
 
 use super::converge::{Target, converge, strip_service_account, update_user, waiting_for_cluster};
 use super::observe::{ObservedPod, Prober, list_pods};
-use super::pod::{Pods, TEMPLATE, needs_image_volumes, template_fingerprint};
+use super::pod::{Pods, TEMPLATE, lacks_cp, needs_image_volumes, template_fingerprint};
 use super::revocation::{self, replicas};
 use super::roll::{Restart, RollMember, next_restart};
 use super::tenancy::{self, Request};
@@ -54,6 +54,8 @@ pub(in crate::connect) struct Workers<'a> {
     waiting_since: Option<Timestamp>,
     /// Whether the Kubernetes version has image volumes, once known.
     has_image_volumes: Option<bool>,
+    /// Whether a worker failed to copy a plugin in the last reconciliation.
+    lacks_cp: bool,
 }
 
 /// The result of a reconciliation that could read the workers.
@@ -66,7 +68,15 @@ struct Outcome {
 impl<'a> Workers<'a> {
     pub(in crate::connect) fn new(context: &'a Context, names: ConnectNames) -> Self {
         let prober = Prober::default();
-        Self { context, names, prober, written: None, waiting_since: None, has_image_volumes: None }
+        Self {
+            context,
+            names,
+            prober,
+            written: None,
+            waiting_since: None,
+            has_image_volumes: None,
+            lacks_cp: false,
+        }
     }
 
     /// Makes the next reconciliation check the health of all workers.
@@ -218,7 +228,8 @@ impl<'a> Workers<'a> {
             .ok_or_else(|| waiting_for_cluster(&key))?;
         let has_image_volumes = match connect.spec.plugin_mount.unwrap_or_default() {
             PluginMount::Auto => {
-                needs_image_volumes(&connect.spec, found) && self.supports_image_volumes().await?
+                (self.lacks_cp || needs_image_volumes(&connect.spec, found))
+                    && self.supports_image_volumes().await?
             }
             mount => mount == PluginMount::ImageVolume,
         };
@@ -275,6 +286,7 @@ impl<'a> Workers<'a> {
         let properties = config.map(|data| files::client_properties(&data)).unwrap_or_default();
         let tls = certificates.and_then(|data| files::client_tls(&data, &self.names));
         let pods = list_pods(client, &self.names, stateful_set).await?;
+        self.lacks_cp = pods.iter().any(lacks_cp);
         // A halted roll must not keep a revoked image running.
         let running = pods.iter().filter(|pod| pod.metadata.deletion_timestamp.is_none());
         for pod in running.filter(|pod| !revocation::is_granted(Some(&pod.metadata), &scope)) {

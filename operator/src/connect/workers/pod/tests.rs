@@ -84,7 +84,8 @@ fn restarts_for_another_cloud_identity() {
 
 #[test]
 fn keeps_only_inherited_image_volumes() {
-    let connect = &connect(&json!({"plugins": [{"name": "pg", "image": "ok/pg", "path": "/pg"}]}));
+    let plugin = json!({"name": "pg", "image": "ok/pg", "path": "/pg"});
+    let connect = &connect(&json!({"pluginMount": "ImageVolume", "plugins": [plugin]}));
     let pods = Pods { connect, names: &names(), defaults: &defaults(), has_image_volumes: true };
     let parent = Parent::from(connect);
     let mut found = stateful_set(&parent, &pods, "", None);
@@ -93,4 +94,18 @@ fn keeps_only_inherited_image_volumes() {
     let updated = stateful_set(&parent, &pods, "", Some(&found));
     assert!(needs_image_volumes(&connect.spec, Some(&updated)));
     assert_eq!(template_fingerprint(&updated), template_fingerprint(&found));
+}
+
+#[test]
+fn detects_plugin_image_without_cp() {
+    let missing = r#"exec: "cp": executable file not found in $PATH"#;
+    for (name, message, expected) in [
+        ("plugin-a", missing, true),
+        ("sidecar-a", missing, false),
+        ("plugin-a", "cp: no such directory", false),
+    ] {
+        let status = json!({"name": name, "lastState": {"terminated": {"message": message}}});
+        let pod = serde_json::from_value(json!({"status": {"initContainerStatuses": [status]}}));
+        assert_eq!(lacks_cp(&pod.unwrap()), expected);
+    }
 }
