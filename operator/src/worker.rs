@@ -94,8 +94,8 @@ pub(crate) trait Reconciler: Send + 'static {
     /// The health of a resource whose cluster has no available broker.
     fn waiting(&self) -> Health {
         let (key, context) = self.scope();
-        if context.cluster(key).is_some_and(|it| it.spec.hibernate) {
-            return Health::hibernated(&key.cluster);
+        if let Some(stopped) = context.cluster(key).and_then(|it| Health::while_stopped(&it)) {
+            return stopped;
         }
         let message = format!("waiting for the brokers of KafkaCluster {}", key.cluster);
         Health::reconciling("WaitingForCluster", message)

@@ -25,11 +25,11 @@ pub(crate) struct Context {
 }
 
 impl Context {
-    /// The health of resources that wait for this cluster, if it has `spec.hibernate`.
+    /// The health of resources that wait for this cluster, if it was stopped deliberately.
     pub(super) fn hibernation(&self, key: &ClusterKey) -> Option<Health> {
         let name = ObjectRef::new(&key.cluster).within(&key.namespace);
         let cluster = self.tenants.clusters()?.get(&name)?;
-        cluster.spec.hibernate.then(|| Health::hibernated(&key.cluster))
+        Health::while_stopped(&cluster)
     }
 }
 

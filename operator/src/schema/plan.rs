@@ -105,16 +105,15 @@ impl<'a> SchemaPlanner<'a> {
             Some((_, Some(it))) if it.accepts_changes() && it.schema_registry.is_some() => {
                 return None;
             }
-            Some(_) if self.cluster.is_some_and(|it| it.spec.hibernate) => {
-                return Some(Health::hibernated(name));
-            }
             Some(_) => {
                 format!(
                     "waiting for the brokers of KafkaCluster {name} to serve the Schema Registry"
                 )
             }
         };
-        Some(Health::reconciling("WaitingForCluster", message))
+        self.cluster
+            .and_then(Health::while_stopped)
+            .or_else(|| Some(Health::reconciling("WaitingForCluster", message)))
     }
 }
 

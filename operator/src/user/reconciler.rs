@@ -208,9 +208,10 @@ impl UserReconciler {
             loaded?;
             return self.ledger.save().await.map_err(ReconcileError::from);
         }
-        if !self.context.cluster_exists(&self.key) {
+        let stopped = self.context.cluster(&self.key).and_then(|it| Health::while_stopped(&it));
+        if stopped.is_some() || !self.context.cluster_exists(&self.key) {
             loaded?;
-            return self.report_without_cluster(users, &admissions).await;
+            return self.report_without_cluster(users, &admissions, stopped).await;
         }
         let now = Timestamp::now();
         if !self.context.cluster_serves(&self.key) {

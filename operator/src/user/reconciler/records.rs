@@ -186,20 +186,21 @@ impl UserReconciler {
         warn(&mut report.status.conditions, &warnings, before, now);
     }
 
-    /// Reports on users while there is no KafkaCluster. A deleted resource is released once the
-    /// ledger has it, because the volumes of the cluster may still have its user.
+    /// Reports on users while the KafkaCluster is missing or `stopped`. A deleted resource is
+    /// released once the ledger has it, because the volumes of the cluster may still have its user.
     pub(super) async fn report_without_cluster(
         &mut self,
         users: &[User],
         admissions: &Admissions,
+        stopped: Option<Health>,
     ) -> Result<(), ReconcileError> {
         self.ledger.save().await?;
         let (cluster, namespace) = (&self.key.cluster, &self.key.namespace);
         let message = format!("there is no KafkaCluster {cluster} in namespace {namespace}");
-        let waiting = Health::reconciling("WaitingForCluster", message);
+        let waiting = stopped.unwrap_or_else(|| Health::reconciling("WaitingForCluster", message));
         let blocked = self.ledger.write_rejection().map(|reason| {
             let message = format!(
-                "there is no KafkaCluster {cluster}, and Kubernetes rejects the ConfigMap that \
+                "KafkaCluster {cluster} is not running, and Kubernetes rejects the ConfigMap that \
                  records the revocation for its return: {reason}. Allow it in namespace \
                  {namespace}, or remove the finalizer if the cluster's volumes are deleted"
             );

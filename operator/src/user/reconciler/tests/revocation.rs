@@ -374,3 +374,22 @@ async fn follows_hibernation_of_cluster() {
         );
     }
 }
+
+#[tokio::test]
+async fn user_deleted_during_hibernation_is_revoked_on_waking() {
+    let mut world = World::new().await;
+    world.apply(HOME, &json!({}));
+    world.settle().await;
+    let awake = world.cluster.clone();
+    let cluster = world.cluster.as_mut().unwrap();
+    cluster.spec.hibernate = true;
+    cluster.status.as_mut().unwrap().brokers = Some("0/1".to_owned());
+    world.delete(HOME);
+    world.settle().await;
+    assert!(world.api.get(USERS, HOME).is_none());
+    assert_ne!(world.kafka.account("app"), Account::default());
+    world.cluster = awake;
+    world.restart();
+    world.settle().await;
+    assert_eq!(world.kafka.account("app"), Account::default());
+}
