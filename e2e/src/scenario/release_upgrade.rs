@@ -80,14 +80,30 @@ pub(super) fn operator_from_0_3_0(fixture: &Fixture<'_>) -> Result<()> {
     let (user, brokers) = (create_user_and_produce(fixture)?, Brokers::new(fixture, CLUSTER));
     let before = brokers.list()?;
 
+    let await_owner = |kind: &str| {
+        let owners = "jsonpath={.items[*].metadata.ownerReferences[*].kind}";
+        fixture.kubernetes.until(&format!("the {kind} owns the PVCs"), READY_TIMEOUT, || {
+            Ok(fixture.kubectl(&["get", "pvc", "-o", owners])?.split_whitespace().eq([kind; 3]))
+        })
+    };
     install_next(fixture)?;
-    let owners = "jsonpath={.items[*].metadata.ownerReferences[*].kind}";
-    fixture.kubernetes.until("the KafkaCluster owns the PVCs", READY_TIMEOUT, || {
-        Ok(fixture
-            .kubectl(&["get", "pvc", "-o", owners])?
-            .split_whitespace()
-            .eq(["KafkaCluster"; 3]))
+    await_owner("KafkaCluster")?;
+
+    // The rollback of the upgrade guide.
+    deployment::install_chart(&fixture.kubernetes, &release.chart(), &[])?;
+    fixture.kubernetes.until("0.3.0 has taken over", READY_TIMEOUT, || {
+        Ok(fixture.get(&cluster)?["status"]["nodePools"][0]["disks"] == 0)
     })?;
+    for claim in fixture.kubectl(&["get", "pvc", "-o", "name"])?.lines() {
+        let patch = r#"{"metadata": {"ownerReferences": null}}"#;
+        fixture.kubectl(&["patch", claim, "--type=merge", "-p", patch])?;
+    }
+    fixture.patch_spec(CLUSTER, &json!({"rollout": {"soakSeconds": 2}}))?;
+    fixture.await_reconciled(CLUSTER, ROLLOUT_TIMEOUT)?;
+    await_owner("StatefulSet")?;
+
+    install_next(fixture)?;
+    await_owner("KafkaCluster")?;
     // A new generation shows when the new operator has finished.
     fixture.patch_spec(CLUSTER, &json!({"rollout": {"soakSeconds": 1}}))?;
     fixture.await_reconciled(CLUSTER, ROLLOUT_TIMEOUT)?;
