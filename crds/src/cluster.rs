@@ -590,7 +590,9 @@ impl KafkaClusterStatus {
     #[must_use]
     pub fn accepts_changes(&self) -> bool {
         let is_restoring = |it: &RestoreStatus| it.phase == RestorePhase::Restoring;
-        self.has_ready_broker() && !self.restore.as_ref().is_some_and(is_restoring)
+        // A failing sidecar makes the pods of serving brokers unready.
+        (self.has_ready_broker() || self.partitions.is_some())
+            && !self.restore.as_ref().is_some_and(is_restoring)
     }
 
     /// Whether at least one broker is ready.

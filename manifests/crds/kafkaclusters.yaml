@@ -859,7 +859,7 @@ spec:
                               type: object
                               x-kubernetes-validations:
                               - message: 'keys under app.kubernetes.io/, statefulset.kubernetes.io/ and kafka.barnabas.dev/ are reserved for the operator: choose another prefix'
-                                rule: self.all(k, !k.startsWith('app.kubernetes.io/') && !k.startsWith('kafka.barnabas.dev/') && !k.startsWith('statefulset.kubernetes.io/'))
+                                rule: self.all(k, k == 'app.kubernetes.io/part-of' || !k.startsWith('app.kubernetes.io/') && !k.startsWith('kafka.barnabas.dev/') && !k.startsWith('statefulset.kubernetes.io/'))
                             labels:
                               additionalProperties:
                                 maxLength: 63
@@ -870,7 +870,7 @@ spec:
                               type: object
                               x-kubernetes-validations:
                               - message: 'keys under app.kubernetes.io/, statefulset.kubernetes.io/ and kafka.barnabas.dev/ are reserved for the operator: choose another prefix'
-                                rule: self.all(k, !k.startsWith('app.kubernetes.io/') && !k.startsWith('kafka.barnabas.dev/') && !k.startsWith('statefulset.kubernetes.io/'))
+                                rule: self.all(k, k == 'app.kubernetes.io/part-of' || !k.startsWith('app.kubernetes.io/') && !k.startsWith('kafka.barnabas.dev/') && !k.startsWith('statefulset.kubernetes.io/'))
                           type: object
                         size:
                           description: The volume size, for example `20Gi`. It can be increased if the StorageClass supports expansion. Existing volumes never shrink; the status reports those that are larger.
@@ -1450,7 +1450,7 @@ spec:
                               type: object
                               x-kubernetes-validations:
                               - message: 'keys under app.kubernetes.io/, statefulset.kubernetes.io/ and kafka.barnabas.dev/ are reserved for the operator: choose another prefix'
-                                rule: self.all(k, !k.startsWith('app.kubernetes.io/') && !k.startsWith('kafka.barnabas.dev/') && !k.startsWith('statefulset.kubernetes.io/'))
+                                rule: self.all(k, k == 'app.kubernetes.io/part-of' || !k.startsWith('app.kubernetes.io/') && !k.startsWith('kafka.barnabas.dev/') && !k.startsWith('statefulset.kubernetes.io/'))
                             labels:
                               additionalProperties:
                                 maxLength: 63
@@ -1461,7 +1461,7 @@ spec:
                               type: object
                               x-kubernetes-validations:
                               - message: 'keys under app.kubernetes.io/, statefulset.kubernetes.io/ and kafka.barnabas.dev/ are reserved for the operator: choose another prefix'
-                                rule: self.all(k, !k.startsWith('app.kubernetes.io/') && !k.startsWith('kafka.barnabas.dev/') && !k.startsWith('statefulset.kubernetes.io/'))
+                                rule: self.all(k, k == 'app.kubernetes.io/part-of' || !k.startsWith('app.kubernetes.io/') && !k.startsWith('kafka.barnabas.dev/') && !k.startsWith('statefulset.kubernetes.io/'))
                           type: object
                         nodeSelector:
                           additionalProperties:
@@ -2138,7 +2138,7 @@ spec:
                         type: object
                         x-kubernetes-validations:
                         - message: 'keys under app.kubernetes.io/, statefulset.kubernetes.io/ and kafka.barnabas.dev/ are reserved for the operator: choose another prefix'
-                          rule: self.all(k, !k.startsWith('app.kubernetes.io/') && !k.startsWith('kafka.barnabas.dev/') && !k.startsWith('statefulset.kubernetes.io/'))
+                          rule: self.all(k, k == 'app.kubernetes.io/part-of' || !k.startsWith('app.kubernetes.io/') && !k.startsWith('kafka.barnabas.dev/') && !k.startsWith('statefulset.kubernetes.io/'))
                       labels:
                         additionalProperties:
                           maxLength: 63
@@ -2149,7 +2149,7 @@ spec:
                         type: object
                         x-kubernetes-validations:
                         - message: 'keys under app.kubernetes.io/, statefulset.kubernetes.io/ and kafka.barnabas.dev/ are reserved for the operator: choose another prefix'
-                          rule: self.all(k, !k.startsWith('app.kubernetes.io/') && !k.startsWith('kafka.barnabas.dev/') && !k.startsWith('statefulset.kubernetes.io/'))
+                          rule: self.all(k, k == 'app.kubernetes.io/part-of' || !k.startsWith('app.kubernetes.io/') && !k.startsWith('kafka.barnabas.dev/') && !k.startsWith('statefulset.kubernetes.io/'))
                     type: object
                   headless:
                     description: Labels and annotations of the headless Service `<cluster>-brokers`.
@@ -2163,7 +2163,7 @@ spec:
                         type: object
                         x-kubernetes-validations:
                         - message: 'keys under app.kubernetes.io/, statefulset.kubernetes.io/ and kafka.barnabas.dev/ are reserved for the operator: choose another prefix'
-                          rule: self.all(k, !k.startsWith('app.kubernetes.io/') && !k.startsWith('kafka.barnabas.dev/') && !k.startsWith('statefulset.kubernetes.io/'))
+                          rule: self.all(k, k == 'app.kubernetes.io/part-of' || !k.startsWith('app.kubernetes.io/') && !k.startsWith('kafka.barnabas.dev/') && !k.startsWith('statefulset.kubernetes.io/'))
                       labels:
                         additionalProperties:
                           maxLength: 63
@@ -2174,7 +2174,7 @@ spec:
                         type: object
                         x-kubernetes-validations:
                         - message: 'keys under app.kubernetes.io/, statefulset.kubernetes.io/ and kafka.barnabas.dev/ are reserved for the operator: choose another prefix'
-                          rule: self.all(k, !k.startsWith('app.kubernetes.io/') && !k.startsWith('kafka.barnabas.dev/') && !k.startsWith('statefulset.kubernetes.io/'))
+                          rule: self.all(k, k == 'app.kubernetes.io/part-of' || !k.startsWith('app.kubernetes.io/') && !k.startsWith('kafka.barnabas.dev/') && !k.startsWith('statefulset.kubernetes.io/'))
                     type: object
                 type: object
               suspend:
@@ -2535,7 +2535,7 @@ spec:
                         type: string
                       type: array
                     storageClass:
-                      description: The StorageClass of the PVCs, if all have the same.
+                      description: The StorageClass of the first node's PVC.
                       maxLength: 253
                       type: string
                     updatedReplicas:

@@ -166,7 +166,7 @@ spec:
                 - agentJar
                 type: object
               pluginMount:
-                description: How plugins are mounted. `ImageVolume` mounts their images, which the container runtime must support. `InitContainer` copies their files. `Auto` (default) uses init containers, unless a plugin has the path `/` or the workers have image volumes from an earlier release.
+                description: How plugins are mounted. `ImageVolume` mounts their images, which the container runtime must support. `InitContainer` copies their files. `Auto` (default) uses init containers, unless a plugin has the path `/` or no `cp`, or the workers have image volumes from an earlier release.
                 enum:
                 - Auto
                 - ImageVolume
@@ -906,7 +906,7 @@ spec:
                         type: object
                         x-kubernetes-validations:
                         - message: 'keys under app.kubernetes.io/, statefulset.kubernetes.io/ and kafka.barnabas.dev/ are reserved for the operator: choose another prefix'
-                          rule: self.all(k, !k.startsWith('app.kubernetes.io/') && !k.startsWith('kafka.barnabas.dev/') && !k.startsWith('statefulset.kubernetes.io/'))
+                          rule: self.all(k, k == 'app.kubernetes.io/part-of' || !k.startsWith('app.kubernetes.io/') && !k.startsWith('kafka.barnabas.dev/') && !k.startsWith('statefulset.kubernetes.io/'))
                       labels:
                         additionalProperties:
                           maxLength: 63
@@ -917,7 +917,7 @@ spec:
                         type: object
                         x-kubernetes-validations:
                         - message: 'keys under app.kubernetes.io/, statefulset.kubernetes.io/ and kafka.barnabas.dev/ are reserved for the operator: choose another prefix'
-                          rule: self.all(k, !k.startsWith('app.kubernetes.io/') && !k.startsWith('kafka.barnabas.dev/') && !k.startsWith('statefulset.kubernetes.io/'))
+                          rule: self.all(k, k == 'app.kubernetes.io/part-of' || !k.startsWith('app.kubernetes.io/') && !k.startsWith('kafka.barnabas.dev/') && !k.startsWith('statefulset.kubernetes.io/'))
                     type: object
                   nodeSelector:
                     additionalProperties:

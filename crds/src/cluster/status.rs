@@ -56,7 +56,7 @@ pub struct NodePoolStatus {
     /// The largest `storage.size` for which volumes were provisioned. Volumes cannot shrink.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disk_size: Option<String>,
-    /// The StorageClass of the PVCs, if all have the same.
+    /// The StorageClass of the first node's PVC.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 253))]
     pub storage_class: Option<String>,

@@ -82,7 +82,8 @@ fn string_map(value: &Value) -> Schema {
         "maxProperties": 32,
         "additionalProperties": value,
         "x-kubernetes-validations": [{
-            "rule": "self.all(k, !k.startsWith('app.kubernetes.io/') && \
+            "rule": "self.all(k, k == 'app.kubernetes.io/part-of' || \
+                     !k.startsWith('app.kubernetes.io/') && \
                      !k.startsWith('kafka.barnabas.dev/') && \
                      !k.startsWith('statefulset.kubernetes.io/'))",
             "message": "keys under app.kubernetes.io/, statefulset.kubernetes.io/ and \

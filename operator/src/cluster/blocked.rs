@@ -4,12 +4,15 @@ use barnabas_crds::{KafkaCluster, KafkaClusterStatus};
 use kube::runtime::controller::Action as Next;
 use tokio::time::Instant;
 
-use super::apply::execute;
+use super::apply::certificates::update_ca_owner;
+use super::apply::{StepFailures, execute};
 use super::observe::brokers::query_brokers;
 use super::plan::desired::as_observed;
 use super::plan::nodes::nodes;
+use super::plan::quorum::formed_before;
 use super::plan::step::PlanStep;
 use super::plan::{hibernation, objects};
+use super::preflight::has_nodes;
 use super::retry::with_backoff;
 use super::spec::Spec;
 use super::state::ClusterState;
@@ -28,7 +31,9 @@ pub(super) async fn report(
     let key = key_of(resource);
     // The cause may be a foreign object or a Secret, which are not watched.
     context.cache.invalidate(&key);
-    if !state.remembered.quorum_formed {
+    // A restored KafkaCluster has running nodes, but no status.
+    let is_running = has_nodes(spec, &state.observed) && formed_before(&state.observed);
+    if !state.remembered.quorum_formed && !is_running {
         let mut status = resource.status.clone().unwrap_or_default();
         if state.bucket.pending_check.is_some() {
             status.tiered_storage.get_or_insert_default();
@@ -52,9 +57,11 @@ pub(super) async fn hibernate(
     (context, resource): (&Context, &KafkaCluster),
     spec: &Spec,
     state: &ClusterState,
+    earlier: StepFailures,
 ) -> Result<Next, Error> {
+    update_ca_owner(&context.client, spec).await?;
     let steps = hibernation::steps(spec, &state.observed);
-    let failures = execute(context, resource, &steps, (spec, &state.observed)).await?;
+    let failures = execute(context, resource, &steps, (spec, &state.observed)).await?.or(earlier);
     let failures = failures.blocking.into_iter().chain(failures.non_blocking);
     let health = failures.fold(hibernation::health(&state.observed), Health::or_failure);
     let status = KafkaClusterStatus { plan: None, ..availability(resource, spec, state).0 };

@@ -10,11 +10,10 @@ use kube::runtime::controller::Action as Next;
 use kube::runtime::events::EventType;
 use tokio::time::Instant;
 
+use super::apply::certificates::discard_leftover_cas;
 use super::apply::{StepFailures, execute, still_rolling};
 use super::conflict::Conflict;
 use super::observe::brokers::query_brokers;
-use crate::cluster::target::Target;
-
 use super::plan::desired::{DesiredState, desired_state, early_steps, startup_steps};
 use super::plan::removal::removed_pools;
 use super::plan::tls_migration::{
@@ -32,6 +31,7 @@ use super::state::observed::Observed;
 use super::status::report::report;
 use super::status::store::store_status;
 use super::status::{bucket, moves};
+use super::target::Target;
 use super::{
     Context, Error, REQUEUE_CHANGING, REQUEUE_IDLE, REQUEUE_STALLED, REQUEUE_WAITING,
     RESYNC_INTERVAL, blocked, evict, key_of, observe, preflight, retry,
@@ -91,17 +91,25 @@ async fn converge(context: &Context, cluster: &KafkaCluster, spec: &Spec) -> Res
     let mut spec =
         with_removed_pools(spec, cluster, &removed_pools(spec, &observed), &context.defaults);
     let steps = claims::steps(&spec, &observed);
-    let failures = execute(context, cluster, &steps, (&spec, &observed)).await?;
+    let mut failures = execute(context, cluster, &steps, (&spec, &observed)).await?;
     let mut state =
         ClusterState { observed, remembered: Remembered::of(cluster), ..ClusterState::default() };
-    if let Some(cause) = obstacle(cluster, &spec, &state) {
-        return Box::pin(sustain((context, cluster), &spec, &mut state, cause)).await;
+    match screen(cluster, &mut spec, &state) {
+        Ok(rejection) => failures.non_blocking = failures.non_blocking.or(rejection),
+        Err(cause) => {
+            let cause = failures.non_blocking.into_iter().fold(cause, Health::or_failure);
+            return Box::pin(sustain((context, cluster), &spec, &mut state, cause)).await;
+        }
     }
     if cluster.spec.hibernate {
-        let Some(action) = hibernation::withhold(cluster, &spec, &state) else {
-            return blocked::hibernate((context, cluster), &spec, &state).await;
-        };
-        state.withheld.push(action);
+        match hibernation::withhold(cluster, &spec, &state) {
+            Ok(None) => {
+                return Box::pin(blocked::hibernate((context, cluster), &spec, &state, failures))
+                    .await;
+            }
+            Ok(Some(action)) => state.withheld.push(action),
+            Err(rejection) => failures.non_blocking = Some(rejection),
+        }
     }
     // The check must not use an image that was rolled back.
     let restored = Rollout::load(cluster, &spec, &state.observed).restore(&spec);
@@ -110,7 +118,16 @@ async fn converge(context: &Context, cluster: &KafkaCluster, spec: &Spec) -> Res
             .await?;
     (spec.bucket, spec.account_annotations) = (checked.bucket, checked.account_annotations);
     state.bucket.pending_check.clone_from(&pending_check);
-    if let Some(cause) = pending_check.filter(|_| !preflight::has_nodes(&spec, &state.observed)) {
+    let cause = match pending_check {
+        _ if preflight::has_nodes(&spec, &state.observed) => None,
+        None if recovery::is_new(&spec, &state) => {
+            let has_claims =
+                !state.observed.claims.is_empty() || !state.observed.unbound.is_empty();
+            Box::pin(discard_leftover_cas(&context.client, &spec, has_claims)).await?
+        }
+        pending => pending,
+    };
+    if let Some(cause) = cause {
         return Box::pin(blocked::report((context, cluster), &spec, &mut state, cause)).await;
     }
     if let Some((admitted, actions)) = admission::withhold(&spec, &state) {
@@ -132,14 +149,28 @@ async fn converge(context: &Context, cluster: &KafkaCluster, spec: &Spec) -> Res
     }
 }
 
-/// Returns the reason why no part of the spec may be applied.
-fn obstacle(cluster: &KafkaCluster, spec: &Spec, state: &ClusterState) -> Option<Health> {
+/// Fails if no part of the spec may be applied. A running cluster ignores invalid configs and a
+/// wrong `clusterId` instead, so that they hold no revocation. Returns that rejection.
+fn screen(
+    cluster: &KafkaCluster,
+    spec: &mut Spec,
+    state: &ClusterState,
+) -> Result<Option<Health>, Health> {
     if cluster.spec.suspend {
         let message = "reconciliation is suspended: unset spec.suspend to resume";
-        return Some(Health::reconciling("Suspended", message));
+        return Err(Health::reconciling("Suspended", message));
     }
     let invalid = check(spec).err().map(|it| Health::stalled(it.reason(), it.to_string()));
-    invalid.or_else(|| Some(recovery::check_id(spec, state)?.health(cluster, state.observed.at)))
+    if let Some(invalid) = &invalid {
+        let valid = admission::with_admitted_configs(spec, &state.observed);
+        check(&valid).map_err(|_| invalid.clone())?;
+        *spec = valid;
+    }
+    let wrong_id = recovery::check_id(spec, state).map(|it| it.health(cluster, state.observed.at));
+    match invalid.or(wrong_id) {
+        Some(cause) if !state.remembered.quorum_formed => Err(cause),
+        rejection => Ok(rejection),
+    }
 }
 
 /// Gives the existing nodes their certificates, racks and addresses, and reports `cause`. The user

@@ -138,7 +138,7 @@ fn pool_status(cluster: &Target, pool: &Pool, observed: &Observed) -> NodePoolSt
         label_selector: labels::selector_text(cluster, Some(pool)),
         disks: Some(unbound_claims::disks(pool, observed)),
         disk_size: Some(resize::max_requested(pool, observed).0),
-        storage_class: unbound_claims::common_class(pool, observed),
+        storage_class: unbound_claims::first_class(pool, observed),
     }
 }
 

@@ -43,6 +43,11 @@ pub(crate) fn extend(mut pod: PodSpec, extensions: &PodExtensions) -> PodSpec {
     set_timing(main.readiness_probe.as_mut(), extensions.readiness_probe.as_ref());
     append(&mut pod.init_containers, extensions.sidecars.iter().map(|it| sidecar(it, main)));
     append(&mut pod.volumes, extensions.volumes.iter().map(volume));
+
+    if let Some(group) = pod.security_context.as_mut().and_then(|it| it.fs_group.as_mut()) {
+        // The kubelet makes the previous user's files writable only if the group changes.
+        *group = main_user(extensions).unwrap_or(*group);
+    }
     if let Some(given) = &extensions.security_context {
         let context = pod.security_context.get_or_insert_default();
         context.run_as_user = given.run_as_user.or(context.run_as_user);
@@ -51,6 +56,11 @@ pub(crate) fn extend(mut pod: PodSpec, extensions: &PodExtensions) -> PodSpec {
         append(&mut context.supplemental_groups, given.supplemental_groups.iter().copied());
     }
     pod
+}
+
+fn main_user(extensions: &PodExtensions) -> Option<i64> {
+    let own = extensions.container_security_context.as_ref().and_then(|it| it.run_as_user);
+    own.or_else(|| extensions.security_context.as_ref()?.run_as_user)
 }
 
 /// Leaves an absent list absent if there are no items.
@@ -167,7 +177,7 @@ mod tests {
             "env": [{"name": "NODE_ID", "value": "1"}],
             "volumeMounts": [{"name": "data", "mountPath": "/var/data"}],
             "livenessProbe": {"periodSeconds": 10, "timeoutSeconds": 5},
-        }]})
+        }], "securityContext": {"fsGroup": 1}})
     }
 
     fn extended(template: Value) -> Value {
@@ -179,6 +189,13 @@ mod tests {
     fn unset_fields_change_nothing() {
         assert_eq!(extended(json!({})), own());
         assert_eq!(json!(PodTemplate::default()), json!({}));
+    }
+
+    #[test]
+    fn volume_group_follows_user() {
+        for field in ["securityContext", "containerSecurityContext"] {
+            assert_eq!(extended(json!({field: {"runAsUser": 7}}))["securityContext"]["fsGroup"], 7);
+        }
     }
 
     #[test]

@@ -861,7 +861,7 @@ spec:
                               type: object
                               x-kubernetes-validations:
                               - message: 'keys under app.kubernetes.io/, statefulset.kubernetes.io/ and kafka.barnabas.dev/ are reserved for the operator: choose another prefix'
-                                rule: self.all(k, !k.startsWith('app.kubernetes.io/') && !k.startsWith('kafka.barnabas.dev/') && !k.startsWith('statefulset.kubernetes.io/'))
+                                rule: self.all(k, k == 'app.kubernetes.io/part-of' || !k.startsWith('app.kubernetes.io/') && !k.startsWith('kafka.barnabas.dev/') && !k.startsWith('statefulset.kubernetes.io/'))
                             labels:
                               additionalProperties:
                                 maxLength: 63
@@ -872,7 +872,7 @@ spec:
                               type: object
                               x-kubernetes-validations:
                               - message: 'keys under app.kubernetes.io/, statefulset.kubernetes.io/ and kafka.barnabas.dev/ are reserved for the operator: choose another prefix'
-                                rule: self.all(k, !k.startsWith('app.kubernetes.io/') && !k.startsWith('kafka.barnabas.dev/') && !k.startsWith('statefulset.kubernetes.io/'))
+                                rule: self.all(k, k == 'app.kubernetes.io/part-of' || !k.startsWith('app.kubernetes.io/') && !k.startsWith('kafka.barnabas.dev/') && !k.startsWith('statefulset.kubernetes.io/'))
                           type: object
                         size:
                           description: The volume size, for example `20Gi`. It can be increased if the StorageClass supports expansion. Existing volumes never shrink; the status reports those that are larger.
@@ -1452,7 +1452,7 @@ spec:
                               type: object
                               x-kubernetes-validations:
                               - message: 'keys under app.kubernetes.io/, statefulset.kubernetes.io/ and kafka.barnabas.dev/ are reserved for the operator: choose another prefix'
-                                rule: self.all(k, !k.startsWith('app.kubernetes.io/') && !k.startsWith('kafka.barnabas.dev/') && !k.startsWith('statefulset.kubernetes.io/'))
+                                rule: self.all(k, k == 'app.kubernetes.io/part-of' || !k.startsWith('app.kubernetes.io/') && !k.startsWith('kafka.barnabas.dev/') && !k.startsWith('statefulset.kubernetes.io/'))
                             labels:
                               additionalProperties:
                                 maxLength: 63
@@ -1463,7 +1463,7 @@ spec:
                               type: object
                               x-kubernetes-validations:
                               - message: 'keys under app.kubernetes.io/, statefulset.kubernetes.io/ and kafka.barnabas.dev/ are reserved for the operator: choose another prefix'
-                                rule: self.all(k, !k.startsWith('app.kubernetes.io/') && !k.startsWith('kafka.barnabas.dev/') && !k.startsWith('statefulset.kubernetes.io/'))
+                                rule: self.all(k, k == 'app.kubernetes.io/part-of' || !k.startsWith('app.kubernetes.io/') && !k.startsWith('kafka.barnabas.dev/') && !k.startsWith('statefulset.kubernetes.io/'))
                           type: object
                         nodeSelector:
                           additionalProperties:
@@ -2140,7 +2140,7 @@ spec:
                         type: object
                         x-kubernetes-validations:
                         - message: 'keys under app.kubernetes.io/, statefulset.kubernetes.io/ and kafka.barnabas.dev/ are reserved for the operator: choose another prefix'
-                          rule: self.all(k, !k.startsWith('app.kubernetes.io/') && !k.startsWith('kafka.barnabas.dev/') && !k.startsWith('statefulset.kubernetes.io/'))
+                          rule: self.all(k, k == 'app.kubernetes.io/part-of' || !k.startsWith('app.kubernetes.io/') && !k.startsWith('kafka.barnabas.dev/') && !k.startsWith('statefulset.kubernetes.io/'))
                       labels:
                         additionalProperties:
                           maxLength: 63
@@ -2151,7 +2151,7 @@ spec:
                         type: object
                         x-kubernetes-validations:
                         - message: 'keys under app.kubernetes.io/, statefulset.kubernetes.io/ and kafka.barnabas.dev/ are reserved for the operator: choose another prefix'
-                          rule: self.all(k, !k.startsWith('app.kubernetes.io/') && !k.startsWith('kafka.barnabas.dev/') && !k.startsWith('statefulset.kubernetes.io/'))
+                          rule: self.all(k, k == 'app.kubernetes.io/part-of' || !k.startsWith('app.kubernetes.io/') && !k.startsWith('kafka.barnabas.dev/') && !k.startsWith('statefulset.kubernetes.io/'))
                     type: object
                   headless:
                     description: Labels and annotations of the headless Service `<cluster>-brokers`.
@@ -2165,7 +2165,7 @@ spec:
                         type: object
                         x-kubernetes-validations:
                         - message: 'keys under app.kubernetes.io/, statefulset.kubernetes.io/ and kafka.barnabas.dev/ are reserved for the operator: choose another prefix'
-                          rule: self.all(k, !k.startsWith('app.kubernetes.io/') && !k.startsWith('kafka.barnabas.dev/') && !k.startsWith('statefulset.kubernetes.io/'))
+                          rule: self.all(k, k == 'app.kubernetes.io/part-of' || !k.startsWith('app.kubernetes.io/') && !k.startsWith('kafka.barnabas.dev/') && !k.startsWith('statefulset.kubernetes.io/'))
                       labels:
                         additionalProperties:
                           maxLength: 63
@@ -2176,7 +2176,7 @@ spec:
                         type: object
                         x-kubernetes-validations:
                         - message: 'keys under app.kubernetes.io/, statefulset.kubernetes.io/ and kafka.barnabas.dev/ are reserved for the operator: choose another prefix'
-                          rule: self.all(k, !k.startsWith('app.kubernetes.io/') && !k.startsWith('kafka.barnabas.dev/') && !k.startsWith('statefulset.kubernetes.io/'))
+                          rule: self.all(k, k == 'app.kubernetes.io/part-of' || !k.startsWith('app.kubernetes.io/') && !k.startsWith('kafka.barnabas.dev/') && !k.startsWith('statefulset.kubernetes.io/'))
                     type: object
                 type: object
               suspend:
@@ -2537,7 +2537,7 @@ spec:
                         type: string
                       type: array
                     storageClass:
-                      description: The StorageClass of the PVCs, if all have the same.
+                      description: The StorageClass of the first node's PVC.
                       maxLength: 253
                       type: string
                     updatedReplicas:

@@ -5,7 +5,8 @@
 mod import;
 mod secrets;
 
-pub(crate) use import::import_cas;
+pub(crate) use import::{discard_leftover_cas, import_cas};
+pub(crate) use secrets::update_ca_owner;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};

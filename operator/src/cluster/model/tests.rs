@@ -4,7 +4,7 @@ use barnabas_crds::cluster::ActionType;
 use barnabas_crds::preview::predict;
 use serde_json::{Value, json};
 
-use super::api::{CLAIMS, SETS, annotation};
+use super::api::{CLAIMS, CLUSTERS, SETS, annotation};
 use super::network::Interruption;
 use super::operator::Model;
 use super::world::World;
@@ -256,6 +256,121 @@ fn hibernates_once_approved_and_wakes() {
     model.edit("hibernate: false");
     model.settle();
     assert_eq!(model.approvals, 1);
+}
+
+#[test]
+fn hibernation_releases_claims_and_cas() {
+    let mut model = start(DELETE_CLAIM);
+    model.edit("hibernate: true");
+    model.until_reason("Ready", "Hibernated");
+    model.world().rejected_kind = Some(CLAIMS);
+    model.edit(&pool(1));
+    model.until("the rejection is reported", |it| it.condition("Stalled").is_object());
+    model.world().rejected_kind = None;
+    model.until_reason("Ready", "Hibernated");
+    model.delete();
+    assert_eq!([CLAIMS, "secrets"].map(|kind| model.world().api.names(kind).len()), [1; 2]);
+}
+
+#[test]
+fn does_not_hibernate_with_unclean_elections() {
+    let mut model = start(&pool(3));
+    model.world().api.patch(CLUSTERS, "events", &json!({"status": {"uncleanElections": true}}));
+    model.edit("hibernate: true");
+    model.step(None);
+    assert_eq!(model.condition("Stalled")["reason"], "UncleanElectionsEnabled");
+    assert_eq!(object(&model, SETS, "events-a")["spec"]["replicas"], 3);
+}
+
+#[test]
+fn new_cluster_gets_new_cas() {
+    let mut model = start(&pool(1));
+    let cas = |it: &Model| object(it, "secrets", "events-authorities")["data"].take();
+    let (before, spec) = (cas(&model), model.delete());
+    model.world().api.patch(CLAIMS, CLAIM, &json!({"metadata": {"annotations": null}}));
+    model.create(&spec);
+    model.until_reason("Stalled", "ClusterIdMismatch");
+    assert_eq!(cas(&model), before);
+
+    let mut world = World::new(0);
+    world.api = model.world().api.clone();
+    world.api.remove(CLAIMS, CLAIM);
+    let mut model = Model::of(world);
+    model.settle();
+    let after = cas(&model);
+    assert!(
+        before
+            .as_object()
+            .unwrap()
+            .iter()
+            .all(|(key, old)| after[key].as_str().is_some_and(|new| new != old))
+    );
+}
+
+#[test]
+fn typos_hold_no_revocation() {
+    let start = start(&format!("{}, {MANUAL}", pool(1)));
+    for typo in ["nodePools: [{name: a, config: {typo: 1}}]", "clusterId: AAAAAAAAAAAAAAAAAAAAAA"] {
+        let mut model = start.fork();
+        model.edit(&format!("{typo}, listeners: [{{name: other, port: 9095}}]"));
+        model.until("a restart and a stall", |it| {
+            restarts(it) == [0] && it.condition("Stalled").is_object()
+        });
+        assert!(!object(&model, SETS, "events-a").to_string().contains("typo"));
+    }
+}
+
+#[test]
+fn paused_revert_reaches_templates() {
+    let mut model = start(&pool(3));
+    let template = |it: &Model| object(it, SETS, "events-a")["spec"]["template"].take();
+    let before = template(&model);
+    model.edit(ROLL);
+    model.until("the canary runs", |it| {
+        restarts(it).len() == 1 && it.world().kafka.running.len() == 3
+    });
+    model.edit("config: {}, maintenance: {paused: true}");
+    model.until("the template is reverted", |it| template(it) == before);
+}
+
+#[test]
+fn config_moves_to_one_pool() {
+    let pools = |fields: &str| {
+        format!("nodePools: [{{name: a, {fields}}}, {{name: b, roles: [broker], firstNodeId: 9}}]")
+    };
+    let config = "config: {message.max.bytes: 9000000}";
+    let mut model = start(&format!("{}, {config}", pools("")));
+    model.edit(&format!("{}, config: {{}}", pools(config)));
+    model.until("the roll ends", |it| {
+        assert!(it.world().kafka.configs.values().all(|it| !it.contains_key("message.max.bytes")));
+        it.is_settled()
+    });
+    assert_eq!(restarts(&model), [0, 9]);
+}
+
+#[test]
+fn users_are_reconciled_despite_failing_sidecar_or_lost_status() {
+    let start = start(&pool(1));
+    let unready = json!({"type": "Ready", "status": "False", "reason": "ContainersNotReady"});
+    for (kind, name, patch) in [
+        ("pods", "events-a-0", json!({"status": {"conditions": [unready]}})),
+        (CLUSTERS, "events", json!({"spec": {"suspend": true}, "status": null})),
+    ] {
+        let mut model = start.fork();
+        model.world().api.patch(kind, name, &patch);
+        (0..3).for_each(|_| model.step(None));
+        assert!(model.typed().status.unwrap().accepts_changes(), "{kind}");
+    }
+}
+
+#[test]
+fn added_controllers_stay_observers_during_hold() {
+    let mut model = start(&format!("{}, maintenance: {{paused: true}}", pool(1)));
+    model.edit(&pool(3));
+    model.until("all nodes run", |it| it.world().kafka.running.len() == 3);
+    model.world().api.delete(SETS, "events-a");
+    (0..15).for_each(|_| model.step(None));
+    assert_eq!(model.world().kafka.voters, [0].into());
 }
 
 #[test]

@@ -11,7 +11,7 @@ use super::world::World;
 pub(super) const NODE_PORT: &str = "listeners: [{name: external, port: 9094, tls: true, \
     authentication: {type: tls}, type: nodePort}]";
 
-/// Starts a random cluster, and edits it twice.
+/// Starts a random cluster, edits it twice, and may hibernate or suspend it.
 pub(super) fn run(seed: u64) {
     println!("seed {seed}");
     let mut world = World::new(seed);
@@ -31,6 +31,9 @@ pub(super) fn run(seed: u64) {
     let mut user = User { model, may_lack_rollback: false };
     user.episode();
     user.episode();
+    if user.random(2) == 0 {
+        user.take_break();
+    }
 }
 
 struct User {
@@ -81,6 +84,21 @@ impl User {
         if has_typo || reverts_now || !is_feasible {
             self.model.create(&good);
         }
+        self.model.settle();
+    }
+
+    /// Hibernates or suspends the cluster, toggles `deleteClaim`, and resumes at any step.
+    fn take_break(&mut self) {
+        let mut spec = self.model.resource()["spec"].take();
+        spec["nodePools"][0]["storage"]["deleteClaim"] = json!(self.random(2) == 0);
+        let mut stopped = spec.clone();
+        stopped[["hibernate", "suspend"][self.random(2)]] = json!(true);
+        self.model.create(&stopped);
+        (0..self.random(10)).for_each(|_| self.step(true));
+        self.model.world().rejected_kind = None;
+        self.model.world().api.delete("services", "events-bootstrap");
+        self.model.world().api.delete("poddisruptionbudgets", "events");
+        self.model.create(&spec);
         self.model.settle();
     }
 

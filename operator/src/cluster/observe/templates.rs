@@ -2,8 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use barnabas_crds::quantity::less;
 use k8s_openapi::api::apps::v1::StatefulSet;
-use k8s_openapi::api::core::v1::{PersistentVolumeClaimVolumeSource, Pod, PodTemplateSpec, Volume};
+use k8s_openapi::api::core::v1::{
+    PersistentVolumeClaimVolumeSource, Pod, PodSpec, PodTemplateSpec, Volume,
+};
+use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::api::{Api, PostParams};
 use kube::{Resource, ResourceExt};
@@ -12,6 +16,9 @@ use crate::cluster::plan::auto_join::runs_current_template;
 use crate::cluster::resources::pod::DATA_VOLUME;
 use crate::cluster::retry::is_final;
 use crate::cluster::state::observed::Observed;
+
+/// Parts of the messages of validation, LimitRanges and Pod Security.
+const FOR_ANY_CREATOR: [&str; 3] = [" is invalid: ", " usage per ", "violates PodSecurity"];
 
 /// Returns the rejections by StatefulSet. Only templates that no pod runs yet are tried.
 pub(super) async fn rejected(
@@ -28,9 +35,17 @@ pub(super) async fn rejected(
         }
         let Some(error) = dry_run(api, (set, pod), &spec.template).await? else { continue };
         // A policy may reject any pod that the operator creates itself.
-        let control =
-            PodTemplateSpec { metadata: Some(pod.metadata.clone()), spec: pod.spec.clone() };
-        if dry_run(api, (set, pod), &control).await?.is_none() {
+        let control = PodTemplateSpec {
+            metadata: Some(pod.metadata.clone()),
+            spec: pod.spec.clone().map(|it| PodSpec {
+                ephemeral_containers: None,
+                node_name: None,
+                ..it
+            }),
+        };
+        if FOR_ANY_CREATOR.iter().any(|it| error.contains(it))
+            || dry_run(api, (set, pod), &control).await?.is_none()
+        {
             rejections.insert(name.clone(), error);
         }
     }
@@ -65,9 +80,36 @@ async fn dry_run(
         ..Volume::default()
     });
     match api.create(&PostParams { dry_run: true, field_manager: None }, &pod).await {
-        // The quota need not fit both pods, which never coexist.
-        Err(kube::Error::Api(status)) => Ok(Some(status.message.clone())
-            .filter(|it| is_final(status.code) && !it.contains("exceeded quota"))),
+        Err(kube::Error::Api(status)) => {
+            Ok(Some(status.message.clone())
+                .filter(|it| is_final(status.code) && !may_fit_quota(it)))
+        }
         result => result.map(|_| None),
+    }
+}
+
+/// Whether a quota error may be due to the predecessor, with which the pod never coexists.
+fn may_fit_quota(message: &str) -> bool {
+    let amounts = |label: &str| {
+        let list = message.split_once(label).and_then(|it| it.1.split(' ').next());
+        list.unwrap_or_default()
+            .split(',')
+            .filter_map(|it| Some(Quantity(it.split_once('=')?.1.to_owned())))
+    };
+    let mut pairs = amounts("limited: ").zip(amounts("requested: "));
+    message.contains("exceeded quota") && !pairs.any(|(limit, request)| less(&limit, &request))
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn pod_above_whole_quota_never_fits() {
+        let fits = ["512Mi", "512Gi"].map(|size| {
+            super::may_fit_quota(&format!(
+                "exceeded quota: q, requested: cpu=1,memory={size}, used: cpu=1,memory=1Gi, \
+                 limited: cpu=1,memory=1Gi"
+            ))
+        });
+        assert_eq!(fits, [true, false]);
     }
 }

@@ -53,14 +53,25 @@ pub(crate) fn last_admitted(spec: &Spec, observed: &Observed) -> Spec {
     observed.admitted(spec).map_or_else(|| spec.clone(), |it| with_current_access(it, spec))
 }
 
-/// Returns the nodes that `new` restarts, by reason. `None` if there are none, or if the restarts
-/// revoke access.
+/// Returns `spec` with the last admitted configs of the cluster and its pools.
+pub(crate) fn with_admitted_configs(spec: &Spec, observed: &Observed) -> Spec {
+    let admitted = last_admitted(spec, observed);
+    let mut spec = Spec { config: admitted.config, ..spec.clone() };
+    for (pool, admitted) in spec.pools.iter_mut().zip(admitted.pools) {
+        pool.config = admitted.config;
+    }
+    spec
+}
+
+/// Returns the nodes that `new` restarts, by reason. `None` if there are none, if the restarts
+/// revoke access, or if `new` reverts an unfinished update, which must reach no further pods.
 fn restarts(
     old: &Target,
     new: &Target,
     observed: &Observed,
 ) -> Option<BTreeMap<&'static str, Vec<i32>>> {
     let mut all: BTreeMap<_, Vec<i32>> = BTreeMap::new();
+    let mut is_revert = true;
     for (old_pool, pool) in old.pools.iter().zip(&new.pools) {
         let (before, after) = (template(old, old_pool), template(new, pool));
         let configs =
@@ -74,14 +85,14 @@ fn restarts(
             (.., false) => "its configuration changed",
             _ => "its pod template changed",
         };
-        for id in pool.node_ids() {
-            // After a revert, some or all pods have the requested settings already.
-            if !observed.pods.get(&pool.pod(id)).is_some_and(|pod| runs(pod, &after)) {
-                all.entry(why).or_default().push(id);
-            }
+        let is_current =
+            |id: &i32| observed.pods.get(&pool.pod(*id)).is_some_and(|pod| runs(pod, &after));
+        for id in pool.node_ids().filter(|id| !is_current(id)) {
+            all.entry(why).or_default().push(id);
         }
+        is_revert &= pool.replicas == 0 || pool.node_ids().any(|id| is_current(&id));
     }
-    (!all.is_empty()).then_some(all)
+    (!is_revert).then_some(all)
 }
 
 fn runs(pod: &Pod, template: &PodTemplateSpec) -> bool {

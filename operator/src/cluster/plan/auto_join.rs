@@ -20,8 +20,13 @@ pub(crate) fn is_enabled(cluster: &Target, observed: &Observed) -> bool {
     let sets = &observed.stateful_sets;
     let templates = sets.values().filter_map(|set| set.spec.as_ref()?.template.spec.as_ref());
     let pods = observed.pods.values().filter_map(|pod| pod.spec.as_ref());
+    // Once a StatefulSet and its pods are deleted, only the voters show an earlier scale-up.
+    let is_observer = |id| !cluster.known_voters.is_empty() && !cluster.known_voters.contains(&id);
     let is_scaled = |pool: &Pool| match observed.replicas(pool) {
-        Some(replicas) => replicas != pool.replicas,
+        Some(replicas) => {
+            replicas != pool.replicas
+                || !sets.contains_key(&pool.full_name) && pool.node_ids().any(is_observer)
+        }
         None => !sets.is_empty() && pool.replicas > 0,
     };
     cluster.scaling.auto_join

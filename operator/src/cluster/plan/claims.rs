@@ -44,7 +44,7 @@ fn metadata_patch(
     (pool, claim): (&Pool, &PersistentVolumeClaim),
     observed: &Observed,
 ) -> Option<Value> {
-    let mut patch = custom_metadata(pool, claim);
+    let mut patch = Value::Null;
     let set = observed.stateful_sets.get(&pool.full_name);
     let mut owners = claim.owner_references().to_vec();
     // The StatefulSet controller would restore its reference.
@@ -80,7 +80,8 @@ fn metadata_patch(
             patch["labels"][name] = json!(value);
         }
     }
-    (!patch.is_null()).then_some(patch)
+    // Separate patches, so that an invalid label cannot keep a PVC from being released.
+    [patch, custom_metadata(pool, claim)].into_iter().find(|it| !it.is_null())
 }
 
 /// Returns the patch for a change of `storage.metadata`, or null.

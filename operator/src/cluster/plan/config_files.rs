@@ -57,11 +57,19 @@ fn pinned(cluster: &Target, pool: &Pool, observed: &Observed) -> Option<Configs>
         let annotations = metadata.annotations.as_ref()?;
         let mut configs = parse(annotations.get(CONFIG)?);
         configs.retain(|name, _| is_dynamic(name));
+        // No cluster-wide value can stand in for these, because it would override the pools' own.
+        if configs.keys().any(|name| is_set_by_pool(cluster, name)) {
+            return None;
+        }
         let pool = Pool { pinned_configs: Some(configs), ..pool.clone() };
         let is_unchanged = is_same_image(image::from_pod_spec(spec?)?, &cluster.image)
             && *annotations.get(SETTINGS_FINGERPRINT)? == settings_fingerprint(cluster, &pool);
         pool.pinned_configs.filter(|_| is_unchanged)
     })
+}
+
+pub(super) fn is_set_by_pool(cluster: &Target, name: &str) -> bool {
+    cluster.pools.iter().any(|pool| pool.config.contains_key(name))
 }
 
 /// Ignores the registry, which admission may have replaced with a mirror.

@@ -19,17 +19,24 @@ use crate::k8s::pods::is_lost;
 
 const STOPPING: &str = "Hibernating";
 
-/// Returns the action for `status.plan` if `spec.maintenance` holds the hibernation.
+/// Returns the action for `status.plan` if `spec.maintenance` holds the hibernation. Fails if
+/// hibernating could lose records.
 pub(crate) fn withhold(
     raw: &KafkaCluster,
     spec: &Spec,
     state: &ClusterState,
-) -> Option<PlannedAction> {
+) -> Result<Option<PlannedAction>, Health> {
     let is_stopped = |set: &_| size(set) == 0;
     let has_begun = reconciling(raw) == Some(STOPPING)
         || state.observed.pods.is_empty() && state.observed.stateful_sets.values().all(is_stopped);
+    if !has_begun && state.remembered.may_elect_unclean && state.observed.is_queryable() {
+        let message = "cannot hibernate, because the first broker to wake could lead without the \
+            latest records: disable unclean.leader.election.enable for all replicated topics";
+        return Err(Health::stalled("UncleanElectionsEnabled", message));
+    }
     let is_held = !has_begun && !maintenance::allows(spec, state, ActionType::StopNodes);
-    is_held.then(|| action(ActionType::StopNodes, "hibernate is set", spec.nodes().map(|it| it.0)))
+    Ok(is_held
+        .then(|| action(ActionType::StopNodes, "hibernate is set", spec.nodes().map(|it| it.0))))
 }
 
 /// Dedicated brokers stop first, because a controlled shutdown needs the controllers.

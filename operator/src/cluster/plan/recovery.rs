@@ -27,6 +27,13 @@ pub(crate) fn check_id(spec: &Spec, state: &ClusterState) -> Option<Conflict> {
     Some(Conflict::MissingVolume { disk })
 }
 
+/// Whether the cluster starts with a new identity, as opposed to continuing on existing data.
+pub(crate) fn is_new(spec: &Spec, state: &ClusterState) -> bool {
+    spec.requested_id.is_none()
+        && !state.remembered.quorum_formed
+        && !formed_before(&state.observed)
+}
+
 /// Returns a conflict if a new pool would start an empty node under the ID of one that has data.
 pub(super) fn takes_over(
     pool: &Pool,

@@ -138,13 +138,11 @@ fn belongs_to(claim: &str, set: &str) -> bool {
     parse_claim(claim).is_some_and(|(own, _)| own == set)
 }
 
-/// Returns the StorageClass that all PVCs of a pool's nodes have.
+/// Returns the StorageClass of a pool's first PVC, to which the spec can always return.
 #[must_use]
-pub(crate) fn common_class(pool: &Pool, observed: &Observed) -> Option<String> {
-    let claims = pool.node_ids().filter_map(|id| observed.claims.get(&pool.claim(id)));
-    let mut classes = claims.map(|it| it.spec.as_ref()?.storage_class_name.as_ref());
-    let first = classes.next()?;
-    first.filter(|_| classes.all(|it| it == first)).cloned()
+pub(crate) fn first_class(pool: &Pool, observed: &Observed) -> Option<String> {
+    let claim = pool.node_ids().find_map(|id| observed.claims.get(&pool.claim(id)))?;
+    claim.spec.as_ref()?.storage_class_name.clone()
 }
 
 #[cfg(test)]

@@ -30,7 +30,11 @@ pub(super) fn find_invalid<'a>(
             "is unknown or managed by the operator: correct or remove it"
         } else if is_cluster_only(name) || UNIFORM.iter().any(|it| name.starts_with(it)) {
             "must be the same on all nodes: move it to spec.config"
-        } else if is_dynamic(name) && cluster.contains_key(name) {
+        } else if is_dynamic(name) && cluster.contains_key(name)
+            || name
+                .strip_suffix(".hours")
+                .is_some_and(|it| cluster.contains_key(&format!("{it}.ms")))
+        {
             "would lose to the cluster-wide value: remove it from spec.config"
         } else {
             return None;

@@ -13,6 +13,7 @@ use serde_json::Value;
 
 use super::volumes;
 use crate::cluster::resources::egress::EgressInputs;
+use crate::cluster::resources::pod::BROKER_CONTAINER;
 use crate::cluster::resources::{ADMITTED, POOL_SPEC, REPLICAS, REPLICATION_PORT, labels};
 use crate::cluster::settings::NodeSettings;
 use crate::cluster::spec::Pool;
@@ -159,7 +160,7 @@ impl Observed {
             let pods = self.pods.values();
             let mut pods =
                 pods.filter(|pod| pod.labels().get(role).is_none_or(|has| has == "true"));
-            pods.any(pods::is_serving)
+            pods.any(|pod| pods::is_main_serving(pod, BROKER_CONTAINER))
         };
         any_ready(labels::BROKER) && any_ready(labels::CONTROLLER)
     }

@@ -1,13 +1,16 @@
-//! Creates the CA Secret of a restored cluster.
+//! Decides which CAs a new or restored cluster starts with.
 
 use k8s_openapi::api::core::v1::Secret;
-use kube::{Client, ResourceExt};
+use kube::api::{Patch, PatchParams};
+use kube::{Api, Client, ResourceExt};
+use serde_json::json;
 
-use super::secrets::{SecretData, ca_metadata, read, write};
+use super::secrets::{REPLACE, SecretData, ca_metadata, read, write};
 use crate::cluster::Error;
 use crate::cluster::conflict::Conflict;
 use crate::cluster::resources::CLUSTER_ID;
 use crate::cluster::spec::Spec;
+use crate::condition::Health;
 
 /// Writes the `entries` of a backed-up CA Secret, unless the cluster has CAs already.
 ///
@@ -21,11 +24,8 @@ pub(crate) async fn import_cas(
 ) -> kube::Result<Result<(), Conflict>> {
     let name = cluster.ca_secret();
     let found = read(client, cluster, &name).await.map_err(|Error::Kube(error)| error)?;
-    // A deleted cluster of the same name may have left its CAs behind.
-    let is_leftover =
-        |it: &Secret| it.annotations().get(CLUSTER_ID).is_some_and(|id| *id != cluster.id);
     if let Ok(found) = &found
-        && found.as_ref().is_none_or(is_leftover)
+        && found.as_ref().is_none_or(|it| earlier_id(cluster, it).is_some())
         && !entries.is_empty()
     {
         let metadata = ca_metadata(client, cluster, found.as_ref()).await?;
@@ -34,4 +34,36 @@ pub(crate) async fn import_cas(
         tracing::info!(cluster = cluster.name, "restored the cluster CAs from the backup");
     }
     Ok(found.map(drop))
+}
+
+/// Keeps a new cluster from trusting the certificates of a deleted one with the same name. Returns
+/// a stall if PVCs exist, because the CAs may belong to their data.
+pub(crate) async fn discard_leftover_cas(
+    client: &Client,
+    cluster: &Spec,
+    has_claims: bool,
+) -> Result<Option<Health>, Error> {
+    let name = cluster.ca_secret();
+    let Ok(Some(found)) = read(client, cluster, &name).await? else { return Ok(None) };
+    let Some(id) = earlier_id(cluster, &found) else { return Ok(None) };
+    if has_claims {
+        let message = format!(
+            "Secret {name} has the CAs of an earlier cluster: set spec.clusterId to {id} if the \
+             PVCs have its data, or delete the Secret"
+        );
+        return Ok(Some(Health::stalled("ClusterIdMismatch", message)));
+    }
+    let patch = json!({"data": null, "metadata": {
+        "resourceVersion": found.resource_version(),
+        "annotations": {CLUSTER_ID: cluster.id, REPLACE: null},
+    }});
+    let api: Api<Secret> = Api::namespaced(client.clone(), &cluster.namespace);
+    api.patch(&name, &PatchParams::default(), &Patch::Merge(patch)).await?;
+    tracing::info!(cluster = cluster.name, "discarded the CAs of a deleted cluster");
+    Ok(None)
+}
+
+/// Returns the ID of the deleted cluster that left this CA Secret behind, if one did.
+fn earlier_id<'a>(cluster: &Spec, secret: &'a Secret) -> Option<&'a String> {
+    secret.annotations().get(CLUSTER_ID).filter(|id| **id != cluster.id)
 }

@@ -106,3 +106,11 @@ pub(super) async fn ca_metadata(
     }
     Ok(metadata)
 }
+
+/// Applies a change of `deleteClaim` to the CA Secret, without issuing certificates.
+pub(crate) async fn update_ca_owner(client: &Client, cluster: &Spec) -> Result<(), Error> {
+    if let Ok(found) = read(client, cluster, &cluster.ca_secret()).await? {
+        ca_metadata(client, cluster, found.as_ref()).await?;
+    }
+    Ok(())
+}

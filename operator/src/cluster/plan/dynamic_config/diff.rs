@@ -71,7 +71,7 @@ impl ConfigDiff {
             }
             let is_applied = current == Some(&desired) && current == recorded;
             let is_done = if is_needed { is_applied } else { entry.is_none() };
-            if is_done {
+            if is_done || is_needed && config_files::is_set_by_pool(cluster, name) {
                 continue;
             }
             diff.change.insert(name.to_owned(), is_needed.then(|| desired.clone()));
