@@ -192,6 +192,7 @@ groups:
     # Suppressed while a rolling update makes progress and other workers are ready.
     expr: |
       barnabas_connect_workers{state="ready"} < ignoring (state) barnabas_connect_workers{state="expected"}
+      unless on (namespace, name) barnabas_resource_hibernated{kind="KafkaConnect"}
       unless ignoring (state) (
         barnabas_connect_workers{state="ready"} > 0
         and ignoring (state) changes(barnabas_connect_workers{state="updated"}[10m]) > 0
@@ -236,6 +237,7 @@ groups:
     expr: |
       barnabas_resource_condition{type="Ready"} == 0
       unless ignoring (type) barnabas_resource_condition{type="Stalled"} == 1
+      unless on (kind, namespace, name) barnabas_resource_hibernated
       unless (
         barnabas_resource_condition{kind=~"KafkaUser|KafkaSchema|KafkaConnect|KafkaConnector|KafkaMirror", type="Ready"}
         and on () changes(barnabas_nodes_to_restart[15m]) > 0
@@ -248,8 +250,12 @@ groups:
   - alert: KafkaCertificateExpires
     # Listener certificates come from external issuers, which often renew 30 days before expiry.
     expr: |
-      barnabas_certificate_days_left{listener=""} < 90
-      or barnabas_certificate_days_left{listener!=""} < 14
+      (
+        barnabas_certificate_days_left{listener=""} < 90
+        unless barnabas_certificate_days_left >= barnabas_certificate_overdue_days
+        or barnabas_certificate_days_left{listener!=""} < 14
+      )
+      unless on (kind, namespace, name) barnabas_resource_hibernated
     for: 1h
     labels: {severity: warning}
     annotations:

@@ -95,7 +95,7 @@ pub(crate) async fn run<R: Reconciler>(
         events,
         metrics,
     });
-    context.metrics.resources.watch(context.clusters.clone());
+    context.metrics.resources.watch_clusters(context.clusters.clone());
     context.metrics.resources.watch(context.members.clone());
     let count = R::metrics(&context.metrics).0.clone();
     let work: Work<R::Resource> =

@@ -39,6 +39,8 @@ const RENEWAL: i64 = 120 * DAY;
 /// The renewal window during a CA rotation, until the new CA signs. All certificates are reissued
 /// at that point anyway.
 const RENEWAL_LATEST: i64 = 30 * DAY;
+/// How long before expiry a renewal is overdue, as in the alert `KafkaCertificateExpires`.
+const OVERDUE: i64 = 90 * DAY;
 
 /// An error loading a CA or issuing a certificate.
 #[derive(Debug, thiserror::Error)]
@@ -84,6 +86,16 @@ impl Lifetimes {
             certificate: certificate.map_or(CERTIFICATE_VALIDITY, seconds),
             ca: ca.map_or(CA_VALIDITY, seconds),
         }
+    }
+
+    /// Seconds before a CA's expiry at which its successor is overdue.
+    pub(crate) fn ca_overdue(self) -> i64 {
+        OVERDUE * self.ca.min(CA_VALIDITY) / CA_VALIDITY
+    }
+
+    /// Like [`Self::ca_overdue`], for a certificate, which never outlives its CA.
+    pub(crate) fn certificate_overdue(self) -> i64 {
+        (OVERDUE * self.certificate / CERTIFICATE_VALIDITY).min(self.ca_overdue())
     }
 }
 

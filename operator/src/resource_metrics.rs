@@ -8,13 +8,14 @@ use std::sync::{Arc, Mutex};
 use barnabas_crds::{KafkaCluster, KafkaSchema, KafkaTenant, KafkaTopic, KafkaUser};
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
-use kube::runtime::reflector::Store;
+use kube::runtime::reflector::{ObjectRef, Store};
 use kube::{Resource, ResourceExt};
 use prometheus::core::{Collector, Desc};
 use prometheus::proto::MetricFamily;
 use prometheus::{Gauge, Opts};
 
 use crate::key::ClusterKey;
+use crate::pki::Lifetimes;
 use crate::poison::Unpoisoned;
 
 /// Maximum number of exported resources per kind, ordered by namespace and name.
@@ -36,6 +37,11 @@ pub(crate) trait StatusMetrics:
     /// operator-issued certificates.
     fn certificates(&self) -> Vec<(&str, &str)> {
         Vec::new()
+    }
+
+    /// The cluster that issues the resource's certificate, if it has one.
+    fn issuer(&self) -> Option<ClusterKey> {
+        None
     }
 
     /// `status.brokers`, as `ready/total`.
@@ -66,6 +72,11 @@ impl StatusMetrics for KafkaCluster {
         let user_provided =
             listeners.filter_map(|it| Some((&*it.name, it.certificate_expires.as_deref()?)));
         issued.into_iter().chain(user_provided).collect()
+    }
+
+    fn issuer(&self) -> Option<ClusterKey> {
+        self.status.as_ref()?.certificate_expires.as_ref()?;
+        Some(ClusterKey { namespace: self.namespace()?, cluster: self.name_any() })
     }
 
     fn brokers(&self) -> Option<&str> {
@@ -105,6 +116,13 @@ impl StatusMetrics for KafkaUser {
         let expires = self.status.as_ref().and_then(|it| it.certificate_expires.as_deref());
         expires.into_iter().map(|at| ("", at)).collect()
     }
+
+    fn issuer(&self) -> Option<ClusterKey> {
+        self.status.as_ref()?.certificate_expires.as_ref()?;
+        let reference = &self.spec.cluster_ref;
+        let namespace = reference.namespace.clone().or_else(|| self.namespace())?;
+        Some(ClusterKey { namespace, cluster: reference.name.clone() })
+    }
 }
 
 /// Collector for watched resources. Series are rebuilt on each scrape, so they disappear with their
@@ -112,6 +130,8 @@ impl StatusMetrics for KafkaUser {
 #[derive(Clone, Default)]
 pub(crate) struct ResourceMetrics {
     kinds: Arc<Mutex<BTreeMap<String, Scrape>>>,
+    /// The source of certificate lifetimes.
+    clusters: Arc<Mutex<Option<Store<KafkaCluster>>>>,
     /// CA expiry, which is not part of any status.
     cas: Arc<Mutex<BTreeMap<ClusterKey, CaExpiries>>>,
     /// Node certificate expiry by cluster.
@@ -119,19 +139,35 @@ pub(crate) struct ResourceMetrics {
 }
 
 /// Collects the series of all resources of a kind.
-type Scrape = Box<dyn Fn(Timestamp) -> Vec<MetricFamily> + Send>;
+type Scrape = Box<dyn Fn(&ResourceMetrics, Timestamp) -> Vec<MetricFamily> + Send>;
 
 impl ResourceMetrics {
     /// Starts exporting the resources in `store`.
     pub(crate) fn watch<K: StatusMetrics>(&self, store: Store<K>) {
-        let scrape = move |now: Timestamp| -> Vec<MetricFamily> {
+        let scrape = move |metrics: &Self, now: Timestamp| -> Vec<MetricFamily> {
             let mut resources = store.state();
             resources.sort_by_cached_key(|resource| (resource.namespace(), resource.name_any()));
             let exported = resources.iter().take(RESOURCES_MAX);
-            exported.flat_map(|resource| status_series(&**resource, now)).collect()
+            let mut series = Vec::new();
+            for resource in exported {
+                series.extend(status_series(&**resource, now));
+                if let Some(lifetimes) = resource.issuer().and_then(|it| metrics.lifetimes(&it)) {
+                    let (kind, name) = (K::kind(&()), resource.name_any());
+                    let namespace = resource.namespace().unwrap_or_default();
+                    let overdue = lifetimes.certificate_overdue() as f64 / SECONDS_PER_DAY;
+                    series.extend(OVERDUE.series([&*kind, &*namespace, &*name, ""], overdue));
+                }
+            }
+            series
         };
         let mut kinds = self.kinds.lock().unpoisoned();
         kinds.insert(K::kind(&()).into_owned(), Box::new(scrape));
+    }
+
+    /// Like [`Self::watch`], and takes certificate lifetimes from these clusters.
+    pub(crate) fn watch_clusters(&self, store: Store<KafkaCluster>) {
+        *self.clusters.lock().unpoisoned() = Some(store.clone());
+        self.watch(store);
     }
 
     /// Records the expiry of a cluster's CAs, if any.
@@ -159,6 +195,15 @@ impl ResourceMetrics {
         self.kinds.lock().unpoisoned().clear();
         self.cas.lock().unpoisoned().clear();
         self.certificates.lock().unpoisoned().clear();
+        *self.clusters.lock().unpoisoned() = None;
+    }
+
+    /// The lifetimes of a cluster that sets `spec.certificates`.
+    fn lifetimes(&self, key: &ClusterKey) -> Option<Lifetimes> {
+        let reference = ObjectRef::<KafkaCluster>::new(&key.cluster).within(&key.namespace);
+        let cluster = self.clusters.lock().unpoisoned().as_ref()?.get(&reference)?;
+        let spec = cluster.spec.certificates.as_ref()?;
+        Some(Lifetimes::from_days(spec.validity_days, spec.ca_validity_days))
     }
 }
 
@@ -172,10 +217,10 @@ impl Collector for ResourceMetrics {
         let now = Timestamp::now();
         let mut series = Vec::new();
         for scrape in self.kinds.lock().unpoisoned().values() {
-            series.extend(scrape(now));
+            series.extend(scrape(self, now));
         }
         for (cluster, expiry) in self.cas.lock().unpoisoned().iter().take(RESOURCES_MAX) {
-            series.extend(ca_series(cluster, expiry, now));
+            series.extend(ca_series(cluster, expiry, self.lifetimes(cluster), now));
         }
         for (cluster, expires) in self.certificates.lock().unpoisoned().iter().take(RESOURCES_MAX) {
             let labels = [&*cluster.namespace, &*cluster.cluster];
@@ -198,10 +243,22 @@ const CONDITIONS: Family<4> = Family {
     labels: ["kind", "namespace", "name", "type"],
 };
 
+const HIBERNATED: Family<3> = Family {
+    name: "barnabas_resource_hibernated",
+    help: "1 for a hibernated cluster, and for each resource that waits for one",
+    labels: ["kind", "namespace", "name"],
+};
+
 const CERTIFICATES: Family<5> = Family {
     name: "barnabas_certificate_days_left",
     help: "Days until the certificate of a user, cluster, listener or CA expires",
     labels: ["kind", "namespace", "name", "listener", "authority"],
+};
+
+const OVERDUE: Family<4> = Family {
+    name: "barnabas_certificate_overdue_days",
+    help: "Days left below which the renewal of a certificate with a custom lifetime is overdue",
+    labels: ["kind", "namespace", "name", "authority"],
 };
 
 const NODE_CERTIFICATES: Family<2> = Family {
@@ -247,6 +304,9 @@ fn status_series<K: StatusMetrics>(resource: &K, now: Timestamp) -> Vec<MetricFa
         let is_true = condition.status == "True";
         series.extend(CONDITIONS.series(labels, is_true.into()));
     }
+    if resource.conditions().iter().any(|it| it.reason == "Hibernated") {
+        series.extend(HIBERNATED.series([&*kind, &*namespace, &*name], 1.0));
+    }
     for (listener, expires) in resource.certificates() {
         let Ok(expires) = expires.parse::<Timestamp>() else { continue };
         let labels = [&*kind, &*namespace, &*name, listener, ""];
@@ -265,12 +325,21 @@ fn status_series<K: StatusMetrics>(resource: &K, now: Timestamp) -> Vec<MetricFa
     series
 }
 
-fn ca_series(cluster: &ClusterKey, expiry: &CaExpiries, now: Timestamp) -> Vec<MetricFamily> {
+fn ca_series(
+    cluster: &ClusterKey,
+    expiry: &CaExpiries,
+    lifetimes: Option<Lifetimes>,
+    now: Timestamp,
+) -> Vec<MetricFamily> {
     let kind = KafkaCluster::kind(&());
     let mut series = Vec::new();
     for (ca, expiry) in expiry {
         let labels = [&*kind, &*cluster.namespace, &*cluster.cluster, "", ca];
         series.extend(CERTIFICATES.series(labels, days(now, *expiry)));
+        if let Some(lifetimes) = lifetimes {
+            let labels = [&*kind, &*cluster.namespace, &*cluster.cluster, ca];
+            series.extend(OVERDUE.series(labels, lifetimes.ca_overdue() as f64 / SECONDS_PER_DAY));
+        }
     }
     series
 }
@@ -325,6 +394,14 @@ mod tests {
         KafkaCluster { status: serde_json::from_value(status).unwrap(), ..fixtures::resource() }
     }
 
+    fn hibernated_with_short_lifetimes() -> KafkaCluster {
+        let mut cluster = stalled();
+        cluster.status.as_mut().unwrap().conditions[0].reason = "Hibernated".to_owned();
+        let lifetimes = json!({"validityDays": 73, "caValidityDays": 730});
+        cluster.spec.certificates = serde_json::from_value(lifetimes).unwrap();
+        cluster
+    }
+
     fn store_with<K: StatusMetrics>(resource: K) -> Store<K> {
         let (store, mut writer) = reflector::store();
         writer.apply_watcher_event(&Event::Apply(resource));
@@ -337,7 +414,8 @@ mod tests {
         let now = at("2026-01-01T00:00:00Z");
         let (nodes, clients) = (at("2026-01-03T00:00:00Z"), at("2026-01-04T00:00:00Z"));
         let expiry = CaExpiries::from([("nodes", nodes), ("clients", clients)]);
-        let series = [status_series(&stalled(), now), ca_series(&events(), &expiry, now)].concat();
+        let series =
+            [status_series(&stalled(), now), ca_series(&events(), &expiry, None, now)].concat();
         let text = TextEncoder::new().encode_to_string(&series).unwrap();
         let certificate = |ca: &str, listener: &str, days: i32| {
             format!(
@@ -386,7 +464,7 @@ mod tests {
     #[test]
     fn exports_all_metrics_used_by_chart() {
         let metrics = Metrics::new().unwrap();
-        metrics.resources.watch(store_with(stalled()));
+        metrics.resources.watch_clusters(store_with(hibernated_with_short_lifetimes()));
         metrics.resources.watch(store_with(connect::tests::degraded_connect()));
         metrics.resources.watch(store_with(connect::tests::degraded_mirror()));
         metrics.failures.with_label_values(&["KafkaCluster"]).inc();
@@ -406,6 +484,31 @@ mod tests {
                 let family = format!("# TYPE {} ", name.trim_end_matches("_bucket"));
                 assert!(text.lines().any(|line| line.starts_with(&family)), "{file}: {name}");
             }
+        }
+    }
+
+    #[test]
+    fn scales_overdue_days_with_lifetimes_of_issuer() {
+        let user = json!({
+            "metadata": {"name": "app", "namespace": "shop"},
+            "spec": {
+                "clusterRef": {"name": "events", "namespace": "kafka"},
+                "authentication": {"type": "tls"},
+            },
+            "status": {"certificateExpires": "2026-01-11T00:00:00Z"},
+        });
+        let metrics = Metrics::new().unwrap();
+        metrics.resources.watch_clusters(store_with(hibernated_with_short_lifetimes()));
+        metrics.resources.watch(store_with(serde_json::from_value::<KafkaUser>(user).unwrap()));
+        let expiry = CaExpiries::from([("nodes", Timestamp::UNIX_EPOCH)]);
+        metrics.resources.record_cas(&events(), expiry);
+        let text = metrics.text();
+        for sample in [
+            r#"{authority="",kind="KafkaCluster",name="events",namespace="kafka"} 18"#,
+            r#"{authority="",kind="KafkaUser",name="app",namespace="shop"} 18"#,
+            r#"{authority="nodes",kind="KafkaCluster",name="events",namespace="kafka"} 36"#,
+        ] {
+            assert!(text.contains(&format!("{}{sample}\n", OVERDUE.name)), "{sample}: {text}");
         }
     }
 

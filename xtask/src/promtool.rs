@@ -6,7 +6,7 @@ use barnabas_testkit::error::Result;
 use barnabas_testkit::prometheus;
 
 /// Returns the command that evaluates the alerts on synthetic series. Each must fire for its fault
-/// and then resolve, and none may fire during a rolling restart.
+/// and then resolve, and none may fire during a rolling restart or a hibernation.
 ///
 /// # Errors
 ///
@@ -16,6 +16,7 @@ pub(crate) fn check() -> Result<Command> {
     promtool.current_dir(barnabas_testkit::repository().join("xtask/tests/alerts")).args([
         "test",
         "rules",
+        "deliberate.yaml",
         "faults.yaml",
         "recovered.yaml",
         "roll.yaml",

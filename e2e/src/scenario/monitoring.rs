@@ -43,7 +43,7 @@ const COMMANDS: [&str; 3] = [
 ];
 const CHART: &str = "charts/barnabas-operator";
 /// Query fragments that have no series in a healthy test cluster.
-const QUIET: [&str; 9] = [
+const QUIET: [&str; 11] = [
     // Exported by the kubelet.
     "kubelet_volume_stats_",
     // A condition that does not hold is left out of most statuses.
@@ -54,6 +54,9 @@ const QUIET: [&str; 9] = [
     // Only Kafka Connect resources have these. The operator's unit tests check their names.
     "barnabas_connect_",
     "barnabas_connector_",
+    // Only with `spec.hibernate` or `spec.certificates`. Unit tests check these names too.
+    "barnabas_resource_hibernated",
+    "barnabas_certificate_overdue_days",
     // These series appear with the first event.
     "barnabas_operator_failures_total",
     "kafka_server_sharegroupmetrics_deadletterqueue",
