@@ -19,6 +19,7 @@ jobs:
         - kubernetes
         - day-2
         - connect
+        - gitops
         - installation
         - kind
         - docker-kind

@@ -28,6 +28,7 @@ mod enable_security;
 mod encryption_in_transit;
 mod external_access;
 mod full_cluster_crash;
+mod gitops;
 mod gitops_example;
 mod hibernation;
 mod java_load;
@@ -264,6 +265,16 @@ const CONNECT: &[Scenario] = &[
     Scenario { name: "mirror", isolation: Isolation::ALONE, run: connect::mirror::run },
 ];
 
+/// Scenarios with the engines of Argo CD and Flux. They run in the `gitops` stage, or when named.
+const GITOPS: &[Scenario] = &[
+    Scenario {
+        name: "argo-cd",
+        isolation: Isolation::ALONE,
+        run: |it| gitops::run(it, gitops::ARGO_CD),
+    },
+    Scenario { name: "flux", isolation: Isolation::ALONE, run: |it| gitops::run(it, gitops::FLUX) },
+];
+
 /// Timing-sensitive scenarios, which run alone after [`QUEUE`].
 const LAST: &[Scenario] = &[
     Scenario { name: "tenant-isolation", isolation: Isolation::ALONE, run: tenant_isolation::run },
@@ -331,6 +342,11 @@ pub fn with_connect() -> Vec<String> {
     CONNECT.iter().map(|scenario| scenario.name.to_owned()).collect()
 }
 
+/// Returns the scenarios of the `gitops` stage.
+pub fn with_gitops() -> Vec<String> {
+    GITOPS.iter().map(|scenario| scenario.name.to_owned()).collect()
+}
+
 /// Installs the operator and runs the named scenarios, or all but the long ones.
 ///
 /// # Errors
@@ -362,7 +378,7 @@ pub fn run(local_cluster: &LocalCluster, names: &[String]) -> Result<Tally> {
     let queued = QUEUE
         .iter()
         .filter(is_chosen)
-        .chain(LONG.iter().chain(DAY_2).chain(BUCKET).chain(CONNECT).filter(is_named));
+        .chain([LONG, DAY_2, BUCKET, CONNECT, GITOPS].into_iter().flatten().filter(is_named));
     let queued: Vec<&Scenario> = queued.collect();
     let mut tally = run_concurrently(local_cluster, &kubernetes, queued.clone());
     tally.check("removal of their namespaces", || {
@@ -376,7 +392,7 @@ pub fn run(local_cluster: &LocalCluster, names: &[String]) -> Result<Tally> {
 }
 
 fn known_names() -> Vec<&'static str> {
-    let lists = [QUEUE, LONG, DAY_2, BUCKET, CONNECT, LAST, INSTALLATIONS];
+    let lists = [QUEUE, LONG, DAY_2, BUCKET, CONNECT, GITOPS, LAST, INSTALLATIONS];
     lists.into_iter().flatten().map(|scenario| scenario.name).collect()
 }
 

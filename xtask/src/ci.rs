@@ -21,7 +21,7 @@ use plan::{GATE, Phase, SHARDS};
 use report::Report;
 
 /// Stages that compile Go binaries.
-const WITH_GO: [&str; 3] = ["tests", "external", "clients"];
+const WITH_GO: [&str; 4] = ["tests", "external", "clients", "gitops"];
 
 /// Runs the named stages one after the other, or the gate if none is named, and prints a summary.
 /// With `file`, the summary is written there as JSON, and a failed stage is not an error.

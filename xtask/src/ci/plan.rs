@@ -88,6 +88,7 @@ pub(super) const SHARDS: &[Shard] = &[
     Shard { name: "kubernetes", phases: &[Phase::alone(&["scenarios"])] },
     Shard { name: "day-2", phases: &[Phase::alone(&["day-2"])] },
     Shard { name: "connect", phases: &[Phase::alone(&["connect-scenarios"])] },
+    Shard { name: "gitops", phases: &[Phase::alone(&["gitops"])] },
     Shard { name: "installation", phases: &[Phase::alone(&["installation", "redeploy"])] },
     Shard { name: "upgrade", phases: &[Phase::alone(&["upgrade", "operator-upgrade"])] },
     Shard { name: "kind", phases: &[Phase::alone(&["kind", "drop-in"])] },

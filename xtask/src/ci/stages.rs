@@ -84,6 +84,7 @@ pub(super) const ALL: &[Stage] = &[
     stage("day-2", "Scaling, rebalancing and rollouts under load", day_2),
     stage("bucket-scenarios", "Tiered storage and restores on Kubernetes", bucket_scenarios),
     stage("connect-scenarios", "Debezium and MirrorMaker 2 on Kubernetes", connect_scenarios),
+    stage("gitops", "The sync engines of Argo CD and Flux", gitops),
     stage("upgrade", "Upgrades from earlier releases under load", scenario::upgrade),
     stage("operator-upgrade", "An upgrade of only the operator", scenario::upgrade_operator),
     stage("migration", "Migration from and to Apache Kafka", migration),
@@ -429,6 +430,10 @@ fn bucket_scenarios() -> Result<Tally> {
 
 fn connect_scenarios() -> Result<Tally> {
     on_new_cluster(&format!("connect-{}", scenario::test_cluster_name()), &scenario::with_connect())
+}
+
+fn gitops() -> Result<Tally> {
+    on_new_cluster(&format!("gitops-{}", scenario::test_cluster_name()), &scenario::with_gitops())
 }
 
 fn installations() -> Result<Tally> {
