@@ -9,7 +9,7 @@ use barnabas_testkit::load::{LoadReport, Remote};
 use barnabas_testkit::{ensure, fail};
 
 use crate::scenario::context::Fixture;
-use crate::scenario::java_load::JavaLoad;
+use crate::scenario::steady_load::SteadyLoad;
 use crate::scenario::user::User;
 
 /// The topic of the load.
@@ -182,8 +182,8 @@ impl<'a> Brokers<'a> {
     }
 
     /// Starts a Java producer with the default configuration on [`TOPIC`].
-    pub(super) fn java_load(self) -> Result<JavaLoad<'a>> {
-        JavaLoad::start(self.fixture, self.cluster, TOPIC)
+    pub(super) fn java_load(self) -> Result<SteadyLoad<'a>> {
+        SteadyLoad::java(self.fixture, self.cluster, TOPIC, &[])
     }
 
     fn load_command(self, bootstrap: &str) -> Result<Command> {

@@ -15,8 +15,8 @@ use serde_json::{Value, json};
 
 use crate::scenario::brokers::{Broker, Brokers};
 use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_with_pools, topic_manifest};
-use crate::scenario::java_load::{Interval, JavaLoad};
 use crate::scenario::operator;
+use crate::scenario::steady_load::{Interval, SteadyLoad};
 use crate::scenario::watch::{Watch, ensure_always_ready};
 
 const CLUSTER: &str = "elastic";
@@ -47,7 +47,7 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     let brokers = Brokers::new(fixture, CLUSTER);
     let original = brokers.list()?;
     fill(brokers, &original)?;
-    let mut load = JavaLoad::start(fixture, CLUSTER, TOPIC)?;
+    let mut load = SteadyLoad::java(fixture, CLUSTER, TOPIC, &[])?;
     thread::sleep(WARM_UP);
     load.mark()?;
     thread::sleep(BASELINE);

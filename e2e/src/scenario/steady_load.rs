@@ -1,13 +1,13 @@
-//! A verifying load from Kafka's Java producer with its default configuration. See
-//! `e2e/clients/java/SteadyLoad.java`.
+//! A load from a Java or librdkafka producer with its default configuration. See `SteadyLoad.java`
+//! and `steady_load.py` in `e2e/clients`.
 
 use std::fmt;
 use std::io::{BufRead, BufReader, Write};
-use std::process::{Child, ChildStdout, Stdio};
+use std::process::{Child, ChildStdout, Command, Stdio};
 use std::time::Duration;
 
 use barnabas_testkit::error::{Context, Result};
-use barnabas_testkit::{ensure, repository, system};
+use barnabas_testkit::{ensure, pip, repository, system};
 use serde_json::Value;
 
 use crate::scenario::context::Fixture;
@@ -20,8 +20,8 @@ const JVM_OPTIONS: [&str; 4] = [
     "-Dorg.slf4j.simpleLogger.defaultLogLevel=error",
 ];
 
-/// Produces 100 records of 1 KiB per second, to all partitions of a topic in turn.
-pub(super) struct JavaLoad<'a> {
+/// Produces to all partitions of a topic in turn.
+pub(super) struct SteadyLoad<'a> {
     fixture: &'a Fixture<'a>,
     process: Child,
     output: BufReader<ChildStdout>,
@@ -42,18 +42,42 @@ impl fmt::Display for Interval {
     }
 }
 
-impl<'a> JavaLoad<'a> {
-    /// Connects to the plaintext listener on port 9092 and waits for the first acknowledgements.
-    pub(super) fn start(fixture: &'a Fixture<'a>, cluster: &str, topic: &str) -> Result<Self> {
+impl<'a> SteadyLoad<'a> {
+    /// Starts a Java producer of 100 records of 1 KiB per second, with additional JVM options.
+    pub(super) fn java(
+        fixture: &'a Fixture<'a>,
+        cluster: &str,
+        topic: &str,
+        options: &[&str],
+    ) -> Result<Self> {
         let mut command = fixture.local_cluster.command_in_namespace("java");
-        command.args(system::java()?.get_args()).args(JVM_OPTIONS);
+        command.args(system::java()?.get_args()).args(JVM_OPTIONS).args(options);
         command.arg(repository().join("e2e/clients/java/SteadyLoad.java"));
+        Self::start(fixture, cluster, topic, command)
+    }
+
+    /// Starts a librdkafka producer. It has no [`Self::verify`]: a failed send fails the next mark.
+    pub(super) fn librdkafka(fixture: &'a Fixture<'a>, cluster: &str, topic: &str) -> Result<Self> {
+        let dir = repository().join("e2e/clients/python");
+        let mut command = fixture.local_cluster.command_in_namespace("python3");
+        command.env("PYTHONPATH", pip::cached("python", &dir.join("requirements.txt"))?);
+        command.arg(dir.join("steady_load.py"));
+        Self::start(fixture, cluster, topic, command)
+    }
+
+    /// Connects to the plaintext listener on port 9092 and waits for the first acknowledgements.
+    fn start(
+        fixture: &'a Fixture<'a>,
+        cluster: &str,
+        topic: &str,
+        mut command: Command,
+    ) -> Result<Self> {
         command.arg(format!("{cluster}-bootstrap.{}:9092", fixture.namespace)).arg(topic);
         command.stdin(Stdio::piped()).stdout(Stdio::piped());
-        let mut process = command.spawn().context("java")?;
+        let mut process = command.spawn().context("start the producer")?;
         let output = BufReader::new(process.stdout.take().context("no pipe from the producer")?);
         let mut load = Self { fixture, process, output };
-        ensure!(load.mark()?.acked > 0, "no record of the Java producer was acknowledged");
+        ensure!(load.mark()?.acked > 0, "no record of the producer was acknowledged");
         Ok(load)
     }
 
@@ -81,7 +105,7 @@ impl<'a> JavaLoad<'a> {
 
     fn read<const N: usize>(&mut self, fields: [&str; N]) -> Result<[u64; N]> {
         let mut line = String::new();
-        ensure!(self.output.read_line(&mut line)? > 0, "the Java producer exited; see its output");
+        ensure!(self.output.read_line(&mut line)? > 0, "the producer exited; see its output");
         let report: Value = serde_json::from_str(&line)?;
         let mut values = [0; N];
         for (value, field) in values.iter_mut().zip(fields) {
@@ -91,7 +115,7 @@ impl<'a> JavaLoad<'a> {
     }
 }
 
-impl Drop for JavaLoad<'_> {
+impl Drop for SteadyLoad<'_> {
     fn drop(&mut self) {
         // The process may have exited already.
         let _ignored = self.process.kill();
