@@ -13,15 +13,16 @@ data:
     -- Deliberate holds and background work, which must not block a sync.
     local unbounded = {
       AwaitingApproval = true, ChangingBrokers = true, MovingReplicas = true,
-      OutsideMaintenanceWindow = true, Paused = true, Suspended = true,
+      OutsideMaintenanceWindow = true, Paused = true,
     }
+    local stopped = {Hibernated = true, Suspended = true}
     local busy = holds("Reconciling") and not unbounded[found.Reconciling.reason or ""]
     local health = {status = "Progressing", message = "waiting for the operator"}
     if found.Ready ~= nil and status.observedGeneration == obj.metadata.generation then
       health.message = found.Ready.message
       if holds("Stalled") then
         health.status = "Degraded"
-      elseif holds("Reconciling") and found.Reconciling.reason == "Hibernated" then
+      elseif holds("Reconciling") and stopped[found.Reconciling.reason or ""] then
         health.status = "Healthy"
       elseif (holds("Ready") or found.Ready.reason == "Hibernated") and not busy then
         health.status = "Healthy"

@@ -52,12 +52,12 @@ spec:
     kind: KafkaCluster
     failed: &failed status.conditions.exists(c, c.type == 'Stalled')
     current: &current >-
-      status.conditions.exists(c, c.type == 'Reconciling' && c.reason == 'Hibernated') ||
+      status.conditions.exists(c, c.type == 'Reconciling' &&
+      c.reason in ['Hibernated', 'Suspended']) ||
       status.conditions.exists(c, c.type == 'Ready' &&
       (c.status == 'True' || c.reason == 'Hibernated')) &&
       status.conditions.all(c, c.type != 'Reconciling' || c.reason in
-      ['AwaitingApproval', 'ChangingBrokers', 'MovingReplicas', 'OutsideMaintenanceWindow', 'Paused',
-      'Suspended'])
+      ['AwaitingApproval', 'ChangingBrokers', 'MovingReplicas', 'OutsideMaintenanceWindow', 'Paused'])
   - apiVersion: kafka.barnabas.dev/v1alpha1
     kind: KafkaTopic
     failed: *failed

@@ -71,6 +71,7 @@ pub(crate) fn holds() -> Vec<(Vec<Value>, &'static str)> {
         (vec![hibernated()], healthy),
         (vec![hibernated(), busy("Hibernated")], healthy),
         (vec![ready("Unknown"), busy("Hibernated")], healthy),
+        (vec![ready("False"), busy("Suspended")], healthy),
         (vec![hibernated(), busy("Starting")], progressing),
         (vec![ready("True"), busy("Rolling")], progressing),
         (vec![ready("True"), condition("Stalled", "True", "Any")], "Degraded: so it is"),
@@ -81,7 +82,6 @@ pub(crate) fn holds() -> Vec<(Vec<Value>, &'static str)> {
         "MovingReplicas",
         "OutsideMaintenanceWindow",
         "Paused",
-        "Suspended",
     ] {
         cases.push((vec![ready("True"), busy(reason)], healthy));
         cases.push((vec![ready("False"), busy(reason)], progressing));

@@ -41,6 +41,9 @@ pub(super) fn run(fixture: &Fixture<'_>, name: &str) -> Result<()> {
         let cluster = fixture.get(&format!("kafkacluster/{CLUSTER}"))?;
         let conditions = cluster["status"]["conditions"].to_string();
         ensure!(conditions.contains(reason), "healthy before it was {reason}: {conditions}");
+        engine.sync(&resting, &resting[..resting.len() - 1])?;
+        await_deletion(fixture, "kafkauser/leaving")?;
+        engine.sync(&resting, &first)?;
     }
     prune_crds(&engine)
 }
