@@ -2,7 +2,9 @@
 
 use std::sync::LazyLock;
 
-use barnabas_metadata::config::{ConfigDef, ConfigType, Scope, Support, Validator, definitions};
+use barnabas_metadata::config::{
+    ConfigDef, ConfigType, Scope, Support, Validator, check, definition, definitions,
+};
 
 use super::definition::{
     ASSIGNORS, CLEANUP_POLICIES, I32_MAX, I32_MIN, MIGRATION_POLICIES, REBALANCE_PROTOCOLS,
@@ -115,6 +117,12 @@ pub static CONFIGS: LazyLock<Vec<(&str, ValueType)>> = LazyLock::new(|| {
     configs.sort_unstable();
     configs
 });
+
+/// Whether a broker accepts `text` as the value of the config `name`.
+#[must_use]
+pub fn accepts(name: &str, text: &str) -> bool {
+    definition(Scope::Broker, name).is_some_and(|config| check(config, name, text).is_ok())
+}
 
 fn is_settable(config: &ConfigDef) -> bool {
     let mut excluded = MANAGED.iter().chain(REJECTED.iter().flat_map(|(prefixes, _)| *prefixes));

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use barnabas_crds::config::Configs;
-use barnabas_crds::config::broker::CONFIGS;
+use barnabas_crds::config::broker::{CONFIGS, accepts};
 use barnabas_crds::config::dynamic::{is_cluster_only, is_dynamic};
 
 /// Name prefixes of the configs on which all nodes must agree, because they decide which records
@@ -25,7 +25,7 @@ pub(super) fn find_invalid<'a>(
     pool: &'a Configs,
     cluster: &BTreeMap<String, String>,
 ) -> Option<(&'a str, &'static str)> {
-    pool.keys().find_map(|name| {
+    pool.iter().find_map(|(name, value)| {
         let why = if !CONFIGS.iter().any(|(known, _)| known == name) {
             "is unknown or managed by the operator: correct or remove it"
         } else if is_cluster_only(name) || UNIFORM.iter().any(|it| name.starts_with(it)) {
@@ -36,6 +36,8 @@ pub(super) fn find_invalid<'a>(
                 .is_some_and(|it| cluster.contains_key(&format!("{it}.ms")))
         {
             "would lose to the cluster-wide value: remove it from spec.config"
+        } else if !accepts(name, &value.to_string()) {
+            "has an invalid value: correct or remove it"
         } else {
             return None;
         };
@@ -53,12 +55,18 @@ mod tests {
     fn accepts_only_node_local_configs() {
         let cluster = [("message.max.bytes".to_owned(), "1".to_owned())].into();
         let is_valid = |name: &str| {
-            find_invalid(&[(name.to_owned(), ConfigValue::Number(1))].into(), &cluster).is_none()
+            find_invalid(&[(name.to_owned(), ConfigValue::Number(1 << 20))].into(), &cluster)
+                .is_none()
         };
         assert!(is_valid("log.segment.bytes") && is_valid("num.replica.fetchers"));
-        for name in
-            ["typo", "super.users", "log.retention.ms", "min.insync.replicas", "message.max.bytes"]
-        {
+        for name in [
+            "typo",
+            "compression.type",
+            "super.users",
+            "log.retention.ms",
+            "min.insync.replicas",
+            "message.max.bytes",
+        ] {
             assert!(!is_valid(name), "{name}");
         }
     }

@@ -13,10 +13,11 @@ pub(super) fn describe(output: &str, claim: &str) -> String {
              multi-node minikube do: use a StorageClass that supports it"
         )
     } else if is_volume_error("belongs to cluster") {
+        // The broker's advice is for a standalone node.
+        let error = error.split(": wrong volume").next().unwrap_or(error);
         format!(
-            "{error}; PVC {claim} holds another cluster's data, as happens when minikube reuses a \
-             directory: to recover that cluster, set spec.clusterId to its ID; if that data is not \
-             needed, empty the volume"
+            "{error}; PVC {claim} holds another cluster's data: to recover that cluster, set \
+             spec.clusterId to its ID; if minikube only reused a directory, empty the volume"
         )
     } else {
         error.to_owned()
