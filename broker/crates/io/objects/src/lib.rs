@@ -25,10 +25,10 @@ pub use directory::{DirectoryStore, LocalStores};
 pub use error::StoreError;
 pub use memory::MemoryStore;
 pub use probe::probe;
-pub use requests::{Operation, RequestCounts};
+pub use requests::{Operation, PART_BYTES, RequestCounts};
 pub use settings::{BucketUrl, Credentials, Provider, StoreSettings};
 pub use store::{
     Condition, MAX_READ_BYTES, Object, ObjectInfo, ObjectStore, PAGE_OBJECTS, Page, Reply, Stores,
     Upload, Version, check_read_size,
 };
-pub use writer::{PART_BYTES, Writer};
+pub use writer::Writer;

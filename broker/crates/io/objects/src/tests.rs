@@ -194,3 +194,18 @@ fn parses_urls() {
         assert!(text.parse::<BucketUrl>().is_err(), "{text}");
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn concurrent_uploads_share_their_deadlines() {
+    let requests = requests::Requests::new(TIMEOUT);
+    let upload = |timeouts: u32| {
+        let transfer = async move {
+            tokio::time::sleep(TIMEOUT * timeouts).await;
+            Ok(())
+        };
+        requests.upload(PART_BYTES, Box::pin(transfer))
+    };
+    let results = join_all([2, 2, 9].map(upload)).await;
+    assert_eq!(results, [Ok(()), Ok(()), Err(StoreError::Timeout(TIMEOUT * 3))]);
+    assert_eq!(upload(2).await, Err(StoreError::Timeout(TIMEOUT)));
+}

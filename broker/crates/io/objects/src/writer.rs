@@ -5,11 +5,8 @@ use std::sync::Arc;
 use bytes::{Bytes, BytesMut};
 
 use crate::error::StoreError;
-use crate::requests::{Operation, Requests};
+use crate::requests::{Operation, PART_BYTES, Requests};
 use crate::store::{Condition, ObjectStore, Upload};
-
-/// The size of a part. Writes of this size are not copied.
-pub const PART_BYTES: usize = 8 << 20;
 
 /// Writes one object: in one request if it is smaller than a part, otherwise in parts. Dropping
 /// the writer discards the object.
@@ -52,7 +49,7 @@ impl Writer {
                     None => self.requests.run(Operation::Put, self.store.upload(&self.key)).await?,
                 };
                 let part = std::mem::take(&mut self.pending);
-                self.requests.run(Operation::Put, upload.part(part)).await?;
+                self.requests.upload(PART_BYTES, upload.part(part)).await?;
                 self.upload = Some(upload);
             }
         }
@@ -69,13 +66,14 @@ impl Writer {
         self.check_intact()?;
         let Self { store, requests, key, pending, upload, .. } = self;
         let Some(mut upload) = upload else {
-            requests.run(Operation::Put, store.put(&key, pending, Condition::None)).await?;
+            requests.upload(pending.len(), store.put(&key, pending, Condition::None)).await?;
             return Ok(());
         };
+        // Both requests may wait for an earlier part that is still in flight.
         if !pending.is_empty() {
-            requests.run(Operation::Put, upload.part(pending)).await?;
+            requests.upload(PART_BYTES, upload.part(pending)).await?;
         }
-        requests.run(Operation::Put, upload.complete()).await
+        requests.upload(PART_BYTES, upload.complete()).await
     }
 
     fn check_intact(&self) -> Result<(), StoreError> {
