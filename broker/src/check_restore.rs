@@ -8,6 +8,7 @@ use barnabas_backup::{BackupKey, KeyFileError};
 use barnabas_backup_store::{BackupReader, ReadError};
 use barnabas_cloud_stores::CloudStores;
 use barnabas_objects::Bucket;
+use barnabas_runtime::{Clock, SystemClock};
 use barnabas_server::config::{BucketConfig, RestoreConfig};
 use barnabas_storage::RealDisk;
 use barnabas_storage::disk::read_file;
@@ -16,6 +17,8 @@ use base64::engine::general_purpose::STANDARD;
 
 use crate::error::StartError;
 
+/// A larger list of topics is not read, because the operator's check pod has little memory.
+const TOPICS_BYTES_MAX: u64 = 16 << 20;
 const MISSING_KEY: &str = "Warning: the backup's credentials will not be restored. Set \
                            barnabas.restore.key.file before the first start to restore them.";
 
@@ -35,10 +38,15 @@ async fn check_source(config: &RestoreConfig) -> Result<Vec<String>, Box<dyn Err
     let key = read_key(config.key_file.as_deref())?;
     let reader = BackupReader::open(&Bucket::open(&CloudStores, &config.source)?).await?;
     let summary = reader.summary(config.generation).await?;
+    let (warning, expiring) = if summary.topics.bytes <= TOPICS_BYTES_MAX {
+        let selection = reader.select(Some(summary.generation), &config.selection).await?;
+        (selection.warning.clone(), selection.retention_warning(SystemClock::default().wall_ms()))
+    } else {
+        (reader.catalog().await?.deleted_topics_warning(summary.generation), None)
+    };
     let (url, generation, id) = (&config.source.url, summary.generation, reader.cluster_id());
     let mut lines = vec![format!("{url} has backup {generation} of cluster {id}.")];
-    let warning = reader.catalog().await?.deleted_topics_warning(generation);
-    lines.extend(warning.map(|warning| format!("Warning: {warning}")));
+    lines.extend(warning.iter().chain(&expiring).map(|warning| format!("Warning: {warning}")));
     let Some(key) = key else {
         lines.extend(summary.secrets.as_ref().map(|_| MISSING_KEY.to_owned()));
         return Ok(lines);

@@ -5,6 +5,7 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 
 use barnabas_security::sasl::Secret;
+use barnabas_wire::Uuid;
 use clap::{Args, Parser, Subcommand, ValueEnum};
 
 /// A Kafka broker and controller without the JVM.
@@ -35,6 +36,11 @@ pub(crate) enum Command {
     ///
     /// Writes, reads, lists and deletes one small object, and verifies conditional writes.
     CheckBucket(CheckBucketArguments),
+    /// Give up the objects in the bucket of a topic that the brokers report as unknown.
+    ///
+    /// Records the topic's deletion, after which the brokers delete its objects. Has no effect on a
+    /// topic that exists.
+    PurgeTopic(PurgeTopicArguments),
     /// Print a random UUID for use as a cluster or directory ID.
     RandomUuid,
     /// Print the version.
@@ -92,6 +98,15 @@ pub(crate) struct CheckBucketArguments {
     /// Fail if the prefix belongs to a cluster with another ID.
     #[arg(long, value_name = "ID")]
     pub(crate) cluster_id: Option<String>,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct PurgeTopicArguments {
+    #[command(flatten)]
+    pub(crate) bucket: CheckBucketArguments,
+    /// The topic's ID, from the brokers' log or backup status.
+    #[arg(long, value_name = "ID", allow_hyphen_values = true)]
+    pub(crate) topic_id: Uuid,
 }
 
 /// The initial voters of a dynamic quorum. Not allowed with static voters.

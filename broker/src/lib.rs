@@ -16,6 +16,7 @@ mod options;
 mod peers;
 mod permissions;
 mod preset;
+mod purge_topic;
 mod repeats;
 mod run;
 mod scram;
@@ -63,6 +64,7 @@ fn execute(cli: Cli) -> Result<(), StartError> {
         }
         Command::Format(arguments) => format::command(&arguments),
         Command::CheckBucket(arguments) => check_bucket::command(&arguments),
+        Command::PurgeTopic(arguments) => purge_topic::command(&arguments),
         Command::Run(arguments) => run::command(arguments, &cli.log),
         Command::Dev(arguments) => run::dev(&arguments, &cli.log),
         Command::Container(arguments) => run::container(&arguments, &cli.log),

@@ -2,12 +2,15 @@
 
 use std::fs;
 use std::path::PathBuf;
+use std::process::Command;
 
-use barnabas_backup::{BackupKey, Catalog, GenerationSummary, TopicBackup, unseal_files};
+use barnabas_backup::{
+    BackupKey, Catalog, GenerationSummary, TopicBackup, catalog_key, unseal_files,
+};
 use barnabas_backup_store::{BackupReader, Depth, ReadError, verify_generation, verify_topics};
 use barnabas_objects::{Bucket, LocalStores, StoreSettings};
-use barnabas_wire::ErrorCode;
 use barnabas_wire::api::delete_topics::DeleteTopicsRequest;
+use barnabas_wire::{ErrorCode, Uuid};
 use tempfile::TempDir;
 use tokio::runtime::{Builder, Runtime};
 
@@ -85,6 +88,50 @@ fn detects_damage_and_recovers_with_full_backup() {
     let sealed = bucket.runtime.block_on(reader.sealed_files(&latest)).unwrap().unwrap();
     let files = Vec::from_iter(unseal_files(&key, &sealed).unwrap());
     assert_eq!(files, [("ca.key".to_owned(), b"private".to_vec())]);
+}
+
+#[test]
+fn replaces_lost_claim_and_segment() {
+    let (bucket, nodes) = Fixture::start();
+    assert_eq!(nodes.client(0).create("t"), ErrorCode::NONE);
+    append(&nodes, 0);
+    let lost = bucket.await_backup(1).partitions[0].segments[0].log_key();
+    fs::remove_file(bucket.path(&lost)).unwrap();
+    fs::remove_file(bucket.path("cluster.json")).unwrap();
+    eventually(TIMEOUT, || bucket.damage(&bucket.await_backup(1), Depth::Checksums).is_empty());
+    assert!(bucket.path("cluster.json").exists());
+}
+
+#[test]
+fn disabled_backups_keep_deleted_topic_and_unknown_topic_needs_purge() {
+    let (bucket, mut nodes) = Fixture::start();
+    assert_eq!(nodes.client(0).create("t"), ErrorCode::NONE);
+    append(&nodes, 0);
+    let topic = bucket.await_backup(1);
+    let topic_names = vec!["t".to_owned()];
+    let request = DeleteTopicsRequest { topic_names, timeout_ms: 30_000, topics: Vec::new() };
+    nodes.client(1).call(5, &request);
+    eventually(TIMEOUT, || bucket.catalog().deleted_topics.iter().any(|it| !it.is_unconfirmed));
+    (0..3).for_each(|id| nodes.kill(id));
+
+    let (key, id) = (topic.partitions[0].segments[0].log_key(), Uuid([7; 16]).to_string());
+    let unknown = bucket.path(&key.replace(&topic.id.to_string(), &id));
+    let url = format!("--override=barnabas.bucket.url=file://{}", bucket.path("").display());
+    let mut purge = Command::new(env!("CARGO_BIN_EXE_barnabas-broker"));
+    purge.args(["purge-topic", &url, "--topic-id", &id]);
+    assert!(!purge.output().unwrap().status.success(), "the topic has no objects yet");
+    fs::create_dir_all(unknown.parent().unwrap()).unwrap();
+    fs::write(&unknown, "").unwrap();
+    let settings = ["barnabas.backup.enable=false", "barnabas.backup.deleted.topic.retention.ms=0"];
+    (0..3).for_each(|id| nodes.run_overriding(id, &settings));
+    eventually(TIMEOUT, || nodes.stderr(0).contains(&id));
+    assert!(unknown.exists());
+    assert!(purge.output().unwrap().status.success());
+    eventually(TIMEOUT, || !unknown.exists());
+    assert!(bucket.damage(&bucket.await_backup(1), Depth::Checksums).is_empty());
+
+    fs::remove_file(bucket.path(&catalog_key(CLUSTER))).unwrap();
+    eventually(TIMEOUT, || !bucket.path(&key).exists());
 }
 
 /// Produces the record with the offset `at`.

@@ -30,6 +30,7 @@ use crate::schema_registry::http;
 use crate::tiered_replicas::{delete_records, offset};
 
 const NEW_CLUSTER: &str = "5L6g3nShT-eMCtK--X86sw";
+const EARLIEST_LOCAL: i64 = -4;
 const COMPACTED: &[(&str, &str)] =
     &[("cleanup.policy", "compact"), ("min.compaction.lag.ms", "3600000")];
 const TIERED: &[(&str, &str)] =
@@ -138,6 +139,62 @@ fn loads_partitions_again_after_loss_of_only_loaded_replica() {
     new.await_phase("Independent");
     fs::remove_dir_all(&source).unwrap();
     assert_eq!(TOPICS.map(|(topic, _)| new.content(topic)), expected);
+}
+
+#[test]
+fn restores_topics_that_were_deleted_before_last_backup() {
+    let dir = shared_dir();
+    let old = Fixture::start(dir.path(), CLUSTER, "barnabas.backup.generations=1\n");
+    write_records(&old);
+    let expected = TOPICS.map(|(topic, _)| old.content(topic));
+    old.await_backup();
+    let topic_names = TOPICS.map(|(topic, _)| topic.to_owned()).into();
+    let delete = DeleteTopicsRequest { topic_names, topics: Vec::new(), timeout_ms: 30_000 };
+    old.nodes.client(1).call(5, &delete);
+    old.await_backup();
+    drop(old);
+    let source = dir.path().join(CLUSTER);
+    let url = format!("barnabas.restore.url=file://{}", source.display());
+    let settings = format!("{url}\nbarnabas.restore.deleted.topics=*\n");
+    let new = Fixture::start(dir.path(), NEW_CLUSTER, &settings);
+    new.await_phase("Independent");
+    fs::remove_dir_all(&source).unwrap();
+    assert_eq!(TOPICS.map(|(topic, _)| new.content(topic)), expected);
+    assert!(new.status(1, "/restore")["warning"].is_null());
+}
+
+#[test]
+fn copies_past_lost_segments_and_skips_only_accepted_loss() {
+    let dir = shared_dir();
+    let old = Fixture::start(dir.path(), CLUSTER, "");
+    old.create("t", TIERED);
+    (0..7).for_each(|at| assert_eq!(old.produce("t", BatchOptions::default()), at));
+    let (_, mut expected) = old.content("t");
+    eventually(TIMEOUT, || offset(&mut old.leader("t"), "t", EARLIEST_LOCAL) == 6);
+    old.await_backup();
+    drop(old);
+    let source = dir.path().join(CLUSTER);
+    let (objects, hidden) = (files(&source), dir.path().join("x"));
+    let segment = |base: i64| {
+        let name = format!("/{base:020}-r");
+        let mut paths = objects.keys().filter(|it| it.extension() == Some("log".as_ref()));
+        paths.find(|it| it.to_string_lossy().contains(&name)).unwrap()
+    };
+    fs::remove_file(segment(2)).unwrap();
+    fs::rename(segment(4), &hidden).unwrap();
+    let settings = format!(
+        "barnabas.restore.url=file://{}\nbarnabas.restore.lost.objects={}\n",
+        source.display(),
+        segment(2).strip_prefix(&source).unwrap().display()
+    );
+    let new = Fixture::start(dir.path(), NEW_CLUSTER, &settings);
+    eventually(TIMEOUT, || (1..3).any(|id| new.nodes.stderr(id).contains("skipping lost records")));
+    new.await_error("does not exist");
+    fs::rename(&hidden, segment(4)).unwrap();
+    new.await_phase("Independent");
+    fs::remove_dir_all(&source).unwrap();
+    expected.drain(2..4);
+    assert_eq!(new.content("t"), (0, expected));
 }
 
 #[test]

@@ -8,12 +8,12 @@ use serde::{Deserialize, Serialize};
 
 use crate::generation::TopicBackup;
 use crate::object::{ObjectRef, generation_prefix};
-use crate::part::Phase;
+use crate::part::{Phase, Positions};
 
 /// Above this number, the topics that were deleted first expire early.
 const DELETED_TOPICS_MAX: usize = 10_000;
-/// The number of deleted topics that a warning names.
-const NAMED_TOPICS_MAX: usize = 10;
+/// The number of topics that a warning names.
+pub(crate) const NAMED_TOPICS_MAX: usize = 10;
 
 /// The content of `catalog.json`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -28,6 +28,12 @@ pub struct Catalog {
     /// The keys of the parts that completed the running generation's earlier phases. A part that
     /// arrives after its phase is ignored, because it may be newer than the next phase.
     pub parts: Vec<String>,
+    /// The topics that the running generation copies at the start of [`Phase::Data`].
+    #[serde(default)]
+    pub positions: Positions,
+    /// Generations from this one on check the objects that they reuse, until one is complete.
+    #[serde(default)]
+    pub repair_from: u64,
     /// The complete generations, oldest first.
     pub generations: Vec<GenerationSummary>,
     /// The deleted topics that can be restored, oldest first.
@@ -113,6 +119,10 @@ pub struct DeletedTopic {
     pub log_bytes: u64,
     /// A [`Generation`](crate::Generation) with the topics whose deletion was noticed together.
     pub topics: ObjectRef,
+    /// Whether no deletion marker was seen yet. The topic may have been lost with the metadata, so
+    /// its backup does not expire.
+    #[serde(default)]
+    pub is_unconfirmed: bool,
 }
 
 impl DeletedTopic {
@@ -131,6 +141,7 @@ impl DeletedTopic {
             deleted_ms: now_ms,
             log_bytes: topic.log_bytes(),
             topics,
+            is_unconfirmed: false,
         }
     }
 }
@@ -167,7 +178,7 @@ impl Catalog {
         let step = if is_kept(deleted().next()?) {
             "to get a topic back, restore its last generation into a cluster with empty volumes"
         } else {
-            "only the source cluster can get them back, with `barnabas topic restore`"
+            "to get them back, repeat the restore with barnabas.restore.deleted.topics"
         };
         let mut names: Vec<_> = deleted().take(NAMED_TOPICS_MAX).map(describe).collect();
         let others = deleted().count() - names.len();
@@ -199,6 +210,13 @@ impl Catalog {
     pub fn stop(&mut self) {
         self.running = None;
         self.parts.clear();
+        self.positions = Positions::default();
+    }
+
+    /// Whether `generation` must check that the objects which it reuses exist.
+    pub fn needs_repair(&self, generation: u64) -> bool {
+        generation >= self.repair_from
+            && self.latest().is_some_and(|latest| latest.generation < self.repair_from)
     }
 
     /// Completes the running generation.
@@ -218,6 +236,7 @@ impl Catalog {
         let deleted = &mut self.deleted_topics;
         deleted.retain(|it| {
             pinned.contains(&it.generation)
+                || it.is_unconfirmed
                 || now_ms.saturating_sub(it.deleted_ms) < retention.deleted_topic_ms
         });
         deleted.drain(..deleted.len().saturating_sub(DELETED_TOPICS_MAX));

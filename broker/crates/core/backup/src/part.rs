@@ -45,6 +45,42 @@ impl Phase {
     }
 }
 
+/// Orders the topics with the positions of source connectors before other ordinary topics.
+///
+/// Not a [`Phase`], because 0.3.0 rejects an unknown phase but ignores an unknown field.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Positions {
+    /// A topic has positions if its name contains one of these texts.
+    pub names: Vec<String>,
+    /// The number of the catalog's parts when all positions were copied.
+    pub parts: Option<usize>,
+}
+
+impl Positions {
+    /// Whether `topic` has positions.
+    pub fn includes(&self, topic: &str) -> bool {
+        Phase::of(topic) == Some(Phase::Data) && self.names.iter().any(|it| topic.contains(it))
+    }
+
+    /// Whether the positions are being copied.
+    pub fn are_running(&self) -> bool {
+        !self.names.is_empty() && self.parts.is_none()
+    }
+
+    /// Whether `topic` may be copied now.
+    pub fn is_due(&self, phase: Phase, topic: &str) -> bool {
+        Phase::of(topic) == Some(phase) && (!self.are_running() || self.includes(topic))
+    }
+
+    /// Removes from the catalog's part `number` the positions that may be ahead of their records.
+    pub fn drop_late(&self, number: usize, part: &mut Part, image: &Image) {
+        if self.parts.is_some_and(|parts| number >= parts) {
+            let is_late = |id| image.topics.by_id(id).is_some_and(|it| self.includes(&it.name));
+            part.entries.retain(|entry| !is_late(entry.topic_id));
+        }
+    }
+}
+
 /// Partitions that one broker has uploaded.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Part {

@@ -58,8 +58,11 @@ impl Cut {
         for (position, segment) in self.usable(previous).iter().enumerate() {
             // An earlier log start offset may be inside a batch, where no upload can end.
             let follows_gap = position == 0 && segment.base_offset > start;
+            // Deleted records must leave the bucket with the last generation that needs them.
+            let has_deleted = segment.base_offset < start && self.local_start_offset <= start;
             if segment.base_offset >= tiered_end
                 && !follows_gap
+                && !has_deleted
                 && self.lineage.contains(segment)
                 && self.is_unchanged(segment, &local_bytes)?
             {

@@ -21,8 +21,11 @@ pub struct BackupStatus {
     pub waiting_for: Vec<String>,
     /// Why this broker's last attempt to upload or to coordinate failed.
     pub error: Option<String>,
-    /// Why this broker's last scan for orphans failed.
+    /// Why this broker's last scan for orphans failed, or which objects it missed.
     pub sweep_error: Option<String>,
+    /// The ids of up to 100 topics whose objects are kept, because they are absent from the
+    /// metadata without a recorded deletion. Only the coordinator has them.
+    pub unknown_topics: Vec<String>,
 }
 
 /// A complete generation.

@@ -5,7 +5,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use barnabas_bugs::{Bug, is_seeded};
-use barnabas_tiering::{Committer, Manifest, ObjectId, ObjectKind, PartitionId};
+use barnabas_tiering::layout::deleted_topic;
+use barnabas_tiering::{Committer, Manifest, ObjectId, ObjectKind, PartitionId, RemoteSegment};
 use barnabas_wire::Uuid;
 
 use crate::catalog::Catalog;
@@ -20,6 +21,12 @@ pub struct Scan {
     /// The partitions that have objects, with the revisions of their manifests.
     revisions: BTreeMap<PartitionId, u64>,
     manifests: BTreeSet<PartitionId>,
+    referenced: BTreeSet<String>,
+    unlisted: BTreeSet<String>,
+    /// The keys of the deletion markers of absent topics.
+    markers: BTreeMap<Uuid, String>,
+    /// The topics that have objects, and neither exist nor have a marker.
+    unknown: BTreeSet<Uuid>,
 }
 
 impl Scan {
@@ -35,20 +42,36 @@ impl Scan {
         self.revisions.extend(partition.map(|partition| (partition, 0)));
         let nonce = key.strip_prefix(Self::PROBES).filter(|nonce| nonce.len() == 16);
         let is_probe = nonce.is_some_and(|nonce| nonce.bytes().all(|it| it.is_ascii_hexdigit()));
-        if is_probe || partition.is_some() || generation_of(cluster_id, &key).is_some() {
+        let deleted = deleted_topic(cluster_id, &key);
+        self.markers.extend(deleted.map(|topic| (topic, key.clone())));
+        let has_topic = partition.is_some() || deleted.is_some();
+        if is_probe || has_topic || generation_of(cluster_id, &key).is_some() {
             self.unreferenced.insert(key);
         }
     }
 
-    /// The topics that have objects, with repetitions.
-    pub fn topics(&self) -> impl Iterator<Item = Uuid> {
-        self.revisions.keys().map(|partition| partition.topic_id)
+    /// Whether the scan needs an image that is newer than the listing. A stale one lacks new
+    /// topics, and has deleted ones.
+    pub fn needs_current_image(&self, exists: impl Fn(Uuid) -> bool) -> bool {
+        !self.markers.is_empty() || self.revisions.keys().any(|it| !exists(it.topic_id))
     }
 
     /// Disregards the manifests of deleted topics. Returns the manifests to read.
     pub fn retain_topics(&mut self, exists: impl Fn(Uuid) -> bool) -> Vec<PartitionId> {
-        self.revisions.retain(|partition, _| exists(partition.topic_id));
-        self.manifests.iter().copied().filter(|partition| exists(partition.topic_id)).collect()
+        self.markers.retain(|topic, _| !exists(*topic));
+        for topic in self.revisions.keys().map(|it| it.topic_id).filter(|it| !exists(*it)) {
+            match self.markers.get(&topic) {
+                Some(marker) => self.unreferenced.remove(marker),
+                None => self.unknown.insert(topic),
+            };
+        }
+        self.revisions.retain(|partition, _| !self.markers.contains_key(&partition.topic_id));
+        self.manifests.iter().copied().filter(|it| self.revisions.contains_key(it)).collect()
+    }
+
+    /// The referenced keys that the listing lacked. Each is missing, or newer than the listing.
+    pub fn take_unlisted(&mut self) -> BTreeSet<String> {
+        std::mem::take(&mut self.unlisted)
     }
 
     /// Treats a manifest as empty and final, for [`Bug::SweepAfterReadError`].
@@ -63,20 +86,49 @@ impl Scan {
         let revision = if manifest.may_lack_segments() { 0 } else { manifest.revision() };
         self.revisions.insert(manifest.id(), revision);
         self.unreferenced.remove(&manifest.id().manifest_key(cluster_id));
-        manifest.references().for_each(|id| self.keep(id));
+        for id in manifest.references() {
+            self.unreferenced.remove(&id.key(ObjectKind::Page));
+        }
+        let own = manifest.segments().iter().filter(|it| !it.is_foreign(cluster_id));
+        own.for_each(|segment| self.keep_segment(segment));
     }
 
-    /// Keeps the segments of one of the [`Catalog::topic_lists`].
+    /// Keeps the segments and deletion markers of one of the [`Catalog::topic_lists`].
     pub fn add_topics(&mut self, topics: &Generation) {
+        for marker in topics.topics.iter().filter_map(|topic| self.markers.get(&topic.id)) {
+            self.unreferenced.remove(marker);
+        }
         if !is_seeded(Bug::SweepBackups) {
-            topics.segments().for_each(|segment| self.keep(&segment.id));
+            topics.segments().for_each(|segment| self.keep_segment(segment));
         }
     }
 
-    fn keep(&mut self, id: &ObjectId) {
-        for kind in [ObjectKind::Log, ObjectKind::Index, ObjectKind::Page] {
-            self.unreferenced.remove(&id.key(kind));
+    fn keep_segment(&mut self, segment: &RemoteSegment) {
+        self.keep(segment.log_key());
+        self.keep(segment.index_key());
+    }
+
+    fn keep(&mut self, key: String) {
+        if self.unreferenced.remove(&key) {
+            self.referenced.insert(key);
+        } else if !self.referenced.contains(&key) {
+            self.unlisted.insert(key);
         }
+    }
+
+    /// Keeps the objects of unknown topics. Returns the topics for which a marker would free any.
+    fn keep_unknown(&mut self, catalog: &Catalog) -> BTreeSet<Uuid> {
+        let mut kept: BTreeSet<_> = self.manifests.iter().map(|it| it.topic_id).collect();
+        kept.retain(|topic| self.unknown.contains(topic));
+        self.unreferenced.retain(|key| {
+            let topic = ObjectId::from_key(key).map(|(id, _)| id.partition.topic_id);
+            let unknown = topic.filter(|topic| self.unknown.contains(topic));
+            kept.extend(unknown);
+            unknown.is_none()
+        });
+        let retained = catalog.deleted_topics.iter().filter(|it| it.is_unconfirmed);
+        kept.extend(retained.map(|it| it.id).filter(|id| !self.markers.contains_key(id)));
+        kept
     }
 
     /// The manifest that may still commit `key`, and its current revision.
@@ -92,6 +144,7 @@ impl Scan {
 #[derive(Debug, Default)]
 pub struct Orphans {
     marks: BTreeMap<String, Mark>,
+    unknown: BTreeSet<Uuid>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -112,6 +165,12 @@ pub struct Sweep {
     pub bump: BTreeMap<PartitionId, u64>,
     /// The number of unreferenced objects that cannot be deleted yet.
     pub waiting: usize,
+    /// The topics without a marker whose deletion the catalog records, as 0.3.0 left them.
+    pub unmarked: Vec<Uuid>,
+    /// The unknown topics of this scan and the previous one. One scan can precede a marker.
+    pub unknown: Vec<Uuid>,
+    /// See [`Scan::take_unlisted`].
+    pub unlisted: BTreeSet<String>,
 }
 
 impl Orphans {
@@ -124,11 +183,18 @@ impl Orphans {
         grace_ms: i64,
     ) -> Sweep {
         for object in catalog.objects() {
-            scan.unreferenced.remove(&object.key);
+            scan.keep(object.key.clone());
         }
         let earlier = std::mem::take(&mut self.marks);
         let is_hasty = is_seeded(Bug::SweepPendingUploads);
-        let mut sweep = Sweep::default();
+        let unknown = std::mem::replace(&mut self.unknown, scan.keep_unknown(catalog));
+        let deleted = catalog.deleted_topics.iter().filter(|it| !it.is_unconfirmed);
+        let mut sweep = Sweep {
+            unmarked: deleted.map(|it| it.id).filter(|id| scan.unknown.contains(id)).collect(),
+            unknown: unknown.intersection(&self.unknown).copied().collect(),
+            unlisted: scan.take_unlisted(),
+            ..Sweep::default()
+        };
         for key in std::mem::take(&mut scan.unreferenced) {
             let pending = scan.pending_commit(&key).filter(|_| !is_hasty);
             let (is_pending, generation) = (pending.is_some(), catalog.last_started);

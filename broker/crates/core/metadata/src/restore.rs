@@ -14,6 +14,9 @@ use crate::record::{ConfigRecord, MetadataRecord};
 pub const SOURCE_CONFIG: &str = "barnabas.restore.url";
 /// The broker config that keeps a restore in [`RestorePhase::Held`].
 pub const HOLD_CONFIG: &str = "barnabas.restore.hold.listeners";
+/// The broker resource that a restore copies from its backup's image. Exists if the groups are
+/// placed in `__consumer_offsets` as by release 0.1.0.
+pub const PLACEMENT_RESOURCE: &str = "restore.placement";
 
 const CLUSTER_RESOURCE: &str = "restore";
 const TOPICS_RESOURCE: &str = "restore.topics";
@@ -75,6 +78,24 @@ pub fn holds_listeners(image: &Image, file: &BTreeMap<String, String>) -> bool {
     let dynamic = image.configs.value(&ConfigResource::default_broker(), HOLD_CONFIG);
     let value = dynamic.or_else(|| file.get(HOLD_CONFIG).map(|text| text.trim()));
     value.is_some_and(|text| text.eq_ignore_ascii_case("true"))
+}
+
+/// Whether retention is suspended, so that a user can review it before restored records expire.
+#[must_use]
+pub fn suspends_retention(image: &Image) -> bool {
+    RestorePhase::stored(image).is_some_and(|phase| phase <= RestorePhase::Held)
+}
+
+/// Whether [`PLACEMENT_RESOURCE`] exists.
+#[must_use]
+pub fn has_legacy_placement(image: &Image) -> bool {
+    entries(image, PLACEMENT_RESOURCE).is_some()
+}
+
+/// The record that creates [`PLACEMENT_RESOURCE`].
+#[must_use]
+pub fn legacy_placement_record() -> MetadataRecord {
+    record(PLACEMENT_RESOURCE, "scheme", Some("masked".to_owned()))
 }
 
 impl RestorePhase {

@@ -4,6 +4,7 @@
 //! cluster.json
 //! CLUSTER/partitions/TOPICID/PARTITION/manifest.json
 //! CLUSTER/data/TOPICID/PARTITION/BASEOFFSET-COMMITTER-NONCE.{log,index,page}
+//! CLUSTER/deleted/TOPICID
 //! CLUSTER/backups/…
 //! ```
 
@@ -26,6 +27,27 @@ pub fn manifests_prefix(cluster_id: &str) -> String {
 /// The directory of a cluster's backup catalog and generations.
 pub fn backups_prefix(cluster_id: &str) -> String {
     format!("{cluster_id}/backups/")
+}
+
+/// The directory of the segments and pages of a partition, or of a topic id.
+pub fn data_prefix(cluster_id: &str, owner: impl Display) -> String {
+    format!("{cluster_id}/data/{owner}/")
+}
+
+/// The directory of a cluster's deletion markers.
+pub fn deletions_prefix(cluster_id: &str) -> String {
+    format!("{cluster_id}/deleted/")
+}
+
+/// The key of the empty object that records the deletion of a topic.
+pub fn deletion_key(cluster_id: &str, topic_id: Uuid) -> String {
+    format!("{}{topic_id}", deletions_prefix(cluster_id))
+}
+
+/// The inverse of [`deletion_key`].
+pub fn deleted_topic(cluster_id: &str, key: &str) -> Option<Uuid> {
+    let id = key.strip_prefix(&deletions_prefix(cluster_id))?.parse().ok()?;
+    (deletion_key(cluster_id, id) == key).then_some(id)
 }
 
 /// A partition. Unlike its name, a topic's id is never reused.

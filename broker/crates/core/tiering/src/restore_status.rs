@@ -25,6 +25,9 @@ pub struct RestoreStatus {
     pub error: Option<String>,
     /// Names the topics that the backup lacks because they were deleted before it.
     pub warning: Option<String>,
+    /// Names the topics with records past their retention. Only on the controller that restored
+    /// the metadata, until it restarts.
+    pub retention_warning: Option<String>,
 }
 
 /// The progress of a cluster restore.

@@ -3,8 +3,8 @@
 use std::ops::Range;
 
 use barnabas_backup::{
-    BackupKey, Catalog, Generation, GenerationSummary, ObjectRef, Part, TopicBackup, catalog_key,
-    snapshot,
+    BackupKey, Catalog, DeletedTopic, Generation, GenerationSummary, ObjectRef, Part, Selection,
+    SelectionOptions, TopicBackup, catalog_key, snapshot,
 };
 use barnabas_metadata::Image;
 use barnabas_objects::{Bucket, Condition};
@@ -68,6 +68,37 @@ impl BackupReader {
     /// Reads the topics of a generation.
     pub async fn generation(&self, summary: &GenerationSummary) -> Result<Generation, ReadError> {
         self.topics(&summary.topics).await
+    }
+
+    /// Reads the topics that a cluster restore from `generation`, or the latest one, creates.
+    pub async fn select(
+        &self,
+        generation: Option<u64>,
+        options: &SelectionOptions,
+    ) -> Result<Selection, ReadError> {
+        let (summary, mut catalog) = (self.summary(generation).await?, self.catalog().await?);
+        let topics = self.generation(&summary).await?.topics;
+        let mut selection = Selection { summary, topics, warning: None };
+        let deleted = selection.take_deleted(&mut catalog, &options.deleted_topics);
+        selection.topics.extend(self.deleted_topics(&deleted.map_err(ReadError::NoTopic)?).await?);
+        selection.warning = catalog.deleted_topics_warning(selection.summary.generation);
+        selection.raise_retention(options.min_retention_ms);
+        Ok(selection)
+    }
+
+    /// Reads the last backups of deleted topics.
+    pub async fn deleted_topics(
+        &self,
+        deleted: &[DeletedTopic],
+    ) -> Result<Vec<TopicBackup>, ReadError> {
+        let (mut topics, mut rest) = (Vec::new(), deleted);
+        while let Some(first) = rest.first() {
+            let count = rest.iter().take_while(|it| it.topics == first.topics).count();
+            let list = self.topics(&first.topics).await?.topics.into_iter();
+            topics.extend(list.filter(|topic| rest[..count].iter().any(|it| it.id == topic.id)));
+            rest = &rest[count..];
+        }
+        Ok(topics)
     }
 
     /// Reads a list of topics that the catalog references.

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use barnabas_objects::{Provider, Reply, StoreError, StoreSettings};
 use barnabas_runtime::Unpoisoned;
 use barnabas_tls::{TrustStore, trusted_certificates};
-use object_store::aws::AmazonS3Builder;
+use object_store::aws::{AmazonS3Builder, Checksum};
 use object_store::azure::MicrosoftAzureBuilder;
 use object_store::gcp::GoogleCloudStorageBuilder;
 use object_store::list::PaginatedListStore;
@@ -22,6 +22,8 @@ use crate::threads;
 pub(crate) const RELOAD_INTERVAL: Duration = Duration::from_secs(1);
 /// Few, so that a lasting failure is reported with its cause and not as a timeout.
 const MAX_RETRIES: usize = 3;
+/// A slow part is retried for this long, within the lifetime of its signature.
+const RETRY_WINDOW: Duration = Duration::from_secs(300);
 /// GCS throttles more frequent writes to one object, such as a manifest or the probe.
 pub(crate) const GCS_WRITE_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -119,10 +121,9 @@ fn certificates(store: &TrustStore) -> Result<Vec<Vec<u8>>, StoreError> {
 }
 
 fn http_options(settings: &StoreSettings) -> Result<ClientOptions, StoreError> {
-    // The container image has no system certificates, so `build` supplies the roots.
-    let options = ClientOptions::new()
-        .with_no_system_certificates(true)
-        .with_timeout(settings.request_timeout);
+    // The container image has no system certificates, so `build` supplies the roots. `Bucket`
+    // sets the deadlines.
+    let options = ClientOptions::new().with_no_system_certificates(true).with_timeout_disabled();
     let Some(endpoint) = &settings.endpoint else { return Ok(options) };
     let url = Url::parse(endpoint)
         .map_err(|error| StoreError::Invalid(format!("invalid endpoint {endpoint}: {error}")))?;
@@ -130,7 +131,7 @@ fn http_options(settings: &StoreSettings) -> Result<ClientOptions, StoreError> {
 }
 
 fn retry(settings: &StoreSettings) -> RetryConfig {
-    let retry_timeout = settings.request_timeout;
+    let retry_timeout = settings.request_timeout.max(RETRY_WINDOW);
     let mut backoff = BackoffConfig::default();
     if settings.url.provider == Provider::Gcs {
         backoff.init_backoff = GCS_WRITE_INTERVAL;
@@ -152,6 +153,12 @@ fn s3(settings: &StoreSettings, credentials: &Options, options: ClientOptions) -
     }
     if let Some(region) = &settings.region {
         builder = builder.with_region(region);
+    }
+    if settings.sends_checksums {
+        builder = builder.with_checksum_algorithm(Checksum::SHA256);
+    }
+    if let Some(key) = &settings.kms_key_id {
+        builder = builder.with_sse_kms_encryption(key);
     }
     builder = match &settings.endpoint {
         Some(endpoint) => builder.with_endpoint(endpoint),

@@ -29,6 +29,9 @@ pub(crate) fn convert(key: &str, error: &Error) -> StoreError {
         (Some(404), _) if !is_about_object => StoreError::Unavailable(format!(
             "{message}; check the endpoint, and that the bucket exists"
         )),
+        (Some(400), _) if code == Some("InvalidRequest") => StoreError::Unavailable(format!(
+            "{message}; with Object Lock, set barnabas.bucket.checksum.enable"
+        )),
         (Some(409), _) if !is_race => StoreError::Unavailable(message),
         (Some(401 | 403), _) => StoreError::Denied(message),
         (_, Error::NotFound { .. }) => StoreError::NotFound(key.to_owned()),

@@ -183,3 +183,18 @@ async fn trusts_a_private_ca_only_if_configured() {
     fs::write(settings.ca_file.insert(dir.path().join("ca.pem")), pair.cert.pem()).unwrap();
     assert_eq!(put(&settings).await, Ok(Version("tag".to_owned())));
 }
+
+#[tokio::test]
+async fn sends_checksum_and_kms_headers_only_if_configured() {
+    let mut server = Server::new(URLS[0]).await;
+    for is_set in [false, true] {
+        server.settings.sends_checksums = is_set;
+        server.settings.kms_key_id = is_set.then(|| "alias/k".to_owned());
+        let bucket = server.bucket();
+        let put = bucket.put("k", "".into(), Condition::None);
+        let (_, head) = tokio::join!(put, server.answer(200, ""));
+        for header in ["x-amz-checksum-sha256: ", "encryption: aws:kms", "kms-key-id: alias/k"] {
+            assert_eq!(head.contains(header), is_set, "{head}");
+        }
+    }
+}

@@ -78,8 +78,9 @@ impl Drop for CloudUpload {
         self.in_flight = None;
         let reply =
             self.request(|it, path, id| async move { it.abort_multipart(&path, &id).await });
+        let timeout = self.client.settings.request_timeout;
         self.client.runtime.spawn(async move {
-            if let Err(error) = reply.await {
+            if let Ok(Err(error)) = tokio::time::timeout(timeout, reply).await {
                 tracing::debug!(%error, "failed to abort a multipart upload");
             }
         });

@@ -58,6 +58,10 @@ pub struct StoreSettings {
     pub ca_file: Option<PathBuf>,
     /// The source of credentials.
     pub credentials: Credentials,
+    /// Whether uploads to S3 have a checksum header, as Object Lock requires.
+    pub sends_checksums: bool,
+    /// The key with which S3 encrypts uploads (SSE-KMS).
+    pub kms_key_id: Option<String>,
     /// The deadline of a request, including its retries.
     pub request_timeout: Duration,
 }
@@ -73,6 +77,8 @@ impl StoreSettings {
             account: None,
             ca_file: None,
             credentials: Credentials::None,
+            sends_checksums: false,
+            kms_key_id: None,
             request_timeout: Duration::from_secs(30),
         }
     }
@@ -95,6 +101,8 @@ impl StoreSettings {
             "a directory has no endpoint and no credentials: remove them"
         } else if provider == Provider::Azure && self.account.is_none() {
             "no storage account: set the account that has the container"
+        } else if provider != Provider::S3 && (self.sends_checksums || self.kms_key_id.is_some()) {
+            "checksums and the KMS key apply only to S3: remove them"
         } else if !self.region.iter().chain(&self.account).all(is_label) {
             "the region and the account may contain only letters, digits, - and _"
         } else if !self.endpoint.as_deref().is_none_or(is_endpoint) {

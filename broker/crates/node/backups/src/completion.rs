@@ -9,6 +9,7 @@ use barnabas_backup::{
 };
 use barnabas_metadata::Image;
 use barnabas_tiering::format;
+use barnabas_tiering::layout::{deleted_topic, deletions_prefix};
 
 use crate::error::Result;
 use crate::secrets;
@@ -23,11 +24,14 @@ pub(crate) async fn complete(
     image: &Arc<Image>,
     static_configs: &BTreeMap<String, String>,
 ) -> Result<()> {
+    backups.renew_claim(image).await?;
     let prefix = generation_prefix(backups.bucket.cluster_id(), running.generation);
     let secrets = secrets::upload(backups, &prefix, image).await?;
     let mut coverage = Coverage::default();
-    for key in &catalog.parts {
-        coverage.add(backups.reader.part(key).await?);
+    for (number, key) in catalog.parts.iter().enumerate() {
+        let mut part = backups.reader.part(key).await?;
+        catalog.positions.drop_late(number, &mut part, image);
+        coverage.add(part);
     }
     let topic_defaults = snapshot::topic_defaults(image, static_configs);
     let image = Arc::clone(image);
@@ -56,6 +60,24 @@ pub(crate) async fn complete(
         secrets,
     };
     catalog.complete(summary, deleted);
+    confirm_deletions(backups, catalog, &generation).await
+}
+
+/// Lets the retained topics expire that have a deletion marker, or that are backed up again.
+async fn confirm_deletions(
+    backups: &Backups,
+    catalog: &mut Catalog,
+    generation: &Generation,
+) -> Result<()> {
+    if catalog.deleted_topics.iter().any(|topic| topic.is_unconfirmed) {
+        let cluster_id = backups.bucket.cluster_id();
+        let markers = backups.bucket.reader().list(&deletions_prefix(cluster_id)).await?;
+        let deleted = markers.iter().filter_map(|it| deleted_topic(cluster_id, &it.key));
+        let known: BTreeSet<_> = deleted.chain(generation.topics.iter().map(|it| it.id)).collect();
+        for topic in &mut catalog.deleted_topics {
+            topic.is_unconfirmed &= !known.contains(&topic.id);
+        }
+    }
     Ok(())
 }
 
@@ -74,9 +96,9 @@ async fn retain_deleted(
     };
     let object = backups.put(prefix, "deleted.json", format::encode(&deleted)).await?;
     let now_ms = backups.clock().wall_ms();
-    Ok(deleted
-        .topics
-        .iter()
-        .map(|it| DeletedTopic::new(it, last, object.clone(), now_ms))
-        .collect())
+    let entry = |topic: &TopicBackup| DeletedTopic {
+        is_unconfirmed: topic.log_bytes() > 0,
+        ..DeletedTopic::new(topic, last, object.clone(), now_ms)
+    };
+    Ok(deleted.topics.iter().map(entry).collect())
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use barnabas_backup::{Catalog, Coverage, Phase, Running};
+use barnabas_backup::{Catalog, Coverage, Phase, Positions, Running};
 use barnabas_metadata::Image;
 
 use crate::completion::complete;
@@ -17,6 +17,7 @@ const NAMED_PARTITIONS: usize = 10;
 /// The progress of one phase. Another coordinator can rebuild it from the bucket.
 struct Progress {
     running: Running,
+    positions: Positions,
     /// The metadata at some time after the phase began.
     image: Arc<Image>,
     parts: BTreeSet<String>,
@@ -46,7 +47,9 @@ async fn step(
         return Ok(backups.poll());
     }
     let (mut catalog, condition) = backups.catalog().await?;
-    let known = slot.take().filter(|progress| Some(progress.running) == catalog.running);
+    let known = slot
+        .take()
+        .filter(|it| Some(it.running) == catalog.running && it.positions == catalog.positions);
     let Some(running) = catalog.running else {
         let idle = backups.idle(&catalog);
         if idle.is_zero() {
@@ -57,7 +60,7 @@ async fn step(
     };
     let progress = slot.insert(match known {
         Some(progress) => progress,
-        None => Progress::begin(running, metadata).await?,
+        None => Progress::begin(running, catalog.positions.clone(), metadata).await?,
     });
     match progress.advance(backups, metadata, &mut catalog).await {
         Ok(false) => return Ok(backups.poll()),
@@ -76,9 +79,19 @@ async fn step(
 }
 
 impl Progress {
-    async fn begin(running: Running, metadata: &dyn Metadata) -> Result<Self> {
+    async fn begin(
+        running: Running,
+        positions: Positions,
+        metadata: &dyn Metadata,
+    ) -> Result<Self> {
         let image = metadata.current_image().await.ok_or(BackupError::NoController)?;
-        Ok(Self { running, image, parts: BTreeSet::new(), coverage: Coverage::default() })
+        Ok(Self {
+            running,
+            positions,
+            image,
+            parts: BTreeSet::new(),
+            coverage: Coverage::default(),
+        })
     }
 
     /// Ends the phase in `catalog` if all its partitions are reported. Returns whether it did.
@@ -93,7 +106,15 @@ impl Progress {
             return Ok(false);
         }
         catalog.parts.extend(self.parts.iter().cloned());
-        if let Some(phase) = self.running.phase.next() {
+        if self.positions.are_running() {
+            catalog.positions.parts = Some(catalog.parts.len());
+        } else if let Some(phase) = self.running.phase.next() {
+            if phase == Phase::Data {
+                let positions = &mut catalog.positions;
+                positions.names.clone_from(&backups.settings.position_topics);
+                let exist = self.image.topics.iter().any(|topic| positions.includes(&topic.name));
+                positions.parts = (!exist).then_some(catalog.parts.len());
+            }
             catalog.running = Some(Running { phase, ..self.running });
         } else {
             let image = metadata.current_image().await.ok_or(BackupError::NoController)?;
@@ -117,7 +138,7 @@ impl Progress {
     /// The first partitions of the phase that lack a report and still exist in `latest`.
     fn missing(&self, latest: &Image) -> Vec<String> {
         let topics = self.image.topics.iter().filter(|topic| {
-            Phase::of(&topic.name) == Some(self.running.phase)
+            self.positions.is_due(self.running.phase, &topic.name)
                 && latest.topics.by_id(topic.id).is_some()
         });
         let names = topics.flat_map(|topic| {

@@ -39,6 +39,11 @@ pub(crate) enum BackupError {
     NotIndependent,
     #[error("no complete batch starts at offset {0}")]
     NoBatch(i64),
+    #[error(
+        "referenced objects are missing, such as {0}: check the bucket's lifecycle rules; the next \
+         backup uploads the records that brokers still have"
+    )]
+    Missing(String),
     #[error("{0}: {1}")]
     Partition(String, Box<BackupError>),
 }

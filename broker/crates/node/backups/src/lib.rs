@@ -2,6 +2,7 @@
 
 mod completion;
 mod coordinator;
+mod deletions;
 mod error;
 mod partition;
 mod round;
@@ -21,6 +22,7 @@ pub use service::{BackupSettings, Backups, Metadata};
 /// Spawns the tasks. The sweeper also runs if backups are disabled.
 pub fn start(tasks: &mut JoinSet<()>, backups: &Arc<Backups>, metadata: &Arc<dyn Metadata>) {
     tasks.spawn(inherit(sweeper::run(Arc::clone(backups), Arc::clone(metadata))));
+    tasks.spawn(inherit(deletions::run(Arc::clone(backups))));
     if backups.settings.enabled {
         tasks.spawn(inherit(coordinator::run(Arc::clone(backups), Arc::clone(metadata))));
         tasks.spawn(inherit(uploader::run(Arc::clone(backups))));

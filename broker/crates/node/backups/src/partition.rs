@@ -6,7 +6,7 @@ use std::sync::Arc;
 use barnabas_backup::{BackupPlan, BackupStep, Cut, PartitionBackup};
 use barnabas_partitions::{ReadKind, Replica};
 use barnabas_storage::{ExportRequest, Log, LogSlice};
-use barnabas_tiered_storage::{lineage, partition_id};
+use barnabas_tiered_storage::{lineage, partition_id, repair};
 use barnabas_tiering::{Committer, Manifest, RemoteSegment};
 
 use crate::error::{BackupError, Result};
@@ -19,6 +19,8 @@ const SEGMENT_BYTES: u64 = 256 << 20;
 pub(crate) struct PartitionUpload {
     pub replica: Arc<Replica>,
     pub generation: u64,
+    /// Whether to check that reused segments exist.
+    pub repairs: bool,
     /// The reusable segments, ascending. Uploads are added even if the attempt fails later.
     pub segments: Vec<RemoteSegment>,
 }
@@ -49,6 +51,9 @@ impl PartitionUpload {
         backups: &Backups,
         truncations: u64,
     ) -> Result<Option<PartitionBackup>> {
+        if self.repairs {
+            Box::pin(repair(&backups.bucket, &self.replica, &mut self.segments)).await?;
+        }
         let (replica, previous) = (Arc::clone(&self.replica), self.segments.clone());
         let is_tiered = replica.log.has_remote() || replica.log.config().local_retention.is_some();
         let manifest = if is_tiered {

@@ -1,6 +1,6 @@
 //! The state and the bucket access that the tasks share.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -17,9 +17,16 @@ use barnabas_runtime::{Clock, Unpoisoned, machine};
 use barnabas_storage::Disk;
 use barnabas_tiered_storage::{BucketError, ClusterBucket};
 use barnabas_tiering::format;
+use barnabas_wire::Uuid;
 use futures::future::BoxFuture;
+use tokio::sync::Notify;
 
 use crate::error::Result;
+
+/// Further deleted topics get no marker from this broker, and may be reported as unknown.
+const QUEUED_DELETIONS_MAX: usize = 100_000;
+/// The number of unknown topics that the status names.
+const NAMED_TOPICS_MAX: usize = 100;
 
 /// A broker's access to the cluster metadata.
 pub trait Metadata: Send + Sync {
@@ -47,6 +54,8 @@ pub struct BackupSettings {
     pub generations: usize,
     /// `barnabas.backup.deleted.topic.retention.ms`.
     pub deleted_topic_retention: Duration,
+    /// `barnabas.backup.position.topics`.
+    pub position_topics: Vec<String>,
     /// `barnabas.backup.key.file`.
     pub key_file: Option<PathBuf>,
     /// `barnabas.backup.secrets.dir`.
@@ -64,10 +73,13 @@ pub struct Backups {
     pub(crate) reader: BackupReader,
     pub(crate) partitions: Arc<Partitions>,
     pub(crate) disk: Arc<dyn Disk>,
+    /// The deleted topics whose markers are not written yet.
+    pub(crate) deletions: Mutex<VecDeque<Uuid>>,
+    pub(crate) deletion_queued: Notify,
     started_ms: i64,
     /// Has no errors, which are kept per task.
     status: Mutex<BackupStatus>,
-    errors: Mutex<[Option<String>; 3]>,
+    errors: Mutex<[Option<String>; 4]>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -75,6 +87,7 @@ pub(crate) enum Task {
     Uploader,
     Coordinator,
     Sweeper,
+    Deletions,
 }
 
 impl Backups {
@@ -91,6 +104,8 @@ impl Backups {
             started_ms: partitions.clock().wall_ms(),
             status: Mutex::new(BackupStatus { enabled: settings.enabled, ..Default::default() }),
             errors: Mutex::default(),
+            deletions: Mutex::default(),
+            deletion_queued: Notify::new(),
             node_id,
             settings,
             bucket,
@@ -101,14 +116,23 @@ impl Backups {
 
     /// The status, from memory.
     pub fn status(&self) -> BackupStatus {
-        let [uploader, coordinator, sweep_error] = self.errors.lock().unpoisoned().clone();
+        let [uploader, coordinator, sweeper, deletions] = self.errors.lock().unpoisoned().clone();
         // No task runs, and so none fails, while another cluster owns the prefix.
         let claim = match self.bucket.store() {
             Err(BucketError::Claim(error)) if self.settings.enabled => Some(error.to_string()),
             _ => None,
         };
-        let error = claim.or(uploader).or(coordinator);
+        let (error, sweep_error) = (claim.or(uploader).or(coordinator), sweeper.or(deletions));
         BackupStatus { error, sweep_error, ..self.status.lock().unpoisoned().clone() }
+    }
+
+    /// Allows the sweeper to delete a topic's objects. Call when the deletion is committed.
+    pub fn topic_deleted(&self, id: Uuid) {
+        let mut queue = self.deletions.lock().unpoisoned();
+        if queue.len() < QUEUED_DELETIONS_MAX {
+            queue.push_back(id);
+        }
+        self.deletion_queued.notify_one();
     }
 
     /// Updates the gauges. Call before each scrape.
@@ -157,7 +181,7 @@ impl Backups {
             _ => {}
         }
         let counter = match task {
-            Task::Sweeper => &self.metrics().sweep_errors,
+            Task::Sweeper | Task::Deletions => &self.metrics().sweep_errors,
             Task::Uploader | Task::Coordinator => &self.metrics().errors,
         };
         counter.inc_by(error.is_some().into());
@@ -167,6 +191,25 @@ impl Backups {
 
     pub(crate) fn set_waiting_for(&self, partitions: Vec<String>) {
         self.status.lock().unpoisoned().waiting_for = partitions;
+    }
+
+    pub(crate) fn set_unknown_topics(&self, ids: &[Uuid]) {
+        self.metrics().unknown_topics.set(i64::try_from(ids.len()).unwrap_or(i64::MAX));
+        let topics: Vec<_> = ids.iter().take(NAMED_TOPICS_MAX).map(Uuid::to_string).collect();
+        let mut status = self.status.lock().unpoisoned();
+        if !topics.is_empty() && status.unknown_topics != topics {
+            tracing::warn!(
+                ?topics,
+                "keeping the objects of unknown topics, whose deletion the bucket does not \
+                 record: restore them, or run `barnabas-broker purge-topic`"
+            );
+        }
+        status.unknown_topics = topics;
+    }
+
+    /// Verifies the claim, and writes it again if it is lost. Readers of backups start from it.
+    pub(crate) async fn renew_claim(&self, image: &Image) -> Result<()> {
+        Ok(self.bucket.claim(image, self.partitions.dirs()).await?)
     }
 
     pub(crate) async fn catalog(&self) -> Result<(Catalog, Condition)> {

@@ -1,11 +1,12 @@
 //! Deletes orphans. No other task deletes segments, manifests or backups.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use barnabas_backup::{Catalog, Orphans, Scan};
+use barnabas_backup::{Catalog, Orphans, Scan, Sweep};
 use barnabas_bugs::{Bug, is_seeded};
-use barnabas_metadata::Image;
+use barnabas_objects::{Bucket, StoreError};
 use barnabas_tiering::{Manifest, PartitionId};
 use futures::future::{join_all, try_join_all};
 
@@ -27,45 +28,101 @@ pub(crate) async fn run(backups: Arc<Backups>, metadata: Arc<dyn Metadata>) {
         } else {
             orphans = Orphans::default();
             backups.metrics().orphans.set(0);
+            backups.set_unknown_topics(&[]);
             Ok(false)
         };
-        has_swept = backups.report(Task::Sweeper, result) == Some(true);
+        has_swept = matches!(result, Ok(true) | Err(BackupError::Missing(_)));
+        backups.report(Task::Sweeper, result);
     }
 }
 
 /// Any read error ends the scan before it has an effect.
 async fn sweep(backups: &Backups, metadata: &dyn Metadata, orphans: &mut Orphans) -> Result<()> {
+    backups.renew_claim(&metadata.image()).await?;
     let mut scan = list(backups).await?;
     let mut image = metadata.image();
-    if scan.topics().any(|topic| image.topics.by_id(topic).is_none()) {
-        // A stale image also lacks new topics.
+    if scan.needs_current_image(|topic| image.topics.by_id(topic).is_some()) {
         image = metadata.current_image().await.ok_or(BackupError::NoController)?;
     }
     let manifests = scan.retain_topics(|topic| image.topics.by_id(topic).is_some());
     add_manifests(backups, &mut scan, &manifests).await?;
-    let catalog = catalog(backups, &image).await?;
-    for object in catalog.topic_lists() {
+    let catalog = catalog(backups).await?;
+    // A repair can only replace the objects of the manifests and of the latest generation.
+    let mut current = scan.take_unlisted();
+    let mut older = catalog.topic_lists();
+    if let Some(latest) = catalog.latest() {
+        scan.add_topics(&backups.reader.generation(latest).await?);
+        current.extend(scan.take_unlisted());
+        older.retain(|it| **it != latest.topics);
+    }
+    for object in older {
         scan.add_topics(&backups.reader.topics(object).await?);
     }
     let grace_ms = millis(backups.settings.orphan_grace);
     let sweep = orphans.sweep(scan, &catalog, backups.clock().monotonic_ms(), grace_ms);
     backups.metrics().orphans.set(i64::try_from(sweep.waiting).unwrap_or(i64::MAX));
-    for keys in sweep.delete.chunks(CONCURRENT_REQUESTS) {
-        let store = backups.bucket.store()?;
+    backups.set_unknown_topics(&sweep.unknown);
+    sweep.unmarked.iter().for_each(|topic| backups.topic_deleted(*topic));
+    let applied = apply(backups, &sweep).await;
+    let checked = check_exist(backups, current).await;
+    if backups.settings.enabled && matches!(checked, Err(BackupError::Missing(_))) {
+        request_repair(backups).await?;
+    }
+    checked?;
+    check_exist(backups, sweep.unlisted).await.and(applied)
+}
+
+/// Continues after a failure, such as that of a locked object, and returns the first one.
+async fn apply(backups: &Backups, sweep: &Sweep) -> Result<()> {
+    let (objects, mut outcome) = delete_all(backups.bucket.store()?, &sweep.delete).await;
+    if objects > 0 {
+        backups.metrics().deleted_objects.inc_by(objects);
+        tracing::info!(objects, "deleted unreferenced objects from the bucket");
+    }
+    for (partition, revision) in &sweep.bump {
+        let result = backups.bucket.bump_revision(*partition, *revision).await;
+        outcome = outcome.and(result.map_err(BackupError::from));
+    }
+    outcome
+}
+
+/// Returns the number of deleted objects and the first failure.
+async fn delete_all(store: &Bucket, keys: &[String]) -> (u64, Result<()>) {
+    let (mut deleted, mut outcome) = (0, Ok(()));
+    for keys in keys.chunks(CONCURRENT_REQUESTS) {
         let deletions: Vec<_> = keys.iter().map(|key| store.delete(key)).collect();
-        try_join_all(deletions).await?;
-        backups.metrics().deleted_objects.inc_by(keys.len() as u64);
+        for result in join_all(deletions).await {
+            deleted += u64::from(result.is_ok());
+            outcome = outcome.and(result.map_err(BackupError::from));
+        }
     }
-    if !sweep.delete.is_empty() {
-        tracing::info!(
-            objects = sweep.delete.len(),
-            "deleted unreferenced objects from the bucket"
-        );
-    }
-    for (partition, revision) in sweep.bump {
-        backups.bucket.bump_revision(partition, revision).await?;
+    (deleted, outcome)
+}
+
+async fn check_exist(backups: &Backups, keys: BTreeSet<String>) -> Result<()> {
+    for keys in Vec::from_iter(keys).chunks(CONCURRENT_REQUESTS) {
+        let reads: Vec<_> = keys.iter().map(|key| backups.bucket.reader().size(key)).collect();
+        try_join_all(reads).await.map_err(|error| match error {
+            StoreError::NotFound(key) => BackupError::Missing(key),
+            error => error.into(),
+        })?;
     }
     Ok(())
+}
+
+async fn request_repair(backups: &Backups) -> Result<()> {
+    loop {
+        let (mut catalog, condition) = backups.catalog().await?;
+        let next = catalog.last_started.saturating_add(1);
+        if catalog.needs_repair(next) {
+            return Ok(());
+        }
+        catalog.repair_from = next;
+        if backups.replace(catalog, condition).await? {
+            return Ok(());
+        }
+        tokio::time::sleep(backups.poll()).await;
+    }
 }
 
 async fn list(backups: &Backups) -> Result<Scan> {
@@ -99,17 +156,29 @@ async fn add_manifests(backups: &Backups, scan: &mut Scan, all: &[PartitionId]) 
     Ok(())
 }
 
-/// Reads the catalog. If backups are disabled, no coordinator ends a generation or applies
-/// retention, so this function does. The change takes effect in the next scan.
-async fn catalog(backups: &Backups, image: &Image) -> Result<Catalog> {
+/// Reads the catalog. If backups are disabled, nothing expires, and no coordinator ends a running
+/// generation, so this function does. The change takes effect in the next scan.
+async fn catalog(backups: &Backups) -> Result<Catalog> {
     let (catalog, condition) = backups.catalog().await?;
-    if !backups.settings.enabled {
-        let mut changed = catalog.clone();
-        changed.stop();
-        backups.expire(&mut changed, image);
-        if changed != catalog {
-            backups.replace(changed, condition).await?;
-        }
+    if !backups.settings.enabled && catalog.running.is_some() {
+        let mut stopped = catalog.clone();
+        stopped.stop();
+        backups.replace(stopped, condition).await?;
     }
     Ok(catalog)
+}
+
+#[cfg(test)]
+mod tests {
+    use barnabas_objects::MemoryStore;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn deletes_remaining_objects_after_failure() {
+        let store = Bucket::new(Arc::new(MemoryStore::default()), RETRY);
+        let mut keys: Vec<_> = (0..40).map(|number| number.to_string()).collect();
+        keys[0] = "invalid key".to_owned();
+        assert!(matches!(delete_all(&store, &keys).await, (39, Err(_))));
+    }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use barnabas_backup::{Catalog, Part, PartEntry, Phase, Running};
+use barnabas_backup::{Catalog, Part, PartEntry, Running};
 use barnabas_partitions::{PartitionKey, Replica};
 use barnabas_tiering::{RemoteSegment, format};
 use futures::StreamExt;
@@ -53,7 +53,7 @@ async fn step(backups: &Backups, slot: &mut Option<Uploads>) -> Result<Duration>
         Some(uploads) => Uploads { running, ..uploads },
         None => Uploads::begin(backups, &catalog, running).await?,
     });
-    let (part, failure) = uploads.upload_due(backups).await;
+    let (part, failure) = uploads.upload_due(backups, &catalog).await;
     if !part.entries.is_empty() {
         let prefix = running.parts_prefix(backups.bucket.cluster_id());
         let name = format!("broker-{}.json", backups.node_id);
@@ -91,9 +91,14 @@ impl Uploads {
     }
 
     /// Returns the finished partitions and the first failure.
-    async fn upload_due(&mut self, backups: &Backups) -> (Part, Option<BackupError>) {
+    async fn upload_due(
+        &mut self,
+        backups: &Backups,
+        catalog: &Catalog,
+    ) -> (Part, Option<BackupError>) {
         let started_ms = backups.clock().monotonic_ms();
         let mut due = backups.partitions.all();
+        due.retain(|replica| catalog.positions.is_due(self.running.phase, replica.topic()));
         due.retain(|replica| self.is_due(backups, replica, started_ms));
         due.sort_by_key(|replica| replica.key);
         let failures = |replica: &Arc<Replica>| *self.failures.get(&replica.key).unwrap_or(&0);
@@ -106,7 +111,8 @@ impl Uploads {
             {
                 let segments = self.segments.remove(&replica.key).unwrap_or_default();
                 let generation = self.running.generation;
-                let mut upload = PartitionUpload { replica, generation, segments };
+                let repairs = catalog.needs_repair(generation);
+                let mut upload = PartitionUpload { replica, generation, repairs, segments };
                 active.push(async move { (upload.run(backups).await, upload) });
             }
             let Some((result, upload)) = active.next().await else { return (part, failure) };
@@ -128,9 +134,7 @@ impl Uploads {
 
     fn is_due(&mut self, backups: &Backups, replica: &Replica, now_ms: i64) -> bool {
         let Some(epoch) = replica.leading_epoch() else { return false };
-        if Phase::of(replica.topic()) != Some(self.running.phase)
-            || self.reported.get(&replica.key) == Some(&epoch.0)
-        {
+        if self.reported.get(&replica.key) == Some(&epoch.0) {
             return false;
         }
         // The offsets of a transaction may be in the backup while its marker is still on the way

@@ -15,6 +15,7 @@ pub struct BackupMetrics {
     pub errors: IntCounter,
     pub uploaded_bytes: IntCounter,
     pub orphans: IntGauge,
+    pub unknown_topics: IntGauge,
     pub deleted_objects: IntCounter,
     pub sweep_errors: IntCounter,
 }
@@ -37,6 +38,10 @@ impl BackupMetrics {
                 "Bytes of record batches uploaded for backups.",
             ),
             orphans: gauge("barnabas_sweeper_orphans", "Unreferenced objects after the last scan."),
+            unknown_topics: gauge(
+                "barnabas_sweeper_unknown_topics",
+                "Absent topics without a recorded deletion, whose objects are kept.",
+            ),
             deleted_objects: counter("barnabas_sweeper_deleted_objects_total", "Deleted orphans."),
             sweep_errors: counter("barnabas_sweeper_errors_total", "Failed scans for orphans."),
         }

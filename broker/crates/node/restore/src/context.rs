@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicI64;
 
 use arc_swap::ArcSwap;
+use barnabas_backup::SelectionOptions;
 use barnabas_controller::{RestoreRequest, RestoreResponse};
 use barnabas_metadata::Image;
 use barnabas_partitions::Partitions;
@@ -34,6 +35,8 @@ pub struct RestoreContext {
     pub controller: Box<dyn ControllerAccess>,
     /// The disk that has the key file.
     pub disk: Arc<dyn Disk>,
+    /// Whether the cluster of an image places groups like release 0.1.0.
+    pub uses_legacy_placement: fn(&Image) -> bool,
     /// The settings of a cluster restore.
     pub source: SourceOptions,
 }
@@ -47,6 +50,10 @@ pub struct SourceOptions {
     pub key_file: Option<PathBuf>,
     /// The brokers to wait for; 0 for as many as the backup had.
     pub brokers: usize,
+    /// Changes to the backup's topics.
+    pub selection: SelectionOptions,
+    /// The keys of the `.log` objects whose loss the user accepts.
+    pub lost_objects: Vec<String>,
 }
 
 /// Requests to the active controller. A response is `None` if no controller is reachable.

@@ -47,7 +47,7 @@ pub(crate) async fn run(context: &RestoreContext, progress: &Progress) {
             continue;
         }
         if context.controller.active() == Some(context.node_id)
-            && let Err(error) = step(context, &image, &mut checks).await
+            && let Err(error) = step(context, progress, &image, &mut checks).await
         {
             progress.fail(error);
         }
@@ -57,12 +57,18 @@ pub(crate) async fn run(context: &RestoreContext, progress: &Progress) {
 
 async fn step(
     context: &RestoreContext,
+    progress: &Progress,
     image: &Image,
     checks: &mut Checks,
 ) -> Result<(), RestoreError> {
     match RestorePhase::of(image, &context.properties) {
         Some(RestorePhase::Pending | RestorePhase::Metadata) => {
-            write_metadata(context, Arc::new(source::cluster(context).await?)).await?;
+            let (backup, warning) = source::cluster(context).await?;
+            write_metadata(context, Arc::new(backup)).await?;
+            if let Some(warning) = warning {
+                tracing::warn!(%warning, "restored records are past their retention");
+                progress.warning.get_or_init(|| warning);
+            }
         }
         Some(RestorePhase::Held) if !holds_listeners(image, &context.properties) => {
             send(context, RestoreRequest::Advance(RestorePhase::Serving)).await?;

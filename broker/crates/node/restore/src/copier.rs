@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use barnabas_metadata::restore::RestorePhase;
 use barnabas_partitions::{PartitionKey, Replica};
+use barnabas_storage::{LogSlice, SliceIndex};
 use barnabas_tiered_storage::{BucketError, ClusterBucket, leads, partition_id};
 use barnabas_tiering::{Manifest, PartitionId, RemoteSegment};
 use futures::{StreamExt, stream};
@@ -16,10 +17,19 @@ use crate::progress::{Progress, ROUND_BYTES};
 /// Each copy holds one part of an upload in memory.
 const CONCURRENT_COPIES: usize = 4;
 
+/// The progress of one partition.
+#[derive(Clone, Copy, Default)]
+struct Cursor {
+    /// The leader epoch in which nothing was left to copy. Loading a partition again can add
+    /// references to the source.
+    done_in: Option<i32>,
+    /// The base offset of the last segment that failed. The older ones come before its retry.
+    failed_at: Option<i64>,
+}
+
 /// Runs until the restore has ended.
 pub(crate) async fn run(context: &RestoreContext, progress: &Progress) {
-    // By leader epoch, because loading a partition again can add references to the source.
-    let mut done = BTreeMap::new();
+    let mut cursors = BTreeMap::<PartitionKey, Cursor>::new();
     loop {
         let phase = RestorePhase::stored(&context.image.load());
         if phase >= Some(RestorePhase::Independent) {
@@ -31,12 +41,11 @@ pub(crate) async fn run(context: &RestoreContext, progress: &Progress) {
             continue;
         }
         let mut due = context.partitions.all();
-        due.retain(|replica| {
-            done.get(&replica.key).copied() != replica.leading_epoch().map(|it| it.0)
-        });
-        let copies = stream::iter(due).map(|replica| copy(context, progress, replica));
+        let cursor = |key| cursors.get(&key).copied().unwrap_or_default();
+        due.retain(|replica| cursor(replica.key).done_in != replica.leading_epoch().map(|it| it.0));
+        let copies = stream::iter(due).map(|it| copy(context, progress, cursor(it.key), it));
         let finished: Vec<_> = copies.buffer_unordered(CONCURRENT_COPIES).collect().await;
-        done.extend(finished.into_iter().flatten());
+        cursors.extend(finished.into_iter().flatten());
         sleep(progress.end_round()).await;
     }
 }
@@ -48,34 +57,36 @@ pub(crate) async fn foreign_manifest(
     previous: Option<&Manifest>,
 ) -> Result<Option<Manifest>, BucketError> {
     let manifest = bucket.manifest(id, previous).await?;
-    Ok(manifest.filter(|manifest| next_foreign(bucket, manifest).is_some()))
+    Ok(manifest.filter(|manifest| next_foreign(bucket, manifest, None).is_some()))
 }
 
-/// Returns the replica's key and epoch if it leads and nothing is left to copy.
+/// Returns the replica's key and new cursor if it leads.
 async fn copy(
     context: &RestoreContext,
     progress: &Progress,
+    mut cursor: Cursor,
     replica: Arc<Replica>,
-) -> Option<(PartitionKey, i32)> {
+) -> Option<(PartitionKey, Cursor)> {
     let epoch = replica.leading_epoch()?.0;
-    match copy_segments(&context.bucket, &replica, epoch).await {
-        Ok(true) => return Some((replica.key, epoch)),
+    match copy_segments(context, &replica, epoch, &mut cursor).await {
+        Ok(true) => cursor.done_in = Some(epoch),
         Ok(false) => progress.hurry(),
         Err(error) => {
             let (topic, partition) = (replica.topic(), replica.key.partition);
             progress.fail(format!("cannot copy {topic}-{partition}: {error}"));
         }
     }
-    None
+    Some((replica.key, cursor))
 }
 
 /// Copies one round's share, and returns whether that was all.
 async fn copy_segments(
-    bucket: &ClusterBucket,
+    context: &RestoreContext,
     replica: &Replica,
     epoch: i32,
+    cursor: &mut Cursor,
 ) -> Result<bool, BucketError> {
-    let id = partition_id(replica.key);
+    let (bucket, id) = (&context.bucket, partition_id(replica.key));
     // `edit` would create a manifest for a partition that has none.
     if foreign_manifest(bucket, id, None).await?.is_none() {
         return Ok(true);
@@ -85,8 +96,9 @@ async fn copy_segments(
         // Uploads of new segments get the manifest between two copies.
         let mut writer = bucket.edit(id, replica.topic(), epoch).await?;
         let mut next = writer.manifest().clone();
-        let Some(foreign) = next_foreign(bucket, &next) else { return Ok(true) };
-        let own = bucket.copy(foreign, id, next.next_committer()).await?;
+        let Some(foreign) = next_foreign(bucket, &next, cursor.failed_at) else { return Ok(true) };
+        let own = copy_segment(context, foreign, &next).await;
+        let own = own.inspect_err(|_| cursor.failed_at = Some(foreign.base_offset))?;
         copied += own.log_bytes;
         next.replace(own);
         writer.commit(next).await?;
@@ -94,7 +106,33 @@ async fn copy_segments(
     Ok(false)
 }
 
+/// A segment whose loss the user accepts becomes one without records, which readers skip.
+async fn copy_segment(
+    context: &RestoreContext,
+    segment: &RemoteSegment,
+    manifest: &Manifest,
+) -> Result<RemoteSegment, BucketError> {
+    let (bucket, id, committer) = (&context.bucket, manifest.id(), manifest.next_committer());
+    let is_given_up = context.source.lost_objects.contains(&segment.log_key());
+    match bucket.copy(segment, id, committer).await {
+        Err(error) if is_given_up && error.is_damage() => {
+            let index = SliceIndex { size: 0, chunks: Vec::new(), ..bucket.index(segment).await? };
+            let (topic, offsets) = (manifest.topic(), index.base_offset..index.end_offset);
+            tracing::warn!(topic, id.partition, ?offsets, %error, "skipping lost records");
+            let gap = LogSlice { ranges: Vec::new(), index, truncations: 0 };
+            bucket.upload(id, committer, &Arc::new(gap)).await
+        }
+        result => result,
+    }
+}
+
 /// The newest segment comes first, because retention may remove the oldest meanwhile.
-fn next_foreign<'a>(bucket: &ClusterBucket, manifest: &'a Manifest) -> Option<&'a RemoteSegment> {
-    manifest.segments().iter().rfind(|segment| segment.is_foreign(bucket.cluster_id()))
+fn next_foreign<'a>(
+    bucket: &ClusterBucket,
+    manifest: &'a Manifest,
+    failed_at: Option<i64>,
+) -> Option<&'a RemoteSegment> {
+    let foreign = || manifest.segments().iter().filter(|it| it.is_foreign(bucket.cluster_id()));
+    let older = failed_at.and_then(|offset| foreign().rfind(|it| it.base_offset < offset));
+    older.or_else(|| foreign().next_back())
 }

@@ -108,7 +108,7 @@ async fn read_backups(
                 Err(error) => progress.fail(error),
             }
         } else if let Some(pinned) = cluster.take() {
-            match source::pinned_topics(&context.bucket, &pinned).await {
+            match source::pinned_topics(&context.bucket, &pinned, image).await {
                 Ok(topics) => backups.extend(topics.into_iter().map(|topic| (topic.id, topic))),
                 Err(error) => progress.fail(error),
             }

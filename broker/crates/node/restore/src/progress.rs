@@ -1,7 +1,7 @@
 //! The pace and the current error of a task that works in rounds.
 
 use std::fmt::Display;
-use std::sync::Mutex;
+use std::sync::{Mutex, OnceLock};
 use std::time::Duration;
 
 use barnabas_runtime::Unpoisoned;
@@ -16,6 +16,8 @@ const RETRY_PAUSE: Duration = Duration::from_secs(1);
 pub(crate) struct Progress {
     state: Mutex<State>,
     metadata_changed: Notify,
+    /// What the task has found that does not delay it.
+    pub(crate) warning: OnceLock<String>,
 }
 
 #[derive(Debug, Default)]

@@ -2,10 +2,11 @@
 
 use std::sync::Arc;
 
-use barnabas_backup::{BackupKey, TopicBackup};
+use barnabas_backup::{BackupKey, Selection, TopicBackup};
 use barnabas_backup_store::BackupReader;
 use barnabas_controller::{RestoredCluster, RestoredTopic};
-use barnabas_metadata::restore::{ClusterRestore, TopicRestore};
+use barnabas_metadata::image::{Delta, Image};
+use barnabas_metadata::restore::{ClusterRestore, TopicRestore, legacy_placement_record};
 use barnabas_storage::disk::read_file;
 use barnabas_tiered_storage::ClusterBucket;
 
@@ -35,19 +36,28 @@ pub(crate) async fn pinned_topic(
     Ok(own_backups(bucket).topic(&id, Some(pinned.generation)).await?.1)
 }
 
-/// The segments of a restored cluster.
+/// The segments of a restored cluster, including the deleted topics that `image` has again.
 pub(crate) async fn pinned_topics(
     bucket: &ClusterBucket,
     pinned: &ClusterRestore,
+    image: &Image,
 ) -> Result<Vec<TopicBackup>, RestoreError> {
     let store = bucket.source().ok_or(RestoreError::NoSource)?;
     let reader = BackupReader::new(store, &pinned.source_cluster_id);
     let summary = reader.summary(Some(pinned.generation)).await?;
-    Ok(reader.generation(&summary).await?.topics)
+    let mut deleted = reader.catalog().await?.deleted_topics;
+    deleted.retain(|it| it.generation < pinned.generation && image.topics.by_id(it.id).is_some());
+    // A later entry for the same topic takes precedence.
+    let mut topics = reader.deleted_topics(&deleted).await?;
+    topics.extend(reader.generation(&summary).await?.topics);
+    Ok(topics)
 }
 
-/// The metadata of the pinned generation, or else of the configured one.
-pub(crate) async fn cluster(context: &RestoreContext) -> Result<RestoredCluster, RestoreError> {
+/// The metadata of the pinned generation, or else of the configured one, and the warning
+/// about its retention.
+pub(crate) async fn cluster(
+    context: &RestoreContext,
+) -> Result<(RestoredCluster, Option<String>), RestoreError> {
     let store = context.bucket.source().ok_or(RestoreError::NoSource)?;
     let reader = BackupReader::open(store).await?;
     // The cluster id of a segment selects the store that has it.
@@ -55,8 +65,10 @@ pub(crate) async fn cluster(context: &RestoreContext) -> Result<RestoredCluster,
         return Err(RestoreError::SameClusterId);
     }
     let pinned = ClusterRestore::of(&context.image.load()).map(|pinned| pinned.generation);
-    let summary = reader.summary(pinned.or(context.source.generation)).await?;
-    let warning = reader.catalog().await?.deleted_topics_warning(summary.generation);
+    let generation = pinned.or(context.source.generation);
+    let selection = reader.select(generation, &context.source.selection).await?;
+    let retention_warning = selection.retention_warning(context.partitions.clock().wall_ms());
+    let Selection { summary, topics, warning } = selection;
     let key = match context.source.key_file.clone() {
         Some(path) => {
             let disk = Arc::clone(&context.disk);
@@ -65,11 +77,18 @@ pub(crate) async fn cluster(context: &RestoreContext) -> Result<RestoredCluster,
         }
         None => None,
     };
-    let image = reader.image(&summary, key.as_ref()).await?;
+    let mut image = reader.image(&summary, key.as_ref()).await?;
+    // The placement follows from broker registrations, which are not restored.
+    if (context.uses_legacy_placement)(&image) {
+        let mut delta = Delta::new(&image);
+        let corrupt = |_| RestoreError::Corrupt(summary.metadata.key.clone());
+        delta.replay(&legacy_placement_record()).map_err(corrupt)?;
+        image = delta.finish(image.provenance).0;
+    }
     if key.is_none() && summary.secrets.is_some() {
         tracing::warn!("credentials are not restored: barnabas.restore.key.file is not set");
     }
-    let topics = reader.generation(&summary).await?.topics.iter().map(metadata_of).collect();
+    let topics = topics.iter().map(metadata_of).collect();
     let source = ClusterRestore {
         source_cluster_id: reader.cluster_id().to_owned(),
         generation: summary.generation,
@@ -80,14 +99,9 @@ pub(crate) async fn cluster(context: &RestoreContext) -> Result<RestoredCluster,
         0 => image.cluster.broker_count().max(1),
         configured => configured,
     };
-    Ok(RestoredCluster {
-        source,
-        image,
-        topics,
-        topic_defaults: summary.topic_defaults,
-        brokers,
-        warning,
-    })
+    let topic_defaults = summary.topic_defaults;
+    let cluster = RestoredCluster { source, image, topics, topic_defaults, brokers, warning };
+    Ok((cluster, retention_warning))
 }
 
 fn own_backups(bucket: &ClusterBucket) -> BackupReader {

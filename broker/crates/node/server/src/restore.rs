@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use barnabas_controller::{RestoreRequest, RestoreResponse};
+use barnabas_coordinators::GroupCoordinator;
 use barnabas_restore::{ControllerAccess, RestoreContext, Restorer, SourceOptions};
 use barnabas_runtime::Machine;
 use barnabas_tiered_storage::ClusterBucket;
@@ -24,6 +25,8 @@ pub(crate) fn restorer(
         generation: config.generation,
         key_file: config.key_file.clone(),
         brokers: config.brokers,
+        selection: config.selection.clone(),
+        lost_objects: config.lost_objects.clone(),
     });
     Arc::new(Restorer::new(RestoreContext {
         node_id: node.cluster.identity.node_id,
@@ -34,6 +37,7 @@ pub(crate) fn restorer(
         bucket: Arc::clone(bucket),
         controller: Box::new(node.cluster.controller.clone()),
         disk: Arc::clone(&machine.disk),
+        uses_legacy_placement: GroupCoordinator::uses_legacy_placement,
         source: source.unwrap_or_default(),
     }))
 }

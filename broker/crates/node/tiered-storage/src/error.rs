@@ -31,6 +31,15 @@ pub enum BucketError {
 }
 
 impl BucketError {
+    /// Whether an object is missing or corrupt, so that a retry cannot help.
+    pub fn is_damage(&self) -> bool {
+        matches!(
+            self,
+            Self::Store(StoreError::NotFound(_))
+                | Self::Format { source: FormatError::Corrupt(_), .. }
+        )
+    }
+
     pub(crate) fn corrupt(key: &str, cause: impl Display) -> Self {
         Self::Format { key: key.to_owned(), source: FormatError::Corrupt(cause.to_string()) }
     }

@@ -122,7 +122,7 @@ impl TieredStorage {
         loop {
             let image = self.image.load_full();
             let current = Some(fingerprint(&image));
-            if current == claimed {
+            if current == claimed && self.bucket.store().is_ok() {
                 drop(image);
                 sleep(self.interval()).await;
             } else if let Err(error) = self.bucket.claim(&image, self.partitions.dirs()).await {

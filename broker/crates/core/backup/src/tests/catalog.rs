@@ -1,7 +1,7 @@
 use barnabas_tiering::format;
 
 use super::{segment, summary, topic};
-use crate::{Catalog, DeletedTopic, Generation, Retention};
+use crate::{Catalog, DeletedTopic, Generation, Retention, Selection};
 
 #[test]
 fn deleted_topic_outlives_its_generation_until_retention() {
@@ -66,10 +66,47 @@ fn warns_of_topics_deleted_before_restored_generation() {
     assert_eq!(catalog.deleted_topics_warning(1), None);
     let expired = catalog.deleted_topics_warning(2).unwrap();
     assert!(
-        expired.contains("topic restore`: orders (last in generation 1, expired)"),
+        expired.contains("deleted.topics: orders (last in generation 1, expired)"),
         "{expired}"
     );
     let kept = catalog.deleted_topics_warning(3).unwrap();
     assert!(kept.contains("empty volumes: orders (last in generation 2), orders"), "{kept}");
     assert!(kept.contains("and 2 more"), "{kept}");
+}
+
+#[test]
+fn keeps_topic_whose_deletion_is_unconfirmed() {
+    let entry = DeletedTopic::new(&topic(vec![]), &summary(1, 0), summary(9, 0).topics, 0);
+    let mut catalog = Catalog::default();
+    catalog.complete(summary(2, 0), vec![DeletedTopic { is_unconfirmed: true, ..entry }]);
+    catalog.expire(Retention { generations: 1, deleted_topic_ms: 1 }, &[].into(), 10);
+    assert_eq!(catalog.deleted_topics.len(), 1);
+}
+
+#[test]
+fn selects_latest_deleted_topic_whose_name_is_free() {
+    let deleted =
+        |last| DeletedTopic::new(&topic(vec![]), &summary(last, 0), summary(9, 0).topics, 0);
+    let take = |topics, wanted: &str| {
+        let mut catalog = Catalog::default();
+        catalog.deleted_topics.extend([1, 2, 3].map(deleted));
+        let selection = Selection { summary: summary(3, 0), topics, warning: None };
+        selection.take_deleted(&mut catalog, &[wanted.to_owned()])
+    };
+    assert_eq!(take(vec![], "*"), Ok(vec![deleted(2)]));
+    assert_eq!(take(vec![], "orders"), Ok(vec![deleted(2)]));
+    assert_eq!(take(vec![topic(vec![])], "*"), Ok(vec![]));
+    assert_eq!(take(vec![], "typo"), Err("typo".to_owned()));
+}
+
+#[test]
+fn warns_of_expired_records_until_retention_is_raised() {
+    let topics = vec![topic(vec![segment(0..5)])];
+    let mut selection = Selection { summary: summary(1, 0), topics, warning: None };
+    selection.summary.topic_defaults.insert("retention.ms".into(), "100".into());
+    selection.raise_retention(50);
+    assert_eq!(selection.retention_warning(100), None);
+    assert!(selection.retention_warning(101).unwrap().contains("orders"));
+    selection.raise_retention(-1);
+    assert_eq!(selection.retention_warning(i64::MAX), None);
 }

@@ -6,7 +6,7 @@ use barnabas_metadata::record::{
 
 use super::PARTITION;
 use crate::snapshot::{decode_image, encode_metadata, seal_credentials};
-use crate::{BackupKey, Coverage, Files, Part, PartEntry, PartitionBackup};
+use crate::{BackupKey, Coverage, Files, Part, PartEntry, PartitionBackup, Phase, Positions};
 use crate::{seal_files, unseal_files};
 
 /// A topic with two partitions in leader epoch 3, a user, and public and secret configs.
@@ -115,5 +115,18 @@ fn never_backs_up_restored_partition_as_empty() {
     coverage.add(part(10_000, 80));
     for loaded in [1, 2] {
         assert!(coverage.assemble(&restoring_image(loaded)).topics.is_empty());
+    }
+}
+
+#[test]
+fn copies_positions_first_and_ignores_their_later_reports() {
+    let mut positions = Positions { names: vec!["order".to_owned()], parts: None };
+    assert!(positions.is_due(Phase::Data, "orders") && !positions.is_due(Phase::Data, "rows"));
+    positions.parts = Some(1);
+    assert!(positions.is_due(Phase::Data, "rows"));
+    for (number, entries) in [(0, 1), (1, 0)] {
+        let mut part = part(4, 9);
+        positions.drop_late(number, &mut part, &image());
+        assert_eq!(part.entries.len(), entries);
     }
 }

@@ -31,7 +31,7 @@ fn uploads_only_new_records() {
 #[test]
 fn drops_expired_segments() {
     let previous = [segment(0..50), segment(50..100)];
-    assert_eq!(steps(&cut(60..100), &[], &previous), [Reuse(segment(50..100))]);
+    assert_eq!(steps(&cut(50..100), &[], &previous), [Reuse(segment(50..100))]);
     assert!(steps(&cut(100..100), &[], &previous).is_empty());
 }
 
@@ -79,4 +79,13 @@ fn merging_bounds_segments_and_uploads() {
         assert!(segments.len() <= 10, "{segments:?}");
     }
     assert!(uploaded <= 6 * 1024, "{uploaded}");
+}
+
+#[test]
+fn replaces_segment_with_deleted_records_once() {
+    let (previous, rest) = ([segment(0..50), segment(50..100)], Reuse(segment(50..100)));
+    assert_eq!(steps(&cut(10..100), &[], &previous), [Upload(10..50), rest]);
+    assert_eq!(steps(&cut(10..50), &[], &[segment(10..50)]), [Reuse(segment(10..50))]);
+    let remote = Cut { local_start_offset: 50, ..cut(10..50) };
+    assert_eq!(steps(&remote, &[], &previous), [Reuse(segment(0..50))]);
 }

@@ -1,7 +1,8 @@
 use barnabas_tiering::Manifest;
+use barnabas_tiering::layout::deletion_key;
 
 use super::{CLUSTER, PARTITION, segment, summary, topic};
-use crate::{Catalog, Generation, Orphans, Scan, Sweep, catalog_key};
+use crate::{Catalog, DeletedTopic, Generation, Orphans, Scan, Sweep, catalog_key};
 
 const GRACE_MS: i64 = 10;
 
@@ -44,6 +45,10 @@ impl Fixture {
     }
 }
 
+fn marker() -> String {
+    deletion_key(CLUSTER, PARTITION.topic_id)
+}
+
 #[test]
 fn deletes_trimmed_segment_after_grace() {
     let mut bucket = Fixture::new();
@@ -61,7 +66,7 @@ fn fences_pending_upload_before_deleting_it() {
     assert!(bucket.sweep(0).bump.is_empty());
     assert_eq!(
         bucket.sweep(50),
-        Sweep { delete: vec![], bump: [(PARTITION, 0)].into(), waiting: 1 }
+        Sweep { bump: [(PARTITION, 0)].into(), waiting: 1, ..Sweep::default() }
     );
     bucket.manifest.next_revision(CLUSTER, 0);
     assert!(bucket.deleted(&[100]).is_empty());
@@ -82,6 +87,7 @@ fn waits_only_for_generation_that_ran_at_first_scan() {
 #[test]
 fn keeps_backed_up_segments_of_deleted_topic() {
     let mut bucket = Fixture { topic_exists: false, ..Fixture::new() };
+    bucket.keys.push(marker());
     bucket.backup.topics.push(topic(vec![segment(0..5)]));
     assert_eq!(bucket.deleted(&[0, 10]), [PARTITION.manifest_key(CLUSTER)]);
     bucket.backup.topics.clear();
@@ -126,4 +132,40 @@ fn keeps_segments_that_outdated_manifest_lacks() {
     assert!(bucket.deleted(&[0, 1000]).is_empty());
     bucket.manifest.set_outdated(false);
     assert_eq!(bucket.deleted(&[2000, 3000]), [segment(0..5).log_key()]);
+}
+
+#[test]
+fn keeps_unknown_topic_until_marked_and_deletes_marker_last() {
+    let mut bucket = Fixture { topic_exists: false, ..Fixture::new() };
+    assert_eq!(bucket.sweep(0), Sweep::default());
+    assert_eq!(bucket.sweep(50), Sweep { unknown: vec![PARTITION.topic_id], ..Sweep::default() });
+    bucket.keys.push(marker());
+    assert_eq!(bucket.deleted(&[60, 70]), bucket.keys[..2]);
+    bucket.keys.drain(..2);
+    assert_eq!(bucket.deleted(&[80, 90]), [marker()]);
+}
+
+#[test]
+fn deletes_only_marker_of_existing_topic() {
+    let mut bucket = Fixture::new();
+    bucket.keys.push(marker());
+    assert_eq!(bucket.deleted(&[0, 10]), [marker()]);
+}
+
+#[test]
+fn marks_only_deletions_that_catalog_confirms() {
+    let mut bucket = Fixture { topic_exists: false, ..Fixture::new() };
+    let entry = DeletedTopic::new(&topic(vec![]), &summary(1, 0), summary(1, 0).topics, 0);
+    bucket.catalog.deleted_topics.push(entry);
+    assert_eq!(bucket.sweep(0).unmarked, [PARTITION.topic_id]);
+    bucket.catalog.deleted_topics[0].is_unconfirmed = true;
+    assert_eq!(bucket.sweep(0).unmarked, []);
+}
+
+#[test]
+fn finds_references_without_object() {
+    let mut bucket = Fixture::new();
+    bucket.manifest.append(segment(0..5)).unwrap();
+    bucket.backup.topics.push(topic(vec![segment(0..5)]));
+    assert_eq!(bucket.sweep(0).unlisted, [segment(0..5).index_key()].into());
 }

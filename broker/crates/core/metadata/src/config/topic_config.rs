@@ -72,6 +72,8 @@ pub struct TopicConfig {
 pub struct TieringConfig {
     /// The node's `remote.log.storage.system.enable`.
     pub is_available: bool,
+    /// Whether the node has `barnabas.bucket.url`.
+    pub has_bucket: bool,
     /// `remote.log.copy.disable`.
     pub is_copy_disabled: bool,
     /// `remote.log.delete.on.disable`.
@@ -268,6 +270,11 @@ impl Source<'_> {
         let system = self.layers.value("remote.log.storage.system.enable");
         TieringConfig {
             is_available: system == Some(Value::Boolean(true)),
+            has_bucket: self
+                .layers
+                .file
+                .get("barnabas.bucket.url")
+                .is_some_and(|url| !url.trim().is_empty()),
             is_copy_disabled: self.boolean("remote.log.copy.disable"),
             deletes_on_disable: self.boolean("remote.log.delete.on.disable"),
             local_retention_bytes: bytes,

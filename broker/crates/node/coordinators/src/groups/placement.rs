@@ -16,6 +16,12 @@ use crate::load::{BATCH_MAX_BYTES, LoadError, for_each_batch};
 const INITIAL_SCAN: i64 = 1_000;
 
 impl GroupCoordinator {
+    /// Whether the cluster of `image` places groups like release 0.1.0.
+    #[must_use]
+    pub fn uses_legacy_placement(image: &Image) -> bool {
+        cluster_placement(image) == Placement::Masked
+    }
+
     /// The [`Placement::FEATURE`] level inferred from the local logs. Without evidence, keeps the
     /// legacy scheme if the cluster uses it, since other brokers may hold affected groups.
     pub async fn placement_level(&self, image: &Image) -> i16 {

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use barnabas_backups::BackupSettings;
 use barnabas_objects::{Credentials, StoreError, StoreSettings};
+use barnabas_restore::SelectionOptions;
 
 use super::error::SettingsError;
 use super::settings::Settings;
@@ -38,6 +39,10 @@ pub struct RestoreConfig {
     pub key_file: Option<PathBuf>,
     /// The brokers to wait for; 0 for as many as the backup had.
     pub brokers: usize,
+    /// Changes to the backup's topics.
+    pub selection: SelectionOptions,
+    /// The keys of the `.log` objects whose loss the user accepts.
+    pub lost_objects: Vec<String>,
     /// Whether client listeners stay closed after the restore until they are released.
     pub hold_listeners: bool,
 }
@@ -103,6 +108,7 @@ fn backup(settings: &Settings) -> Result<BackupSettings, SettingsError> {
         interval: duration(settings, "barnabas.backup.interval.ms")?,
         generations: settings.number("barnabas.backup.generations")?,
         deleted_topic_retention: duration(settings, "barnabas.backup.deleted.topic.retention.ms")?,
+        position_topics: settings.list("barnabas.backup.position.topics")?,
         key_file: text(settings, "barnabas.backup.key.file")?.map(PathBuf::from),
         secrets_dir: text(settings, "barnabas.backup.secrets.dir")?.map(PathBuf::from),
         orphan_grace: duration(settings, "barnabas.bucket.orphan.grace.ms")?,
@@ -116,6 +122,11 @@ fn restore(settings: &Settings) -> Result<Option<RestoreConfig>, SettingsError> 
         generation: u64::try_from(settings.integer("barnabas.restore.generation")?).ok(),
         key_file: text(settings, "barnabas.restore.key.file")?.map(PathBuf::from),
         brokers: settings.number("barnabas.restore.brokers")?,
+        selection: SelectionOptions {
+            deleted_topics: settings.list("barnabas.restore.deleted.topics")?,
+            min_retention_ms: settings.integer("barnabas.restore.min.retention.ms")?,
+        },
+        lost_objects: settings.list("barnabas.restore.lost.objects")?,
         hold_listeners: settings.boolean("barnabas.restore.hold.listeners")?,
     }))
 }
@@ -133,6 +144,9 @@ fn store(settings: &Settings, names: &StoreNames) -> Result<Option<StoreSettings
             return Err(SettingsError::invalid(names.workload_identity, reason));
         }
     };
+    // The source is never written.
+    let is_own = names.url == OWN.url;
+    let kms_key_id = text(settings, "barnabas.bucket.kms.key.id")?.filter(|_| is_own);
     let store = StoreSettings {
         url: url.parse().map_err(invalid)?,
         endpoint: text(settings, names.endpoint)?.map(|it| it.trim_end_matches('/').to_owned()),
@@ -140,6 +154,8 @@ fn store(settings: &Settings, names: &StoreNames) -> Result<Option<StoreSettings
         account: text(settings, names.account)?.map(str::to_owned),
         ca_file: text(settings, names.ca_file)?.map(PathBuf::from),
         credentials,
+        sends_checksums: is_own && settings.boolean("barnabas.bucket.checksum.enable")?,
+        kms_key_id: kms_key_id.map(str::to_owned),
         request_timeout: duration(settings, "barnabas.bucket.request.timeout.ms")?,
     };
     store.check().map_err(invalid)?;
@@ -184,6 +200,7 @@ mod tests {
         for (words, expected) in [
             ("backup.enable=true", "needs a bucket"),
             ("restore.url=file:///a", "needs a bucket"),
+            ("bucket.url=file:///a bucket.kms.key.id=k", "only to S3"),
             ("bucket.url=s3://b", "no credentials"),
             ("bucket.url=s3://id:hunter2@b", "expected s3://"),
             ("bucket.url=az://b bucket.credentials.dir=/keys", "no storage account"),

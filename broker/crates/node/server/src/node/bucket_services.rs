@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use barnabas_backups::Backups;
-use barnabas_metadata::image::ImageChanges;
+use barnabas_metadata::image::{ImageChanges, TopicChange};
 use barnabas_restore::{ListenerGate, Restorer};
 use barnabas_tiered_storage::{ClusterBucket, TieredStorage};
 
@@ -40,6 +40,11 @@ impl BucketServices {
             && affects_topics
         {
             tiered_storage.metadata_changed();
+        }
+        for change in changes.topics.values() {
+            if let (Some(backups), TopicChange::Removed(topic)) = (&self.backups, change) {
+                backups.topic_deleted(topic.id);
+            }
         }
         // Fencing a broker passes its loads to other replicas.
         if let Some(restorer) = &self.restorer

@@ -7,7 +7,7 @@ use barnabas_records::BatchOptions;
 use super::broker::{Broker, KEY, simulate};
 use super::store::Fault;
 use super::{tiered, wait};
-use crate::partition_id;
+use crate::{partition_id, repair};
 
 #[test]
 fn empty_leader_rejects_clients_until_it_has_read_manifest() {
@@ -114,6 +114,26 @@ fn stalls_on_outdated_manifest_until_it_is_replaced() {
         wait(31).await;
         assert_eq!(broker.extent().await, (0, 7, 7));
         assert_eq!(broker.service.status().stalled_partitions, 0);
+    });
+}
+
+#[test]
+fn uploads_lost_segment_again_while_it_is_local() {
+    simulate(|store| async move {
+        let broker = tiered(&store).await;
+        broker.set("local.retention.bytes", "-2").await;
+        broker.produce(2);
+        wait(31).await;
+        let old = broker.manifest().await.segments().to_vec();
+        for lost in &old[4..6] {
+            store.delete(&lost.log_key()).await.unwrap();
+        }
+        let mut backup = old.clone();
+        repair(&broker.bucket, &broker.replica(), &mut backup).await.unwrap();
+        let mut new = broker.manifest().await.segments().to_vec();
+        let copy = new.remove(5);
+        assert_eq!((new, copy.log_crc), (backup, old[5].log_crc));
+        store.get(&copy.log_key()).await.unwrap();
     });
 }
 

@@ -4,6 +4,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use barnabas_backup::{BackupStatus, status};
+use barnabas_server::http::HttpServer;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
@@ -13,6 +15,7 @@ use crate::client::{Consumer, Ledger, Router, create_topics, read_all, write_ent
 use crate::cluster::Cluster;
 use crate::compaction;
 use crate::history::{Partition, ViolationKind};
+use crate::host::Host;
 use crate::nemesis::Nemesis;
 use crate::observer::{Finding, Observer, tiers, view_of_batches};
 use crate::store::AuditedBucket;
@@ -109,13 +112,26 @@ impl Run<'_> {
         // have to go, and all unreferenced segments.
         let old: BTreeSet<String> = self.bucket(|bucket| bucket.orphans());
         let image = Arc::clone(observer.newest());
-        let orphan = |_: &Cluster| {
+        let orphan = |cluster: &Cluster| {
+            self.purge_unknown_topics(cluster);
             let mut orphans = self.bucket(|bucket| bucket.orphans()).into_iter();
             let orphan = orphans.find(|key| old.contains(key) || !key.contains("/backups/"));
             let finding = orphan.map(|key| (ViolationKind::Orphan, format!("{key} is not swept")));
             finding.or_else(|| self.bucket(|bucket| tiers::find_obsolete_manifest(&image, bucket)))
         };
         self.await_none(cluster, nemesis, observer, orphan).await
+    }
+
+    /// A deletion gets no marker if all brokers stop before they can write one. Brokers must then
+    /// report the topic, so that a user can purge it.
+    fn purge_unknown_topics(&self, cluster: &Cluster) {
+        for node in cluster.hosts.iter().filter_map(Host::node) {
+            let text = node.status(status::PATH).unwrap_or_default();
+            let status: BackupStatus = serde_json::from_str(&text).unwrap_or_default();
+            for topic in status.unknown_topics.iter().filter_map(|id| id.parse().ok()) {
+                self.bucket(|bucket| bucket.purge(&node.cluster.identity.cluster_id, topic));
+            }
+        }
     }
 
     /// Waits until `problem` finds nothing. On timeout, reports its finding and returns `false`.

@@ -9,10 +9,11 @@ use barnabas_objects::{
     Condition, MemoryStore, Object, ObjectStore, Page, Reply, StoreError, Version,
 };
 use barnabas_records::{Batches, RecordBatch};
-use barnabas_tiering::layout::CLAIM_KEY;
+use barnabas_tiering::layout::{CLAIM_KEY, deleted_topic, deletion_key};
 use barnabas_tiering::{
     Manifest, ManifestRoot, ObjectId, ObjectKind, PartitionId, RemoteSegment, format,
 };
+use barnabas_wire::Uuid;
 use bytes::Bytes;
 use futures::FutureExt;
 
@@ -32,6 +33,8 @@ pub struct AuditedBucket {
     references: BTreeMap<String, BTreeSet<String>>,
     manifests: BTreeMap<PartitionId, Manifest>,
     highest_ends: BTreeMap<PartitionId, i64>,
+    /// The topics that have ever had a deletion marker.
+    marked: BTreeSet<Uuid>,
     catalog: Catalog,
     /// What was acknowledged when the running generation started.
     recovery_point: RecoveryPoint,
@@ -69,6 +72,7 @@ impl AuditedBucket {
             references: BTreeMap::new(),
             manifests: BTreeMap::new(),
             highest_ends: BTreeMap::new(),
+            marked: BTreeSet::new(),
             catalog: Catalog::default(),
             recovery_point: RecoveryPoint::default(),
             latest: None,
@@ -121,15 +125,21 @@ impl AuditedBucket {
         self.latest.as_ref()
     }
 
-    /// The keys of all objects that nothing references.
+    /// The keys of all objects that nothing references, except deletion markers.
     #[must_use]
     pub fn orphans(&self) -> BTreeSet<String> {
         let mut keys: BTreeSet<String> = self.objects.snapshot().into_keys().collect();
         keys.remove(CLAIM_KEY);
+        keys.retain(|key| deleted_topic(cluster_of(key), key).is_none());
         for key in self.references.keys().chain(self.references.values().flatten()) {
             keys.remove(key);
         }
         keys
+    }
+
+    /// Records the deletion of a topic, like `barnabas-broker purge-topic`.
+    pub fn purge(&mut self, cluster_id: &str, topic: Uuid) {
+        let _ = self.put(&deletion_key(cluster_id, topic), &Bytes::new(), Condition::None);
     }
 
     /// The batches of a partition's backup.
@@ -170,6 +180,7 @@ impl AuditedBucket {
         self.check_writable(key);
         let previous = self.get(key).ok().map(|object| object.bytes);
         let version = ready(self.objects.put(key, bytes.clone(), condition))?;
+        self.marked.extend(deleted_topic(cluster_of(key), key));
         if previous.as_ref() == Some(bytes) {
             return Ok(version);
         }
@@ -277,10 +288,12 @@ impl AuditedBucket {
         roots.map(|(root, _)| root).find(|root| !self.is_obsolete(root))
     }
 
-    /// Whether `root` is the manifest of a topic that may be deleted.
+    /// Whether `root` is the manifest of a topic whose deletion was requested and recorded.
     fn is_obsolete(&self, root: &str) -> bool {
         let id = PartitionId::from_manifest_key(cluster_of(root), root);
-        id.is_some_and(|id| self.history.may_be_deleted(id.topic_id))
+        id.is_some_and(|id| {
+            self.history.may_be_deleted(id.topic_id) && self.marked.contains(&id.topic_id)
+        })
     }
 
     fn check_writable(&self, key: &str) {

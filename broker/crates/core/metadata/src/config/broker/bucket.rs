@@ -47,6 +47,14 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
          Not a config of Apache Kafka.",
     )
     .internal(),
+    def(
+        "barnabas.backup.position.topics",
+        ConfigType::List,
+        "offset,.checkpoints.internal",
+        "Parts of the names of the topics that hold the positions of source connectors, which a \
+         backup copies before other topics. Not a config of Apache Kafka.",
+    )
+    .internal(),
     null(
         "barnabas.backup.secrets.dir",
         ConfigType::String,
@@ -74,6 +82,14 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
     )
     .at_least(1 << 20)
     .internal(),
+    def(
+        "barnabas.bucket.checksum.enable",
+        ConfigType::Boolean,
+        "false",
+        "Whether uploads to S3 have a SHA-256 checksum header, which Object Lock requires. Not a \
+         config of Apache Kafka.",
+    )
+    .internal(),
     null(
         "barnabas.bucket.credentials.dir",
         ConfigType::String,
@@ -86,6 +102,13 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         ConfigType::String,
         "URL of the service that has the bucket, if it is not the provider's default. Not a \
          config of Apache Kafka.",
+    )
+    .internal(),
+    null(
+        "barnabas.bucket.kms.key.id",
+        ConfigType::String,
+        "Id or ARN of the key with which S3 encrypts uploads (SSE-KMS). Not a config of Apache \
+         Kafka.",
     )
     .internal(),
     def(
@@ -156,6 +179,14 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
          restart. Not a config of Apache Kafka.",
     )
     .internal(),
+    def(
+        "barnabas.restore.deleted.topics",
+        ConfigType::List,
+        "",
+        "Names of the topics that are restored although they were deleted before the backup, or \
+         `*` for all. Not a config of Apache Kafka.",
+    )
+    .internal(),
     null(
         "barnabas.restore.endpoint",
         ConfigType::String,
@@ -186,6 +217,23 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "File with the key that decrypts the credentials in the backup. Not a config of Apache \
          Kafka.",
     )
+    .internal(),
+    def(
+        "barnabas.restore.lost.objects",
+        ConfigType::List,
+        "",
+        "Keys of missing or corrupt `.log` objects in the restore source whose records are given \
+         up. Not a config of Apache Kafka.",
+    )
+    .internal(),
+    def(
+        "barnabas.restore.min.retention.ms",
+        ConfigType::Long,
+        "0",
+        "Restored topics with a lower `retention.ms` get this value; -1 = unlimited. Not a config \
+         of Apache Kafka.",
+    )
+    .at_least(-1)
     .internal(),
     null(
         "barnabas.restore.region",

@@ -1,0 +1,93 @@
+//! The topics of a cluster restore, and their retention.
+
+use std::collections::BTreeSet;
+
+use barnabas_metadata::image::is_internal;
+
+use crate::catalog::{Catalog, DeletedTopic, GenerationSummary, NAMED_TOPICS_MAX};
+use crate::generation::TopicBackup;
+
+const RETENTION: &str = "retention.ms";
+
+/// How a restored cluster differs from its generation.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct SelectionOptions {
+    /// `barnabas.restore.deleted.topics`: names, or `*` for all.
+    pub deleted_topics: Vec<String>,
+    /// `barnabas.restore.min.retention.ms`.
+    pub min_retention_ms: i64,
+}
+
+/// What a cluster restore creates.
+#[derive(Debug)]
+pub struct Selection {
+    /// The generation.
+    pub summary: GenerationSummary,
+    /// The topics, with the configs that they get.
+    pub topics: Vec<TopicBackup>,
+    /// Names the deleted topics that are left out.
+    pub warning: Option<String>,
+}
+
+impl Selection {
+    /// Removes and returns the `wanted` topics that were deleted before the generation. Of topics
+    /// with the same name, only the latest is restored.
+    ///
+    /// # Errors
+    ///
+    /// Returns a wanted name that no topic has.
+    pub fn take_deleted(
+        &self,
+        catalog: &mut Catalog,
+        wanted: &[String],
+    ) -> Result<Vec<DeletedTopic>, String> {
+        let mut names: BTreeSet<_> = self.topics.iter().map(|it| it.name.clone()).collect();
+        let is_taken = |topic: &mut DeletedTopic| {
+            topic.generation < self.summary.generation
+                && wanted.iter().any(|it| it == "*" || *it == topic.name)
+                && names.insert(topic.name.clone())
+        };
+        catalog.deleted_topics.reverse();
+        let taken = catalog.deleted_topics.extract_if(.., is_taken).collect();
+        catalog.deleted_topics.reverse();
+        wanted.iter().find(|it| *it != "*" && !names.contains(*it)).cloned().map_or(Ok(taken), Err)
+    }
+
+    /// Raises each topic's retention time to at least `ms`; -1 is unlimited.
+    pub fn raise_retention(&mut self, ms: i64) {
+        for topic in &mut self.topics {
+            if retention_ms(&self.summary, topic).is_some_and(|old| ms < 0 || old < ms) {
+                topic.configs.insert(RETENTION.to_owned(), ms.to_string());
+            }
+        }
+    }
+
+    /// Names the topics that have a segment past their retention time.
+    pub fn retention_warning(&self, now_ms: i64) -> Option<String> {
+        let expiring = self.topics.iter().filter(|topic| {
+            retention_ms(&self.summary, topic).is_some_and(|ms| {
+                let expired = 0..now_ms.saturating_sub(ms);
+                topic.segments().any(|it| expired.contains(&it.max_timestamp_ms))
+            })
+        });
+        let mut names: Vec<_> = expiring.map(|topic| topic.name.as_str()).collect();
+        let count = names.len();
+        names.truncate(NAMED_TOPICS_MAX);
+        (count > 0).then(|| {
+            format!(
+                "records past their retention are deleted when clients are admitted; to keep them, \
+                 raise retention.ms while the restore is held, or restore with \
+                 barnabas.restore.min.retention.ms: {} ({count} in all)",
+                names.join(", ")
+            )
+        })
+    }
+}
+
+/// The age at which the source deletes the topic's records, if any.
+fn retention_ms(summary: &GenerationSummary, topic: &TopicBackup) -> Option<i64> {
+    let config = |name: &str| topic.configs.get(name).or(summary.topic_defaults.get(name));
+    let deletes = config("cleanup.policy").is_none_or(|policy| policy.contains("delete"));
+    let ms = config(RETENTION)?.trim().parse().ok()?;
+    (deletes && ms >= 0 && !is_internal(&topic.name)).then_some(ms)
+}
