@@ -366,6 +366,7 @@ fn node(
         absent_dirs: absent,
         replica_lag_time_max_ms: settings.number("replica.lag.time.max.ms")?,
         fetch_session_slots: settings.number("max.incremental.fetch.session.cache.slots")?,
+        inter_broker_listener: config.inter_broker_listener_name.clone(),
         dialer: dialer(&config.inter_broker_listener_name, config.sasl.to_brokers.as_ref()),
     });
     let authorizer: Arc<dyn Authorizer> = match &config.access {

@@ -21,6 +21,7 @@ use std::time::Duration;
 use barnabas_bugs::{Bug, is_seeded};
 use barnabas_client::Peers;
 use barnabas_metadata::Image;
+use barnabas_partitions::follower::ReplicaSettings;
 use barnabas_partitions::{PartitionKey, Partitions, Replica};
 use barnabas_runtime::{Unpoisoned, machine};
 use barnabas_shares::{
@@ -34,6 +35,7 @@ use self::dead_letters::DeadLetterWriter;
 use self::leading::LedSharePartition;
 use self::rules::Defaults;
 use crate::Persister;
+use crate::brokers::Brokers;
 use crate::properties::Properties;
 
 /// The backoff after a share partition fails to load.
@@ -70,13 +72,14 @@ impl SharePartitions {
         partitions: Arc<Partitions>,
         persister: Arc<Persister>,
         peers: Peers,
+        settings: ReplicaSettings,
     ) -> Self {
         let sessions = Properties::new(properties).size("group.share.max.share.sessions");
         Self {
             partitions,
             persister,
             defaults: Defaults::new(properties),
-            dead_letters: DeadLetterWriter::new(node_id, properties, peers),
+            dead_letters: DeadLetterWriter::new(Brokers { node_id, peers, settings }, properties),
             image: RwLock::default(),
             led: Mutex::default(),
             sessions: Mutex::new(ShareSessions::new(sessions)),

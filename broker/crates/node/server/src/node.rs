@@ -84,6 +84,8 @@ pub struct NodeParts {
     pub replica_lag_time_max_ms: i64,
     /// `max.incremental.fetch.session.cache.slots`.
     pub fetch_session_slots: usize,
+    /// The listener of other brokers that `dialer` is configured for.
+    pub inter_broker_listener: String,
     /// Opens connections to other brokers.
     pub dialer: Arc<dyn Dialer>,
 }
@@ -94,7 +96,7 @@ impl Node {
     pub fn new(parts: NodeParts) -> Self {
         let NodeParts { identity, clock, limits, properties, dirs, .. } = parts;
         let metrics = Arc::new(Metrics::new());
-        let replication = ReplicaSettings::new(&properties);
+        let replication = ReplicaSettings::new(&properties, parts.inter_broker_listener);
         let client_id = format!("broker-{}", identity.node_id);
         let partitions = Partitions::new(
             Config {

@@ -36,14 +36,15 @@ pub struct ReplicaSettings {
     /// The longest time for which stalled appends postpone follower checks. Leaves a broker with a
     /// hung disk time to ask for fencing.
     pub stall_credit_max_ms: i64,
-    /// `inter.broker.listener.name`.
-    listener: Option<String>,
+    /// The inter-broker listener.
+    listener: String,
 }
 
 impl ReplicaSettings {
-    /// Reads the settings from validated properties.
+    /// Reads the settings from validated properties. `listener` is the resolved inter-broker
+    /// listener, for which the dialer is configured.
     #[must_use]
-    pub fn new(properties: &BTreeMap<String, String>) -> Self {
+    pub fn new(properties: &BTreeMap<String, String>, listener: String) -> Self {
         let none = ResourceConfigs::new();
         let layers = Layers { broker: &none, default_broker: &none, file: properties };
         let number = |name| match layers.value(name) {
@@ -62,7 +63,7 @@ impl ReplicaSettings {
             socket_timeout_ms: explicit("replica.socket.timeout.ms"),
             rack_aware: properties.get("replica.selector.class").is_some_and(|c| c == RACK_AWARE),
             stall_credit_max_ms: (3 * number("broker.session.timeout.ms")).max(STALL_CREDIT_MIN_MS),
-            listener: properties.get("inter.broker.listener.name").cloned(),
+            listener,
         }
     }
 
@@ -76,9 +77,6 @@ impl ReplicaSettings {
     /// The inter-broker endpoint of `broker`.
     #[must_use]
     pub fn endpoint<'a>(&self, broker: &'a BrokerImage) -> Option<&'a BrokerEndpoint> {
-        match &self.listener {
-            Some(listener) => broker.endpoint(listener),
-            None => broker.endpoint("PLAINTEXT").or_else(|| broker.endpoints.first()),
-        }
+        broker.endpoint(&self.listener)
     }
 }

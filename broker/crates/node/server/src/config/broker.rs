@@ -50,7 +50,7 @@ pub struct BrokerConfig {
     pub controller_endpoints: Vec<AdvertisedListener>,
     /// `controller.listener.names`.
     pub controller_listener_names: Vec<String>,
-    /// `inter.broker.listener.name`.
+    /// `inter.broker.listener.name`, or the listener that `security.inter.broker.protocol` selects.
     pub inter_broker_listener_name: String,
     /// `controller.quorum.*`.
     pub quorum: Quorum,

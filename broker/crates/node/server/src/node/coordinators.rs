@@ -55,6 +55,7 @@ impl Coordinators {
             Arc::clone(partitions),
             Arc::clone(&persister),
             peers("dead-letters"),
+            replication.clone(),
         );
         let transactions = TransactionCoordinator::new(
             node_id,

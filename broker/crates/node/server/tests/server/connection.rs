@@ -398,3 +398,20 @@ async fn applies_per_ip_limit_to_clients_on_inter_broker_listener() {
         open.push(peer);
     }
 }
+
+#[tokio::test]
+async fn reaches_brokers_only_on_resolved_inter_broker_listener() {
+    let mut broker = crate::support::records::broker(2, "host", 9092);
+    let mut tls = broker.end_points[0].clone();
+    (tls.name, tls.port) = ("SSL".into(), 9094);
+    broker.end_points.push(tls);
+    let mut delta =
+        barnabas_metadata::image::Delta::new(&Arc::new(barnabas_metadata::Image::default()));
+    delta.replay(&broker.into()).unwrap();
+    let (image, _) = delta.finish(Default::default());
+    for (listener, port) in [("SSL", Some(9094)), ("OTHER", None)] {
+        let node = Node::new(NodeParts { inter_broker_listener: listener.to_owned(), ..parts() });
+        let endpoint = node.replicas.replication.endpoint(image.cluster.broker(2).unwrap());
+        assert_eq!(endpoint.map(|it| it.port), port);
+    }
+}

@@ -42,6 +42,7 @@ pub(crate) fn parts() -> NodeParts {
         absent_dirs: Vec::new(),
         replica_lag_time_max_ms: 30_000,
         fetch_session_slots: 10,
+        inter_broker_listener: "PLAINTEXT".to_owned(),
         dialer: Arc::new(TcpDialer),
     }
 }

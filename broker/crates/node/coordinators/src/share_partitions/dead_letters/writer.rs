@@ -3,11 +3,9 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use barnabas_client::Peers;
 use barnabas_metadata::config::{DeadLetterConfig, TopicConfig};
 use barnabas_metadata::live::key;
 use barnabas_metadata::{Image, LiveConfig};
-use barnabas_partitions::follower::ReplicaSettings;
 use barnabas_partitions::{PartitionError, Partitions, Replica};
 use barnabas_shares::DeadLetter;
 use barnabas_wire::api::create_topics::{CreatableTopic, CreatableTopicConfig};
@@ -55,9 +53,9 @@ struct Target {
 }
 
 impl DeadLetterWriter {
-    pub(crate) fn new(node_id: i32, properties: &BTreeMap<String, String>, peers: Peers) -> Self {
+    pub(crate) fn new(brokers: Brokers, properties: &BTreeMap<String, String>) -> Self {
         Self {
-            brokers: Brokers { node_id, peers, settings: ReplicaSettings::new(properties) },
+            brokers,
             configs: LiveConfig::new(Arc::new(properties.clone())),
             writes: Semaphore::new(WRITES_MAX),
         }
