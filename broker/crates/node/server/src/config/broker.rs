@@ -23,7 +23,7 @@ use super::roles::Roles;
 use super::sasl::{SaslConfig, SaslRequirements};
 use super::settings::Settings;
 use super::telemetry::collector;
-use super::voter::{Voter, parse_servers, parse_voters};
+use super::voter::{Voter, parse_servers, parse_voters, routable_voter};
 use crate::telemetry::CollectorSettings;
 
 /// An effectively infinite timeout that does not overflow a clock: a century.
@@ -46,7 +46,8 @@ pub struct BrokerConfig {
     pub listeners: Vec<Listener>,
     /// `advertised.listeners`, without controller listeners.
     pub advertised: Vec<AdvertisedListener>,
-    /// Controller listener endpoints: the advertised address, or else the bind address.
+    /// Controller listener endpoints: the advertised address, or else the bind address. The node's
+    /// entry in `controller.quorum.voters` replaces a wildcard.
     pub controller_endpoints: Vec<AdvertisedListener>,
     /// `controller.listener.names`.
     pub controller_listener_names: Vec<String>,
@@ -113,7 +114,7 @@ impl BrokerConfig {
             Some(dir) => PathBuf::from(dir),
             None => log_dirs.first().cloned().unwrap_or_default(),
         };
-        let config = Self {
+        let mut config = Self {
             node_id,
             roles,
             rack: settings.text("broker.rack")?.map(str::to_owned),
@@ -142,7 +143,20 @@ impl BrokerConfig {
             settings: Arc::new(settings),
         };
         config.check_hold()?;
+        config.advertise_voter_address();
         Ok(config)
+    }
+
+    /// Other nodes may be unable to resolve the machine's name, so a static voter that listens on a
+    /// wildcard advertises its configured address (`effectiveAdvertisedControllerListeners`).
+    fn advertise_voter_address(&mut self) {
+        let Some(voter) = routable_voter(&self.quorum.voters, self.node_id) else { return };
+        let listener = self.controller_listener_names.first();
+        for endpoint in &mut self.controller_endpoints {
+            if endpoint.host.is_empty() && Some(&endpoint.name) == listener {
+                (endpoint.host, endpoint.port) = (voter.host.clone(), voter.port);
+            }
+        }
     }
 
     /// On the inter-broker listener, only an authorizer can tell clients from brokers.

@@ -379,3 +379,25 @@ fn validates_http_api_listeners() {
         assert!(error.contains(expected), "{error}");
     }
 }
+
+#[test]
+fn wildcard_voter_advertises_its_configured_address() {
+    for (bound, voters, advertised, expected) in [
+        ("", "2@b:2,1@a:1", "", ("a", 1)),
+        ("0.0.0.0", "1@a:1", "", ("a", 1)),
+        ("", "1@localhost:1,2@127.0.0.1:2", "", ("localhost", 1)),
+        ("", "1@a:1", ",CONTROLLER://given:7", ("given", 7)),
+        ("bound", "1@a:1", "", ("bound", 9093)),
+        ("", "1@localhost:1", "", ("", 9093)),
+        ("", "1@localhost:1,2@b:2", "", ("", 9093)),
+        ("", "1@0.0.0.0:1,2@b:2", "", ("", 9093)),
+    ] {
+        let extra = format!(
+            "listeners=PLAINTEXT://:9092,CONTROLLER://{bound}:9093\n\
+             advertised.listeners=PLAINTEXT://a:9092{advertised}\n\
+             controller.quorum.voters={voters}"
+        );
+        let endpoint = config(&extra).unwrap().controller_endpoints.remove(0);
+        assert_eq!((endpoint.host.as_str(), endpoint.port), expected, "{extra}");
+    }
+}

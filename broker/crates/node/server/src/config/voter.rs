@@ -1,5 +1,7 @@
 //! `controller.quorum.voters` and `controller.quorum.bootstrap.servers`.
 
+use std::net::IpAddr;
+
 use super::error::SettingsError;
 use super::settings::Settings;
 
@@ -32,6 +34,18 @@ pub fn parse_voters(settings: &Settings) -> Result<Vec<Voter>, SettingsError> {
         voters.push(voter);
     }
     Ok(voters)
+}
+
+/// The entry of `node_id`, if other nodes can use its address. A loopback address qualifies only if
+/// several voters show that the cluster runs on one machine.
+pub(super) fn routable_voter(voters: &[Voter], node_id: i32) -> Option<&Voter> {
+    let ip = |voter: &Voter| voter.host.parse::<IpAddr>();
+    let is_loopback =
+        |voter: &Voter| voter.host == "localhost" || ip(voter).is_ok_and(|ip| ip.is_loopback());
+    let is_one_machine = voters.len() > 1 && voters.iter().all(is_loopback);
+    let own = voters.iter().find(|voter| voter.id == node_id)?;
+    let is_wildcard = ip(own).is_ok_and(|ip| ip.is_unspecified());
+    (!is_wildcard && (is_one_machine || !is_loopback(own))).then_some(own)
 }
 
 /// Parses `host:port` addresses of `controller.quorum.bootstrap.servers`.
