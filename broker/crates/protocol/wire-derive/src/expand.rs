@@ -113,9 +113,10 @@ fn read_value(field: &MessageField) -> TokenStream {
         let text = quote!(::barnabas_wire::read_text(decoder, version)?);
         (quote!(#text.ok_or(::barnabas_wire::DecodeError::Null)?), text)
     } else {
+        let read = if field.tag.is_some() { quote!(read_tagged) } else { quote!(read_nullable) };
         (
             quote!(<#ty as ::barnabas_wire::Value>::read(decoder, version)?),
-            quote!(<#ty as ::barnabas_wire::Nullable>::read_nullable(decoder, version)?),
+            quote!(<#ty as ::barnabas_wire::Nullable>::#read(decoder, version)?),
         )
     };
     let Some(nullable) = field.nullable else {

@@ -36,6 +36,15 @@ pub trait Nullable: Value {
     /// Fails if the input is malformed.
     fn read_nullable(d: &mut Decoder, version: Version) -> Result<Option<Self>, DecodeError>;
 
+    /// Reads a value or null from a tagged field.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the input is malformed.
+    fn read_tagged(d: &mut Decoder, version: Version) -> Result<Option<Self>, DecodeError> {
+        Self::read_nullable(d, version)
+    }
+
     /// Appends a value or null.
     ///
     /// # Errors
@@ -48,7 +57,8 @@ pub trait Nullable: Value {
     ) -> Result<(), EncodeError>;
 }
 
-/// A derived struct. A nullable struct is preceded by a byte: -1 for null, 1 otherwise.
+/// A derived struct. A nullable struct is preceded by a byte: -1 for null, 1 otherwise. In a tagged
+/// field, Kafka marks null with 0.
 pub trait Struct: Value {}
 
 impl<T: Struct> Nullable for T {
@@ -57,6 +67,10 @@ impl<T: Struct> Nullable for T {
             return Ok(None);
         }
         T::read(d, version).map(Some)
+    }
+
+    fn read_tagged(d: &mut Decoder, version: Version) -> Result<Option<Self>, DecodeError> {
+        (d.uvarint()? > 0).then(|| T::read(d, version)).transpose()
     }
 
     fn write_nullable(

@@ -66,6 +66,14 @@ fn member_matches_kafka_bytes() {
 }
 
 #[test]
+fn reads_explicit_null_and_writes_what_earlier_releases_read() {
+    let (key, fields) = ("0005 0001 67 0001 6d", "0000 00 00 0263 032f68 02 0274 01 00000006 00");
+    let read = decode(bytes(key), Some(bytes(&format!("{fields} 01 00 01 00")))).unwrap();
+    let Decoded::Consumer { record, .. } = read else { panic!("{read:?}") };
+    check(&record, key, &format!("{fields} 00"));
+}
+
+#[test]
 fn assignments_match_kafka_bytes() {
     let target = Partitions::from([(TOPIC, [0, 1].into())]);
     let topic = "07070707070707070707070707070707";
