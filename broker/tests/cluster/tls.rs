@@ -107,6 +107,13 @@ fn rejects_invalid_dynamic_tls_configs() {
     // Two of the nodes forward to the active controller.
     for id in 0..3 {
         let mut client = nodes.client(id);
+        let (other, name) = ((id + 1) % 3, "listener.name.controller.ssl.keystore.location");
+        for (code, message) in set_by_both_apis(&mut client, other, name, &missing) {
+            assert_eq!(code, ErrorCode::INVALID_REQUEST, "{message:?}");
+        }
+        for (code, message) in set_by_both_apis(&mut client, other, "max.connections", "1000") {
+            assert_eq!(code, ErrorCode::NONE, "{message:?}");
+        }
         for (name, value, expected) in cases {
             let name = format!("listener.name.controller.{name}");
             for (code, message) in set_by_both_apis(&mut client, id, &name, value) {

@@ -7,7 +7,7 @@ use barnabas_wire::api::alter_configs::{
 
 use super::config_resource::alter;
 use super::registry_topic::take_policy_changes;
-use super::tls_change::{ConfigChange, take_rejected};
+use super::tls_change::{ConfigChange, take_misdirected, take_rejected};
 use crate::api::RequestContext;
 use crate::api::forward::forward;
 use crate::api::resource_error::ResourceError;
@@ -21,6 +21,7 @@ pub(crate) async fn handle(
     mut request: AlterConfigsRequest,
 ) -> AlterConfigsResponse {
     let mut rejected = take_policy_changes(ctx, &mut request.resources, id, change);
+    rejected.extend(take_misdirected(cluster, ctx, &mut request.resources, id, change));
     rejected.extend(take_rejected(cluster, security, ctx, &mut request.resources, id, change));
     let mut response = AlterConfigsResponse::default();
     if !request.resources.is_empty() {

@@ -12,7 +12,7 @@ use barnabas_wire::api::incremental_alter_configs::{
 use super::broker_loggers::{self, BROKER_LOGGER};
 use super::config_resource::{alter, authorize};
 use super::registry_topic::take_policy_changes;
-use super::tls_change::{ConfigChange, take_rejected};
+use super::tls_change::{ConfigChange, take_misdirected, take_rejected};
 use crate::access::Operation;
 use crate::api::RequestContext;
 use crate::api::forward::forward;
@@ -31,6 +31,7 @@ pub(crate) async fn handle(
     let (loggers, mut resources): (Vec<_>, Vec<_>) =
         resources.into_iter().partition(|resource| resource.resource_type == BROKER_LOGGER);
     let mut rejected = take_policy_changes(ctx, &mut resources, id, change);
+    rejected.extend(take_misdirected(cluster, ctx, &mut resources, id, change));
     rejected.extend(take_rejected(cluster, security, ctx, &mut resources, id, change));
     let mut response = IncrementalAlterConfigsResponse::default();
     if !resources.is_empty() {

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use barnabas_metadata::LiveConfig;
 use barnabas_metadata::config::{self, AlterOp, Scope, split_listener_prefix};
 use barnabas_metadata::image::{ConfigResourceType, ResourceConfigs};
+use barnabas_net::ListenerRole;
 use barnabas_runtime::machine;
 use barnabas_wire::ErrorCode;
 
@@ -47,6 +48,39 @@ pub(super) fn take_rejected<R>(
     let message = validate(cluster, security, &change(&resources[index])).err()?;
     // Apache Kafka uses this code, not INVALID_CONFIG (KAFKA-13609).
     Some((resources.remove(index), ResourceError::new(ErrorCode::INVALID_REQUEST, message)))
+}
+
+/// Removes the resources that set TLS configs of other nodes, which this broker cannot validate.
+/// Deletions pass, so that a node that is down can be repaired.
+pub(super) fn take_misdirected<R>(
+    cluster: &ClusterState,
+    ctx: &RequestContext,
+    resources: &mut Vec<R>,
+    id: fn(&R) -> (i8, &str),
+    change: fn(&R) -> ConfigChange<'_>,
+) -> Vec<(R, ResourceError)> {
+    // Controllers receive what brokers have validated, and report denials.
+    if ctx.connection.role == ListenerRole::Controller
+        || !ctx.allows_unaudited(Operation::AlterConfigs, Resource::Cluster)
+    {
+        return Vec::new();
+    }
+    let node_id = cluster.identity.node_id.to_string();
+    let sets_tls = |&(name, op, _): &Edit<'_>| {
+        let bare = split_listener_prefix(name).map_or(name, |prefix| prefix.name);
+        bare.starts_with("ssl.") && op != Some(AlterOp::Delete)
+    };
+    let taken = resources.extract_if(.., |resource| {
+        let (kind, name) = id(resource);
+        kind == ConfigResourceType::Broker.value()
+            && !["", &node_id].contains(&name)
+            && change(resource).edits.iter().any(sets_tls)
+    });
+    let message = format!(
+        "broker {node_id} cannot validate the ssl.* configs of another node: send the request to \
+         that node"
+    );
+    taken.map(|it| (it, ResourceError::new(ErrorCode::INVALID_REQUEST, message.clone()))).collect()
 }
 
 fn validate(
