@@ -20,7 +20,7 @@ use crate::outbox::Outbox;
 use crate::pace::{ReadProgress, contended_timeout};
 use crate::{
     BadRequest, CompletedRequest, ConnectionContext, Connections, Limits, Pending, RequestMemory,
-    Service, Session,
+    RequestOrder, Service, Session,
 };
 
 /// How long requests keep running after their connection has closed: twice the time for which a
@@ -136,6 +136,8 @@ struct Connection<S> {
     is_paused: bool,
     /// Memory of the request that paused the connection.
     paused_grant: Option<MemoryGrant>,
+    /// The order of the latest request.
+    last_order: RequestOrder,
     end_of_input: bool,
     draining: bool,
     /// A request that expects no response has failed, so later requests get no response.
@@ -143,8 +145,12 @@ struct Connection<S> {
 }
 
 enum RequestSlot {
-    /// Starts on reaching the head of the queue. The second field is the frame size in bytes.
-    Deferred(Pending, usize),
+    /// Starts on reaching the head of the queue.
+    Deferred {
+        pending: Pending,
+        outlives: bool,
+        frame_bytes: usize,
+    },
     /// The flag is the result of [`Session::outlives_connection`].
     Running(Pending, bool),
     Done(CompletedRequest),
@@ -165,7 +171,7 @@ impl RequestSlot {
     /// Memory held, in bytes.
     fn memory(&self) -> usize {
         match self {
-            Self::Deferred(_, frame_bytes) => *frame_bytes,
+            Self::Deferred { frame_bytes, .. } => *frame_bytes,
             Self::Running(..) => 0,
             Self::Done(completed) => completed.memory(),
         }
@@ -209,6 +215,7 @@ impl<S: Stream> Connection<S> {
             muted_until: None,
             is_paused: false,
             paused_grant: None,
+            last_order: RequestOrder::Concurrent,
             end_of_input: false,
             draining: false,
             is_closing: false,
@@ -256,7 +263,7 @@ impl<S: Stream> Connection<S> {
             if before != self.outbox.sent() {
                 self.active = Instant::now();
             }
-            let is_due = matches!(self.requests.front(), Some(RequestSlot::Deferred(..)));
+            let is_due = matches!(self.requests.front(), Some(RequestSlot::Deferred { .. }));
             if (is_due && self.may_start_deferred()) || (self.may_start() && self.input.has_frame())
             {
                 // The write freed capacity for more buffered requests.
@@ -338,8 +345,7 @@ impl<S: Stream> Connection<S> {
     }
 
     /// Starts all fully received requests. Each is polled once before the next starts, which
-    /// preserves the client's order. Only a [deferred request](Session::waits_for_earlier) can be
-    /// overtaken.
+    /// preserves the client's order. Only [`RequestOrder::AfterEarlier`] can be overtaken.
     fn start_requests(&mut self, cx: &mut Context<'_>) -> Result<(), CloseReason> {
         while self.may_start() {
             let Some(frame) = self.input.next_frame()? else { break };
@@ -350,7 +356,8 @@ impl<S: Stream> Connection<S> {
                 self.input.release();
             }
             let frame_bytes = frame.len();
-            let is_deferred = self.is_busy() && self.session.waits_for_earlier(&frame);
+            self.last_order = self.session.order(&frame);
+            let is_deferred = self.last_order != RequestOrder::Concurrent && self.is_busy();
             let outlives = self.session.outlives_connection(&frame);
             let pending = self.session.start(frame)?;
             let max_frame = self.limits.max_frame_bytes.min(self.session.max_frame_bytes());
@@ -361,7 +368,7 @@ impl<S: Stream> Connection<S> {
                 self.grant = MemoryGrant::new(memory);
             }
             let slot = if is_deferred {
-                RequestSlot::Deferred(pending, frame_bytes)
+                RequestSlot::Deferred { pending, outlives, frame_bytes }
             } else {
                 let (slot, is_paused) =
                     backpressure::detect(|| RequestSlot::start(pending, outlives, cx));
@@ -387,10 +394,10 @@ impl<S: Stream> Connection<S> {
         while let Some(slot) = self.requests.pop_front() {
             match slot {
                 RequestSlot::Done(completed) => self.send(completed)?,
-                RequestSlot::Deferred(pending, _) if self.may_start_deferred() => {
-                    self.requests.push_front(RequestSlot::start(pending, false, cx)?);
+                RequestSlot::Deferred { pending, outlives, .. } if self.may_start_deferred() => {
+                    self.requests.push_front(RequestSlot::start(pending, outlives, cx)?);
                 }
-                RequestSlot::Deferred(..) | RequestSlot::Running(..) => {
+                RequestSlot::Deferred { .. } | RequestSlot::Running(..) => {
                     self.requests.push_front(slot);
                     break;
                 }
@@ -430,6 +437,7 @@ impl<S: Stream> Connection<S> {
         // A request that holds memory is read and started regardless of unsent responses, because
         // other connections may be waiting for that memory.
         self.is_open()
+            && (self.last_order != RequestOrder::Exclusive || self.requests.is_empty())
             && self.requests.len() < self.limits.max_in_flight
             && (self.unsent() < self.limits.max_unsent_bytes || self.grant.is_held())
     }

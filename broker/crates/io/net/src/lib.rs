@@ -30,4 +30,4 @@ pub use limits::{Admission, ConnectionLimits, ConnectionRejection, Limits};
 pub use listener::{BoundListener, ListenerConfig, Listening, bind};
 pub use memory::RequestMemory;
 pub use outbox::Outgoing;
-pub use service::{BadRequest, CompletedRequest, Pending, Service, Session};
+pub use service::{BadRequest, CompletedRequest, Pending, RequestOrder, Service, Session};

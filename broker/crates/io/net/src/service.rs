@@ -28,8 +28,8 @@ pub trait Session: Debug + Send + Sync {
     /// See [`BadRequest`].
     fn start(&self, frame: Bytes) -> Result<Pending, BadRequest>;
 
-    /// Whether the request is deferred until all earlier requests have completed.
-    fn waits_for_earlier(&self, frame: &[u8]) -> bool;
+    /// When the request may run, relative to the others of its connection.
+    fn order(&self, frame: &[u8]) -> RequestOrder;
 
     /// Whether a running request completes even if the connection closes.
     fn outlives_connection(&self, frame: &[u8]) -> bool;
@@ -48,6 +48,17 @@ pub trait Session: Debug + Send + Sync {
     fn is_delegated(&self) -> bool {
         false
     }
+}
+
+/// When a request runs. Responses are always sent in request order.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RequestOrder {
+    /// Starts while earlier requests are waiting.
+    Concurrent,
+    /// Starts when all earlier requests have completed. Later ones may overtake it.
+    AfterEarlier,
+    /// Starts when all earlier requests have completed, and completes before later ones start.
+    Exclusive,
 }
 
 /// A request error that has no response. The connection is closed, as in Kafka.

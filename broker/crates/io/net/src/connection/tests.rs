@@ -103,8 +103,8 @@ impl Session for ChargingService {
         }))
     }
 
-    fn waits_for_earlier(&self, _: &[u8]) -> bool {
-        false
+    fn order(&self, _: &[u8]) -> RequestOrder {
+        RequestOrder::Concurrent
     }
 
     fn outlives_connection(&self, _: &[u8]) -> bool {
@@ -133,8 +133,8 @@ impl Session for ThrottlingService {
         }))
     }
 
-    fn waits_for_earlier(&self, _: &[u8]) -> bool {
-        false
+    fn order(&self, _: &[u8]) -> RequestOrder {
+        RequestOrder::Concurrent
     }
 
     fn outlives_connection(&self, _: &[u8]) -> bool {
@@ -151,6 +151,7 @@ const SUCCEEDS: u8 = 0;
 const FAILS: u8 = 1;
 const HANGS_UP: u8 = 2;
 const WAITS_FOR_DISK: u8 = 3;
+const RUNS_ALONE: u8 = 4;
 
 impl Service for DelayedService {
     fn connect(&self, _: ConnectionContext) -> Box<dyn Session> {
@@ -182,8 +183,8 @@ impl Session for DelayedService {
         }))
     }
 
-    fn waits_for_earlier(&self, _: &[u8]) -> bool {
-        false
+    fn order(&self, frame: &[u8]) -> RequestOrder {
+        if frame[2] == RUNS_ALONE { RequestOrder::Exclusive } else { RequestOrder::Concurrent }
     }
 
     fn outlives_connection(&self, frame: &[u8]) -> bool {
@@ -242,13 +243,17 @@ async fn throttled_connection_does_not_time_out() {
     assert_eq!(service.0.load(Ordering::Relaxed), 5);
 }
 
+fn frames(requests: &[[u8; 3]]) -> Vec<u8> {
+    let frame = |request: &[u8; 3]| [&16_u32.to_be_bytes()[..], request, &[0; 13]].concat();
+    requests.iter().flat_map(frame).collect()
+}
+
 /// Sends requests to [`DelayedService`], and closes the connection or waits until the broker does.
 /// Returns how many of them took effect.
 async fn effects(requests: &[[u8; 3]], client_closes: bool) -> usize {
     let service = DelayedService::default();
     let mut client = connect(service.clone());
-    let frame = |request: &[u8; 3]| [&16_u32.to_be_bytes()[..], request, &[0; 13]].concat();
-    client.write_all(&requests.iter().flat_map(frame).collect::<Vec<u8>>()).await.unwrap();
+    client.write_all(&frames(requests)).await.unwrap();
     if !client_closes {
         assert!(client.read_u8().await.is_err());
     }
@@ -275,12 +280,22 @@ async fn running_request_completes_after_another_closes_connection() {
 async fn request_that_waits_for_disk_pauses_only_its_connection() {
     let service = DelayedService::default();
     let (mut paused, mut other) = (connect(service.clone()), connect(service.clone()));
-    let frame = |request: [u8; 3]| [&16_u32.to_be_bytes()[..], &request, &[0; 13]].concat();
-    let (waiting, quick) = (frame([100, 1, WAITS_FOR_DISK]), frame([0, 1, SUCCEEDS]));
+    let (waiting, quick) = (frames(&[[100, 1, WAITS_FOR_DISK]]), frames(&[[0, 1, SUCCEEDS]]));
     paused.write_all(&[waiting, quick.clone()].concat()).await.unwrap();
     other.write_all(&quick).await.unwrap();
     sleep(Duration::from_secs(99)).await;
     assert_eq!(service.0.load(Ordering::Relaxed), 1);
     sleep(Duration::from_secs(2)).await;
     assert_eq!(service.0.load(Ordering::Relaxed), 3);
+}
+
+#[tokio::test(start_paused = true)]
+async fn exclusive_request_runs_alone_even_after_disconnect() {
+    let service = DelayedService::default();
+    let requests = frames(&[[10, 1, SUCCEEDS], [10, 1, RUNS_ALONE], [10, 1, SUCCEEDS]]);
+    connect(service.clone()).write_all(&requests).await.unwrap();
+    for completed in 1..=3 {
+        sleep(Duration::from_secs(11)).await;
+        assert_eq!(service.0.load(Ordering::Relaxed), completed);
+    }
 }

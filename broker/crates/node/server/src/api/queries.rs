@@ -10,16 +10,11 @@ use super::chunks::chunks;
 
 /// Maximum size of a read-only request. Even the smallest response entry takes many times the
 /// memory of its name.
-const QUERY_MAX_BYTES: usize = 16 << 20;
+pub(super) const QUERY_MAX_BYTES: usize = 16 << 20;
 
 /// The API's request size limit, in addition to the global limit.
 pub(super) fn max_bytes(key: ApiKey) -> usize {
     if is_read_only(key) { QUERY_MAX_BYTES } else { usize::MAX }
-}
-
-/// Whether a frame is a read-only request within the size limit.
-pub(super) fn is_query(frame: &[u8]) -> bool {
-    key_of(frame).is_some_and(is_read_only) && frame.len() <= QUERY_MAX_BYTES
 }
 
 pub(super) fn key_of(frame: &[u8]) -> Option<ApiKey> {

@@ -3,7 +3,9 @@
 use std::fmt::Display;
 use std::sync::{Arc, OnceLock};
 
-use barnabas_net::{BadRequest, ConnectionContext, Pending, Service, Session};
+use barnabas_net::{
+    BadRequest, ConnectionContext, ListenerRole, Pending, RequestOrder, Service, Session,
+};
 use barnabas_wire::ApiKey;
 use bytes::Bytes;
 
@@ -110,10 +112,10 @@ impl Session for ClientSession {
         self.delegation.get().is_some()
     }
 
-    /// A response must not be staler than its predecessor: if a later Metadata response lacks a new
-    /// topic, librdkafka considers it deleted and drops its records.
-    fn waits_for_earlier(&self, frame: &[u8]) -> bool {
-        queries::is_query(frame)
+    fn order(&self, frame: &[u8]) -> RequestOrder {
+        // A waiting frame is outside `queued.max.request.bytes`, so its size is limited.
+        let key = queries::key_of(frame).filter(|_| frame.len() <= queries::QUERY_MAX_BYTES);
+        key.map_or(RequestOrder::Concurrent, |key| order(key, self.connection.role))
     }
 
     fn outlives_connection(&self, frame: &[u8]) -> bool {
@@ -125,6 +127,19 @@ impl Session for ClientSession {
         let authentication = self.authentication.as_ref();
         authentication
             .map_or(usize::MAX, |authentication| authentication.max_frame_bytes(&self.node))
+    }
+}
+
+fn order(key: ApiKey, role: ListenerRole) -> RequestOrder {
+    if queries::is_read_only(key) {
+        // A response must not be staler than its predecessor: if a later Metadata response lacks a
+        // new topic, librdkafka considers it deleted and drops its records.
+        RequestOrder::AfterEarlier
+    } else if key.is_forwardable() && role == ListenerRole::Broker {
+        // These change metadata. On a controller listener, a connection serves a whole broker.
+        RequestOrder::Exclusive
+    } else {
+        RequestOrder::Concurrent
     }
 }
 
@@ -148,6 +163,19 @@ fn may_act_after_waiting(key: ApiKey) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn serializes_metadata_changes_of_clients() {
+        for (key, role, expected) in [
+            (ApiKey::CreateTopics, ListenerRole::Broker, RequestOrder::Exclusive),
+            (ApiKey::CreatePartitions, ListenerRole::Broker, RequestOrder::Exclusive),
+            (ApiKey::DescribeQuorum, ListenerRole::Broker, RequestOrder::AfterEarlier),
+            (ApiKey::Produce, ListenerRole::Broker, RequestOrder::Concurrent),
+            (ApiKey::CreateTopics, ListenerRole::Controller, RequestOrder::Concurrent),
+        ] {
+            assert_eq!(order(key, role), expected, "{key}");
+        }
+    }
 
     #[test]
     fn only_writes_outlive_connection() {
