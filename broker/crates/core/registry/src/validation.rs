@@ -46,7 +46,7 @@ pub trait SchemaSource {
 /// The validation work of one request.
 ///
 /// A batch is checked in full or not at all, so its verdict does not depend on the other batches.
-#[derive(Debug, Default)]
+#[derive(Clone, Copy, Debug, Default)]
 pub struct RequestBudget {
     bytes: usize,
     steps: usize,
@@ -58,12 +58,6 @@ impl RequestBudget {
         self.bytes += batch_bytes;
         self.steps += check.steps_max - check.steps_left;
         self.steps += check.payload_bytes / PAYLOAD_BYTES_PER_STEP;
-    }
-
-    /// The size of the checked batches.
-    #[must_use]
-    pub fn bytes(&self) -> usize {
-        self.bytes
     }
 
     /// Whether the request's remaining batches must not be checked.

@@ -32,6 +32,11 @@ impl BusyTime {
         result
     }
 
+    /// Records work that another thread did for the connection.
+    pub fn add(&self, time: Duration) {
+        self.0.lock().unpoisoned().time += time;
+    }
+
     /// Returns the time accumulated since the last call. A request calls this before its response
     /// is encoded and written, so that work is charged to the next request.
     #[must_use]

@@ -19,13 +19,15 @@ use crate::memory::{MemoryGrant, UNRESERVED_MAX};
 use crate::outbox::Outbox;
 use crate::pace::{ReadProgress, contended_timeout};
 use crate::{
-    BadRequest, CompletedRequest, ConnectionContext, Connections, Limits, Pending, RequestMemory,
-    RequestOrder, Service, Session,
+    BadRequest, BusyTime, CompletedRequest, ConnectionContext, Connections, Limits, Pending,
+    RequestMemory, RequestOrder, Service, Session,
 };
 
 /// How long requests keep running after their connection has closed: twice the time for which a
 /// broker retries a forwarded request.
 const ORPHANS_MAX: Duration = Duration::from_secs(60);
+/// How long a connection starts pipelined requests before it lets other tasks run.
+const TIME_SLICE: Duration = Duration::from_millis(2);
 
 #[derive(Debug, thiserror::Error)]
 enum CloseReason {
@@ -66,10 +68,10 @@ pub async fn serve<S: Stream>(
     let mut connection = Connection::new(stream, context, connections, service);
     let end = tokio::select! {
         biased;
-        end = poll_fn(|cx| busy.measure(|| connection.poll(cx))) => end,
+        end = connection.run(&busy) => end,
         () = stopped(&mut stop) => {
             connection.draining = true;
-            poll_fn(|cx| busy.measure(|| connection.poll(cx))).await
+            connection.run(&busy).await
         }
     };
     match end {
@@ -132,12 +134,14 @@ struct Connection<S> {
     armed: Instant,
     /// Reading is suspended until this time because of a quota violation.
     muted_until: Option<Instant>,
-    /// A request waits for a disk, so no further request is read or started.
+    /// A request waits for a disk or for CPU time, so no further request is read or started.
     is_paused: bool,
     /// Memory of the request that paused the connection.
     paused_grant: Option<MemoryGrant>,
     /// The order of the latest request.
     last_order: RequestOrder,
+    /// The time slice is used up, so no request starts until the task has yielded.
+    must_yield: bool,
     end_of_input: bool,
     draining: bool,
     /// A request that expects no response has failed, so later requests get no response.
@@ -216,6 +220,7 @@ impl<S: Stream> Connection<S> {
             is_paused: false,
             paused_grant: None,
             last_order: RequestOrder::Concurrent,
+            must_yield: false,
             end_of_input: false,
             draining: false,
             is_closing: false,
@@ -237,10 +242,22 @@ impl<S: Stream> Connection<S> {
         }
     }
 
-    fn poll(&mut self, cx: &mut Context<'_>) -> Poll<CloseReason> {
+    async fn run(&mut self, busy: &BusyTime) -> CloseReason {
+        loop {
+            self.must_yield = false;
+            if let Some(end) = poll_fn(|cx| busy.measure(|| self.poll(cx))).await {
+                return end;
+            }
+            tokio::task::yield_now().await;
+        }
+    }
+
+    /// Returns `None` at the end of a time slice.
+    fn poll(&mut self, cx: &mut Context<'_>) -> Poll<Option<CloseReason>> {
         match self.advance(cx) {
-            Err(end) => Poll::Ready(end),
-            Ok(()) => self.poll_timer(cx),
+            Err(end) => Poll::Ready(Some(end)),
+            Ok(()) if self.must_yield => Poll::Ready(None),
+            Ok(()) => self.poll_timer(cx).map(Some),
         }
     }
 
@@ -253,8 +270,9 @@ impl<S: Stream> Connection<S> {
             // Restart the stall timer: the delay was not caused by the peer.
             self.active = Instant::now();
         }
+        let slice_end = Instant::now() + TIME_SLICE;
         loop {
-            self.start_requests(cx)?;
+            self.start_requests(cx, slice_end)?;
             self.collect_responses(cx)?;
             let before = self.outbox.sent();
             if let Poll::Ready(result) = self.outbox.poll_write(cx, &mut self.stream) {
@@ -346,7 +364,11 @@ impl<S: Stream> Connection<S> {
 
     /// Starts all fully received requests. Each is polled once before the next starts, which
     /// preserves the client's order. Only [`RequestOrder::AfterEarlier`] can be overtaken.
-    fn start_requests(&mut self, cx: &mut Context<'_>) -> Result<(), CloseReason> {
+    fn start_requests(
+        &mut self,
+        cx: &mut Context<'_>,
+        slice_end: Instant,
+    ) -> Result<(), CloseReason> {
         while self.may_start() {
             let Some(frame) = self.input.next_frame()? else { break };
             let grant = self.grant.split_off();
@@ -380,6 +402,7 @@ impl<S: Stream> Connection<S> {
                 self.mute(completed.throttle);
             }
             self.requests.push_back(slot);
+            self.must_yield = Instant::now() >= slice_end;
         }
         Ok(())
     }
@@ -437,6 +460,7 @@ impl<S: Stream> Connection<S> {
         // A request that holds memory is read and started regardless of unsent responses, because
         // other connections may be waiting for that memory.
         self.is_open()
+            && !self.must_yield
             && (self.last_order != RequestOrder::Exclusive || self.requests.is_empty())
             && self.requests.len() < self.limits.max_in_flight
             && (self.unsent() < self.limits.max_unsent_bytes || self.grant.is_held())

@@ -1,5 +1,5 @@
-//! Lets a request that waits for a disk pause its connection. Later requests then stay in the
-//! socket, where they use no memory and cannot overtake it.
+//! Lets a request that waits for a disk or for CPU time pause its connection. Later requests then
+//! stay in the socket, where they use no memory and cannot overtake it.
 
 use std::cell::Cell;
 use std::future::poll_fn;

@@ -8,6 +8,7 @@
 
 pub mod backpressure;
 pub mod clock;
+pub mod cpu;
 pub mod disk;
 mod handoff;
 pub mod loggers;

@@ -131,6 +131,11 @@ pub fn block_for(duration: Duration) -> bool {
     is_real
 }
 
+/// The number of threads that can run at once: one in a simulated node.
+pub(crate) fn cores() -> usize {
+    if current().is_some() { 1 } else { thread::available_parallelism().map_or(1, usize::from) }
+}
+
 /// Simulated latency of a blocking disk operation; `None` on a real machine.
 pub fn disk_latency() -> Option<Duration> {
     current().map(|sandbox| (sandbox.inner.latency)())

@@ -26,6 +26,7 @@ use barnabas_partitions::follower::ReplicaSettings;
 use barnabas_partitions::{CleanerSettings, LogDir, Partitions};
 use barnabas_registry_api::SchemaRegistry;
 use barnabas_replication::{Config, NodeId};
+use barnabas_runtime::cpu::CpuPool;
 use barnabas_runtime::network::Dialer;
 use barnabas_runtime::{Clock, Unpoisoned};
 use barnabas_tiered_storage::ClusterBucket;
@@ -58,6 +59,8 @@ pub struct Node {
     pub monitoring: Monitoring,
     /// The enabled HTTP APIs.
     pub http_apis: HttpApis,
+    /// Runs expensive work of clients.
+    pub cpu: CpuPool,
     /// Tiered storage, backups and restores.
     pub(crate) bucket_services: BucketServices,
     /// Produced batches that wait for the Schema Registry.
@@ -130,6 +133,7 @@ impl Node {
             replicas: ReplicaManager::new(partitions, replication, slots, Arc::clone(&clock)),
             monitoring: Monitoring::new(metrics, &cluster.bounds),
             http_apis: HttpApis::default(),
+            cpu: CpuPool::default(),
             bucket_services: BucketServices::new(&cluster.properties),
             schema_checks: schema_checks::SchemaChecks::default(),
             schema_registry: OnceLock::new(),

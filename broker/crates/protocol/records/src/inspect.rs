@@ -44,7 +44,7 @@ impl Inspector for () {
 mod tests {
     use super::*;
     use crate::validation::validate_with;
-    use crate::{BatchBuilder, BatchOptions, Codec, ValidationRules};
+    use crate::{BatchBuilder, BatchOptions, Codec, DecodeLimits, ValidationRules};
 
     const PREFIX_BYTES: usize = 40_000;
 
@@ -71,7 +71,14 @@ mod tests {
                     .extend(length.map(|it| (index, data[..PREFIX_BYTES.min(it)].to_vec(), it)));
             }
             let batch = builder.build().to_bytes();
-            validate_with(&batch, &ValidationRules::default(), 0, &mut inspected).unwrap();
+            validate_with(
+                &batch,
+                &ValidationRules::default(),
+                DecodeLimits::MAX,
+                0,
+                &mut inspected,
+            )
+            .unwrap();
             assert!(inspected == expected, "{codec:?}");
         }
     }

@@ -30,4 +30,4 @@ pub use inspect::{Inspector, RecordPart};
 pub use message::{Message, MessageConverter};
 pub use record::{Record, RecordHeader, Records};
 pub use scan::{MAX_COMPACTED_BYTES, MAX_SCANNED_BYTES, RecordMeta};
-pub use validation::{Validated, ValidationError, ValidationRules};
+pub use validation::{DecodeLimits, Validated, ValidationError, ValidationRules};

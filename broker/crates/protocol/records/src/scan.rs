@@ -45,10 +45,11 @@ pub fn scan<F>(header: &BatchHeader, payload: &[u8], visit: F) -> Result<u64, Ba
 where
     F: FnMut(RecordMeta) -> ControlFlow<()>,
 {
-    scan_with(header, payload, &mut (), visit)
+    scan_with(header, payload, MAX_SCANNED_BYTES, &mut (), visit)
 }
 
-/// Like [`scan`], and also passes keys and values to `inspector`.
+/// Like [`scan`], and also passes keys and values to `inspector`. Stops decompressing soon after
+/// `max_bytes`.
 ///
 /// # Errors
 ///
@@ -56,13 +57,14 @@ where
 pub fn scan_with(
     header: &BatchHeader,
     payload: &[u8],
+    max_bytes: u64,
     inspector: &mut impl Inspector,
     visit: impl FnMut(RecordMeta) -> ControlFlow<()>,
 ) -> Result<u64, BatchError> {
     match header.codec()? {
         Codec::None => walk(SliceSource::new(payload), header.records_count, inspector, visit),
         codec => {
-            let source = StreamSource::new(decompressor(codec, payload)?);
+            let source = StreamSource::new(decompressor(codec, payload)?, max_bytes);
             walk(source, header.records_count, inspector, visit)
         }
     }
@@ -221,14 +223,15 @@ struct StreamSource<R> {
     filled: usize,
     /// Bytes consumed before the current window.
     passed: u64,
+    max_bytes: u64,
     /// Holds inspected data that spans windows.
     joined: Vec<u8>,
 }
 
 impl<R: Read> StreamSource<R> {
-    fn new(reader: R) -> Self {
+    fn new(reader: R, max_bytes: u64) -> Self {
         let window = vec![0; WINDOW].into_boxed_slice();
-        Self { reader, window, position: 0, filled: 0, passed: 0, joined: Vec::new() }
+        Self { reader, window, position: 0, filled: 0, passed: 0, max_bytes, joined: Vec::new() }
     }
 
     fn take_across_windows(&mut self, count: usize) -> Result<&[u8], BatchError> {
@@ -248,7 +251,7 @@ impl<R: Read> StreamSource<R> {
         self.passed += self.filled as u64;
         self.position = 0;
         self.filled = 0;
-        if self.passed > MAX_SCANNED_BYTES {
+        if self.passed > self.max_bytes {
             return Err(BatchError::TooLarge);
         }
         self.filled = self.reader.read(&mut self.window).map_err(|_| BatchError::Decompression)?;

@@ -16,7 +16,7 @@ use crate::header::{
     BatchError, BatchHeader, CRC_COVERED_FROM, HEADER_LEN, TIMESTAMP_TYPE_BIT, TimestampType,
 };
 use crate::inspect::Inspector;
-use crate::scan::{MAX_COMPACTED_BYTES, RecordMeta, scan_with};
+use crate::scan::{MAX_COMPACTED_BYTES, MAX_SCANNED_BYTES, RecordMeta, scan_with};
 
 /// Maximum record errors per batch, to bound the response. Kafka reports all.
 pub const MAX_RECORD_ERRORS: usize = 1000;
@@ -60,6 +60,23 @@ impl Default for ValidationRules {
     }
 }
 
+/// Bounds the work of one validation, in decoded bytes. A batch beyond a limit fails with
+/// [`DecodeLimits::EXCEEDED`], and may pass with higher limits.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct DecodeLimits {
+    /// For a compressed batch.
+    pub decompressed: u64,
+    /// For a batch that has to be re-encoded.
+    pub rewritten: u64,
+}
+
+impl DecodeLimits {
+    /// The limits whose verdict is final.
+    pub const MAX: Self = Self { decompressed: MAX_SCANNED_BYTES, rewritten: u64::MAX };
+    /// The error of a batch beyond the limits.
+    pub const EXCEEDED: ValidationError = ValidationError::InvalidRecords(BatchError::TooLarge);
+}
+
 /// A batch that may be appended once base offset and leader epoch are set.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Validated {
@@ -73,6 +90,8 @@ pub struct Validated {
     pub records_count: i32,
     /// Whether the records were decompressed and re-encoded.
     pub rewritten: bool,
+    /// Size of the records without compression.
+    pub decoded_bytes: u64,
 }
 
 /// The reason that a record is invalid.
@@ -146,10 +165,10 @@ pub fn validate(
     rules: &ValidationRules,
     now_ms: i64,
 ) -> Result<Validated, ValidationError> {
-    validate_with(bytes, rules, now_ms, &mut ())
+    validate_with(bytes, rules, DecodeLimits::MAX, now_ms, &mut ())
 }
 
-/// Like [`validate`], and also passes keys and values to `inspector`.
+/// Like [`validate`] within `limits`, and also passes keys and values to `inspector`.
 ///
 /// # Errors
 ///
@@ -157,6 +176,7 @@ pub fn validate(
 pub fn validate_with(
     bytes: &Bytes,
     rules: &ValidationRules,
+    limits: DecodeLimits,
     now_ms: i64,
     inspector: &mut impl Inspector,
 ) -> Result<Validated, ValidationError> {
@@ -171,7 +191,7 @@ pub fn validate_with(
     let records = bytes.slice(HEADER_LEN..);
     check_crc(bytes, &header)?;
     check_shape(&header)?;
-    let checked = check_records(&header, &records, rules, now_ms, inspector)?;
+    let checked = check_records(&header, &records, rules, limits, now_ms, inspector)?;
     let (size, max) = (checked.max_length, rules.max_decompressed_bytes);
     if codec != Codec::None && size > max {
         return Err(ValidationError::RecordTooLarge { size, max });
@@ -191,6 +211,9 @@ pub fn validate_with(
     }
     let target = rules.codec.unwrap_or(codec);
     let rewritten = target != codec || !checked.deltas_in_order;
+    if rewritten && checked.bytes > limits.rewritten {
+        return Err(DecodeLimits::EXCEEDED);
+    }
     let batch = if rewritten {
         rewrite::rewrite(&header, stored, &records, target, rules, checked.deltas_in_order)?
     } else if stored == header {
@@ -204,6 +227,7 @@ pub fn validate_with(
         log_append_time,
         records_count: stored.records_count,
         rewritten,
+        decoded_bytes: checked.bytes,
     })
 }
 
@@ -262,6 +286,8 @@ fn check_shape(header: &BatchHeader) -> Result<(), ValidationError> {
 }
 
 struct CheckedRecords {
+    /// Decoded size of all records.
+    bytes: u64,
     max_timestamp: i64,
     /// Size of the largest record, in bytes.
     max_length: u64,
@@ -273,13 +299,15 @@ fn check_records(
     header: &BatchHeader,
     records: &[u8],
     rules: &ValidationRules,
+    limits: DecodeLimits,
     now_ms: i64,
     inspector: &mut impl Inspector,
 ) -> Result<CheckedRecords, ValidationError> {
-    let mut checked = CheckedRecords { max_timestamp: -1, max_length: 0, deltas_in_order: true };
+    let mut checked =
+        CheckedRecords { bytes: 0, max_timestamp: -1, max_length: 0, deltas_in_order: true };
     let mut errors = Vec::new();
     let mut index = 0;
-    let bytes = scan_with(header, records, inspector, |record| {
+    checked.bytes = scan_with(header, records, limits.decompressed, inspector, |record| {
         let timestamp = header.record_timestamp(record.timestamp_delta);
         // Use the create time even if the batch was copied from a LogAppendTime topic.
         let created = header.base_timestamp.wrapping_add(record.timestamp_delta);
@@ -297,7 +325,7 @@ fn check_records(
         }
     })
     .map_err(ValidationError::InvalidRecords)?;
-    if rules.compacted && bytes > MAX_COMPACTED_BYTES as u64 {
+    if rules.compacted && checked.bytes > MAX_COMPACTED_BYTES as u64 {
         return Err(ValidationError::InvalidRecords(BatchError::TooLarge));
     }
     if errors.is_empty() { Ok(checked) } else { Err(ValidationError::Records(errors)) }

@@ -1,5 +1,5 @@
 use barnabas_records::validation::validate_with;
-use barnabas_records::{BatchBuilder, BatchOptions, Codec, ValidationRules};
+use barnabas_records::{BatchBuilder, BatchOptions, Codec, DecodeLimits, ValidationRules};
 use barnabas_schema::Format;
 use barnabas_schema::framing::frame;
 
@@ -49,7 +49,14 @@ fn check(subject: &'static str, rules: SchemaValidation, values: &[Vec<u8>]) -> 
     }
     let source = Subject(subject);
     let mut check = BatchCheck::new("t", rules, &source);
-    validate_with(&batch.build().to_bytes(), &ValidationRules::default(), 0, &mut check).unwrap();
+    validate_with(
+        &batch.build().to_bytes(),
+        &ValidationRules::default(),
+        DecodeLimits::MAX,
+        0,
+        &mut check,
+    )
+    .unwrap();
     check.finish()
 }
 

@@ -152,6 +152,7 @@ const FAILS: u8 = 1;
 const HANGS_UP: u8 = 2;
 const WAITS_FOR_DISK: u8 = 3;
 const RUNS_ALONE: u8 = 4;
+const COMPUTES: u8 = 5;
 
 impl Service for DelayedService {
     fn connect(&self, _: ConnectionContext) -> Box<dyn Session> {
@@ -168,6 +169,8 @@ impl Session for DelayedService {
             let wait = sleep(Duration::from_secs(frame[0].into()));
             if frame[2] == WAITS_FOR_DISK {
                 backpressure::apply(wait).await;
+            } else if frame[2] == COMPUTES {
+                thread::sleep(TIME_SLICE);
             } else {
                 wait.await;
             }
@@ -298,4 +301,17 @@ async fn exclusive_request_runs_alone_even_after_disconnect() {
         sleep(Duration::from_secs(11)).await;
         assert_eq!(service.0.load(Ordering::Relaxed), completed);
     }
+}
+
+#[tokio::test]
+async fn yields_between_pipelined_requests() {
+    let service = DelayedService::default();
+    let mut client = connect(service.clone());
+    client.write_all(&frames(&[[0, 1, COMPUTES]; 10])).await.unwrap();
+    let mut saw_partial = false;
+    while let completed @ ..10 = service.0.load(Ordering::Relaxed) {
+        saw_partial |= completed > 0;
+        tokio::task::yield_now().await;
+    }
+    assert!(saw_partial);
 }

@@ -267,3 +267,24 @@ fn compacted_topic_rejects_batch_too_large_to_clean() {
     let error = validate(&bytes, &rules, NOW).unwrap_err();
     assert_eq!(error, ValidationError::InvalidRecords(BatchError::TooLarge));
 }
+
+#[test]
+fn stops_at_decode_limits() {
+    let limits = DecodeLimits { decompressed: 50_000, rewritten: 1_000 };
+    for (codec, target, size, fits) in [
+        (Codec::None, None, 100_000, true),
+        (Codec::Zstd, None, 40_000, true),
+        (Codec::Zstd, None, 100_000, false),
+        (Codec::None, Some(Codec::Lz4), 500, true),
+        (Codec::None, Some(Codec::Lz4), 2_000, false),
+    ] {
+        let mut builder = BatchBuilder::new(BatchOptions { codec, ..BatchOptions::default() });
+        builder.append(NOW, None, Some(&vec![0; size]));
+        let bytes = builder.build().to_bytes();
+        let rules = ValidationRules { codec: target, ..ValidationRules::default() };
+        let full = validate(&bytes, &rules, NOW).unwrap();
+        assert!(full.decoded_bytes.abs_diff(size as u64) < 20);
+        let expected = if fits { Ok(full) } else { Err(DecodeLimits::EXCEEDED) };
+        assert_eq!(validate_with(&bytes, &rules, limits, NOW, &mut ()), expected);
+    }
+}

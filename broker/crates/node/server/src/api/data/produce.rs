@@ -1,6 +1,7 @@
 //! Produce: appends record batches.
 
 mod schemas;
+mod validation;
 mod verified;
 
 use std::collections::{BTreeSet, HashMap};
@@ -11,10 +12,10 @@ use barnabas_bugs::{Bug, is_seeded};
 use barnabas_metadata::Image;
 use barnabas_metadata::image::is_internal;
 use barnabas_partitions::{PartitionError, PartitionKey, Produced, Replica, VerificationGuard};
-use barnabas_records::validation::validate;
-use barnabas_records::{Validated, ValidationError};
+use barnabas_records::{BatchHeader, Validated, ValidationError};
 use barnabas_registry::validation::RequestBudget;
 use barnabas_replication::{AckOutcome, WaitingProduce};
+use barnabas_runtime::backpressure;
 use barnabas_wire::api::produce::{
     BatchIndexAndErrorMessage, LeaderIdAndEpoch, NodeEndpoint, PartitionProduceData,
     PartitionProduceResponse, ProduceRequest, ProduceResponse, TopicProduceData,
@@ -22,8 +23,10 @@ use barnabas_wire::api::produce::{
 };
 use barnabas_wire::{ErrorCode, Uuid};
 use bytes::Bytes;
+use tokio::sync::OwnedSemaphorePermit;
 
 use self::schemas::{RegistryState, SchemaCheck};
+use self::validation::{BatchValidation, INLINE_COST_MAX, Verdict};
 use self::verified::{Deferred, Transaction};
 use super::new_leader;
 use crate::access::{Operation, Resource};
@@ -38,6 +41,8 @@ const TOPIC_IDS_SINCE: i16 = 13;
 const ZSTD_SINCE: i16 = 7;
 /// From this version on, rejections name the current leader (KIP-951).
 const LEADERS_SINCE: i16 = 10;
+/// All clients retry this error, without refreshing metadata.
+const RETRY: ErrorCode = ErrorCode::NOT_ENOUGH_REPLICAS;
 
 pub(crate) async fn handle(
     node: &Arc<Node>,
@@ -62,13 +67,15 @@ pub(crate) async fn handle(
         notified: 0,
         deferred,
         deferred_keys: BTreeSet::new(),
+        expensive_keys: BTreeSet::new(),
+        inline_cost: 0,
         registry: None,
         budget: RequestBudget::default(),
     };
     let mut response = PendingResponse::default();
     // Append before the first await, so that pipelined batches keep their order. Only the first
-    // batch of a transaction and batches with unknown schema ids or a slow disk wait; later ones
-    // queue behind.
+    // batch of a transaction, expensive batches, and those with unknown schema ids or a slow disk
+    // wait; later ones queue behind.
     for (topic_index, topic) in request.topic_data.into_iter().enumerate() {
         response.topics.push(appends.topic(topic_index, topic, rejected));
     }
@@ -178,13 +185,17 @@ struct Appends<'a> {
     deferred: Vec<Deferred>,
     /// The partitions of `deferred`. A request may list a partition more than once.
     deferred_keys: BTreeSet<PartitionKey>,
+    /// The partitions whose batches are validated in the CPU pool.
+    expensive_keys: BTreeSet<PartitionKey>,
+    /// The validation work on this thread since the request last yielded.
+    inline_cost: u64,
     /// Set once the request has tried to catch up with the Schema Registry.
     registry: Option<RegistryState>,
     /// Renewed before deferred batches are checked again, so that one always gets a verdict.
     budget: RequestBudget,
 }
 
-impl Appends<'_> {
+impl<'a> Appends<'a> {
     /// Wakes the requests waiting on the appends since the previous call.
     fn notify_waiters(&mut self) {
         let first = std::mem::replace(&mut self.notified, self.pending.len());
@@ -264,7 +275,8 @@ impl Appends<'_> {
             let response = failed(index, ErrorCode::INVALID_RECORD);
             return PartitionProduceResponse { error_message: Some(message), ..response };
         }
-        if !verified::must_defer(self, &replica, &records)
+        if self.inline_cost < INLINE_COST_MAX
+            && !verified::must_defer(self, &replica, &records)
             && let Some(response) = self.try_append(&replica, &records, None)
         {
             return response;
@@ -283,48 +295,107 @@ impl Appends<'_> {
         guard: Option<VerificationGuard>,
     ) -> PartitionProduceResponse {
         loop {
-            if replica.has_slow_disk() {
-                self.notify_waiters();
+            if self.inline_cost >= INLINE_COST_MAX {
+                self.inline_cost = 0;
+                backpressure::apply(tokio::task::yield_now()).await;
             }
-            let turn = replica.dir().writes.turn().await;
-            if let Some(response) = self.try_append(replica, records, guard) {
+            if !self.expensive_keys.contains(&replica.key) {
+                let _turn = self.disk_turn(replica).await;
+                if let Some(response) = self.try_append(replica, records, guard) {
+                    return response;
+                }
+            }
+            self.notify_waiters();
+            // The attempt above may have found the batch expensive.
+            if self.expensive_keys.contains(&replica.key)
+                && let Some(response) = self.append_expensive(replica, records, guard).await
+            {
                 return response;
             }
-            drop(turn);
-            self.notify_waiters();
             self.registry = Some(schemas::catch_up(self.ctx).await);
             self.budget = RequestBudget::default();
         }
     }
 
-    /// Returns `None`, without any effect, if the batch must wait for the Schema Registry.
+    async fn disk_turn(&mut self, replica: &Replica) -> Option<OwnedSemaphorePermit> {
+        if replica.has_slow_disk() {
+            self.notify_waiters();
+        }
+        replica.dir().writes.turn().await
+    }
+
+    /// Returns `None` if the batch must wait for the CPU pool or the Schema Registry.
     fn try_append(
         &mut self,
         replica: &Arc<Replica>,
         records: &Bytes,
         guard: Option<VerificationGuard>,
     ) -> Option<PartitionProduceResponse> {
-        let (rules, schemas) = replica.produce_rules(self.ctx.version >= ZSTD_SINCE);
-        let (ctx, topic) = (self.ctx, replica.topic());
-        let mut check = schemas.map(|schemas| SchemaCheck { ctx, topic, records, rules, schemas });
-        if let Some(skipped) = check.take_if(|_| self.budget.is_exhausted())
-            && let Some(response) = skipped.skip(replica)
-        {
-            return Some(response);
+        let batch = self.validation(replica, records);
+        if self.budget.is_exhausted() && batch.schemas.is_some() {
+            // Skipped batches are counted in one place.
+            self.expensive_keys.insert(replica.key);
+            return None;
         }
-        let Some(check) = check else {
-            let validated = validate(records, &rules, self.node.clock.wall_ms());
-            return Some(self.append_validated(replica, records, validated, guard));
+        let Some(verdict) = batch.run_inline(&mut self.inline_cost) else {
+            self.expensive_keys.insert(replica.key);
+            return None;
         };
-        let (validated, findings) = check.run(&mut self.budget);
+        self.conclude(replica, &batch, verdict, guard)
+    }
+
+    /// Returns `None` if the batch must wait for the Schema Registry.
+    async fn append_expensive(
+        &mut self,
+        replica: &Arc<Replica>,
+        records: &Bytes,
+        guard: Option<VerificationGuard>,
+    ) -> Option<PartitionProduceResponse> {
+        let mut batch = self.validation(replica, records);
+        if self.budget.is_exhausted() {
+            if let Some(response) = SchemaCheck::new(&batch).and_then(|it| it.skip(replica)) {
+                return Some(response);
+            }
+            batch.schemas = None;
+        }
+        let verdict = match batch.run_in_pool().await {
+            Ok(verdict) => verdict,
+            Err(error) => return Some(not_appended(&batch, replica, RETRY, &error.to_string())),
+        };
+        let _turn = self.disk_turn(replica).await;
+        self.conclude(replica, &batch, verdict, guard)
+    }
+
+    fn validation<'b>(&self, replica: &'b Replica, records: &'b Bytes) -> BatchValidation<'b>
+    where
+        'a: 'b,
+    {
+        let (rules, schemas) = replica.produce_rules(self.ctx.version >= ZSTD_SINCE);
+        let (ctx, topic, budget) = (self.ctx, replica.topic(), self.budget);
+        BatchValidation { ctx, topic, records, rules, schemas, budget }
+    }
+
+    /// Appends or rejects a batch. Returns `None` if it must wait for the Schema Registry.
+    fn conclude(
+        &mut self,
+        replica: &Arc<Replica>,
+        batch: &BatchValidation<'_>,
+        verdict: Verdict,
+        guard: Option<VerificationGuard>,
+    ) -> Option<PartitionProduceResponse> {
+        let Verdict { validated, findings, budget, .. } = verdict;
+        self.budget = budget;
+        let Some(check) = SchemaCheck::new(batch) else {
+            return Some(self.append_validated(replica, batch.records, validated, guard));
+        };
         if check.schemas.is_enforced && !findings.errors.is_empty() {
             let registry =
                 if findings.has_unknown_id() { self.registry? } else { RegistryState::Current };
             return Some(check.reject(replica, findings, registry));
         }
-        let response = self.append_validated(replica, records, validated, guard);
+        let response = self.append_validated(replica, batch.records, validated, guard);
         if response.error_code == ErrorCode::NONE {
-            check.report(&findings);
+            check.report(findings);
         }
         Some(response)
     }
@@ -429,6 +500,20 @@ fn rejected(index: i32, error: &PartitionError) -> PartitionProduceResponse {
         error_message: Some(error.to_string()),
         ..failed(index, error.code())
     }
+}
+
+/// Rejects a batch that did not reach the log. With [`RETRY`], later batches cannot overtake it.
+fn not_appended(
+    batch: &BatchValidation<'_>,
+    replica: &Replica,
+    code: ErrorCode,
+    message: &str,
+) -> PartitionProduceResponse {
+    if let Ok(header) = BatchHeader::parse(batch.records) {
+        replica.produce_rejected(&header, code == RETRY, batch.ctx.node().clock.as_ref());
+    }
+    let error_message = Some(message.to_owned());
+    PartitionProduceResponse { error_message, ..failed(replica.key.partition, code) }
 }
 
 fn failed(index: i32, error_code: ErrorCode) -> PartitionProduceResponse {

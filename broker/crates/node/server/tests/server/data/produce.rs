@@ -185,3 +185,47 @@ async fn former_leader_returns_new_leader() {
     let leader = rejected.current_leader;
     assert_eq!((leader.leader_id, leader.leader_epoch), (2, 1));
 }
+
+#[tokio::test]
+async fn expensive_batch_delays_only_its_connection() {
+    let server = Server::start(1, &[]).await;
+    let (mut client, mut other) = (server.connect().await, server.connect().await);
+    // Holds the pool's shared memory, which the large batch needs.
+    let (release, wait) = std::sync::mpsc::channel::<()>();
+    let mut busy = Box::pin(server.node.cpu.run("other", u64::MAX, move || wait.recv()));
+    assert!(futures::FutureExt::now_or_never(&mut busy).is_none());
+    let options = BatchOptions { codec: Codec::Zstd, ..BatchOptions::default() };
+    let large = batch(options, server.clock.wall_ms(), &[&vec![0; 17 << 20]]);
+    let first = client.send(9, &produce(0, large)).await;
+    let second = client.send(9, &produce(0, plain(&server, b"later"))).await;
+    for expected in 0..3 {
+        assert_eq!(other.produce(0, plain(&server, b"other")).await.base_offset, expected);
+    }
+    drop(release);
+    for (id, expected) in [(first, 3), (second, 4)] {
+        let response = client.receive::<ProduceRequest>(9, id).await;
+        assert_eq!(response.responses[0].partition_responses[0].base_offset, expected);
+    }
+}
+
+#[tokio::test]
+async fn keeps_order_of_cheap_and_expensive_batches() {
+    let server = Server::start(1, &[("compression.type", "lz4")]).await;
+    let mut client = server.connect().await;
+    let (mut sequences, mut ids) = (0.., Vec::new());
+    for sizes in [[15_000; 4], [1, 100_000, 1, 1], [1; 4]] {
+        let topics = sizes.into_iter().zip(&mut sequences).flat_map(|(size, base_sequence)| {
+            let producer = ProducerFields { id: 7, epoch: 0, base_sequence };
+            let options = BatchOptions { producer, ..BatchOptions::default() };
+            produce(0, batch(options, server.clock.wall_ms(), &[&vec![0; size]])).topic_data
+        });
+        let request = ProduceRequest { topic_data: topics.collect(), ..produce(0, Bytes::new()) };
+        ids.push(client.send(9, &request).await);
+    }
+    let mut offsets = Vec::new();
+    for id in ids {
+        let topics = client.receive::<ProduceRequest>(9, id).await.responses;
+        offsets.extend(topics.iter().map(|it| it.partition_responses[0].base_offset));
+    }
+    assert_eq!(offsets, Vec::from_iter(0..12));
+}

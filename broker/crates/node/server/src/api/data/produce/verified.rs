@@ -2,7 +2,7 @@
 //!
 //! A partition must be added to the transaction before its first records are appended. Batches that
 //! need verification are deferred, as are later batches of the same producer. Batches that wait for
-//! the Schema Registry or a slow disk share these queues.
+//! the Schema Registry, CPU time or a slow disk share these queues.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
