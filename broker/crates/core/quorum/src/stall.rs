@@ -5,6 +5,8 @@
 
 /// Observations in one stall timeout.
 const TICKS: u64 = 8;
+/// The time after which the controller fences a silent broker by default.
+const SILENCE_MS: u64 = 2_000;
 
 /// Why a node's metadata does not advance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -140,6 +142,12 @@ impl StallDetector {
         self.since_step >= TICKS
     }
 
+    /// Whether the node may have lost its leaderships without learning of it.
+    #[must_use]
+    pub fn may_be_stale(&self) -> bool {
+        self.stall.is_some() || self.since_step.saturating_mul(self.tick_ms) >= SILENCE_MS
+    }
+
     /// Returns the stall, if there is one. It lasts until the node has caught up;
     /// [`Stall::Loading`] ends with its cause.
     pub fn observe(&mut self, now: Observation) -> Option<Stall> {
@@ -256,6 +264,17 @@ mod tests {
         assert_eq!(broker.run(1, follow), Some(Stall::Append));
         broker.now.append_stall_ms = 0;
         assert_eq!(broker.run(1, follow), None);
+    }
+
+    #[test]
+    fn suspects_stale_metadata_before_the_timeout() {
+        let mut broker = Broker::healthy();
+        for expected in [false, true] {
+            broker.run(1, |_| {});
+            assert_eq!(broker.detector.may_be_stale(), expected);
+        }
+        broker.run(1, follow);
+        assert!(!broker.detector.may_be_stale());
     }
 
     #[test]

@@ -30,6 +30,7 @@ pub struct Health {
     is_fenced: AtomicBool,
     is_fenced_in_image: AtomicBool,
     is_loading: AtomicBool,
+    may_be_stale: AtomicBool,
     heartbeats: AtomicU64,
     /// The reason why the metadata is stalled, if it is.
     stall: Mutex<Option<&'static str>>,
@@ -122,6 +123,16 @@ impl Health {
     #[must_use]
     pub fn is_stalled(&self) -> bool {
         self.stall.lock().unpoisoned().is_some()
+    }
+
+    /// Sets whether the node may have missed leader changes.
+    pub fn set_may_be_stale(&self, may_be_stale: bool) {
+        self.may_be_stale.store(may_be_stale, Ordering::Release);
+    }
+
+    /// Whether another broker may have accepted records for the partitions that this one leads.
+    pub(crate) fn may_be_deposed(&self) -> bool {
+        self.may_be_stale.load(Ordering::Acquire) || self.is_fenced()
     }
 
     /// Whether clients are served.

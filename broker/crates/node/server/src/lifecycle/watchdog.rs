@@ -86,6 +86,7 @@ impl Watchdog {
             append_stall_ms: append_stall.map_or(0, |stall| stall.as_millis() as u64),
             replicas: self.node.upgrade().map_or(0, |node| node.replicas.partitions.count()),
         });
+        self.health.set_may_be_stale(self.detector.may_be_stale());
         let is_loading = stall == Some(Stall::Loading);
         self.health.set_loading(is_loading);
         self.health.set_stall(stall.filter(|_| !is_loading).map(Stall::description));

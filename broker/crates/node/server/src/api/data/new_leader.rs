@@ -8,7 +8,7 @@ use barnabas_wire::ErrorCode;
 
 use crate::api::RequestContext;
 use crate::api::cluster::metadata::endpoint;
-use crate::node::{ClusterState, ReplicaManager};
+use crate::node::{ClusterState, Node, ReplicaManager};
 
 /// Returns the current leader and leader epoch if the error is a leadership error.
 pub(in crate::api) fn leader_hint(
@@ -36,6 +36,14 @@ pub(in crate::api) fn leader_hint(
     // A broker that has just lost its replica may still see itself as the leader.
     let is_here = leader == cluster.identity.node_id;
     (!is_here || error == ErrorCode::FENCED_LEADER_EPOCH).then_some((leader, epoch))
+}
+
+/// Whether a client may be ahead of this broker because the partition has an unknown new leader.
+/// Errors that make clients give up or reset their position must then be retriable.
+pub(super) fn may_have_moved(node: &Node, key: &PartitionKey) -> bool {
+    let image = node.cluster.image.load();
+    let partition = image.topics.by_id(key.topic).and_then(|it| it.partition(key.partition));
+    node.monitoring.health.may_be_deposed() && partition.is_some_and(|it| it.replicas.len() > 1)
 }
 
 /// Returns the distinct leaders' endpoints, converted by `form`. Skips id -1.

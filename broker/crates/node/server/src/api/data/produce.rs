@@ -424,6 +424,12 @@ impl<'a> Appends<'a> {
                 self.pending.push(PendingAppend { replica: Arc::clone(replica), produced });
                 response
             }
+            Err(error)
+                if error.code() == ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER
+                    && new_leader::may_have_moved(self.node, &key) =>
+            {
+                failed(key.partition, ErrorCode::NOT_LEADER_OR_FOLLOWER)
+            }
             Err(error) => {
                 if error.is_internal() {
                     tracing::error!(partition = %key, %error, "failed to append records");

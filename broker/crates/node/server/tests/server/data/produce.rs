@@ -1,5 +1,6 @@
 //! Produce.
 
+use barnabas_metadata::record::PartitionChangeRecord;
 use barnabas_records::{BatchOptions, Batches, Codec, ProducerFields, TimestampType};
 use barnabas_runtime::Clock;
 use barnabas_wire::api::FetchRequest;
@@ -7,7 +8,7 @@ use barnabas_wire::api::ProduceRequest;
 use barnabas_wire::{ErrorCode, Records};
 use bytes::Bytes;
 
-use super::server::{Client, Server, batch, fetch, produce};
+use super::server::{Client, Server, TOPIC_ID, batch, fetch, produce};
 
 fn plain(server: &Server, value: &[u8]) -> Bytes {
     batch(BatchOptions::default(), server.clock.wall_ms(), &[value])
@@ -228,4 +229,32 @@ async fn keeps_order_of_cheap_and_expensive_batches() {
         offsets.extend(topics.iter().map(|it| it.partition_responses[0].base_offset));
     }
     assert_eq!(offsets, Vec::from_iter(0..12));
+}
+
+#[tokio::test]
+async fn possibly_deposed_leader_gives_retriable_errors() {
+    let server = Server::start(2, &[]).await;
+    let replicated = PartitionChangeRecord {
+        topic_id: TOPIC_ID,
+        replicas: Some(vec![1, 2]),
+        directories: Some(vec![barnabas_wire::Uuid::ZERO; 2]),
+        ..PartitionChangeRecord::default()
+    };
+    server.quorum.commit(&[replicated.into()]).await;
+    let mut client = server.connect().await;
+    let batch_at = |base_sequence| {
+        let producer = ProducerFields { id: 7, epoch: 0, base_sequence };
+        batch(BatchOptions { producer, ..BatchOptions::default() }, server.clock.wall_ms(), &[b"x"])
+    };
+    let fatal = [ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER, ErrorCode::OFFSET_OUT_OF_RANGE];
+    let retriable = [ErrorCode::NOT_LEADER_OR_FOLLOWER; 2];
+    for (partition, is_stale, expected) in
+        [(0, true, retriable), (0, false, fatal), (1, true, fatal)]
+    {
+        server.node.monitoring.health.set_may_be_stale(is_stale);
+        assert_eq!(client.produce(partition, batch_at(0)).await.error_code, ErrorCode::NONE);
+        let gap = client.produce(partition, batch_at(5)).await.error_code;
+        let fetched = client.call(12, &fetch(&[(partition, 5)], 1, 0)).await;
+        assert_eq!([gap, fetched.responses[0].partitions[0].error_code], expected);
+    }
 }

@@ -19,6 +19,7 @@ use super::outcome::{FetchedPartition, is_empty_for_bucket, read_error};
 use super::plan;
 use crate::access::{Operation, Resource, Usage};
 use crate::api::RequestContext;
+use crate::api::data::new_leader;
 use crate::fetch_sessions::{SessionKey, SessionPlan, TopicRef};
 use crate::node::Node;
 
@@ -155,6 +156,9 @@ impl<'a> Fetch<'a> {
             }
             let mut outcome = self.resolve(&image, key, requested);
             self.read_one(&image, requested, &budget, &mut outcome).await;
+            if self.may_be_ahead(requested, &outcome) {
+                outcome.result = Err(ErrorCode::NOT_LEADER_OR_FOLLOWER);
+            }
             if budget.charge(outcome.bytes(), outcome.prefetch.as_ref().map(|read| read.bytes)) {
                 outcome.load(&self.reader, &*self.node.clock).await;
             }
@@ -193,6 +197,17 @@ impl<'a> Fetch<'a> {
             replica.watch(watcher, self.follower, offset, read).then_some(*position)
         };
         quiet.iter().filter_map(watch).collect()
+    }
+
+    /// Whether a consumer may have read beyond this log's end from a newer leader.
+    fn may_be_ahead(&self, requested: &FetchPartition, outcome: &FetchedPartition) -> bool {
+        matches!(outcome.result, Err(ErrorCode::OFFSET_OUT_OF_RANGE))
+            && self.follower.is_none()
+            && outcome.replica.as_ref().is_some_and(|replica| {
+                requested.fetch_offset
+                    > replica.inspect(barnabas_replication::Partition::end_offset)
+                    && new_leader::may_have_moved(self.node, &replica.key)
+            })
     }
 
     fn is_unchanged(&self, outcome: &FetchedPartition) -> bool {
