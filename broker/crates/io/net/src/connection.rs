@@ -18,6 +18,7 @@ use tokio::time::{Instant, Sleep, sleep, sleep_until};
 use crate::memory::{MemoryGrant, UNRESERVED_MAX};
 use crate::outbox::Outbox;
 use crate::pace::{ReadProgress, contended_timeout};
+use crate::sockets::Socket;
 use crate::{
     BadRequest, BusyTime, CompletedRequest, ConnectionContext, Connections, Limits, Pending,
     RequestMemory, RequestOrder, Service, Session,
@@ -57,8 +58,8 @@ enum CloseReason {
 ///
 /// As in Kafka, a disconnect does not cancel a running request. This returns once such requests
 /// have completed, so the connection limits also bound their number.
-pub async fn serve<S: Stream>(
-    stream: S,
+pub async fn serve(
+    stream: Box<dyn Stream>,
     context: ConnectionContext,
     connections: &Connections,
     service: &dyn Service,
@@ -109,8 +110,8 @@ pub async fn stopped(stop: &mut watch::Receiver<bool>) {
     let _ = stop.wait_for(|stop| *stop).await;
 }
 
-struct Connection<S> {
-    stream: S,
+struct Connection {
+    socket: Socket,
     session: Box<dyn Session>,
     limits: Limits,
     input: FrameBuffer,
@@ -182,9 +183,9 @@ impl RequestSlot {
     }
 }
 
-impl<S: Stream> Connection<S> {
+impl Connection {
     fn new(
-        stream: S,
+        stream: Box<dyn Stream>,
         context: ConnectionContext,
         connections: &Connections,
         service: &dyn Service,
@@ -193,6 +194,7 @@ impl<S: Stream> Connection<S> {
         let limits = connections.limits;
         let armed = active + limits.max_idle;
         let memory = connections.request_memory(context.is_internal);
+        let socket = connections.sockets.add(stream, context.role);
         let session = service.connect(context);
         let mut input = FrameBuffer::for_requests(limits.max_frame_bytes, memory.is_bounded());
         input.set_max_frame(limits.max_frame_bytes.min(session.max_frame_bytes()));
@@ -202,7 +204,7 @@ impl<S: Stream> Connection<S> {
             (memory, None)
         };
         Self {
-            stream,
+            socket,
             session,
             limits,
             input,
@@ -275,7 +277,8 @@ impl<S: Stream> Connection<S> {
             self.start_requests(cx, slice_end)?;
             self.collect_responses(cx)?;
             let before = self.outbox.sent();
-            if let Poll::Ready(result) = self.outbox.poll_write(cx, &mut self.stream) {
+            let written = self.socket.poll(cx, |cx, stream| self.outbox.poll_write(cx, stream));
+            if let Poll::Ready(result) = written {
                 result?;
             }
             if before != self.outbox.sent() {
@@ -333,8 +336,7 @@ impl<S: Stream> Connection<S> {
     /// Reads the available bytes. `Ready(0)` means EOF.
     fn poll_read(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<usize>> {
         let mut spare = self.input.spare_capacity();
-        let read = pin!(self.stream.read_buf(&mut spare));
-        read.poll(cx)
+        self.socket.poll(cx, |cx, stream| pin!(stream.read_buf(&mut spare)).poll(cx))
     }
 
     /// Records when the connection started waiting for the rest of a request.

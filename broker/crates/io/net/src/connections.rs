@@ -3,7 +3,10 @@
 use std::sync::Arc;
 
 use crate::handshake_budget::HandshakeBudget;
-use crate::{Admission, ConnectionLimits, ConnectionRateLimiter, Limits, RequestMemory};
+use crate::sockets::Sockets;
+use crate::{
+    Admission, ConnectionLimits, ConnectionRateLimiter, Limits, ListenerRole, RequestMemory,
+};
 
 /// A node's connection limits and their current usage.
 #[derive(Debug)]
@@ -20,6 +23,7 @@ pub struct Connections {
     pub internal_memory: Arc<RequestMemory>,
     /// Memory for partial requests from unauthenticated clients.
     pub(super) unauthenticated_memory: Arc<RequestMemory>,
+    pub(super) sockets: Arc<Sockets>,
     /// CPU time for the handshakes of clients.
     client_handshakes: HandshakeBudget,
     /// CPU time for the handshakes of other nodes.
@@ -37,9 +41,15 @@ impl Connections {
             client_memory: Arc::new(RequestMemory::new(limits.max_queued_bytes)),
             internal_memory: Arc::new(RequestMemory::new(limits.max_queued_bytes)),
             unauthenticated_memory: Arc::new(RequestMemory::for_unauthenticated()),
+            sockets: Arc::default(),
             client_handshakes: HandshakeBudget::default(),
             internal_handshakes: HandshakeBudget::default(),
         }
+    }
+
+    /// Closes the connections of broker listeners, including those that wait for a disk.
+    pub fn disconnect_clients(&self) {
+        self.sockets.close_all(ListenerRole::Broker);
     }
 
     /// CPU time for the handshake of a connection.

@@ -18,6 +18,7 @@ mod outbox;
 mod pace;
 mod paged_file;
 mod service;
+mod sockets;
 
 pub use address_limits::AddressLimits;
 pub use arrivals::ConnectionRateLimiter;

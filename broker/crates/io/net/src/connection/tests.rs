@@ -211,7 +211,7 @@ fn connect(service: impl Service + 'static) -> DuplexStream {
     tokio::spawn(async move {
         let connections = Connections::new(Limits::default(), ConnectionLimits::default());
         let (_running, stop) = watch::channel(false);
-        serve(SlowStream(server), context, &connections, &service, stop).await;
+        serve(Box::new(SlowStream(server)), context, &connections, &service, stop).await;
     });
     client
 }

@@ -69,7 +69,8 @@ impl NodeClusterAccess {
         let ((client, server), stopped) = (tokio::io::duplex(PIPE_BYTES), self.stopped.clone());
         machine::spawn(async move {
             let service = api::authenticated_service(&node);
-            barnabas_net::serve(server, context, &node.connections, &*service, stopped).await;
+            barnabas_net::serve(Box::new(server), context, &node.connections, &*service, stopped)
+                .await;
         });
         Ok(Box::new(client))
     }

@@ -87,6 +87,14 @@ impl Watchdog {
             replicas: self.node.upgrade().map_or(0, |node| node.replicas.partitions.count()),
         });
         self.health.set_may_be_stale(self.detector.may_be_stale());
+        if stall.is_some()
+            && append_stall.is_some()
+            && self.health.is_fenced()
+            && let Some(node) = self.node.upgrade()
+        {
+            // Connections that wait for the disk would not notice the fencing.
+            node.connections.disconnect_clients();
+        }
         let is_loading = stall == Some(Stall::Loading);
         self.health.set_loading(is_loading);
         self.health.set_stall(stall.filter(|_| !is_loading).map(Stall::description));

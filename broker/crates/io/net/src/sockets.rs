@@ -1,0 +1,94 @@
+//! Lets another task close a connection's socket, even if the connection's task is blocked.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::sync::{Arc, Mutex};
+use std::task::{Context, Poll, Waker};
+
+use barnabas_runtime::Unpoisoned;
+use barnabas_runtime::network::Stream;
+
+use crate::ListenerRole;
+
+/// The sockets of a node's open connections.
+#[derive(Default)]
+pub(super) struct Sockets(Mutex<BTreeMap<u64, (ListenerRole, SharedState)>>);
+
+/// A connection's socket. Dropping it closes it.
+pub(super) struct Socket {
+    id: u64,
+    state: SharedState,
+    sockets: Arc<Sockets>,
+}
+
+/// The stream and the waker of its connection; `None` once closed.
+type SharedState = Arc<Mutex<Option<(Box<dyn Stream>, Waker)>>>;
+
+impl Sockets {
+    pub(super) fn add(self: &Arc<Self>, stream: Box<dyn Stream>, role: ListenerRole) -> Socket {
+        let state = Arc::new(Mutex::new(Some((stream, Waker::noop().clone()))));
+        let mut open = self.0.lock().unpoisoned();
+        let id = open.last_key_value().map_or(0, |(last, _)| last + 1);
+        open.insert(id, (role, Arc::clone(&state)));
+        Socket { id, state, sockets: Arc::clone(self) }
+    }
+
+    /// Skips sockets that are in use, because `sendfile` can block on a disk, too.
+    pub(super) fn close_all(&self, role: ListenerRole) {
+        for (_, state) in self.0.lock().unpoisoned().values().filter(|it| it.0 == role) {
+            if let Some((_stream, waker)) = state.try_lock().ok().and_then(|mut it| it.take()) {
+                waker.wake();
+            }
+        }
+    }
+}
+
+impl std::fmt::Debug for Sockets {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Sockets").finish_non_exhaustive()
+    }
+}
+
+impl Socket {
+    /// Polls a read or write. Fails if the socket was closed.
+    pub(super) fn poll<T>(
+        &self,
+        cx: &mut Context<'_>,
+        transfer: impl FnOnce(&mut Context<'_>, &mut Box<dyn Stream>) -> Poll<io::Result<T>>,
+    ) -> Poll<io::Result<T>> {
+        let mut state = self.state.lock().unpoisoned();
+        let (stream, waker) = state.as_mut().ok_or(io::ErrorKind::ConnectionAborted)?;
+        waker.clone_from(cx.waker());
+        transfer(cx, stream)
+    }
+}
+
+impl Drop for Socket {
+    fn drop(&mut self) {
+        self.sockets.0.lock().unpoisoned().remove(&self.id);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::future::poll_fn;
+
+    use tokio::io::{AsyncWriteExt, duplex};
+
+    use super::*;
+
+    #[tokio::test]
+    async fn closes_sockets_of_one_role_without_their_tasks() {
+        let sockets = Arc::new(Sockets::default());
+        for (role, stays_open) in [(ListenerRole::Broker, false), (ListenerRole::Controller, true)]
+        {
+            let (mut peer, stream) = duplex(16);
+            let socket = sockets.add(Box::new(stream), role);
+            sockets.close_all(ListenerRole::Broker);
+            assert_eq!(peer.write_u8(0).await.is_ok(), stays_open);
+            let polled = poll_fn(|cx| socket.poll(cx, |_, _| Poll::Ready(Ok(())))).await;
+            assert_eq!(polled.is_ok(), stays_open);
+        }
+        assert!(sockets.0.lock().unwrap().is_empty());
+    }
+}
