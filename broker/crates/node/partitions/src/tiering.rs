@@ -2,6 +2,7 @@
 
 use std::sync::atomic::Ordering;
 
+use barnabas_metadata::image::is_internal;
 use barnabas_replication::Partition;
 use barnabas_runtime::{Clock, Unpoisoned};
 use barnabas_storage::{LogError, SliceIndex};
@@ -9,8 +10,14 @@ use barnabas_storage::{LogError, SliceIndex};
 use crate::{PartitionError, Replica};
 
 impl Replica {
-    /// Whether the log is tiered, has no records, and has not been compared with the manifest. It
-    /// may replace a log on a lost volume.
+    /// Whether the partition is tiered or restored, so that only the bucket may have some records.
+    #[must_use]
+    pub fn may_have_remote(&self) -> bool {
+        self.uses_bucket(&self.core())
+    }
+
+    /// Whether the log [may have remote records](Self::may_have_remote), has no others, and has not
+    /// been compared with the manifest. It may replace a log on a lost volume.
     #[must_use]
     pub fn is_unconfirmed(&self) -> bool {
         self.may_lack_history(&self.core())
@@ -40,10 +47,18 @@ impl Replica {
         Ok(())
     }
 
-    fn may_lack_history(&self, core: &Partition) -> bool {
+    fn uses_bucket(&self, core: &Partition) -> bool {
         let settings = self.settings.load();
-        settings.log.is_tiered
-            && settings.tiering.is_available
+        // As in `PartitionImage::is_restored`. A restore downloads compacted and internal topics.
+        let is_linked = core.leader_epoch().0 > core.partition_epoch().0
+            && !settings.log.compact
+            && !is_internal(self.topic());
+        (settings.log.is_tiered && settings.tiering.is_available)
+            || (is_linked && settings.tiering.has_bucket)
+    }
+
+    fn may_lack_history(&self, core: &Partition) -> bool {
+        self.uses_bucket(core)
             && !self.is_confirmed.load(Ordering::Relaxed)
             && core.end_offset() <= self.log.start_offset()
     }

@@ -172,9 +172,8 @@ impl TieredStorage {
         let mut known = self.known.lock().unpoisoned();
         let mut observed = Vec::new();
         for replica in self.partitions.all() {
-            let (id, settings) = (partition_id(replica.key), replica.settings());
-            let is_tiered = settings.log.is_tiered && settings.tiering.is_available;
-            if (is_tiered || replica.log.has_remote() || known.contains(&id))
+            let id = partition_id(replica.key);
+            if (replica.may_have_remote() || replica.log.has_remote() || known.contains(&id))
                 && !replica.is_offline()
             {
                 observed.push((id, observe(&replica, self.bucket.clock.wall_ms())));

@@ -4,6 +4,7 @@ use barnabas_groups::Placement;
 use barnabas_metadata::Image;
 use barnabas_metadata::feature::{KRAFT_VERSION, METADATA_VERSION};
 use barnabas_metadata::image::BrokerImage;
+use barnabas_metadata::restore::has_legacy_placement;
 use barnabas_wire::api::create_topics::{CreatableTopic, CreatableTopicConfig};
 
 use super::GroupSettings;
@@ -42,6 +43,9 @@ pub fn partition_for(image: &Image, group: &str) -> Option<i32> {
 /// The placement scheme of the registered brokers. Offline brokers are included until unregistered:
 /// they may return with groups in their logs, and the first releases support only one scheme.
 pub(super) fn cluster_placement(image: &Image) -> Placement {
+    if has_legacy_placement(image) {
+        return Placement::Masked;
+    }
     Placement::from_broker_levels(image.cluster.brokers().map(|broker| registered_level(broker)))
 }
 

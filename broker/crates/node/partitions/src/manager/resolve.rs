@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use barnabas_metadata::Image;
 use barnabas_metadata::config::{Layers, TopicConfig, Value};
 use barnabas_metadata::image::{ConfigResource, ResourceConfigs};
+use barnabas_metadata::restore::suspends_retention;
 use barnabas_runtime::machine;
 
 use crate::Settings;
@@ -45,7 +46,10 @@ impl<'a> Resolver<'a> {
         let overrides = self.image.configs.get(&ConfigResource::topic(topic));
         let layers =
             Layers { broker: &self.broker, default_broker: &self.default_broker, file: self.file };
-        let config = TopicConfig::resolve(overrides.map_or(&none, |configs| configs), layers);
+        let mut config = TopicConfig::resolve(overrides.map_or(&none, |configs| configs), layers);
+        if suspends_retention(self.image) {
+            (config.retention_ms, config.retention_bytes) = (-1, -1);
+        }
         let expiration = match layers.value("producer.id.expiration.ms") {
             Some(Value::Integer(ms)) => ms,
             _ => PRODUCER_ID_EXPIRATION_MS,

@@ -28,6 +28,8 @@ use super::store::FaultyStore;
 use crate::{ClusterBucket, TieredStorage, partition_id};
 
 pub(super) const KEY: PartitionKey = PartitionKey { topic: Uuid([9; 16]), partition: 0 };
+/// From this leader epoch on, the partition looks like a restored one.
+pub(super) const RESTORED_EPOCH: i32 = 10_000;
 const DIR_ID: Uuid = Uuid([7; 16]);
 
 #[derive(Debug)]
@@ -74,7 +76,9 @@ impl Broker {
         let (disk, path) = (SimDisk::new(1), Path::new("/data"));
         disk.create_dir(path).unwrap();
         let dirs = vec![Arc::new(LogDir::open(Arc::new(disk), path, DIR_ID, 1).unwrap())];
-        let file = [("remote.log.storage.system.enable".to_owned(), "true".to_owned())];
+        let file =
+            [("remote.log.storage.system.enable", "true"), ("barnabas.bucket.url", "file:///b")]
+                .map(|(name, value)| (name.to_owned(), value.to_owned()));
         let (file, bucket) = (Arc::new(BTreeMap::from(file)), Arc::new(bucket("c", store)));
         let config =
             Config { node: NodeId(1), replica_lag_time_max_ms: 1_000, replica_silence_max_ms: 100 };
@@ -121,7 +125,7 @@ impl Broker {
             leader: replicas[0],
             replicas,
             leader_epoch,
-            partition_epoch: leader_epoch,
+            partition_epoch: leader_epoch % RESTORED_EPOCH,
             ..PartitionRecord::default()
         };
         self.apply(partition).await;
@@ -204,7 +208,7 @@ impl Broker {
         self.partitions.metrics.render()
     }
 
-    async fn apply(&self, record: impl Into<MetadataRecord>) {
+    pub(super) async fn apply(&self, record: impl Into<MetadataRecord>) {
         let image = self.image.load_full();
         let mut delta = Delta::new(&image);
         delta.replay(&record.into()).unwrap();

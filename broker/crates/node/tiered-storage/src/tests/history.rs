@@ -1,10 +1,11 @@
 //! Remote history survives lost volumes, outdated manifests and compaction gaps.
 
+use barnabas_metadata::restore::RestorePhase;
 use barnabas_objects::{Condition, ObjectStore};
 use barnabas_partitions::{PartitionError, ReadKind, ReadParams, Reader};
 use barnabas_records::BatchOptions;
 
-use super::broker::{Broker, KEY, simulate};
+use super::broker::{Broker, KEY, RESTORED_EPOCH, simulate};
 use super::store::Fault;
 use super::{tiered, wait};
 use crate::{partition_id, repair};
@@ -39,6 +40,36 @@ fn empty_leader_rejects_clients_until_it_has_read_manifest() {
         wait(61).await;
         assert_eq!(new.try_produce(BatchOptions::default()).unwrap(), 5);
         assert_eq!(new.extent().await, (0, 5, 5));
+    });
+}
+
+#[test]
+fn empty_leader_of_restored_partition_reads_manifest_without_tiering() {
+    simulate(|store| async move {
+        let _old = tiered(&store).await;
+        store.inject("manifest.json", Fault::Hang);
+        let new = Broker::start(&store, RESTORED_EPOCH).await;
+        new.set("remote.storage.enable", "false").await;
+        let error = new.try_produce(BatchOptions::default()).unwrap_err();
+        assert!(matches!(error, PartitionError::AwaitsManifest), "{error}");
+        store.heal();
+        wait(61).await;
+        assert_eq!(new.try_produce(BatchOptions::default()).unwrap(), 5);
+        assert_eq!(new.extent().await, (0, 5, 5));
+    });
+}
+
+#[test]
+fn held_restore_suspends_retention() {
+    simulate(|store| async move {
+        let broker = tiered(&store).await;
+        broker.apply(RestorePhase::Held.record()).await;
+        broker.set("retention.ms", "1").await;
+        wait(31).await;
+        assert_eq!(broker.extent().await, (0, 5, 5));
+        broker.apply(RestorePhase::Serving.record()).await;
+        wait(31).await;
+        assert_eq!(broker.extent().await, (5, 5, 0));
     });
 }
 

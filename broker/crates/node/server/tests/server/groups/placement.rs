@@ -4,6 +4,7 @@
 use barnabas_coordinators::{OFFSETS_TOPIC, partition_for};
 use barnabas_groups::Placement;
 use barnabas_metadata::record::{BrokerFeature, MetadataRecord, RegisterBrokerRecord};
+use barnabas_metadata::restore::legacy_placement_record;
 use barnabas_partitions::AppendSource;
 use barnabas_records::{BatchBuilder, BatchOptions};
 use barnabas_storage::Origin;
@@ -76,4 +77,11 @@ async fn deleted_groups_do_not_determine_placement() {
     append(&broker, Placement::Absolute, Some(b"of Apache Kafka"), 2);
     append(&broker, Placement::Masked, None, 3);
     assert_eq!(level(&broker).await, Placement::Absolute.level());
+}
+
+#[tokio::test]
+async fn uses_restored_placement_without_restart() {
+    let broker = Broker::start().await;
+    broker.apply(vec![legacy_placement_record()]).await;
+    assert!(is_placed_by(&broker, Placement::Masked));
 }
