@@ -102,8 +102,14 @@ const RESTRICTED: &[(&str, ValueType)] = &[
 /// Name prefixes of the Barnabas extensions that users may set, although the broker's table marks
 /// them as internal.
 const EXTENSIONS: &[&str] = &[
+    "barnabas.backup.position.topics",
+    "barnabas.bucket.checksum.enable",
+    "barnabas.bucket.kms.key.id",
     "barnabas.bucket.orphan.grace.ms",
     "barnabas.bucket.request.timeout.ms",
+    "barnabas.restore.deleted.topics",
+    "barnabas.restore.lost.objects",
+    "barnabas.restore.min.retention.ms",
     "barnabas.telemetry.otlp.endpoint",
     "http.api.",
     "rest.proxy.",

@@ -102,6 +102,15 @@ async fn discards_result_for_other_settings_or_secrets() {
 }
 
 #[tokio::test]
+async fn check_uses_bucket_configs() {
+    let mut world = World::new(Observed::default(), with_bucket);
+    let config = json!({"barnabas.bucket.kms.key.id": "key"});
+    world.raw.spec.config = serde_json::from_value(config).unwrap();
+    world.resolve().await;
+    assert!(world.pod().to_string().contains("--override=barnabas.bucket.kms.key.id=key"));
+}
+
+#[tokio::test]
 async fn reports_what_prevents_check() {
     let mut world = World::new(Observed::default(), with_bucket);
     world.api.set_fault(Fault::Writes("pods", 403));

@@ -28,6 +28,9 @@ const LABEL: &str = "kafka.barnabas.dev/bucket-check";
 /// Annotation with a fingerprint of the inputs outside the pod, whose change repeats the check.
 const INPUTS: &str = "kafka.barnabas.dev/inputs";
 
+/// Name prefixes of the entries of `spec.config` that affect the check.
+const CHECKED: [&str; 2] = ["barnabas.bucket.", "barnabas.restore."];
+
 /// The name of the pod. The names of nodes end in a number.
 pub(crate) fn pod_name(cluster: &Spec) -> String {
     format!("{}-bucket-check", cluster.name)
@@ -71,6 +74,11 @@ fn pod_spec(cluster: &Target, pool: &Pool, settings: &BucketSettings) -> PodSpec
     let configs = bucket::configs(settings, &secrets).into_iter();
     let mut arguments = vec!["check-bucket".to_owned(), format!("--cluster-id={}", cluster.id)];
     arguments.extend(configs.map(|(name, value)| format!("--override={name}={value}")));
+    let own =
+        cluster.config.iter().filter(|(name, _)| CHECKED.iter().any(|it| name.starts_with(it)));
+    // Kubernetes expands `$(NAME)` in arguments.
+    arguments
+        .extend(own.map(|(name, value)| format!("--override={name}={}", value.replace('$', "$$"))));
     let node = pod::spec(cluster, pool);
     let container = |broker: &Container| Container {
         name: broker.name.clone(),
