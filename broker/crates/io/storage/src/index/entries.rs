@@ -82,6 +82,10 @@ impl<const N: usize> Entries<N> {
         self.written + self.pending().len() as u64
     }
 
+    pub(crate) fn has_several_pages(&self) -> bool {
+        self.len() > (PAGE / N) as u64
+    }
+
     /// The last entry. [`Entries::load`] must have been called.
     pub(crate) fn last(&self) -> Option<&[u8; N]> {
         self.last.as_ref()

@@ -30,6 +30,18 @@ impl OffsetIndex {
         let found = self.floor(partition_dir, |entry| entry.offset <= offset)?;
         Ok(found.map_or(0, |entry| entry.position))
     }
+
+    /// An offset above those of all batches that start below `position`, if one is indexed.
+    pub(crate) fn offset_above(
+        &mut self,
+        partition_dir: &PartitionDir,
+        position: u64,
+    ) -> Result<Option<i64>, IndexError> {
+        let below = self.numbered_floor(partition_dir, |it| u64::from(it.position) < position)?;
+        let page = self.entries.page(partition_dir, below.map_or(0, |(number, _)| number + 1))?;
+        let next = page.first().map(|entry| OffsetEntry::decode(self.entries.base(), entry));
+        Ok(next.filter(|next| u64::from(next.position) >= position).map(|next| next.offset))
+    }
 }
 
 impl Entry<ENTRY_SIZE> for OffsetEntry {

@@ -123,7 +123,7 @@ impl<E: Entry<N>, const N: usize> SortedIndex<E, N> {
         })
     }
 
-    fn numbered_floor(
+    pub(super) fn numbered_floor(
         &mut self,
         partition_dir: &PartitionDir,
         fits: impl Fn(E) -> bool,

@@ -73,7 +73,15 @@ impl TxnIndex {
         upper: i64,
         aborted: &mut Vec<AbortedTxn>,
     ) -> Result<bool, IndexError> {
+        self.entries.load(partition_dir)?;
         let mut number = 0;
+        if self.entries.has_several_pages() {
+            let earlier = self.entries.floor(partition_dir, |entry| {
+                let txn = decode(entry);
+                txn.is_valid() && txn.last_offset < fetch_offset
+            })?;
+            number = earlier.map_or(0, |(number, _)| number);
+        }
         loop {
             let page = self.entries.page(partition_dir, number)?;
             if page.is_empty() {

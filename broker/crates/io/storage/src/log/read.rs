@@ -103,9 +103,16 @@ fn read_in(view: &View, request: &ReadRequest, mode: ReadMode) -> Result<ReadRes
         }
     }
     if request.aborted {
-        let until = view.end_of(index.min(view.segments.len() - 1)).min(upper);
         result.aborted = Some(match &result.range {
-            Some(_) => view.aborted_with(mode, offset, until)?,
+            Some(range) => {
+                let mut until = view.end_of(index).min(upper);
+                if range.len() >= request.max_bytes {
+                    let end = range.position() + range.len() as u64;
+                    let above = view.segments[index].offset_above(mode, end)?;
+                    until = until.min(above.unwrap_or(until));
+                }
+                view.aborted_with(mode, offset, until)?
+            }
             None => Vec::new(),
         });
     }

@@ -89,6 +89,17 @@ impl Segment {
         Ok(found.map(u64::from).filter(|position| *position < self.size()).unwrap_or(0))
     }
 
+    /// An offset above those of all batches that start below `position`, if one is indexed.
+    pub(crate) fn offset_above(
+        &self,
+        mode: ReadMode,
+        position: u64,
+    ) -> Result<Option<i64>, DiskError> {
+        let found =
+            self.search_sorted(mode, |state, dir| state.offsets.offset_above(dir, position));
+        Ok(found?.flatten())
+    }
+
     /// Collects the aborted transactions with records in `start..upper`. Returns whether later
     /// segments can be skipped.
     pub(crate) fn aborted(

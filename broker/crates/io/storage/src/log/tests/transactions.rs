@@ -321,3 +321,22 @@ fn rebuilds_torn_transaction_index_below_recovery_point() {
         assert_eq!(log.aborted_transactions(0, 4).unwrap(), expected, "{clean_shutdown} {rolls}");
     }
 }
+
+#[test]
+fn lists_aborted_transactions_only_near_returned_bytes() {
+    let log = open_sim(&SimDisk::new(0), options("/d/topic-0"));
+    for id in 0..300 {
+        append(&log, transactional(id, 0));
+        log.set_high_watermark(end(&log, id, true) + 1);
+    }
+    for offset in 0..600 {
+        let request =
+            ReadRequest { offset, max_bytes: 2_000, upper: 600, min_one: true, aborted: true };
+        let read = log.read(&request).unwrap();
+        let aborted: Vec<i64> = read.aborted.unwrap().iter().map(|it| it.producer_id).collect();
+        assert!(aborted.len() < 50, "{} at {offset}", aborted.len());
+        for batch in barnabas_records::Batches::new(read.range.unwrap().read().unwrap()) {
+            assert!(aborted.contains(&(batch.unwrap().header.base_offset / 2)), "at {offset}");
+        }
+    }
+}
