@@ -66,7 +66,7 @@ impl Log {
             }
             left = left.saturating_sub(segment.size());
             let is_due = u64::try_from(limits.bytes).is_ok_and(|limit| left >= limit)
-                || limits.ms >= 0 && now_ms.saturating_sub(segment.newest_ms()?) > limits.ms;
+                || limits.ms >= 0 && segment.local_age_ms(now_ms)? > limits.ms;
             if !is_due || view.end_of(number) > self.high_watermark() {
                 break;
             }

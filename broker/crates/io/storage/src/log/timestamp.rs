@@ -52,10 +52,17 @@ impl Log {
         self.with_view(|view| {
             let indexed = |segment: &Segment| Ok(largest(segment)?.map(|entry| entry.timestamp));
             let found = find_newest(view, indexed)?;
-            if found.is_some() || !is_compacted {
+            if found.is_some() {
                 return Ok(found);
             }
-            find_newest(view, |segment| Ok(segment.newest_record_ms(view.start)?))
+            // The indexed record was removed by compaction or DeleteRecords.
+            find_newest(view, |segment| {
+                if is_compacted || segment.base() < view.start {
+                    Ok(segment.newest_record_ms(view.start)?)
+                } else {
+                    indexed(segment)
+                }
+            })
         })
     }
 }

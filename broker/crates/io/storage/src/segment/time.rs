@@ -87,32 +87,52 @@ impl Segment {
         }
     }
 
-    /// Largest timestamp of the batches that have records and end at or above `start`. Reads every
-    /// header: the index also covers batches that compaction has emptied.
+    /// Largest timestamp of the records at or above `start`. Reads every header: the index also
+    /// covers batches that compaction has emptied.
     pub(crate) fn newest_record_ms(&self, start: i64) -> Result<Option<i64>, WalkError> {
         let file = self.file()?;
         let from = self.scan_from_with(ReadMode::Exact, start)?;
         let mut walk = Walk::new(file.as_ref(), from, self.size());
         let mut newest = None;
-        while let Some(PositionedBatch { header, .. }) = walk.next()? {
-            if header.records_count > 0 && header.last_offset() >= start {
-                newest = newest.max(Some(header.max_timestamp));
+        while let Some(placed) = walk.next()? {
+            let header = &placed.header;
+            if header.records_count == 0 || header.last_offset() < start {
+                continue;
             }
+            if header.base_offset >= start
+                || header.timestamp_type() == TimestampType::LogAppendTime
+            {
+                newest = newest.max(Some(header.max_timestamp));
+                continue;
+            }
+            visit_timestamps(file.as_ref(), &placed, |offset, at| {
+                newest = newest.max((offset >= start).then_some(at));
+                ControlFlow::Continue(())
+            })?;
         }
-        Ok(newest)
+        Ok(newest.filter(|newest| *newest >= 0))
     }
 
     /// Age of the newest record for retention: its timestamp, else the time of the last write.
     pub(crate) fn newest_ms(&self) -> Result<i64, DiskError> {
         match self.largest_timestamp() {
             Ok(Some(entry)) => Ok(entry.timestamp),
-            Ok(None) | Err(IndexError::Corrupt { .. }) => {
-                let name = file_name(self.base, Suffix::Log);
-                let found = self.partition_dir.disk().metadata(&self.partition_dir.path(&name))?;
-                Ok(found.map_or_else(|| self.created_ms(), |found| found.modified_ms))
-            }
+            Ok(None) | Err(IndexError::Corrupt { .. }) => self.modified_ms(),
             Err(IndexError::Disk(error)) => Err(error),
         }
+    }
+
+    /// The age for local retention. The last write replaces a future timestamp, which would keep
+    /// this and all later segments on the disk (KAFKA-20609).
+    pub(crate) fn local_age_ms(&self, now_ms: i64) -> Result<i64, DiskError> {
+        let newest_ms = self.newest_ms()?;
+        Ok(now_ms.saturating_sub(if newest_ms > now_ms { self.modified_ms()? } else { newest_ms }))
+    }
+
+    fn modified_ms(&self) -> Result<i64, DiskError> {
+        let name = file_name(self.base, Suffix::Log);
+        let found = self.partition_dir.disk().metadata(&self.partition_dir.path(&name))?;
+        Ok(found.map_or_else(|| self.created_ms(), |found| found.modified_ms))
     }
 
     /// The first record with at least this timestamp and offset.
@@ -154,18 +174,30 @@ fn find_in_batch(
     if header.timestamp_type() == TimestampType::LogAppendTime && header.records_count > 0 {
         return Ok(Some(stamped(header.base_offset.max(start), header.max_timestamp)));
     }
-    let mut payload = vec![0; header.size() - HEADER_LEN];
-    read_full(file, &mut payload, placed.position + HEADER_LEN as u64)?;
     let mut found = None;
-    let scanned = scan(header, &payload, |record| {
-        let offset = header.base_offset.saturating_add(i64::from(record.offset_delta));
-        let at = header.record_timestamp(record.timestamp_delta);
+    visit_timestamps(file, placed, |offset, at| {
         if at >= timestamp && offset >= start {
             found = Some(stamped(offset, at));
             return ControlFlow::Break(());
         }
         ControlFlow::Continue(())
+    })?;
+    Ok(found)
+}
+
+/// Calls `visit` with the offset and timestamp of each record of a batch.
+fn visit_timestamps(
+    file: &dyn DiskFile,
+    placed: &PositionedBatch,
+    mut visit: impl FnMut(i64, i64) -> ControlFlow<()>,
+) -> Result<(), WalkError> {
+    let header = &placed.header;
+    let mut payload = vec![0; header.size() - HEADER_LEN];
+    read_full(file, &mut payload, placed.position + HEADER_LEN as u64)?;
+    let scanned = scan(header, &payload, |record| {
+        let offset = header.base_offset.saturating_add(i64::from(record.offset_delta));
+        visit(offset, header.record_timestamp(record.timestamp_delta))
     });
     scanned.map_err(|reason| WalkError::Invalid { position: placed.position, reason })?;
-    Ok(found)
+    Ok(())
 }

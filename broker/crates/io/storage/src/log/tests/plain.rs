@@ -87,3 +87,20 @@ fn polling_at_log_end_keeps_log_idle() {
     assert!(log.read(&request).unwrap().range.is_none());
     assert!(log.release_if_idle().unwrap(), "log should be idle and unsynced");
 }
+
+#[test]
+fn max_timestamp_ignores_deleted_records() {
+    let log = open_sim(&SimDisk::new(1), options("/log"));
+    append(&log, batch(1, 900));
+    let mut builder = BatchBuilder::new(BatchOptions::default());
+    for timestamp in [800, 700, 100] {
+        builder.append(timestamp, None, None);
+    }
+    append(&log, builder.build());
+    log.roll(1_000).unwrap();
+    append(&log, batch(1, 200));
+    for (start, newest) in [(1, Some(1)), (2, Some(2)), (3, Some(4)), (4, Some(4)), (5, None)] {
+        log.increment_start_offset(start).unwrap();
+        assert_eq!(log.max_timestamp().unwrap().map(|it| it.offset), newest, "from {start}");
+    }
+}

@@ -238,3 +238,15 @@ fn move_skips_segments_that_local_retention_deletes() {
     check_history(&log, "moved");
     check_history(&recover(&target), "recovered");
 }
+
+#[test]
+fn future_timestamp_does_not_block_local_retention() {
+    let log = open_sim(&SimDisk::new(0), OpenOptions { config: tiered(5_000, -1), ..options(DIR) });
+    append(&log, batch(1, LATER));
+    log.roll(1_000).unwrap();
+    log.set_high_watermark(1);
+    assert!(log.set_uploaded(1, 0));
+    // Simulated files are modified at time 0.
+    assert_eq!(log.apply_retention(4_000).unwrap().uploaded, 0);
+    assert_eq!(log.apply_retention(6_000).unwrap().uploaded, 1);
+}
