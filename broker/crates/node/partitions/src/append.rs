@@ -326,9 +326,10 @@ impl Replica {
         let dir = self.dir();
         dir.admit(bytes, purpose.max(self.purpose()))?;
         let wall_ms = clock.wall_ms();
-        let appended = dir
-            .writes
-            .run(|| self.log.append_as_leader(batches, leader_epoch.0, source.origin, wall_ms))
+        let appended = self
+            .run_append(&dir, || {
+                self.log.append_as_leader(batches, leader_epoch.0, source.origin, wall_ms)
+            })
             .map_err(PartitionError::from)
             .inspect_err(|error| self.handle_error(error))?;
         let info = *appended.info();

@@ -16,8 +16,8 @@ impl Replica {
     ///
     /// # Errors
     ///
-    /// Fails without appending on a corrupt or out-of-order batch, a full or offline directory, or
-    /// a disk error.
+    /// Fails on a corrupt or out-of-order batch, a full or offline directory, or a disk error. The
+    /// batches before a large gap may have been appended.
     pub fn store(
         &self,
         records: &Bytes,
@@ -30,9 +30,10 @@ impl Replica {
             let has_open_transaction = self.log.first_unstable_offset().is_some();
             dir.admit(bytes, WritePurpose::of_replicated(records, has_open_transaction))
         })?;
-        let stored = dir
-            .writes
-            .run(|| self.log.append_as_follower(records, leader_epoch, clock.wall_ms()))
+        let stored = self
+            .run_append(&dir, || {
+                self.log.append_as_follower(records, leader_epoch, clock.wall_ms())
+            })
             .map_err(PartitionError::from)
             .inspect_err(|error| self.handle_error(error))?;
         if let Some(info) = &stored {

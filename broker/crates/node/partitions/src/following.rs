@@ -59,7 +59,13 @@ impl Replica {
         waiters: &Waiters,
     ) -> Result<(FetchPosition, u64), PartitionError> {
         let appending = self.lock_as_follower(sent.leader_epoch)?;
-        let appended = self.append_verbatim(sent, clock)?;
+        let appended = self.append_verbatim(sent, clock).inspect_err(|_| {
+            // The batches before a large gap may have been appended.
+            let (end, mut core) = (self.log.end_offset(), self.lock_and_notify());
+            if end > core.end_offset() {
+                core.appended(end, 0, clock.monotonic_ms());
+            }
+        })?;
         if let Some(info) = &appended {
             self.appended(&mut self.core(), info, clock.monotonic_ms())?;
         }

@@ -10,7 +10,7 @@ use barnabas_metrics::TopicCounters;
 use barnabas_replication::{
     LeaderEpoch, Metadata, Partition, ReadableBytes, RecoveryState, RoleChange,
 };
-use barnabas_runtime::{DiskMutex, Unpoisoned};
+use barnabas_runtime::{DiskMutex, Unpoisoned, machine};
 use barnabas_storage::{AppendInfo, DiskError, Log, LogError};
 
 use crate::deletion::Delete;
@@ -217,6 +217,15 @@ impl Replica {
         }
         self.end_watches(core);
         Ok(core.appended(end, info.bytes, now_ms))
+    }
+
+    /// Runs an append. The first one syncs the topic id, so it hands off the thread's other tasks:
+    /// a request for many new partitions would block them without any single append stalling.
+    pub(super) fn run_append<T>(&self, dir: &LogDir, append: impl FnOnce() -> T) -> T {
+        if self.log.end_offset() == 0 {
+            return machine::wait_for_disk(|| dir.writes.run(append));
+        }
+        dir.writes.run(append)
     }
 
     pub(super) fn bounds(&self, core: &Partition) -> Bounds {

@@ -32,7 +32,7 @@ impl PartitionMetadata {
         Ok(parsed)
     }
 
-    /// Writes the file. It becomes durable with the first flush of the log.
+    /// Writes the file. The log syncs it before its first append.
     ///
     /// # Errors
     ///

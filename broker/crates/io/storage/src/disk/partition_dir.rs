@@ -136,14 +136,17 @@ impl PartitionDir {
         let _syncing = changes.syncing.lock().unpoisoned();
         changes.sync_if_changed(&changes.entries_changed_at, || self.disk.sync_dir(&self.dir()))?;
         changes.sync_if_changed(&changes.identity_changed_at, || {
-            let dir = self.dir();
-            match self.disk.open(&dir.join(PARTITION_METADATA_FILE), OpenMode::Write) {
-                Ok(file) => file.sync()?,
-                Err(error) if error.is_not_found() => {}
-                Err(error) => return Err(error),
-            }
-            dir.parent().map_or(Ok(()), |parent| self.disk.sync_dir(parent))
+            self.sync_topic_id()?;
+            self.dir().parent().map_or(Ok(()), |parent| self.disk.sync_dir(parent))
         })
+    }
+
+    /// Syncs `partition.metadata`, if it exists.
+    pub(crate) fn sync_topic_id(&self) -> Result<(), DiskError> {
+        match self.disk.open(&self.dir().join(PARTITION_METADATA_FILE), OpenMode::Write) {
+            Err(error) if error.is_not_found() => Ok(()),
+            file => file?.sync(),
+        }
     }
 }
 

@@ -6,8 +6,9 @@ use bytes::Bytes;
 
 use super::producers::ProducerCheck;
 use super::{AppendError, Log, LogConfig, View, Writer};
+use crate::disk::{DiskError, Severity};
 use crate::producer::Origin;
-use crate::segment::PendingBatch;
+use crate::segment::{PendingBatch, can_hold};
 
 /// The outcome of an accepted append.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -83,7 +84,8 @@ impl Log {
     ///
     /// # Errors
     ///
-    /// See [`AppendError`]; nothing was appended.
+    /// See [`AppendError`]. Batches whose offsets do not fit one segment are appended in parts,
+    /// and the parts before a failure remain.
     pub fn append_as_follower(
         &self,
         records: &Bytes,
@@ -100,11 +102,21 @@ impl Log {
                 payload: &batch.bytes()[HEADER_LEN..],
             })
             .collect();
-        if appending.is_empty() {
-            return Ok(None);
+        let (mut rest, mut total) = (appending.as_slice(), None);
+        while !rest.is_empty() {
+            let count = count_in_next_segment(&self.view.lock().unpoisoned(), rest);
+            let (part, later) = rest.split_at(count);
+            let info = *self.append(&mut writer, part, Origin::Replication, now_ms)?.info();
+            total = Some(total.map_or(info, |before: AppendInfo| AppendInfo {
+                first_offset: before.first_offset,
+                max_timestamp: before.max_timestamp.max(info.max_timestamp),
+                bytes: before.bytes + info.bytes,
+                rolled: before.rolled || info.rolled,
+                ..info
+            }));
+            rest = later;
         }
-        let appended = self.append(&mut writer, &appending, Origin::Replication, now_ms)?;
-        Ok(Some(*appended.info()))
+        Ok(total)
     }
 
     fn restart_at_straddling(
@@ -180,6 +192,9 @@ impl Log {
         if info.bytes > config.segment_bytes && origin != Origin::Replication {
             return Err(AppendError::TooLarge { bytes: info.bytes, max: config.segment_bytes });
         }
+        if !can_hold(info.first_offset, info.last_offset) {
+            return Err(BatchError::MalformedRecord("too many offsets for one segment").into());
+        }
         let checked = match self.check_producers(batches, origin)? {
             ProducerCheck::Duplicate(batch) => {
                 info.first_offset = batch.first_offset();
@@ -191,6 +206,11 @@ impl Log {
             }
             ProducerCheck::Accepted(checked) => checked,
         };
+        if writer.has_unsynced_topic_id {
+            // Records that outlive their topic id would pass for those of a recreated topic.
+            self.sync_for_append(|| self.partition_dir().sync_topic_id())?;
+            writer.has_unsynced_topic_id = false;
+        }
         info.rolled = self.roll_if_due(writer, &view, &info, &config, now_ms)?;
         let view = if info.rolled { self.view.lock().unpoisoned().clone() } else { view };
         let active = view.active();
@@ -220,13 +240,40 @@ impl Log {
         let due =
             active.should_roll(info.bytes, info.max_timestamp, info.last_offset, config, now_ms)?;
         if due {
-            // A replicated batch may follow a compaction gap. Start the new segment at the previous
-            // end, or recovery would mistake the gap for lost records.
-            let is_near = i32::try_from(info.last_offset.saturating_sub(end)).is_ok();
-            self.roll_locked(writer, if is_near { end } else { info.first_offset }, now_ms)?;
+            let base = next_base(end, info.first_offset, info.last_offset);
+            if base > end {
+                // Recovery accepts this gap, so it must not hide a lost tail.
+                self.sync_for_append(|| active.file()?.sync())?;
+            }
+            self.roll_locked(writer, base, now_ms)?;
         }
         Ok(due)
     }
+
+    /// A failed sync fails the log, as in [`Log::flush`].
+    fn sync_for_append(&self, sync: impl Fn() -> Result<(), DiskError>) -> Result<(), DiskError> {
+        sync().inspect_err(|error| {
+            if !matches!(error.severity(), Severity::Full | Severity::Transient) {
+                self.fail();
+            }
+        })
+    }
+}
+
+/// The base offset of a new segment for `first..=last`. Prefers the log end even before a
+/// compaction gap, which recovery would otherwise mistake for lost records.
+fn next_base(end: i64, first: i64, last: i64) -> i64 {
+    if can_hold(end, last) { end } else { first }
+}
+
+/// The number of leading batches whose offsets fit the same segment as the first one.
+fn count_in_next_segment(view: &View, batches: &[PendingBatch<'_>]) -> usize {
+    let Some((PendingBatch { header, .. }, rest)) = batches.split_first() else { return 0 };
+    let mut base = view.active().base();
+    if !can_hold(base, header.last_offset()) {
+        base = next_base(view.end, header.base_offset, header.last_offset());
+    }
+    1 + rest.partition_point(|batch| can_hold(base, batch.header.last_offset()))
 }
 
 /// `None` if there are no batches.

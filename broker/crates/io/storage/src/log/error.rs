@@ -41,7 +41,7 @@ pub enum LogError {
     },
 }
 
-/// A rejected or failed append. Nothing was appended.
+/// A rejected or failed append.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum AppendError {

@@ -118,6 +118,8 @@ struct Writer {
     snapshot_written: u64,
     /// Grows whenever [`Writer::snapshot`] changes.
     snapshots_taken: u64,
+    /// `partition.metadata` must be synced before the next append.
+    has_unsynced_topic_id: bool,
 }
 
 #[derive(Debug)]

@@ -62,12 +62,18 @@ impl Log {
             epochs = ?opened.epochs.entries(),
             "opened a log"
         );
+        let was_synced = options.clean_shutdown || options.recovery_point > opened.start;
+        let has_unsynced_topic_id = adds_topic_id || (topic_id.is_some() && !was_synced);
         let log = Self {
             partition_dir: Mutex::new(partition_dir),
             partition: options.partition,
             topic_id,
             cleaning: Mutex::new(()),
-            writer: DiskMutex::new(Writer { snapshot: opened.snapshot, ..Writer::default() }),
+            writer: DiskMutex::new(Writer {
+                snapshot: opened.snapshot,
+                has_unsynced_topic_id,
+                ..Writer::default()
+            }),
             flushing: Mutex::new(()),
             config: Mutex::new(Arc::new(options.config)),
             epochs: DiskMutex::new(Epochs {

@@ -13,7 +13,7 @@ use super::{LogError, OpenOptions};
 use crate::disk::{DiskError, PartitionDir};
 use crate::epoch::EpochCache;
 use crate::producer::Producers;
-use crate::segment::{Segment, Walk};
+use crate::segment::{Segment, Walk, can_hold};
 use crate::slice::SliceIndex;
 
 /// The recovered state from which a [`Log`] is built.
@@ -163,7 +163,7 @@ impl<'a> Recovery<'a> {
             let segment = Arc::clone(&self.segments[index]);
             let next_base = self.segments.get(index + 1).map(|next| next.base());
             let intact_below = next_base.is_some_and(|next| next <= recover_from);
-            if index > 0 && self.is_detached(&segment, end, recover_from) {
+            if index > 0 && self.is_detached(&segment, end, recover_from)? {
                 let (next, dir) = (segment.base(), self.partition_dir.dir());
                 tracing::warn!(end, next, dir = %dir.display(), "removed segments after a gap");
                 self.drop_from(index)?;
@@ -181,9 +181,8 @@ impl<'a> Recovery<'a> {
                 index += 1;
                 continue;
             }
-            let interval = self.options.config.index_interval_bytes;
             let recovered = segment
-                .recover(recover_from, interval, &mut |_, placed| {
+                .recover(recover_from, &self.options.config, &mut |_, placed| {
                     let epoch = placed.header.partition_leader_epoch;
                     if epochs.latest().is_none_or(|latest| epoch > latest.epoch) {
                         dirty |= epochs.assign(epoch, placed.header.base_offset);
@@ -207,11 +206,22 @@ impl<'a> Recovery<'a> {
 
     /// Whether a segment is not contiguous with its predecessor, because of a crash or an earlier
     /// roll. Gaps in compacted logs are valid below the recovery point, or anywhere if Apache Kafka
-    /// was killed.
-    fn is_detached(&self, segment: &Segment, end: i64, recover_from: i64) -> bool {
-        let compacted = self.options.config.compact
-            && (segment.base() <= recover_from || self.is_left_by_kafka);
-        segment.base() < end || (segment.base() > end && !compacted)
+    /// was killed. So is a gap that no segment could span: the roll synced its predecessor.
+    fn is_detached(
+        &self,
+        segment: &Segment,
+        end: i64,
+        recover_from: i64,
+    ) -> Result<bool, DiskError> {
+        let base = segment.base();
+        let compacted =
+            self.options.config.compact && (base <= recover_from || self.is_left_by_kafka);
+        if base <= end || compacted {
+            return Ok(base < end);
+        }
+        let first = Walk::new(segment.file()?.as_ref(), 0, segment.size()).next_valid()?;
+        let first = first.filter(|first| first.header.base_offset == base);
+        Ok(can_hold(end, first.map_or(base, |first| first.header.last_offset())))
     }
 
     /// Collects the epochs of everything that recovery will not walk over.

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use barnabas_bugs::Unpoisoned;
+use barnabas_bugs::{Unpoisoned, invariant};
 
 use super::{Log, LogError, Writer};
 use crate::disk::DiskError;
@@ -35,6 +35,11 @@ impl Log {
         now_ms: i64,
     ) -> Result<(), DiskError> {
         let old = Arc::clone(self.view.lock().unpoisoned().active());
+        // Two segments with one base would share a file, and deleting either would remove it.
+        if !invariant!(base > old.base(), "{}: rolled onto offset {base}", self.partition) {
+            let exists = std::io::ErrorKind::AlreadyExists.into();
+            return Err(DiskError::new("roll", &self.dir(), exists));
+        }
         old.seal()?;
         self.take_snapshot(writer)?;
         let next = Segment::create(self.partition_dir(), base, now_ms)?;

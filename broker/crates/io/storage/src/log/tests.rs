@@ -13,6 +13,7 @@ mod convert;
 mod crash;
 mod export;
 mod faults;
+mod gaps;
 mod plain;
 mod remote;
 mod retention;

@@ -52,8 +52,9 @@ impl View {
         self.segments.get(index + 1).map_or(self.end, |next| next.base())
     }
 
-    /// Adds an active segment.
+    /// Adds an active segment. The log ends at its base, which may follow a gap.
     pub(super) fn push(&mut self, segment: Arc<Segment>) {
+        self.end = segment.base();
         Arc::make_mut(&mut self.segments).push(segment);
     }
 

@@ -84,7 +84,7 @@ impl Segment {
         now_ms: i64,
     ) -> Result<bool, DiskError> {
         let size = self.size();
-        if !self.can_hold(last_offset) {
+        if !can_hold(self.base, last_offset) {
             return Ok(true);
         }
         if size + bytes > config.segment_bytes {
@@ -101,11 +101,11 @@ impl Segment {
         };
         Ok(size > 0 && (full || age_ms > config.segment_ms))
     }
+}
 
-    /// Relative offsets are 32 bits.
-    fn can_hold(&self, last_offset: i64) -> bool {
-        i32::try_from(last_offset.saturating_sub(self.base)).is_ok_and(|relative| relative >= 0)
-    }
+/// Whether a segment at `base` can hold `offset`. Its indexes store 32-bit relative offsets.
+pub(crate) fn can_hold(base: i64, offset: i64) -> bool {
+    i32::try_from(offset.saturating_sub(base)).is_ok_and(|relative| relative >= 0)
 }
 
 /// A failed write.

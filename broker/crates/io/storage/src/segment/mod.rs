@@ -18,7 +18,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use barnabas_bugs::Unpoisoned;
 use barnabas_disk::DiskMutex;
 
-pub(crate) use self::append::{AppendFailure, PendingBatch};
+pub(crate) use self::append::{AppendFailure, PendingBatch, can_hold};
 pub(crate) use self::batches::StoredBatches;
 use self::find::RecentBatches;
 pub(crate) use self::frames::{Frames, Stored, has_message};

@@ -8,6 +8,7 @@ use barnabas_records::BatchError;
 use super::{
     MaxTimestamp, PositionedBatch, RecentBatches, Segment, SegmentState, Walk, WalkError, check_crc,
 };
+use crate::config::LogConfig;
 use crate::disk::{DiskFile, FileLease};
 use crate::index::{IndexError, TimeEntry};
 
@@ -45,7 +46,7 @@ impl Segment {
     pub(crate) fn recover(
         &self,
         recovery_point: i64,
-        index_interval: u64,
+        config: &LogConfig,
         visitor: &mut Visitor<'_>,
     ) -> Result<Recovered, RecoverError> {
         let FileLease { file, handle } = self.opened().map_err(WalkError::from)?;
@@ -53,11 +54,11 @@ impl Segment {
         self.size.store(file_size, Ordering::Release);
         let mut state = self.state.lock().unpoisoned();
         let mut position = state.truncate_indexes(self, recovery_point)?;
-        let mut next = self.base;
+        let (mut next, index_interval) = (self.base, config.index_interval_bytes);
         // Where the last batch was expected to start.
         let mut before = next;
         loop {
-            let step = self.check_next(file.as_ref(), position, next, recovery_point);
+            let step = self.check_next(file.as_ref(), position, next, recovery_point, config);
             match step {
                 Ok(Some(placed)) => {
                     visitor(file.as_ref(), &placed)?;
@@ -94,13 +95,18 @@ impl Segment {
         position: u64,
         next: i64,
         recovery_point: i64,
+        config: &LogConfig,
     ) -> Result<Option<PositionedBatch>, WalkError> {
         let Some(placed) = Walk::new(file, position, self.size()).next()? else {
             return Ok(None);
         };
         let header = &placed.header;
         let relative = header.last_offset().saturating_sub(self.base);
-        if i32::try_from(relative).is_err() {
+        // Releases up to 0.3.0 did not split an append at a large compaction gap. Such batches are
+        // readable without index entries. Synced ones must end at or below the recovery point.
+        let may_follow_gap =
+            header.next_offset() <= recovery_point || (config.compact && next >= recovery_point);
+        if relative > i64::from(i32::MAX) && !may_follow_gap {
             let reason = BatchError::MalformedRecord("offset too far from the segment's base");
             return Err(WalkError::Invalid { position, reason });
         }

@@ -180,3 +180,24 @@ fn workload_covers_all_operations() {
     assert!(rare.iter().all(|step| all.contains(&format!("{step:?}"))));
     assert!(all.contains("Truncate") && all.contains("DeleteRecords"));
 }
+
+#[test]
+fn records_never_outlive_their_topic_id() {
+    let (old, new) = (Some(Uuid([1; 16])), Some(Uuid([2; 16])));
+    let of = |topic_id| OpenOptions { topic_id, clean_shutdown: false, ..options("/d/topic-0") };
+    let mut survivals = 0;
+    for seed in 0..400 {
+        let mut disk = SimDisk::new(seed);
+        if seed % 2 == 0 {
+            drop(open_sim(&disk, of(old)));
+            disk = disk.restart(CrashKind::Kill, seed);
+        }
+        append(&open_sim(&disk, of(old)), batch(3, 100));
+        let log = open_sim(&disk.restart(CrashKind::Power, seed), of(new));
+        if log.end_offset() > 0 {
+            assert_eq!(log.topic_id(), old, "seed {seed}");
+            survivals += 1;
+        }
+    }
+    assert!(survivals > 0);
+}
