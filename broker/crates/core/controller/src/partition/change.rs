@@ -6,7 +6,7 @@
 #[cfg(test)]
 mod tests;
 
-use barnabas_bugs::{Bug, is_seeded};
+use barnabas_bugs::{Bug, invariant, is_seeded};
 use barnabas_metadata::feature::MetadataVersion;
 use barnabas_metadata::image::{LeaderRecoveryState, NO_LEADER, PartitionImage};
 use barnabas_metadata::record::PartitionChangeRecord;
@@ -153,6 +153,9 @@ impl<'a> PartitionChangeBuilder<'a> {
         self.complete_reassignment();
         self.choose_elr();
         self.elect(&mut record);
+        if !invariant!(self.keeps_candidate(), "the change removes the last leader candidate") {
+            return None;
+        }
         self.bump_leader_epoch(&mut record);
         self.write(&mut record);
         if self.needs_reload() {
@@ -164,6 +167,18 @@ impl<'a> PartitionChangeBuilder<'a> {
             ..PartitionChangeRecord::default()
         };
         (record != unchanged).then_some(record)
+    }
+
+    /// Whether a replica that can lead stays assigned, if there was one. Removed replicas delete
+    /// their logs.
+    fn keeps_candidate(&self) -> bool {
+        let PartitionImage { replicas, isr, elr, last_known_elr, .. } = self.partition;
+        let has_candidate = |replicas: &[i32]| {
+            isr.iter().chain(elr).chain(last_known_elr).any(|broker| replicas.contains(broker))
+        };
+        !self.target_isr.is_empty()
+            || has_candidate(&self.target_replicas)
+            || !has_candidate(replicas)
     }
 
     /// Completes a reassignment once all adding replicas are in sync and the resulting ISR is not

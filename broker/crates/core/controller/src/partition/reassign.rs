@@ -132,8 +132,9 @@ impl Controller {
             );
             return Err(ApiError::new(ErrorCode::INVALID_REPLICA_ASSIGNMENT, message));
         }
-        let online = replicas.iter().find(|broker| is_acceptable(&self.state, partition, **broker));
-        let first = online.or(replicas.first()).copied();
+        let first = replicas.iter().copied().min_by_key(|broker| {
+            (!is_acceptable(&self.state, partition, *broker), !partition.elr.contains(broker))
+        });
         Ok(change
             .isr(first.into_iter().collect())
             .recovery(LeaderRecoveryState::Recovering)
@@ -149,11 +150,14 @@ impl Controller {
         change: PartitionChangeBuilder<'a>,
     ) -> PartitionChangeBuilder<'a> {
         let origin: Vec<i32> = without(&partition.replicas, &partition.adding_replicas);
-        // Drop adding replicas that are no longer in the target, unless the ISR needs them.
+        // Drop adding replicas that are no longer in the target, unless they may have to lead.
+        // Without a leader, any of them may have the longest log.
         let mut obsolete = without(&partition.adding_replicas, target);
         let rest = without(&partition.isr, &obsolete).len();
-        if rest < rules.min_isr.min(target.len()).max(1) {
-            obsolete = without(&obsolete, &partition.isr);
+        if !partition.has_leader() && !partition.is_restoring() {
+            obsolete.clear();
+        } else if rest < rules.min_isr.min(target.len()).max(1) {
+            obsolete = without(&without(&obsolete, &partition.isr), &partition.elr);
         }
         let isr = without(&partition.isr, &obsolete);
         let present = without(&partition.replicas, &obsolete);

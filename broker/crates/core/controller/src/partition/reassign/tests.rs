@@ -236,3 +236,39 @@ fn accepts_fenced_broker_as_target() {
     assert_eq!(reassign(&mut cluster, Some(&[0, 2])), ErrorCode::NONE);
     assert_eq!(cluster.alter_isr("t", &[0, 1, 2]), ErrorCode::INELIGIBLE_REPLICA);
 }
+
+#[test]
+fn new_target_keeps_only_complete_replica() {
+    for is_clean in [true, false] {
+        let mut cluster = Cluster::new(3);
+        cluster.create_on("t", &[0]);
+        assert_eq!(reassign(&mut cluster, Some(&[1, 2])), ErrorCode::NONE);
+        assert_eq!(cluster.alter_isr("t", &[0, 1]), ErrorCode::NONE);
+        cluster.expire_session(0);
+        cluster.expire_session(1);
+        cluster.restart(0, true);
+        assert_eq!(reassign(&mut cluster, Some(&[0])), ErrorCode::NONE);
+        assert!(cluster.partition("t").removing_replicas.contains(&1));
+        cluster.restart(1, is_clean);
+        assert_eq!(cluster.partition("t").leader, 1);
+        cluster.alter_isr("t", &[1]);
+        cluster.alter_isr("t", &[1, 0]);
+        assert_eq!(cluster.partition("t").replicas, [0]);
+    }
+}
+
+#[test]
+fn unclean_cancellation_prefers_eligible_replica() {
+    let mut cluster = Cluster::new(4);
+    cluster.create_on("t", &[0, 1]);
+    cluster.configure(2, "t", "min.insync.replicas", Some("2"));
+    cluster.configure(2, "t", "unclean.leader.election.enable", Some("true"));
+    assert_eq!(reassign(&mut cluster, Some(&[2, 3])), ErrorCode::NONE);
+    assert_eq!(cluster.alter_isr("t", &[0, 1, 2]), ErrorCode::NONE);
+    for broker in [0, 1] {
+        cluster.expire_session(broker);
+        cluster.restart(broker, true);
+    }
+    assert_eq!(reassign(&mut cluster, None), ErrorCode::NONE);
+    assert_eq!(cluster.partition("t").leader, 1);
+}
