@@ -28,6 +28,10 @@ use crate::{ApiError, Controller, ControllerResult};
 pub(crate) const MIN_ISR: &str = "min.insync.replicas";
 pub(crate) const UNCLEAN: &str = "unclean.leader.election.enable";
 
+/// The largest dynamic `log.cleaner.threads`. Not part of the config's definition, because stored
+/// values and properties files must stay valid.
+const CLEANER_THREADS_MAX: i64 = 1_024;
+
 /// One change: name, operation, value.
 type Operation<'a> = (&'a str, AlterOp, Option<&'a str>);
 
@@ -169,6 +173,7 @@ impl Controller {
         if scope == Scope::Broker {
             if op != AlterOp::Delete {
                 config::check_dynamic(name, is_cluster_default).map_err(to_api_error)?;
+                check_cleaner_threads(name, value).map_err(to_api_error)?;
             }
             self.check_broker_min_isr(name, op, is_cluster_default)?;
         }
@@ -319,6 +324,19 @@ impl Controller {
     pub(crate) fn unclean_election(&self, image: &Image, topic: &str) -> bool {
         effective(image, topic, UNCLEAN)
             .map_or(self.config.unclean_leader_election, |text| text.eq_ignore_ascii_case("true"))
+    }
+}
+
+fn check_cleaner_threads(name: &str, value: Option<&str>) -> Result<(), config::ConfigError> {
+    match (name, value.and_then(|text| text.trim().parse::<i64>().ok())) {
+        ("log.cleaner.threads", Some(threads)) if threads > CLEANER_THREADS_MAX => {
+            Err(config::ConfigError::OutOfBounds {
+                name: name.to_owned(),
+                value: threads.to_string(),
+                expected: format!("at most {CLEANER_THREADS_MAX}"),
+            })
+        }
+        _ => Ok(()),
     }
 }
 

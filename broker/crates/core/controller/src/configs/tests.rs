@@ -174,3 +174,12 @@ fn trims_whitespace_in_values() {
     assert_eq!(controller.min_isr(controller.state(), "t"), 2);
     assert!(controller.unclean_election(controller.state(), "t"));
 }
+
+#[test]
+fn rejects_excessive_cleaner_threads() {
+    let mut cluster = Cluster::new(1);
+    for (threads, code) in [("16", ErrorCode::NONE), ("134217728", ErrorCode::INVALID_REQUEST)] {
+        let change = ("log.cleaner.threads", 0, Some(threads));
+        assert_eq!(alter(&mut cluster, (BROKER, ""), change).0, code);
+    }
+}

@@ -7,6 +7,10 @@ use barnabas_metadata::live::key;
 
 /// Minimum size of the read and write buffers, bytes.
 const BUFFER_MIN: usize = 4096;
+/// Maximum size of all threads' read and write buffers together, bytes.
+const IO_BYTES_MAX: usize = 64 << 20;
+/// Maximum concurrent cleanings.
+const THREADS_MAX: usize = 128;
 
 /// The cleaners' configs.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -33,11 +37,11 @@ impl CleanerSettings {
         let size = |key| usize::try_from(number(key)).unwrap_or(usize::MAX);
         let is_enabled = live.get(&key::LOG_CLEANER_ENABLE);
         Self {
-            threads: if is_enabled { size(&key::LOG_CLEANER_THREADS) } else { 0 },
+            threads: if is_enabled { size(&key::LOG_CLEANER_THREADS).min(THREADS_MAX) } else { 0 },
             backoff: Duration::from_millis(number(&key::LOG_CLEANER_BACKOFF_MS)),
             key_bytes: number(&key::LOG_CLEANER_DEDUPE_BUFFER_SIZE),
             load_factor: live.get(&key::LOG_CLEANER_IO_BUFFER_LOAD_FACTOR),
-            io_bytes: size(&key::LOG_CLEANER_IO_BUFFER_SIZE),
+            io_bytes: size(&key::LOG_CLEANER_IO_BUFFER_SIZE).min(IO_BYTES_MAX),
             max_bytes_per_second: live.get(&key::LOG_CLEANER_IO_MAX_BYTES_PER_SECOND) as i64,
         }
     }
@@ -50,5 +54,18 @@ impl CleanerSettings {
     /// Size of each thread's read buffer and write buffer, bytes.
     pub(crate) fn buffer_bytes(&self) -> usize {
         (self.io_bytes / self.threads.max(1) / 2).max(BUFFER_MIN)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn clamps_values_that_size_allocations() {
+        let names = ["log.cleaner.threads", "log.cleaner.io.buffer.size"];
+        let file = names.map(|name| (name.to_owned(), i32::MAX.to_string()));
+        let settings = CleanerSettings::new(&LiveConfig::new(std::sync::Arc::new(file.into())));
+        assert_eq!((settings.threads, settings.io_bytes), (THREADS_MAX, IO_BYTES_MAX));
     }
 }
