@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard};
 
+use barnabas_metadata::image::toggle_unavailable;
 use barnabas_runtime::Unpoisoned;
 use barnabas_wire::Uuid;
 use tokio::sync::{Notify, oneshot};
@@ -25,29 +26,45 @@ pub struct Assignments {
 pub struct Assignment {
     /// Id of the directory.
     pub directory: Uuid,
+    is_unavailable: bool,
     waiter: Option<oneshot::Sender<()>>,
 }
 
 impl Assignments {
     /// Queues a report to the controller.
     pub fn enqueue(&self, key: PartitionKey, directory: Uuid) {
-        self.waiting().insert(key, Assignment { directory, waiter: None });
+        self.waiting().insert(key, Assignment { directory, is_unavailable: false, waiter: None });
         self.wake.notify_one();
+    }
+
+    /// Queues the report that a possibly intact log in `directory` cannot be used.
+    pub(crate) fn enqueue_unavailable(&self, key: PartitionKey, directory: Uuid) {
+        let directory = toggle_unavailable(directory);
+        self.waiting().insert(key, Assignment { directory, is_unavailable: true, waiter: None });
+        self.wake.notify_one();
+    }
+
+    /// Replaces a queued report of unavailability with the offline directory in the metadata.
+    pub(crate) fn withdraw_unavailable(&self, key: &PartitionKey, assigned: Uuid) {
+        if let Some(queued) = self.waiting().get_mut(key).filter(|it| it.is_unavailable) {
+            queued.directory = assigned;
+        }
     }
 
     /// Queues a report to the controller, and waits until it is accepted. `false` if a newer
     /// assignment replaces it first, or the replica is gone.
     pub async fn assign(&self, key: PartitionKey, directory: Uuid) -> bool {
         let (waiter, accepted) = oneshot::channel();
-        self.waiting().insert(key, Assignment { directory, waiter: Some(waiter) });
+        self.waiting()
+            .insert(key, Assignment { directory, is_unavailable: false, waiter: Some(waiter) });
         self.wake.notify_one();
         accepted.await.is_ok()
     }
 
-    /// Whether the report of a lost replica is queued.
+    /// Whether the report of a lost or unavailable replica is queued.
     #[must_use]
     pub fn has_lost(&self) -> bool {
-        self.waiting().values().any(|assignment| assignment.directory == Uuid::LOST_DIR)
+        self.waiting().values().any(|it| it.is_unavailable || it.directory == Uuid::LOST_DIR)
     }
 
     /// Waits for queued assignments and takes up to one request's worth.

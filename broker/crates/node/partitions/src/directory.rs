@@ -1,6 +1,6 @@
 //! A log directory in use: one of `log.dirs`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
@@ -237,9 +237,12 @@ impl LogDir {
         std::mem::take(&mut self.discovered().partitions)
     }
 
-    /// Takes the unclaimed future replicas found at startup.
-    pub(super) fn unclaimed_futures(&self) -> BTreeMap<TopicPartition, PathBuf> {
-        std::mem::take(&mut self.discovered().futures)
+    /// Takes the unclaimed future replicas found at startup, except those of `kept`.
+    pub(super) fn unclaimed_futures(
+        &self,
+        kept: &BTreeSet<TopicPartition>,
+    ) -> BTreeMap<TopicPartition, PathBuf> {
+        self.discovered().futures.extract_if(.., |it, _| !kept.contains(it)).collect()
     }
 
     /// Whether the directory gets no new partitions (`cordoned.log.dirs`).

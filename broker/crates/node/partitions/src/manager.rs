@@ -13,7 +13,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, RwLock};
 
 use barnabas_metadata::image::{
-    ConfigResourceType, ImageChanges, LeaderRecoveryState, PartitionImage, TopicChange, TopicImage,
+    ConfigResourceType, ImageChanges, LeaderRecoveryState, PartitionImage, REMOVED_DIR,
+    TopicChange, TopicImage, toggle_unavailable,
 };
 use barnabas_metadata::{Image, LiveConfig};
 use barnabas_metrics::Metrics;
@@ -267,9 +268,12 @@ impl Partitions {
         // The source of an interrupted move may be in an offline directory.
         let are_all_online =
             self.absent.is_empty() && self.dirs.iter().all(|dir| !dir.is_offline());
+        // The future replica of a log that did not open may be the last copy of its records.
+        let unopened = self.unopened.pending();
         for dir in &self.dirs {
             self.mark_in_use(dir).await;
-            let futures = if are_all_online { dir.unclaimed_futures() } else { BTreeMap::new() };
+            let futures =
+                if are_all_online { dir.unclaimed_futures(&unopened) } else { BTreeMap::new() };
             for path in futures.into_values() {
                 let disk = Arc::clone(&dir.disk);
                 let removed = dir.threads.run(move || disk.remove_dir(&path)).await;
@@ -328,8 +332,13 @@ impl Partitions {
     pub(super) fn report_failed(&self, replica: &Replica) {
         tracing::error!(partition = %replica.key, "the log has failed: restart the broker");
         if self.assigns_directories() {
-            self.assignments.enqueue(replica.key, Uuid::LOST_DIR);
+            self.assignments.enqueue_unavailable(replica.key, replica.dir().id);
         }
+    }
+
+    /// Whether `id` is one of this broker's log directories, or leaves the choice to it.
+    fn is_own_dir(&self, id: Uuid) -> bool {
+        (id.is_reserved_dir() && id != Uuid::LOST_DIR) || self.dirs.iter().any(|dir| dir.id == id)
     }
 
     fn apply_partition(
@@ -341,11 +350,13 @@ impl Partitions {
         opening: &mut Vec<open::Opening>,
     ) {
         self.unopened.retry(&key);
+        let assigned = partition.directory(self.node_id);
+        let unavailable = assigned.map(toggle_unavailable).filter(|id| self.is_own_dir(*id));
         match self.get(&key) {
             Some(replica) => {
                 // The log was opened while the report of an earlier failure was in flight.
-                let is_lost = partition.directory(self.node_id) == Some(Uuid::LOST_DIR);
-                if is_lost && !replica.log.has_failed() {
+                let is_lost = matches!(assigned, Some(Uuid::LOST_DIR | REMOVED_DIR));
+                if (is_lost || unavailable.is_some()) && !replica.log.has_failed() {
                     self.assignments.enqueue(key, replica.dir().id);
                 }
                 self.apply_role(&replica, partition);
@@ -353,10 +364,10 @@ impl Partitions {
             None => opening.push(open::Opening {
                 key,
                 topic: Arc::clone(&topic.name),
-                directory: partition.directory(self.node_id),
+                directory: unavailable.or(assigned),
+                is_unavailable: unavailable.is_some(),
                 image: Arc::clone(partition),
                 settings: self.settings(&topic.name, resolver),
-                has_active_elr: partition.elr.iter().any(|id| resolver.is_active(*id)),
                 is_active: resolver.is_active(self.node_id),
             }),
         }

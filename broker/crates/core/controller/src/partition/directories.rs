@@ -4,7 +4,7 @@
 mod tests;
 
 use barnabas_bugs::{Bug, is_seeded};
-use barnabas_metadata::image::Image;
+use barnabas_metadata::image::{Image, REMOVED_DIR, toggle_unavailable};
 use barnabas_metadata::record::MetadataRecord;
 use barnabas_wire::api::assign_replicas_to_dirs::{
     AssignReplicasToDirsRequest, AssignReplicasToDirsResponse, RequestDirectoryData,
@@ -70,6 +70,7 @@ impl Controller {
 
     /// A replica in an offline directory leaves the ISR. It also leaves the ELR if it is reported
     /// as lost or replaces a replica in an offline directory, because its log was recreated.
+    /// A replica that is only unavailable stays in the ELR.
     fn assign(
         &self,
         broker: i32,
@@ -84,7 +85,9 @@ impl Controller {
         let registration = self.state.cluster.broker(broker);
         let is_online = |dir| registration.is_some_and(|it| it.has_online_dir(dir));
         let online = is_online(directory);
-        let is_replaced = online && partition.directory(broker).is_some_and(|old| !is_online(old));
+        let old = partition.directory(broker);
+        let is_replaced =
+            online && old.is_some_and(|old| !is_online(old) && !is_online(toggle_unavailable(old)));
         let is_lost = (directory == Uuid::LOST_DIR || is_replaced)
             && !is_seeded(Bug::KeepLostReplicaEligible);
         let acceptable = |candidate: i32| {
@@ -97,7 +100,7 @@ impl Controller {
         let election = self.election_type(&self.state, &topic.name);
         // A log that was reported as lost returns intact, unless its broker may accept the loss.
         let was_lost = |replica: &i32| partition.directory(*replica) == Some(Uuid::LOST_DIR);
-        let is_new = !was_lost(&broker)
+        let is_new = !matches!(old, Some(Uuid::LOST_DIR | REMOVED_DIR))
             || election == Election::Unclean
             || partition.replicas.iter().all(was_lost);
         let mut change = PartitionChangeBuilder::new(topic_id, id, partition, &acceptable, rules)

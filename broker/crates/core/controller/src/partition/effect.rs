@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use barnabas_bugs::{Bug, is_seeded};
-use barnabas_metadata::image::{Image, PartitionImage};
+use barnabas_metadata::image::{Image, PartitionImage, toggle_unavailable};
 use barnabas_metadata::record::{MetadataRecord, PartitionChangeRecord};
 use barnabas_metadata::restore::{RestorePhase, has_source};
 use barnabas_wire::Uuid;
@@ -30,9 +30,10 @@ impl Departure<'_> {
             Self::Clean => false,
             Self::Unclean => true,
             Self::Restart(_) if is_seeded(Bug::KeepLostReplicaEligible) => false,
-            Self::Restart(log_dirs) => partition
-                .directory(broker)
-                .is_some_and(|dir| !dir.is_reserved_dir() && !log_dirs.contains(&dir)),
+            Self::Restart(log_dirs) => partition.directory(broker).is_some_and(|dir| {
+                let is_gone = |dir: Uuid| !dir.is_reserved_dir() && !log_dirs.contains(&dir);
+                is_gone(dir) && is_gone(toggle_unavailable(dir))
+            }),
         }
     }
 }

@@ -3,14 +3,14 @@
 #[cfg(test)]
 mod tests;
 
-use barnabas_metadata::image::{PartitionImage, TopicImage};
+use barnabas_metadata::image::{PartitionImage, REMOVED_DIR, TopicImage};
 use barnabas_metadata::record::MetadataRecord;
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::elect_leaders::{
     ElectLeadersRequest, ElectLeadersResponse, PartitionResult, ReplicaElectionResult,
 };
 
-use super::{Election, PartitionChangeBuilder, is_acceptable};
+use super::{Election, PartitionChangeBuilder, default_directory, is_acceptable};
 use crate::{ApiError, Controller, ControllerResult};
 
 const PREFERRED: i8 = 0;
@@ -98,19 +98,37 @@ impl Controller {
             let message = "the log directory of the preferred replica is full";
             return Err(ApiError::new(ErrorCode::PREFERRED_LEADER_NOT_AVAILABLE, message));
         }
-        let acceptable = |broker: i32| is_acceptable(&self.state, partition, broker);
+        let emptied = self.empty_candidate(partition).filter(|_| election == Election::Unclean);
+        let acceptable =
+            |broker: i32| emptied == Some(broker) || is_acceptable(&self.state, partition, broker);
         let rules = self.rules(&self.state, &topic.name);
-        let change = PartitionChangeBuilder::new(topic.id, id, partition, &acceptable, rules)
-            .election(election);
+        let mut change = PartitionChangeBuilder::new(topic.id, id, partition, &acceptable, rules)
+            .election(election)
+            .replaced(emptied);
+        if let Some(broker) = emptied {
+            change = change.directory(broker, default_directory(&self.state, broker));
+        }
         change.build().map(MetadataRecord::from).ok_or_else(|| match election {
             Election::Preferred => {
                 let message = "the preferred replica is not in sync or not available";
                 ApiError::new(ErrorCode::PREFERRED_LEADER_NOT_AVAILABLE, message)
             }
             Election::Online | Election::Unclean => {
-                let message = "no replica of the partition is available";
+                let message = "no replica of the partition is available: start its brokers, or \
+                               set unclean.leader.election.enable=true to open incomplete logs";
                 ApiError::new(ErrorCode::ELIGIBLE_LEADERS_NOT_AVAILABLE, message)
             }
+        })
+    }
+
+    /// An active broker that can lead with an empty log, unless a replica with a log is available.
+    fn empty_candidate(&self, partition: &PartitionImage) -> Option<i32> {
+        if partition.replicas.iter().any(|broker| is_acceptable(&self.state, partition, *broker)) {
+            return None;
+        }
+        partition.replicas.iter().copied().find(|broker| {
+            partition.directory(*broker) == Some(REMOVED_DIR)
+                && self.state.cluster.broker(*broker).is_some_and(|it| it.is_active())
         })
     }
 }

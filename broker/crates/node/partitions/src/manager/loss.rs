@@ -1,4 +1,4 @@
-//! Handling of replicas whose log is incomplete or cannot be opened.
+//! Handling of replicas whose log is incomplete.
 //!
 //! The broker assigns the replica to `Uuid::LOST_DIR` (KIP-858), which removes it from the ISR, the
 //! ELR and all elections. The log stays closed until the metadata shows that assignment, because
@@ -56,15 +56,6 @@ pub(super) fn is_cleanly_electable(partition: &PartitionImage, me: i32) -> bool 
     [&partition.isr, &partition.elr, &partition.last_known_elr].iter().any(|set| set.contains(&me))
 }
 
-/// Whether a broker that cannot open a possibly intact log should yield to another replica.
-/// Otherwise it stays in the ISR or ELR, since it may have the only complete log. Outside the ISR
-/// it blocks nothing, and a report would only remove it from the ELR. `has_active_elr` is whether
-/// an ELR member could lead now.
-pub(super) fn should_yield(partition: &PartitionImage, me: i32, has_active_elr: bool) -> bool {
-    partition.isr.contains(&me)
-        && (partition.isr.len() > 1 || (partition.leader == me && has_active_elr))
-}
-
 #[cfg(test)]
 mod tests {
     use barnabas_metadata::record::PartitionRecord;
@@ -107,19 +98,5 @@ mod tests {
     fn fenced_broker_keeps_incomplete_log_closed() {
         assert_eq!(loss_action(&leaderless(&[LOST, ONLINE]), 0, true, false), LossAction::Wait);
         assert_eq!(loss_action(&leaderless(&[LOST]), 0, true, false), LossAction::Accept);
-    }
-
-    #[test]
-    fn yields_only_to_complete_replica() {
-        let partition = leaderless(&[ONLINE, ONLINE]);
-        let with = |leader, isr: &[i32], elr: &[i32]| {
-            let (isr, elr, is_active) = (isr.to_vec(), elr.to_vec(), elr.contains(&1));
-            should_yield(&PartitionImage { leader, isr, elr, ..partition.clone() }, 0, is_active)
-        };
-        assert!(with(0, &[0, 1], &[]) && with(1, &[1, 0], &[]) && with(0, &[0], &[1]));
-        assert!(!with(1, &[1], &[0]) && !with(1, &[1], &[]));
-        assert!(!with(0, &[0], &[]) && !with(-1, &[], &[0, 1]));
-        // Only broker 1 is active.
-        assert!(!with(0, &[0], &[2]));
     }
 }

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use barnabas_bugs::{Bug, is_seeded};
-use barnabas_metadata::image::PartitionImage;
+use barnabas_metadata::image::{PartitionImage, REMOVED_DIR};
 use barnabas_replication::{
     AssignedDirectory, DirectoryCandidate, DirectoryChoice, LogBounds, Partition,
     UnplacedPartition, choose_directory,
@@ -19,7 +19,7 @@ use barnabas_storage::{DiskError, Log, LogError, OpenOptions, ScannedDir};
 use barnabas_wire::Uuid;
 use futures::stream::{self, StreamExt};
 
-use super::loss::{Loss, LossAction, is_cleanly_electable, loss_action, should_yield};
+use super::loss::{Loss, LossAction, is_cleanly_electable, loss_action};
 use super::{Partitions, role_of};
 use crate::directory::Claim;
 use crate::{LogDir, PartitionKey, Replica, Settings};
@@ -37,8 +37,8 @@ pub(super) struct Opening {
     pub(super) directory: Option<Uuid>,
     pub(super) image: Arc<PartitionImage>,
     pub(super) settings: Arc<Settings>,
-    /// A broker in the ELR is unfenced and not shutting down.
-    pub(super) has_active_elr: bool,
+    /// The metadata marks the log in that directory as unavailable.
+    pub(super) is_unavailable: bool,
     /// This broker is unfenced and not shutting down.
     pub(super) is_active: bool,
 }
@@ -150,7 +150,7 @@ impl Partitions {
     fn on_opened(self: &Arc<Self>, opening: Opening, dir: Arc<LogDir>, log: Log) {
         let counters = self.metrics.topics.topic(&opening.topic);
         let partition = opening.partition();
-        let Opening { key, image, settings, directory, .. } = opening;
+        let Opening { key, image, settings, directory, is_unavailable, .. } = opening;
         let bounds = LogBounds {
             start_offset: log.local_start_offset(),
             end_offset: log.end_offset(),
@@ -170,8 +170,8 @@ impl Partitions {
                 other.checkpoints.remove(&partition);
             }
         }
-        let yielded = self.unopened.take_yielded(&key);
-        if (yielded || directory != Some(chosen_dir.id)) && self.assigns_directories() {
+        let is_reported = self.unopened.take_reported(&key) || is_unavailable;
+        if (is_reported || directory != Some(chosen_dir.id)) && self.assigns_directories() {
             self.assignments.enqueue(key, chosen_dir.id);
         }
         self.resume_move(&replica);
@@ -197,7 +197,7 @@ impl Partitions {
                 // The action also depends on topic configs and fencing, whose changes do not
                 // trigger an open.
                 self.unopened.record_failed(key);
-                self.report_loss(opening);
+                self.report(opening, Uuid::LOST_DIR);
             }
             OpenError::Log(LogError::Disk(error)) => {
                 tracing::error!(partition = %key, %error, "partition is offline");
@@ -206,7 +206,7 @@ impl Partitions {
                 if dir.is_offline() {
                     self.report(opening, dir.id);
                 } else {
-                    self.yield_or_withdraw(opening);
+                    self.report_unavailable(opening, dir.id);
                 }
             }
             OpenError::Log(error) => {
@@ -216,48 +216,50 @@ impl Partitions {
                     "partition is offline; to replicate it again, stop the broker and remove the \
                      partition directory"
                 );
-                self.report_loss(opening);
+                self.report(opening, Uuid::LOST_DIR);
             }
         }
     }
 
-    /// Handles a log that may be in an offline directory. `is_assigned` is true if the metadata
-    /// assigns it a directory.
-    fn not_found(&self, opening: &Opening, is_assigned: bool) {
+    /// Handles a log that may be in an offline directory.
+    fn not_found(&self, opening: &Opening) {
         let key = opening.key;
         if self.unopened.record_unknown(key) {
             tracing::error!(partition = %key, "the log directory of a partition is offline");
         }
         // The controller treats a replica without an assigned directory as online.
-        if !is_assigned {
-            self.yield_or_withdraw(opening);
-            if opening.image.leader == self.node_id {
-                // The return of an ELR member does not change the partition.
-                self.unopened.record_failed(key);
-            }
-        }
+        self.report_unavailable(opening, Uuid::UNASSIGNED_DIR);
     }
 
-    /// Reports a log that is known to be incomplete or corrupt. This report is not withdrawn.
-    fn report_loss(&self, opening: &Opening) {
-        self.unopened.take_yielded(&opening.key);
-        self.report(opening, Uuid::LOST_DIR);
-    }
-
-    /// Reports a possibly intact log as lost if another replica should take over. Otherwise
-    /// replaces such a report that the metadata does not show yet.
-    fn yield_or_withdraw(&self, opening: &Opening) {
-        // Before this process is registered, the metadata may be old.
-        if !self.has_started() || !self.assigns_directories() {
+    /// Waits for a removed directory to return, or for a user to accept the loss.
+    fn on_dir_removed(&self, opening: &Opening) {
+        // A change of the topic's config does not trigger an open.
+        self.unopened.record_failed(opening.key);
+        if !self.has_started() {
             return;
         }
-        if should_yield(&opening.image, self.node_id, opening.has_active_elr) {
-            self.unopened.record_yielded(opening.key);
-            self.report(opening, Uuid::LOST_DIR);
-        } else if self.unopened.take_yielded(&opening.key)
-            && let Some(directory) = opening.directory.filter(|id| *id != Uuid::LOST_DIR)
-        {
-            self.assignments.enqueue(opening.key, directory);
+        if self.unopened.record_reported(opening.key) {
+            tracing::error!(
+                partition = %opening.key,
+                "the replica's log directory was removed or replaced, and no other replica is in \
+                 sync: restore the directory, or accept the loss of its records with an unclean \
+                 election or unclean.leader.election.enable=true"
+            );
+        }
+        self.report(opening, REMOVED_DIR);
+    }
+
+    /// Keeps a possibly intact log out of the ISR and of elections, but not out of the ELR.
+    /// `chosen` is the directory to report if none is assigned.
+    fn report_unavailable(&self, opening: &Opening, chosen: Uuid) {
+        let assigned = opening.directory.unwrap_or(Uuid::UNASSIGNED_DIR);
+        if !self.is_own_dir(assigned) {
+            // The replica is offline already, and a report from older metadata would hide why.
+            self.assignments.withdraw_unavailable(&opening.key, assigned);
+        } else if !opening.is_unavailable && self.assigns_directories() {
+            self.unopened.record_reported(opening.key);
+            let directory = if assigned.is_reserved_dir() { chosen } else { assigned };
+            self.assignments.enqueue_unavailable(opening.key, directory);
         }
     }
 
@@ -285,7 +287,9 @@ impl Partitions {
         let was_wiped = dir.checkpoints.were_absent()
             && opening.directory == Some(dir.id)
             && is_cleanly_electable(&opening.image, self.node_id);
-        let is_reported = opening.directory == Some(Uuid::LOST_DIR);
+        // An unassigned log is unavailable if it may be in an offline directory, now gone or empty.
+        let is_reported = opening.directory == Some(Uuid::LOST_DIR)
+            || (opening.is_unavailable && opening.directory == Some(Uuid::UNASSIGNED_DIR));
         self.is_old(&opening.key) && (is_reported || was_wiped || self.dirs.iter().any(has_records))
     }
 
@@ -333,9 +337,7 @@ impl Partitions {
                 nth.map_or(AssignedDirectory::Unavailable, AssignedDirectory::Online)
             }
         };
-        // The log can continue after the bucket's records if the user accepts losing the others.
-        let is_replaceable =
-            opening.settings.log.is_tiered && opening.settings.unclean_leader_election;
+        let is_replaceable = opening.settings.unclean_leader_election;
         let is_last = !is_replaceable && opening.image.isr.iter().all(|id| *id == me);
         let unplaced = UnplacedPartition {
             assigned,
@@ -351,21 +353,11 @@ impl Partitions {
             | DirectoryChoice::Copy(nth)
             | DirectoryChoice::New(nth) => nth,
             DirectoryChoice::Unknown => {
-                self.not_found(opening, assigned != AssignedDirectory::None);
-                return None;
-            }
-            DirectoryChoice::DirectoryRemoved if !self.has_started() => {
-                self.unopened.record_failed(opening.key);
+                self.not_found(opening);
                 return None;
             }
             DirectoryChoice::DirectoryRemoved => {
-                let partition = &opening.key;
-                tracing::error!(
-                    %partition,
-                    "the only in-sync replica is in a directory removed from log.dirs: restore \
-                     the directory or delete the topic; a tiered topic continues from the bucket \
-                     if you set unclean.leader.election.enable=true and restart this broker"
-                );
+                self.on_dir_removed(opening);
                 return None;
             }
         };

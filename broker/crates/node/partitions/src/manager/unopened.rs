@@ -18,8 +18,8 @@ pub(super) struct Unopened {
     failed: Mutex<BTreeSet<PartitionKey>>,
     /// An earlier process may have had a log: it is in an offline directory, or incomplete.
     unknown: Mutex<BTreeSet<PartitionKey>>,
-    /// Replicas reported as lost although their log may be intact.
-    yielded: Mutex<BTreeSet<PartitionKey>>,
+    /// Replicas reported as unavailable, or as being in a removed directory.
+    reported: Mutex<BTreeSet<PartitionKey>>,
     /// Losses detected only by log recovery.
     losses: Mutex<BTreeMap<PartitionKey, Loss>>,
 }
@@ -50,13 +50,14 @@ impl Unopened {
         lock(&self.unknown).contains(key)
     }
 
-    pub(super) fn record_yielded(&self, key: PartitionKey) {
-        lock(&self.yielded).insert(key);
+    /// Returns whether the key was newly added.
+    pub(super) fn record_reported(&self, key: PartitionKey) -> bool {
+        lock(&self.reported).insert(key)
     }
 
-    /// Clears and returns the replica's yielded flag.
-    pub(super) fn take_yielded(&self, key: &PartitionKey) -> bool {
-        lock(&self.yielded).remove(key)
+    /// Clears and returns the replica's reported flag.
+    pub(super) fn take_reported(&self, key: &PartitionKey) -> bool {
+        lock(&self.reported).remove(key)
     }
 
     pub(super) fn record_loss(&self, key: PartitionKey, loss: Loss) {
@@ -76,7 +77,7 @@ impl Unopened {
     pub(super) fn remove(&self, key: &PartitionKey) {
         self.retry(key);
         lock(&self.unknown).remove(key);
-        lock(&self.yielded).remove(key);
+        lock(&self.reported).remove(key);
         self.losses.lock().unpoisoned().remove(key);
     }
 

@@ -291,7 +291,8 @@ async fn retries_opening_partition_after_disk_full() {
     broker.disk.heal();
     broker.until(|_| broker.node.replicas.partitions.all().len() == 2).await;
     for replica in broker.node.replicas.partitions.all() {
-        broker.produce(&replica).unwrap();
+        // The replica is elected again once it has reported its log as available.
+        broker.until(|_| broker.produce(&replica).is_ok()).await;
     }
     broker.stop().await;
 }

@@ -1,6 +1,8 @@
+use barnabas_metadata::image::{REMOVED_DIR, toggle_unavailable};
 use barnabas_wire::api::assign_replicas_to_dirs::{
     AssignReplicasToDirsRequest, RequestDirectoryData, RequestPartitionData, RequestTopicData,
 };
+use barnabas_wire::api::elect_leaders::ElectLeadersRequest;
 use barnabas_wire::{ErrorCode, Uuid};
 
 use crate::tests::{Cluster, heartbeat, registration};
@@ -161,4 +163,51 @@ fn offline_replica_cannot_join_isr() {
     fail_first_directory(&mut cluster);
     assert_eq!(cluster.alter_isr("t", &[0, 1]), ErrorCode::INELIGIBLE_REPLICA);
     assert_eq!(cluster.partition("t").isr, [0]);
+}
+
+/// Requests an unclean election and returns the leader.
+fn elect_uncleanly(cluster: &mut Cluster) -> i32 {
+    let request =
+        ElectLeadersRequest { election_type: 1, topic_partitions: None, ..Default::default() };
+    cluster.send(&Request::ElectLeaders(request));
+    cluster.partition("t").leader
+}
+
+#[test]
+fn unavailable_replica_stays_eligible_unless_directory_is_removed() {
+    for (log_dirs, leader) in [(&[FIRST, SECOND][..], 1), (&[SECOND], -1)] {
+        let (mut cluster, id) = replicated();
+        assign(&mut cluster, 1, toggle_unavailable(FIRST), id);
+        assign(&mut cluster, 0, Uuid::LOST_DIR, id);
+        assert_eq!(elect_uncleanly(&mut cluster), -1);
+        restart(&mut cluster, log_dirs);
+        unfence(&mut cluster);
+        assign(&mut cluster, 1, log_dirs[0], id);
+        assert_eq!(cluster.partition("t").leader, leader);
+    }
+}
+
+#[test]
+fn requested_unclean_election_accepts_removed_directory() {
+    let (mut cluster, id) = replicated();
+    cluster.expire_session(0);
+    restart(&mut cluster, &[SECOND]);
+    unfence(&mut cluster);
+    assert_eq!(elect_uncleanly(&mut cluster), -1, "the directory may only have failed");
+    assign(&mut cluster, 1, REMOVED_DIR, id);
+    assert_eq!(cluster.partition("t").leader, -1);
+    assert_eq!(elect_uncleanly(&mut cluster), 1);
+    assert_eq!(cluster.partition("t").directory(1), Some(SECOND));
+}
+
+#[test]
+fn unclean_election_prefers_any_log_to_empty_one() {
+    let mut cluster = cluster();
+    let id = cluster.create_on("t", &[1, 0]);
+    assign(&mut cluster, 1, FIRST, id);
+    cluster.alter_isr("t", &[1]);
+    restart(&mut cluster, &[SECOND]);
+    unfence(&mut cluster);
+    assign(&mut cluster, 1, REMOVED_DIR, id);
+    assert_eq!(elect_uncleanly(&mut cluster), 0);
 }

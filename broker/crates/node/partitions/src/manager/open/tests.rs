@@ -1,10 +1,13 @@
 use std::path::Path;
 
-use barnabas_storage::SimDisk;
+use barnabas_metadata::image::{REMOVED_DIR, toggle_unavailable};
 use barnabas_storage::directory::{OffsetCheckpoint, TopicPartition};
 use barnabas_storage::disk::{CrashKind, Fault, FaultKind};
+use barnabas_storage::{Disk, SimDisk};
 use barnabas_wire::Uuid;
+use futures::FutureExt;
 
+use crate::Partitions;
 use crate::fixture::{DIR, DIR_ID, KEY, apply, apply_with, start};
 
 /// The disk after a clean shutdown, with an empty log.
@@ -23,52 +26,85 @@ fn fail_to_open(disk: &SimDisk) {
     disk.inject(Fault { operation: "list", path: "t-0", after: 0, times: u64::MAX, kind });
 }
 
-#[tokio::test]
-async fn open_failure_keeps_replica_in_elr() {
-    let disk = stopped().await;
-    let partitions = start(&disk, Vec::new());
-    fail_to_open(&disk);
-    apply(&partitions, DIR_ID, &[2, 1]).await;
-    assert!(!partitions.assignments.has_lost(), "the ISR may be from before the shutdown");
-    partitions.set_started();
-    apply(&partitions, DIR_ID, &[2]).await;
-    assert!(partitions.has_open_failures() && !partitions.assignments.has_lost());
+/// Takes the queued report.
+fn reported(partitions: &Partitions) -> Option<Uuid> {
+    partitions.assignments.take().now_or_never().map(|batch| batch[&KEY].directory)
 }
 
 #[tokio::test]
-async fn withdraws_loss_report_when_needed_or_log_opens() {
-    let disk = stopped().await;
-    let partitions = start(&disk, Vec::new());
-    partitions.set_started();
-    fail_to_open(&disk);
-    for (isr, is_lost) in [(&[2, 1][..], true), (&[1], false), (&[2, 1], true)] {
+async fn reports_open_failure_as_unavailable_until_log_opens() {
+    let unavailable = toggle_unavailable(DIR_ID);
+    for isr in [&[2, 1][..], &[2], &[1]] {
+        let disk = stopped().await;
+        let partitions = start(&disk, Vec::new());
+        fail_to_open(&disk);
         apply(&partitions, DIR_ID, isr).await;
-        assert_eq!(partitions.assignments.has_lost(), is_lost, "{isr:?}");
+        assert!(partitions.assignments.has_lost(), "the report must precede unfencing");
+        assert_eq!(reported(&partitions), Some(unavailable));
+        partitions.set_started();
+        apply(&partitions, unavailable, &[2]).await;
+        assert_eq!((partitions.has_open_failures(), reported(&partitions)), (true, None));
+        disk.heal();
+        // The second image stands for a report that was still in flight.
+        for _ in 0..2 {
+            apply(&partitions, unavailable, &[2]).await;
+            assert_eq!(reported(&partitions), Some(DIR_ID));
+        }
     }
-    disk.heal();
-    apply(&partitions, DIR_ID, &[2, 1]).await;
-    assert!(partitions.get(&KEY).is_some());
-    assert_eq!(partitions.assignments.take().await[&KEY].directory, DIR_ID);
 }
 
 #[tokio::test]
-async fn leader_retries_handover_while_directory_is_absent() {
+async fn withdraws_report_if_log_opens_or_is_lost() {
+    for directory in [DIR_ID, Uuid::LOST_DIR] {
+        let disk = stopped().await;
+        let partitions = start(&disk, Vec::new());
+        fail_to_open(&disk);
+        apply(&partitions, DIR_ID, &[2, 1]).await;
+        if directory == DIR_ID {
+            disk.heal();
+        }
+        apply(&partitions, directory, &[2]).await;
+        assert_eq!(reported(&partitions), Some(directory));
+    }
+}
+
+#[tokio::test]
+async fn unassigned_log_is_lost_only_once_absent_directory_is_removed() {
+    let unavailable = toggle_unavailable(Uuid::UNASSIGNED_DIR);
     let partitions = start(&SimDisk::new(0), vec!["/absent".into()]);
-    apply(&partitions, Uuid::UNASSIGNED_DIR, &[2]).await;
-    partitions.set_started();
     apply(&partitions, Uuid::UNASSIGNED_DIR, &[1]).await;
-    assert!(partitions.has_open_failures() && !partitions.assignments.has_lost());
+    assert_eq!(reported(&partitions), Some(unavailable));
+    let partitions = start(&SimDisk::new(0), Vec::new());
+    apply(&partitions, unavailable, &[2]).await;
+    assert_eq!(reported(&partitions), Some(Uuid::LOST_DIR));
 }
 
 #[tokio::test]
-async fn replaces_only_copy_if_topic_is_tiered_and_allows_unclean_election() {
-    let (tiered, unclean) = ("remote.storage.enable", "unclean.leader.election.enable");
-    for enabled in [&[][..], &[tiered], &[unclean], &[tiered, unclean]] {
+async fn replaces_only_copy_once_loss_is_accepted() {
+    let unclean = ["unclean.leader.election.enable"];
+    // A requested unclean election assigns the new directory.
+    for (directory, enabled) in [(REMOVED_DIR, &unclean[..]), (DIR_ID, &[])] {
         let partitions = start(&SimDisk::new(0), Vec::new());
         partitions.set_started();
-        apply_with(&partitions, Uuid([6; 16]), &[1], enabled).await;
-        assert_eq!(partitions.get(&KEY).is_some(), enabled.len() == 2, "{enabled:?}");
+        apply(&partitions, Uuid([6; 16]), &[1]).await;
+        assert_eq!(reported(&partitions), Some(REMOVED_DIR));
+        apply(&partitions, REMOVED_DIR, &[1]).await;
+        assert!(partitions.get(&KEY).is_none() && partitions.has_open_failures());
+        apply_with(&partitions, directory, &[1], enabled).await;
+        assert!(partitions.get(&KEY).is_some());
     }
+}
+
+#[tokio::test]
+async fn keeps_future_replica_of_unopened_log() {
+    let disk = SimDisk::new(0);
+    let future = Path::new(DIR).join(format!("t-0.{:032x}-future", 1));
+    disk.create_dir(&future).unwrap();
+    let partitions = start(&disk, Vec::new());
+    apply(&partitions, Uuid([6; 16]), &[1]).await;
+    partitions.set_started();
+    partitions.remove_strays().await;
+    assert!(disk.metadata(&future).unwrap().is_some());
 }
 
 #[tokio::test]
