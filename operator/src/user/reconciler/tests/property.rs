@@ -161,7 +161,7 @@ impl Run {
         let mut rate = has_quota.then(|| rng.random_range(1..100_i64));
         if self.is_limited {
             // Lowering and raising a quota within one outage is a known defect: see
-            // docs/reference/limits.md.
+            // docs/reference/known-issues.md.
             rate = *self.rates.entry(id).or_insert(rate);
         }
         if let Some(rate) = rate {
