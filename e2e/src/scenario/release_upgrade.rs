@@ -89,8 +89,9 @@ pub(super) fn operator_from_0_3_0(fixture: &Fixture<'_>) -> Result<()> {
     install_next(fixture)?;
     await_owner("KafkaCluster")?;
 
-    // The rollback of the upgrade guide.
-    deployment::install_chart(&fixture.kubernetes, &release.chart(), &[])?;
+    // The rollback of the upgrade guide. Without any value, Helm would reuse the newer ones.
+    load_earlier(fixture, "0.3.0", &release)?;
+    deployment::install_chart(&fixture.kubernetes, &release.chart(), &["replicas=1"])?;
     fixture.kubernetes.until("0.3.0 has taken over", READY_TIMEOUT, || {
         Ok(fixture.get(&cluster)?["status"]["nodePools"][0]["disks"] == 0)
     })?;
@@ -215,14 +216,19 @@ fn install_next(fixture: &Fixture<'_>) -> Result<String> {
 /// Installs the release of `commit` with the chart's defaults, and a cluster of three nodes.
 fn install_earlier(fixture: &Fixture<'_>, version: &str, commit: &str) -> Result<EarlierRelease> {
     let release = EarlierRelease::build(commit)?;
+    load_earlier(fixture, version, &release)?;
+    deployment::install_chart(&fixture.kubernetes, &release.chart(), &[])?;
+    fixture.apply(&cluster_with_pools(CLUSTER, THREE_NODE_POOL))?;
+    fixture.await_reconciled(CLUSTER, ROLLOUT_TIMEOUT)?;
+    Ok(release)
+}
+
+fn load_earlier(fixture: &Fixture<'_>, version: &str, release: &EarlierRelease) -> Result<()> {
     let Binaries { broker, operator } = release.binaries();
     for (name, binary) in [("broker", broker), ("operator", operator)] {
         let (image, program) =
             (format!("{LOCAL_REGISTRY}/{name}:{version}"), format!("barnabas-{name}"));
         fixture.local_cluster.load(&Image::for_binary(&image, &binary, &program))?;
     }
-    deployment::install_chart(&fixture.kubernetes, &release.chart(), &[])?;
-    fixture.apply(&cluster_with_pools(CLUSTER, THREE_NODE_POOL))?;
-    fixture.await_reconciled(CLUSTER, ROLLOUT_TIMEOUT)?;
-    Ok(release)
+    Ok(())
 }
