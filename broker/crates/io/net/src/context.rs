@@ -5,16 +5,7 @@ use std::sync::{Arc, OnceLock};
 
 use barnabas_security::Principal;
 
-use crate::{AddressLimits, BusyTime};
-
-/// The role of a listener, which determines the APIs it serves.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ListenerRole {
-    /// Clients and other brokers.
-    Broker,
-    /// Controllers and brokers (`controller.listener.names`).
-    Controller,
-}
+use crate::{AddressLimits, BusyTime, ListenerRole};
 
 /// Metadata that lasts for the lifetime of a connection.
 #[derive(Clone, Debug)]
