@@ -17,7 +17,7 @@ fn every_check_has_a_row() {
         .chain(scenario::with_connect().into_iter().map(|name| format!("scenarios {name}")))
         .chain(suites)
         .chain(["scenarios", "test kind", "test drop-in", "test serializers"].map(str::to_owned))
-        .chain(["test docker-kind", "test docker-compose"].map(str::to_owned))
+        .chain(["test docker-kind", "test docker-compose", "test gitops"].map(str::to_owned))
         .collect();
     let path = barnabas_testkit::repository().join("docs/compatibility.md");
     let page = std::fs::read_to_string(path).unwrap();

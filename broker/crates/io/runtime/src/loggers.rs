@@ -27,6 +27,7 @@ const LOGGERS: &[&str] = &[
     "barnabas_remote_reads",
     "barnabas_rest_proxy",
     "barnabas_restore",
+    "barnabas_runtime",
     "barnabas_server",
     "barnabas_server::api",
     "barnabas_server::audit",

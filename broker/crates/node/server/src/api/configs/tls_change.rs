@@ -60,9 +60,7 @@ pub(super) fn take_misdirected<R>(
     change: fn(&R) -> ConfigChange<'_>,
 ) -> Vec<(R, ResourceError)> {
     // Controllers receive what brokers have validated, and report denials.
-    if ctx.connection.role == ListenerRole::Controller
-        || !ctx.allows_unaudited(Operation::AlterConfigs, Resource::Cluster)
-    {
+    if ctx.connection.role == ListenerRole::Controller {
         return Vec::new();
     }
     let node_id = cluster.identity.node_id.to_string();
@@ -75,6 +73,7 @@ pub(super) fn take_misdirected<R>(
         kind == ConfigResourceType::Broker.value()
             && !["", &node_id].contains(&name)
             && change(resource).edits.iter().any(sets_tls)
+            && ctx.allows_unaudited(Operation::AlterConfigs, Resource::Cluster)
     });
     let message = format!(
         "broker {node_id} cannot validate the ssl.* configs of another node: send the request to \

@@ -236,6 +236,7 @@ async fn possibly_deposed_leader_gives_retriable_errors() {
     let server = Server::start(2, &[]).await;
     let replicated = PartitionChangeRecord {
         topic_id: TOPIC_ID,
+        partition_id: 0,
         replicas: Some(vec![1, 2]),
         directories: Some(vec![barnabas_wire::Uuid::ZERO; 2]),
         ..PartitionChangeRecord::default()
