@@ -80,31 +80,35 @@ pub(super) fn operator_from_0_3_0(fixture: &Fixture<'_>) -> Result<()> {
     let (user, brokers) = (create_user_and_produce(fixture)?, Brokers::new(fixture, CLUSTER));
     let before = brokers.list()?;
 
-    let await_owner = |kind: &str| {
+    let await_owner = || {
         let owners = "jsonpath={.items[*].metadata.ownerReferences[*].kind}";
-        fixture.kubernetes.until(&format!("the {kind} owns the PVCs"), READY_TIMEOUT, || {
-            Ok(fixture.kubectl(&["get", "pvc", "-o", owners])?.split_whitespace().eq([kind; 3]))
+        fixture.kubernetes.until("the KafkaCluster owns the PVCs", READY_TIMEOUT, || {
+            Ok(fixture
+                .kubectl(&["get", "pvc", "-o", owners])?
+                .split_whitespace()
+                .eq(["KafkaCluster"; 3]))
         })
     };
     install_next(fixture)?;
-    await_owner("KafkaCluster")?;
+    await_owner()?;
 
     // The rollback of the upgrade guide. Without any value, Helm would reuse the newer ones.
     load_earlier(fixture, "0.3.0", &release)?;
     deployment::install_chart(&fixture.kubernetes, &release.chart(), &["replicas=1"])?;
     fixture.kubernetes.until("0.3.0 has taken over", READY_TIMEOUT, || {
-        Ok(fixture.get(&cluster)?["status"]["nodePools"][0]["disks"] == 0)
+        let set = fixture.get(&format!("statefulset/{CLUSTER}-brokers"))?;
+        Ok(set["spec"]["persistentVolumeClaimRetentionPolicy"]["whenDeleted"] == "Delete")
     })?;
     for claim in fixture.kubectl(&["get", "pvc", "-o", "name"])?.lines() {
         let patch = r#"{"metadata": {"ownerReferences": null}}"#;
         fixture.kubectl(&["patch", claim, "--type=merge", "-p", patch])?;
     }
-    fixture.patch_spec(CLUSTER, &json!({"rollout": {"soakSeconds": 2}}))?;
+    // A dynamic config only applies if the operator recognizes the PVCs.
+    fixture.patch_spec(CLUSTER, &json!({"config": {"message.max.bytes": 2_000_000}}))?;
     fixture.await_reconciled(CLUSTER, ROLLOUT_TIMEOUT)?;
-    await_owner("StatefulSet")?;
 
     install_next(fixture)?;
-    await_owner("KafkaCluster")?;
+    await_owner()?;
     // A new generation shows when the new operator has finished.
     fixture.patch_spec(CLUSTER, &json!({"rollout": {"soakSeconds": 1}}))?;
     fixture.await_reconciled(CLUSTER, ROLLOUT_TIMEOUT)?;
