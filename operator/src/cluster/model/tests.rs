@@ -181,6 +181,11 @@ fn rolls_back_pods_that_never_start() {
 }
 
 #[test]
+fn rolls_back_canary_that_was_still_starting() {
+    user::run(451);
+}
+
+#[test]
 fn keeps_pod_whose_successor_would_be_rejected() {
     let mut model = start(&pool(1));
     model.edit("nodePools: [{name: a, template: {priorityClassName: typo}}]");

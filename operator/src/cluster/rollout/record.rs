@@ -52,6 +52,8 @@ pub(super) struct Progress {
     pub restarts: bool,
     /// The health before the update. The update is not blamed for anything up to this level.
     pub before: Level,
+    /// Whether the pod had no crash or other problem before the update, even if it was not ready.
+    pub was_sound: bool,
     /// The checks that failed before the update.
     pub baseline: BTreeSet<Check>,
     pub updated_at: i64,
@@ -169,8 +171,8 @@ impl Attempt {
 impl Progress {
     /// Restarts the verification, keeping what is known from before the first update.
     pub(super) fn reset(&mut self, stage: Stage) {
-        let Self { restarts, before, baseline, .. } = std::mem::take(self);
-        *self = Self { stage, restarts, before, baseline, ..Self::default() };
+        let Self { restarts, before, was_sound, baseline, .. } = std::mem::take(self);
+        *self = Self { stage, restarts, before, was_sound, baseline, ..Self::default() };
     }
 
     /// The level that the node must reach after the update.

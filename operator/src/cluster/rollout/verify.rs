@@ -34,10 +34,11 @@ impl Failure {
     }
 }
 
-/// Fails if a node that was ready before the rollout cannot start.
+/// Fails if a node that was ready or starting normally before the rollout cannot start.
 pub(super) fn starts(progress: &Progress, node: &NodeFacts) -> Result<(), Failure> {
+    let could_start = progress.was_sound || progress.before >= Level::Ready;
     match &node.problem {
-        Some((reason, message)) if node.is_stuck && progress.before >= Level::Ready => {
+        Some((reason, message)) if node.is_stuck && could_start => {
             // The kubelet alternates between the two reasons.
             let reason = if reason == "ErrImagePull" { "ImagePullBackOff" } else { reason };
             Err(Failure::new(reason, message.clone()))
