@@ -246,9 +246,8 @@ fn track(attempt: &mut Attempt, good: &GoodRevision, facts: &Facts) {
         match (node.update, progress.stage) {
             (Update::NeedsRestart | Update::NeedsConfig, Stage::Waiting) => {
                 progress.before = node.level;
-                progress.was_sound = node.placement == Placement::Placed
-                    && node.problem.is_none()
-                    && node.crashes == 0;
+                progress.was_sound =
+                    node.placement == Placement::Placed && !node.is_stuck && node.crashes == 0;
             }
             // A later restart has another cause, such as the migration to TLS.
             (Update::NeedsRestart | Update::Replacing, Stage::Verified) => {}

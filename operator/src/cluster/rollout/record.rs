@@ -52,7 +52,7 @@ pub(super) struct Progress {
     pub restarts: bool,
     /// The health before the update. The update is not blamed for anything up to this level.
     pub before: Level,
-    /// Whether the pod had no crash or other problem before the update, even if it was not ready.
+    /// Whether the pod was neither crashing nor stuck before the update, even if it was not ready.
     pub was_sound: bool,
     /// The checks that failed before the update.
     pub baseline: BTreeSet<Check>,

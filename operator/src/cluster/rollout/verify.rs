@@ -65,7 +65,11 @@ pub(super) fn health(
         (progress.failing_since, progress.failed_rounds) = (None, 0);
     }
     let is_unknown = node.level == Level::Ready && !facts.is_observed;
-    if node.level >= progress.before || is_unknown {
+    let has_new_problem = progress.was_sound
+        && node.level == Level::Unready
+        && progress.restarts
+        && node.problem.is_some();
+    if node.level >= progress.before && !has_new_problem || is_unknown {
         progress.unhealthy_since = None;
         return Ok(());
     }
