@@ -108,7 +108,11 @@ async fn converge(context: &Context, cluster: &KafkaCluster, spec: &Spec) -> Res
                     .await;
             }
             Ok(Some(action)) => state.withheld.push(action),
-            Err(rejection) => failures.non_blocking = Some(rejection),
+            Err(rejection) => {
+                let earlier = failures.non_blocking.take();
+                failures.non_blocking =
+                    Some(earlier.into_iter().fold(rejection, Health::or_failure));
+            }
         }
     }
     // The check must not use an image that was rolled back.

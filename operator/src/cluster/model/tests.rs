@@ -281,8 +281,10 @@ fn hibernation_releases_claims_and_cas() {
 fn does_not_hibernate_with_unclean_elections() {
     let mut model = start(&pool(3));
     model.world().api.patch(CLUSTERS, "events", &json!({"status": {"uncleanElections": true}}));
-    model.edit("hibernate: true");
+    model.edit("hibernate: true, clusterId: MkU3OEVBNTcwNTJENDM2Qg");
     model.step(None);
+    let message = model.condition("Stalled")["message"].to_string();
+    assert!(message.contains("clusterId"), "an earlier failure is kept: {message}");
     assert_eq!(model.condition("Stalled")["reason"], "UncleanElectionsEnabled");
     assert_eq!(object(&model, SETS, "events-a")["spec"]["replicas"], 3);
 }
