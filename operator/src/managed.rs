@@ -7,6 +7,7 @@ use std::sync::Arc;
 use barnabas_crds::topic::ClusterRef;
 use barnabas_crds::{KafkaCluster, KafkaClusterStatus, KafkaSchema, KafkaTopic, KafkaUser};
 use k8s_openapi::api::core::v1::Namespace;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::api::Api;
 use kube::core::NamespaceResourceScope;
 use kube::runtime::reflector::{ObjectRef, Store};
@@ -76,6 +77,22 @@ impl ManagedResource for KafkaSchema {
 impl ManagedResource for KafkaUser {
     fn cluster_ref(&self) -> &ClusterRef {
         &self.spec.cluster_ref
+    }
+}
+
+impl StatusMetrics for KafkaUser {
+    fn conditions(&self) -> &[Condition] {
+        self.status.as_ref().map(|status| status.conditions.as_slice()).unwrap_or_default()
+    }
+
+    fn certificates(&self) -> Vec<(&str, &str)> {
+        let expires = self.status.as_ref().and_then(|it| it.certificate_expires.as_deref());
+        expires.into_iter().map(|at| ("", at)).collect()
+    }
+
+    fn issuer(&self) -> Option<ClusterKey> {
+        self.status.as_ref()?.certificate_expires.as_ref()?;
+        Some(self.key())
     }
 }
 

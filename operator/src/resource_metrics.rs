@@ -5,7 +5,7 @@ mod connect;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
-use barnabas_crds::{KafkaCluster, KafkaSchema, KafkaTenant, KafkaTopic, KafkaUser};
+use barnabas_crds::{KafkaCluster, KafkaSchema, KafkaTenant, KafkaTopic};
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::runtime::reflector::{ObjectRef, Store};
@@ -104,24 +104,6 @@ impl StatusMetrics for KafkaSchema {
 impl StatusMetrics for KafkaTenant {
     fn conditions(&self) -> &[Condition] {
         self.status.as_ref().map(|status| status.conditions.as_slice()).unwrap_or_default()
-    }
-}
-
-impl StatusMetrics for KafkaUser {
-    fn conditions(&self) -> &[Condition] {
-        self.status.as_ref().map(|status| status.conditions.as_slice()).unwrap_or_default()
-    }
-
-    fn certificates(&self) -> Vec<(&str, &str)> {
-        let expires = self.status.as_ref().and_then(|it| it.certificate_expires.as_deref());
-        expires.into_iter().map(|at| ("", at)).collect()
-    }
-
-    fn issuer(&self) -> Option<ClusterKey> {
-        self.status.as_ref()?.certificate_expires.as_ref()?;
-        let reference = &self.spec.cluster_ref;
-        let namespace = reference.namespace.clone().or_else(|| self.namespace())?;
-        Some(ClusterKey { namespace, cluster: reference.name.clone() })
     }
 }
 

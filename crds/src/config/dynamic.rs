@@ -41,6 +41,15 @@ pub fn is_cluster_only(name: &str) -> bool {
     CLUSTER_ONLY.contains(&name)
 }
 
+/// The synonyms that take precedence over a config, such as `log.roll.ms` for `log.roll.hours`.
+#[must_use]
+pub fn overriding_synonyms(name: &str) -> Vec<&'static str> {
+    definitions(Scope::Topic)
+        .filter(|topic| topic_synonyms(topic.name).any(|it| it == name))
+        .flat_map(|topic| topic_synonyms(topic.name).take_while(|it| *it != name))
+        .collect()
+}
+
 /// The value of a config on a broker that starts with `file`. Falls back to a synonym, such as
 /// `log.retention.hours` for `log.retention.ms`, and to the default.
 #[must_use]
@@ -103,6 +112,13 @@ mod tests {
         assert_eq!(retention("log.retention.hours", "2").unwrap(), "7200000");
         assert_eq!(retention("log.retention.hours", "-1").unwrap(), "-1");
         assert_eq!(retention("num.partitions", "2").unwrap(), "604800000");
+    }
+
+    #[test]
+    fn lists_only_synonyms_of_higher_precedence() {
+        assert_eq!(overriding_synonyms("log.roll.hours"), ["log.roll.ms"]);
+        assert!(overriding_synonyms("log.roll.ms").is_empty());
+        assert!(overriding_synonyms("num.partitions").is_empty());
     }
 
     #[test]

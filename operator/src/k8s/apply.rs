@@ -1,6 +1,8 @@
 //! Idempotent writes to the objects that a controller owns.
 
+use barnabas_crds::quantity::less;
 use k8s_openapi::api::core::v1::Pod;
+use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use kube::api::{
     Api, DeleteParams, DynamicObject, Patch, PatchParams, Preconditions, PropagationPolicy,
 };
@@ -84,10 +86,21 @@ pub(crate) async fn dry_run_replacement(
     let api: Api<DynamicObject> = Api::namespaced_with(client.clone(), namespace, &rendered.api);
     let manager = PatchParams::apply(MANAGER).force().dry_run();
     match api.patch(&name, &manager, &Patch::Apply(&object)).await {
-        // The quota need not fit both objects, which never coexist.
-        Err(Error::Api(status)) if status.message.contains("exceeded quota") => Ok(()),
+        Err(Error::Api(status)) if may_fit_quota(&status.message) => Ok(()),
         other => other.map(|_| ()),
     }
+}
+
+/// Whether a quota error may be due to the predecessor, with which the object never coexists.
+pub(crate) fn may_fit_quota(message: &str) -> bool {
+    let amounts = |label: &str| {
+        let list = message.split_once(label).and_then(|it| it.1.split(' ').next());
+        list.unwrap_or_default()
+            .split(',')
+            .filter_map(|it| Some(Quantity(it.split_once('=')?.1.to_owned())))
+    };
+    let mut pairs = amounts("limited: ").zip(amounts("requested: "));
+    message.contains("exceeded quota") && !pairs.any(|(limit, request)| less(&limit, &request))
 }
 
 /// Uses a dry run to check whether an apply would change `live`.
@@ -146,6 +159,17 @@ where
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn pod_above_whole_quota_never_fits() {
+        let fits = ["512Mi", "512Gi"].map(|size| {
+            may_fit_quota(&format!(
+                "exceeded quota: q, requested: cpu=1,memory={size}, used: cpu=1,memory=1Gi, \
+                 limited: cpu=1,memory=1Gi"
+            ))
+        });
+        assert_eq!(fits, [true, false]);
+    }
 
     #[test]
     fn ignores_errors_for_deleted_or_recreated_objects() {

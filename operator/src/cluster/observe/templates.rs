@@ -2,12 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use barnabas_crds::quantity::less;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{
     PersistentVolumeClaimVolumeSource, Pod, PodSpec, PodTemplateSpec, Volume,
 };
-use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::api::{Api, PostParams};
 use kube::{Resource, ResourceExt};
@@ -16,6 +14,7 @@ use crate::cluster::plan::auto_join::runs_current_template;
 use crate::cluster::resources::pod::DATA_VOLUME;
 use crate::cluster::retry::is_final;
 use crate::cluster::state::observed::Observed;
+use crate::k8s::apply::may_fit_quota;
 
 /// Parts of the messages of validation, LimitRanges and Pod Security.
 const FOR_ANY_CREATOR: [&str; 3] = [" is invalid: ", " usage per ", "violates PodSecurity"];
@@ -85,31 +84,5 @@ async fn dry_run(
                 .filter(|it| is_final(status.code) && !may_fit_quota(it)))
         }
         result => result.map(|_| None),
-    }
-}
-
-/// Whether a quota error may be due to the predecessor, with which the pod never coexists.
-fn may_fit_quota(message: &str) -> bool {
-    let amounts = |label: &str| {
-        let list = message.split_once(label).and_then(|it| it.1.split(' ').next());
-        list.unwrap_or_default()
-            .split(',')
-            .filter_map(|it| Some(Quantity(it.split_once('=')?.1.to_owned())))
-    };
-    let mut pairs = amounts("limited: ").zip(amounts("requested: "));
-    message.contains("exceeded quota") && !pairs.any(|(limit, request)| less(&limit, &request))
-}
-
-#[cfg(test)]
-mod tests {
-    #[test]
-    fn pod_above_whole_quota_never_fits() {
-        let fits = ["512Mi", "512Gi"].map(|size| {
-            super::may_fit_quota(&format!(
-                "exceeded quota: q, requested: cpu=1,memory={size}, used: cpu=1,memory=1Gi, \
-                 limited: cpu=1,memory=1Gi"
-            ))
-        });
-        assert_eq!(fits, [true, false]);
     }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use barnabas_crds::config::Configs;
 use barnabas_crds::config::broker::{CONFIGS, accepts};
-use barnabas_crds::config::dynamic::{is_cluster_only, is_dynamic};
+use barnabas_crds::config::dynamic::{is_cluster_only, is_dynamic, overriding_synonyms};
 
 /// Name prefixes of the configs on which all nodes must agree, because they decide which records
 /// are kept or who has access. A rollback of a pool could otherwise undo them.
@@ -31,9 +31,7 @@ pub(super) fn find_invalid<'a>(
         } else if is_cluster_only(name) || UNIFORM.iter().any(|it| name.starts_with(it)) {
             "must be the same on all nodes: move it to spec.config"
         } else if is_dynamic(name) && cluster.contains_key(name)
-            || name
-                .strip_suffix(".hours")
-                .is_some_and(|it| cluster.contains_key(&format!("{it}.ms")))
+            || overriding_synonyms(name).into_iter().any(|it| cluster.contains_key(it))
         {
             "would lose to the cluster-wide value: remove it from spec.config"
         } else if !accepts(name, &value.to_string()) {
