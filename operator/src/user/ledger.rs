@@ -208,10 +208,16 @@ impl Ledger {
         self.rejection.is_some() && self.unsaved.contains(uid)
     }
 
-    /// The error message if the API server allows reads but rejects writes.
+    /// Whether the stored entries have been read.
     #[must_use]
-    pub(super) fn write_rejection(&self) -> Option<&str> {
-        self.rejection.as_ref().filter(|_| self.is_loaded).map(|(_, reason)| reason.as_str())
+    pub(super) fn is_loaded(&self) -> bool {
+        self.is_loaded
+    }
+
+    /// The error message if the API server rejects reads or writes.
+    #[must_use]
+    pub(super) fn rejection(&self) -> Option<&str> {
+        self.rejection.as_ref().map(|(_, reason)| reason.as_str())
     }
 
     /// Reads the stored entries, once.

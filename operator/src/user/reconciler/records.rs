@@ -198,7 +198,9 @@ impl UserReconciler {
         let (cluster, namespace) = (&self.key.cluster, &self.key.namespace);
         let message = format!("there is no KafkaCluster {cluster} in namespace {namespace}");
         let waiting = stopped.unwrap_or_else(|| Health::reconciling("WaitingForCluster", message));
-        let blocked = self.ledger.write_rejection().map(|reason| {
+        // The operator may never get access to the namespace of a cluster that does not exist.
+        let must_record = self.ledger.is_loaded() || self.context.cluster_exists(&self.key);
+        let blocked = self.ledger.rejection().filter(|_| must_record).map(|reason| {
             let message = format!(
                 "KafkaCluster {cluster} is not running, and Kubernetes rejects the ConfigMap that \
                  records the revocation for its return: {reason}. Allow it in namespace \

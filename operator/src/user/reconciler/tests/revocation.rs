@@ -393,3 +393,19 @@ async fn user_deleted_during_hibernation_is_revoked_on_waking() {
     world.settle().await;
     assert_eq!(world.kafka.account("app"), Account::default());
 }
+
+#[tokio::test]
+async fn keeps_finalizer_during_hibernation_if_ledger_is_unreadable() {
+    let mut world = granted().await;
+    let cluster = world.cluster.as_mut().unwrap();
+    cluster.spec.hibernate = true;
+    cluster.status.as_mut().unwrap().brokers = Some("0/1".to_owned());
+    world.api.set_fault(Fault::Kind("configmaps", 403));
+    world.restart();
+    world.delete(HOME);
+    world.settle().await;
+    assert_eq!(stalled(&world, HOME).as_deref(), Some("RevocationNotRecorded"));
+    world.cluster = None;
+    world.settle().await;
+    assert!(world.api.get(USERS, HOME).is_none());
+}
