@@ -74,6 +74,12 @@ pub(crate) struct RunArguments {
     /// to the latest.
     #[arg(long, env = "BARNABAS_RELEASE_VERSION", value_name = "VERSION")]
     pub(crate) release_version: Option<String>,
+    /// Sets barnabas.hold.token. For the operator: earlier releases ignore the variable.
+    #[arg(long, env = "BARNABAS_HOLD_TOKEN", hide = true)]
+    pub(crate) hold_token: Option<String>,
+    /// Cancels a hold token of the same value.
+    #[arg(long, env = "BARNABAS_RELEASED_TOKEN", hide = true)]
+    pub(crate) released_token: Option<String>,
     /// Read broker.rack from this file (`-` in the file means no rack). Startup waits up to 60
     /// seconds for content. Can be repeated; the first non-empty file is used.
     #[arg(long = "rack-file", value_name = "FILE")]

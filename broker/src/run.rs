@@ -32,6 +32,11 @@ pub(crate) fn command(
     if let Some(http) = arguments.http {
         arguments.source.overrides.push(format!("barnabas.http.listener={http}"));
     }
+    if let Some(token) = &arguments.hold_token
+        && arguments.hold_token != arguments.released_token
+    {
+        arguments.source.overrides.push(format!("barnabas.hold.token={token}"));
+    }
     let machine = machine(log_arguments)?;
     let Some(properties) = wait_for_properties(&arguments)? else { return Ok(()) };
     arguments.source.overrides.extend(properties);

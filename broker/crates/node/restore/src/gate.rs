@@ -1,10 +1,14 @@
 //! Keeps clients out of a cluster whose ACLs and users are not yet in place.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicU8, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
 
 use barnabas_metadata::Image;
+use barnabas_metadata::image::ConfigResource;
 use barnabas_metadata::restore::RestorePhase;
+
+/// A static value holds clients until the cluster-wide dynamic value equals it.
+const HOLD_TOKEN: &str = "barnabas.hold.token";
 
 /// The requests that client listeners serve.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -19,23 +23,36 @@ pub enum Admission {
 
 /// The current [`Admission`], cheap enough to read for every request.
 #[derive(Debug)]
-pub struct ListenerGate(AtomicU8);
+pub struct ListenerGate {
+    admission: AtomicU8,
+    /// Whether [`HOLD_TOKEN`] awaits its release. No later config change closes the gate again.
+    is_held: AtomicBool,
+}
 
 impl ListenerGate {
     /// The gate of a node that has no metadata yet. `properties` are the static configs.
     #[must_use]
     pub fn new(properties: &BTreeMap<String, String>) -> Self {
-        Self(AtomicU8::new(admission(&Image::default(), properties) as u8))
+        let is_held = properties.get(HOLD_TOKEN).is_some_and(|token| !token.is_empty());
+        Self {
+            admission: AtomicU8::new(admission(&Image::default(), properties, is_held) as u8),
+            is_held: AtomicBool::new(is_held),
+        }
     }
 
-    /// Follows the restore's phase. Call after the image's ACLs and credentials are in effect.
+    /// Follows restores and holds. Call after the image's ACLs and credentials are in effect.
     pub fn apply(&self, image: &Image, properties: &BTreeMap<String, String>) {
-        self.0.store(admission(image, properties) as u8, Ordering::Release);
+        let released = image.configs.value(&ConfigResource::default_broker(), HOLD_TOKEN);
+        if released == properties.get(HOLD_TOKEN).map(String::as_str) {
+            self.is_held.store(false, Ordering::Release);
+        }
+        let is_held = self.is_held.load(Ordering::Acquire);
+        self.admission.store(admission(image, properties, is_held) as u8, Ordering::Release);
     }
 
     /// The requests that are served now.
     pub fn admission(&self) -> Admission {
-        match self.0.load(Ordering::Acquire) {
+        match self.admission.load(Ordering::Acquire) {
             0 => Admission::Open,
             1 => Admission::Brokers,
             _ => Admission::Closed,
@@ -43,22 +60,47 @@ impl ListenerGate {
     }
 }
 
-fn admission(image: &Image, properties: &BTreeMap<String, String>) -> Admission {
+fn admission(image: &Image, properties: &BTreeMap<String, String>, is_held: bool) -> Admission {
     match RestorePhase::of(image, properties) {
         Some(RestorePhase::Pending | RestorePhase::Metadata) => Admission::Closed,
         Some(RestorePhase::Held) => Admission::Brokers,
         Some(RestorePhase::Serving | RestorePhase::Independent | RestorePhase::Refused) | None => {
-            Admission::Open
+            if is_held {
+                Admission::Brokers
+            } else {
+                Admission::Open
+            }
         }
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use barnabas_metadata::image::Provenance;
+    use barnabas_metadata::image::{ConfigResourceType, Provenance};
+    use barnabas_metadata::record::{ConfigRecord, MetadataRecord};
     use barnabas_metadata::restore::SOURCE_CONFIG;
 
     use super::*;
+
+    #[test]
+    fn holds_clients_until_own_token_is_released() {
+        let properties = BTreeMap::from([(HOLD_TOKEN.to_owned(), "2".to_owned())]);
+        let gate = ListenerGate::new(&properties);
+        assert_eq!(gate.admission(), Admission::Brokers);
+        for (token, expected) in
+            [("1", Admission::Brokers), ("2", Admission::Open), ("3", Admission::Open)]
+        {
+            let record = MetadataRecord::Config(ConfigRecord {
+                resource_type: ConfigResourceType::Broker.value(),
+                resource_name: String::new(),
+                name: HOLD_TOKEN.to_owned(),
+                value: Some(token.to_owned()),
+            });
+            let image = Image::from_records(&[record], Provenance::default()).unwrap();
+            gate.apply(&image, &properties);
+            assert_eq!(gate.admission(), expected, "{token}");
+        }
+    }
 
     #[test]
     fn follows_stored_phase_even_without_restore_settings() {

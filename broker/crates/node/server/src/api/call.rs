@@ -42,8 +42,10 @@ pub(super) enum BadRequest {
     /// The broker may be unable to apply the leader changes that followed its fencing.
     #[error("this broker is fenced and an append is stalled; check the volumes of log.dirs")]
     Hung,
-    /// The ACLs and users of a backup are not yet in place.
-    #[error("the cluster is being restored from a backup; see /restore on the HTTP listener")]
+    /// The ACLs and users are not yet in place.
+    #[error(
+        "clients wait for a restore (see /restore on the HTTP listener) or barnabas.hold.token"
+    )]
     Restoring,
 }
 

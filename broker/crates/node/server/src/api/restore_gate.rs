@@ -1,4 +1,4 @@
-//! Rejects clients while a restore keeps the listeners closed.
+//! Rejects clients while a restore or a hold keeps the listeners closed.
 //!
 //! ApiVersions is always served, because the failure detector probes brokers with it.
 

@@ -1,4 +1,4 @@
-//! Rejects HTTP clients while a restore keeps the listeners closed.
+//! Rejects HTTP clients while a restore or a hold keeps the listeners closed.
 
 use std::sync::Arc;
 
@@ -17,7 +17,7 @@ impl Api for GatedApi {
         if self.gate.admission() == Admission::Open {
             return self.api.handle(caller, request);
         }
-        let error = ApiError::unavailable("The cluster is being restored from a backup. Retry.");
+        let error = ApiError::unavailable("The cluster is starting or being restored. Retry.");
         Box::pin(ready(ApiResponse::from(error)))
     }
 
