@@ -21,6 +21,7 @@ use crate::resource_metrics::CaExpiries;
 mod admin_clients;
 mod apply;
 mod blocked;
+mod client_hold;
 mod conflict;
 mod controller;
 #[cfg(test)]

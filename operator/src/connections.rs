@@ -45,6 +45,10 @@ pub(crate) struct Connections {
 struct ClusterConnection {
     transport: Transport,
     trust: Option<Arc<ClusterTrust>>,
+    /// The token of the last client hold.
+    hold: Option<String>,
+    /// The last token for which the user worker has completed its revocations.
+    revoked: Option<String>,
 }
 
 impl Connections {
@@ -104,6 +108,28 @@ impl Connections {
     #[must_use]
     pub(crate) fn trust(&self, key: &ClusterKey) -> Option<Arc<ClusterTrust>> {
         self.clusters().get(key)?.trust.clone()
+    }
+
+    /// Asks the user worker for the revocations that a client hold awaits. Returns whether they are
+    /// complete.
+    pub(crate) fn request_revocations(&self, key: &ClusterKey, token: &str) -> bool {
+        let mut clusters = self.clusters();
+        let connection = clusters.entry(key.clone()).or_default();
+        connection.hold = Some(token.to_owned());
+        connection.hold == connection.revoked
+    }
+
+    /// The token of the client hold that waits for the user worker.
+    #[must_use]
+    pub(crate) fn pending_hold(&self, key: &ClusterKey) -> Option<String> {
+        self.clusters().get(key).filter(|it| it.hold != it.revoked)?.hold.clone()
+    }
+
+    /// Records complete revocations. `hold` is the [`Self::pending_hold`] from before they began.
+    pub(crate) fn confirm_revocations(&self, key: &ClusterKey, hold: Option<String>) {
+        if let Some(connection) = self.clusters().get_mut(key).filter(|_| hold.is_some()) {
+            connection.revoked = hold;
+        }
     }
 
     /// Removes a deleted cluster. A transport still in use is kept, because a new cluster may reuse

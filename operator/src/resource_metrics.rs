@@ -335,6 +335,7 @@ mod tests {
     use std::fs;
     use std::path::Path;
 
+    use barnabas_crds::KafkaUser;
     use kube::runtime::reflector;
     use kube::runtime::watcher::Event;
     use prometheus::TextEncoder;

@@ -4,8 +4,15 @@ use schemars::{Schema, SchemaGenerator};
 use serde_json::{Value, json};
 
 /// The environment variables that the operator may set for a broker.
-pub(crate) const BROKER_VARIABLES: &[&str] =
-    &["BARNABAS_RELEASE_VERSION", "CONTROLLERS", "INITIAL_CONTROLLERS", "NODE_ID", "POD_NAME"];
+pub(crate) const BROKER_VARIABLES: &[&str] = &[
+    "BARNABAS_HOLD_TOKEN",
+    "BARNABAS_RELEASED_TOKEN",
+    "BARNABAS_RELEASE_VERSION",
+    "CONTROLLERS",
+    "INITIAL_CONTROLLERS",
+    "NODE_ID",
+    "POD_NAME",
+];
 /// The environment variables that the operator may set for a Connect worker.
 pub(crate) const WORKER_VARIABLES: &[&str] =
     &["KAFKA_HEAP_OPTS", "KAFKA_LOG4J_OPTS", "KAFKA_OPTS", "LOG_DIR"];

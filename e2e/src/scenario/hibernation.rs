@@ -1,8 +1,8 @@
 //! With `deleteClaim`, records survive a deleted StatefulSet and a hibernation. A suspended cluster
-//! still revokes access.
+//! still revokes access, and a user that was deleted during the hibernation never gets in.
 
-use barnabas_testkit::ensure;
 use barnabas_testkit::error::Result;
+use barnabas_testkit::{ensure, process};
 use serde_json::json;
 
 use crate::scenario::context::{Fixture, READY_TIMEOUT, scram_cluster, topic_manifest};
@@ -23,6 +23,10 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
         .kubernetes
         .until("the user authenticates", READY_TIMEOUT, || user.can_authenticate())?;
     user.send(TOPIC, "kept\n")?;
+    let deleted = User::create(fixture, (CLUSTER, "deleted"), "scram-sha-512", TOPIC)?;
+    fixture
+        .kubernetes
+        .until("the second user authenticates", READY_TIMEOUT, || deleted.can_authenticate())?;
     let (claim, pod) = (fixture.uid(CLAIM)?, fixture.uid(POD)?);
 
     fixture.kubectl(&["delete", "statefulset", "resting-brokers"])?;
@@ -33,8 +37,8 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
         Ok(fixture.kubectl(&["get", "kafkacluster", CLUSTER, "-o", path])?.trim() == "Hibernated")
     })?;
     ensure!(fixture.get(POD).is_err(), "the hibernated cluster has a pod");
-    fixture.patch_spec(CLUSTER, &json!({"hibernate": false}))?;
-    fixture.await_reconciled(CLUSTER, READY_TIMEOUT)?;
+    fixture.kubectl(&["delete", "kafkauser", "deleted", "--timeout=60s"])?;
+    wake(fixture, &deleted)?;
     ensure!(fixture.uid(CLAIM)? == claim, "the PVC was replaced");
     fixture.kubernetes.until("the record is readable", READY_TIMEOUT, || {
         Ok(user.receive(TOPIC).is_ok_and(|it| it.trim() == "kept"))
@@ -54,4 +58,23 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
             Ok(fixture.kubectl(&["get", CLAIM, "--ignore-not-found"])?.trim().is_empty())
         })
         .map(drop)
+}
+
+/// Wakes the cluster, and tries the credentials of `deleted` until the cluster is ready.
+fn wake(fixture: &Fixture<'_>, deleted: &User<'_>) -> Result<()> {
+    fixture.patch_spec(CLUSTER, &json!({"hibernate": false}))?;
+    let path = r#"jsonpath={.status.conditions[?(@.type=="Ready")].status}"#;
+    let mut was_admitted = false;
+    fixture.kubernetes.until("the cluster is ready", READY_TIMEOUT, || {
+        let ready = fixture.kubectl(&["get", "kafkacluster", CLUSTER, "-o", path])?;
+        let arguments = ["-L", "-m", "1", "-X", "reconnect.backoff.max.ms=100"];
+        was_admitted |= process::output(deleted.kcat()?.args(arguments)).is_ok();
+        Ok(ready.trim() == "True")
+    })?;
+    ensure!(!was_admitted, "the deleted user authenticated while the cluster woke");
+    fixture.await_reconciled(CLUSTER, READY_TIMEOUT)?;
+    let path = "jsonpath={.data.released-token}";
+    let token = fixture.kubectl(&["get", "configmap", "resting-brokers", "-o", path])?;
+    ensure!(!token.trim().is_empty(), "the end of the client hold was not recorded");
+    Ok(())
 }

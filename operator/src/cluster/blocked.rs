@@ -6,12 +6,13 @@ use tokio::time::Instant;
 
 use super::apply::certificates::update_ca_owner;
 use super::apply::{StepFailures, execute};
+use super::client_hold::release_clients;
 use super::observe::brokers::query_brokers;
 use super::plan::desired::as_observed;
 use super::plan::nodes::nodes;
 use super::plan::quorum::formed_before;
 use super::plan::step::PlanStep;
-use super::plan::{hibernation, objects};
+use super::plan::{client_hold, hibernation, objects};
 use super::preflight::has_nodes;
 use super::retry::with_backoff;
 use super::spec::Spec;
@@ -42,6 +43,7 @@ pub(super) async fn report(
     }
     let admin = context.admins.get(&key);
     query_brokers(&admin, spec, state).await;
+    state.released_hold = Box::pin(release_clients((context, resource), spec, state)).await;
     let budget = objects::budget_change(&as_observed(spec, state), &state.observed);
     let steps = Vec::from_iter(budget.map(PlanStep::Kubernetes));
     execute(context, resource, &steps, (spec, &state.observed)).await?;
@@ -88,7 +90,7 @@ fn availability(
     let KafkaClusterStatus { brokers, nodes, partitions, quorum, .. } = now;
     (
         KafkaClusterStatus { brokers, nodes, partitions, quorum, ..status },
-        status::availability(&target, &inputs),
+        client_hold::explain(status::availability(&target, &inputs), spec, state),
     )
 }
 

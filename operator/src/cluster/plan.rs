@@ -4,6 +4,7 @@ pub(crate) mod addresses;
 pub(crate) mod admission;
 pub(crate) mod auto_join;
 pub(crate) mod claims;
+pub(crate) mod client_hold;
 mod config_files;
 pub(crate) mod config_update;
 pub(crate) mod cordon;

@@ -12,6 +12,7 @@ use tokio::time::Instant;
 
 use super::apply::certificates::discard_leftover_cas;
 use super::apply::{StepFailures, execute, still_rolling};
+use super::client_hold::release_clients;
 use super::conflict::Conflict;
 use super::observe::brokers::query_brokers;
 use super::plan::desired::{DesiredState, desired_state, early_steps, startup_steps};
@@ -19,7 +20,7 @@ use super::plan::removal::removed_pools;
 use super::plan::tls_migration::{
     MigrationState, can_run_without_certificates, have_certificates, progress,
 };
-use super::plan::{addresses, admission, claims, hibernation, plan, recovery};
+use super::plan::{addresses, admission, claims, client_hold, hibernation, plan, recovery};
 use super::remembered::Remembered;
 use super::retry::with_backoff;
 use super::rollout::{Rollout, discard_probe_topic};
@@ -226,6 +227,7 @@ async fn advance(
     let admin = context.admins.get(&key_of(cluster));
     state.observed.unresolved = observe::dns::unresolved(&*context.io, spec, state).await;
     query_brokers(&admin, spec, state).await;
+    state.released_hold = Box::pin(release_clients((context, cluster), spec, state)).await;
     state.healing = observe::healing::read(context, spec, &state.observed).await;
     discard_probe_topic(&admin, state).await;
     state.usage = observe::usage::snapshot(context, cluster, spec, state);
@@ -275,7 +277,8 @@ async fn plan_and_apply(
     let mut report = report(target, &cluster_state, &plan, failures.blocking.as_ref());
     moves::fill(&mut report.0, cluster.status.as_ref(), (&target.cluster, &cluster_state));
     let report = rollout.report(report, failures.non_blocking.is_some());
-    let report = bucket::report(report, cluster, (&target.cluster, &cluster_state));
+    let (status, health) = bucket::report(report, cluster, (&target.cluster, &cluster_state));
+    let report = (status, client_hold::explain(health, &target.cluster, &cluster_state));
     finish(context, cluster, &target.cluster, report, failures).await
 }
 

@@ -38,7 +38,7 @@ mod service_account;
 mod stateful_set;
 mod tls_routes;
 
-pub(crate) use config_map::{bucket_of, initial_version_of, voters_of};
+pub(crate) use config_map::{RELEASED_TOKEN, bucket_of, initial_version_of, voters_of};
 pub(crate) use quorum::voter_listener;
 pub(crate) use security::{
     CLIENTS_CA, LISTENER_PREFIX, NODE, NODES_CA, keystore_file, stage_of, truststore_file,

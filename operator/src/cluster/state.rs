@@ -49,6 +49,8 @@ pub(crate) struct ClusterState {
     pub clean_topics: BTreeSet<String>,
     /// Whether any topic allows unclean elections, if the brokers reported that.
     pub has_unclean_topic: Option<bool>,
+    /// The token of the client hold that this reconciliation found released, or released itself.
+    pub released_hold: Option<String>,
     pub remembered: Remembered,
     /// The work that starts once `spec.maintenance` admits the spec.
     pub withheld: Vec<PlannedAction>,

@@ -50,6 +50,15 @@ pub(crate) struct Target {
     pub known_addresses: BTreeMap<String, String>,
     /// `maxUnavailable` of the PodDisruptionBudget.
     pub disruptions: i32,
+    pub client_hold: Option<ClientHold>,
+}
+
+/// Keeps clients out from the last start of the whole cluster until its revocations are complete.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct ClientHold {
+    /// The time of that start, in Unix milliseconds.
+    pub token: String,
+    pub is_released: bool,
 }
 
 impl Target {
@@ -76,6 +85,7 @@ impl Target {
             known_voters: remembered.voters.clone(),
             known_addresses: remembered.addresses.clone(),
             disruptions: 1,
+            client_hold: None,
         }
     }
 

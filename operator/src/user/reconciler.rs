@@ -196,15 +196,18 @@ impl UserReconciler {
             self.written.retain(|uid, _| uids.contains(uid));
             self.secrets.retain(&uids);
         }
+        let hold = self.context.connections.pending_hold(&self.key).filter(|_| full);
         // Access is revoked even if this fails.
         let loaded = self.ledger.load().await;
         self.record_all(resources);
         // This records restored resources, whose quotas count towards the limits.
         let gone = self.find_gone(resources).await;
+        let hold = hold.filter(|_| self.knows_all_deletions(resources));
         let admissions = self.admissions(resources).await;
         let users = self.users(resources, gone, &admissions).await;
         let users = users.as_slice();
         if users.is_empty() {
+            self.context.connections.confirm_revocations(&self.key, hold);
             loaded?;
             return self.ledger.save().await.map_err(ReconcileError::from);
         }
@@ -219,7 +222,7 @@ impl UserReconciler {
             let report = |user: &User| UserReport::without_kafka(user, &admissions, &waiting, now);
             return self.write_reports(users.iter().filter_map(report).collect()).await;
         }
-        let converged = Box::pin(self.converge(users, &admissions, loaded, full)).await;
+        let converged = Box::pin(self.converge(users, &admissions, loaded, full, hold)).await;
         self.admin.record_observation(!matches!(converged, Err(ReconcileError::Kafka(_))));
         match converged {
             Ok(mut reports) => {

@@ -30,6 +30,8 @@ pub(super) struct Model {
     /// Whether the user approves each plan.
     pub approves: bool,
     pub approvals: usize,
+    /// Whether the user worker completes its revocations.
+    pub revokes: bool,
     /// The action types that `status.plan` has listed.
     pub planned: BTreeSet<ActionType>,
     /// Whether the next reconciliation gets the same KafkaCluster as the last one.
@@ -76,6 +78,7 @@ impl Model {
         Self {
             approves: true,
             approvals: 0,
+            revokes: true,
             planned: BTreeSet::new(),
             is_watch_stale: false,
             kill_at: None,
@@ -207,10 +210,11 @@ impl Model {
             println!("{} {}", world.api.now, ready["message"]);
         }
         let is_hidden = ready["status"] == "True"
-            && world.kafka.partitions.iter().any(|it| it.leader.is_none());
+            && (world.kafka.partitions.iter().any(|it| it.leader.is_none())
+                || rules::awaited_token(&world).is_some());
         self.hidden_for =
             if is_hidden { self.hidden_for + usize::from(interruption.is_none()) } else { 0 };
-        assert!(self.hidden_for <= HIDDEN_MAX, "rule 4: offline partitions are hidden: {ready}");
+        assert!(self.hidden_for <= HIDDEN_MAX, "rule 4: an outage is hidden: {ready}");
         let version = world.api.version;
         world.tick();
         rules::assert_invariants(&world);
@@ -237,6 +241,10 @@ impl Model {
         }
         drop(world);
         if let Some(process) = &self.process {
+            let (connections, key) =
+                (process.context.admins.connections(), key_of(&fixtures::resource()));
+            let hold = connections.pending_hold(&key).filter(|_| self.revokes);
+            connections.confirm_revocations(&key, hold);
             process.runtime.block_on(tokio::time::advance(TICK.unsigned_abs()));
         }
     }

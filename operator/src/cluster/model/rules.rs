@@ -10,8 +10,9 @@ use super::api::{
 };
 use super::kafka::REPLICATED;
 use super::world::World;
+use crate::cluster::plan::client_hold::HOLD_TOKEN;
 use crate::cluster::resources::ADVERTISED;
-use crate::cluster::resources::pod::{CONFIG, SETTINGS_FINGERPRINT};
+use crate::cluster::resources::pod::{CONFIG, HOLD_VARIABLE, SETTINGS_FINGERPRINT};
 use crate::cluster::spec::Spec;
 use crate::cluster::spec::scaling::quorum_size;
 
@@ -67,16 +68,27 @@ pub(super) fn assert_invariants(world: &World) {
     }
 }
 
+/// The token for which a running broker rejects clients.
+pub(super) fn awaited_token(world: &World) -> Option<String> {
+    let released = world.kafka.configs.get("").and_then(|it| it.get(HOLD_TOKEN));
+    world.kafka.running.iter().find_map(|id| {
+        let variables = world.pod(*id)?["spec"]["containers"][0]["env"].as_array()?;
+        let variable = variables.iter().find(|it| it["name"] == HOLD_VARIABLE)?;
+        variable["value"].as_str().map(str::to_owned).filter(|it| Some(it) != released)
+    })
+}
+
 /// Checks that clients would notice no difference from `before`, apart from lost and added pods.
 pub(super) fn assert_undisturbed(world: &World, before: &World) {
     assert_eq!(world.restarted, before.restarted, "rule 2: a node was restarted");
+    // A cluster that lost all of its brokers starts with a new client hold.
     // New brokers are never held, and their count sets the default of `min.insync.replicas`.
     let [now, then] = [world, before].map(|it| {
         it.kafka
             .configs
             .values()
             .flatten()
-            .filter(|it| it.0 != "min.insync.replicas")
+            .filter(|it| it.0 != "min.insync.replicas" && it.0 != HOLD_TOKEN)
             .collect::<Vec<_>>()
     });
     assert_eq!(now, then, "rule 2: a config or cordon changed");
@@ -97,6 +109,7 @@ pub(super) fn assert_undisturbed(world: &World, before: &World) {
 
 pub(super) fn assert_converged(world: &World, spec: &Spec) {
     let kafka = &world.kafka;
+    assert_eq!(awaited_token(world), None, "a broker still rejects clients");
     assert_eq!(kafka.running, spec.nodes().map(|(id, _)| id).collect());
     assert_eq!(kafka.brokers, spec.nodes().filter(|it| it.1.broker).map(|(id, _)| id).collect());
     assert_eq!(kafka.voters.len(), quorum_size(spec.controller_ids().len()));

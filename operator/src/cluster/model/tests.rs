@@ -9,6 +9,7 @@ use super::network::Interruption;
 use super::operator::Model;
 use super::world::World;
 use super::{rules, user};
+use crate::cluster::plan::client_hold::ADMIT_CLIENTS;
 
 const ROLL: &str = "config: {num.partitions: 2}";
 const MANUAL: &str = "maintenance: {approval: Manual}";
@@ -261,6 +262,48 @@ fn hibernates_once_approved_and_wakes() {
     model.edit("hibernate: false");
     model.settle();
     assert_eq!(model.approvals, 1);
+}
+
+/// Runs until the brokers are up, and returns the token for which they keep rejecting clients.
+fn await_client_hold(model: &mut Model) -> String {
+    model.revokes = false;
+    model.until("clients are held", |it| {
+        assert_ne!(it.condition("Ready")["status"], "True");
+        it.condition("Reconciling")["reason"] == "RevokingAccess"
+    });
+    (0..5).for_each(|_| model.step(None));
+    rules::awaited_token(&model.world()).unwrap()
+}
+
+#[test]
+fn holds_clients_after_each_wake_until_access_is_revoked() {
+    let mut model = start(&format!("{}, {}", pool(3), user::NODE_PORT));
+    assert!(!object(&model, SETS, "events-a").to_string().contains("HOLD_TOKEN"));
+    for suspend in [false, true] {
+        model.edit("hibernate: true");
+        model.until_reason("Ready", "Hibernated");
+        model.edit("hibernate: false");
+        let token = await_client_hold(&mut model);
+        model.edit(&format!("suspend: {suspend}"));
+        model = model.fork();
+        model.until("clients are admitted", |it| it.condition("Ready")["status"] == "True");
+        assert_eq!(rules::awaited_token(&model.world()), None);
+        model.edit("suspend: false");
+        model.settle();
+        assert_eq!(object(&model, "configmaps", "events-a")["data"]["released-token"], token);
+        assert!(model.world().restarted.is_empty());
+    }
+}
+
+#[test]
+fn annotation_ends_client_hold_of_recreated_cluster() {
+    let mut model = start(&format!("{}, {}", pool(1), user::NODE_PORT));
+    let spec = model.delete();
+    model.create(&spec);
+    let token = await_client_hold(&mut model);
+    let patch = json!({"metadata": {"annotations": {ADMIT_CLIENTS: token}}});
+    model.world().api.patch(CLUSTERS, "events", &patch);
+    model.settle();
 }
 
 #[test]

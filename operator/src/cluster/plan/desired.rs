@@ -8,9 +8,9 @@ use std::collections::BTreeSet;
 use super::nodes::nodes;
 use super::step::{KubeAction, PlanStep};
 use super::{
-    addresses, auto_join, config_files, cordon, dns, healing, http_apis, image_history,
-    metadata_version, pools, quorum, racks, recovery, roll, scale, scaling, tls_migration,
-    unbound_claims,
+    addresses, auto_join, client_hold, config_files, cordon, dns, healing, http_apis,
+    image_history, metadata_version, pools, quorum, racks, recovery, roll, scale, scaling,
+    tls_migration, unbound_claims,
 };
 use crate::cluster::conflict::Conflict;
 use crate::cluster::resources::{build, egress};
@@ -57,6 +57,7 @@ pub(crate) fn desired_state(
     cluster.demoted = healing::demoted(&cluster, cluster_state);
     cluster.egress = egress::rules(&cluster, &observed.egress, &observed.pods);
     cluster.closed_ports = http_apis::closed_ports(&cluster, observed);
+    cluster.client_hold = client_hold::desired(spec, &cluster, cluster_state);
     config_files::pin(&mut cluster, observed);
     let objects = build(&cluster);
     Ok(DesiredState { cluster, objects, blocked, waits, excluded })

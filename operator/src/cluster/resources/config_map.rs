@@ -18,6 +18,8 @@ pub(super) const INITIAL_CONTROLLERS: &str = "initial-controllers";
 const INITIAL_VERSION: &str = "initial-metadata-version";
 /// Key that records the bucket settings that have passed their check.
 const BUCKET: &str = "bucket";
+/// Key of the token of a client hold that has ended.
+pub(crate) const RELEASED_TOKEN: &str = "released-token";
 
 /// The ConfigMap of a pool.
 pub(super) fn build(cluster: &Target, pool: &Pool) -> ConfigMap {
@@ -29,6 +31,8 @@ pub(super) fn build(cluster: &Target, pool: &Pool) -> ConfigMap {
         data.insert(INITIAL_VERSION.to_owned(), version.clone());
     }
     data.extend(cluster.bucket.as_ref().map(|it| (BUCKET.to_owned(), json!(it).to_string())));
+    let released = cluster.client_hold.as_ref().filter(|it| it.is_released && pool.broker);
+    data.extend(released.map(|it| (RELEASED_TOKEN.to_owned(), it.token.clone())));
     ConfigMap {
         metadata: super::pool_record::metadata(cluster, pool),
         data: Some(data),

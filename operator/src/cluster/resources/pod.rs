@@ -51,6 +51,8 @@ const ADDRESSES_FILE: &str = "advertised.listeners";
 const CONTROLLERS: &str = "CONTROLLERS";
 /// Environment variable with the first voters.
 const VOTERS: &str = "INITIAL_CONTROLLERS";
+/// Environment variable with the token of the client hold.
+pub(crate) const HOLD_VARIABLE: &str = "BARNABAS_HOLD_TOKEN";
 const CONFIG_VOLUME: &str = "config";
 const CONFIG_MOUNT: &str = "/etc/barnabas";
 const CONFIG_FILE: &str = "server.properties";
@@ -255,13 +257,13 @@ fn arguments(cluster: &Target, pool: &Pool) -> Vec<String> {
 
 /// Builds the environment, which is resolved at each container start.
 fn environment(cluster: &Target, pool: &Pool) -> Vec<EnvVar> {
-    let from_map = |name: &str, key: &str| EnvVar {
+    let from_map = |name: &str, key: &str, optional: Option<bool>| EnvVar {
         name: name.to_owned(),
         value_from: Some(EnvVarSource {
             config_map_key_ref: Some(ConfigMapKeySelector {
                 name: pool.full_name.clone(),
                 key: key.to_owned(),
-                optional: None,
+                optional,
             }),
             ..EnvVarSource::default()
         }),
@@ -270,15 +272,21 @@ fn environment(cluster: &Target, pool: &Pool) -> Vec<EnvVar> {
     let mut variables = vec![
         from_field("POD_NAME", "metadata.name"),
         from_field("NODE_ID", "metadata.labels['apps.kubernetes.io/pod-index']"),
-        from_map(CONTROLLERS, config_map::CONTROLLERS),
+        from_map(CONTROLLERS, config_map::CONTROLLERS, None),
     ];
-    variables.extend(pool.controller.then(|| from_map(VOTERS, config_map::INITIAL_CONTROLLERS)));
+    variables
+        .extend(pool.controller.then(|| from_map(VOTERS, config_map::INITIAL_CONTROLLERS, None)));
     // Not an argument, which earlier images would reject.
     variables.extend(cluster.initial_metadata_version.clone().map(|version| EnvVar {
         name: "BARNABAS_RELEASE_VERSION".to_owned(),
         value: Some(version),
         ..EnvVar::default()
     }));
+    if let Some(hold) = cluster.client_hold.as_ref().filter(|_| pool.broker && pool.replicas > 0) {
+        let (name, value) = (HOLD_VARIABLE.to_owned(), Some(hold.token.clone()));
+        variables.push(EnvVar { name, value, value_from: None });
+        variables.push(from_map("BARNABAS_RELEASED_TOKEN", config_map::RELEASED_TOKEN, Some(true)));
+    }
     variables
 }
 

@@ -26,6 +26,7 @@ use super::{UserReconciler, WRITES};
 use crate::condition::Health;
 use crate::failure::ReconcileError;
 use crate::k8s::patch;
+use crate::kafka::ApiError;
 use crate::managed::ManagedResource;
 use crate::tenant::Admissions;
 use crate::user::ownership::{self, Entity};
@@ -38,13 +39,14 @@ type Steps = BTreeMap<String, UserStep>;
 impl UserReconciler {
     /// Reconciles the users in Kafka and returns their reports. Access removed from a spec is
     /// revoked even if the rest cannot be applied, the API server fails or the ledger was not
-    /// `loaded`.
+    /// `loaded`. Confirms the client `hold` unless Kafka fails a revocation.
     pub(super) async fn converge(
         &mut self,
         users: &[User],
         admissions: &Admissions,
         loaded: kube::Result<()>,
         full: bool,
+        hold: Option<String>,
     ) -> Result<Vec<UserReport>, ReconcileError> {
         let [mut watched, mut managed, mut granted]: [Vec<&User>; 3] = Default::default();
         for user in users {
@@ -70,10 +72,16 @@ impl UserReconciler {
             Err(ReconcileError::Kube(_)) => {}
             Err(_) => managed.clear(),
         }
-        let restricted = self.restrict(&managed, &observed, admissions).await?;
+        let (restricted, is_revoked) = self.restrict(&managed, &observed, admissions).await?;
+        let mut hold = hold.filter(|_| is_revoked);
+        if matches!(prepared, Err(ReconcileError::Kube(_))) {
+            self.context.connections.confirm_revocations(&self.key, hold.take());
+        }
         let (mut steps, cached, credentials) = prepared?;
         self.report_drift(&granted, &steps).await;
-        self.change(&granted, &mut steps, credentials).await?;
+        if self.change(&granted, &mut steps, credentials).await? {
+            self.context.connections.confirm_revocations(&self.key, hold);
+        }
         for user in &granted {
             match (steps.get(&user.name), cached.get(&user.name)) {
                 (Some(UserStep::Nothing), Some(cached)) => self.secrets.cache(user, *cached),
@@ -158,13 +166,13 @@ impl UserReconciler {
     }
 
     /// Revokes access that exceeds the specs and grants of blocked users. Returns the users for
-    /// which revocation succeeded.
+    /// which revocation succeeded, and [`is_all_revoked`].
     async fn restrict(
         &self,
         users: &[&User],
         observed: &ObservedUsers,
         admissions: &Admissions,
-    ) -> Result<BTreeSet<String>, ReconcileError> {
+    ) -> Result<(BTreeSet<String>, bool), ReconcileError> {
         let mut reads = Vec::new();
         for user in self.sample_passwords(users, observed) {
             let client = &self.context.client;
@@ -180,7 +188,8 @@ impl UserReconciler {
             steps.insert(user.name.clone(), UserStep::Change(change));
         }
         let rejections = apply(&self.admin, plan::gather(&steps), Credentials::new()).await?;
-        Ok(steps.into_keys().filter(|name| !rejections.contains_key(name)).collect())
+        let is_revoked = is_all_revoked(&steps, &rejections);
+        Ok((steps.into_keys().filter(|name| !rejections.contains_key(name)).collect(), is_revoked))
     }
 
     /// Samples blocked users whose passwords are compared with their Secrets. The operator revokes
@@ -361,18 +370,19 @@ impl UserReconciler {
         Ok(())
     }
 
-    /// Sends the requests and updates each user's remaining step.
+    /// Sends the requests and updates each user's remaining step. Returns [`is_all_revoked`].
     async fn change(
         &self,
         users: &[&User],
         steps: &mut BTreeMap<String, UserStep>,
         credentials: Credentials,
-    ) -> Result<(), ReconcileError> {
+    ) -> Result<bool, ReconcileError> {
         let requests = plan::gather(steps);
         if requests == Requests::default() {
-            return Ok(());
+            return Ok(true);
         }
         let rejections = apply(&self.admin, requests, credentials).await?;
+        let is_revoked = is_all_revoked(steps, &rejections);
         for user in users {
             let Some(step) = steps.get_mut(&user.name) else { continue };
             if !matches!(step, UserStep::Change(_)) {
@@ -385,7 +395,7 @@ impl UserReconciler {
                 None => UserStep::Nothing,
             };
         }
-        Ok(())
+        Ok(is_revoked)
     }
 
     /// Publishes an Event for each user whose drift is about to be reverted.
@@ -414,6 +424,15 @@ impl UserReconciler {
     }
 }
 
+/// Whether no rejection may have left access in place. A value that Kafka will never accept does
+/// not count, or one user could keep all clients out.
+fn is_all_revoked(steps: &Steps, rejections: &BTreeMap<String, ApiError>) -> bool {
+    rejections.iter().all(|(name, rejection)| {
+        let Some(UserStep::Change(change)) = steps.get(name) else { return true };
+        !rejection.code.is_retriable() && change.delete_acls.is_empty() && change.dropped.is_empty()
+    })
+}
+
 /// Whether the user's spec cannot be fully applied in this reconciliation.
 fn is_blocked(step: Option<&UserStep>) -> bool {
     !applies_spec(step) && step != Some(&UserStep::Release)
@@ -424,4 +443,27 @@ fn first_per_resource<'a>(users: &[&'a User]) -> Vec<&'a User> {
     let mut seen = BTreeSet::new();
     let active = users.iter().copied().filter(|user| !user.is_leaving);
     active.filter(|user| seen.insert(user.resource.uid())).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use barnabas_security::sasl::ScramMechanism;
+    use barnabas_wire::ErrorCode;
+
+    use super::*;
+
+    #[test]
+    fn only_failed_deletions_and_transient_errors_prolong_hold() {
+        let deletion =
+            UserChange { dropped: [ScramMechanism::Sha512].into(), ..UserChange::default() };
+        for (change, code, expected) in [
+            (deletion, ErrorCode::INVALID_CONFIG, false),
+            (UserChange::default(), ErrorCode::REQUEST_TIMED_OUT, false),
+            (UserChange::default(), ErrorCode::INVALID_CONFIG, true),
+        ] {
+            let steps = [("app".to_owned(), UserStep::Change(change))].into();
+            let rejections = [("app".to_owned(), ApiError { code, message: String::new() })].into();
+            assert_eq!(is_all_revoked(&steps, &rejections), expected);
+        }
+    }
 }

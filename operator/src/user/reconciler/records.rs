@@ -94,6 +94,14 @@ impl UserReconciler {
         gone
     }
 
+    /// Whether [`Self::find_gone`] has checked every entry. Resources that the operator does not
+    /// watch or may not read count as checked, because waiting would not revoke them.
+    pub(super) fn knows_all_deletions(&self, batch: &[Arc<KafkaUser>]) -> bool {
+        let is_checked =
+            |uid: &String| self.gone.contains(uid) || self.unconfirmed.contains_key(uid);
+        self.ledger.is_loaded() && self.missing(batch).iter().all(is_checked)
+    }
+
     /// Returns the UIDs of ledger entries that are missing from the watch cache.
     fn missing(&self, batch: &[Arc<KafkaUser>]) -> BTreeSet<String> {
         let all = self.context.members_of(&self.key);

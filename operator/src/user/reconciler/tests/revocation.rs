@@ -409,3 +409,71 @@ async fn keeps_finalizer_during_hibernation_if_ledger_is_unreadable() {
     world.settle().await;
     assert!(world.api.get(USERS, HOME).is_none());
 }
+
+/// A cluster with a client hold. Before it, `app` was deleted and `shop.app` lost a topic.
+async fn returned() -> World {
+    let mut world = granted().await;
+    world.set_finalizer(HOME, false);
+    world.delete(HOME);
+    world.apply(TENANT, &reads(&["shop.a"]));
+    world.restart();
+    assert!(!world.admits_clients());
+    world
+}
+
+fn assert_revoked(world: &World) {
+    assert_eq!(world.kafka.account("app"), Account::default());
+    assert_eq!(topics(world, "shop.app"), ["shop.a"]);
+}
+
+#[tokio::test]
+async fn admits_clients_only_after_revocations() {
+    let mut world = returned().await;
+    for requests in 0..40 {
+        world.restart();
+        world.kafka.state().fails_after = Some(requests);
+        let _interrupted = world.reconcile(None).await;
+        if world.admits_clients() {
+            return assert_revoked(&world);
+        }
+    }
+    panic!("the hold did not end");
+}
+
+#[tokio::test]
+async fn holds_clients_while_deletions_are_unknown() {
+    for fault in
+        [Fault::Kind("configmaps", 403), Fault::Kind("configmaps", 500), Fault::Kind(USERS, 500)]
+    {
+        let mut world = returned().await;
+        world.api.set_fault(fault);
+        let _failed = world.reconcile(None).await;
+        assert!(!world.admits_clients(), "{fault:?}");
+    }
+}
+
+#[tokio::test]
+async fn admits_clients_despite_unrelated_failures() {
+    for fault in [
+        Fault::Kind("secrets", 403),
+        Fault::Kind("secrets", 500),
+        Fault::Writes(USERS, 500),
+        Fault::Writes("configmaps", 500),
+    ] {
+        let mut world = returned().await;
+        world.api.set_fault(fault);
+        let _failed = world.reconcile(None).await;
+        assert!(world.admits_clients(), "{fault:?}");
+        assert_revoked(&world);
+    }
+}
+
+#[tokio::test]
+async fn admits_clients_after_resync_without_users() {
+    let mut world = World::new().await;
+    assert!(!world.admits_clients());
+    world.reconcile(Some(HOME)).await.unwrap();
+    assert!(!world.admits_clients());
+    world.reconcile(None).await.unwrap();
+    assert!(world.admits_clients());
+}

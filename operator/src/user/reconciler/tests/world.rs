@@ -146,6 +146,11 @@ impl World {
         self.api.list(USERS).into_iter().map(|it| serde_json::from_value(it).unwrap()).collect()
     }
 
+    /// Starts a client hold, and returns whether the worker has ended it.
+    pub(super) fn admits_clients(&self) -> bool {
+        self.worker.context.connections.request_revocations(&self.worker.key, "1")
+    }
+
     /// Replaces the reconciler, discarding its in-memory state.
     pub(super) fn restart(&mut self) {
         self.worker =

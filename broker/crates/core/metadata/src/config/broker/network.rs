@@ -10,6 +10,14 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "Addresses advertised to clients. Defaults to `listeners`.",
     )
     .high(),
+    null(
+        "barnabas.hold.token",
+        ConfigType::String,
+        "A broker that starts with this config rejects clients until the cluster-wide dynamic \
+         config has the same value. Not a config of Apache Kafka.",
+    )
+    .cluster_wide()
+    .internal(),
     def(
         "barnabas.http.listener",
         ConfigType::String,
