@@ -3,6 +3,7 @@
 mod scheduler;
 
 use std::fmt::{self, Debug, Formatter};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -10,15 +11,21 @@ use tokio::sync::oneshot;
 use tokio::time::Instant;
 
 pub use self::scheduler::THREAD_MEMORY_BYTES;
-use self::scheduler::{Scheduler, Turn};
+use self::scheduler::{SPARE_THREADS, Scheduler, Turn};
 use crate::disk::DiskThreads;
 use crate::{Unpoisoned, backpressure, machine};
 
-type Job = Box<dyn FnOnce() + Send>;
+/// Runs one job per core, shared fairly between principals. Clones share the pool, whose threads
+/// start with the first job.
+#[derive(Clone, Default)]
+pub struct CpuPool(Arc<Mutex<Option<Arc<Workers>>>>);
 
-/// One thread per core, shared fairly between principals. The threads start with the first job.
-#[derive(Default)]
-pub struct CpuPool(Mutex<Option<Arc<Workers>>>);
+/// The place of one running job. Must not be held across an await, which could need the pool too.
+pub struct Permit {
+    workers: Arc<Workers>,
+    turn: Turn,
+    granted: Instant,
+}
 
 /// A job did not run to completion.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -27,7 +34,21 @@ pub struct Unavailable;
 
 struct Workers {
     threads: DiskThreads,
-    scheduler: Mutex<Scheduler<Job>>,
+    scheduler: Mutex<Scheduler<(u64, Job)>>,
+    next_id: AtomicU64,
+}
+
+enum Job {
+    OnThread(Box<dyn FnOnce() + Send>),
+    InCaller(oneshot::Sender<Permit>),
+}
+
+/// Removes the job of a cancelled caller, whose input no longer counts against any memory limit.
+struct Queued<'a> {
+    workers: &'a Arc<Workers>,
+    principal: &'a str,
+    /// `None` once the job has responded.
+    id: Option<u64>,
 }
 
 impl CpuPool {
@@ -47,17 +68,44 @@ impl CpuPool {
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<(T, Duration), Unavailable> {
         let (result, done) = oneshot::channel();
-        let job = Box::new(move || {
+        let job = Job::OnThread(Box::new(move || {
             if !result.is_closed() {
                 let started = Instant::now();
                 let _ = result.send((work(), started.elapsed()));
             }
-        });
+        }));
+        backpressure::apply(self.submit(principal, memory_bytes, job, done)).await
+    }
+
+    /// Waits for the turn of `principal`, for work that borrows its input. Cancel safe.
+    ///
+    /// A granted permit is occupied until the caller is polled. Kafka request handlers, whose task
+    /// may be blocked in a stalled write, must use [`Self::run`] instead.
+    ///
+    /// # Errors
+    ///
+    /// See [`Self::run`].
+    pub async fn permit(&self, principal: &str) -> Result<Permit, Unavailable> {
+        let (grant, granted) = oneshot::channel();
+        self.submit(principal, THREAD_MEMORY_BYTES, Job::InCaller(grant), granted).await
+    }
+
+    async fn submit<T>(
+        &self,
+        principal: &str,
+        memory_bytes: u64,
+        job: Job,
+        mut done: oneshot::Receiver<T>,
+    ) -> Result<T, Unavailable> {
         let workers = self.workers()?;
-        let queued = workers.scheduler.lock().unpoisoned().push(principal, memory_bytes, job);
-        queued.map_err(|_| Unavailable)?;
+        let id = workers.next_id.fetch_add(1, Ordering::Relaxed);
+        let pushed = workers.scheduler.lock().unpoisoned().push(principal, memory_bytes, (id, job));
+        pushed.map_err(|_| Unavailable)?;
+        let mut queued = Queued { workers: &workers, principal, id: Some(id) };
         workers.dispatch();
-        backpressure::apply(done).await.map_err(|_| Unavailable)
+        let result = (&mut done).await;
+        queued.id.take();
+        result.map_err(|_| Unavailable)
     }
 
     fn workers(&self) -> Result<Arc<Workers>, Unavailable> {
@@ -66,12 +114,13 @@ impl CpuPool {
             return Ok(Arc::clone(workers));
         }
         let count = machine::cores();
-        let threads = DiskThreads::start("cpu", count).map_err(|error| {
+        let threads = DiskThreads::start("cpu", count + SPARE_THREADS).map_err(|error| {
             tracing::error!(%error, "failed to start the CPU pool; raise the limit on threads");
             Unavailable
         })?;
         let scheduler = Mutex::new(Scheduler::new(count));
-        Ok(Arc::clone(workers.insert(Arc::new(Workers { threads, scheduler }))))
+        let started = Workers { threads, scheduler, next_id: AtomicU64::new(0) };
+        Ok(Arc::clone(workers.insert(Arc::new(started))))
     }
 }
 
@@ -81,21 +130,58 @@ impl Debug for CpuPool {
     }
 }
 
+impl Permit {
+    /// Runs `work` on this thread, after moving the thread's other tasks to another one.
+    pub fn run<T>(self, work: impl FnOnce() -> T) -> T {
+        let result = machine::wait_for_disk(work);
+        drop(self);
+        result
+    }
+}
+
+impl Debug for Permit {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Permit").finish_non_exhaustive()
+    }
+}
+
+impl Drop for Permit {
+    fn drop(&mut self) {
+        self.workers.scheduler.lock().unpoisoned().finish(&self.turn, self.granted.elapsed());
+        self.workers.dispatch();
+    }
+}
+
+impl Drop for Queued<'_> {
+    fn drop(&mut self) {
+        let Some(id) = self.id else { return };
+        let scheduler = &self.workers.scheduler;
+        let job = scheduler.lock().unpoisoned().cancel(self.principal, |job| job.0 == id);
+        if job.is_some() {
+            // Others may have queued behind it for memory.
+            self.workers.dispatch();
+        }
+    }
+}
+
 impl Workers {
     fn dispatch(self: &Arc<Self>) {
-        while let Some((turn, job)) = self.start_next() {
-            let workers = Arc::clone(self);
-            // Fails only after the node has stopped. The caller then sees its job dropped.
-            let _ = self.threads.submit(move || {
-                let started = Instant::now();
-                job();
-                workers.scheduler.lock().unpoisoned().finish(&turn, started.elapsed());
-                workers.dispatch();
-            });
+        while let Some((turn, (_, job))) = self.start_next() {
+            let permit = Permit { workers: Arc::clone(self), turn, granted: Instant::now() };
+            match job {
+                Job::InCaller(grant) => drop(grant.send(permit)),
+                Job::OnThread(work) => {
+                    // Fails only after the node has stopped. The caller then sees its job dropped.
+                    let _ = self.threads.submit(move || {
+                        work();
+                        drop(permit);
+                    });
+                }
+            }
         }
     }
 
-    fn start_next(&self) -> Option<(Turn, Job)> {
+    fn start_next(&self) -> Option<(Turn, (u64, Job))> {
         self.scheduler.lock().unpoisoned().start_next()
     }
 }
@@ -103,7 +189,7 @@ impl Workers {
 #[cfg(test)]
 mod tests {
     use std::pin::pin;
-    use std::sync::atomic::{AtomicBool, Ordering};
+    use std::sync::atomic::AtomicBool;
 
     use futures::FutureExt;
 
@@ -122,5 +208,41 @@ mod tests {
         // The first job ends although its caller is not polled.
         assert!(!pool.run("a", u64::MAX, || HAS_RUN.load(Ordering::Relaxed)).await.unwrap().0);
         assert_eq!(first.await.unwrap().0, 7);
+    }
+
+    fn occupy(pool: &CpuPool) -> Vec<Permit> {
+        std::iter::from_fn(|| pool.permit("a").now_or_never()?.ok()).collect()
+    }
+
+    #[test]
+    fn cancelled_job_frees_its_input_while_pool_is_busy() {
+        let (pool, input) = (CpuPool::default(), Arc::new(7));
+        let (_permits, held) = (occupy(&pool), Arc::clone(&input));
+        assert_eq!(pool.run("a", 0, move || drop(held)).now_or_never(), None);
+        assert_eq!(Arc::strong_count(&input), 1);
+    }
+
+    #[test]
+    fn unclaimed_permit_returns_to_pool() {
+        let pool = CpuPool::default();
+        let permits = occupy(&pool);
+        let mut waiting = Box::pin(pool.permit("a"));
+        assert!(waiting.as_mut().now_or_never().is_none());
+        drop(permits);
+        assert_eq!(occupy(&pool).len(), machine::cores() - 1);
+        drop(waiting);
+        assert_eq!(occupy(&pool).len(), machine::cores());
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+    async fn other_tasks_run_during_work_with_permit() {
+        let task = machine::spawn(async {
+            let pool = CpuPool::default();
+            let permit = pool.permit("a").await.unwrap();
+            let (send, receive) = std::sync::mpsc::channel();
+            machine::spawn(async move { send.send(7).unwrap() });
+            permit.run(|| receive.recv().unwrap())
+        });
+        assert_eq!(task.await.unwrap(), 7);
     }
 }

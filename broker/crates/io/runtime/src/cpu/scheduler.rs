@@ -2,6 +2,9 @@
 //!
 //! The principal with the fewest running jobs goes next, and among those the one that has used the
 //! least time. Unlike a read, a job is charged when it ends, because its cost is unknown before.
+//!
+//! Jobs are not preempted. A spare thread therefore serves principals without a running job, so
+//! that the long jobs of one principal cannot block all others.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -11,6 +14,8 @@ use std::time::Duration;
 pub const THREAD_MEMORY_BYTES: u64 = 48 << 20;
 /// Further memory that the running jobs share. A job that needs more reserves all of it.
 const SHARED_MEMORY_BYTES: u64 = 256 << 20;
+/// Threads beyond one per core.
+pub(super) const SPARE_THREADS: usize = 1;
 /// Maximum queued jobs per principal.
 const QUEUED_MAX: usize = 16_384;
 /// With more principals than this, the time used by idle ones is forgotten.
@@ -38,9 +43,9 @@ struct Account<T> {
 }
 
 impl<T> Scheduler<T> {
-    pub(super) fn new(threads: usize) -> Self {
+    pub(super) fn new(cores: usize) -> Self {
         Self {
-            free_threads: threads,
+            free_threads: cores + SPARE_THREADS,
             free_bytes: SHARED_MEMORY_BYTES,
             accounts: BTreeMap::new(),
             front: Duration::ZERO,
@@ -59,13 +64,23 @@ impl<T> Scheduler<T> {
         Ok(())
     }
 
-    /// The next job that may start. Call until `None` after each push and finish.
+    /// Removes a job that has not started.
+    pub(super) fn cancel(&mut self, principal: &str, is_job: impl Fn(&T) -> bool) -> Option<T> {
+        let queue = &mut self.accounts.get_mut(principal)?.queue;
+        let index = queue.iter().position(|(_, job)| is_job(job))?;
+        queue.remove(index).map(|(_, job)| job)
+    }
+
+    /// The next job that may start. Call until `None` after each push, cancel and finish.
     pub(super) fn start_next(&mut self) -> Option<(Turn, T)> {
         let free_threads = self.free_threads.checked_sub(1)?;
         let mut accounts: Vec<_> = self.accounts.iter_mut().collect();
         accounts.sort_by_key(|(_, account)| (account.running, account.used));
         let mut available = self.free_bytes;
         for (principal, account) in accounts {
+            if account.running > 0 && free_threads < SPARE_THREADS {
+                break;
+            }
             let index = account.queue.iter().position(|(bytes, _)| {
                 // Only jobs that need no shared memory overtake one that waits for it.
                 *bytes <= std::mem::take(&mut available)
@@ -153,5 +168,15 @@ mod tests {
         assert!(scheduler.accounts.len() <= REMEMBERED_MAX);
         (0..QUEUED_MAX).for_each(|_| scheduler.push("a", 0, ()).unwrap());
         assert_eq!([scheduler.push("a", 0, ()), scheduler.push("b", 0, ())], [Err(()), Ok(())]);
+    }
+
+    #[test]
+    fn long_jobs_of_one_principal_do_not_block_another() {
+        let mut scheduler = Scheduler::new(2);
+        (0..5).for_each(|job| scheduler.push("a", 0, job).unwrap());
+        assert_eq!(start_all(&mut scheduler).1, [0, 1]);
+        scheduler.push("b", 0, 8).unwrap();
+        scheduler.push("c", 0, 9).unwrap();
+        assert_eq!(start_all(&mut scheduler).1, [8]);
     }
 }
