@@ -87,12 +87,15 @@ async fn counts_reassignment_bytes_in_and_out() {
     let adding = PartitionChangeRecord {
         partition_id: 0,
         topic_id: TOPIC_ID,
+        // The new leader epoch fences a fetch that broker 2 sent before it was suspended. On the
+        // empty log, that fetch would return it to the ISR and complete the reassignment.
+        leader: 0,
         isr: Some(vec![0, 1]),
         adding_replicas: Some(vec![2]),
         ..PartitionChangeRecord::default()
     };
     cluster.publish(&[adding.into()]).await;
-    cluster.produce(0, -1, batch(&[7; 5000])).await;
+    assert_eq!(cluster.produce(0, -1, batch(&[7; 5000])).await.error_code, ErrorCode::NONE);
     let old = cluster.node(1);
     assert_eq!(old.monitoring.metrics.replicas.reassigned_in.get(), 0, "its replica is not new");
     cluster.resume(2);
