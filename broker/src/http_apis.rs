@@ -94,6 +94,7 @@ fn rest_proxy(config: RestProxyConfig, node: &Node, listeners: &HttpListeners) -
         cluster: listeners.cluster_access(),
         registry: node.schema_registry().cloned(),
         clock: Arc::clone(&node.clock),
+        cpu: node.cpu.clone(),
         metrics: node.monitoring.metrics.rest_proxy.clone(),
     })
 }

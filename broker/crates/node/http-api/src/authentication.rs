@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use barnabas_net::ConnectionContext;
+use barnabas_runtime::cpu::CpuPool;
 use barnabas_security::Principal;
 use barnabas_security::sasl::{InvalidToken, Mechanism};
 use base64::Engine;
@@ -48,8 +49,12 @@ impl Drop for PendingCheck<'_> {
 }
 
 impl HttpAuthenticator {
-    pub(crate) fn new(users: Arc<dyn UserStore>, events: Arc<dyn ListenerEvents>) -> Self {
-        Self { users, events, passwords: PasswordVerifier::new() }
+    pub(crate) fn new(
+        users: Arc<dyn UserStore>,
+        events: Arc<dyn ListenerEvents>,
+        cpu: CpuPool,
+    ) -> Self {
+        Self { users, events, passwords: PasswordVerifier::new(cpu) }
     }
 
     /// Whether the connection has neither TLS nor SASL.

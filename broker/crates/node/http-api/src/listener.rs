@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use barnabas_http::with_path;
 use barnabas_net::{ConnectionContext, Connections, Encryption, Listening, stopped};
+use barnabas_runtime::cpu::CpuPool;
 use barnabas_runtime::network::Stream;
 use futures::FutureExt;
 use hyper::header::{
@@ -60,8 +61,9 @@ impl HttpListener {
         events: Arc<dyn ListenerEvents>,
         allowed_hosts: Vec<String>,
         connections: Arc<Connections>,
+        cpu: CpuPool,
     ) -> Arc<Self> {
-        let authenticator = HttpAuthenticator::new(users, Arc::clone(&events));
+        let authenticator = HttpAuthenticator::new(users, Arc::clone(&events), cpu);
         let slots = ConnectionSlots::new(service.limits.max_connections);
         Arc::new(Self { service, authenticator, events, allowed_hosts, slots, connections })
     }

@@ -16,10 +16,10 @@ use std::time::Duration;
 
 use aws_lc_rs::constant_time::verify_slices_are_equal;
 use aws_lc_rs::hmac;
+use barnabas_runtime::cpu::{CpuPool, Unavailable};
 use barnabas_runtime::{Unpoisoned, machine};
 use barnabas_security::sasl::{ITERATIONS_MIN, ScramCredential, ScramMechanism, Secret};
 use tokio::sync::{Mutex as AsyncMutex, Semaphore};
-use tokio::time::error::Elapsed;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
 /// Entries in each of the cache's two generations.
@@ -28,6 +28,8 @@ const GENERATION_MAX: usize = 10_000;
 const QUEUE_TIMEOUT: Duration = Duration::from_secs(5);
 /// Keeps the delay after one wrong password from making the next check time out.
 const DELAY_MAX: Duration = Duration::from_secs(1);
+/// All checks share one account in the CPU pool, because their user names are unproven.
+const UNAUTHENTICATED: &str = "";
 
 /// A user's credential for each enabled mechanism.
 pub(crate) struct UserCredentials<'a> {
@@ -45,17 +47,20 @@ pub(crate) struct PasswordVerifier {
     /// Queues by hashed client address, so that one client's guesses take one place in `hashing`.
     /// Each holds the earliest time of its next check.
     lanes: Vec<AsyncMutex<Option<Instant>>>,
+    /// Limits the guess rate even if the CPU pool is idle.
     hashing: Semaphore,
+    cpu: CpuPool,
 }
 
 impl PasswordVerifier {
-    pub(crate) fn new() -> Self {
+    pub(crate) fn new(cpu: CpuPool) -> Self {
         let cores = available_parallelism().map_or(1, NonZero::get);
         Self {
             key: hmac::Key::new(hmac::HMAC_SHA256, &machine::random::<[u8; 32]>()),
             verified: Mutex::default(),
             lanes: (0..=u8::MAX).map(|_| AsyncMutex::default()).collect(),
             hashing: Semaphore::new((cores / 4).max(1)),
+            cpu,
         }
     }
 
@@ -67,17 +72,22 @@ impl PasswordVerifier {
         address: IpAddr,
         delay: Duration,
         lookup: impl Fn() -> UserCredentials<'a>,
-    ) -> Result<bool, Elapsed> {
+    ) -> Result<bool, Unavailable> {
         if self.check_cache(password, address, &lookup()) {
             return Ok(true);
         }
         let lane = &self.lanes[usize::from(self.sign(&[address.to_string().as_bytes()])[0])];
         let deadline = Instant::now() + QUEUE_TIMEOUT;
-        let mut not_before = timeout_at(deadline, lane.lock()).await?;
+        let mut not_before = timeout_at(deadline, lane.lock()).await.map_err(|_| Unavailable)?;
         if let Some(time) = not_before.filter(|time| *time > Instant::now()) {
-            timeout_at(deadline, sleep_until(time)).await?;
+            timeout_at(deadline, sleep_until(time)).await.map_err(|_| Unavailable)?;
         }
-        let _permit = timeout_at(deadline, self.hashing.acquire()).await?;
+        let _permit =
+            timeout_at(deadline, self.hashing.acquire()).await.map_err(|_| Unavailable)?;
+        // No await may follow the comparison, or a client could disconnect to avoid the delay.
+        let cpu = timeout_at(deadline, self.cpu.permit(UNAUTHENTICATED))
+            .await
+            .map_err(|_| Unavailable)??;
         // The credentials and the cache may have changed during the wait.
         let credentials = lookup();
         if self.check_cache(password, address, &credentials) {
@@ -85,7 +95,8 @@ impl PasswordVerifier {
         }
         let key = match credentials.plain.filter(|expected| expected.is(password)) {
             Some(expected) => Some(self.plain_key(address, credentials.user, expected)),
-            None => machine::wait_for_disk(|| hash(password, &credentials))
+            None => cpu
+                .run(|| hash(password, &credentials))
                 .map(|credential| self.scram_key(address, credential)),
         };
         match key {
@@ -176,7 +187,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn cache_serves_one_address_until_a_wrong_guess() {
-        let (verifier, mechanism) = (PasswordVerifier::new(), ScramMechanism::Sha256);
+        let (verifier, mechanism) =
+            (PasswordVerifier::new(CpuPool::default()), ScramMechanism::Sha256);
         let credential = ScramCredential::new(mechanism, "right", b"salt", NonZero::<u32>::MIN);
         let lookup = || UserCredentials {
             user: "a",

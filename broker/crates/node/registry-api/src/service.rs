@@ -12,7 +12,8 @@ use std::time::Duration;
 use barnabas_http_api::header::{ACCEPT, CONTENT_TYPE};
 use barnabas_http_api::{Api, ApiRequest, ApiResponse, Caller, ClusterAccess};
 use barnabas_registry::{Image, Parser};
-use barnabas_runtime::{Clock, machine};
+use barnabas_runtime::Clock;
+use barnabas_runtime::cpu::CpuPool;
 use bytes::Bytes;
 use futures::future::{BoxFuture, join};
 
@@ -28,7 +29,8 @@ use crate::workers::Workers;
 
 /// How long a change may wait for a leader and its replicas, or any request may compute.
 const TIMEOUT: Duration = Duration::from_secs(10);
-/// Concurrent reads that parse schemas or scan the image.
+/// Concurrent reads that parse schemas or scan the image. They can take seconds and much memory,
+/// so they must not fill the CPU pool.
 const HEAVY_READS_MAX: usize = 2;
 
 /// The registry's broker configs.
@@ -66,6 +68,7 @@ struct Shared {
     cluster: Arc<dyn ClusterAccess>,
     clock: Arc<dyn Clock>,
     cache: SchemaCache,
+    cpu: CpuPool,
     workers: Workers,
     /// Held from planning a change until it is applied.
     writer: Workers,
@@ -79,6 +82,7 @@ impl SchemaRegistry {
         log: Arc<dyn SchemaLog>,
         cluster: Arc<dyn ClusterAccess>,
         clock: Arc<dyn Clock>,
+        cpu: CpuPool,
     ) -> Self {
         Self(Arc::new(Shared {
             settings,
@@ -86,6 +90,7 @@ impl SchemaRegistry {
             cluster,
             clock,
             cache: SchemaCache::default(),
+            cpu,
             workers: Workers::new(HEAVY_READS_MAX),
             writer: Workers::new(1),
         }))
@@ -114,7 +119,7 @@ impl SchemaRegistry {
         self.0.replay.offset().map(|_| !self.0.settings.takeover && !self.image().is_owned())
     }
 
-    /// Checks the batches that a Kafka client produces to the topic.
+    /// Checks the batches that a Kafka client produces to the topic. Call it in the CPU pool.
     ///
     /// # Errors
     ///
@@ -122,7 +127,7 @@ impl SchemaRegistry {
     pub fn check_produced(&self, records: &Bytes) -> Result<(), String> {
         let forged = "Only the Schema Registry may set the header barnabas.cluster to this \
                       cluster's id. To restore a backup, disable the registry first.";
-        match machine::wait_for_disk(|| batch::is_foreign(records, &self.0.replay.cluster_id)) {
+        match batch::is_foreign(records, &self.0.replay.cluster_id) {
             Ok(true) => Ok(()),
             Ok(false) => Err(forged.to_owned()),
             Err(error) => Err(format!("The Schema Registry cannot read the batch: {error}")),

@@ -13,6 +13,7 @@ use barnabas_http_api::{
 };
 use barnabas_records::EncodedBatch;
 use barnabas_runtime::SystemClock;
+use barnabas_runtime::cpu::CpuPool;
 use barnabas_runtime::network::Dialer;
 use barnabas_wire::Uuid;
 use futures::future::BoxFuture;
@@ -58,7 +59,8 @@ impl Cluster {
             let broker = Arc::new(Broker { id, cluster: Arc::clone(&cluster) });
             let settings = Settings { takeover: false, max_bytes: 1 << 20 };
             let clock = Arc::new(SystemClock::default());
-            let registry = SchemaRegistry::new(settings, broker.clone(), broker, clock);
+            let registry =
+                SchemaRegistry::new(settings, broker.clone(), broker, clock, CpuPool::default());
             tokio::spawn(registry.clone().run());
             cluster.registries.lock().unwrap().push(registry);
         }

@@ -9,9 +9,10 @@ use barnabas_http_api::{ApiError, ApiRequest, Caller, ClusterAccess, Operation, 
 use barnabas_metrics::RestProxyMetrics;
 use barnabas_registry_api::SchemaRegistry;
 use barnabas_runtime::Clock;
+use barnabas_runtime::cpu::CpuPool;
 use tokio::sync::Semaphore;
 
-use crate::cpu::ConversionTime;
+use crate::cpu::RequestCpu;
 use crate::error::{FORBIDDEN, Result, SERIALIZATION_FAILED, TOPIC_NOT_FOUND};
 use crate::sessions::Session;
 
@@ -42,6 +43,8 @@ pub struct Services {
     pub registry: Option<SchemaRegistry>,
     /// Provides record timestamps.
     pub clock: Arc<dyn Clock>,
+    /// Runs large conversions.
+    pub cpu: CpuPool,
     /// Counts records and consumer instances.
     pub metrics: RestProxyMetrics,
 }
@@ -55,9 +58,9 @@ pub(crate) struct Context<'a> {
     pub session: &'a Arc<Session>,
     /// Limits the number of decompressed batches in memory.
     pub decoders: &'a Semaphore,
-    /// Limits the number of large or expensive produce requests that are being encoded.
+    /// Limits the number of large parsed produce requests in memory.
     pub encoders: &'a Semaphore,
-    pub conversions: &'a ConversionTime,
+    pub cpu: &'a RequestCpu,
     /// Limits the memory of Fetch responses that are being received.
     pub fetch_budget: &'a ResponseBudget,
     pub is_stopping: &'a AtomicBool,

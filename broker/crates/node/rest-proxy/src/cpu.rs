@@ -1,66 +1,115 @@
-//! Keeps record conversion from stalling a network thread.
+//! Moves a request to the CPU pool when it exceeds its inline budget.
+//!
+//! A permit covers one poll of the handler. It is therefore never held while the handler waits, for
+//! example for a Produce request that needs the pool too.
 
+use std::future::poll_fn;
 use std::sync::Mutex;
+use std::task::Poll;
 use std::time::Duration;
 
 use barnabas_http_api::ApiError;
-use barnabas_runtime::{Unpoisoned, machine};
+use barnabas_runtime::Unpoisoned;
+use barnabas_runtime::cpu::{CpuPool, Permit};
+use futures::future::BoxFuture;
+use tokio::task::yield_now;
 use tokio::time::Instant;
 
-/// The largest input that is processed without moving the thread's other tasks away.
+use crate::error::Result;
+
+/// The size to declare for work whose cost does not follow from its input.
+pub(crate) const UNKNOWN_BYTES: usize = usize::MAX;
+/// The input that one poll may process without a permit.
 const INLINE_BYTES_MAX: usize = 64 << 10;
-const TIME_SLICE: Duration = Duration::from_millis(1);
-/// Beyond this, a request counts as expensive whatever its size.
-const CHEAP_TIME_MAX: Duration = Duration::from_millis(10);
+const INLINE_TIME_MAX: Duration = Duration::from_millis(1);
+/// After this time, a request returns its permit and queues again.
+const PERMIT_TIME_MAX: Duration = Duration::from_millis(10);
 const CONVERSION_TIME_MAX: Duration = Duration::from_secs(10);
 
-/// Runs `work`, whose duration grows with `input_bytes`.
-pub(crate) fn compute<T>(input_bytes: usize, work: impl FnOnce() -> T) -> T {
-    if input_bytes > INLINE_BYTES_MAX { machine::wait_for_disk(work) } else { work() }
+/// The CPU use of one request.
+pub(crate) struct RequestCpu {
+    slice: Mutex<Slice>,
+    /// The time spent converting keys and values. A schema can make even small ones expensive, and
+    /// its own limits apply to each separately.
+    conversions: Mutex<Duration>,
 }
 
-/// The time that one request has spent converting keys and values. A schema can make even small
-/// ones expensive, and its own limits apply to each separately.
-#[derive(Debug, Default)]
-pub(crate) struct ConversionTime(Mutex<Conversions>);
-
-#[derive(Clone, Copy, Debug, Default)]
-struct Conversions {
-    total: Duration,
-    /// Those that exceeded a time slice.
-    slow: u32,
-    count: u32,
+/// One poll of the handler.
+struct Slice {
+    started: Instant,
+    bytes: usize,
+    has_permit: bool,
+    is_used_up: bool,
 }
 
-impl Conversions {
-    /// A few slow conversions among many are more likely due to preemption than to the schema.
-    fn are_slow(self) -> bool {
-        self.slow > self.count / 100
+impl Slice {
+    fn start(has_permit: bool) -> Self {
+        Self { started: Instant::now(), bytes: 0, has_permit, is_used_up: false }
+    }
+
+    fn try_add(&mut self, bytes: usize) -> bool {
+        self.bytes = self.bytes.saturating_add(bytes);
+        let time = self.started.elapsed();
+        self.is_used_up = if self.has_permit {
+            time >= PERMIT_TIME_MAX
+        } else {
+            time >= INLINE_TIME_MAX || self.bytes > INLINE_BYTES_MAX
+        };
+        !self.is_used_up
     }
 }
 
-impl ConversionTime {
-    /// Like [`compute`], but also moves other tasks away if earlier conversions were slow.
-    pub(crate) fn measure<T>(&self, input_bytes: usize, work: impl FnOnce() -> T) -> T {
-        let timed = || {
-            let start = Instant::now();
-            let result = work();
-            self.add(start.elapsed());
-            result
-        };
-        if self.get().are_slow() {
-            machine::wait_for_disk(timed)
-        } else {
-            compute(input_bytes, timed)
+impl RequestCpu {
+    pub(crate) fn new() -> Self {
+        Self { slice: Mutex::new(Slice::start(false)), conversions: Mutex::default() }
+    }
+
+    /// Polls `handler`, with a permit whenever [`Self::admit`] has asked for one.
+    pub(crate) async fn drive<T>(
+        &self,
+        pool: &CpuPool,
+        principal: &str,
+        mut handler: BoxFuture<'_, Result<T>>,
+    ) -> Result<T> {
+        let mut permit: Option<Permit> = None;
+        loop {
+            let finished = poll_fn(|cx| {
+                *self.slice.lock().unpoisoned() = Slice::start(permit.is_some());
+                let poll = match permit.take() {
+                    Some(permit) => permit.run(|| handler.as_mut().poll(cx)),
+                    None => handler.as_mut().poll(cx),
+                };
+                let is_used_up = self.slice.lock().unpoisoned().is_used_up;
+                if poll.is_pending() && is_used_up { Poll::Ready(None) } else { poll.map(Some) }
+            });
+            if let Some(result) = finished.await {
+                return result;
+            }
+            // Lets the caller notice a timeout even if permits are always free.
+            yield_now().await;
+            let granted = pool.permit(principal).await;
+            permit = Some(granted.map_err(|error| ApiError::unavailable(error.to_string()))?);
         }
     }
 
-    pub(crate) fn is_expensive(&self) -> bool {
-        self.get().total > CHEAP_TIME_MAX
+    /// Waits until the handler may process `bytes`, which it must do before it waits again.
+    pub(crate) async fn admit(&self, bytes: usize) {
+        let fits = self.slice.lock().unpoisoned().try_add(bytes);
+        if !fits {
+            yield_now().await;
+        }
     }
 
-    pub(crate) fn check_limit(&self) -> Result<(), ApiError> {
-        if self.get().total <= CONVERSION_TIME_MAX {
+    /// Runs a conversion that counts towards [`Self::check_limit`].
+    pub(crate) fn measure<T>(&self, work: impl FnOnce() -> T) -> T {
+        let start = Instant::now();
+        let result = work();
+        *self.conversions.lock().unpoisoned() += start.elapsed();
+        result
+    }
+
+    pub(crate) fn check_limit(&self) -> Result<()> {
+        if *self.conversions.lock().unpoisoned() <= CONVERSION_TIME_MAX {
             return Ok(());
         }
         let message = format!(
@@ -69,49 +118,49 @@ impl ConversionTime {
         );
         Err(ApiError::new(413, message))
     }
-
-    fn get(&self) -> Conversions {
-        *self.0.lock().unpoisoned()
-    }
-
-    fn add(&self, time: Duration) {
-        let mut conversions = self.0.lock().unpoisoned();
-        conversions.total += time;
-        conversions.slow += u32::from(time > TIME_SLICE);
-        conversions.count += 1;
-    }
-}
-
-/// Divides a loop over many records into time slices.
-pub(crate) struct TimeSlice(Instant);
-
-impl TimeSlice {
-    pub(crate) fn start() -> Self {
-        Self(Instant::now())
-    }
-
-    pub(crate) async fn yield_if_used(&mut self) {
-        if self.0.elapsed() >= TIME_SLICE {
-            tokio::task::yield_now().await;
-            *self = Self::start();
-        }
-    }
 }
 
 #[cfg(test)]
 mod tests {
+    use futures::FutureExt;
+
     use super::*;
+
+    fn occupy(pool: &CpuPool) -> Vec<Permit> {
+        std::iter::from_fn(|| pool.permit("a").now_or_never()?.ok()).collect()
+    }
+
+    #[test]
+    fn large_input_waits_for_permit_and_returns_it_before_nested_work() {
+        let (pool, cpu) = (CpuPool::default(), RequestCpu::new());
+        let mut permits = occupy(&pool);
+        let handler = async {
+            cpu.admit(INLINE_BYTES_MAX + 1).await;
+            let has_permit = cpu.slice.lock().unwrap().has_permit;
+            drop(pool.permit("a").await);
+            Ok(has_permit)
+        };
+        let mut request = Box::pin(cpu.drive(&pool, "a", handler.boxed()));
+        let mut advance = || (0..10).find_map(|_| request.as_mut().now_or_never());
+        assert_eq!(advance(), None);
+        permits.pop();
+        assert_eq!(advance(), Some(Ok(true)));
+    }
+
+    #[test]
+    fn slice_ends_after_its_time() {
+        for (has_permit, time) in [(false, INLINE_TIME_MAX), (true, PERMIT_TIME_MAX)] {
+            let mut slice = Slice { started: Instant::now() - time, ..Slice::start(has_permit) };
+            assert!(!slice.try_add(0));
+        }
+    }
 
     #[test]
     fn limits_the_sum_of_a_requests_conversions() {
-        let time = ConversionTime::default();
-        let state_after = |count, micros| {
-            (0..count).for_each(|_| time.add(Duration::from_micros(micros)));
-            [time.is_expensive(), time.get().are_slow(), time.check_limit().is_err()]
-        };
-        assert_eq!(state_after(1000, 1), [false, false, false]);
-        assert_eq!(state_after(1, 50_000), [true, false, false]);
-        assert_eq!(state_after(100, 50_000), [true, true, false]);
-        assert_eq!(state_after(100, 50_000), [true, true, true]);
+        let cpu = RequestCpu::new();
+        *cpu.conversions.lock().unwrap() = CONVERSION_TIME_MAX;
+        assert_eq!(cpu.check_limit(), Ok(()));
+        cpu.measure(|| std::thread::sleep(Duration::from_millis(1)));
+        assert_eq!(cpu.check_limit().unwrap_err().error_code, 413);
     }
 }

@@ -14,7 +14,7 @@ use tokio::time::{sleep, timeout};
 
 use crate::consumer::{self, Instances};
 use crate::context::{Context, Services};
-use crate::cpu::ConversionTime;
+use crate::cpu::RequestCpu;
 use crate::error::Result;
 use crate::format::{JSON, V2};
 use crate::route::{Route, unmatched};
@@ -80,11 +80,13 @@ impl RestProxy {
             session,
             decoders,
             encoders,
-            conversions: &ConversionTime::default(),
+            cpu: &RequestCpu::new(),
             fetch_budget,
             is_stopping,
         };
-        timeout(REQUEST_TIMEOUT, self.dispatch(ctx, route)).await.map_err(|_| {
+        let principal = caller.principal().name();
+        let response = ctx.cpu.drive(&services.cpu, principal, self.dispatch(ctx, route));
+        timeout(REQUEST_TIMEOUT, response).await.map_err(|_| {
             ApiError::unavailable("The request timed out. It may have taken effect.")
         })?
     }

@@ -17,6 +17,7 @@ mod forward;
 mod groups;
 mod http_envelope;
 mod mutations;
+mod patterns;
 mod queries;
 mod quorum;
 mod reply;

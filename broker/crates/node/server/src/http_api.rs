@@ -60,8 +60,9 @@ impl HttpListeners {
         node.http_apis.install(kind, &service);
         let host = Arc::new(ListenerHost::new(node, config));
         let (hosts, connections) = (config.allowed_hosts.clone(), Arc::clone(&node.connections));
+        let cpu = node.cpu.clone();
         let listener =
-            HttpListener::new(Arc::clone(&service), host.clone(), host, hosts, connections);
+            HttpListener::new(Arc::clone(&service), host.clone(), host, hosts, connections, cpu);
         machine::spawn(listener.run(socket, self.stop.subscribe()));
         self.services.push(service);
     }

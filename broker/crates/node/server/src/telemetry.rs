@@ -81,13 +81,13 @@ impl ClientTelemetry {
         result.inspect_err(|error| self.metrics.count_error(*error))
     }
 
-    /// Accepts a client's metrics.
+    /// Checks a push against the client's subscription.
     ///
     /// # Errors
     /// The error code for the response.
-    pub fn push(
+    pub fn admit(
         &self,
-        (client, principal): (&Client<'_>, &Principal),
+        client: &Client<'_>,
         request: &PushTelemetryRequest,
         now_ms: i64,
     ) -> Result<(), ErrorCode> {
@@ -97,28 +97,44 @@ impl ClientTelemetry {
             codec: request.compression_type,
             bytes: request.metrics.len(),
         };
-        let checked = self.with_instances(|instances| instances.push(client, push, now_ms));
-        let result = checked.and_then(|()| {
-            let metrics = self.decompress(request)?;
-            let Some(collector) = &self.collector else { return Ok(()) };
-            collector.add(client, principal, &metrics).map_err(|error| match error {
-                LabelError::NotMetrics => ErrorCode::INVALID_RECORD,
-                LabelError::TooLarge => ErrorCode::TELEMETRY_TOO_LARGE,
-            })
-        });
-        result.inspect_err(|error| self.metrics.count_error(*error))
+        self.with_instances(|instances| instances.push(client, push, now_ms))
     }
 
-    fn decompress(&self, request: &PushTelemetryRequest) -> Result<Bytes, ErrorCode> {
+    /// Decodes an admitted push and queues it for the collector.
+    ///
+    /// # Errors
+    /// The error code for the response. `limit` lowers the maximum decompressed size.
+    pub fn export(
+        &self,
+        (client, principal): (&Client<'_>, &Principal),
+        request: &PushTelemetryRequest,
+        limit: usize,
+    ) -> Result<(), ErrorCode> {
+        let metrics = self.decompress(request, limit)?;
+        let Some(collector) = &self.collector else { return Ok(()) };
+        collector.add(client, principal, &metrics).map_err(|error| match error {
+            LabelError::NotMetrics => ErrorCode::INVALID_RECORD,
+            LabelError::TooLarge => ErrorCode::TELEMETRY_TOO_LARGE,
+        })
+    }
+
+    /// The memory that [`Self::export`] may need, for the decoded and the labelled metrics.
+    pub(crate) fn memory_bytes(&self) -> u64 {
+        2 * self.max_bytes as u64
+    }
+
+    fn decompress(&self, request: &PushTelemetryRequest, limit: usize) -> Result<Bytes, ErrorCode> {
         let codec = Codec::from_attributes(request.compression_type.into())
             .map_err(|_| ErrorCode::UNSUPPORTED_COMPRESSION_TYPE)?;
         if request.metrics.is_empty() {
             return Ok(Bytes::new());
         }
-        decompress(codec, &request.metrics, self.max_bytes).map_err(|error| match error {
-            BatchError::TooLarge => ErrorCode::TELEMETRY_TOO_LARGE,
-            _ => ErrorCode::INVALID_RECORD,
-        })
+        decompress(codec, &request.metrics, limit.min(self.max_bytes)).map_err(
+            |error| match error {
+                BatchError::TooLarge => ErrorCode::TELEMETRY_TOO_LARGE,
+                _ => ErrorCode::INVALID_RECORD,
+            },
+        )
     }
 
     /// Runs `action` under the lock and updates the instance gauge.

@@ -4,6 +4,7 @@ use std::fmt::Debug;
 use std::time::Duration;
 
 use barnabas_partitions::Reader;
+use barnabas_runtime::cpu::CpuPool;
 use barnabas_wire::api::create_topics::CreatableTopic;
 use barnabas_wire::api::produce::{ProduceRequest, ProduceResponse};
 use futures::future::BoxFuture;
@@ -26,6 +27,9 @@ pub trait MemberAccess: Debug + Send + Sync {
 
     /// The account that reads of source records are charged to.
     fn reader(&self) -> Reader;
+
+    /// The CPU pool, and the user's name in it.
+    fn cpu(&self) -> (&CpuPool, &str);
 
     /// Charges the user's produce quota and returns the throttle time.
     fn charge(&self, produced_bytes: usize) -> Duration;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use barnabas_http_api::{ApiError, Caller, StatusCode};
 use barnabas_registry::{Code, Entry, Error, Image, Parser};
-use barnabas_runtime::machine;
+use barnabas_runtime::cpu::Permit;
 use barnabas_schema::Schema;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
@@ -112,23 +112,38 @@ impl SchemaRegistry {
         if cost == Cost::Light {
             return read(&self.0.replay.image.load(), &self.0.cache);
         }
-        let busy = |_| Code::Timeout.with("Retry later; the registry is busy with other requests");
+        let deadline = Instant::now() + TIMEOUT;
         let worker = self.0.workers.acquire(caller.principal());
-        let _permits = timeout(TIMEOUT, worker).await.map_err(busy)?;
-        self.compute(read)
+        let _permits = timeout_at(deadline, worker).await.map_err(|_| busy())?;
+        let cpu = self.cpu_permit(caller, deadline).await?;
+        self.compute(cpu, read)
     }
 
-    /// Runs `work` after moving this thread's other tasks away, and stops its parsing at a timeout.
+    pub(super) async fn cpu_permit(
+        &self,
+        caller: &Caller,
+        deadline: Instant,
+    ) -> Result<Permit, Error> {
+        let granted = timeout_at(deadline, self.0.cpu.permit(caller.principal().name())).await;
+        granted.ok().and_then(Result::ok).ok_or_else(busy)
+    }
+
+    /// Runs `work` as a job of the CPU pool, and stops its parsing at a timeout.
     pub(super) fn compute<T>(
         &self,
+        cpu: Permit,
         work: impl FnOnce(&Image, &dyn Parser) -> Outcome<T>,
     ) -> Outcome<T> {
         let parser = TimedParser { cache: &self.0.cache, deadline: Instant::now() + TIMEOUT };
-        let outcome = machine::wait_for_disk(|| work(&self.image(), &parser));
+        let outcome = cpu.run(|| work(&self.image(), &parser));
         // A search treats a schema that it cannot parse as no match, so a late result is unsafe.
         parser.check()?;
         outcome
     }
+}
+
+fn busy() -> Error {
+    Code::Timeout.with("Retry later; the registry is busy with other requests")
 }
 
 struct TimedParser<'a> {

@@ -65,7 +65,8 @@ impl SchemaRegistry {
             let reached = timeout_at(deadline, replay.reach(leader, end)).await;
             reached.map_err(late)?.map_err(Error::from)?;
         }
-        let (records, (response, target)) = self.compute(|image, parser| {
+        let cpu = self.cpu_permit(caller, deadline).await?;
+        let (records, (response, target)) = self.compute(cpu, |image, parser| {
             let plan = self.view(image, parser, caller, call).plan(route)?;
             Ok(plan.admit(image, settings.takeover, settings.max_bytes)?)
         })?;

@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use barnabas_http_api::ApiError;
-use barnabas_runtime::machine;
 use barnabas_schema::{Json, Schema, framing};
 
 use super::fields::decode_base64;
+use crate::cpu::UNKNOWN_BYTES;
 use crate::error::{CONVERSION_FAILED, KEY_SCHEMA_MISSING, Result, VALUE_SCHEMA_MISSING};
 use crate::format::Embedded;
 
@@ -42,6 +42,12 @@ pub(super) struct Encoder {
 }
 
 impl Encoder {
+    /// The size to declare in addition to the data. The first use of a schema may compile it.
+    pub(super) fn setup_cost(&self) -> usize {
+        let is_compiled = self.schema.as_ref().is_none_or(|it| it.schema.is_compiled());
+        if is_compiled { 0 } else { UNKNOWN_BYTES }
+    }
+
     /// Absent data stays null in every format.
     pub(super) fn encode(&self, data: Option<&Json>) -> Result<Option<Vec<u8>>> {
         let Some(data) = data else { return Ok(None) };
@@ -52,10 +58,7 @@ impl Encoder {
             (Embedded::Json, _) => data.to_string().into_bytes(),
             (Embedded::Text, _) => data.as_str().ok_or_else(|| expected("a string"))?.into(),
             (Embedded::Schema(_), Some(SubjectSchema { id, schema, .. })) => {
-                let encode = || schema.encode(data, None);
-                let payload =
-                    if schema.is_compiled() { encode() } else { machine::wait_for_disk(encode) };
-                let payload = payload.map_err(|error| {
+                let payload = schema.encode(data, None).map_err(|error| {
                     let message = format!("the {part} does not match schema {id}: {error}");
                     ApiError::new(CONVERSION_FAILED, message)
                 })?;

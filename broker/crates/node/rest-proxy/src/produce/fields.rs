@@ -6,7 +6,6 @@ use barnabas_schema::Json;
 use base64::Engine;
 use base64::engine::{DecodePaddingMode, GeneralPurpose, GeneralPurposeConfig};
 
-use crate::cpu::compute;
 use crate::error::{Result, invalid, within};
 use crate::time;
 
@@ -18,12 +17,9 @@ const BASE64: GeneralPurpose = GeneralPurpose::new(
 pub(super) type Header = (String, Option<Vec<u8>>);
 
 pub(super) fn parse(text: &[u8]) -> Result<Json> {
-    compute(text.len(), || {
-        check_json(text)?;
-        Json::from_slice(text).map_err(|error| {
-            ApiError::new(400, format!("The request body is not valid JSON: {error}"))
-        })
-    })
+    check_json(text)?;
+    Json::from_slice(text)
+        .map_err(|error| ApiError::new(400, format!("The request body is not valid JSON: {error}")))
 }
 
 pub(super) fn decode_base64(value: &Json) -> Option<Vec<u8>> {

@@ -2,11 +2,11 @@
 
 use barnabas_http_api::ApiError;
 use barnabas_registry_api::{Registered, Version};
-use barnabas_runtime::machine;
 use barnabas_schema::{Format, Schema};
 
 use super::encoder::{Part, SubjectSchema};
 use crate::context::Context;
+use crate::cpu::UNKNOWN_BYTES;
 use crate::error::{INVALID_SCHEMA, Result, from_registry, invalid};
 
 /// An explicit subject, or a subject name strategy.
@@ -52,6 +52,8 @@ impl Selector<'_> {
             }
             Source::Latest => registry.version_as(caller, &subject, Version::Latest).await,
             Source::Text(format, text) => {
+                // Returns any CPU permit, because the append may wait for the disk.
+                tokio::task::yield_now().await;
                 registry.register_as(caller, &subject, format, text).await
             }
         };
@@ -71,7 +73,8 @@ impl Selector<'_> {
                 ctx.registry()?.schema_as(ctx.caller, id).await.map_err(from_registry)?
             }
             Source::Text(format, text) => {
-                let parsed = machine::wait_for_disk(|| Schema::parse(format, text, &[]));
+                ctx.cpu.admit(UNKNOWN_BYTES).await;
+                let parsed = Schema::parse(format, text, &[]);
                 parsed.map_err(|error| ApiError::new(INVALID_SCHEMA, error.to_string()))?.into()
             }
             Source::Version(_) | Source::Latest => {

@@ -57,6 +57,7 @@ pub(crate) async fn produce(
 ) -> Result<ApiResponse> {
     let format = Embedded::of_body(ctx.request)?;
     let mut writer = Writer::open(ctx, topic).await?;
+    ctx.cpu.admit(ctx.request.body.len()).await;
     let json = fields::parse(&ctx.request.body)?;
     let body = Fields::new(&json, BODY)?;
     let records = body.array("records")?;
@@ -65,10 +66,11 @@ pub(crate) async fn produce(
     }
     let keys = encoder(ctx, topic, body, format, Part::Key).await?;
     let values = encoder(ctx, topic, body, format, Part::Value).await?;
-    let average_bytes = ctx.request.body.len() / records.len();
+    // One record can hold most of the body, and resolving a schema may have ended the permit.
+    ctx.cpu.admit(ctx.request.body.len()).await;
     for (number, json) in records.iter().enumerate() {
-        let record =
-            ctx.conversions.measure(average_bytes, || record(json, partition, &keys, &values));
+        ctx.cpu.admit(keys.setup_cost().max(values.setup_cost())).await;
+        let record = ctx.cpu.measure(|| record(json, partition, &keys, &values));
         let record = record.map_err(|error| within(&format!("records[{number}]"), error))?;
         record.partition.map_or(Ok(()), |index| writer.check_partition(index))?;
         writer.push(Ok(record)).await?;

@@ -12,7 +12,6 @@ use super::fields::{self, Fields};
 use super::selector::{Selector, Source, Subject};
 use super::writer::{NewRecord, RECORDS_MAX, Stored, Writer};
 use crate::context::Context;
-use crate::cpu::compute;
 use crate::error::{INVALID_BATCH, INVALID_PAYLOAD, Result, invalid, within};
 use crate::format::{Embedded, JSON, require_json};
 use crate::metadata::check_cluster_id;
@@ -33,7 +32,8 @@ type Parts = Vec<(Encoder, usize)>;
 /// Produces concatenated JSON objects, and responds with one line for each.
 pub(crate) async fn stream(ctx: Context<'_>, cluster: &str, topic: &str) -> Result<ApiResponse> {
     let mut writer = open(ctx, cluster, topic).await?;
-    let records = compute(ctx.request.body.len(), || documents(&ctx.request.body))?;
+    ctx.cpu.admit(ctx.request.body.len()).await;
+    let records = documents(&ctx.request.body)?;
     let parts = convert(ctx, topic, &mut writer, &records, RECORD).await?;
     drop(records);
     let mut body = String::new();
@@ -48,6 +48,7 @@ pub(crate) async fn stream(ctx: Context<'_>, cluster: &str, topic: &str) -> Resu
 
 pub(crate) async fn batch(ctx: Context<'_>, cluster: &str, topic: &str) -> Result<ApiResponse> {
     let mut writer = open(ctx, cluster, topic).await?;
+    ctx.cpu.admit(ctx.request.body.len()).await;
     let body = fields::parse(&ctx.request.body)?;
     let entries = Fields::new(&body, &["entries"])?.array("entries")?;
     let ids: Vec<_> = entries.iter().filter_map(entry_id).map(str::to_owned).collect();
@@ -116,8 +117,7 @@ async fn convert(
     records: &[Json],
     known: &[&str],
 ) -> Result<Vec<Parts>> {
-    let average_bytes = ctx.request.body.len() / records.len().max(1);
-    let mut converter = Converter { ctx, topic, average_bytes, schemas: BTreeMap::new() };
+    let mut converter = Converter { ctx, topic, schemas: BTreeMap::new() };
     let mut all = vec![Parts::new(); records.len()];
     for (json, parts) in records.iter().zip(&mut all) {
         let record = converter.record(json, known, parts).await.map_err(|error| {
@@ -153,7 +153,6 @@ fn report(cluster: &str, topic: &str, stored: Stored, parts: Parts) -> Value {
 struct Converter<'a> {
     ctx: Context<'a>,
     topic: &'a str,
-    average_bytes: usize,
     schemas: BTreeMap<Selector<'a>, Result<SubjectSchema>>,
 }
 
@@ -184,8 +183,8 @@ impl<'a> Converter<'a> {
         let Some(json) = record.get(part.name()) else { return Ok(None) };
         let fields = Fields::new(json, DATA).map_err(|error| within(part.name(), error))?;
         let encoder = self.encoder(fields, part).await.map_err(|it| within(part.name(), it))?;
-        let encode = || encoder.encode(fields.get("data"));
-        let data = self.ctx.conversions.measure(self.average_bytes, encode)?;
+        self.ctx.cpu.admit(encoder.setup_cost()).await;
+        let data = self.ctx.cpu.measure(|| encoder.encode(fields.get("data")))?;
         parts.push((encoder, data.as_ref().map_or(0, Vec::len)));
         Ok(data)
     }
@@ -210,6 +209,8 @@ impl<'a> Converter<'a> {
             }
             None => {
                 let resolved = Box::pin(selector.resolve(self.ctx, self.topic)).await;
+                // The wait may have ended the permit for the body.
+                self.ctx.cpu.admit(self.ctx.request.body.len()).await;
                 self.schemas.entry(selector).or_insert(resolved).clone()?
             }
         };

@@ -17,7 +17,6 @@ use tokio::time::Instant;
 
 use super::fields::Header;
 use crate::context::Context;
-use crate::cpu::TimeSlice;
 use crate::error::{KAFKA_RETRIABLE, Result, from_kafka, within};
 use crate::metadata::unknown_partition;
 use crate::sessions::check_quota;
@@ -70,7 +69,6 @@ pub(super) struct Writer<'a> {
     bytes: usize,
     now_ms: i64,
     deadline: Instant,
-    slice: TimeSlice,
     permit: Option<SemaphorePermit<'a>>,
 }
 
@@ -91,8 +89,8 @@ impl<'a> Writer<'a> {
         let (now_ms, deadline) = (ctx.services.clock.wall_ms(), Instant::now() + SEND_TIMEOUT);
         let is_large = ctx.request.body.len() > LARGE_BODY_BYTES;
         let permit = if is_large { ctx.encoders.acquire().await.ok() } else { None };
-        let (records, slice) = (Vec::new(), TimeSlice::start());
-        Ok(Self { ctx, topic, partitions, records, bytes: 0, now_ms, deadline, slice, permit })
+        let records = Vec::new();
+        Ok(Self { ctx, topic, partitions, records, bytes: 0, now_ms, deadline, permit })
     }
 
     /// Adds a record, or the error to report in its place.
@@ -107,11 +105,8 @@ impl<'a> Writer<'a> {
         }
         self.records.push(record.map_err(shorten));
         self.ctx.request.reserve(self.bytes + self.records.len() * RECORD_OVERHEAD_BYTES)?;
-        self.ctx.conversions.check_limit()?;
-        if self.permit.is_none() && self.ctx.conversions.is_expensive() {
-            self.permit = self.ctx.encoders.acquire().await.ok();
-        }
-        self.slice.yield_if_used().await;
+        self.ctx.cpu.check_limit()?;
+        self.ctx.cpu.admit(0).await;
         Ok(())
     }
 
@@ -127,7 +122,7 @@ impl<'a> Writer<'a> {
     /// Sends the records and returns their results in request order. Drop the parsed body first: it
     /// is many times larger than the records, and acknowledgements can take long.
     pub(super) async fn finish(mut self) -> Result<Vec<Result<Stored>>> {
-        self.permit = None;
+        drop(self.permit.take());
         let (ctx, topic) = (self.ctx, self.topic);
         if self.partitions.is_empty() && self.records.iter().any(Result::is_ok) {
             let is_pending = |error: &ClientError| error.is_not_found() || error.is_transient();

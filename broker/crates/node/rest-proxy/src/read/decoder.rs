@@ -13,7 +13,6 @@ use base64::engine::general_purpose::STANDARD as BASE64;
 
 use super::options::ReadOptions;
 use crate::context::Context;
-use crate::cpu::compute;
 use crate::error::{Result, SERIALIZATION_FAILED, from_registry};
 use crate::format::Embedded;
 
@@ -61,18 +60,20 @@ impl<'a> Decoder<'a> {
     async fn data(&mut self, data: Option<&[u8]>) -> Result<Json> {
         let Some(data) = data else { return Ok(Json::Null) };
         check_size(data.len())?;
+        self.ctx.cpu.admit(data.len()).await;
         match self.options.format {
             Embedded::Binary => Ok(BASE64.encode(data).into()),
             Embedded::Text => str::from_utf8(data).map(Json::from).map_err(undecodable),
-            Embedded::Json => compute(data.len(), || {
+            Embedded::Json => {
                 check_json(data).map_err(|_| undecodable("the JSON is too deep or too large"))?;
                 Json::from_slice(data).map_err(|error| undecodable(format!("not JSON: {error}")))
-            }),
+            }
             Embedded::Schema(_) => {
                 let (id, payload) = framing::split(data).map_err(undecodable)?;
                 let schema = self.schema(id).await?;
-                let decoded = self.ctx.conversions.measure(data.len(), || schema.decode(payload));
-                decoded.map_err(undecodable)
+                // Waiting for the schema may have ended the permit.
+                self.ctx.cpu.admit(data.len()).await;
+                schema.decode(payload).map_err(undecodable)
             }
         }
     }

@@ -8,6 +8,7 @@ use barnabas_client::cluster::{
 };
 use barnabas_client::{PeerAddress, ResponseBudget};
 use barnabas_http_api::ApiError;
+use barnabas_records::{Batches, Codec};
 use barnabas_runtime::machine;
 use barnabas_wire::api::FetchRequest;
 use barnabas_wire::api::fetch::{FetchPartition, FetchTopic, PartitionData};
@@ -20,7 +21,7 @@ use super::decoder::{Decoder, unreadable};
 use super::options::ReadOptions;
 use super::page::Page;
 use crate::context::Context;
-use crate::cpu::TimeSlice;
+use crate::cpu::UNKNOWN_BYTES;
 use crate::error::{Result, from_kafka, within};
 use crate::metadata;
 use crate::sessions::check_quota;
@@ -250,13 +251,13 @@ impl<'a> Reader<'a> {
         let at = |offset: i64, error| {
             within(&format!("Cannot read offset {offset} of {}-{}", from.0, from.1), error)
         };
-        let mut slice = TimeSlice::start();
-
+        let batch_cost = if is_compressed(&data) { UNKNOWN_BYTES } else { 0 };
+        self.ctx.cpu.admit(size(&data).max(batch_cost)).await;
         for batch in FetchedBatches::new(data, DECOMPRESSED_BYTES_MAX) {
             let batch = batch.map_err(|error| at(start, unreadable(error)))?;
             for record in batch.records() {
                 let record = record.map_err(|error| at(start, unreadable(error)))?;
-                slice.yield_if_used().await;
+                self.ctx.cpu.admit(0).await;
                 if record.offset < start {
                     continue;
                 }
@@ -275,6 +276,7 @@ impl<'a> Reader<'a> {
                 }
             }
             self.page.advance(from, batch.next_offset());
+            self.ctx.cpu.admit(batch_cost).await;
         }
         Ok(())
     }
@@ -282,6 +284,13 @@ impl<'a> Reader<'a> {
 
 fn size(data: &PartitionData) -> usize {
     data.records.as_ref().and_then(Records::bytes).map_or(0, bytes::Bytes::len)
+}
+
+fn is_compressed(data: &PartitionData) -> bool {
+    let records = data.records.as_ref().and_then(Records::bytes).cloned().unwrap_or_default();
+    Batches::new(records)
+        .map_while(Result::ok)
+        .any(|batch| !matches!(batch.header.codec(), Ok(Codec::None)))
 }
 
 /// Varies which partition comes first, so that a busy one cannot starve the others.

@@ -5,6 +5,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use barnabas_net::{BusyTime, ConnectionContext, ConnectionRejection, ListenerRole};
+use barnabas_runtime::cpu::Unavailable;
 use barnabas_wire::{ApiKey, RequestHeader};
 
 use super::user_controller::{NotControllerFlag, UserController};
@@ -115,6 +116,17 @@ impl RequestContext {
             address: self.connection.peer.ip(),
             client_id: self.client_id.as_deref(),
         }
+    }
+
+    /// Runs `work` in the CPU pool, and charges the time to the client's request quota.
+    pub(super) async fn compute<T: Send + 'static>(
+        &self,
+        memory_bytes: u64,
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> Result<T, Unavailable> {
+        let (result, time) = self.node.cpu.run(self.principal.name(), memory_bytes, work).await?;
+        self.connection.busy.add(time);
+        Ok(result)
     }
 
     /// Marks the end of local processing.

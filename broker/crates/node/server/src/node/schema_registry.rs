@@ -28,7 +28,9 @@ impl Node {
         cluster: Arc<dyn ClusterAccess>,
     ) -> SchemaRegistry {
         let log = Arc::new(PartitionLog::new(&self.cluster, &self.replicas, self.schemas_topic()));
-        let create = || SchemaRegistry::new(settings, log, cluster, Arc::clone(&self.clock));
+        let create = || {
+            SchemaRegistry::new(settings, log, cluster, Arc::clone(&self.clock), self.cpu.clone())
+        };
         self.schema_registry.get_or_init(create).clone()
     }
 

@@ -4,12 +4,13 @@ use std::sync::Arc;
 
 use barnabas_partitions::{PartitionError, Partitions, ReadKind, ReadParams, Reader, Replica};
 use barnabas_records::{Codec, RecordBatch};
-use barnabas_runtime::machine;
+use barnabas_runtime::cpu::{CpuPool, Unavailable};
 use barnabas_shares::DeadLetter;
 use barnabas_wire::ErrorCode;
 use bytes::Bytes;
 
 use super::batch::Content;
+use super::error::DeadLetterError;
 
 /// The decompressed bytes after which no further batch is read.
 const ROUND_BYTES: usize = 1 << 20;
@@ -22,17 +23,20 @@ pub(super) async fn read(
     replica: &Arc<Replica>,
     letters: &[DeadLetter],
     reader: &Reader,
+    cpu: (&CpuPool, &str),
     partitions: &Partitions,
-) -> Result<Vec<Option<Content>>, PartitionError> {
+) -> Result<Vec<Option<Content>>, DeadLetterError> {
     let (mut contents, mut scanned) = (Vec::new(), 0);
     while contents.len() < letters.len() && scanned < ROUND_BYTES {
         let rest = &letters[contents.len()..];
-        let Some(batch) = batch_from(replica, rest[0].offset, reader, partitions).await? else {
+        let batch = batch_from(replica, rest[0].offset, reader, partitions).await;
+        let Some(batch) = batch.map_err(|it| DeadLetterError::Source(it.to_string()))? else {
             contents.push(None);
             continue;
         };
         let count = rest.partition_point(|letter| letter.offset <= batch.header.last_offset());
-        let (found, bytes) = extract(&batch, &rest[..count.max(1)]);
+        let extracted = extract(batch, &rest[..count.max(1)], cpu).await;
+        let (found, bytes) = extracted.map_err(|it| DeadLetterError::Source(it.to_string()))?;
         contents.extend(found);
         scanned += bytes;
     }
@@ -78,14 +82,18 @@ async fn batch_from(
     Ok(RecordBatch::parse(&range.read()?).ok())
 }
 
-/// Returns the content of each letter, and the number of bytes that were decoded. Other tasks move
-/// to another thread unless the batch is small and uncompressed.
-fn extract(batch: &RecordBatch, letters: &[DeadLetter]) -> (Vec<Option<Content>>, usize) {
+/// Returns the content of each letter, and the number of bytes that were decoded. Uses the CPU pool
+/// unless the batch is small and uncompressed.
+async fn extract(
+    batch: RecordBatch,
+    letters: &[DeadLetter],
+    (pool, principal): (&CpuPool, &str),
+) -> Result<(Vec<Option<Content>>, usize), Unavailable> {
     if matches!(batch.header.codec(), Ok(Codec::None)) && batch.payload().len() <= ROUND_BYTES {
-        decode(batch, letters)
-    } else {
-        machine::wait_for_disk(|| decode(batch, letters))
+        return Ok(decode(&batch, letters));
     }
+    let letters = letters.to_vec();
+    Ok(pool.run(principal, BATCH_BYTES_MAX as u64, move || decode(&batch, &letters)).await?.0)
 }
 
 fn decode(batch: &RecordBatch, letters: &[DeadLetter]) -> (Vec<Option<Content>>, usize) {
@@ -107,20 +115,23 @@ fn decode(batch: &RecordBatch, letters: &[DeadLetter]) -> (Vec<Option<Content>>,
 mod tests {
     use barnabas_records::{BatchBuilder, BatchOptions};
     use barnabas_shares::DeadLetterCause;
+    use futures::FutureExt;
 
     use super::*;
 
-    #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
-    async fn other_tasks_run_during_decompression() {
+    #[tokio::test]
+    async fn decompression_waits_for_cpu_pool() {
         let mut builder =
             BatchBuilder::new(BatchOptions { codec: Codec::Gzip, ..BatchOptions::default() });
         builder.append(0, None, Some(&vec![0; ROUND_BYTES]));
         let batch = RecordBatch::parse(&builder.build().to_bytes()).unwrap();
-        let never_yields = machine::spawn(async move {
-            let other = machine::spawn(async {});
-            (0..10_000).any(|_| extract(&batch, &[]).1 > ROUND_BYTES && other.is_finished())
-        });
-        assert!(never_yields.await.unwrap());
+        let pool = CpuPool::default();
+        let permits: Vec<_> =
+            std::iter::from_fn(|| pool.permit("a").now_or_never()?.ok()).collect();
+        let mut extracted = Box::pin(extract(batch, &[], (&pool, "a")));
+        assert!(extracted.as_mut().now_or_never().is_none());
+        drop(permits);
+        assert!(extracted.await.unwrap().1 > ROUND_BYTES);
     }
 
     #[test]
@@ -135,7 +146,7 @@ mod tests {
         let cause = DeadLetterCause::Rejected;
         let letters = [4, 6, 7].map(|offset| DeadLetter { offset, delivery_count: 1, cause });
         let contents =
-            |bytes: Vec<u8>| extract(&RecordBatch::parse(&bytes.into()).unwrap(), &letters).0;
+            |bytes: Vec<u8>| decode(&RecordBatch::parse(&bytes.into()).unwrap(), &letters).0;
         let tombstone = Content { key: Some("key".into()), value: None };
         assert_eq!(contents(bytes.clone()), [None, None, Some(tombstone)]);
         // A bit of the base timestamp, which only the checksum protects.

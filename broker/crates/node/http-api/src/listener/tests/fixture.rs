@@ -8,6 +8,7 @@ use std::time::Duration;
 use barnabas_net::{
     AddressLimits, BusyTime, ConnectionContext, ConnectionLimits, Connections, Limits, ListenerRole,
 };
+use barnabas_runtime::cpu::CpuPool;
 use barnabas_security::sasl::{InvalidToken, Mechanism, ScramCredential, ScramMechanism, Secret};
 use futures::future::BoxFuture;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream};
@@ -63,6 +64,7 @@ impl Server {
             broker.clone(),
             vec!["*.svc".to_owned()],
             Arc::new(Connections::new(Limits::default(), ConnectionLimits::default())),
+            CpuPool::default(),
         );
         Self { broker, listener, stop: watch::Sender::new(false) }
     }

@@ -268,13 +268,6 @@ impl<'a> Appends<'a> {
             return failed(index, code);
         };
         let records = data.records.unwrap_or_default();
-        if let Some(registry) = self.node.schema_registry()
-            && self.node.is_schemas_topic(replica.topic())
-            && let Err(message) = registry.check_produced(&records)
-        {
-            let response = failed(index, ErrorCode::INVALID_RECORD);
-            return PartitionProduceResponse { error_message: Some(message), ..response };
-        }
         if self.inline_cost < INLINE_COST_MAX
             && !verified::must_defer(self, &replica, &records)
             && let Some(response) = self.try_append(&replica, &records, None)
@@ -332,8 +325,10 @@ impl<'a> Appends<'a> {
         guard: Option<VerificationGuard>,
     ) -> Option<PartitionProduceResponse> {
         let batch = self.validation(replica, records);
-        if self.budget.is_exhausted() && batch.schemas.is_some() {
-            // Skipped batches are counted in one place.
+        // Only `append_expensive` counts skipped batches and checks those of the registry's topic.
+        if (self.budget.is_exhausted() && batch.schemas.is_some())
+            || self.node.is_schemas_topic(batch.topic)
+        {
             self.expensive_keys.insert(replica.key);
             return None;
         }
@@ -352,6 +347,14 @@ impl<'a> Appends<'a> {
         guard: Option<VerificationGuard>,
     ) -> Option<PartitionProduceResponse> {
         let mut batch = self.validation(replica, records);
+        match batch.registry_objection().await {
+            Ok(None) => {}
+            Ok(error_message) => {
+                let response = failed(replica.key.partition, ErrorCode::INVALID_RECORD);
+                return Some(PartitionProduceResponse { error_message, ..response });
+            }
+            Err(error) => return Some(not_appended(&batch, replica, RETRY, &error.to_string())),
+        }
         if self.budget.is_exhausted() {
             if let Some(response) = SchemaCheck::new(&batch).and_then(|it| it.skip(replica)) {
                 return Some(response);

@@ -13,10 +13,8 @@ use barnabas_wire::api::consumer_group_heartbeat::{
 use super::group;
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
+use crate::api::patterns::matching;
 use crate::node::{ClusterState, Coordinators};
-
-/// Topic names matched between yields. A worst-case pattern takes milliseconds per name.
-const NAMES_PER_YIELD: usize = 10;
 
 pub(crate) async fn handle(
     cluster: &ClusterState,
@@ -73,23 +71,18 @@ async fn match_patterns(
 ) -> Result<(), ErrorCode> {
     // Read the version first, so that topics created later trigger another match.
     let version = shard.peek(Coordinator::topics_version)?;
-    let names: Vec<Arc<str>> =
-        cluster.image.load_full().topics.iter().map(|topic| Arc::clone(&topic.name)).collect();
+    let names: Vec<String> =
+        cluster.image.load_full().topics.iter().map(|topic| topic.name.to_string()).collect();
     let mut matches = BTreeMap::new();
     for text in patterns {
-        let mut matching = Vec::new();
+        let mut topics = Vec::new();
         // A pattern that only Apache Kafka accepts matches nothing.
         if let Ok(pattern) = TopicPattern::new(&text) {
-            for names in names.chunks(NAMES_PER_YIELD) {
-                let names = names.iter().filter(|name| {
-                    pattern.matches(name)
-                        && ctx.allows_unaudited(Operation::Describe, Resource::Topic(name))
-                });
-                matching.extend(names.map(ToString::to_string));
-                tokio::task::yield_now().await;
-            }
+            topics = matching(ctx, pattern, names.clone()).await?;
+            topics.retain(|name| ctx.allows_unaudited(Operation::Describe, Resource::Topic(name)));
         }
-        matches.insert(text, matching);
+        matches.insert(text, topics);
+        tokio::task::yield_now().await;
     }
     let applied = shard
         .write(|core, now_ms, output| core.apply_matches(group, matches, version, now_ms, output))

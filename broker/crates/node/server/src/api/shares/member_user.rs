@@ -7,6 +7,7 @@ use std::time::Duration;
 use barnabas_coordinators::MemberAccess;
 use barnabas_net::{AddressLimits, BusyTime, ConnectionContext, ListenerRole};
 use barnabas_partitions::Reader;
+use barnabas_runtime::cpu::CpuPool;
 use barnabas_wire::api::create_topics::CreatableTopic;
 use barnabas_wire::api::produce::{ProduceRequest, ProduceResponse};
 use barnabas_wire::{ApiKey, RequestHeader};
@@ -26,6 +27,7 @@ const STOPPED: &str = "the broker has stopped";
 #[derive(Debug)]
 pub(super) struct MemberUser {
     node: Weak<Node>,
+    cpu: CpuPool,
     listener: Arc<str>,
     principal: Principal,
     address: IpAddr,
@@ -36,6 +38,7 @@ impl MemberUser {
     pub(super) fn new(ctx: &RequestContext) -> Self {
         Self {
             node: Arc::downgrade(ctx.node()),
+            cpu: ctx.node().cpu.clone(),
             listener: Arc::clone(&ctx.connection.listener),
             principal: ctx.principal.clone(),
             address: ctx.connection.peer.ip(),
@@ -119,6 +122,10 @@ impl MemberAccess for MemberUser {
             let ctx = self.context()?;
             produce::handle(ctx.node(), &ctx, request).await.message
         })
+    }
+
+    fn cpu(&self) -> (&CpuPool, &str) {
+        (&self.cpu, self.principal.name())
     }
 
     fn reader(&self) -> Reader {

@@ -1,7 +1,9 @@
 //! ListTransactions: the transactional ids that this broker coordinates.
 
+use std::collections::BTreeSet;
+
 use barnabas_groups::{PatternError, TopicPattern};
-use barnabas_runtime::machine;
+use barnabas_runtime::cpu::THREAD_MEMORY_BYTES;
 use barnabas_transactions::State;
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::list_transactions::{
@@ -10,15 +12,15 @@ use barnabas_wire::api::list_transactions::{
 
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
+use crate::api::patterns::matching;
 use crate::node::{ClusterState, Coordinators};
 
 /// Transient states that Apache Kafka accepts in filters.
 const TRANSIENT_STATES: [&str; 2] = ["Dead", "PrepareEpochFence"];
 /// Maximum compiled regex size, enough for about 100 UUIDs.
 const PROGRAM_MAX_BYTES: usize = 256 * 1024;
-/// Bytes of ids matched between yields. A worst-case pattern takes milliseconds per 100 bytes.
-/// Longer ids are matched in a blocking section.
-const BYTES_PER_YIELD: usize = 600;
+/// Ids authorized between yields.
+const IDS_PER_YIELD: usize = 256;
 
 pub(crate) async fn handle(
     cluster: &ClusterState,
@@ -27,9 +29,15 @@ pub(crate) async fn handle(
     request: ListTransactionsRequest,
 ) -> ListTransactionsResponse {
     let error_response = |error_code| ListTransactionsResponse { error_code, ..Default::default() };
-    let pattern = request.transactional_id_pattern.as_deref().filter(|it| !it.is_empty());
-    let pattern = pattern.map(compile).transpose();
-    let Ok(pattern) = pattern else { return error_response(ErrorCode::INVALID_REGULAR_EXPRESSION) };
+    let pattern = match request.transactional_id_pattern.clone().filter(|it| !it.is_empty()) {
+        None => None,
+        // Case-insensitive Unicode classes take milliseconds to compile.
+        Some(text) => match ctx.compute(THREAD_MEMORY_BYTES, move || compile(&text)).await {
+            Ok(Ok(pattern)) => Some(pattern),
+            Ok(Err(_)) => return error_response(ErrorCode::INVALID_REGULAR_EXPRESSION),
+            Err(_) => return error_response(ErrorCode::COORDINATOR_NOT_AVAILABLE),
+        },
+    };
     let listed = match coordinators.transactions.list(&cluster.image.load(), &request) {
         Ok(listed) => listed,
         Err(error_code) => return error_response(error_code),
@@ -37,7 +45,10 @@ pub(crate) async fn handle(
     // Brokers need the unfiltered list, or they would end transactions that are still open.
     let is_broker = ctx.allows_unaudited(Operation::ClusterAction, Resource::Cluster);
     let ListTransactionsResponse { transaction_states, coverage, .. } = listed;
-    let transaction_states = visible(ctx, is_broker, pattern.as_ref(), transaction_states).await;
+    let transaction_states = match visible(ctx, is_broker, pattern, transaction_states).await {
+        Ok(states) => states,
+        Err(error_code) => return error_response(error_code),
+    };
     let mut unknown_state_filters = request.state_filters;
     unknown_state_filters.retain(|name| {
         State::from_name(name).is_none() && !TRANSIENT_STATES.contains(&name.as_str())
@@ -55,36 +66,31 @@ pub(crate) async fn handle(
 async fn visible(
     ctx: &RequestContext,
     is_broker: bool,
-    pattern: Option<&TopicPattern>,
+    pattern: Option<TopicPattern>,
     listed: Vec<TransactionState>,
-) -> Vec<TransactionState> {
-    let is_visible = |id: &str| {
-        (is_broker || ctx.allows_unaudited(Operation::Describe, Resource::TransactionalId(id)))
-            && pattern.is_none_or(|pattern| pattern.matches(id))
-    };
-    let (mut visible, mut bytes) = (Vec::new(), 0);
-    for found in listed {
-        let id = found.transactional_id.as_str();
-        bytes += id.len();
-        let is_long = id.len() > BYTES_PER_YIELD;
-        let is_included =
-            if is_long { machine::wait_for_disk(|| is_visible(id)) } else { is_visible(id) };
-        if is_included {
+) -> Result<Vec<TransactionState>, ErrorCode> {
+    let mut visible = Vec::new();
+    for (index, found) in listed.into_iter().enumerate() {
+        let resource = Resource::TransactionalId(&found.transactional_id);
+        if is_broker || ctx.allows_unaudited(Operation::Describe, resource) {
             visible.push(found);
         }
-        if bytes >= BYTES_PER_YIELD {
-            bytes = 0;
+        if index % IDS_PER_YIELD == IDS_PER_YIELD - 1 {
             tokio::task::yield_now().await;
         }
     }
-    visible
+    if let Some(pattern) = pattern {
+        let ids = visible.iter().map(|it| it.transactional_id.clone()).collect();
+        let ids: BTreeSet<String> = matching(ctx, pattern, ids).await?.into_iter().collect();
+        visible.retain(|it| ids.contains(&it.transactional_id));
+    }
+    Ok(visible)
 }
 
 /// Compiles an anchored pattern, as for topic names. Ids may be non-ASCII, so Unicode mode is tried
 /// first, falling back to bytes if the result is too large.
 fn compile(text: &str) -> Result<TopicPattern, PatternError> {
-    // Case-insensitive Unicode classes take milliseconds to compile.
-    machine::wait_for_disk(|| TopicPattern::unicode(text, PROGRAM_MAX_BYTES))
+    TopicPattern::unicode(text, PROGRAM_MAX_BYTES)
         .or_else(|_| TopicPattern::with_size_limit(text, PROGRAM_MAX_BYTES))
 }
 

@@ -4,6 +4,7 @@
 //! batch that exceeds them starts over with the next higher ones.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use barnabas_metadata::config::SchemaValidation;
 use barnabas_records::validation::validate_with;
@@ -13,7 +14,6 @@ use barnabas_records::{
 use barnabas_registry::subject::DEFAULT_CONTEXT;
 use barnabas_registry::validation::{BatchCheck, Findings, RequestBudget, SchemaSource};
 use barnabas_runtime::cpu::{THREAD_MEMORY_BYTES, Unavailable};
-use barnabas_runtime::machine;
 use barnabas_schema::Schema;
 use bytes::Bytes;
 
@@ -80,7 +80,7 @@ impl BatchValidation<'_> {
             decompressed: INLINE_COST_MAX / cost,
             rewritten: if is_fast { INLINE_COST_MAX / CONVERSION_COST } else { 0 },
         };
-        let verdict = self.attempt(limits, INLINE_STEPS_PER_BYTE * self.records.len());
+        let verdict = self.attempt(limits, Some(INLINE_STEPS_PER_BYTE * self.records.len()));
         *spent += match &verdict.validated {
             Ok(it) if it.rewritten => {
                 CODEC_COST_MIN + it.decoded_bytes.max(bytes) * CONVERSION_COST
@@ -103,6 +103,16 @@ impl BatchValidation<'_> {
         self.attempt_in_pool(DecodeLimits::MAX).await
     }
 
+    /// For a batch of the registry's own topic, returns the reason if the registry rejects it.
+    pub(super) async fn registry_objection(&self) -> Result<Option<String>, Unavailable> {
+        let node = self.ctx.node();
+        let registry = node.schema_registry().filter(|_| node.is_schemas_topic(self.topic));
+        let Some(registry) = registry.cloned() else { return Ok(None) };
+        let records = self.records.clone();
+        let check = move || registry.check_produced(&records).err();
+        self.ctx.compute(THREAD_MEMORY_BYTES, check).await
+    }
+
     async fn attempt_in_pool(&self, limits: DecodeLimits) -> Result<Verdict, Unavailable> {
         let Self { rules, schemas, budget, .. } = *self;
         let (ctx, topic, records) = (self.ctx.clone(), self.topic.to_owned(), self.records.clone());
@@ -110,26 +120,30 @@ impl BatchValidation<'_> {
         let memory_bytes = (COPIES * limits.decompressed).max(SNAPPY_RATIO_MAX * block);
         let work = move || {
             BatchValidation { ctx: &ctx, topic: &topic, records: &records, rules, schemas, budget }
-                .attempt(limits, usize::MAX)
+                .attempt(limits, None)
         };
-        let pool = &self.ctx.node().cpu;
-        let (verdict, time) = pool.run(self.ctx.principal.name(), memory_bytes, work).await?;
-        self.ctx.connection.busy.add(time);
-        Ok(verdict)
+        self.ctx.compute(memory_bytes, work).await
     }
 
-    /// Validates the batch and its schemas in one pass.
-    fn attempt(&self, limits: DecodeLimits, steps: usize) -> Verdict {
+    /// Validates the batch and its schemas in one pass. `inline_steps` is `None` in the pool.
+    fn attempt(&self, limits: DecodeLimits, inline_steps: Option<usize>) -> Verdict {
         let (now_ms, mut budget) = (self.ctx.node().clock.wall_ms(), self.budget);
         let Some(schemas) = self.schemas else {
             let validated = validate_with(self.records, &self.rules, limits, now_ms, &mut ());
             let is_limited = validated == Err(DecodeLimits::EXCEEDED);
             return Verdict { validated, findings: Findings::default(), budget, is_limited };
         };
-        let mut check = BatchCheck::new(self.topic, schemas, self);
-        check.limit_steps(steps);
+        let source = LocalSchemas {
+            ctx: self.ctx,
+            is_inline: inline_steps.is_some(),
+            needs_pool: AtomicBool::new(false),
+        };
+        let mut check = BatchCheck::new(self.topic, schemas, &source);
+        check.limit_steps(inline_steps.unwrap_or(usize::MAX));
         let validated = validate_with(self.records, &self.rules, limits, now_ms, &mut check);
-        let is_limited = check.is_out_of_steps() || validated == Err(DecodeLimits::EXCEEDED);
+        let is_limited = check.is_out_of_steps()
+            || source.needs_pool.load(Ordering::Relaxed)
+            || validated == Err(DecodeLimits::EXCEEDED);
         budget.charge(self.records.len(), &check);
         let findings = if validated.is_ok() { check.finish() } else { Findings::default() };
         Verdict { validated, findings, budget, is_limited }
@@ -145,7 +159,15 @@ impl BatchValidation<'_> {
     }
 }
 
-impl SchemaSource for BatchValidation<'_> {
+/// This broker's registry, for one attempt.
+struct LocalSchemas<'a> {
+    ctx: &'a RequestContext,
+    is_inline: bool,
+    /// Set if an inline attempt needed a schema that has yet to be parsed or compiled.
+    needs_pool: AtomicBool,
+}
+
+impl SchemaSource for LocalSchemas<'_> {
     fn has_id(&self, subject: &str, id: i32) -> bool {
         self.ctx.node().schema_registry().is_some_and(|registry| registry.has_id(subject, id))
     }
@@ -154,9 +176,13 @@ impl SchemaSource for BatchValidation<'_> {
         let registry = self.ctx.node().schema_registry()?;
         registry.cached(id).filter(|schema| schema.is_compiled()).or_else(|| {
             registry.image().by_id(DEFAULT_CONTEXT, id).first()?;
+            if self.is_inline {
+                self.needs_pool.store(true, Ordering::Relaxed);
+                return None;
+            }
             // The first validation compiles a JSON Schema.
             let prepare = |schema: &Arc<Schema>| drop(schema.validate(b""));
-            machine::wait_for_disk(|| registry.parse_local(id).ok().inspect(prepare))
+            registry.parse_local(id).ok().inspect(prepare)
         })
     }
 
