@@ -10,6 +10,7 @@ use barnabas_partitions::Intervals;
 use barnabas_quorum::{
     Config as QuorumConfig, Endpoint, Limits, NodeId, ReplicaKey, Timeouts, Voter, VoterSet,
 };
+use barnabas_runtime::network::PeerTimeouts;
 use barnabas_runtime::{Machine, machine};
 use barnabas_security::sasl::DelegationKey;
 use barnabas_server::config::{AdvertisedListener, BrokerConfig, Settings, SettingsError};
@@ -95,6 +96,21 @@ pub(crate) fn intervals(config: &BrokerConfig) -> Result<Intervals, SettingsErro
         recovery_point: ms("log.flush.offset.checkpoint.interval.ms")?,
         log_start: ms("log.flush.start.offset.checkpoint.interval.ms")?,
     })
+}
+
+/// The timeouts between nodes that are set explicitly and positive.
+pub(crate) fn peer_timeouts(settings: &Settings) -> PeerTimeouts {
+    let timeout = |name: &'static str| {
+        let is_set = settings.values().contains_key(name);
+        let ms = settings.number::<u64>(name).ok().filter(|ms| is_set && *ms > 0)?;
+        // Capped so that computing a deadline cannot overflow.
+        Some(Duration::from_millis(ms.min(u32::MAX.into())))
+    };
+    PeerTimeouts {
+        setup: timeout("socket.connection.setup.timeout.ms"),
+        setup_max: timeout("socket.connection.setup.timeout.max.ms"),
+        request: timeout("request.timeout.ms"),
+    }
 }
 
 fn quorum(
@@ -221,6 +237,14 @@ mod tests {
         dir_failure_timeout(&config)?;
         intervals(&config)?;
         Ok(())
+    }
+
+    #[test]
+    fn ignores_unset_and_negative_peer_timeouts() {
+        let text = "request.timeout.ms=90000\nsocket.connection.setup.timeout.ms=-1";
+        let settings = Settings::parse(text, Path::new("server.properties")).unwrap();
+        let request = Some(Duration::from_secs(90));
+        assert_eq!(peer_timeouts(&settings), PeerTimeouts { request, ..PeerTimeouts::default() });
     }
 
     #[test]

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use barnabas_client::{ConfiguredDialer, LoggingDialer, SaslDialer};
 use barnabas_http_api::ApiKind;
+use barnabas_metadata::LiveConfig;
 use barnabas_net::{BoundListener, ListenerRole, Listening};
 use barnabas_oauth::own_token::OwnTokens;
 use barnabas_oauth::token_keys::TokenKeysReader;
@@ -355,13 +356,13 @@ fn node(
     // SASL runs over TLS.
     let dialer = |listener: &str, login| {
         let dialer = SaslDialer::wrap(tls.dialer(listener, &tcp), login);
-        ConfiguredDialer::wrap(dialer, &config.file())
+        ConfiguredDialer::wrap(dialer, options::peer_timeouts(settings))
     };
     let mut node = Node::new(NodeParts {
         identity: Identity { node_id: config.node_id, cluster_id: Arc::from(cluster_id) },
         clock: Arc::clone(&machine.clock),
         limits: config.limits,
-        properties: config.file(),
+        config: LiveConfig::new(config.file()),
         dirs: open,
         absent_dirs: absent,
         replica_lag_time_max_ms: settings.number("replica.lag.time.max.ms")?,

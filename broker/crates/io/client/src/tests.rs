@@ -5,7 +5,7 @@ use std::io;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use barnabas_runtime::network::{Dialer, PeerStream};
+use barnabas_runtime::network::{Dialer, PeerStream, PeerTimeouts};
 use barnabas_security::sasl::{Mechanism, SaslCredentials, Secret};
 use barnabas_wire::api::api_versions::ApiVersion;
 use barnabas_wire::api::fetch::{FetchTopic, FetchableTopicResponse, PartitionData};
@@ -321,10 +321,8 @@ async fn reuses_connection_after_setup_timeout() {
 async fn configured_timeouts_replace_the_defaults() {
     let (unset, dialer, _silent) = peers(1);
     assert_eq!(unset.request_timeout_or(LIMIT), LIMIT);
-    let properties =
-        [("socket.connection.setup.timeout.ms", "45000"), ("request.timeout.ms", "90000")];
-    let properties = properties.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
-    let dialer = ConfiguredDialer::wrap(dialer, &properties);
+    let [setup, request] = [45, 90].map(|seconds| Some(Duration::from_secs(seconds)));
+    let dialer = ConfiguredDialer::wrap(dialer, PeerTimeouts { setup, setup_max: None, request });
     let token = Credentials::TokenFile("unread".into());
     assert_eq!(SaslDialer::wrap(Arc::clone(&dialer), Some(&token)).timeouts(), dialer.timeouts());
     let peers = Peers::new(dialer, "test".to_owned());

@@ -1,9 +1,7 @@
 //! A dialer wrapper that exposes the configured timeouts.
 
-use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
-use std::time::Duration;
 
 use barnabas_runtime::network::{Dialer, PeerStream, PeerTimeouts};
 use futures::future::BoxFuture;
@@ -17,19 +15,9 @@ pub struct ConfiguredDialer {
 }
 
 impl ConfiguredDialer {
-    /// `properties` are the node's validated configs. Timeouts that are not positive are ignored.
+    /// Returns a dialer that reports `timeouts`.
     #[must_use]
-    pub fn wrap(inner: Arc<dyn Dialer>, properties: &BTreeMap<String, String>) -> Arc<dyn Dialer> {
-        let timeout = |name: &str| {
-            let ms = properties.get(name)?.trim().parse::<u64>().ok().filter(|ms| *ms > 0)?;
-            // Capped so that computing a deadline cannot overflow.
-            Some(Duration::from_millis(ms.min(u32::MAX.into())))
-        };
-        let timeouts = PeerTimeouts {
-            setup: timeout("socket.connection.setup.timeout.ms"),
-            setup_max: timeout("socket.connection.setup.timeout.max.ms"),
-            request: timeout("request.timeout.ms"),
-        };
+    pub fn wrap(inner: Arc<dyn Dialer>, timeouts: PeerTimeouts) -> Arc<dyn Dialer> {
         Arc::new(Self { inner, timeouts })
     }
 }

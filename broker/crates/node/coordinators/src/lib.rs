@@ -12,7 +12,7 @@ mod brokers;
 mod due;
 mod groups;
 mod load;
-mod properties;
+mod replication_factor;
 mod schedule;
 mod shard;
 mod shards;

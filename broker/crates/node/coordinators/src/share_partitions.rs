@@ -20,7 +20,7 @@ use std::time::Duration;
 
 use barnabas_bugs::{Bug, is_seeded};
 use barnabas_client::Peers;
-use barnabas_metadata::Image;
+use barnabas_metadata::{Image, LiveConfig};
 use barnabas_partitions::follower::ReplicaSettings;
 use barnabas_partitions::{PartitionKey, Partitions, Replica};
 use barnabas_runtime::{Unpoisoned, machine};
@@ -36,7 +36,6 @@ use self::leading::LedSharePartition;
 use self::rules::Defaults;
 use crate::Persister;
 use crate::brokers::Brokers;
-use crate::properties::Properties;
 
 /// The backoff after a share partition fails to load.
 const LOAD_BACKOFF: Duration = Duration::from_secs(1);
@@ -68,18 +67,21 @@ impl SharePartitions {
     #[must_use]
     pub fn new(
         node_id: i32,
-        properties: &BTreeMap<String, String>,
+        config: &LiveConfig,
         partitions: Arc<Partitions>,
         persister: Arc<Persister>,
         peers: Peers,
         settings: ReplicaSettings,
     ) -> Self {
-        let sessions = Properties::new(properties).size("group.share.max.share.sessions");
+        let sessions = config.size("group.share.max.share.sessions");
         Self {
             partitions,
             persister,
-            defaults: Defaults::new(properties),
-            dead_letters: DeadLetterWriter::new(Brokers { node_id, peers, settings }, properties),
+            defaults: Defaults::new(config),
+            dead_letters: DeadLetterWriter::new(
+                Brokers { node_id, peers, settings },
+                config.clone(),
+            ),
             image: RwLock::default(),
             led: Mutex::default(),
             sessions: Mutex::new(ShareSessions::new(sessions)),

@@ -40,7 +40,7 @@ pub struct Partitions {
     node_id: i32,
     clock: Arc<dyn Clock>,
     /// The properties file: the defaults of topic configs.
-    properties: Arc<BTreeMap<String, String>>,
+    static_config: Arc<LiveConfig>,
     replication: Config,
     dirs: Vec<Arc<LogDir>>,
     /// Log directories that could not be opened.
@@ -81,17 +81,16 @@ impl Partitions {
     pub fn new(
         replication: Config,
         clock: Arc<dyn Clock>,
-        properties: Arc<BTreeMap<String, String>>,
+        static_config: Arc<LiveConfig>,
         dirs: Vec<Arc<LogDir>>,
         absent: Vec<PathBuf>,
         metrics: Arc<Metrics>,
     ) -> Self {
-        let live = LiveConfig::new(Arc::clone(&properties));
         Self {
             node_id: replication.node.0,
-            cleaner: Cleaner::new(CleanerSettings::new(&live)),
+            cleaner: Cleaner::new(CleanerSettings::new(&static_config)),
             clock,
-            properties,
+            static_config,
             replication,
             dirs,
             absent,
@@ -204,7 +203,7 @@ impl Partitions {
         let version = image.features.metadata_version_or_oldest();
         let assigns = version.supports_directory_assignment();
         self.assigns_directories.store(assigns, Ordering::Relaxed);
-        let mut resolver = Resolver::new(image, self.node_id, &self.properties);
+        let mut resolver = Resolver::new(image, self.node_id, &self.static_config);
         self.apply_configs(image, changes, &mut resolver);
         let (mut opening, mut removals) = (Vec::new(), Vec::new());
         for change in changes.topics.values() {

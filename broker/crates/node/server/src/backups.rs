@@ -36,11 +36,11 @@ impl Metadata for Node {
     }
 
     fn static_configs(&self) -> &BTreeMap<String, String> {
-        &self.cluster.properties
+        self.cluster.static_config.file()
     }
 
     fn is_restoring(&self) -> bool {
-        let phase = RestorePhase::of(&self.cluster.image.load(), &self.cluster.properties);
+        let phase = RestorePhase::of(&self.cluster.image.load(), self.cluster.static_config.file());
         phase.is_some_and(|phase| phase < RestorePhase::Independent)
     }
 }

@@ -12,7 +12,6 @@ mod schema_checks;
 mod schema_registry;
 mod security;
 
-use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 
@@ -78,7 +77,7 @@ pub struct NodeParts {
     /// Limits of the network layer.
     pub limits: Limits,
     /// The properties file and its overrides.
-    pub properties: Arc<BTreeMap<String, String>>,
+    pub config: LiveConfig,
     /// The open log directories.
     pub dirs: Vec<Arc<LogDir>>,
     /// Log directories that could not be opened and are treated as offline.
@@ -97,9 +96,9 @@ impl Node {
     /// A node with an empty image and without access control.
     #[must_use]
     pub fn new(parts: NodeParts) -> Self {
-        let NodeParts { identity, clock, limits, properties, dirs, .. } = parts;
+        let NodeParts { identity, clock, limits, config, dirs, .. } = parts;
         let metrics = Arc::new(Metrics::new());
-        let replication = ReplicaSettings::new(&properties, parts.inter_broker_listener);
+        let replication = ReplicaSettings::new(&config, parts.inter_broker_listener);
         let client_id = format!("broker-{}", identity.node_id);
         let partitions = Partitions::new(
             Config {
@@ -108,33 +107,32 @@ impl Node {
                 replica_silence_max_ms: replication.silence_max_ms(),
             },
             Arc::clone(&clock),
-            Arc::clone(&properties),
+            Arc::new(config.clone()),
             dirs,
             parts.absent_dirs,
             Arc::clone(&metrics),
         );
         let partitions = Arc::new(partitions);
-        let live = LiveConfig::new(Arc::clone(&properties));
-        let quotas = ClientQuotas::new(Arc::clone(&clock), &live);
+        let quotas = ClientQuotas::new(Arc::clone(&clock), &config);
         let coordinators = Coordinators::new(
             identity.node_id,
-            &properties,
+            &config,
             &partitions,
             |purpose| Peers::new(Arc::clone(&parts.dialer), format!("{client_id}-{purpose}")),
             &replication,
         );
-        let verifies = live.get(&key::TRANSACTION_PARTITION_VERIFICATION_ENABLE);
+        let verifies = config.get(&key::TRANSACTION_PARTITION_VERIFICATION_ENABLE);
         coordinators.transactions.set_verification_enabled(verifies);
-        let cluster = ClusterState::new(identity, properties, parts.dialer, Arc::clone(&clock));
+        let cluster = ClusterState::new(identity, config.clone(), parts.dialer, Arc::clone(&clock));
         let slots = parts.fetch_session_slots;
         Self {
-            connections: Arc::new(connections(limits, &live)),
-            security: Security::new(&cluster.properties, quotas),
+            connections: Arc::new(connections(limits, &config)),
+            security: Security::new(&config, quotas),
             replicas: ReplicaManager::new(partitions, replication, slots, Arc::clone(&clock)),
             monitoring: Monitoring::new(metrics, &cluster.bounds),
             http_apis: HttpApis::default(),
             cpu: CpuPool::default(),
-            bucket_services: BucketServices::new(&cluster.properties),
+            bucket_services: BucketServices::new(config.file()),
             schema_checks: schema_checks::SchemaChecks::default(),
             schema_registry: OnceLock::new(),
             clock,
@@ -166,7 +164,7 @@ impl Node {
         if changes.quotas || !changes.configs.is_empty() {
             self.apply_quotas(image);
         }
-        self.bucket_services.listener_gate.apply(image, &self.cluster.properties);
+        self.bucket_services.listener_gate.apply(image, self.cluster.static_config.file());
         self.monitoring.telemetry.apply(image, changes);
         self.coordinators.groups.apply(image, changes);
         self.coordinators.transactions.apply(image);
@@ -180,8 +178,7 @@ impl Node {
 
     /// Applies the dynamic broker configs of an image, but not topic configs.
     fn apply_configs(&self, image: &Image) {
-        let live = LiveConfig::new(Arc::clone(&self.cluster.properties));
-        let live = live.with_image(self.cluster.identity.node_id, image);
+        let live = self.cluster.config(image);
         let limit = |key| usize::try_from(live.get::<i64>(key)).unwrap_or(usize::MAX);
         self.connections.admission.set_limits(ConnectionLimits {
             total: limit(&key::MAX_CONNECTIONS),
@@ -199,8 +196,8 @@ impl Node {
             live.get(&key::LEADER_REPLICATION_THROTTLED_RATE),
             live.get(&key::FOLLOWER_REPLICATION_THROTTLED_RATE),
         );
-        let fetchers = usize::try_from(live.get(&key::NUM_REPLICA_FETCHERS)).unwrap_or(1);
-        self.replicas.fetchers.resize(&self.replicas.partitions, fetchers.max(1));
+        let fetchers = ReplicaSettings::fetcher_count(&live);
+        self.replicas.fetchers.resize(&self.replicas.partitions, fetchers);
         self.replicas.fetchers.set_skips_uploaded(live.get(&key::FOLLOWER_SKIPS_UPLOADED));
         self.replicas.partitions.set_cordoned(&live.get(&key::CORDONED_LOG_DIRS));
         if let Some(remote) = self.replicas.partitions.remote_log() {
@@ -215,8 +212,7 @@ impl Node {
     /// Applies the client quotas and connection rate limits of an image.
     pub fn apply_quotas(&self, image: &Image) {
         self.security.quotas.apply(image);
-        let live = LiveConfig::new(Arc::clone(&self.cluster.properties));
-        let live = live.with_image(self.cluster.identity.node_id, image);
+        let live = self.cluster.config(image);
         self.connections.rate_limiter.set_rates(connection_rates(&live, &image.quotas));
     }
 }

@@ -1,4 +1,4 @@
-//! Broker configs that may change while the broker runs, with the types of their values.
+//! Broker configs with the types of their values.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -33,6 +33,7 @@ macro_rules! keys {
 
 keys! {
     bool as boolean {
+        AUTO_CREATE_TOPICS_ENABLE = "auto.create.topics.enable",
         DEAD_LETTER_AUTO_CREATE = "errors.deadletterqueue.auto.create.topics.enable",
         FOLLOWER_SKIPS_UPLOADED = "follower.fetch.last.tiered.offset.enable",
         LOG_CLEANER_ENABLE = "log.cleaner.enable",

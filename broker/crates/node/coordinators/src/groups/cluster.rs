@@ -4,12 +4,10 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, RwLock};
 
 use barnabas_groups::{Cluster, Topic};
-use barnabas_metadata::Image;
 use barnabas_metadata::image::{ConfigResource, ImageChanges, TopicImage};
+use barnabas_metadata::{Image, LiveConfig};
 use barnabas_runtime::Unpoisoned;
 use barnabas_wire::Uuid;
-
-use crate::properties::Properties;
 
 /// Per-group configs, each with the broker configs for its minimum and maximum.
 const GROUP_CONFIGS: [(&str, &str, &str); 9] = [
@@ -81,12 +79,13 @@ struct View {
 pub(super) struct ConfigBounds(Arc<BTreeMap<&'static str, (i32, i32)>>);
 
 impl ConfigBounds {
-    pub(super) fn new(file: &Properties<'_>) -> Self {
-        let bounds = GROUP_CONFIGS.map(|(name, min, max)| (name, (file.int(min), file.int(max))));
+    pub(super) fn new(config: &LiveConfig) -> Self {
+        let bounds =
+            GROUP_CONFIGS.map(|(name, min, max)| (name, (config.int(min), config.int(max))));
         let mut bounds = BTreeMap::from(bounds);
         let (standbys, standbys_max) = STANDBYS;
-        bounds.insert(standbys, (0, file.int(standbys_max)));
-        let interval_min_ms = file.int("group.streams.min.task.offset.interval.ms");
+        bounds.insert(standbys, (0, config.int(standbys_max)));
+        let interval_min_ms = config.int("group.streams.min.task.offset.interval.ms");
         bounds.insert("streams.task.offset.interval.ms", (interval_min_ms, i32::MAX));
         Self(Arc::new(bounds))
     }
@@ -194,8 +193,7 @@ mod tests {
     }
 
     fn start() -> (CurrentCluster, Arc<Image>) {
-        let file = BTreeMap::new();
-        (CurrentCluster::new(ConfigBounds::new(&Properties::new(&file))), Arc::default())
+        (CurrentCluster::new(ConfigBounds::new(&LiveConfig::default())), Arc::default())
     }
 
     #[test]

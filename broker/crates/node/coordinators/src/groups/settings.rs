@@ -1,13 +1,11 @@
 //! Configs of the group coordinator and its topic.
 
-use std::collections::BTreeMap;
-
 use barnabas_groups::{Assignor, Config, ConsumerConfig, Migration, ShareConfig, StreamsConfig};
+use barnabas_metadata::LiveConfig;
 use barnabas_records::Codec;
 
 use super::cluster::ConfigBounds;
 use crate::LogSettings;
-use crate::properties::Properties;
 
 /// Static broker configs for groups and `__consumer_offsets`.
 #[derive(Clone, Debug)]
@@ -28,81 +26,77 @@ pub struct GroupSettings {
 }
 
 impl GroupSettings {
-    /// Reads the settings from validated broker properties.
+    /// Reads the settings from the static configs.
     #[must_use]
-    pub fn new(properties: &BTreeMap<String, String>) -> Self {
-        let file = Properties::new(properties);
-        let codec = i16::try_from(file.number("offsets.topic.compression.codec"));
+    pub fn new(config: &LiveConfig) -> Self {
+        let codec = config.short("offsets.topic.compression.codec");
         Self {
             core: Config {
-                initial_rebalance_delay_ms: file.int("group.initial.rebalance.delay.ms"),
-                min_session_timeout_ms: file.int("group.min.session.timeout.ms"),
-                max_session_timeout_ms: file.int("group.max.session.timeout.ms"),
-                max_size: file.size("group.max.size"),
-                consumer: consumer(&file),
-                share: share(&file),
-                streams: streams(&file),
-                offset_metadata_max_bytes: file.size("offset.metadata.max.bytes"),
-                offsets_retention_check_interval_ms: file
+                initial_rebalance_delay_ms: config.int("group.initial.rebalance.delay.ms"),
+                min_session_timeout_ms: config.int("group.min.session.timeout.ms"),
+                max_session_timeout_ms: config.int("group.max.session.timeout.ms"),
+                max_size: config.size("group.max.size"),
+                consumer: consumer(config),
+                share: share(config),
+                streams: streams(config),
+                offset_metadata_max_bytes: config.size("offset.metadata.max.bytes"),
+                offsets_retention_check_interval_ms: config
                     .number("offsets.retention.check.interval.ms"),
-                offsets_retention_ms: file.number("offsets.retention.minutes") * 60_000,
+                offsets_retention_ms: config.number("offsets.retention.minutes") * 60_000,
                 ..Config::default()
             },
-            bounds: ConfigBounds::new(&file),
+            bounds: ConfigBounds::new(config),
             log: LogSettings {
-                commit_timeout_ms: file.number("offsets.commit.timeout.ms"),
-                load_buffer_bytes: file.size("offsets.load.buffer.size"),
-                codec: codec
-                    .ok()
-                    .and_then(|id| Codec::from_attributes(id).ok())
-                    .unwrap_or(Codec::None),
+                commit_timeout_ms: config.number("offsets.commit.timeout.ms"),
+                load_buffer_bytes: config.size("offsets.load.buffer.size"),
+                codec: Codec::from_attributes(codec).unwrap_or(Codec::None),
             },
-            topic_partitions: file.int("offsets.topic.num.partitions"),
-            topic_replication_factor: file.short("offsets.topic.replication.factor"),
-            topic_segment_bytes: file.int("offsets.topic.segment.bytes"),
+            topic_partitions: config.int("offsets.topic.num.partitions"),
+            topic_replication_factor: config.short("offsets.topic.replication.factor"),
+            topic_segment_bytes: config.int("offsets.topic.segment.bytes"),
         }
     }
 }
 
-fn consumer(file: &Properties<'_>) -> ConsumerConfig {
-    let assignors = file.text("group.consumer.assignors");
-    let policy = file.text("group.consumer.migration.policy").to_ascii_lowercase();
+fn consumer(config: &LiveConfig) -> ConsumerConfig {
+    let assignors = config.text("group.consumer.assignors");
+    let policy = config.text("group.consumer.migration.policy").to_ascii_lowercase();
     let permits = |way: &str| policy == "bidirectional" || policy == way;
     ConsumerConfig {
-        session_timeout_ms: file.int("group.consumer.session.timeout.ms"),
-        heartbeat_interval_ms: file.int("group.consumer.heartbeat.interval.ms"),
-        assignment_interval_ms: file.int("group.consumer.assignment.interval.ms"),
-        regex_refresh_interval_ms: file.number("group.consumer.regex.refresh.interval.ms"),
-        max_size: file.size("group.consumer.max.size"),
+        session_timeout_ms: config.int("group.consumer.session.timeout.ms"),
+        heartbeat_interval_ms: config.int("group.consumer.heartbeat.interval.ms"),
+        assignment_interval_ms: config.int("group.consumer.assignment.interval.ms"),
+        regex_refresh_interval_ms: config.number("group.consumer.regex.refresh.interval.ms"),
+        max_size: config.size("group.consumer.max.size"),
         assignors: assignors.split(',').map(str::trim).filter_map(Assignor::from_name).collect(),
         migration: Migration { upgrades: permits("upgrade"), downgrades: permits("downgrade") },
     }
 }
 
-fn share(file: &Properties<'_>) -> ShareConfig {
+fn share(config: &LiveConfig) -> ShareConfig {
     ShareConfig {
-        session_timeout_ms: file.int("group.share.session.timeout.ms"),
-        heartbeat_interval_ms: file.int("group.share.heartbeat.interval.ms"),
-        assignment_interval_ms: file.int("group.share.assignment.interval.ms"),
-        initialize_retry_interval_ms: file.number("group.share.initialize.retry.interval.ms"),
-        max_size: file.size("group.share.max.size"),
+        session_timeout_ms: config.int("group.share.session.timeout.ms"),
+        heartbeat_interval_ms: config.int("group.share.heartbeat.interval.ms"),
+        assignment_interval_ms: config.int("group.share.assignment.interval.ms"),
+        initialize_retry_interval_ms: config.number("group.share.initialize.retry.interval.ms"),
+        max_size: config.size("group.share.max.size"),
     }
 }
 
-fn streams(file: &Properties<'_>) -> StreamsConfig {
+fn streams(config: &LiveConfig) -> StreamsConfig {
     StreamsConfig {
-        session_timeout_ms: file.int("group.streams.session.timeout.ms"),
-        heartbeat_interval_ms: file.int("group.streams.heartbeat.interval.ms"),
-        assignment_interval_ms: file.int("group.streams.assignment.interval.ms"),
-        initial_rebalance_delay_ms: file.int("group.streams.initial.rebalance.delay.ms"),
-        num_standby_replicas: file.int("group.streams.num.standby.replicas"),
-        task_offset_interval_ms: file.int("group.streams.task.offset.interval.ms"),
-        acceptable_recovery_lag: file.number("group.streams.acceptable.recovery.lag"),
-        rack_aware_assignment_tags: file.text("group.streams.rack.aware.assignment.tags"),
-        stores_topology_descriptions: !file
+        session_timeout_ms: config.int("group.streams.session.timeout.ms"),
+        heartbeat_interval_ms: config.int("group.streams.heartbeat.interval.ms"),
+        assignment_interval_ms: config.int("group.streams.assignment.interval.ms"),
+        initial_rebalance_delay_ms: config.int("group.streams.initial.rebalance.delay.ms"),
+        num_standby_replicas: config.int("group.streams.num.standby.replicas"),
+        task_offset_interval_ms: config.int("group.streams.task.offset.interval.ms"),
+        acceptable_recovery_lag: config.number("group.streams.acceptable.recovery.lag"),
+        rack_aware_assignment_tags: config.text("group.streams.rack.aware.assignment.tags"),
+        stores_topology_descriptions: !config
             .text("group.streams.topology.description.plugin.class")
             .is_empty(),
-        max_size: file.size("group.streams.max.size"),
+        max_size: config.size("group.streams.max.size"),
     }
 }
 
@@ -112,7 +106,7 @@ mod tests {
 
     #[test]
     fn defaults_match_kafka() {
-        let settings = GroupSettings::new(&BTreeMap::new());
+        let settings = GroupSettings::new(&LiveConfig::default());
         let (core, default) = (settings.core, Config::default());
         assert_eq!(core.initial_rebalance_delay_ms, default.initial_rebalance_delay_ms);
         assert_eq!(core.min_session_timeout_ms, default.min_session_timeout_ms);
@@ -149,14 +143,13 @@ mod tests {
 
     #[test]
     fn properties_override_defaults() {
-        let file = |name: &str, value: &str| (name.to_owned(), value.to_owned());
-        let settings = GroupSettings::new(&BTreeMap::from([
-            file("offsets.topic.replication.factor", "1"),
-            file("offsets.topic.compression.codec", "2"),
-            file("group.initial.rebalance.delay.ms", "0"),
-            file("offsets.retention.minutes", "2"),
-            file("group.consumer.assignors", "range, uniform"),
-            file("group.consumer.migration.policy", "UPGRADE"),
+        let settings = GroupSettings::new(&LiveConfig::from_iter(&[
+            ("offsets.topic.replication.factor", "1"),
+            ("offsets.topic.compression.codec", "2"),
+            ("group.initial.rebalance.delay.ms", "0"),
+            ("offsets.retention.minutes", "2"),
+            ("group.consumer.assignors", "range, uniform"),
+            ("group.consumer.migration.policy", "UPGRADE"),
         ]));
         let consumer = &settings.core.consumer;
         assert_eq!(consumer.assignors, [Assignor::Range, Assignor::Uniform]);

@@ -1,14 +1,10 @@
 //! Effective share group configs: per-group overrides on top of broker defaults.
 
-use std::collections::BTreeMap;
-
-use barnabas_metadata::Image;
 use barnabas_metadata::config::{DeadLetterConfig, OffsetReset};
 use barnabas_metadata::image::ConfigResource;
+use barnabas_metadata::{Image, LiveConfig};
 use barnabas_partitions::ReadKind;
 use barnabas_shares::Limits;
-
-use crate::properties::Properties;
 
 /// The effective configs of one share group.
 #[derive(Clone, Copy, Debug)]
@@ -31,17 +27,16 @@ pub(super) struct Defaults {
 }
 
 impl Defaults {
-    pub(super) fn new(properties: &BTreeMap<String, String>) -> Self {
-        let file = Properties::new(properties);
+    pub(super) fn new(config: &LiveConfig) -> Self {
         let bounds = |name: &str| {
-            let bound = |which: &str| file.int(&format!("group.share.{which}.{name}"));
+            let bound = |which: &str| config.int(&format!("group.share.{which}.{name}"));
             (bound("min"), bound("max"))
         };
         Self {
             limits: Limits {
-                lock_ms: file.int("group.share.record.lock.duration.ms"),
-                delivery_count: file.short("group.share.delivery.count.limit"),
-                max_locks: file.int("group.share.partition.max.record.locks"),
+                lock_ms: config.int("group.share.record.lock.duration.ms"),
+                delivery_count: config.short("group.share.delivery.count.limit"),
+                max_locks: config.int("group.share.partition.max.record.locks"),
                 allows_renewal: true,
                 has_dead_letter_queue: false,
             },
@@ -92,7 +87,7 @@ mod tests {
 
     #[test]
     fn clamps_group_overrides() {
-        let defaults = Defaults::new(&BTreeMap::new());
+        let defaults = Defaults::new(&LiveConfig::default());
         let mut image = Image::default();
         let rules = defaults.for_group(&image, "g");
         assert_eq!(rules.limits, Limits::default());

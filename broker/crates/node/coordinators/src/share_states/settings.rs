@@ -1,18 +1,13 @@
 //! Configs of the share coordinator and its topic.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
+use barnabas_metadata::LiveConfig;
 use barnabas_records::Codec;
 use barnabas_shares::Config;
 
 use crate::LogSettings;
-use crate::properties::Properties;
-
-/// Falls back to the factor of the offsets topic, which has the same default and which small
-/// clusters already lower.
-const REPLICATION_FACTOR: &str = "share.coordinator.state.topic.replication.factor";
-const GROUPS_REPLICATION_FACTOR: &str = "offsets.topic.replication.factor";
+use crate::replication_factor::replication_factor;
 
 /// Static broker configs for the share coordinator and `__share_group_state`.
 #[derive(Clone, Copy, Debug)]
@@ -36,31 +31,29 @@ pub struct ShareSettings {
 }
 
 impl ShareSettings {
-    /// Reads the settings from validated broker properties.
+    /// Reads the settings from the static configs.
     #[must_use]
-    pub fn new(properties: &BTreeMap<String, String>) -> Self {
-        let file = Properties::new(properties);
-        let has_factor = file.is_set(REPLICATION_FACTOR);
-        let factor = if has_factor { REPLICATION_FACTOR } else { GROUPS_REPLICATION_FACTOR };
-        let codec = file.short("share.coordinator.state.topic.compression.codec");
-        let prune_ms = file.number("share.coordinator.state.topic.prune.interval.ms");
+    pub fn new(config: &LiveConfig) -> Self {
+        let factor = "share.coordinator.state.topic.replication.factor";
+        let codec = config.short("share.coordinator.state.topic.compression.codec");
+        let prune_ms = config.number("share.coordinator.state.topic.prune.interval.ms");
         Self {
             core: Config {
-                updates_per_snapshot: file
+                updates_per_snapshot: config
                     .int("share.coordinator.snapshot.update.records.per.snapshot"),
-                cold_snapshot_interval_ms: file
+                cold_snapshot_interval_ms: config
                     .number("share.coordinator.cold.partition.snapshot.interval.ms"),
             },
             log: LogSettings {
-                commit_timeout_ms: file.number("share.coordinator.write.timeout.ms"),
-                load_buffer_bytes: file.size("share.coordinator.load.buffer.size"),
+                commit_timeout_ms: config.number("share.coordinator.write.timeout.ms"),
+                load_buffer_bytes: config.size("share.coordinator.load.buffer.size"),
                 codec: Codec::from_attributes(codec).unwrap_or(Codec::None),
             },
             prune_interval: Duration::from_millis(prune_ms.unsigned_abs()),
-            topic_partitions: file.int("share.coordinator.state.topic.num.partitions"),
-            topic_replication_factor: file.short(factor),
-            topic_min_isr: file.int("share.coordinator.state.topic.min.isr"),
-            topic_segment_bytes: file.int("share.coordinator.state.topic.segment.bytes"),
+            topic_partitions: config.int("share.coordinator.state.topic.num.partitions"),
+            topic_replication_factor: replication_factor(config, factor),
+            topic_min_isr: config.int("share.coordinator.state.topic.min.isr"),
+            topic_segment_bytes: config.int("share.coordinator.state.topic.segment.bytes"),
         }
     }
 }
@@ -71,12 +64,7 @@ mod tests {
 
     #[test]
     fn properties_override_kafka_defaults() {
-        let settings = |file: &[(&str, &str)]| {
-            let text = |text: &str| text.to_owned();
-            let file: BTreeMap<String, String> =
-                file.iter().map(|(name, value)| (text(name), text(value))).collect();
-            ShareSettings::new(&file)
-        };
+        let settings = |file: &[(&str, &str)]| ShareSettings::new(&LiveConfig::from_iter(file));
         let default = settings(&[]);
         assert_eq!(default.core, Config::default());
         assert_eq!((default.topic_partitions, default.topic_replication_factor), (50, 3));

@@ -54,13 +54,13 @@ pub fn share_coordinator_of(image: &Image, key: &ShareKey) -> Option<i32> {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeMap;
+    use barnabas_metadata::LiveConfig;
 
     use super::*;
 
     #[test]
     fn retention_is_disabled() {
-        let topic = definition(&ShareSettings::new(&BTreeMap::new()));
+        let topic = definition(&ShareSettings::new(&LiveConfig::default()));
         for name in ["retention.bytes", "retention.ms"] {
             let config = topic.configs.iter().find(|config| config.name == name);
             assert_eq!(config.and_then(|config| config.value.as_deref()), Some("-1"), "{name}");

@@ -1,18 +1,13 @@
 //! Configs of the transaction coordinator and its topic.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
+use barnabas_metadata::LiveConfig;
 use barnabas_records::Codec;
 use barnabas_transactions::Config;
 
 use crate::LogSettings;
-use crate::properties::Properties;
-
-/// Falls back to the factor of the offsets topic, which has the same default and which small
-/// clusters already lower.
-const REPLICATION_FACTOR: &str = "transaction.state.log.replication.factor";
-const GROUPS_REPLICATION_FACTOR: &str = "offsets.topic.replication.factor";
+use crate::replication_factor::replication_factor;
 
 /// Static broker configs for transactions and `__transaction_state`.
 #[derive(Clone, Copy, Debug)]
@@ -36,28 +31,26 @@ pub struct TransactionSettings {
 }
 
 impl TransactionSettings {
-    /// Reads the settings from validated broker properties.
+    /// Reads the settings from the static configs.
     #[must_use]
-    pub fn new(properties: &BTreeMap<String, String>, groups: LogSettings) -> Self {
-        let file = Properties::new(properties);
-        let has_factor = file.is_set(REPLICATION_FACTOR);
-        let factor = if has_factor { REPLICATION_FACTOR } else { GROUPS_REPLICATION_FACTOR };
-        let duration = |name| Duration::from_millis(file.number(name).unsigned_abs());
+    pub fn new(config: &LiveConfig, groups: LogSettings) -> Self {
+        let factor = "transaction.state.log.replication.factor";
+        let duration = |name| Duration::from_millis(config.number(name).unsigned_abs());
         Self {
             core: Config {
-                id_expiration_ms: file.number("transactional.id.expiration.ms"),
-                max_timeout_ms: file.int("transaction.max.timeout.ms"),
+                id_expiration_ms: config.number("transactional.id.expiration.ms"),
+                max_timeout_ms: config.int("transaction.max.timeout.ms"),
             },
             log: LogSettings {
-                load_buffer_bytes: file.size("transaction.state.log.load.buffer.size"),
+                load_buffer_bytes: config.size("transaction.state.log.load.buffer.size"),
                 // Apache Kafka never compresses these records.
                 codec: Codec::None,
                 ..groups
             },
-            topic_partitions: file.int("transaction.state.log.num.partitions"),
-            topic_replication_factor: file.short(factor),
-            topic_min_isr: file.int("transaction.state.log.min.isr"),
-            topic_segment_bytes: file.int("transaction.state.log.segment.bytes"),
+            topic_partitions: config.int("transaction.state.log.num.partitions"),
+            topic_replication_factor: replication_factor(config, factor),
+            topic_min_isr: config.int("transaction.state.log.min.isr"),
+            topic_segment_bytes: config.int("transaction.state.log.segment.bytes"),
             retry_backoff: duration("add.partitions.to.txn.retry.backoff.ms"),
             retry_max: duration("add.partitions.to.txn.retry.backoff.max.ms"),
         }
@@ -72,9 +65,7 @@ mod tests {
     #[test]
     fn properties_override_kafka_defaults() {
         let settings = |file: &[(&str, &str)]| {
-            let text = |text: &str| text.to_owned();
-            let file: BTreeMap<String, String> =
-                file.iter().map(|(name, value)| (text(name), text(value))).collect();
+            let file = LiveConfig::from_iter(file);
             TransactionSettings::new(&file, GroupSettings::new(&file).log)
         };
         let default = settings(&[]);

@@ -1,9 +1,8 @@
 //! Replication configuration.
 
-use std::collections::BTreeMap;
-
-use barnabas_metadata::config::{Layers, Value};
-use barnabas_metadata::image::{BrokerImage, ResourceConfigs};
+use barnabas_metadata::LiveConfig;
+use barnabas_metadata::image::BrokerImage;
+use barnabas_metadata::live::key;
 use barnabas_metadata::record::BrokerEndpoint;
 
 /// Lower bound of the follower silence timeout, in milliseconds. See
@@ -41,30 +40,30 @@ pub struct ReplicaSettings {
 }
 
 impl ReplicaSettings {
-    /// Reads the settings from validated properties. `listener` is the resolved inter-broker
+    /// Reads the settings from the static configs. `listener` is the resolved inter-broker
     /// listener, for which the dialer is configured.
     #[must_use]
-    pub fn new(properties: &BTreeMap<String, String>, listener: String) -> Self {
-        let none = ResourceConfigs::new();
-        let layers = Layers { broker: &none, default_broker: &none, file: properties };
-        let number = |name| match layers.value(name) {
-            Some(Value::Integer(number)) => number,
-            _ => 0,
-        };
-        let int = |name| i32::try_from(number(name)).unwrap_or(i32::MAX);
-        let explicit = |name| properties.contains_key(name).then(|| number(name).max(1));
+    pub fn new(config: &LiveConfig, listener: String) -> Self {
+        let explicit = |name| config.is_set(name).then(|| config.number(name).max(1));
         Self {
-            fetchers: usize::try_from(number("num.replica.fetchers")).unwrap_or(1).max(1),
-            fetch_max_bytes: int("replica.fetch.max.bytes"),
-            response_max_bytes: int("replica.fetch.response.max.bytes"),
-            fetch_min_bytes: int("replica.fetch.min.bytes"),
-            fetch_wait_max_ms: int("replica.fetch.wait.max.ms"),
-            backoff_ms: number("replica.fetch.backoff.ms"),
+            fetchers: Self::fetcher_count(config),
+            fetch_max_bytes: config.int("replica.fetch.max.bytes"),
+            response_max_bytes: config.int("replica.fetch.response.max.bytes"),
+            fetch_min_bytes: config.int("replica.fetch.min.bytes"),
+            fetch_wait_max_ms: config.int("replica.fetch.wait.max.ms"),
+            backoff_ms: config.number("replica.fetch.backoff.ms"),
             socket_timeout_ms: explicit("replica.socket.timeout.ms"),
-            rack_aware: properties.get("replica.selector.class").is_some_and(|c| c == RACK_AWARE),
-            stall_credit_max_ms: (3 * number("broker.session.timeout.ms")).max(STALL_CREDIT_MIN_MS),
+            rack_aware: config.text("replica.selector.class") == RACK_AWARE,
+            stall_credit_max_ms: (3 * config.number("broker.session.timeout.ms"))
+                .max(STALL_CREDIT_MIN_MS),
             listener,
         }
+    }
+
+    /// The effective `num.replica.fetchers`.
+    #[must_use]
+    pub fn fetcher_count(config: &LiveConfig) -> usize {
+        usize::try_from(config.get(&key::NUM_REPLICA_FETCHERS)).unwrap_or(1).max(1)
     }
 
     /// Time without a fetch, in milliseconds, after which a follower is considered stopped. Exceeds

@@ -1,35 +1,20 @@
 //! Effective settings of topics under one image.
 
-use std::collections::BTreeMap;
-
-use barnabas_metadata::Image;
-use barnabas_metadata::config::{Layers, TopicConfig, Value};
-use barnabas_metadata::image::{ConfigResource, ResourceConfigs};
+use barnabas_metadata::image::ConfigResource;
 use barnabas_metadata::restore::suspends_retention;
+use barnabas_metadata::{Image, LiveConfig};
 use barnabas_runtime::machine;
 
 use crate::Settings;
 
-/// Default of `producer.id.expiration.ms`.
-const PRODUCER_ID_EXPIRATION_MS: i64 = 86_400_000;
-
 pub(super) struct Resolver<'a> {
     image: &'a Image,
-    broker: ResourceConfigs,
-    default_broker: ResourceConfigs,
-    file: &'a BTreeMap<String, String>,
+    live: LiveConfig,
 }
 
 impl<'a> Resolver<'a> {
-    pub(super) fn new(image: &'a Image, node_id: i32, file: &'a BTreeMap<String, String>) -> Self {
-        let configs_for =
-            |resource| image.configs.get(&resource).map_or_else(BTreeMap::new, |c| (**c).clone());
-        Self {
-            image,
-            broker: configs_for(ConfigResource::broker(node_id)),
-            default_broker: configs_for(ConfigResource::default_broker()),
-            file,
-        }
+    pub(super) fn new(image: &'a Image, node_id: i32, config: &LiveConfig) -> Self {
+        Self { image, live: config.with_image(node_id, image) }
     }
 
     /// Whether a broker is registered, unfenced and not shutting down.
@@ -42,18 +27,10 @@ impl<'a> Resolver<'a> {
     }
 
     pub(super) fn resolve(&self, topic: &str) -> Settings {
-        let none = ResourceConfigs::new();
-        let overrides = self.image.configs.get(&ConfigResource::topic(topic));
-        let layers =
-            Layers { broker: &self.broker, default_broker: &self.default_broker, file: self.file };
-        let mut config = TopicConfig::resolve(overrides.map_or(&none, |configs| configs), layers);
+        let mut config = self.live.topic_of(self.image, topic);
         if suspends_retention(self.image) {
             (config.retention_ms, config.retention_bytes) = (-1, -1);
         }
-        let expiration = match layers.value("producer.id.expiration.ms") {
-            Some(Value::Integer(ms)) => ms,
-            _ => PRODUCER_ID_EXPIRATION_MS,
-        };
-        Settings::new(&config, expiration, machine::random())
+        Settings::new(&config, self.live.number("producer.id.expiration.ms"), machine::random())
     }
 }

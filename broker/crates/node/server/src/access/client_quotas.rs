@@ -4,7 +4,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use barnabas_metadata::config::Value;
 use barnabas_metadata::image::{QuotaEntity, QuotasImage};
 use barnabas_metadata::{Image, LiveConfig, quota};
 use barnabas_metrics::{QuotaUse, QuotaUses};
@@ -167,10 +166,7 @@ fn quota_use(reading: Reading<'_>) -> QuotaUse {
 
 /// Reads the quota window from the static configs with this prefix.
 fn window(configs: &LiveConfig, prefix: &str) -> Window {
-    let number = |name| match configs.layers().value(&format!("{prefix}.{name}")) {
-        Some(Value::Integer(number)) => u32::try_from(number).unwrap_or(u32::MAX),
-        _ => 1,
-    };
+    let number = |name| configs.int(&format!("{prefix}.{name}")).unsigned_abs();
     Window { samples: number("num"), sample: Duration::from_secs(number("size.seconds").into()) }
 }
 

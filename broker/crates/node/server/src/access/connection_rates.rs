@@ -2,7 +2,6 @@
 
 use std::net::IpAddr;
 
-use barnabas_metadata::config::Value;
 use barnabas_metadata::image::QuotasImage;
 use barnabas_metadata::{LiveConfig, quota};
 use barnabas_quotas::ConnectionRates;
@@ -12,13 +11,9 @@ const CONFIG: &str = "max.connection.creation.rate";
 /// Returns the configured limits.
 #[must_use]
 pub fn connection_rates(configs: &LiveConfig, quotas: &QuotasImage) -> ConnectionRates {
-    let unlimited = i64::from(i32::MAX);
-    let total = match configs.layers().value(CONFIG) {
-        Some(Value::Integer(rate)) if rate < unlimited => Some(rate as f64),
-        _ => None,
-    };
+    let rate = configs.int(CONFIG);
     let mut rates = ConnectionRates {
-        total,
+        total: (rate < i32::MAX).then_some(f64::from(rate)),
         by_listener: configs.by_listener(CONFIG),
         ..ConnectionRates::default()
     };

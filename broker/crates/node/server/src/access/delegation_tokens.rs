@@ -1,9 +1,10 @@
 //! Delegation token authentication (`DelegationTokenCache`).
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::HashMap;
 use std::sync::Mutex;
 
 use barnabas_controller::TokenPrincipal;
+use barnabas_metadata::LiveConfig;
 use barnabas_metadata::image::TokensImage;
 use barnabas_runtime::Unpoisoned;
 use barnabas_security::sasl::{DelegationKey, DelegationToken, ScramCredential, ScramMechanism};
@@ -20,11 +21,10 @@ pub struct DelegationTokens {
 }
 
 impl DelegationTokens {
-    /// Reads the secret key from the properties. Tokens are disabled without it.
+    /// Reads the secret key. Tokens are disabled without it.
     #[must_use]
-    pub fn new(properties: &BTreeMap<String, String>) -> Self {
-        let secret = properties.get("delegation.token.secret.key");
-        let key = secret.and_then(|secret| DelegationKey::new(secret));
+    pub fn new(config: &LiveConfig) -> Self {
+        let key = DelegationKey::new(&config.text("delegation.token.secret.key"));
         Self { key, credentials: Mutex::default() }
     }
 

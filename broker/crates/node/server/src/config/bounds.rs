@@ -1,11 +1,9 @@
-//! Per-request limits.
+//! Per-request limits and defaults.
 
-use std::collections::BTreeMap;
+use barnabas_metadata::LiveConfig;
+use barnabas_metadata::live::key;
 
-use barnabas_metadata::config::{Layers, Value};
-use barnabas_metadata::image::ResourceConfigs;
-
-/// Static configs that limit a single request.
+/// Static configs that apply to a single request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RequestBounds {
     /// `fetch.max.bytes`: the maximum size of a Fetch response.
@@ -14,26 +12,29 @@ pub struct RequestBounds {
     pub described_partitions_max: i32,
     /// `auto.create.topics.enable`.
     pub auto_create_topics: bool,
+    /// `num.partitions`.
+    pub default_partitions: usize,
+    /// The partitions of an automatically created topic; `None` leaves them to the controller.
+    pub auto_partitions: Option<i32>,
+    /// `default.replication.factor`, if it is set.
+    pub auto_replication_factor: Option<i16>,
     /// `telemetry.max.bytes`: the largest push of client metrics.
     pub telemetry_max_bytes: i32,
 }
 
 impl RequestBounds {
-    /// Reads the limits from already validated properties.
+    /// Reads the static configs.
     #[must_use]
-    pub fn new(properties: &BTreeMap<String, String>) -> Self {
-        let none = ResourceConfigs::new();
-        let layers = Layers { broker: &none, default_broker: &none, file: properties };
-        let number = |name| match layers.value(name) {
-            Some(Value::Integer(number)) => i32::try_from(number).unwrap_or(i32::MAX),
-            _ => i32::MAX,
-        };
+    pub fn new(config: &LiveConfig) -> Self {
+        let (partitions, factor) = ("num.partitions", "default.replication.factor");
         Self {
-            fetch_max_bytes: usize::try_from(number("fetch.max.bytes")).unwrap_or(usize::MAX),
-            described_partitions_max: number("max.request.partition.size.limit"),
-            auto_create_topics: layers.value("auto.create.topics.enable")
-                != Some(Value::Boolean(false)),
-            telemetry_max_bytes: number("telemetry.max.bytes"),
+            fetch_max_bytes: config.size("fetch.max.bytes"),
+            described_partitions_max: config.int("max.request.partition.size.limit"),
+            auto_create_topics: config.get(&key::AUTO_CREATE_TOPICS_ENABLE),
+            default_partitions: config.size(partitions),
+            auto_partitions: config.is_set(partitions).then(|| config.int(partitions)),
+            auto_replication_factor: config.is_set(factor).then(|| config.short(factor)),
+            telemetry_max_bytes: config.int("telemetry.max.bytes"),
         }
     }
 }

@@ -1,13 +1,12 @@
 //! A node's view of the cluster.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::AtomicI64;
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use barnabas_client::Peers;
-use barnabas_metadata::Image;
+use barnabas_metadata::{Image, LiveConfig};
 use barnabas_partitions::PartitionKey;
 use barnabas_runtime::Clock;
 use barnabas_runtime::network::Dialer;
@@ -35,7 +34,7 @@ pub struct ClusterState {
     /// The node id and cluster id.
     pub identity: Identity,
     /// Static configs: the properties file and its overrides.
-    pub properties: Arc<BTreeMap<String, String>>,
+    pub static_config: LiveConfig,
     /// Per-request limits.
     pub(crate) bounds: RequestBounds,
     /// The metadata of the cluster, as of the last record that this broker has seen committed.
@@ -61,12 +60,12 @@ pub struct ClusterState {
 impl ClusterState {
     pub(super) fn new(
         identity: Identity,
-        properties: Arc<BTreeMap<String, String>>,
+        static_config: LiveConfig,
         dialer: Arc<dyn Dialer>,
         clock: Arc<dyn Clock>,
     ) -> Self {
         Self {
-            bounds: RequestBounds::new(&properties),
+            bounds: RequestBounds::new(&static_config),
             image: Arc::default(),
             controller: ControllerHandle::default(),
             controller_dialer: Arc::clone(&dialer),
@@ -76,9 +75,14 @@ impl ClusterState {
             creations: AutoTopicCreator::new(clock),
             producer_ids: ProducerIds::default(),
             identity,
-            properties,
+            static_config,
             dialer,
         }
+    }
+
+    /// This node's effective configs under `image`.
+    pub(crate) fn config(&self, image: &Image) -> LiveConfig {
+        self.static_config.with_image(self.identity.node_id, image)
     }
 
     /// Whether an ongoing reassignment is adding a replica of the partition to `broker`.

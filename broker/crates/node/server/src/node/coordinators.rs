@@ -1,6 +1,5 @@
 //! A node's coordinators.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use barnabas_client::Peers;
@@ -8,6 +7,7 @@ use barnabas_coordinators::{
     GroupCoordinator, GroupSettings, Persister, ShareCoordinator, SharePartitions, ShareSettings,
     TransactionCoordinator, TransactionSettings,
 };
+use barnabas_metadata::LiveConfig;
 use barnabas_partitions::Partitions;
 use barnabas_partitions::follower::ReplicaSettings;
 
@@ -34,16 +34,16 @@ impl Coordinators {
     /// `peers` creates a connection pool for the given purpose.
     pub(super) fn new(
         node_id: i32,
-        properties: &BTreeMap<String, String>,
+        config: &LiveConfig,
         partitions: &Arc<Partitions>,
         peers: impl Fn(&str) -> Peers,
         replication: &ReplicaSettings,
     ) -> Self {
-        let settings = GroupSettings::new(properties);
-        let transaction_settings = TransactionSettings::new(properties, settings.log);
+        let settings = GroupSettings::new(config);
+        let transaction_settings = TransactionSettings::new(config, settings.log);
         let groups = GroupCoordinator::new(node_id, settings, Arc::clone(partitions));
         let groups = Arc::new(groups);
-        let share_settings = ShareSettings::new(properties);
+        let share_settings = ShareSettings::new(config);
         let share_states = ShareCoordinator::new(node_id, share_settings, Arc::clone(partitions));
         let share_states = Arc::new(share_states);
         let local = Arc::clone(&share_states);
@@ -51,7 +51,7 @@ impl Coordinators {
         let persister = Arc::new(persister);
         let share_partitions = SharePartitions::new(
             node_id,
-            properties,
+            config,
             Arc::clone(partitions),
             Arc::clone(&persister),
             peers("dead-letters"),

@@ -1,8 +1,5 @@
 //! A node's health and metrics for the HTTP listener.
 
-use std::sync::Arc;
-
-use barnabas_metadata::LiveConfig;
 use barnabas_metrics::LogState;
 use barnabas_partitions::{PartitionKey, Replica};
 use barnabas_runtime::Unpoisoned;
@@ -18,8 +15,7 @@ impl HttpServer for Node {
     fn metrics(&self) -> String {
         let image = self.cluster.image.load();
         let node_id = self.cluster.identity.node_id;
-        let live =
-            LiveConfig::new(Arc::clone(&self.cluster.properties)).with_image(node_id, &image);
+        let live = self.cluster.config(&image);
         let gauges = &self.monitoring.metrics.gauges;
         let count = |count: usize| i64::try_from(count).unwrap_or(i64::MAX);
         let min_isr = |topic: &str| live.topic_of(&image, topic).min_insync_replicas;

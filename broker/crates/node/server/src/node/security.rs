@@ -1,7 +1,8 @@
 //! A node's access control.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
+
+use barnabas_metadata::LiveConfig;
 
 use crate::access::{AllowAll, Authorizer, ClientQuotas, DelegationTokens, Quotas};
 use crate::audit::Audit;
@@ -27,13 +28,13 @@ pub struct Security {
 
 impl Security {
     /// Starts with an authorizer that allows everything, and without SASL or TLS.
-    pub(super) fn new(properties: &BTreeMap<String, String>, quotas: ClientQuotas) -> Self {
+    pub(super) fn new(config: &LiveConfig, quotas: ClientQuotas) -> Self {
         Self {
             authorizer: Arc::new(AllowAll),
             audit: Audit::default(),
             quotas: Arc::new(quotas),
             sasl: Arc::default(),
-            tokens: DelegationTokens::new(properties),
+            tokens: DelegationTokens::new(config),
             tls: Arc::default(),
         }
     }

@@ -10,10 +10,10 @@ mod quorum;
 pub(crate) mod records;
 mod standalone;
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use barnabas_metadata::LiveConfig;
 use barnabas_net::Limits;
 use barnabas_runtime::SystemClock;
 use barnabas_runtime::network::TcpDialer;
@@ -37,7 +37,7 @@ pub(crate) fn parts() -> NodeParts {
         identity: Identity { node_id: 1, cluster_id: "cluster".into() },
         clock: Arc::new(SystemClock::default()),
         limits: Limits::default(),
-        properties: properties(&[("delegation.token.secret.key", TOKEN_SECRET)]),
+        config: LiveConfig::from_iter(&[("delegation.token.secret.key", TOKEN_SECRET)]),
         dirs: Vec::new(),
         absent_dirs: Vec::new(),
         replica_lag_time_max_ms: 30_000,
@@ -45,10 +45,4 @@ pub(crate) fn parts() -> NodeParts {
         inter_broker_listener: "PLAINTEXT".to_owned(),
         dialer: Arc::new(TcpDialer),
     }
-}
-
-/// A properties file.
-pub(crate) fn properties(lines: &[(&str, &str)]) -> Arc<BTreeMap<String, String>> {
-    let owned = |(name, value): &(&str, &str)| ((*name).to_owned(), (*value).to_owned());
-    Arc::new(lines.iter().map(owned).collect())
 }

@@ -1,6 +1,5 @@
 //! One attempt to write a batch of dead letters.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use barnabas_metadata::config::{DeadLetterConfig, TopicConfig};
@@ -53,12 +52,8 @@ struct Target {
 }
 
 impl DeadLetterWriter {
-    pub(crate) fn new(brokers: Brokers, properties: &BTreeMap<String, String>) -> Self {
-        Self {
-            brokers,
-            configs: LiveConfig::new(Arc::new(properties.clone())),
-            writes: Semaphore::new(WRITES_MAX),
-        }
+    pub(crate) fn new(brokers: Brokers, configs: LiveConfig) -> Self {
+        Self { brokers, configs, writes: Semaphore::new(WRITES_MAX) }
     }
 
     /// Writes the first letters of the request with `acks=all`.

@@ -3,15 +3,14 @@
 mod allowance;
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
 use barnabas_controller::validate_topic_name;
+use barnabas_metadata::Image;
 use barnabas_metadata::config::{
     ConfigDef, DescribedConfig, Layers, describe_broker, describe_client_metrics,
     describe_default_broker, describe_group, describe_topic,
 };
 use barnabas_metadata::image::{ConfigResource, ConfigResourceType, ResourceConfigs};
-use barnabas_metadata::{Image, LiveConfig};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::describe_configs::{
     DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResourceResult,
@@ -34,8 +33,7 @@ pub(crate) async fn handle(
     request: DescribeConfigsRequest,
 ) -> DescribeConfigsResponse {
     let image = cluster.image.load_full();
-    let live = LiveConfig::new(Arc::clone(&cluster.properties));
-    let live = live.with_image(cluster.identity.node_id, &image);
+    let live = cluster.config(&image);
     let options = DescribeOptions {
         synonyms: request.include_synonyms,
         documentation: request.include_documentation,

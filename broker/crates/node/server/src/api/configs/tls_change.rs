@@ -1,9 +1,6 @@
 //! Validates a change of this node's `ssl.*` configs before the controller stores it
 //! (`ConfigAdminManager.validateBrokerConfigChange`). Only this node can read its files.
 
-use std::sync::Arc;
-
-use barnabas_metadata::LiveConfig;
 use barnabas_metadata::config::{self, AlterOp, Scope, split_listener_prefix};
 use barnabas_metadata::image::{ConfigResourceType, ResourceConfigs};
 use barnabas_net::ListenerRole;
@@ -88,8 +85,7 @@ fn validate(
     change: &ConfigChange<'_>,
 ) -> Result<(), String> {
     let image = cluster.image.load_full();
-    let live = LiveConfig::new(Arc::clone(&cluster.properties));
-    let live = live.with_image(cluster.identity.node_id, &image);
+    let live = cluster.config(&image);
     let before = live.layers().broker;
     let Some(after) = apply(before, change) else { return Ok(()) };
     for &(name, op, value) in &change.edits {

@@ -66,8 +66,7 @@ fn partitions(cluster: &ClusterState, topic: &CreatableTopic) -> usize {
     if !topic.assignments.is_empty() {
         return topic.assignments.len();
     }
-    let default = || cluster.properties.get("num.partitions")?.trim().parse().ok();
-    usize::try_from(topic.num_partitions).ok().or_else(default).unwrap_or(1)
+    usize::try_from(topic.num_partitions).unwrap_or(cluster.bounds.default_partitions)
 }
 
 /// Hides configs and applied defaults from clients without `DescribeConfigs` (KIP-525).

@@ -54,9 +54,9 @@ async fn consume(client: &mut Client, partition: i32, mut offset: i64) -> Vec<(i
 
 fn start_cleaner(server: &Server) {
     let partitions = &server.node.replicas.partitions;
-    let live = barnabas_metadata::LiveConfig::new(Arc::clone(&server.node.cluster.properties));
+    let live = &server.node.cluster.static_config;
     let settings =
-        CleanerSettings { backoff: Duration::from_millis(5), ..CleanerSettings::new(&live) };
+        CleanerSettings { backoff: Duration::from_millis(5), ..CleanerSettings::new(live) };
     partitions.cleaner.set(settings, server.clock.monotonic_ms());
     tokio::spawn(clean_logs(Arc::clone(partitions)));
 }

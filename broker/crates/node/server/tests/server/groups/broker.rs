@@ -18,7 +18,7 @@ use barnabas_storage::disk::CrashKind;
 use barnabas_storage::{Disk, SimDisk};
 use barnabas_wire::{Decoder, Message, Request, ResponseHeader, Uuid, encode_request};
 
-use crate::support::{Member, Quorum, connection, parts, properties, records};
+use crate::support::{Member, Quorum, connection, parts, records};
 
 pub(super) const NODE: i32 = 1;
 pub(super) const OTHER_NODE: i32 = 2;
@@ -183,7 +183,7 @@ fn node_parts(disk: &SimDisk) -> NodeParts {
     disk.create_dir(path).expect("directory should be created");
     let dir =
         LogDir::open(Arc::new(disk.clone()), path, DIR_ID, 1).expect("log directory should open");
-    NodeParts { properties: properties(&SETTINGS), dirs: vec![Arc::new(dir)], ..parts() }
+    NodeParts { config: SETTINGS.iter().collect(), dirs: vec![Arc::new(dir)], ..parts() }
 }
 
 fn register(broker_id: i32) -> MetadataRecord {

@@ -26,7 +26,7 @@ use tempfile::TempDir;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
-use crate::support::{Member, Quorum, listen, parts, properties, records};
+use crate::support::{Member, Quorum, listen, parts, records};
 
 pub(super) const TOPIC: &str = "topic";
 pub(super) const TOPIC_ID: Uuid = Uuid([9; 16]);
@@ -204,7 +204,7 @@ impl RunningNode {
         let log_dir = LogDir::open(Arc::new(RealDisk), dir, dir_id, 1).unwrap();
         let node = Node::new(NodeParts {
             identity: Identity { node_id: id, cluster_id: "cluster".into() },
-            properties: properties(settings),
+            config: settings.iter().collect(),
             dirs: vec![Arc::new(log_dir)],
             ..parts()
         });

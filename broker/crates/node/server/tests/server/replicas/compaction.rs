@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use barnabas_metadata::LiveConfig;
 use barnabas_partitions::{AppendSource, CleanerSettings, clean_logs};
 use barnabas_records::{
     BatchBuilder, BatchOptions, Batches, ControlType, EncodedBatch, EndTxnMarker, ProducerFields,
@@ -21,9 +20,9 @@ const COMPACTED: [(&str, &str); 3] = [
 
 fn start_cleaner(cluster: &Cluster, id: i32) {
     let node = cluster.node(id);
-    let live = LiveConfig::new(Arc::clone(&node.cluster.properties));
+    let live = &node.cluster.static_config;
     let settings =
-        CleanerSettings { backoff: Duration::from_millis(5), ..CleanerSettings::new(&live) };
+        CleanerSettings { backoff: Duration::from_millis(5), ..CleanerSettings::new(live) };
     node.replicas.partitions.cleaner.set(settings, node.clock.monotonic_ms());
     tokio::spawn(clean_logs(Arc::clone(&node.replicas.partitions)));
 }

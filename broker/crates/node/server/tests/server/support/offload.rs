@@ -15,7 +15,7 @@ use barnabas_tiering::RemoteSegment;
 use bytes::Bytes;
 use tokio::sync::watch;
 
-use super::{TIMEOUT, properties};
+use super::TIMEOUT;
 
 /// How the store responds to reads of records.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -52,7 +52,7 @@ impl Offloader {
         let bucket = ClusterBucket::new("cluster".into(), objects, None, Arc::clone(&node.clock));
         let bucket = Arc::new(bucket.unwrap());
         bucket.claim(&node.cluster.image.load_full(), partitions.dirs()).await.unwrap();
-        let live = LiveConfig::new(properties(configs));
+        let live = LiveConfig::from_iter(configs);
         barnabas_remote_reads::start(partitions, Arc::clone(&bucket), cache_bytes, &live).unwrap();
         Self { bucket, store, node: Arc::clone(node) }
     }

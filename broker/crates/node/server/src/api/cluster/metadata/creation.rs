@@ -54,10 +54,7 @@ pub(super) async fn create_missing(
         .collect();
     // A topic over the quota is reported as unknown, and the client retries.
     let mut mutations = Mutations::new(ctx, 0);
-    topics.retain(|topic| {
-        let partitions = usize::try_from(topic.num_partitions).unwrap_or(1);
-        mutations.charge(&topic.name, partitions).is_ok()
-    });
+    topics.retain(|topic| mutations.charge(&topic.name, cluster.bounds.default_partitions).is_ok());
     topics.extend(offsets_topic);
     let refund = mutations.into_refund_callback();
     cluster
@@ -85,13 +82,10 @@ fn may_create(ctx: &RequestContext, topic: &str) -> bool {
 
 /// Uses this broker's static defaults, falling back to the controller's.
 fn creatable(cluster: &ClusterState, name: &str) -> CreatableTopic {
-    let static_config = |config: &str| cluster.properties.get(config);
-    let partitions = static_config("num.partitions").and_then(|count| count.parse().ok());
-    let replicas = static_config("default.replication.factor").and_then(|count| count.parse().ok());
     CreatableTopic {
         name: name.to_owned(),
-        num_partitions: partitions.unwrap_or(DEFAULT.into()),
-        replication_factor: replicas.unwrap_or(DEFAULT),
+        num_partitions: cluster.bounds.auto_partitions.unwrap_or(DEFAULT.into()),
+        replication_factor: cluster.bounds.auto_replication_factor.unwrap_or(DEFAULT),
         ..CreatableTopic::default()
     }
 }

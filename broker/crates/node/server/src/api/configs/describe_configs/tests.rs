@@ -1,5 +1,7 @@
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
+use barnabas_metadata::LiveConfig;
 use barnabas_metadata::image::Provenance;
 use barnabas_metadata::record::{ConfigRecord, TopicRecord};
 use barnabas_wire::Uuid;
