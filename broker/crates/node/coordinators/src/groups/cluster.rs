@@ -69,6 +69,7 @@ pub(super) struct CurrentCluster(Arc<RwLock<Arc<View>>>);
 /// A metadata image with its topics version.
 #[derive(Debug)]
 struct View {
+    node_id: i32,
     image: Arc<Image>,
     topics_version: i64,
     bounds: ConfigBounds,
@@ -93,8 +94,8 @@ impl ConfigBounds {
 
 impl CurrentCluster {
     /// A cluster without topics.
-    pub(super) fn new(bounds: ConfigBounds) -> Self {
-        let view = View { image: Arc::default(), topics_version: 0, bounds };
+    pub(super) fn new(node_id: i32, bounds: ConfigBounds) -> Self {
+        let view = View { node_id, image: Arc::default(), topics_version: 0, bounds };
         Self(Arc::new(RwLock::new(Arc::new(view))))
     }
 
@@ -110,6 +111,7 @@ impl CurrentCluster {
         let has_changed =
             changes.topics.keys().any(|id| count(&view.image, id) != count(image, id));
         *view = Arc::new(View {
+            node_id: view.node_id,
             image: Arc::clone(image),
             topics_version: view.topics_version + i64::from(has_changed),
             bounds: view.bounds.clone(),
@@ -131,11 +133,16 @@ impl Cluster for View {
     }
 
     fn group_config(&self, group: &str, name: &str) -> Option<i32> {
-        let set = |resource, name: &str| self.image.configs.value(&resource, name)?.parse().ok();
-        let group_override: Option<i32> = set(ConfigResource::group(group), name);
-        let cluster_default = || set(ConfigResource::default_broker(), &format!("group.{name}"));
+        let set =
+            |resource, name: &str| self.image.configs.value(&resource, name)?.parse::<i32>().ok();
+        let group_override = set(ConfigResource::group(group), name);
+        let broker_default = || {
+            let name = format!("group.{name}");
+            set(ConfigResource::broker(self.node_id), &name)
+                .or_else(|| set(ConfigResource::default_broker(), &name))
+        };
         let (min, max) = self.bounds.0.get(name).copied().unwrap_or((i32::MIN, i32::MAX));
-        group_override.map(|value| value.clamp(min, max.max(min))).or_else(cluster_default)
+        group_override.map(|value| value.clamp(min, max.max(min))).or_else(broker_default)
     }
 
     fn group_config_text(&self, group: &str, name: &str) -> Option<&str> {
@@ -193,7 +200,7 @@ mod tests {
     }
 
     fn start() -> (CurrentCluster, Arc<Image>) {
-        (CurrentCluster::new(ConfigBounds::new(&LiveConfig::default())), Arc::default())
+        (CurrentCluster::new(1, ConfigBounds::new(&LiveConfig::default())), Arc::default())
     }
 
     #[test]
@@ -213,6 +220,22 @@ mod tests {
         assert_eq!(elected.topics_version(), created.topics_version());
         let extended = publish(&current, &mut image, vec![partition(1)]);
         assert!(extended.topics_version() > created.topics_version());
+    }
+
+    #[test]
+    fn own_broker_config_overrides_cluster_default() {
+        let (current, mut image) = start();
+        let name = "consumer.assignment.interval.ms";
+        for (broker, value, expected) in [("", "10", 10), ("2", "20", 10), ("1", "30", 30)] {
+            let config = ConfigRecord {
+                resource_type: 4,
+                resource_name: broker.to_owned(),
+                name: format!("group.{name}"),
+                value: Some(value.to_owned()),
+            };
+            let cluster = publish(&current, &mut image, vec![config.into()]);
+            assert_eq!(cluster.group_config("g", name), Some(expected), "{broker}");
+        }
     }
 
     #[test]
