@@ -224,6 +224,14 @@ fn bitnami_credentials_become_login_modules_and_scram_users() {
 }
 
 #[test]
+fn bitnami_login_applies_to_implicit_inter_broker_listener() {
+    let variables = bitnami_node(&format!("{BITNAMI_SASL} KAFKA_CFG_INTER_BROKER_LISTENER_NAME="));
+    let config = config(&variables).unwrap();
+    assert_eq!(config.inter_broker_listener_name, "SASL_PLAINTEXT");
+    assert!(matches!(&config.sasl.to_brokers, Some(Credentials::Fixed(it)) if it.user == "node"));
+}
+
+#[test]
 fn incomplete_bitnami_security_settings_fail_closed() {
     let sasl = |extra: &str| bitnami_node(&format!("{BITNAMI_SASL} {extra}"));
     let map = "KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP";

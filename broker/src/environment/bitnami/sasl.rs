@@ -5,7 +5,7 @@
 
 use barnabas_metadata::record::MetadataRecord;
 use barnabas_security::sasl::Mechanism;
-use barnabas_server::config::{Settings, SettingsError};
+use barnabas_server::config::{Settings, SettingsError, inter_broker_listener};
 
 use super::{Bitnami, Listener, PROTOCOL_MAP, controller_names, mounted};
 use crate::environment::set_default;
@@ -152,11 +152,6 @@ impl Bitnami<'_> {
         let name = self.text(login.user).unwrap_or(login.default_user);
         Some(User { name, password: self.text(login.password)? })
     }
-}
-
-fn inter_broker_listener(settings: &Settings) -> Result<&str, SettingsError> {
-    let by_protocol = settings.text("security.inter.broker.protocol")?;
-    Ok(settings.text("inter.broker.listener.name")?.or(by_protocol).unwrap_or_default())
 }
 
 /// Parses a mechanism list. Skips unknown names, which config validation reports later.

@@ -28,7 +28,7 @@ pub use broker::{BrokerConfig, Quorum};
 pub use bucket::{BucketConfig, RestoreConfig};
 pub use error::{Origin, SettingsError};
 pub use http_api::HttpApiConfig;
-pub use listener::{AdvertisedListener, Listener};
+pub use listener::{AdvertisedListener, Listener, inter_broker_listener};
 pub use rest_proxy::RestProxyConfig;
 pub use roles::Roles;
 pub use sasl::{SaslConfig, SaslListener, TokenValidation};

@@ -63,11 +63,7 @@ impl Listener {
 
 impl Listeners {
     pub(super) fn new(settings: &Settings, roles: Roles) -> Result<Self, SettingsError> {
-        let controller_names: Vec<String> = settings
-            .list("controller.listener.names")?
-            .iter()
-            .map(|name| name.to_ascii_uppercase())
-            .collect();
+        let controller_names = controller_names(settings)?;
         let mut listeners = listeners(settings, &controller_names)?;
         check_roles(&listeners, &controller_names, roles)?;
         let protocols = set_protocols(settings, &mut listeners, &controller_names)?;
@@ -82,6 +78,21 @@ impl Listeners {
         }
         Ok(Self { listeners, advertised, controllers, controller_names, inter_broker, protocols })
     }
+}
+
+/// Resolves the inter-broker listener's name, for settings that still lack its credentials.
+///
+/// # Errors
+///
+/// Fails if the roles or listeners are invalid.
+pub fn inter_broker_listener(settings: &Settings) -> Result<String, SettingsError> {
+    let listeners = listeners(settings, &controller_names(settings)?)?;
+    inter_broker(settings, &advertised(settings, &listeners)?.0, Roles::new(settings)?)
+}
+
+fn controller_names(settings: &Settings) -> Result<Vec<String>, SettingsError> {
+    let names = settings.list("controller.listener.names")?;
+    Ok(names.iter().map(|name| name.to_ascii_uppercase()).collect())
 }
 
 fn listeners(
