@@ -1,6 +1,7 @@
 //! Connects the network layer to the request handlers.
 
 use std::fmt::Display;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use barnabas_net::{
@@ -41,6 +42,7 @@ impl Service for Apis {
             authentication: Authentication::new(&self.node, &connection).filter(|_| is_remote),
             accepts_envelopes: is_remote && self.node.http_apis.accepts_envelopes(&connection),
             delegation: OnceLock::new(),
+            sequence: RequestSequence::default(),
             principal: connection.principal.clone(),
             connection: Arc::new(connection),
         })
@@ -69,6 +71,7 @@ struct ClientSession {
     /// Whether brokers may act for their HTTP clients on this connection.
     accepts_envelopes: bool,
     delegation: OnceLock<Delegation>,
+    sequence: RequestSequence,
 }
 
 impl ClientSession {
@@ -115,7 +118,7 @@ impl Session for ClientSession {
     fn order(&self, frame: &[u8]) -> RequestOrder {
         // A waiting frame is outside `queued.max.request.bytes`, so its size is limited.
         let key = queries::key_of(frame).filter(|_| frame.len() <= queries::QUERY_MAX_BYTES);
-        key.map_or(RequestOrder::Concurrent, |key| order(key, self.connection.role))
+        key.map_or(RequestOrder::Concurrent, |key| self.sequence.order(key, self.connection.role))
     }
 
     fn outlives_connection(&self, frame: &[u8]) -> bool {
@@ -130,16 +133,45 @@ impl Session for ClientSession {
     }
 }
 
-fn order(key: ApiKey, role: ListenerRole) -> RequestOrder {
-    if queries::is_read_only(key) {
-        // A response must not be staler than its predecessor: if a later Metadata response lacks a
-        // new topic, librdkafka considers it deleted and drops its records.
-        RequestOrder::AfterEarlier
-    } else if key.is_forwardable() && role == ListenerRole::Broker {
-        // These change metadata. On a controller listener, a connection serves a whole broker.
-        RequestOrder::Exclusive
-    } else {
-        RequestOrder::Concurrent
+/// Orders the requests of one connection.
+#[derive(Debug, Default)]
+struct RequestSequence {
+    /// Whether a TxnOffsetCommit arrived after the last OffsetCommit.
+    has_txn_offsets: AtomicBool,
+}
+
+impl RequestSequence {
+    /// Must be called once for each request, in arrival order.
+    fn order(&self, key: ApiKey, role: ListenerRole) -> RequestOrder {
+        if queries::is_read_only(key) {
+            // A response must not be staler than its predecessor: if a later Metadata response
+            // lacks a new topic, librdkafka considers it deleted and drops its records.
+            return RequestOrder::AfterEarlier;
+        }
+        let is_exclusive = match key {
+            // These act after waiting, or must follow writes that wait for verification.
+            ApiKey::AlterReplicaLogDirs
+            | ApiKey::AlterShareGroupOffsets
+            | ApiKey::DeleteGroups
+            | ApiKey::DeleteRecords
+            | ApiKey::DeleteShareGroupOffsets
+            | ApiKey::EndTxn
+            | ApiKey::OffsetDelete => true,
+            // Offsets that wait for verification would replace those of a later plain commit.
+            ApiKey::TxnOffsetCommit => {
+                self.has_txn_offsets.store(true, Ordering::Relaxed);
+                false
+            }
+            ApiKey::OffsetCommit => self.has_txn_offsets.swap(false, Ordering::Relaxed),
+            // Nodes send these to controllers on shared connections, which must not block.
+            ApiKey::AddRaftVoter
+            | ApiKey::AllocateProducerIds
+            | ApiKey::CreateTopics
+            | ApiKey::RemoveRaftVoter => role == ListenerRole::Broker,
+            // Forwardable requests change metadata.
+            _ => key.is_forwardable(),
+        };
+        if is_exclusive { RequestOrder::Exclusive } else { RequestOrder::Concurrent }
     }
 }
 
@@ -165,16 +197,30 @@ mod tests {
     use super::*;
 
     #[test]
-    fn serializes_metadata_changes_of_clients() {
+    fn serializes_requests_that_could_be_reordered() {
         for (key, role, expected) in [
             (ApiKey::CreateTopics, ListenerRole::Broker, RequestOrder::Exclusive),
             (ApiKey::CreatePartitions, ListenerRole::Broker, RequestOrder::Exclusive),
             (ApiKey::DescribeQuorum, ListenerRole::Broker, RequestOrder::AfterEarlier),
             (ApiKey::Produce, ListenerRole::Broker, RequestOrder::Concurrent),
             (ApiKey::CreateTopics, ListenerRole::Controller, RequestOrder::Concurrent),
+            (ApiKey::Envelope, ListenerRole::Controller, RequestOrder::Concurrent),
+            (ApiKey::DeleteTopics, ListenerRole::Controller, RequestOrder::Exclusive),
+            (ApiKey::DeleteGroups, ListenerRole::Broker, RequestOrder::Exclusive),
+            (ApiKey::DeleteRecords, ListenerRole::Broker, RequestOrder::Exclusive),
+            (ApiKey::EndTxn, ListenerRole::Broker, RequestOrder::Exclusive),
         ] {
-            assert_eq!(order(key, role), expected, "{key}");
+            assert_eq!(RequestSequence::default().order(key, role), expected, "{key}");
         }
+    }
+
+    #[test]
+    fn commit_waits_only_after_transactional_commit() {
+        use ApiKey::{OffsetCommit, Produce, TxnOffsetCommit};
+        let sequence = RequestSequence::default();
+        let waits = [OffsetCommit, TxnOffsetCommit, Produce, OffsetCommit, OffsetCommit]
+            .map(|key| sequence.order(key, ListenerRole::Broker) == RequestOrder::Exclusive);
+        assert_eq!(waits, [false, false, false, true, false]);
     }
 
     #[test]

@@ -13,7 +13,7 @@ use barnabas_wire::api::offset_for_leader_epoch::{
     OffsetForLeaderEpochRequest, OffsetForLeaderPartition, OffsetForLeaderTopic,
 };
 
-use super::server::{Client, Server, TOPIC, batch, fetch};
+use super::server::{Client, Server, TOPIC, batch, fetch, produce};
 
 async fn filled(configs: &[(&str, &str)]) -> (Server, Client, i64) {
     let server = Server::start(1, configs).await;
@@ -120,6 +120,18 @@ async fn large_delete_records_response_keeps_request_order() {
         unknown => (unknown, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, -1),
     });
     assert!(results.eq(expected));
+}
+
+#[tokio::test]
+async fn deletion_spares_records_pipelined_after_it() {
+    let (_server, mut client, start) = filled(&[]).await;
+    let partition = DeleteRecordsPartition { partition_index: 0, offset: -1 };
+    let topics = vec![DeleteRecordsTopic { name: TOPIC.into(), partitions: vec![partition] }];
+    let later = produce(0, batch(BatchOptions::default(), start, &[b"later"]));
+    let id = client.send(2, &DeleteRecordsRequest { topics, timeout_ms: 10_000 }).await;
+    client.send(9, &later).await;
+    let response = client.receive::<DeleteRecordsRequest>(2, id).await;
+    assert_eq!(response.topics[0].partitions[0].low_watermark, 20);
 }
 
 #[tokio::test]
