@@ -74,7 +74,7 @@ impl DeadLetterWriter {
         }
         let _permit = self.writes.acquire().await;
         let contents = if config.copies_records {
-            source::read(source, letters, &access.reader(), partitions).await.map_err(unreadable)?
+            source::read(source, letters, &access.reader(), access.cpu(), partitions).await?
         } else {
             vec![Some(Content::default()); letters.len()]
         };
