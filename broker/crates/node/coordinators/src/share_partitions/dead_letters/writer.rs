@@ -1,6 +1,5 @@
 //! One attempt to write a batch of dead letters.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use barnabas_metadata::config::{DeadLetterConfig, TopicConfig};
@@ -53,12 +52,8 @@ struct Target {
 }
 
 impl DeadLetterWriter {
-    pub(crate) fn new(brokers: Brokers, properties: &BTreeMap<String, String>) -> Self {
-        Self {
-            brokers,
-            configs: LiveConfig::new(Arc::new(properties.clone())),
-            writes: Semaphore::new(WRITES_MAX),
-        }
+    pub(crate) fn new(brokers: Brokers, configs: LiveConfig) -> Self {
+        Self { brokers, configs, writes: Semaphore::new(WRITES_MAX) }
     }
 
     /// Writes the first letters of the request with `acks=all`.
@@ -79,7 +74,7 @@ impl DeadLetterWriter {
         }
         let _permit = self.writes.acquire().await;
         let contents = if config.copies_records {
-            source::read(source, letters, &access.reader(), partitions).await.map_err(unreadable)?
+            source::read(source, letters, &access.reader(), access.cpu(), partitions).await?
         } else {
             vec![Some(Content::default()); letters.len()]
         };
