@@ -153,4 +153,5 @@ fn assert_feature_levels(broker: &Broker) {
     let level =
         |name: &str| features.iter().find(|it| it.name == name).map(|it| it.max_version_level);
     assert_eq!(["metadata.version", "share.version"].map(level), [Some(30), Some(1)]);
+    assert_eq!(level("barnabas.format.version"), None);
 }

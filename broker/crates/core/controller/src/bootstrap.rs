@@ -1,5 +1,6 @@
 //! The first records of a cluster.
 
+use barnabas_metadata::FormatVersion;
 use barnabas_metadata::feature::{FEATURES, METADATA_VERSION, MetadataVersion};
 use barnabas_metadata::record::{
     AbortTransactionRecord, BeginTransactionRecord, ConfigRecord, EndTransactionRecord,
@@ -13,7 +14,8 @@ use crate::feature::ELR_VERSION;
 const TRANSACTION_NAME: &str = "Bootstrap records";
 
 /// The records that `format` writes to `bootstrap.checkpoint`: metadata.version, then the other
-/// features in name order at their default levels. Never includes kraft.version.
+/// features in name order at their default levels, then the format version. Never includes
+/// kraft.version.
 #[must_use]
 pub fn bootstrap_records(version: MetadataVersion) -> Vec<MetadataRecord> {
     let features = FEATURES.iter().map(|feature| (feature.name, feature.default_level(version)));
@@ -23,6 +25,7 @@ pub fn bootstrap_records(version: MetadataVersion) -> Vec<MetadataRecord> {
         .map(|(name, feature_level)| {
             FeatureLevelRecord { name: name.to_owned(), feature_level }.into()
         })
+        .chain([FormatVersion::initial(version).record()])
         .collect()
 }
 

@@ -1,5 +1,6 @@
 //! Controller activation and request dispatch.
 
+use barnabas_metadata::FormatVersion;
 use barnabas_metadata::record::MetadataRecord;
 
 use crate::configs::UNCLEAN;
@@ -8,7 +9,8 @@ use crate::{Controller, ControllerResult, Request, Response};
 
 impl Controller {
     /// Returns the first records of a newly active controller: the bootstrap records if the log has
-    /// none, or else the partition changes that the previous controller left unfinished.
+    /// none, or else the partition changes that the previous controller left unfinished. Also
+    /// stores the format version if the log lacks it, before new registrations hide its origin.
     ///
     /// # Errors
     ///
@@ -19,6 +21,11 @@ impl Controller {
             records = self.repair();
         }
         self.apply(&records)?;
+        if FormatVersion::stored(&self.state).is_none() {
+            let format = [self.state.format_version().record()];
+            self.apply(&format)?;
+            records.extend(format);
+        }
         Ok(records)
     }
 

@@ -249,6 +249,7 @@ pub(crate) fn registration(id: i32, incarnation: u8) -> BrokerRegistrationReques
             feature("share.version", 2),
             feature("streams.version", 1),
             feature("transaction.version", 2),
+            feature("barnabas.format.version", 1),
         ],
         rack: Some(format!("rack-{id}")),
         is_migrating_zk_broker: false,
@@ -276,7 +277,7 @@ fn writes_bootstrap_records_once_in_a_transaction() {
 
 #[test]
 fn bootstrap_uses_transaction_only_if_supported() {
-    for (name, count) in [("3.3-IV3", 1), ("3.6-IV0", 1), ("3.6-IV1", 3)] {
+    for (name, count) in [("3.3-IV3", 2), ("3.6-IV0", 2), ("3.6-IV1", 4)] {
         let bootstrap = bootstrap_records(MetadataVersion::from_name(name).unwrap());
         let config = ControllerConfig { bootstrap, ..ControllerConfig::default() };
         let mut controller = Controller::new(config, Default::default(), 1, 0, None);

@@ -4,12 +4,14 @@
 
 pub mod config;
 pub mod feature;
+mod format;
 pub mod image;
 pub mod live;
 pub mod quota;
 pub mod record;
 pub mod restore;
 
+pub use format::{FormatVersion, NodeSoftware};
 pub use image::Image;
 pub use live::LiveConfig;
 pub use record::MetadataRecord;

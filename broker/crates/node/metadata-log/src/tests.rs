@@ -40,6 +40,7 @@ fn registration(incarnation: u8) -> Request {
             .iter()
             .map(|supported| feature(supported.name, supported.min_level, supported.max_level)),
     );
+    features.push(feature("barnabas.format.version", 0, 1));
     Request::BrokerRegistration(BrokerRegistrationRequest {
         broker_id: 1,
         cluster_id: "cluster".into(),

@@ -5,6 +5,7 @@ use barnabas_metadata::record::{
     BrokerEndpoint, BrokerFeature, ControllerEndpoint, ControllerFeature, RegisterBrokerRecord,
     RegisterControllerRecord,
 };
+use barnabas_metadata::{FormatVersion, NodeSoftware};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::broker_registration::{
     BrokerRegistrationRequest, BrokerRegistrationResponse,
@@ -75,6 +76,12 @@ impl Controller {
             );
             return ControllerResult::new(Vec::new(), response);
         }
+        let software = NodeSoftware::of(request.features.iter().map(|it| &it.name));
+        if let Err(error) = self.check_format(software) {
+            response.error_code = error.code;
+            response.error_message = Some(error.message);
+            return ControllerResult::new(Vec::new(), response);
+        }
         let end_points = request.listeners.iter().map(|listener| ControllerEndpoint {
             name: listener.name.clone(),
             host: listener.host.clone(),
@@ -126,7 +133,19 @@ impl Controller {
             return reject(ErrorCode::BROKER_ID_NOT_REGISTERED, message);
         }
         self.check_log_dirs(request)?;
-        self.check_features(request)
+        self.check_features(request)?;
+        self.check_format(NodeSoftware::of(request.features.iter().map(|it| &it.name)))
+    }
+
+    /// Rejects releases that cannot read the formats in use.
+    fn check_format(&self, software: NodeSoftware) -> Result<(), ApiError> {
+        let format = self.state.format_version();
+        if software == NodeSoftware::EarlyBarnabas && format > FormatVersion::V0_3 {
+            let (name, level) = (FormatVersion::FEATURE, format.level());
+            let message = format!("{name} is finalized at {level}: run Barnabas 0.4.0 or later");
+            return Err(ApiError::new(ErrorCode::UNSUPPORTED_VERSION, message));
+        }
+        Ok(())
     }
 
     fn check_log_dirs(&self, request: &BrokerRegistrationRequest) -> Result<(), ApiError> {

@@ -1,3 +1,5 @@
+mod format;
+
 use barnabas_metadata::feature::{KRAFT_VERSION, METADATA_VERSION};
 use barnabas_metadata::image::ConfigResource;
 use barnabas_wire::ErrorCode;

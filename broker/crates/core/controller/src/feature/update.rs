@@ -7,6 +7,7 @@ use barnabas_metadata::feature::{
 };
 use barnabas_metadata::image::{ConfigResource, ConfigResourceType};
 use barnabas_metadata::record::{ClearElrRecord, ConfigRecord, FeatureLevelRecord, MetadataRecord};
+use barnabas_metadata::{FormatVersion, NodeSoftware};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::update_features::{
     FeatureUpdateKey, UpdatableFeatureResult, UpdateFeaturesRequest, UpdateFeaturesResponse,
@@ -80,6 +81,9 @@ impl Controller {
                 self.check_update(update, version).map_err(|reason| invalid(update, &reason))?;
             if changed && update.feature == KRAFT_VERSION {
                 kraft_version = Some(update.max_version_level);
+            } else if changed && update.feature == FormatVersion::FEATURE {
+                let format = FormatVersion::from_level(update.max_version_level);
+                records.extend(format.map(FormatVersion::record));
             } else if changed {
                 let (name, feature_level) = (update.feature.clone(), update.max_version_level);
                 records.push(FeatureLevelRecord { name, feature_level }.into());
@@ -117,12 +121,16 @@ impl Controller {
         let upgrade_type = upgrade_type(update).ok_or("the upgrade type is unknown")?;
         let current = match name {
             KRAFT_VERSION => self.config.quorum.kraft_version,
+            FormatVersion::FEATURE => self.state.format_version().level(),
             _ => self.state.features.level(name),
         };
         if level < 0 {
             return Err("the level must be at least 0".to_owned());
         }
         self.check_supported(name, level)?;
+        if level < current && name == FormatVersion::FEATURE {
+            return Err("it cannot be downgraded, because data may use the new formats".to_owned());
+        }
         if level < current && upgrade_type == UpgradeType::Upgrade {
             return Err(format!(
                 "lowering the level from {current} requires a safe or unsafe downgrade"
@@ -151,22 +159,29 @@ impl Controller {
 
     /// Checks that every node supports the level.
     fn check_supported(&self, name: &str, level: i16) -> Result<(), String> {
-        let check = |node: &str, range: Option<(i16, i16)>| {
+        let check = |node: &str, software: NodeSoftware, range: Option<(i16, i16)>| {
             let (min, max) = range.unwrap_or((0, 0));
-            if (min..=max).contains(&level) {
+            // Kafka reads the records of every format version, and no bucket.
+            let is_exempt = name == FormatVersion::FEATURE && software == NodeSoftware::Kafka;
+            if is_exempt || (min..=max).contains(&level) {
                 return Ok(());
             }
             Err(match range {
                 Some(_) => format!("{node} only supports levels {min} to {max}"),
-                None => format!("{node} does not support this feature"),
+                None => format!("{node} does not support this feature: upgrade or unregister it"),
             })
         };
         let local_range = supported_range(name).ok_or("there is no such feature")?;
-        check(&format!("controller {}", self.config.node_id), Some(local_range))?;
+        check(
+            &format!("controller {}", self.config.node_id),
+            NodeSoftware::Barnabas,
+            Some(local_range),
+        )?;
         for broker in self.state.cluster.brokers() {
             let range = broker.features.iter().find(|feature| feature.name == name);
             let range = range.map(|f| (f.min_supported_version, f.max_supported_version));
-            check(&format!("broker {}", broker.id), range)?;
+            let software = NodeSoftware::of(broker.features.iter().map(|it| &it.name));
+            check(&format!("broker {}", broker.id), software, range)?;
         }
         if !self.metadata_version().supports_controller_registration() {
             return Ok(());
@@ -180,7 +195,8 @@ impl Controller {
             let features = &controller.registration.features;
             let range = features.iter().find(|feature| feature.name == name);
             let range = range.map(|f| (f.min_supported_version, f.max_supported_version));
-            check(&format!("controller {id}"), range)?;
+            let software = NodeSoftware::of(features.iter().map(|it| &it.name));
+            check(&format!("controller {id}"), software, range)?;
         }
         Ok(())
     }
@@ -228,6 +244,7 @@ fn supported_range(name: &str) -> Option<(i16, i16)> {
             Some((MetadataVersion::OLDEST.level(), MetadataVersion::LATEST_PRODUCTION.level()))
         }
         KRAFT_VERSION => Some((0, KRAFT_VERSION_MAX)),
+        FormatVersion::FEATURE => Some((0, FormatVersion::LATEST.level())),
         _ => FEATURES
             .iter()
             .find(|feature| feature.name == name)

@@ -1,10 +1,9 @@
 //! The definition of `__consumer_offsets`, which is created on demand, and its partitioning.
 
 use barnabas_groups::Placement;
-use barnabas_metadata::Image;
-use barnabas_metadata::feature::{KRAFT_VERSION, METADATA_VERSION};
 use barnabas_metadata::image::BrokerImage;
 use barnabas_metadata::restore::has_legacy_placement;
+use barnabas_metadata::{Image, NodeSoftware};
 use barnabas_wire::api::create_topics::{CreatableTopic, CreatableTopicConfig};
 
 use super::GroupSettings;
@@ -50,11 +49,10 @@ pub(super) fn cluster_placement(image: &Image) -> Placement {
 }
 
 /// The broker's placement level, or `None` for a Barnabas release that predates the feature. Apache
-/// Kafka also lacks the feature but gets level 0. It is recognized by its feature list, which is in
-/// hash order and so starts differently.
+/// Kafka also lacks the feature but gets level 0.
 fn registered_level(broker: &BrokerImage) -> Option<i16> {
-    let mut names = broker.features.iter().map(|feature| feature.name.as_str());
-    let is_barnabas = names.next() == Some(METADATA_VERSION) && names.next() == Some(KRAFT_VERSION);
+    let software = NodeSoftware::of(broker.features.iter().map(|feature| &feature.name));
+    let is_early = software == NodeSoftware::EarlyBarnabas;
     let feature = broker.features.iter().find(|feature| feature.name == Placement::FEATURE);
-    feature.map(|feature| feature.max_supported_version).or((!is_barnabas).then_some(0))
+    feature.map(|feature| feature.max_supported_version).or((!is_early).then_some(0))
 }

@@ -1,5 +1,6 @@
 //! ApiVersions: the listener's APIs and the cluster's features (KIP-35, KIP-511, KIP-584).
 
+use barnabas_metadata::FormatVersion;
 use barnabas_metadata::feature::{FEATURES, KRAFT_VERSION, METADATA_VERSION, MetadataVersion};
 use barnabas_net::{ClientSoftware, ListenerRole};
 use barnabas_quorum::KRAFT_VERSION_MAX;
@@ -54,11 +55,14 @@ pub(crate) async fn handle(
     let kraft_version =
         cluster.controller.get().map_or(0, |link| link.quorum_state().kraft_version);
     let kraft = (kraft_version > 0).then_some((KRAFT_VERSION, kraft_version));
+    let format_level = image.format_version().level();
+    let format = (format_level > 0).then_some((FormatVersion::FEATURE, format_level));
     let zero_levels = ctx.version >= ZERO_LEVELS_SINCE;
     let finalized_features = image
         .features
         .iter()
         .chain(kraft)
+        .chain(format)
         .map(|(name, level)| FinalizedFeatureKey {
             name: name.to_owned(),
             max_version_level: level,
@@ -149,7 +153,7 @@ fn supported_features(zero_levels: bool) -> Vec<SupportedFeatureKey> {
     FEATURES
         .iter()
         .map(|feature| (feature.name, feature.min_level, feature.max_level))
-        .chain([kraft, metadata])
+        .chain([kraft, metadata, (FormatVersion::FEATURE, 0, FormatVersion::LATEST.level())])
         .filter(|(_, min, _)| zero_levels || *min > 0)
         .map(|(name, min_version, max_version)| SupportedFeatureKey {
             name: name.to_owned(),

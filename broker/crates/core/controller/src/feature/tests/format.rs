@@ -1,0 +1,132 @@
+use barnabas_metadata::FormatVersion::{self, V0_3, V0_4};
+use barnabas_metadata::NodeSoftware::{self, Barnabas, EarlyBarnabas, Kafka};
+use barnabas_wire::ErrorCode;
+use barnabas_wire::api::broker_registration::BrokerRegistrationRequest;
+use barnabas_wire::api::controller_registration::{ControllerRegistrationRequest, Feature};
+
+use super::{SAFE, UNSAFE, UPGRADE, update};
+use crate::tests::{Cluster, registration};
+use crate::{Controller, ControllerConfig, Request, Response};
+
+const REJECTED: ErrorCode = ErrorCode::INVALID_UPDATE_VERSION;
+
+fn broker(id: i32, software: NodeSoftware) -> BrokerRegistrationRequest {
+    let mut request = registration(id, 1);
+    request.features.retain(|it| software == Barnabas || it.name != FormatVersion::FEATURE);
+    if software == Kafka {
+        request.features.reverse();
+    }
+    request
+}
+
+fn register_controller(cluster: &mut Cluster, id: i32, software: NodeSoftware) -> ErrorCode {
+    let features = broker(id, software).features.into_iter().map(|it| Feature {
+        name: it.name,
+        min_supported_version: it.min_supported_version,
+        max_supported_version: it.max_supported_version,
+    });
+    let request = ControllerRegistrationRequest {
+        controller_id: id,
+        features: features.collect(),
+        ..ControllerRegistrationRequest::default()
+    };
+    match cluster.send(&Request::ControllerRegistration(request)) {
+        Response::ControllerRegistration(response) => response.error_code,
+        other => panic!("{other:?}"),
+    }
+}
+
+/// A freshly formatted controller that takes over a log without a stored version.
+fn take_over(metadata_version: i16, brokers: &[NodeSoftware]) -> Cluster {
+    let mut cluster = Cluster::new(0);
+    let config = cluster.controller.config.clone();
+    cluster.controller = Controller::new(config, Default::default(), 1, 0, None);
+    cluster.set_metadata_version(metadata_version);
+    for (id, software) in (0..).zip(brokers) {
+        assert_eq!(cluster.register_with(broker(id, *software)).error_code, ErrorCode::NONE);
+    }
+    cluster
+}
+
+fn stored(cluster: &Cluster) -> Option<FormatVersion> {
+    FormatVersion::stored(cluster.controller.state())
+}
+
+fn raise(cluster: &mut Cluster) -> ErrorCode {
+    update(cluster, &[(FormatVersion::FEATURE, 1, UPGRADE)], false)
+}
+
+#[test]
+fn new_cluster_admits_kafka_but_no_early_release() {
+    let mut cluster = Cluster::new(0);
+    assert_eq!(stored(&cluster), Some(V0_4));
+    for (software, expected) in
+        [(EarlyBarnabas, ErrorCode::UNSUPPORTED_VERSION), (Kafka, ErrorCode::NONE)]
+    {
+        assert_eq!(cluster.register_with(broker(1, software)).error_code, expected);
+        assert_eq!(register_controller(&mut cluster, 9, software), expected);
+    }
+}
+
+#[test]
+fn bootstrap_records_without_a_version_keep_the_old_formats() {
+    let config = ControllerConfig { bootstrap: Vec::new(), ..ControllerConfig::default() };
+    let mut controller = Controller::new(config, Default::default(), 1, 0, None);
+    controller.activate().unwrap();
+    assert_eq!(FormatVersion::stored(controller.state()), Some(V0_3));
+}
+
+#[test]
+fn only_a_takeover_from_kafka_enables_new_formats() {
+    let cases: [(i16, &[NodeSoftware], FormatVersion); 8] = [
+        (33, &[], V0_3),
+        (33, &[EarlyBarnabas], V0_3),
+        (33, &[Barnabas], V0_3),
+        (33, &[EarlyBarnabas, Kafka], V0_3),
+        (33, &[Kafka], V0_4),
+        (33, &[Barnabas, Kafka], V0_4),
+        (14, &[Kafka], V0_4),
+        (14, &[Barnabas, Kafka], V0_3),
+    ];
+    for (level, brokers, expected) in cases {
+        let mut cluster = take_over(level, brokers);
+        assert_eq!(cluster.controller.state().format_version(), expected, "{level} {brokers:?}");
+        assert_eq!(cluster.controller.activate().unwrap(), [expected.record()]);
+        assert_eq!(cluster.controller.activate().unwrap(), []);
+    }
+}
+
+#[test]
+fn leftover_kafka_registration_does_not_end_rollback() {
+    let mut cluster = take_over(33, &[Barnabas]);
+    register_controller(&mut cluster, 9, EarlyBarnabas);
+    register_controller(&mut cluster, 8, Kafka);
+    cluster.controller.activate().unwrap();
+    register_controller(&mut cluster, 9, Barnabas);
+    cluster.controller.activate().unwrap();
+    assert_eq!(cluster.controller.state().format_version(), V0_3);
+    assert_eq!(cluster.register_with(broker(0, EarlyBarnabas)).error_code, ErrorCode::NONE);
+}
+
+#[test]
+fn upgrade_waits_for_early_releases_and_is_final() {
+    let mut cluster = take_over(33, &[EarlyBarnabas, Kafka]);
+    cluster.controller.activate().unwrap();
+    assert_eq!(raise(&mut cluster), REJECTED);
+    cluster.register_with(broker(0, Barnabas));
+    cluster.controller.config.quorum.voters = vec![9];
+    assert_eq!(raise(&mut cluster), REJECTED);
+    register_controller(&mut cluster, 9, EarlyBarnabas);
+    assert_eq!(raise(&mut cluster), REJECTED);
+    register_controller(&mut cluster, 9, Barnabas);
+    assert_eq!(stored(&cluster), Some(V0_3));
+
+    assert_eq!(raise(&mut cluster), ErrorCode::NONE);
+    assert_eq!(cluster.records, [V0_4.record()], "Kafka would reject a FeatureLevelRecord");
+    assert_eq!(raise(&mut cluster), ErrorCode::NONE);
+    for (level, upgrade_type) in [(0, UPGRADE), (0, SAFE), (0, UNSAFE), (2, UPGRADE)] {
+        let updates = [(FormatVersion::FEATURE, level, upgrade_type)];
+        assert_eq!(update(&mut cluster, &updates, false), REJECTED);
+    }
+    assert_eq!(stored(&cluster), Some(V0_4));
+}

@@ -1,0 +1,132 @@
+//! The version of the bucket formats and record encodings that a cluster writes.
+//!
+//! Clients see a feature level. It is stored like the state of [restores](crate::restore), because
+//! Apache Kafka cannot run a cluster that has finalized a feature unknown to it.
+
+use crate::feature::{KRAFT_VERSION, METADATA_VERSION, MetadataVersion};
+use crate::image::{ConfigResource, ConfigResourceType, Image};
+use crate::record::{ConfigRecord, MetadataRecord};
+
+const RESOURCE: &str = "format";
+
+/// The formats that nodes may write. Never decreases. Readers accept every version.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub enum FormatVersion {
+    /// Only what Barnabas 0.3.0 reads, so that an upgrade can be rolled back.
+    #[default]
+    V0_3,
+    /// The formats of Barnabas 0.4.0.
+    V0_4,
+}
+
+impl FormatVersion {
+    /// The feature name in requests and registrations.
+    pub const FEATURE: &str = "barnabas.format.version";
+    /// The highest version of this release.
+    pub const LATEST: Self = Self::V0_4;
+
+    /// The version of a new cluster. A `metadata.version` that Barnabas 0.2.0 supports keeps the
+    /// cluster open to earlier releases.
+    #[must_use]
+    pub fn initial(version: MetadataVersion) -> Self {
+        if version >= MetadataVersion::V4_4_IV0 { Self::LATEST } else { Self::V0_3 }
+    }
+
+    /// The level of [`Self::FEATURE`].
+    #[must_use]
+    pub const fn level(self) -> i16 {
+        match self {
+            Self::V0_3 => 0,
+            Self::V0_4 => 1,
+        }
+    }
+
+    /// The version with this level, if any.
+    #[must_use]
+    pub fn from_level(level: i16) -> Option<Self> {
+        [Self::V0_3, Self::V0_4].into_iter().find(|version| version.level() == level)
+    }
+
+    /// The version in the metadata log, capped at [`Self::LATEST`]. `None` until a controller that
+    /// knows format versions has been active.
+    #[must_use]
+    pub fn stored(image: &Image) -> Option<Self> {
+        let resource_type = ConfigResourceType::Broker;
+        let resource = ConfigResource { resource_type, name: RESOURCE.to_owned() };
+        let level: i16 = image.configs.value(&resource, Self::FEATURE)?.parse().ok()?;
+        Self::from_level(level.min(Self::LATEST.level()))
+    }
+
+    /// The record that stores this version.
+    #[must_use]
+    pub fn record(self) -> MetadataRecord {
+        MetadataRecord::Config(ConfigRecord {
+            resource_type: ConfigResourceType::Broker.value(),
+            resource_name: RESOURCE.to_owned(),
+            name: Self::FEATURE.to_owned(),
+            value: Some(self.level().to_string()),
+        })
+    }
+}
+
+/// The software that registered a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum NodeSoftware {
+    /// Barnabas 0.4.0 or later.
+    Barnabas,
+    /// Barnabas 0.1.0 to 0.3.0.
+    EarlyBarnabas,
+    /// Apache Kafka.
+    Kafka,
+    /// The registration lists no `metadata.version`.
+    Unknown,
+}
+
+impl NodeSoftware {
+    /// Recognizes the software by the feature names of its registration, in order. Kafka's list is
+    /// in hash order, and so starts differently from that of Barnabas.
+    #[must_use]
+    pub fn of<'a>(features: impl Iterator<Item = &'a String>) -> Self {
+        let names: Vec<&str> = features.map(String::as_str).collect();
+        if names.contains(&FormatVersion::FEATURE) {
+            Self::Barnabas
+        } else if names.starts_with(&[METADATA_VERSION, KRAFT_VERSION]) {
+            Self::EarlyBarnabas
+        } else if names.contains(&METADATA_VERSION) {
+            Self::Kafka
+        } else {
+            Self::Unknown
+        }
+    }
+}
+
+impl Image {
+    /// The formats that nodes may write. Meaningful only once the image has caught up with the log.
+    #[must_use]
+    pub fn format_version(&self) -> FormatVersion {
+        match FormatVersion::stored(self) {
+            Some(version) => version,
+            None if self.comes_from_kafka() => FormatVersion::V0_4,
+            None => FormatVersion::V0_3,
+        }
+    }
+
+    /// Without a stored version, the last active controller was Apache Kafka or an early release,
+    /// and its registration is still in the image.
+    fn comes_from_kafka(&self) -> bool {
+        let mut nodes = Vec::new();
+        for broker in self.cluster.brokers() {
+            nodes.push(NodeSoftware::of(broker.features.iter().map(|it| &it.name)));
+        }
+        for controller in self.cluster.controllers() {
+            let features = &controller.registration.features;
+            nodes.push(NodeSoftware::of(features.iter().map(|it| &it.name)));
+        }
+        // If controllers do not register, an upgraded broker may have an early one behind it.
+        let may_hide_early_release = nodes.contains(&NodeSoftware::Barnabas)
+            && !self.features.metadata_version_or_oldest().supports_controller_registration();
+        nodes.contains(&NodeSoftware::Kafka)
+            && !nodes.contains(&NodeSoftware::EarlyBarnabas)
+            && !may_hide_early_release
+    }
+}
