@@ -1,13 +1,15 @@
 //! The version of the bucket formats and record encodings that a cluster writes.
 //!
-//! Clients see a feature level. It is stored like the state of [restores](crate::restore), because
-//! Apache Kafka cannot run a cluster that has finalized a feature unknown to it.
+//! Clients see a feature level. It is stored as a config, because Apache Kafka cannot run a
+//! cluster that has finalized a feature unknown to it.
 
 use crate::feature::{KRAFT_VERSION, METADATA_VERSION, MetadataVersion};
 use crate::image::{ConfigResource, ConfigResourceType, Image};
 use crate::record::{ConfigRecord, MetadataRecord};
 
-const RESOURCE: &str = "format";
+/// A node id that no node can have, so clients can neither read nor alter its configs. Kafka's
+/// controller exits on a broker resource whose name is not an integer.
+const RESOURCE: &str = "-4";
 
 /// The formats that nodes may write. Never decreases. Readers accept every version.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]

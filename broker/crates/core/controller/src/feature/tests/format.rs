@@ -1,4 +1,5 @@
 use barnabas_metadata::FormatVersion::{self, V0_3, V0_4};
+use barnabas_metadata::MetadataRecord;
 use barnabas_metadata::NodeSoftware::{self, Barnabas, EarlyBarnabas, Kafka};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::broker_registration::BrokerRegistrationRequest;
@@ -129,4 +130,10 @@ fn upgrade_waits_for_early_releases_and_is_final() {
         assert_eq!(update(&mut cluster, &updates, false), REJECTED);
     }
     assert_eq!(stored(&cluster), Some(V0_4));
+}
+
+#[test]
+fn stores_version_under_a_name_that_kafka_parses() {
+    let MetadataRecord::Config(record) = V0_4.record() else { panic!("expected a config") };
+    assert!(record.resource_name.parse::<i32>().unwrap() < 0);
 }
