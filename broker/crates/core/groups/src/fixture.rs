@@ -307,6 +307,10 @@ impl Cluster for Topics {
         self.find(|candidate| id(candidate) == topic)
     }
 
+    fn allows_rollback(&self) -> bool {
+        false
+    }
+
     fn topics_version(&self) -> i64 {
         self.version
     }

@@ -26,6 +26,9 @@ pub(super) const TARGET: i16 = 7;
 pub(super) const CURRENT: i16 = 8;
 pub(super) const PATTERN: i16 = 16;
 
+/// The tagged fields of a KIP-848 member: count 1, tag 0, size 1, null.
+const NULL_CLASSIC_MEMBER: &[u8] = &[1, 0, 1, 0];
+
 /// A consumer group record. A `None` value is a tombstone.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ConsumerRecord {
@@ -86,8 +89,22 @@ pub(super) fn decode(
     ))
 }
 
-/// Encodes a consumer group record.
+/// Encodes a consumer group record as Kafka does.
 pub(crate) fn consumer(group: &str, record: &ConsumerRecord) -> Result<Record, RecordError> {
+    let mut encoded = consumer_v0_3(group, record)?;
+    if let ConsumerRecord::Member(_, Some(member)) = record
+        && member.classic_member_metadata.is_none()
+    {
+        // The last byte is the count of tagged fields, which is 0.
+        encoded.value = encoded
+            .value
+            .map(|value| Bytes::from([&value[..value.len() - 1], NULL_CLASSIC_MEMBER].concat()));
+    }
+    Ok(encoded)
+}
+
+/// Encodes a consumer group record without the explicit null that Barnabas 0.3.0 cannot read.
+pub(crate) fn consumer_v0_3(group: &str, record: &ConsumerRecord) -> Result<Record, RecordError> {
     match record {
         ConsumerRecord::Group(value) => encode_group_record(GROUP, group, value.as_ref()),
         ConsumerRecord::TopicMetadata(_) => {

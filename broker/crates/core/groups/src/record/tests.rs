@@ -115,3 +115,25 @@ fn distinguishes_unknown_from_malformed_records() {
     assert!(decode(key, Some(Bytes::from_static(&[0, 4, 1]))).is_err());
     assert!(decode(Bytes::from_static(&[0]), None).is_err());
 }
+
+/// `RecordOracle.java` in `barnabas-coordinators` generates and describes the samples.
+#[test]
+fn reads_and_writes_every_kafka_record() {
+    let rewrite = |key: &str, value: Option<Bytes>| match decode(bytes(key), value)? {
+        Decoded::Offset { group: id, topic, partition, committed } => {
+            offset(&id, &topic, partition, committed.as_ref())
+        }
+        Decoded::Group { group: id, metadata } => group(&id, metadata.as_ref()),
+        Decoded::Consumer { group: id, record } => consumer(&id, &record),
+        Decoded::Share { group: id, record } => share(&id, &record),
+        Decoded::Streams { group: id, record } => streams(&id, &record),
+        Decoded::Unknown { .. } => panic!("skipped the record with key {key}"),
+    };
+    for line in include_str!("kafka.txt").lines() {
+        let words: Vec<&str> = line.split(' ').collect();
+        let [.., key, value] = words[..] else { panic!("{line}") };
+        let expected = Record { key: bytes(key), value: (value != "null").then(|| bytes(value)) };
+        assert_eq!(rewrite(words[1], Some(bytes(words[2]))), Ok(expected), "{line}");
+        assert_eq!(rewrite(words[1], None), Ok(Record { key: bytes(key), value: None }), "{line}");
+    }
+}

@@ -57,3 +57,14 @@ fn rejects_unknown_and_malformed_records() {
     assert_eq!(decode(valid_key.clone(), Some(bytes("0001"))), Err(RecordError::Unknown));
     assert!(matches!(decode(valid_key, Some(bytes("000000"))), Err(RecordError::Malformed(_))));
 }
+
+/// `RecordOracle.java` in `barnabas-coordinators` generates and describes the samples.
+#[test]
+fn reads_and_writes_every_kafka_record() {
+    for line in include_str!("kafka.txt").lines() {
+        let words: Vec<&str> = line.split(' ').collect();
+        let record = Record { key: bytes(words[1]), value: Some(bytes(words[2])) };
+        let (key, change) = decode(record.key.clone(), record.value.clone()).expect(line);
+        assert_eq!(encode(&key, &change), Ok(record), "{line}");
+    }
+}

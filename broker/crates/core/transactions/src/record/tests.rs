@@ -44,3 +44,19 @@ fn rejects_unknown_types_and_versions() {
     assert_eq!(decode(record.key, Some(later.into())), Err(RecordError::Unknown));
     assert_eq!(decode(Bytes::from_static(&[0, 1, 0, 0]), None), Err(RecordError::Unknown));
 }
+
+/// `RecordOracle.java` in `barnabas-coordinators` generates and describes the samples.
+#[test]
+fn reads_and_writes_every_kafka_record() {
+    let bytes = |text: &str| -> Bytes {
+        let byte = |at: usize| u8::from_str_radix(&text[at..at + 2], 16).unwrap();
+        (0..text.len()).step_by(2).map(byte).collect()
+    };
+    for line in include_str!("kafka.txt").lines() {
+        let words: Vec<&str> = line.split(' ').collect();
+        let record = Record { key: bytes(words[1]), value: Some(bytes(words[2])) };
+        let decoded = decode(record.key.clone(), record.value.clone()).expect(line);
+        let (version, value) = decoded.value.unwrap();
+        assert_eq!(encode(&decoded.transactional_id, version, &value), Ok(record), "{line}");
+    }
+}

@@ -26,8 +26,8 @@ pub struct MemberSubscription {
     /// The preferred assignor.
     #[field(default = None)]
     pub server_assignor: Option<String>,
-    /// Set only for members that use the classic protocol. Kafka writes an explicit null, but
-    /// `None` omits the tag, because Barnabas up to 0.3.0 skips records with that null.
+    /// Set only for members that use the classic protocol. An absent tag is how Barnabas up to
+    /// 0.3.0 writes null, whereas Kafka reads it as an empty struct.
     #[field(tag = 0, default = None)]
     pub classic_member_metadata: Option<ClassicMember>,
 }

@@ -15,7 +15,7 @@ pub struct StreamsEpoch {
     #[field(tag = 0, default = -1)]
     pub validated_topology_epoch: i32,
     /// The assignor configs in this epoch.
-    #[field(tag = 1, default = None)]
+    #[field(tag = 1)]
     pub last_assignment_configs: Option<Vec<AssignmentConfig>>,
     /// The topology epoch whose description Apache Kafka's plugin holds (KIP-1331). Carried over
     /// unchanged, so that Kafka still finds and deletes the description after a migration back.
