@@ -3,6 +3,7 @@
 
 mod cluster_state;
 mod dev;
+mod members;
 mod old_records;
 mod outputs;
 mod server;
@@ -33,6 +34,7 @@ const LINES_SHOWN: usize = 20;
 pub fn run(binary: &Path) -> Result<()> {
     let system = System::Barnabas(binary.to_owned());
     progress::step("Apache Kafka opens the data of `dev`", || dev::run(binary))?;
+    progress::step("group members keep their sessions", || members::run(&system))?;
     println!("  The current release of Apache Kafka:");
     round_trip(&system, Release::Current).context("current release")?;
     println!("  The previous release of Apache Kafka:");

@@ -8,7 +8,6 @@ use barnabas_testkit::error::Result;
 use barnabas_testkit::kafka::Connection;
 use barnabas_wire::api::controller_registration::Listener;
 use barnabas_wire::api::create_acls::AclCreation;
-use barnabas_wire::api::streams_group_heartbeat::{Subtopology, Topology};
 use barnabas_wire::api::{
     ApiVersionsRequest, ControllerRegistrationRequest, CreateAclsRequest, DescribeAclsRequest,
     DescribeClusterRequest, ListGroupsRequest, StreamsGroupDescribeRequest,
@@ -16,6 +15,7 @@ use barnabas_wire::api::{
 };
 use barnabas_wire::{ErrorCode, Uuid};
 
+use super::members::streams_join;
 use super::server::{Release, Server};
 
 /// Wire values of ACL fields.
@@ -27,6 +27,7 @@ const DENY: i8 = 2;
 /// The endpoint type in DescribeCluster.
 const CONTROLLERS: i8 = 2;
 const STATIC_LEAVE_EPOCH: i32 = -2;
+const FORMAT_VERSION: &str = "barnabas.format.version";
 
 /// Adds to each kind of state. Rounds count from 0.
 pub(super) fn add(server: &Server, round: u8) -> Result<()> {
@@ -69,9 +70,14 @@ pub(super) fn dump(server: &Server) -> Result<String> {
         client_software_version: "1".to_owned(),
         ..ApiVersionsRequest::default()
     };
-    for feature in broker.request(&versions, 4)?.finalized_features {
+    let features = broker.request(&versions, 4)?;
+    // Only Barnabas reports the format version, which a takeover from Kafka raises.
+    let has_format = features.supported_features.iter().any(|it| it.name == FORMAT_VERSION);
+    for feature in features.finalized_features {
         lines.insert(format!("feature {}={}\n", feature.name, feature.max_version_level));
     }
+    let is_raised = lines.remove(&format!("feature {FORMAT_VERSION}=1\n"));
+    ensure!(is_raised == has_format, "{FORMAT_VERSION} must be 1 on Barnabas, and absent on Kafka");
     let level = if server.release() == Release::Current { 33 } else { 30 };
     let expected = format!("feature metadata.version={level}\n");
     ensure!(lines.contains(&expected), "expected metadata.version {level}: {lines:?}");
@@ -129,20 +135,7 @@ fn join_streams_group(broker: &mut Connection, round: u8, is_static: bool) -> Re
         instance_id: is_static.then(|| "instance".to_owned()),
         ..StreamsGroupHeartbeatRequest::default()
     };
-    let subtopology = Subtopology {
-        subtopology_id: "0".to_owned(),
-        source_topics: vec!["plain".to_owned()],
-        ..Subtopology::default()
-    };
-    let join = StreamsGroupHeartbeatRequest {
-        rebalance_timeout_ms: 30_000,
-        topology: Some(Topology { epoch: 0, subtopologies: vec![subtopology] }),
-        active_tasks: Some(Vec::new()),
-        standby_tasks: Some(Vec::new()),
-        warmup_tasks: Some(Vec::new()),
-        process_id: Some("process".to_owned()),
-        ..member.clone()
-    };
+    let join = streams_join(member.clone(), "plain");
     let joined = broker.request(&join, 0)?;
     let tasks = joined.active_tasks.iter().flatten().flat_map(|tasks| &tasks.partitions);
     ensure!(tasks.count() == 2, "expected a task for each partition: {joined:?}");

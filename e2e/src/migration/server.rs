@@ -20,6 +20,8 @@ const LOG_LINES_SHOWN: usize = 15;
 const DIRECTORIES: [&str; 2] = ["first", "second"];
 /// The backup directory.
 const SAVED: &str = "saved";
+/// What the coordinators of Barnabas log about records that they cannot load.
+const SKIPPED: [&str; 2] = ["skipped unknown or malformed records", "skipped unreadable"];
 
 /// A minor release of Apache Kafka.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -73,6 +75,8 @@ impl Server {
             "share.coordinator.state.topic.min.isr=1".to_owned(),
             "share.coordinator.state.topic.num.partitions=5".to_owned(),
             "group.initial.rebalance.delay.ms=0".to_owned(),
+            "group.consumer.max.session.timeout.ms=86400000".to_owned(),
+            "group.share.max.session.timeout.ms=86400000".to_owned(),
             "group.streams.initial.rebalance.delay.ms=0".to_owned(),
             "group.streams.session.timeout.ms=86400000".to_owned(),
             "group.streams.max.session.timeout.ms=86400000".to_owned(),
@@ -192,7 +196,7 @@ impl Server {
 }
 
 impl Running {
-    /// Sends SIGTERM and waits for the exit.
+    /// Sends SIGTERM and waits for the exit. Fails if a coordinator has skipped a record.
     pub(super) fn terminate(&mut self) -> Result<()> {
         let Some(mut child) = self.child.take() else { return Ok(()) };
         process::signal_process(child.id(), Signal::TERM);
@@ -202,6 +206,9 @@ impl Running {
                 // The JVM reports the signal (128 + 15) even when it shut down cleanly.
                 let is_clean = status.success() || status.code() == Some(143);
                 ensure!(is_clean, "{}: {status}{}", self.system.name(), tail(&self.log));
+                let log = fs::read_to_string(&self.log)?;
+                let skipped = log.lines().find(|line| SKIPPED.iter().any(|it| line.contains(*it)));
+                ensure!(skipped.is_none(), "{}: {skipped:?}", self.system.name());
                 return Ok(());
             }
             std::thread::sleep(Duration::from_millis(20));
