@@ -70,7 +70,7 @@ struct Broker {
     child: Child,
     client: Connection,
     /// Kept open, because the broker continues to write to it.
-    _stdout: Lines<BufReader<ChildStdout>>,
+    stdout: Lines<BufReader<ChildStdout>>,
 }
 
 impl Broker {
@@ -97,7 +97,7 @@ impl Broker {
             .expect("broker should print its address");
         let client = TcpStream::connect(address).expect("connect should succeed");
         client.set_read_timeout(Some(TIMEOUT)).expect("read timeout should be set");
-        Self { child, client: Connection(client), _stdout: lines }
+        Self { child, client: Connection(client), stdout: lines }
     }
 
     fn call<R: Request>(&self, request: &R) -> R::Response {

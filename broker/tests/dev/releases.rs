@@ -5,6 +5,7 @@
 //! data`.
 
 mod v0_2_0;
+mod v0_3_0;
 
 use std::path::Path;
 
