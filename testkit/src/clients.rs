@@ -191,7 +191,12 @@ pub fn aiokafka(sources: &Path) -> Result<Command> {
     python(sources, "aio.py")
 }
 
-fn python(sources: &Path, script: &str) -> Result<Command> {
+/// A script in `python` below `sources`, with the Python clients on its path.
+///
+/// # Errors
+///
+/// Fails if the clients cannot be installed.
+pub fn python(sources: &Path, script: &str) -> Result<Command> {
     let site = pip::cached("python", &sources.join("python/requirements.txt"))?;
     let mut command = Command::new("python3");
     command

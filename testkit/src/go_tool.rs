@@ -58,7 +58,21 @@ impl GoTool {
     }
 }
 
-pub(crate) fn install_from_conda(name: &str, version: &str, prefix: &Path) -> Result<()> {
+/// Returns the `bin` directory of a conda-forge package, installing it on a cache miss.
+///
+/// # Errors
+///
+/// Fails without micromamba, or if the installation fails.
+pub fn conda_binaries(name: &str, version: &str) -> Result<PathBuf> {
+    let dir = cache::get_or_create(name, &[version.as_bytes()], |dir| {
+        process::require(&[("micromamba", "micromamba")])?;
+        let step = format!("install {name} (once)");
+        progress::step(&step, || install_from_conda(name, version, &dir.join("prefix")))
+    })?;
+    Ok(dir.join("prefix/bin"))
+}
+
+fn install_from_conda(name: &str, version: &str, prefix: &Path) -> Result<()> {
     let mut create = Command::new("micromamba");
     create.args(["create", "--yes", "--override-channels", "--channel", "conda-forge"]);
     create.arg("--prefix").arg(prefix).arg(format!("{name}={version}"));

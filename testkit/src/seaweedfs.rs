@@ -11,7 +11,7 @@ use serde_json::json;
 use crate::error::{Context, Result};
 use crate::process::{self, ChildGuard};
 use crate::test_cluster::packages;
-use crate::{cache, ensure, go_tool, ports, progress};
+use crate::{ensure, go_tool, ports};
 
 /// The bucket, which exists from the start.
 pub const BUCKET: &str = "barnabas";
@@ -159,13 +159,7 @@ pub fn signing_curl() -> Command {
 /// Fails without micromamba, or if the installation fails.
 pub fn binary() -> Result<PathBuf> {
     packages::ensure(&[("curl", "curl")])?;
-    let dir = cache::get_or_create("seaweedfs", &[VERSION.as_bytes()], |dir| {
-        process::require(&[("micromamba", "micromamba")])?;
-        progress::step("install SeaweedFS (once)", || {
-            go_tool::install_from_conda("seaweedfs", VERSION, &dir.join("prefix"))
-        })
-    })?;
-    Ok(dir.join("prefix/bin/weed"))
+    Ok(go_tool::conda_binaries("seaweedfs", VERSION)?.join("weed"))
 }
 
 fn write_files(dir: &Path) -> std::io::Result<()> {

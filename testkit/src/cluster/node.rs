@@ -27,6 +27,7 @@ const LOG_LINES_SHOWN: usize = 15;
 /// A node: broker, controller or both.
 pub struct Node {
     id: i32,
+    cluster_id: &'static str,
     system: System,
     dir: PathBuf,
     address: Option<String>,
@@ -66,6 +67,7 @@ pub(super) fn plan(plan: &ClusterOptions<'_>, dir: &Path) -> Result<Vec<Node>> {
         .map(|(&id, &ports)| {
             let node = Node {
                 id,
+                cluster_id: CLUSTER_ID,
                 system: plan.system.clone(),
                 dir: dir.join(format!("node{id}")),
                 address: (id < FIRST_CONTROLLER).then(|| format!("127.0.0.1:{}", ports[0])),
@@ -90,7 +92,7 @@ pub(super) fn format(nodes: &mut [Node]) -> Result<()> {
         .map(|node| {
             let mut format = system::java()?;
             format.args(["-XX:TieredStopAtLevel=1", "kafka.tools.StorageTool", "format"]);
-            format.args(["-t", CLUSTER_ID, "-c"]).arg(node.properties());
+            format.args(["-t", node.cluster_id, "-c"]).arg(node.properties());
             if node.controller.is_some() {
                 format.args(["--initial-controllers", &node.voters]);
             } else {
@@ -144,6 +146,16 @@ impl Node {
         directory_id(self.id)
     }
 
+    /// Replaces the default cluster ID, before the node is formatted.
+    pub fn set_cluster_id(&mut self, id: &'static str) {
+        self.cluster_id = id;
+    }
+
+    /// Runs another release from the next start.
+    pub fn set_system(&mut self, system: System) {
+        self.system = system;
+    }
+
     /// Runs the process in `cgroup` from its next start.
     pub fn set_cgroup(&mut self, cgroup: Cgroup) {
         self.cgroup = Some(cgroup);
@@ -167,7 +179,7 @@ impl Node {
     pub fn start(&mut self) -> Result<()> {
         let mut command = self.system.broker(&self.dir)?;
         if self.system.is_barnabas() {
-            command.args(["--cluster-id", CLUSTER_ID]).env("BARNABAS_LOG", LOG);
+            command.args(["--cluster-id", self.cluster_id]).env("BARNABAS_LOG", LOG);
             if self.controller.is_some() {
                 command.args(["--initial-controllers", &self.voters]);
             }
