@@ -1,7 +1,7 @@
 //! Runs every command of the `barnabas` CLI against Barnabas and Apache Kafka.
 
 mod authentication;
-mod backups;
+pub(crate) mod backups;
 mod client_config;
 mod copy;
 mod doc_examples;
@@ -79,7 +79,7 @@ const STANDALONE_CHECKS: &[(&str, StandaloneCheck)] = &[
     ("TLS and SASL errors, new users", authentication::check),
     ("schema, --encode, --decode", schemas::check),
     ("upgrade guide", features::follow_guides),
-    ("backup, topic restore", backups::check),
+    ("backup, topic restore", |program, broker| backups::check(program, broker, None)),
 ];
 /// Timeout for a change to become visible, generous for busy machines.
 const VISIBLE_TIMEOUT: Duration = Duration::from_secs(60);

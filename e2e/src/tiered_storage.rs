@@ -1,7 +1,8 @@
-//! Tiered storage on broker processes, with SeaweedFS as the store.
+//! Tiered storage and backups on broker processes.
 
 pub mod comparison;
 pub mod outage;
 mod requests;
-pub mod s3;
 mod script;
+pub mod stores;
+pub mod upgrade;

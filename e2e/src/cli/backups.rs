@@ -1,9 +1,11 @@
-//! `barnabas backup` and `barnabas topic restore`, against `dev` brokers and their default buckets.
+//! `barnabas backup` and `barnabas topic restore`, against `dev` brokers.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::{Command, Stdio};
 
+use barnabas_cloud_stores::CloudStores;
+use barnabas_objects::{Bucket, Condition, StoreSettings};
 use barnabas_testkit::clients::security::AUTHORIZER;
 use barnabas_testkit::cluster::until;
 use barnabas_testkit::error::{Context, Result};
@@ -14,6 +16,7 @@ use tempfile::TempDir;
 
 use super::{Cli, VISIBLE_TIMEOUT};
 use crate::docs::{DocTest, Page, Shell};
+use crate::object_store::{self, Store};
 
 const KEY: &str = "3q2+7wAAAAC7u7u7zMzMzN3d3d3u7u7u/////wECAwQ=\n";
 const KEY_FILE: &str = "backup.key";
@@ -23,16 +26,17 @@ const ALL_RECORDS: &str = "one\ntwo\nthree\nfour\n";
 /// A `dev` broker with backups. It is killed on drop.
 struct Dev<'a> {
     cli: Cli<'a>,
-    bucket: PathBuf,
+    bucket: StoreSettings,
     process: Option<ChildGuard>,
 }
 
 /// Follows the guides: backs up, restores a topic and then the cluster, and finds damage.
-pub(super) fn check(program: &Path, broker: &Path) -> Result<()> {
+/// Without a `store`, the brokers use their default buckets.
+pub(crate) fn check(program: &Path, broker: &Path, store: Option<&Store>) -> Result<()> {
     let dir = TempDir::with_prefix("barnabas-backups-")?;
     let (dir, key) = (dir.path(), dir.path().join(KEY_FILE));
     fs::write(&key, KEY)?;
-    let mut source = Dev::start(program, broker, &dir.join("source"), &key, &[])?;
+    let mut source = Dev::start(program, broker, store, dir, "source", &[])?;
     source.cli.run("topic create orders --partitions 1 --set retention.ms=7200000")?;
     source.cli.run("user create bob")?;
     source.cli.run_with_input("produce orders", FIRST_RECORDS)?;
@@ -41,17 +45,21 @@ pub(super) fn check(program: &Path, broker: &Path) -> Result<()> {
     let second = source.await_backup("orders", 4)?;
     list_and_verify(&source, dir, second)?;
     restore_topic(&source, dir, first)?;
-    let last = source.await_backup("orders-old", 3)?;
+    source.await_backup("orders-old", 3)?;
+    // Unlike those of restored topics, these records are in a pack.
+    source.cli.run("topic create recent --partitions 1")?;
+    source.cli.run_with_input("produce recent", FIRST_RECORDS)?;
+    let last = source.await_backup("recent", 3)?;
     source.process = None;
 
-    let restore = [
-        format!("barnabas.restore.url={}", source.url()),
+    let mut restore = object_store::restore_properties(&source.bucket);
+    restore.extend([
         format!("barnabas.restore.key.file={}", key.display()),
         "barnabas.restore.hold.listeners=true".to_owned(),
         format!("authorizer.class.name={AUTHORIZER}"),
         "super.users=User:ANONYMOUS".to_owned(),
-    ];
-    release(&Dev::start(program, broker, &dir.join("restored"), &key, &restore)?, dir)?;
+    ]);
+    release(&Dev::start(program, broker, store, dir, "restored", &restore)?, dir)?;
     find_damage(&source, last)
 }
 
@@ -79,7 +87,7 @@ fn list_and_verify(dev: &Dev<'_>, dir: &Path, generation: u64) -> Result<()> {
     for (line, code, message) in [
         (format!("list file://{}", absent.display()), 3, "check the URL"),
         (format!("list {url} --generation 999999"), 3, "does not exist"),
-        (format!("list {}", dev.bucket.display()), 2, "file://"),
+        (format!("list {}", dir.display()), 2, "file://"),
         (format!("verify {url} --generation 999999"), 3, "does not exist"),
         (format!("verify {url} --topic missing"), 3, "not in the backup"),
         (format!("verify {url} --key-file {}", other_key.display()), 1, "original key"),
@@ -139,44 +147,61 @@ fn release(dev: &Dev<'_>, dir: &Path) -> Result<()> {
 /// Corrupts and then deletes the segments in the bucket of a stopped broker.
 fn find_damage(dev: &Dev<'_>, generation: u64) -> Result<()> {
     let verify = format!("backup verify {} --generation {generation}", dev.url());
-    let expect_damage = |options: &str| -> Result<()> {
+    let expect_damage = |options: &str, partitions: &[&str]| -> Result<()> {
         let line = format!("{verify}{options} --output json");
         let found: Value = serde_json::from_str(&expect_failure(&dev.cli, &line, 3, "damaged")?)?;
         ensure!(found["backups"][0]["damaged"].as_u64() > Some(0), "{line}: {found}");
-        row(&found["problems"], "content", &json!("orders-old-0")).map(drop)
+        for partition in partitions {
+            row(&found["problems"], "content", &json!(partition))?;
+        }
+        Ok(())
     };
     dev.cli.run(&verify)?;
-    let segments = segments(&dev.bucket)?;
-    for path in &segments {
-        let mut bytes = fs::read(path)?;
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    let bucket = Bucket::open(&CloudStores, &dev.bucket)?;
+    let mut segments = runtime.block_on(bucket.list(""))?;
+    segments.retain(|it| it.key.ends_with(".log") || it.key.ends_with(".pack"));
+    for segment in &segments {
+        let mut bytes = runtime.block_on(bucket.get(&segment.key))?.bytes.to_vec();
         if let Some(byte) = bytes.last_mut() {
             *byte ^= 1;
         }
-        fs::write(path, bytes)?;
+        runtime.block_on(bucket.put(&segment.key, bytes.into(), Condition::None))?;
     }
-    expect_damage("")?;
-    expect_damage(" --topic orders-old")?;
+    expect_damage("", &["orders-old-0", "recent-0"])?;
+    expect_damage(" --topic orders-old", &["orders-old-0"])?;
     dev.cli.run(&format!("{verify} --quick")).context("the sizes are unchanged")?;
-    segments.iter().try_for_each(fs::remove_file)?;
-    expect_damage(" --quick")
+    for segment in &segments {
+        runtime.block_on(bucket.delete(&segment.key))?;
+    }
+    expect_damage(" --quick", &["orders-old-0", "recent-0"])
 }
 
 impl<'a> Dev<'a> {
     fn start(
         program: &'a Path,
         broker: &Path,
-        dir: &Path,
-        key: &Path,
+        store: Option<&Store>,
+        parent: &Path,
+        name: &str,
         overrides: &[String],
     ) -> Result<Self> {
         let [port] = ports::free()?;
-        let backups = [
+        let (dir, key) = (parent.join(name), parent.join(KEY_FILE));
+        let mut backups = vec![
             "barnabas.backup.enable=true".to_owned(),
             "barnabas.backup.interval.ms=500".to_owned(),
             // No generation expires during the check.
             "barnabas.backup.generations=1000".to_owned(),
             format!("barnabas.backup.key.file={}", key.display()),
         ];
+        let bucket = if let Some(store) = store {
+            let bucket = store.settings(name)?;
+            backups.extend(object_store::bucket_properties(&bucket));
+            bucket
+        } else {
+            object_store::directory(&dir.join("__cluster_metadata-0/bucket"))?
+        };
         let mut dev = Command::new(broker);
         dev.args(["dev", "--page-port", "0", "--port", &port.to_string(), "--dir"]).arg(dir);
         dev.args(backups.iter().chain(overrides).map(|it| format!("--override={it}")));
@@ -184,11 +209,12 @@ impl<'a> Dev<'a> {
         let process = Some(ChildGuard(dev.spawn().context("dev")?));
         let cli = Cli { program, bootstrap: format!("127.0.0.1:{port}") };
         until("the broker serves", VISIBLE_TIMEOUT, || cli.run("topic list").map(|_| None))?;
-        Ok(Self { cli, bucket: dir.join("__cluster_metadata-0/bucket"), process })
+        Ok(Self { cli, bucket, process })
     }
 
+    /// The URL of the bucket, followed by the options to access it.
     fn url(&self) -> String {
-        format!("file://{}", self.bucket.display())
+        object_store::cli_arguments(&self.bucket)
     }
 
     fn shell(&self, dir: &Path, substitutions: Vec<(&'static str, String)>) -> Result<Shell> {
@@ -231,18 +257,4 @@ fn expect_failure(cli: &Cli<'_>, line: &str, code: i32, message: &str) -> Result
     let (status, errors) = (output.status, String::from_utf8_lossy(&output.stderr));
     ensure!(status.code() == Some(code) && errors.contains(message), "{line}: {status}: {errors}");
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
-}
-
-/// The `.log` objects at any depth below `dir`.
-fn segments(dir: &Path) -> Result<Vec<PathBuf>> {
-    let mut found = Vec::new();
-    for entry in fs::read_dir(dir)? {
-        let path = entry?.path();
-        if path.is_dir() {
-            found.extend(segments(&path)?);
-        } else if path.extension().is_some_and(|it| it == "log") {
-            found.push(path);
-        }
-    }
-    Ok(found)
 }

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use barnabas_objects::StoreSettings;
 use barnabas_testkit::cluster::{Cluster, ClusterOptions, Controllers};
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::seaweedfs::SeaweedFs;
@@ -11,6 +12,7 @@ use tempfile::TempDir;
 
 use super::requests::{INTERVALS, TIMEOUT};
 use super::script::{self, Transcript};
+use crate::object_store::{bucket_properties, directory};
 
 const PLUGIN: &str = "org.apache.kafka.server.log.remote.storage.LocalTieredStorage";
 
@@ -25,9 +27,22 @@ pub fn run(broker: &Path) -> Result<()> {
     let properties = store.properties("comparison", &store.endpoint());
     let ours = transcript(&System::Barnabas(broker.to_owned()), &properties, start_ms)?;
     let theirs = transcript(&System::Apache, &plugin_properties(dir.path())?, start_ms)?;
+    compare(&ours, &theirs, "Apache Kafka")
+}
+
+/// Like [`run`], but the reference is Barnabas with a directory as its bucket.
+pub(super) fn with_directory(broker: &Path, bucket: &StoreSettings) -> Result<()> {
+    let (dir, start_ms) = (TempDir::with_prefix("barnabas-bucket-")?, kafka::now_ms() - 60_000);
+    let system = System::Barnabas(broker.to_owned());
+    let ours = transcript(&system, &bucket_properties(bucket), start_ms)?;
+    let theirs = transcript(&system, &bucket_properties(&directory(dir.path())?), start_ms)?;
+    compare(&ours, &theirs, "with a directory")
+}
+
+fn compare(ours: &[(String, String)], theirs: &[(String, String)], reference: &str) -> Result<()> {
     let mut differences = 0;
-    for ((call, ours), (_, theirs)) in ours.iter().zip(&theirs).filter(|(a, b)| a != b) {
-        println!("  FAIL  {call}: Barnabas {ours}, Apache Kafka {theirs}");
+    for ((call, ours), (_, theirs)) in ours.iter().zip(theirs).filter(|(a, b)| a != b) {
+        println!("  FAIL  {call}: Barnabas {ours}, {reference} {theirs}");
         differences += 1;
     }
     ensure!(ours == theirs, "{differences} of {} results differ", ours.len());

@@ -8,10 +8,12 @@ use barnabas_e2e::alerts;
 use barnabas_e2e::client_matrix::{self, BrokerSource};
 use barnabas_e2e::faults::RunOptions;
 use barnabas_e2e::kind;
+use barnabas_e2e::object_store::StoreKind;
 use barnabas_e2e::suites::Suite;
 use barnabas_e2e::{
     authorization, cli, dev_page, drop_in, faults, frameworks, migration, partitions, robustness,
-    scalability, scenario, schema_failover, schemas, slow_disks, suites, tiered_storage, tools,
+    scalability, scenario, schema_failover, schemas, slow_disks, standalone, suites,
+    tiered_storage, tools,
 };
 use barnabas_testkit::clients;
 use barnabas_testkit::error::{Context, Result};
@@ -87,6 +89,10 @@ pub(super) const ALL: &[Stage] = &[
     stage("gitops", "The sync engines of Argo CD and Flux", gitops),
     stage("upgrade", "Upgrades from earlier releases under load", scenario::upgrade),
     stage("operator-upgrade", "An upgrade of only the operator", scenario::upgrade_operator),
+    stage("bucket-upgrade", "Upgrade and rollback with backups", || {
+        with_cli(tiered_storage::upgrade::run)
+    }),
+    stage("standalone", "The three-node guide in network namespaces", || with_cli(standalone::run)),
     stage("migration", "Migration from and to Apache Kafka", migration),
     stage("drop-in", "The drop-in image, and publishing", drop_in::run),
     stage("alerts", "Alerts under faults and during a roll", alerts),
@@ -100,7 +106,10 @@ pub(super) const ALL: &[Stage] = &[
     stage("stall-simulation", "Simulated clusters with stalled disks", stall_simulation),
     stage("schema-simulation", "Simulated registries under faults", schema_simulation),
     stage("schema-bench", "Registry and validation benchmarks", schema_bench),
-    stage("s3", "The S3 client against SeaweedFS", tiered_storage::s3::run),
+    stage("s3", "Bucket tests on SeaweedFS", || on_store(StoreKind::SeaweedFs)),
+    stage("minio", "Bucket tests on MinIO", || on_store(StoreKind::Minio)),
+    stage("object-lock", "MinIO with Object Lock and SSE-KMS", || on_store(StoreKind::LockedMinio)),
+    stage("azurite", "Bucket tests on Azurite", || on_store(StoreKind::Azurite)),
     stage("tiered-comparison", "Tiered storage, compared with Apache Kafka", || {
         with_broker(tiered_storage::comparison::run)
     }),
@@ -179,6 +188,15 @@ fn python() -> Result<Tally> {
 fn with_broker(check: fn(&Path) -> Result<()>) -> Result<Tally> {
     check(&artifacts::broker()?)?;
     Ok(Tally::ONE)
+}
+
+fn with_cli(check: fn(&Path, &Path) -> Result<()>) -> Result<Tally> {
+    check(&artifacts::cli()?, &artifacts::broker()?)?;
+    Ok(Tally::ONE)
+}
+
+fn on_store(store: StoreKind) -> Result<Tally> {
+    tiered_storage::stores::run(store, &artifacts::cli()?, &artifacts::broker()?)
 }
 
 fn dependencies() -> Result<Tally> {

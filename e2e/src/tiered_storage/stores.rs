@@ -1,46 +1,59 @@
-//! The S3 client against SeaweedFS.
+//! The store client, tiered storage and backups against real object stores.
+
+use std::path::Path;
 
 use barnabas_cloud_stores::CloudStores;
-use barnabas_objects::{
-    Bucket, Condition, Credentials, PAGE_OBJECTS, PART_BYTES, StoreError, StoreSettings, probe,
-};
+use barnabas_objects::{Bucket, Condition, PAGE_OBJECTS, PART_BYTES, StoreError, probe};
 use barnabas_testkit::ensure;
 use barnabas_testkit::error::Result;
 use barnabas_testkit::results::Tally;
-use barnabas_testkit::seaweedfs::{BUCKET, SeaweedFs};
 use bytes::Bytes;
 use futures::future::join_all;
-use tempfile::TempDir;
 
-/// Checks the requests that the scripted server of the unit tests cannot judge.
+use super::comparison;
+use crate::cli::backups;
+use crate::object_store::{Store, StoreKind};
+
+/// Checks the requests that the scripted server of the unit tests cannot judge, then runs brokers
+/// and the CLI on the store.
 ///
 /// # Errors
 ///
 /// Fails if the store does not start.
-pub fn run() -> Result<Tally> {
-    let dir = TempDir::new()?;
-    let store = SeaweedFs::start(dir.path())?;
-    let open = |bucket: &str| {
-        let settings = StoreSettings {
-            endpoint: Some(store.endpoint()),
-            credentials: Credentials::Files(store.credentials_dir()),
-            ..StoreSettings::new(format!("s3://{bucket}/a/b").parse()?)
-        };
-        Bucket::open(&CloudStores, &settings)
-    };
+pub fn run(kind: StoreKind, cli: &Path, broker: &Path) -> Result<Tally> {
+    let store = Store::start(kind)?;
+    let settings = store.settings("a/b")?;
+    let open = || Bucket::open(&CloudStores, &settings);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    let (bucket, mut tally) = (open(BUCKET)?, Tally::default());
+    let (bucket, mut tally) = (open()?, Tally::default());
     tally.check("probe", || Ok(runtime.block_on(probe(&bucket, 1))?));
     tally.check("multipart upload", || runtime.block_on(multipart(&bucket)));
     tally.check("listing in pages", || runtime.block_on(pages(&bucket)));
     tally.check("concurrent conditional writes", || runtime.block_on(races(&bucket)));
+    tally
+        .check("tiered storage", || comparison::with_directory(broker, &store.settings("tiered")?));
+    tally.check("backup and restore", || backups::check(cli, broker, Some(&store)));
+    if kind == StoreKind::LockedMinio {
+        tally.check("objects are locked and encrypted", || protection(&store));
+    }
     tally.check("wrong key", || {
-        std::fs::write(store.credentials_dir().join("AWS_SECRET_ACCESS_KEY"), "wrong")?;
-        let result = runtime.block_on(probe(&open(BUCKET)?, 2));
+        std::fs::write(store.secret_key_file(), "wrongkey")?;
+        let result = runtime.block_on(probe(&open()?, 2));
         ensure!(matches!(result, Err(StoreError::Denied(_))), "{result:?}");
         Ok(())
     });
     Ok(tally)
+}
+
+/// Checks a multipart upload, a conditional write and an object that a broker wrote.
+fn protection(store: &Store) -> Result<()> {
+    for key in ["a/b/large", "a/b/manifest", "tiered/cluster.json"] {
+        let headers = store.headers(key)?;
+        for header in ["object-lock-mode: compliance", "server-side-encryption: aws:kms"] {
+            ensure!(headers.contains(header), "{key} lacks {header}: {headers}");
+        }
+    }
+    Ok(())
 }
 
 async fn multipart(bucket: &Bucket) -> Result<()> {
