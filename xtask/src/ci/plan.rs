@@ -57,6 +57,7 @@ pub(super) const SHARDS: &[Shard] = &[
             "stall-simulation",
             "dlq-simulation",
             "bucket-simulation",
+            "combined-simulation",
             "seeded-bugs",
         ])],
     },

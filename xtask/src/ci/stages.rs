@@ -128,6 +128,7 @@ pub(super) const ALL: &[Stage] = &[
     stage("simulation", "Simulated clusters under faults", simulation),
     stage("dlq-simulation", "Simulated dead-letter queues under faults", dlq_simulation),
     stage("bucket-simulation", "Simulated tiered storage, backup and restore", bucket_simulation),
+    stage("combined-simulation", "Simulated feature combinations", combined_simulation),
     stage("seeded-bugs", "Seeded bugs that the simulator must find", bugs),
     stage("robustness", "Robustness against hostile input", hostile_input),
     stage("faults", "Faults on three brokers", cluster),
@@ -238,8 +239,9 @@ fn tests_with_tools(selection: &str) -> Result<Tally> {
 }
 
 fn smoke_simulation() -> Result<Tally> {
-    let twice = ["--seeds", "0..4", "--budget", "10"];
-    Ok(simulate(&artifacts::simulator()?, &["--seeds", "0..100", "--budget", "45"], &twice))
+    let once = ["--cycle", "--seeds", "0..11", "--budget", "42"];
+    let twice = ["--cycle", "--seeds", "0..1", "--budget", "5"];
+    Ok(simulate(&artifacts::simulator()?, &once, &twice))
 }
 
 /// `SIM_SEEDS=0..5000` selects other seeds, without a time budget.
@@ -273,6 +275,12 @@ fn bucket_simulation() -> Result<Tally> {
     let twice = ["--seeds", "750000..750005", "--budget", "20"];
     tally.add(simulate(&program, &once, &twice));
     Ok(tally)
+}
+
+fn combined_simulation() -> Result<Tally> {
+    let once = ["--seeds", "800000..800200", "--budget", "240"];
+    let twice = ["--seeds", "800000..800008", "--budget", "40"];
+    Ok(simulate(&artifacts::optimized_simulator()?, &once, &twice))
 }
 
 fn schema_simulation() -> Result<Tally> {
