@@ -203,6 +203,7 @@ impl Upgrade<'_> {
             process::output(&mut self.command(&self.cluster, &format!("backup {line} {bucket}")))
         };
         let listed: Value = serde_json::from_str(&backup("list --output=json")?)?;
+        ensure!(listed["partialBackups"][0].is_null(), "a backup is partial: {listed}");
         let rows = listed["backups"].as_array().into_iter().flatten();
         let generations: Vec<u64> = rows.filter_map(|it| it["generation"].as_u64()).collect();
         for &generation in &generations {
