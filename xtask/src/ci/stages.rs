@@ -8,10 +8,12 @@ use barnabas_e2e::alerts;
 use barnabas_e2e::client_matrix::{self, BrokerSource};
 use barnabas_e2e::faults::RunOptions;
 use barnabas_e2e::kind;
+use barnabas_e2e::object_store::StoreKind;
 use barnabas_e2e::suites::Suite;
 use barnabas_e2e::{
     authorization, cli, dev_page, drop_in, faults, frameworks, migration, partitions, robustness,
-    scalability, scenario, schema_failover, schemas, slow_disks, suites, tiered_storage, tools,
+    scalability, scenario, schema_failover, schemas, slow_disks, standalone, suites,
+    tiered_storage, tools,
 };
 use barnabas_testkit::clients;
 use barnabas_testkit::error::{Context, Result};
@@ -87,6 +89,10 @@ pub(super) const ALL: &[Stage] = &[
     stage("gitops", "The sync engines of Argo CD and Flux", gitops),
     stage("upgrade", "Upgrades from earlier releases under load", scenario::upgrade),
     stage("operator-upgrade", "An upgrade of only the operator", scenario::upgrade_operator),
+    stage("bucket-upgrade", "Upgrade and rollback with backups", || {
+        with_cli(tiered_storage::upgrade::run)
+    }),
+    stage("standalone", "The three-node guide in network namespaces", || with_cli(standalone::run)),
     stage("migration", "Migration from and to Apache Kafka", migration),
     stage("drop-in", "The drop-in image, and publishing", drop_in::run),
     stage("alerts", "Alerts under faults and during a roll", alerts),
@@ -100,7 +106,10 @@ pub(super) const ALL: &[Stage] = &[
     stage("stall-simulation", "Simulated clusters with stalled disks", stall_simulation),
     stage("schema-simulation", "Simulated registries under faults", schema_simulation),
     stage("schema-bench", "Registry and validation benchmarks", schema_bench),
-    stage("s3", "The S3 client against SeaweedFS", tiered_storage::s3::run),
+    stage("s3", "Bucket tests on SeaweedFS", || on_store(StoreKind::SeaweedFs)),
+    stage("minio", "Bucket tests on MinIO", || on_store(StoreKind::Minio)),
+    stage("object-lock", "MinIO with Object Lock and SSE-KMS", || on_store(StoreKind::LockedMinio)),
+    stage("azurite", "Bucket tests on Azurite", || on_store(StoreKind::Azurite)),
     stage("tiered-comparison", "Tiered storage, compared with Apache Kafka", || {
         with_broker(tiered_storage::comparison::run)
     }),
@@ -119,6 +128,7 @@ pub(super) const ALL: &[Stage] = &[
     stage("simulation", "Simulated clusters under faults", simulation),
     stage("dlq-simulation", "Simulated dead-letter queues under faults", dlq_simulation),
     stage("bucket-simulation", "Simulated tiered storage, backup and restore", bucket_simulation),
+    stage("combined-simulation", "Simulated feature combinations", combined_simulation),
     stage("seeded-bugs", "Seeded bugs that the simulator must find", bugs),
     stage("robustness", "Robustness against hostile input", hostile_input),
     stage("faults", "Faults on three brokers", cluster),
@@ -181,6 +191,15 @@ fn with_broker(check: fn(&Path) -> Result<()>) -> Result<Tally> {
     Ok(Tally::ONE)
 }
 
+fn with_cli(check: fn(&Path, &Path) -> Result<()>) -> Result<Tally> {
+    check(&artifacts::cli()?, &artifacts::broker()?)?;
+    Ok(Tally::ONE)
+}
+
+fn on_store(store: StoreKind) -> Result<Tally> {
+    tiered_storage::stores::run(store, &artifacts::cli()?, &artifacts::broker()?)
+}
+
 fn dependencies() -> Result<Tally> {
     run_quietly(&mut deny::check()?)?;
     Ok(Tally::ONE)
@@ -220,8 +239,9 @@ fn tests_with_tools(selection: &str) -> Result<Tally> {
 }
 
 fn smoke_simulation() -> Result<Tally> {
-    let twice = ["--seeds", "0..4", "--budget", "10"];
-    Ok(simulate(&artifacts::simulator()?, &["--seeds", "0..100", "--budget", "45"], &twice))
+    let once = ["--cycle", "--seeds", "0..11", "--budget", "42"];
+    let twice = ["--cycle", "--seeds", "0..1", "--budget", "5"];
+    Ok(simulate(&artifacts::simulator()?, &once, &twice))
 }
 
 /// `SIM_SEEDS=0..5000` selects other seeds, without a time budget.
@@ -255,6 +275,12 @@ fn bucket_simulation() -> Result<Tally> {
     let twice = ["--seeds", "750000..750005", "--budget", "20"];
     tally.add(simulate(&program, &once, &twice));
     Ok(tally)
+}
+
+fn combined_simulation() -> Result<Tally> {
+    let once = ["--seeds", "800000..800200", "--budget", "240"];
+    let twice = ["--seeds", "800000..800008", "--budget", "40"];
+    Ok(simulate(&artifacts::optimized_simulator()?, &once, &twice))
 }
 
 fn schema_simulation() -> Result<Tally> {
