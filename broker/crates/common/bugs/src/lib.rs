@@ -47,6 +47,8 @@ pub enum Bug {
     AcknowledgeVotersEarly,
     /// Produce responses report offset 0.
     AnswerOffsetZero,
+    /// An append is not split where its offsets exceed the range of one segment.
+    AppendAcrossGaps,
     /// A record released by a share group member is never redelivered.
     ArchiveReleased,
     /// A consumer group member is assigned partitions that other members still own.
@@ -69,6 +71,8 @@ pub enum Bug {
     CutToHighWatermark,
     /// Local retention deletes segments that are not in the bucket.
     DeleteBeforeUpload,
+    /// A new reassignment target drops adding replicas that are the only leader candidates.
+    DropEligibleReplicas,
     /// A record is archived although its dead letter could not be written.
     DropFailedDeadLetters,
     /// The controller elects replicas that are not in sync.
@@ -197,6 +201,8 @@ pub enum Bug {
     SkipSync,
     /// An append is acknowledged before the sync that the topic config requires.
     SkipSyncBeforeAck,
+    /// Records are appended before the topic id of their log is synced.
+    SkipTopicIdSync,
     /// Records are appended without verifying that their transaction is open.
     SkipVerification,
     /// A broker appends to partitions that it no longer leads.
@@ -207,6 +213,8 @@ pub enum Bug {
     SweepBackups,
     /// The sweeper deletes segments that can still be committed.
     SweepPendingUploads,
+    /// The sweeper treats a topic that is absent from the metadata as deleted.
+    SweepUnknownTopics,
     /// Consumer group partitions are reassigned before their owner has revoked them.
     TakeWithoutWaiting,
     /// A segment is committed although its upload failed.
@@ -226,6 +234,7 @@ impl Bug {
         Self::AcknowledgeSharesEarly,
         Self::AcknowledgeVotersEarly,
         Self::AnswerOffsetZero,
+        Self::AppendAcrossGaps,
         Self::ArchiveReleased,
         Self::AssignTaken,
         Self::BootstrapWithoutProducers,
@@ -237,6 +246,7 @@ impl Bug {
         Self::CreditLateMarkers,
         Self::CutToHighWatermark,
         Self::DeleteBeforeUpload,
+        Self::DropEligibleReplicas,
         Self::DropFailedDeadLetters,
         Self::ElectAnybody,
         Self::EndLaterTransaction,
@@ -301,11 +311,13 @@ impl Bug {
         Self::SkipStoppedBrokers,
         Self::SkipSync,
         Self::SkipSyncBeforeAck,
+        Self::SkipTopicIdSync,
         Self::SkipVerification,
         Self::StaleLeaderAppends,
         Self::SweepAfterReadError,
         Self::SweepBackups,
         Self::SweepPendingUploads,
+        Self::SweepUnknownTopics,
         Self::TakeWithoutWaiting,
         Self::TrustFailedUploads,
         Self::VoteTwice,
