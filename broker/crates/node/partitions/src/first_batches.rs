@@ -48,9 +48,11 @@ impl FirstBatches {
             oldest.remove();
         }
         self.by_producer.get(&batch.id).is_some_and(|first| {
+            // Sequence numbers wrap from 2^31 - 1 to 0.
+            let distance = batch.base_sequence.wrapping_sub(first.sequence) & i32::MAX;
             now_ms < first.expires_ms
                 && first.epoch == batch.epoch
-                && first.sequence < batch.base_sequence
+                && (1..i32::MAX / 2).contains(&distance)
         })
     }
 }
@@ -79,6 +81,15 @@ mod tests {
         }
         assert!(!first.holds_back(batch(7, 0, 3), HOLD_MS));
         assert!(first.by_producer.is_empty());
+    }
+
+    #[test]
+    fn keeps_order_where_sequence_wraps() {
+        let mut first = FirstBatches::default();
+        first.rejected(batch(7, 0, i32::MAX), 0);
+        first.rejected(batch(7, 0, 0), 0);
+        assert!(first.holds_back(batch(7, 0, 0), 0));
+        assert!(!first.holds_back(batch(7, 0, i32::MAX), 0));
     }
 
     #[test]
