@@ -179,6 +179,7 @@ impl<'a> PartitionChangeBuilder<'a> {
         !self.target_isr.is_empty()
             || has_candidate(&self.target_replicas)
             || !has_candidate(replicas)
+            || is_seeded(Bug::DropEligibleReplicas)
     }
 
     /// Completes a reassignment once all adding replicas are in sync and the resulting ISR is not

@@ -6,6 +6,7 @@
 #[cfg(test)]
 mod tests;
 
+use barnabas_bugs::{Bug, is_seeded};
 use barnabas_metadata::image::{LeaderRecoveryState, PartitionImage, TopicImage};
 use barnabas_metadata::record::MetadataRecord;
 use barnabas_wire::ErrorCode;
@@ -155,7 +156,9 @@ impl Controller {
         let mut obsolete = without(&partition.adding_replicas, target);
         let rest = without(&partition.isr, &obsolete).len();
         if !partition.has_leader() && !partition.is_restoring() {
-            obsolete.clear();
+            if !is_seeded(Bug::DropEligibleReplicas) {
+                obsolete.clear();
+            }
         } else if rest < rules.min_isr.min(target.len()).max(1) {
             obsolete = without(&without(&obsolete, &partition.isr), &partition.elr);
         }

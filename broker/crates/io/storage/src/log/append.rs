@@ -1,6 +1,6 @@
 //! Appends by the leader and by followers.
 
-use barnabas_bugs::Unpoisoned;
+use barnabas_bugs::{Bug, Unpoisoned, is_seeded};
 use barnabas_records::{BatchError, EncodedBatch, HEADER_LEN, RecordBatch};
 use bytes::Bytes;
 
@@ -192,7 +192,7 @@ impl Log {
         if info.bytes > config.segment_bytes && origin != Origin::Replication {
             return Err(AppendError::TooLarge { bytes: info.bytes, max: config.segment_bytes });
         }
-        if !can_hold(info.first_offset, info.last_offset) {
+        if !can_hold(info.first_offset, info.last_offset) && !is_seeded(Bug::AppendAcrossGaps) {
             return Err(BatchError::MalformedRecord("too many offsets for one segment").into());
         }
         let checked = match self.check_producers(batches, origin)? {
@@ -206,7 +206,7 @@ impl Log {
             }
             ProducerCheck::Accepted(checked) => checked,
         };
-        if writer.has_unsynced_topic_id {
+        if writer.has_unsynced_topic_id && !is_seeded(Bug::SkipTopicIdSync) {
             // Records that outlive their topic id would pass for those of a recreated topic.
             self.sync_for_append(|| self.partition_dir().sync_topic_id())?;
             writer.has_unsynced_topic_id = false;
@@ -268,6 +268,9 @@ fn next_base(end: i64, first: i64, last: i64) -> i64 {
 
 /// The number of leading batches whose offsets fit the same segment as the first one.
 fn count_in_next_segment(view: &View, batches: &[PendingBatch<'_>]) -> usize {
+    if is_seeded(Bug::AppendAcrossGaps) {
+        return batches.len();
+    }
     let Some((PendingBatch { header, .. }, rest)) = batches.split_first() else { return 0 };
     let mut base = view.active().base();
     if !can_hold(base, header.last_offset()) {

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use barnabas_bugs::{Unpoisoned, invariant};
+use barnabas_bugs::{Bug, Unpoisoned, invariant, is_seeded};
 
 use super::{Log, LogError, Writer};
 use crate::disk::DiskError;
@@ -36,7 +36,8 @@ impl Log {
     ) -> Result<(), DiskError> {
         let old = Arc::clone(self.view.lock().unpoisoned().active());
         // Two segments with one base would share a file, and deleting either would remove it.
-        if !invariant!(base > old.base(), "{}: rolled onto offset {base}", self.partition) {
+        let is_new = base > old.base() || is_seeded(Bug::AppendAcrossGaps);
+        if !invariant!(is_new, "{}: rolled onto offset {base}", self.partition) {
             let exists = std::io::ErrorKind::AlreadyExists.into();
             return Err(DiskError::new("roll", &self.dir(), exists));
         }
