@@ -194,7 +194,7 @@ faults: musl ## Like `cluster`, with enough repetitions for percentiles; writes 
 
 .PHONY: soak
 soak: times ## Simulate clusters under faults until a seed fails or Ctrl-C (SEEDS=0..500: only these)
-	@$(KEEP_OWNER) $(SOAK) --seeds $(or $(SEEDS),0..) $(ARGS)
+	@$(KEEP_OWNER) $(SOAK) --seeds $(or $(SEEDS),0.. --cycle) $(ARGS)
 
 .PHONY: bugs
 bugs: times ## Check that the simulator finds every seeded bug, and record the seeds

@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use barnabas_sim::scenario::{Scale, Scenario, cycle};
 use clap::Parser;
 use rustix::time::{ClockId, clock_gettime};
 
@@ -11,9 +12,16 @@ pub(crate) struct Arguments {
     /// Seed range, such as 0..500. An open range runs until interrupted. Seeds from 1000000 on also
     /// run the Schema Registry, 600000..700000 a dead-letter queue, and 700000..800000 tiered
     /// storage: with backups and restores below 750000, and from there with unclean elections,
-    /// disabled tiering or lost volumes.
+    /// disabled tiering or lost volumes. 800000..1000000 combine all features, also in aged
+    /// clusters.
     #[arg(long, default_value = "0..100", value_parser = seeds)]
     pub(crate) seeds: Range<u64>,
+    /// Take a seed from each range in turn. --seeds then gives the positions within the ranges.
+    #[arg(long, conflicts_with = "seed")]
+    pub(crate) cycle: bool,
+    /// Print the features of each seed instead of simulating it.
+    #[arg(long)]
+    pub(crate) list: bool,
     /// Simulate a single seed.
     #[arg(long, conflicts_with = "seeds")]
     pub(crate) seed: Option<u64>,
@@ -54,6 +62,19 @@ pub(crate) struct Arguments {
 }
 
 impl Arguments {
+    /// The selected seeds, in order.
+    pub(crate) fn selected(&self) -> Box<dyn Iterator<Item = u64> + Send> {
+        match self.seed {
+            Some(seed) => Box::new(std::iter::once(seed)),
+            None if self.cycle => Box::new(cycle(self.seeds.clone())),
+            None => Box::new(self.seeds.clone()),
+        }
+    }
+
+    pub(crate) fn scenario(&self, seed: u64) -> Scenario {
+        Scenario::new(seed, Scale { nodes: self.nodes, seconds: self.seconds })
+    }
+
     /// Whether the budget is exhausted. Measures CPU time, so that other load on the machine does
     /// not reduce the number of seeds.
     pub(crate) fn is_budget_exhausted(&self) -> bool {

@@ -13,8 +13,7 @@ use std::time::Instant;
 use barnabas_bugs::{Bug, seed};
 use barnabas_runtime::Unpoisoned;
 use barnabas_sim::history::{Violation, ViolationKind};
-use barnabas_sim::scenario::Scale;
-use barnabas_sim::{Scenario, simulate};
+use barnabas_sim::simulate;
 use serde::Serialize;
 
 use crate::arguments::Arguments;
@@ -112,7 +111,7 @@ impl BugSearch<'_> {
     fn work(&self, bugs: &[Bug]) {
         let is_suitable = |index: usize, number: u64| {
             let seed = preconditions::seed_for(bugs[index], number);
-            preconditions::are_met(bugs[index], &self.scenario(seed))
+            preconditions::are_met(bugs[index], &self.arguments.scenario(seed))
         };
         while !self.arguments.is_budget_exhausted() {
             let next = self.search.lock().unpoisoned().next(is_suitable);
@@ -149,14 +148,9 @@ impl BugSearch<'_> {
     /// Simulates a seed and returns its first violation.
     fn violation(&self, number: u64, bug: Option<Bug>) -> Option<Violation> {
         seed(bug);
-        let outcome = simulate(&self.scenario(number), false);
+        let outcome = simulate(&self.arguments.scenario(number), false);
         seed(None);
         outcome.violations.into_iter().next()
-    }
-
-    fn scenario(&self, number: u64) -> Scenario {
-        let scale = Scale { nodes: self.arguments.nodes, seconds: self.arguments.seconds };
-        Scenario::new(number, scale)
     }
 }
 

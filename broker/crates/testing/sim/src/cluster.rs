@@ -43,7 +43,10 @@ impl Cluster {
             let (settings, voters) = (scenario.settings_of(*member), scenario.first_voters());
             Host::new(world, member.id, id, voters, scenario.layout_of(*member), settings)
         };
-        let hosts = scenario.members.iter().map(host).collect::<Result<_, _>>()?;
+        let mut hosts = scenario.members.iter().map(host).collect::<Result<Vec<_>, _>>()?;
+        for host in &mut hosts {
+            host.has_old_format = scenario.features.old_format;
+        }
         Ok(Self { hosts, world: world.clone() })
     }
 

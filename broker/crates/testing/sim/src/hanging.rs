@@ -26,7 +26,7 @@ pub fn partition() -> Partition {
 pub async fn check(history: &History, router: &mut Router, max_wait: Duration) {
     let partition = partition();
     let end = history.transactional_end(&partition);
-    match read_committed(router, &partition, end, max_wait).await {
+    match read_committed(router, &partition, 0..end, max_wait).await {
         Some(reads) => history.read_committed(&partition, &reads, end),
         None => history.unavailable(&format!("the end of the transaction in {partition}")),
     }

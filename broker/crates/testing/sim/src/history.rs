@@ -115,6 +115,8 @@ pub struct Counts {
     pub remote_segments: u64,
     /// Complete backups.
     pub backups: u64,
+    /// Partial backups.
+    pub partial_backups: u64,
     /// Restores of a cluster or a topic.
     pub restores: u64,
 }
@@ -231,6 +233,18 @@ impl History {
         state.counts.read += reads.len() as u64;
         let guarantees = self.guarantees;
         state.check(partition, |log| log.read(from, reads, guarantees));
+    }
+
+    /// The partition's log is empty and starts at `origin`.
+    pub fn set_origin(&self, partition: &Partition, origin: i64) {
+        self.deleting(partition, origin);
+        self.state().partition_mut(partition).origin = origin;
+    }
+
+    /// The offset of the first record that clients write: 0, unless the partition is aged.
+    #[must_use]
+    pub fn origin(&self, partition: &Partition) -> i64 {
+        self.state().partitions.get(partition).map_or(0, |log| log.origin)
     }
 
     /// Records below an offset are about to be deleted.

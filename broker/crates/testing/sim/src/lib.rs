@@ -7,6 +7,7 @@
 
 #![allow(unexpected_cfgs, reason = "tokio defines the tokio_unstable cfg")]
 
+mod aging;
 pub mod client;
 pub mod clock;
 pub mod cluster;

@@ -5,15 +5,13 @@ mod arguments;
 mod bug_search;
 
 use std::io::{self, Write};
-use std::ops::Range;
 use std::process::ExitCode;
 use std::sync::Mutex;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
 use barnabas_runtime::Unpoisoned;
-use barnabas_sim::scenario::Scale;
-use barnabas_sim::{Scenario, SimulationResult, simulate};
+use barnabas_sim::{SimulationResult, simulate};
 use clap::Parser;
 use serde::Serialize;
 
@@ -36,6 +34,7 @@ struct Summary {
     schemas: u64,
     remote_segments: u64,
     backups: u64,
+    partial_backups: u64,
     restores: u64,
 }
 
@@ -48,29 +47,40 @@ fn main() -> ExitCode {
     if arguments.bugs {
         return bug_search::bug_search(&arguments);
     }
-    let seeds = arguments.seed.map_or(arguments.seeds.clone(), |seed| seed..seed + 1);
-    let summary = run(&arguments, seeds);
+    if arguments.list {
+        // A closed pipe ends an open range.
+        let _ = list(&arguments);
+        return ExitCode::SUCCESS;
+    }
+    let summary = run(&arguments);
     let text = serde_json::to_string_pretty(&summary).unwrap_or_default();
     let _ = writeln!(io::stdout(), "{text}");
     if summary.failed.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
 
+fn list(arguments: &Arguments) -> io::Result<()> {
+    for seed in arguments.selected() {
+        let scenario = arguments.scenario(seed);
+        let (brokers, features) = (scenario.brokers().len(), scenario.features.names().join(" "));
+        writeln!(io::stdout(), "{seed} brokers={brokers} {features}")?;
+    }
+    Ok(())
+}
+
 /// Simulates the seeds, stopping at the first failure unless `--keep-going` is set.
-fn run(arguments: &Arguments, seeds: Range<u64>) -> Summary {
+fn run(arguments: &Arguments) -> Summary {
     let start = Instant::now();
-    let next = AtomicU64::new(seeds.start);
+    let seeds = Mutex::new(arguments.selected());
     let stop = AtomicBool::new(false);
     let summary = Mutex::new(Summary::default());
     std::thread::scope(|scope| {
         for _ in 0..arguments.jobs.max(1) {
             scope.spawn(|| {
                 loop {
-                    let seed = next.fetch_add(1, Ordering::Relaxed);
+                    let next = seeds.lock().unpoisoned().next();
                     let should_stop =
                         stop.load(Ordering::Relaxed) || arguments.is_budget_exhausted();
-                    if seed >= seeds.end || should_stop {
-                        return;
-                    }
+                    let Some(seed) = next.filter(|_| !should_stop) else { return };
                     let outcome = check(arguments, seed);
                     let failed = !outcome.violations.is_empty();
                     if let Ok(mut summary) = summary.lock() {
@@ -91,8 +101,7 @@ fn run(arguments: &Arguments, seeds: Range<u64>) -> Summary {
 }
 
 fn check(arguments: &Arguments, seed: u64) -> SimulationResult {
-    let scale = Scale { nodes: arguments.nodes, seconds: arguments.seconds };
-    let scenario = Scenario::new(seed, scale);
+    let scenario = arguments.scenario(seed);
     let mut outcome = simulate(&scenario, arguments.trace);
     if arguments.twice {
         let rerun = simulate(&scenario, false);
@@ -148,6 +157,7 @@ impl Summary {
         self.schemas += outcome.counts.schemas;
         self.remote_segments += outcome.counts.remote_segments;
         self.backups += outcome.counts.backups;
+        self.partial_backups += outcome.counts.partial_backups;
         self.restores += outcome.counts.restores;
         if !outcome.violations.is_empty() {
             self.failed.push(outcome);

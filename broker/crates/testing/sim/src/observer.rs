@@ -24,7 +24,7 @@ mod tests;
 pub mod tiers;
 mod voters;
 
-pub(crate) use contents::{view, view_of_batches};
+pub(crate) use contents::{find_segment_without_file, view, view_of_batches};
 pub use manifests::{AllowedLoss, ManifestChecker};
 pub use progress::{Exemptions, RecoveryGoal};
 

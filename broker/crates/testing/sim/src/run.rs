@@ -4,9 +4,11 @@ mod bucket;
 mod clients;
 mod disruption;
 mod final_checks;
+mod prelude;
 mod restore;
 
 use std::cell::{Cell, RefCell};
+use std::net::SocketAddr;
 use std::panic::{AssertUnwindSafe, PanicHookInfo, catch_unwind};
 use std::sync::{Arc, Once};
 use std::time::Duration;
@@ -24,12 +26,13 @@ use crate::nemesis::Nemesis;
 use crate::network::SimNetwork;
 use crate::observer::{Exemptions, Observer, RecoveryGoal};
 use crate::random::Random;
-use crate::scenario::{Disruption, STALL_SEEDS, Scenario};
+use crate::scenario::{Disruption, Scenario};
 use crate::store::SimStore;
 use crate::trace::Trace;
 use crate::workload::LONG_TRANSACTION_MS;
 use crate::{compaction, hanging, sharing, stalls, transfers};
 use disruption::DisruptedRun;
+use prelude::Prelude;
 
 /// Time allowed for recovery after the faults end.
 const RECOVERY_TIMEOUT: Duration = Duration::from_secs(90);
@@ -128,7 +131,7 @@ async fn run(scenario: &Scenario, print: bool) -> SimulationResult {
     cluster.start();
     let run = Run { scenario, world: &world, history: &history };
     let mut observer = Observer::default();
-    if run.prepare(&mut cluster).await {
+    if Box::pin(run.prepare(&mut cluster, &mut observer)).await {
         match Disruption::of(scenario.seed) {
             Some(it) => {
                 Box::pin(DisruptedRun::new(&run, it, &mut cluster, &mut observer).run()).await;
@@ -137,7 +140,7 @@ async fn run(scenario: &Scenario, print: bool) -> SimulationResult {
         }
     }
     cluster.stop(STOP_TIMEOUT).await;
-    if scenario.has_backups() && history.violations().is_empty() {
+    if scenario.features.restore && history.violations().is_empty() {
         run.freeze_source();
         Box::pin(run.restore()).await;
     }
@@ -160,8 +163,8 @@ struct Run<'a> {
 }
 
 impl Run<'_> {
-    /// Waits for the cluster and creates the topics.
-    async fn prepare(&self, cluster: &mut Cluster) -> bool {
+    /// Waits for the cluster, creates the topics, and runs the prelude.
+    async fn prepare(&self, cluster: &mut Cluster, observer: &mut Observer) -> bool {
         let mut router = self.router(cluster);
         let mut topics = self.scenario.topics.clone();
         topics.extend(transfers::topic(self.scenario));
@@ -170,6 +173,9 @@ impl Run<'_> {
         let created = create_topics(&mut router, &topics);
         if timeout(RECOVERY_TIMEOUT, created).await.is_err() {
             self.history.unavailable("creating topics");
+            return false;
+        }
+        if Prelude::new(self, cluster, observer).play().await.is_none() {
             return false;
         }
         if self.scenario.bucket().is_some()
@@ -197,7 +203,7 @@ impl Run<'_> {
     async fn run_workload(&self, cluster: &mut Cluster, observer: &mut Observer) {
         let (stop, stopped) = watch::channel(false);
         let mut clients = self.clients(cluster, &stopped);
-        if STALL_SEEDS.contains(&self.scenario.seed) {
+        if self.scenario.features.stalls {
             stalls::run(self.scenario, cluster, observer, self.history).await;
         }
         let mut nemesis =
@@ -206,7 +212,7 @@ impl Run<'_> {
         self.world.store.set_faulty(true);
         self.watch(cluster, &mut nemesis, observer, Instant::now() + faults).await;
         self.world.store.set_faulty(false);
-        if self.scenario.has_backups() {
+        if self.scenario.features.restore {
             self.freeze_source();
         }
         nemesis.heal(cluster).await;
@@ -319,9 +325,13 @@ impl Run<'_> {
     }
 
     fn router(&self, cluster: &Cluster) -> Router {
+        self.router_via(cluster.bootstrap())
+    }
+
+    fn router_via(&self, bootstrap: Vec<SocketAddr>) -> Router {
         let random = self.world.random.fork();
         let address = random.pick(&addresses());
         let network = self.world.network.host(address);
-        Router::new(network, random, cluster.bootstrap(), self.scenario.login())
+        Router::new(network, random, bootstrap, self.scenario.login())
     }
 }

@@ -2,6 +2,7 @@
 
 mod bucket;
 mod disruption;
+mod features;
 mod layout;
 mod limits;
 mod mix;
@@ -22,19 +23,14 @@ use crate::random::Random;
 use crate::workload::Workload;
 pub use bucket::{BUCKET_SEEDS, MAIN_BUCKET};
 pub use disruption::{DISRUPTION_SEEDS, Disruption};
+pub use features::{
+    COMBINED_SEEDS, DEAD_LETTER_SEEDS, FIRST_REGISTRY_SEED, Features, KAFKA_4_4_SEEDS, STALL_SEEDS,
+    cycle,
+};
 pub use layout::Layout;
 use limits::SNAPSHOT_BYTES;
 pub use mix::{FaultMix, FaultTarget, Traffic};
 
-/// Seeds from this one on run the Schema Registry. Its traffic would change the runs of the lower
-/// seeds, which are known to find particular bugs.
-pub const FIRST_REGISTRY_SEED: u64 = 1_000_000;
-/// Seeds whose ACLs have CIDR ranges, and in which controllers are unregistered.
-pub const KAFKA_4_4_SEEDS: std::ops::Range<u64> = 250..350;
-/// Seeds in which appends stall.
-pub const STALL_SEEDS: std::ops::Range<u64> = 500_000..600_000;
-/// The seeds whose share group has a dead-letter queue.
-pub const DEAD_LETTER_SEEDS: std::ops::Range<u64> = 600_000..700_000;
 /// The topic of the Schema Registry.
 pub const SCHEMAS_TOPIC: &str = "_schemas";
 /// Group session timeout. Longer than a deposed coordinator can take to learn of its replacement,
@@ -46,20 +42,16 @@ const SESSION_MS: &str = "16000";
 struct Choices(u64);
 
 impl Choices {
-    fn has_dead_letters(self) -> bool {
-        DEAD_LETTER_SEEDS.contains(&self.0)
+    fn features(self) -> Features {
+        Features::of(self.0)
     }
 
-    fn has_bucket(self) -> bool {
-        BUCKET_SEEDS.contains(&self.0)
+    fn is_combined(self) -> bool {
+        COMBINED_SEEDS.contains(&self.0)
     }
 
     fn has_share_group(self) -> bool {
-        self.has_dead_letters() || self.chance("sharers", 0.125)
-    }
-
-    fn has_registry(self) -> bool {
-        self.0 >= FIRST_REGISTRY_SEED
+        self.features().dead_letters || self.chance("sharers", 0.125)
     }
 
     fn stream(self, choice: &str) -> Random {
@@ -200,6 +192,8 @@ pub struct Member {
 pub struct Scenario {
     /// The seed that the scenario was derived from.
     pub seed: u64,
+    /// The features that the seed's range selects.
+    pub features: Features,
     /// All nodes of the cluster: brokers and controllers.
     pub members: Vec<Member>,
     /// Whether the quorum is dynamic (KIP-853).
@@ -244,7 +238,7 @@ impl Scenario {
     /// The scenario of a seed.
     #[must_use]
     pub fn new(seed: u64, scale: Scale) -> Self {
-        let choices = Choices(seed);
+        let (choices, features) = (Choices(seed), Features::of(seed));
         let counts = [1, 3, 3, 3, 3, 3, 4, 5];
         let nodes = scale.nodes.unwrap_or_else(|| choices.stream("nodes").pick(&counts));
         let members =
@@ -269,8 +263,7 @@ impl Scenario {
         }
         // Simultaneous faults could destroy the intact copies of a corrupt batch.
         let copied = synced && min_isr > 1 && !faults.blackout && !faults.disk_error;
-        faults.rot &=
-            copied && !faults.moves && !choices.has_dead_letters() && !choices.has_bucket();
+        faults.rot &= copied && !faults.moves && !features.dead_letters && !features.has_bucket();
         // The transaction timeout uses the wall clock.
         faults.orphans &= !faults.clock;
         // Where bits flip, only one broker may be killed.
@@ -289,6 +282,7 @@ impl Scenario {
         settings.extend(workload.settings());
         Self {
             seed,
+            features,
             workload,
             members,
             dynamic,
@@ -311,31 +305,19 @@ impl Scenario {
             min_isr: usize::try_from(min_isr).unwrap_or(1),
             seconds: scale.seconds * length,
         }
-        .with_bucket()
+        .with_features()
     }
 
-    /// Adds the bucket and tiers the topics, if the seed has a bucket.
-    fn with_bucket(mut self) -> Self {
-        if Choices(self.seed).has_bucket() {
-            let random = self.choice("tiered topics");
-            bucket::tier(&mut self.topics, &random, self.workload.burst_bytes > 0);
-            self.settings.extend(bucket::settings(self.seed));
-            // Segments are tiny, so a few records per second keep the bucket busy.
-            self.pause_ms = self.pause_ms.max(300);
-        }
-        self.with_disruption()
-    }
-
-    /// The URL of the cluster's bucket, if it has tiered storage.
+    /// The URL of the cluster's bucket, if it has tiered storage or backups.
     #[must_use]
     pub fn bucket(&self) -> Option<&str> {
         self.setting("barnabas.bucket.url")
     }
 
-    /// Whether the cluster makes backups, one of which is restored at the end.
+    /// Whether the cluster makes backups.
     #[must_use]
     pub fn has_backups(&self) -> bool {
-        self.setting(bucket::BACKUP) == Some("true")
+        self.features.backups
     }
 
     /// The random stream of the named choice, independent of all other choices of the seed.
@@ -347,13 +329,13 @@ impl Scenario {
     /// Whether the brokers serve the Schema Registry, and clients register schemas.
     #[must_use]
     pub fn has_registry(&self) -> bool {
-        Choices(self.seed).has_registry()
+        self.features.registry
     }
 
     /// Whether the share group has a dead-letter queue.
     #[must_use]
     pub fn has_dead_letters(&self) -> bool {
-        Choices(self.seed).has_dead_letters()
+        self.features.dead_letters
     }
 
     /// The value of a setting that all nodes share, or `None` if it has its default.
@@ -518,6 +500,11 @@ fn victim(random: &Random, members: &[Member], faults: &Faults) -> Member {
 fn workload(choices: Choices, nodes: i32, is_durable: bool, faults: &mut Faults) -> Workload {
     let mut workload = Workload::new(choices.0, nodes, is_durable);
     workload.transactions |= is_durable && faults.small_volume;
+    // Long transactions would triple the simulated time of every other feature.
+    workload.long_transactions &= !choices.is_combined();
+    if choices.features().aged && choices.chance("aged changelog", 0.6) {
+        (workload.compaction, workload.hanging_transaction) = (true, false);
+    }
     // A leader drops the sequence of a producer whose records are deleted.
     workload.corrupt_batches &= !faults.deletion;
     faults.flaky |= workload.epoch_keepers;
@@ -532,14 +519,15 @@ fn workload(choices: Choices, nodes: i32, is_durable: bool, faults: &mut Faults)
 fn is_synced(choices: Choices, faults: &Faults) -> bool {
     !(faults.power || faults.blackout)
         || choices.chance("synced", 0.8)
-        || choices.has_registry()
-        || choices.has_dead_letters()
-        || choices.has_bucket()
+        || choices.features().registry
+        || choices.features().dead_letters
+        || choices.features().has_bucket()
+        || choices.is_combined()
 }
 
 fn fault_mix(choices: Choices, faults: &Faults) -> FaultMix {
     let mut mix = FaultMix::new(&choices.stream("mix"), faults.flaky);
-    if choices.has_registry() && choices.chance("registry leader", 0.8) {
+    if choices.features().registry && choices.chance("registry leader", 0.8) {
         mix.target = FaultTarget::RegistryLeader;
     }
     mix
@@ -547,6 +535,9 @@ fn fault_mix(choices: Choices, faults: &Faults) -> FaultMix {
 
 /// The factor by which the faults last longer than usual.
 fn length(choices: Choices, workload: &Workload) -> u64 {
+    if choices.is_combined() {
+        return 1;
+    }
     // Leaders check for hanging transactions only every 10 s.
     let min_factor = if workload.long_transactions { 2 } else { 1 };
     choices.stream("length").pick(&[1, 1, 1, 1, 1, 1, 1, 1, 2, 3]).max(min_factor)
@@ -556,7 +547,7 @@ fn length(choices: Choices, workload: &Workload) -> u64 {
 fn faults(choices: Choices, nodes: i32, controllers: usize) -> Faults {
     let chance = |fault, probability| choices.chance(fault, probability);
     // With data loss or flipped bits only the victim is killed, which spares most leaders.
-    let kills_leaders = choices.has_registry() && chance("leader kills", 0.8);
+    let kills_leaders = choices.features().registry && chance("leader kills", 0.8);
     let data_loss = !kills_leaders && chance("data loss", 0.3);
     // A replica that copies its lost log at full speed is incomplete only for a moment.
     let refills_slowly = data_loss && chance("slow refill", 0.4);
@@ -574,7 +565,7 @@ fn faults(choices: Choices, nodes: i32, controllers: usize) -> Faults {
         disk_error: chance("disk error", 0.25),
         disk_full: chance("disk full", 0.25),
         clock: chance("clock", 0.5),
-        moves: nodes > 1 && chance("moves", 0.4),
+        moves: nodes > 1 && (choices.features().retargeting || chance("moves", 0.4)),
         voters: chance("voters", 0.4),
         split_votes: controllers > 2 && chance("split votes", 0.12),
         rot: !kills_leaders && chance("rot", 0.4),

@@ -44,6 +44,11 @@ pub fn group(scenario: &Scenario) -> Option<ShareGroup> {
     (scenario.share_consumers > 0).then_some(group)
 }
 
+/// The topic that the group consumes, with its configs.
+pub(crate) fn topic(scenario: &Scenario) -> TopicSpec {
+    TopicSpec { name: TOPIC.to_owned(), partitions: PARTITIONS, ..scenario.topics[0].clone() }
+}
+
 /// Creates the topic and the group. Returns `false` on timeout.
 pub async fn prepare(
     group: &ShareGroup,
@@ -51,8 +56,7 @@ pub async fn prepare(
     router: &mut Router,
     max_wait: Duration,
 ) -> bool {
-    let topic =
-        TopicSpec { name: TOPIC.to_owned(), partitions: PARTITIONS, ..scenario.topics[0].clone() };
+    let topic = topic(scenario);
     let prepared = async {
         // Set the config first, so that any broker with the topic also has it.
         configure_group(router, &group.name, "share.auto.offset.reset", "earliest").await;

@@ -9,7 +9,7 @@ use crate::cluster::Cluster;
 use crate::history::{History, ViolationKind};
 use crate::observer::Observer;
 use crate::random::Random;
-use crate::scenario::Scenario;
+use crate::scenario::{STALL_SEEDS, Scenario};
 
 /// Below the stall timeout of every scenario, in milliseconds.
 const SHORT_MS: Range<u64> = 10..3_500;
@@ -17,8 +17,8 @@ const SHORT_MS: Range<u64> = 10..3_500;
 const HUNG: Duration = Duration::from_secs(45);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Stalls log directories while clients run and no other fault could explain a fencing. Then
-/// schedules stalls that overlap with the other faults.
+/// Schedules stalls that overlap with the other faults. The [`STALL_SEEDS`] first stall log
+/// directories while clients run and no other fault could explain a fencing.
 pub(crate) async fn run(
     scenario: &Scenario,
     cluster: &mut Cluster,
@@ -27,7 +27,8 @@ pub(crate) async fn run(
 ) {
     let random = scenario.choice("stalls");
     let brokers = scenario.brokers();
-    for is_hung in [false, false, random.chance(0.5)] {
+    let isolated = STALL_SEEDS.contains(&scenario.seed).then(|| [false, false, random.chance(0.5)]);
+    for is_hung in isolated.into_iter().flatten() {
         tokio::time::sleep(random.millis(500..2_000)).await;
         observer.observe(cluster, history);
         let id = random.pick(&brokers);

@@ -56,7 +56,7 @@ pub fn start(
     let txn_producer = |number: u32, profile: TxnProfile| TxnProducer {
         router: router(),
         history: Arc::clone(history),
-        transactional_id: format!("transactor{number}"),
+        transactional_id: transactional_id(number),
         number: FIRST + number,
         partitions: partitions(topic),
         has_epoch_per_transaction: !profile.keeps_epoch,
@@ -115,8 +115,8 @@ pub fn start(
 pub async fn check(topic: &TopicSpec, history: &History, router: &mut Router, max_wait: Duration) {
     let mut reads = Vec::new();
     for partition in partitions(topic) {
-        let end = history.transactional_end(&partition);
-        let Some(committed) = read_committed(router, &partition, end, max_wait).await else {
+        let range = history.origin(&partition)..history.transactional_end(&partition);
+        let Some(committed) = read_committed(router, &partition, range, max_wait).await else {
             history.unavailable(&format!("the end of the transactions of {partition}"));
             return;
         };
@@ -131,6 +131,10 @@ pub async fn check(topic: &TopicSpec, history: &History, router: &mut Router, ma
 pub fn required_partitions(topic: &TopicSpec) -> Vec<Partition> {
     let coordinators = (0..2).map(|number| Partition::new(STATE_TOPIC, number));
     partitions(topic).into_iter().chain(coordinators).collect()
+}
+
+pub(crate) fn transactional_id(number: u32) -> String {
+    format!("transactor{number}")
 }
 
 fn partitions(topic: &TopicSpec) -> Vec<Partition> {

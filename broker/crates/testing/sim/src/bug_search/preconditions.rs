@@ -4,7 +4,7 @@
 use barnabas_bugs::Bug;
 use barnabas_sim::Scenario;
 use barnabas_sim::scenario::{
-    BUCKET_SEEDS, DEAD_LETTER_SEEDS, FIRST_REGISTRY_SEED, STALL_SEEDS, Traffic,
+    BUCKET_SEEDS, COMBINED_SEEDS, DEAD_LETTER_SEEDS, FIRST_REGISTRY_SEED, STALL_SEEDS, Traffic,
 };
 use barnabas_sim::store::has_slow_writes;
 
@@ -28,6 +28,12 @@ const BACKUP_BUGS: &[Bug] = &[
     Bug::ReuseRestoredProducerIds,
     Bug::SkipBackupTail,
     Bug::SweepBackups,
+];
+const COMBINED_BUGS: &[Bug] = &[
+    Bug::AppendAcrossGaps,
+    Bug::DropEligibleReplicas,
+    Bug::SkipTopicIdSync,
+    Bug::SweepUnknownTopics,
 ];
 const REGISTRY_BUGS: &[Bug] = &[Bug::AcknowledgeSchemasEarly, Bug::ReuseSchemaIds];
 
@@ -161,16 +167,21 @@ const PRECONDITIONS: &[Precondition] = &[
     (|it| it.workload.slow_sharers, &[Bug::IgnoreHolders, Bug::IgnoreRenewals]),
     (Scenario::has_dead_letters, DEAD_LETTER_BUGS),
     // Tiered storage and backups.
-    (|it| it.bucket().is_some(), TIERING_BUGS),
+    (|it| it.features.tiering, TIERING_BUGS),
     (|it| sweeps_within(it, 1_500), &[Bug::SweepAfterReadError]),
     (|it| sweeps_within(it, 2_500) && has_slow_writes(it.seed), &[Bug::SweepPendingUploads]),
-    (Scenario::has_backups, BACKUP_BUGS),
+    (|it| it.features.restore, BACKUP_BUGS),
     (|it| it.workload.transactions, &[Bug::HideRemoteAborts]),
     // With this many producers, some transaction is open in almost every backup.
     (|it| it.workload.epoch_keepers, &[Bug::KeepRestoredTransactions]),
     (|it| it.faults.moves && !it.faults.deletion, &[Bug::BootstrapWithoutProducers]),
     // Schema Registry.
     (|it| it.has_registry() && it.brokers().len() > 1, REGISTRY_BUGS),
+    // Combined features.
+    (|it| it.features.aged && it.features.restore, &[Bug::AppendAcrossGaps]),
+    (|it| it.features.retargeting, &[Bug::DropEligibleReplicas]),
+    (|it| it.features.missed_recreation, &[Bug::SkipTopicIdSync]),
+    (|it| it.features.unknown_topic, &[Bug::SweepUnknownTopics]),
 ];
 
 /// The seed to simulate in place of `seed`: some features run only in their own seed range.
@@ -183,6 +194,9 @@ pub(super) fn seed_for(bug: Bug, seed: u64) -> u64 {
     }
     if (TIERING_BUGS.contains(&bug) || BACKUP_BUGS.contains(&bug)) && seed < BUCKET_SEEDS.start {
         return seed + BUCKET_SEEDS.start;
+    }
+    if COMBINED_BUGS.contains(&bug) && seed < COMBINED_SEEDS.start {
+        return seed + COMBINED_SEEDS.start;
     }
     let is_too_low = REGISTRY_BUGS.contains(&bug) && seed < FIRST_REGISTRY_SEED;
     if is_too_low { seed + FIRST_REGISTRY_SEED } else { seed }
@@ -234,6 +248,7 @@ mod tests {
                 STALL_SEEDS.start + seed,
                 DEAD_LETTER_SEEDS.start + seed,
                 BUCKET_SEEDS.start + seed,
+                COMBINED_SEEDS.start + seed,
                 FIRST_REGISTRY_SEED + seed,
             ]
         });

@@ -77,6 +77,17 @@ pub async fn create_topics(router: &mut Router, topics: &[TopicSpec]) -> bool {
     are_new
 }
 
+/// Has the cluster create the topic of the group coordinators, and optionally that of the
+/// transaction coordinators. Retries until they exist.
+pub async fn create_coordinator_topics(router: &mut Router, has_transactions: bool) {
+    while router.coordinator("any group").await.is_err() {
+        tokio::time::sleep(RETRY).await;
+    }
+    while has_transactions && router.txn_coordinator("any producer").await.is_err() {
+        tokio::time::sleep(RETRY).await;
+    }
+}
+
 /// Sets a group config, retrying until it succeeds.
 pub async fn configure_group(router: &mut Router, group: &str, name: &str, value: &str) {
     let (group, configs) = (ConfigResource::group(group), [(name, Some(value))]);

@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -36,7 +37,7 @@ pub struct CommittedConsumer {
 impl CommittedConsumer {
     /// Runs until stopped.
     pub async fn run(mut self) {
-        let mut offset = 0;
+        let mut offset = self.history.origin(&self.partition);
         while !*self.stop.borrow() {
             match fetch(&mut self.router, &self.partition, offset, WAIT_MS).await {
                 Ok(fetched) => {
@@ -52,16 +53,16 @@ impl CommittedConsumer {
     }
 }
 
-/// Reads all committed records of a partition, at least up to `end`, once no transaction is open.
+/// Reads the committed records in `range` and all later ones, once no transaction is open.
 /// Returns `None` on timeout.
 pub async fn read_committed(
     router: &mut Router,
     partition: &Partition,
-    end: i64,
+    range: Range<i64>,
     max_wait: Duration,
 ) -> Option<Vec<Read>> {
     let deadline = Instant::now() + max_wait;
-    let (mut all, mut offset) = (Vec::new(), 0);
+    let (mut all, mut offset) = (Vec::new(), range.start);
     while Instant::now() < deadline {
         let Ok(fetched) = fetch(router, partition, offset, 0).await else {
             router.invalidate_leader(partition);
@@ -71,7 +72,7 @@ pub async fn read_committed(
         all.extend(fetched.reads);
         let is_idle = fetched.next == offset;
         offset = fetched.next;
-        if fetched.stable_up_to_end.is_some_and(|stable| offset >= stable.max(end)) {
+        if fetched.stable_up_to_end.is_some_and(|stable| offset >= stable.max(range.end)) {
             return Some(all);
         }
         if is_idle {

@@ -32,7 +32,7 @@ pub struct Committer {
 impl Committer {
     /// Runs until stopped. Returns the client for the final check.
     pub async fn run(mut self) -> Self {
-        let mut offset = 0;
+        let mut offset = self.history.origin(&self.partition);
         let standalone = CommitIdentity::without_members();
         while !*self.stop.borrow() {
             offset += 1;

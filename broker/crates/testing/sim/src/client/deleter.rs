@@ -37,9 +37,10 @@ impl Deleter {
             let partition = self.router.random().index(self.partitions.len());
             let partition = self.partitions[partition].clone();
             // Keep half of the log for the final checks.
-            let max_offset = self.history.end(&partition).unsigned_abs() / 2;
-            let before = self.router.random().within(0..max_offset + 1);
-            let before = i64::try_from(before).unwrap_or(0);
+            let origin = self.history.origin(&partition);
+            let half = (self.history.end(&partition) - origin).max(0).unsigned_abs() / 2;
+            let before = self.router.random().within(0..half + 1);
+            let before = origin + i64::try_from(before).unwrap_or(0);
             self.history.deleting(&partition, before);
             match self.delete(&partition, before).await {
                 Ok((ErrorCode::NONE, start)) => self.history.deleted(&partition, before, start),

@@ -54,7 +54,7 @@ impl KeyedProducer {
 }
 
 /// Appends the value with its key, or the corresponding tombstone.
-pub(super) fn append_keyed(batch: &mut BatchBuilder, value: Value) {
+pub fn append_keyed(batch: &mut BatchBuilder, value: Value) {
     let text = (!value.is_tombstone()).then(|| value.to_string());
     let key = value.key();
     batch.append(value.timestamp_ms(), Some(key.as_bytes()), text.as_deref().map(str::as_bytes));

@@ -162,7 +162,7 @@ impl Ledger {
     }
 }
 
-/// Writes the record for offset `number` exactly once. No other client may write meanwhile.
+/// Writes the partition's record `number` exactly once. No other client may write meanwhile.
 pub async fn write_entry(
     router: &mut Router,
     history: &History,
@@ -173,7 +173,7 @@ pub async fn write_entry(
     while produce_once(router, partition, entry(number)).await != Ok(ErrorCode::NONE) {
         sleep(BACKOFF).await;
     }
-    history.acked(partition, &[value(number)], Some(number.into()));
+    history.acked(partition, &[value(number)], Some(history.origin(partition) + i64::from(number)));
 }
 
 /// Sends ListOffsets until it succeeds.

@@ -16,19 +16,20 @@ const INIT_VERSION: i16 = 4;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 const BACKOFF: Duration = Duration::from_millis(200);
 
-/// Writes a record with `acks=all`, retrying until the deadline.
+/// Writes `value`, also as the key, with `acks=all`, retrying until the deadline.
 ///
 /// # Errors
 ///
 /// Returns the last error code.
-pub async fn probe_write(
+pub async fn write_value(
     router: &mut Router,
     partition: &Partition,
+    value: &[u8],
     deadline: Instant,
 ) -> Result<(), ErrorCode> {
     loop {
         let mut batch = BatchBuilder::new(BatchOptions::default());
-        batch.append(EPOCH_MS, Some(b"probe"), Some(b"probe"));
+        batch.append(EPOCH_MS, Some(value), Some(value));
         let result = produce_once(router, partition, batch).await;
         if let Some(result) = conclude(result, deadline).await {
             return result;

@@ -133,7 +133,7 @@ impl Producer {
                     }
                 },
             };
-            *session = Some(Session { fields, next_sequence: 0 });
+            *session = Some(Session { fields, next_sequence: self.first_sequence() });
         }
         session.map(|session| session.fields)
     }
@@ -159,9 +159,20 @@ impl Producer {
         })
     }
 
+    /// In an aged partition, the sequence numbers soon wrap around.
+    fn first_sequence(&self) -> i32 {
+        let is_aged = self.history.origin(&self.partition) > 0;
+        if is_aged { i32::MAX - (self.number * 37 % 100) as i32 } else { 0 }
+    }
+
     fn fill(&self, window: &mut VecDeque<Batch>, session: &mut Session, next_value: &mut u32) {
         let random = self.router.random();
         let max = if self.guarantee.idempotent { random.within(1..WINDOW_MAX + 1) } else { 1 };
+        // A leader accepts any sequence number from an unknown producer.
+        let oldest = window.front().map_or(session.next_sequence, |first| first.sequence);
+        let is_known = oldest != self.first_sequence();
+        // A real producer reaches high sequence numbers only after the leader knows it.
+        let max = if is_known || oldest == 0 { max } else { 1 };
         while (window.len() as u64) < max {
             let count = random.within(1..4);
             let values = (0..count).map(|_| {
@@ -172,9 +183,7 @@ impl Producer {
             });
             let values: Vec<Value> = values.collect();
             let sequence = session.next_sequence;
-            session.next_sequence += i32::try_from(values.len()).unwrap_or(0);
-            // A leader accepts any sequence number from an unknown producer.
-            let is_known = window.front().map_or(sequence, |first| first.sequence) > 0;
+            session.next_sequence = sequence.wrapping_add(values.len() as i32) & i32::MAX;
             let is_corrupt = self.corrupts && is_known && random.chance(CORRUPT_SHARE);
             let since = Instant::now();
             window.push_back(Batch { values, sequence, since, uncertain: false, is_corrupt });

@@ -32,6 +32,8 @@ pub struct Reassigner {
     pub brokers: Vec<i32>,
     /// Minimum replication factor.
     pub min_replicas: usize,
+    /// Whether most reassignments get another target right after they have started.
+    pub retargets: bool,
     /// Becomes true when the client has to stop.
     pub stop: watch::Receiver<bool>,
     /// Expected final replicas, where known. A request without a response may take effect at any
@@ -51,6 +53,14 @@ impl Reassigner {
             let partition = self.partitions[partition].clone();
             let target = self.router.random().chance(0.75).then(|| self.target());
             self.alter(&partition, target).await;
+            while self.retargets
+                && self.targets.contains_key(&partition)
+                && self.router.random().chance(0.6)
+            {
+                tokio::time::sleep(self.router.random().millis(0..200)).await;
+                let target = self.target();
+                self.alter(&partition, Some(target)).await;
+            }
         }
         self
     }
@@ -84,23 +94,7 @@ impl Reassigner {
     async fn alter(&mut self, partition: &Partition, target: Option<Vec<i32>>) {
         // The outcome is unknown until the response arrives.
         self.targets.remove(partition);
-        let request = AlterPartitionReassignmentsRequest {
-            timeout_ms: 5_000,
-            topics: vec![ReassignableTopic {
-                name: partition.topic.to_string(),
-                partitions: vec![ReassignablePartition {
-                    partition_index: partition.number,
-                    replicas: target.clone(),
-                }],
-            }],
-            ..AlterPartitionReassignmentsRequest::default()
-        };
-        let response = self.router.send_to_any(VERSION, &request, REQUEST_TIMEOUT).await;
-        let code = response.map(|response| {
-            let first_error = |topic: &barnabas_wire::api::alter_partition_reassignments::
-                ReassignableTopicResponse| Some(topic.partitions.first()?.error_code);
-            response.responses.first().and_then(first_error).unwrap_or(response.error_code)
-        });
+        let code = reassign(&mut self.router, partition, target.clone()).await;
         self.trace.event(|| format!("{partition} moves to {target:?}: {code:?}"));
         match code {
             Ok(ErrorCode::NONE) if !self.uncertain.contains(partition) => {
@@ -141,4 +135,30 @@ impl Reassigner {
         }
         Ok(())
     }
+}
+
+/// Sends one AlterPartitionReassignments. A `target` of `None` cancels.
+///
+/// # Errors
+///
+/// Fails if no response arrives.
+pub async fn reassign(
+    router: &mut Router,
+    partition: &Partition,
+    target: Option<Vec<i32>>,
+) -> Result<ErrorCode, NoResponse> {
+    let request = AlterPartitionReassignmentsRequest {
+        timeout_ms: 5_000,
+        topics: vec![ReassignableTopic {
+            name: partition.topic.to_string(),
+            partitions: vec![ReassignablePartition {
+                partition_index: partition.number,
+                replicas: target,
+            }],
+        }],
+        ..AlterPartitionReassignmentsRequest::default()
+    };
+    let response = router.send_to_any(VERSION, &request, REQUEST_TIMEOUT).await?;
+    let result = response.responses.first().and_then(|topic| topic.partitions.first());
+    Ok(result.map_or(response.error_code, |result| result.error_code))
 }

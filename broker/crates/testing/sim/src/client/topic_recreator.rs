@@ -73,7 +73,10 @@ impl TopicRecreator {
             tokio::time::sleep(pause).await;
             self.check(&partition, end).await;
             self.history.deleting_topic(id);
-            unknown = (self.delete(id).await == ErrorCode::UNKNOWN_TOPIC_ID).then_some(id);
+            let code = delete_topic(&mut self.router, id).await;
+            self.deleted.insert(id);
+            self.router.reset_partition(&partition);
+            unknown = (code == ErrorCode::UNKNOWN_TOPIC_ID).then_some(id);
         }
     }
 
@@ -147,21 +150,19 @@ impl TopicRecreator {
         let found = found.filter(|found| found.error_code == ErrorCode::NONE);
         found.map(|found| found.offset).ok_or(NoResponse)
     }
+}
 
-    async fn delete(&mut self, topic_id: Uuid) -> ErrorCode {
-        let topics = vec![DeleteTopicState { topic_id, ..DeleteTopicState::default() }];
-        let request = DeleteTopicsRequest { topics, timeout_ms: 5_000, ..Default::default() };
-        let gone = [ErrorCode::NONE, ErrorCode::UNKNOWN_TOPIC_ID];
-        loop {
-            let response = self.router.send_to_any(DELETE_VERSION, &request, REQUEST_TIMEOUT).await;
-            let code =
-                response.ok().and_then(|response| Some(response.responses.first()?.error_code));
-            if let Some(code) = code.filter(|code| gone.contains(code)) {
-                self.deleted.insert(topic_id);
-                self.router.reset_partition(&Partition::new(&self.topic.name, 0));
-                return code;
-            }
-            tokio::time::sleep(BACKOFF).await;
+/// Deletes a topic, retrying until it is deleted or unknown.
+pub async fn delete_topic(router: &mut Router, topic_id: Uuid) -> ErrorCode {
+    let topics = vec![DeleteTopicState { topic_id, ..DeleteTopicState::default() }];
+    let request = DeleteTopicsRequest { topics, timeout_ms: 5_000, ..Default::default() };
+    let gone = [ErrorCode::NONE, ErrorCode::UNKNOWN_TOPIC_ID];
+    loop {
+        let response = router.send_to_any(DELETE_VERSION, &request, REQUEST_TIMEOUT).await;
+        let code = response.ok().and_then(|response| Some(response.responses.first()?.error_code));
+        if let Some(code) = code.filter(|code| gone.contains(code)) {
+            return code;
         }
+        tokio::time::sleep(BACKOFF).await;
     }
 }

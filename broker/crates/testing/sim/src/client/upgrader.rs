@@ -1,4 +1,4 @@
-//! Admin client that upgrades a static quorum to a dynamic one.
+//! Admin client that upgrades a feature.
 
 use std::time::Duration;
 
@@ -10,11 +10,13 @@ use super::Router;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 const VERSION: i16 = 2;
 
-/// Raises `kraft.version` to 1 during faults.
+/// Raises a feature to level 1 during faults.
 #[derive(Debug)]
 pub struct Upgrader {
     /// The client's connections.
     pub router: Router,
+    /// The name of the feature.
+    pub feature: &'static str,
     /// Mean delay before the first attempt.
     pub pause_ms: u64,
 }
@@ -24,7 +26,7 @@ impl Upgrader {
     /// leader.
     pub async fn run(mut self) {
         let update = FeatureUpdateKey {
-            feature: "kraft.version".to_owned(),
+            feature: self.feature.to_owned(),
             max_version_level: 1,
             ..FeatureUpdateKey::default()
         };

@@ -5,18 +5,23 @@ use std::ops::{Range, RangeInclusive};
 
 use barnabas_wire::Uuid;
 
-use super::{History, Partition, ViolationKind};
+use super::{History, Partition, Registration, ViolationKind};
+
+/// The number of schemas in a [`RecoveryPoint`].
+const SCHEMAS_MAX: usize = 10;
 
 /// What clients knew to be committed at one moment.
 #[derive(Clone, Debug, Default)]
 pub struct RecoveryPoint {
     ends: BTreeMap<Partition, i64>,
     commits: BTreeMap<(String, Partition), i64>,
+    /// The newest schemas, which a backup is the most likely to miss.
+    pub schemas: Vec<Registration>,
 }
 
 #[derive(Debug, Default)]
 pub(super) struct Backups {
-    /// The offsets in the latest generation.
+    /// The offsets in the latest complete generation.
     latest: BTreeMap<Partition, Range<i64>>,
     /// The highest log start offset of the generations in which a partition has this end offset.
     starts: BTreeMap<(Partition, i64), i64>,
@@ -28,15 +33,21 @@ impl History {
     /// The recovery point of a backup that starts now.
     #[must_use]
     pub fn recovery_point(&self) -> RecoveryPoint {
+        let schemas = self.kept_schemas().into_iter().rev().take(SCHEMAS_MAX).collect();
         let state = self.state();
         let plain = state.partitions.iter().map(|(partition, log)| (partition.clone(), log.end()));
         let ends = plain.chain(state.transactions.ends().clone()).filter(|(_, end)| *end > 0);
-        RecoveryPoint { ends: ends.collect(), commits: state.commits.confirmed() }
+        RecoveryPoint { ends: ends.collect(), commits: state.commits.confirmed(), schemas }
     }
 
-    /// Checks the offsets of a generation that has just been completed.
-    pub fn backed_up(&self, point: &RecoveryPoint, ranges: BTreeMap<Partition, Range<i64>>) {
-        for (partition, end) in &point.ends {
+    /// Checks the offsets of a generation that has just ended, except its `stale` partitions.
+    pub fn backed_up(
+        &self,
+        point: &RecoveryPoint,
+        ranges: BTreeMap<Partition, Range<i64>>,
+        stale: &BTreeSet<Partition>,
+    ) {
+        for (partition, end) in point.ends.iter().filter(|it| !stale.contains(it.0)) {
             let (start, range) = (self.start(partition), ranges.get(partition));
             if range.is_none_or(|range| range.start > start || range.end < *end) {
                 let text = format!("{partition}: the backup has {range:?} of {start}..{end}");
@@ -44,15 +55,19 @@ impl History {
             }
         }
         let mut state = self.state();
-        state.counts.backups += 1;
         for (partition, range) in &ranges {
             let start = state.backups.starts.entry((partition.clone(), range.end)).or_default();
             *start = range.start.max(*start);
         }
-        state.backups.latest = ranges;
+        if stale.is_empty() {
+            state.counts.backups += 1;
+            state.backups.latest = ranges;
+        } else {
+            state.counts.partial_backups += 1;
+        }
     }
 
-    /// The end offset of a partition in the latest generation, or 0.
+    /// The end offset of a partition in the latest complete generation, or 0.
     #[must_use]
     pub fn backup_end(&self, partition: &Partition) -> i64 {
         self.state().backups.latest.get(partition).map_or(0, |range| range.end)

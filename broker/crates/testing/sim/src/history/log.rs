@@ -13,6 +13,8 @@ pub(super) struct PartitionHistory {
     corrupt_batches: BTreeMap<i64, i64>,
     /// Deletion was requested below this offset, so those records may be gone.
     start: i64,
+    /// The offset of the first record.
+    pub(super) origin: i64,
 }
 
 #[derive(Debug)]
@@ -196,7 +198,7 @@ impl PartitionHistory {
             // The offset of a duplicate is not always reported.
             let exempt = match sent.offset {
                 Some(offset) => offset < self.start || self.is_corrupt(offset),
-                None => self.start > 0 || !self.corrupt_batches.is_empty(),
+                None => self.start > self.origin || !self.corrupt_batches.is_empty(),
             };
             let must_survive =
                 sent.outcome == SendOutcome::Acked && guarantees.is_durable_for(sent.guarantee);

@@ -6,7 +6,7 @@
 //! count is not persisted until the delivery ends, so a new leader may repeat it.
 
 use std::collections::BTreeMap;
-use std::ops::RangeInclusive;
+use std::ops::{Range, RangeInclusive};
 use std::time::Duration;
 
 use tokio::time::Instant;
@@ -189,8 +189,8 @@ impl History {
     /// delivery limit.
     #[must_use]
     pub fn first_undelivered(&self, partition: &Partition, lenient: bool) -> Option<i64> {
-        let end = self.end(partition);
-        self.state().shares.partition_mut(partition).first_undelivered(end, lenient)
+        let offsets = self.origin(partition)..self.end(partition);
+        self.state().shares.partition_mut(partition).first_undelivered(offsets, lenient)
     }
 
     /// Runs the final checks, after the members have had time to consume everything.
@@ -226,7 +226,7 @@ impl SharePartition {
         *last_ack = Some(acknowledged);
     }
 
-    fn first_undelivered(&self, end: i64, lenient: bool) -> Option<i64> {
+    fn first_undelivered(&self, mut offsets: Range<i64>, lenient: bool) -> Option<i64> {
         let lost = if lenient { self.lost } else { 0 };
         let delivery_limit = usize::from(DELIVERIES_MAX.unsigned_abs());
         let is_complete = |offset: i64| {
@@ -244,7 +244,7 @@ impl SharePartition {
             };
             deliveries.iter().any(may_be_done) || is_archived
         };
-        (0..end).find(|offset| !is_complete(*offset))
+        offsets.find(|offset| !is_complete(*offset))
     }
 
     fn wrong_dead_letter(&self, source: &[Read]) -> Option<String> {
@@ -522,7 +522,7 @@ mod tests {
         };
         let is_complete = |lenient: bool| {
             let mut state = history.state();
-            state.shares.partition_mut(&partition).first_undelivered(1, lenient).is_none()
+            state.shares.partition_mut(&partition).first_undelivered(0..1, lenient).is_none()
         };
         let acknowledge = |intent, outcome| {
             let acknowledged = Acknowledged { intent, interval: fetch_interval, outcome };

@@ -379,7 +379,8 @@ fn backup_starts_where_retention_may_have_deleted() {
     let fixture = Fixture::durable();
     let Fixture { history, partition } = &fixture;
     let back_up = |range| {
-        history.backed_up(&history.recovery_point(), [(partition.clone(), range)].into());
+        let ranges = [(partition.clone(), range)].into();
+        history.backed_up(&history.recovery_point(), ranges, &BTreeSet::new());
     };
     history.sent(partition, value(0), ALL);
     history.acked(partition, &[value(0)], Some(140));
@@ -390,6 +391,21 @@ fn backup_starts_where_retention_may_have_deleted() {
     assert_eq!(history.backup_start(partition, 140), None);
     fixture.assert_valid();
     back_up(113..141);
+    fixture.assert_violation(ViolationKind::BackupIncomplete);
+}
+
+#[test]
+fn partial_backup_exempts_only_stale_partitions() {
+    let fixture = Fixture::durable().acked(ALL, &[(0, 0), (1, 1)]);
+    let Fixture { history, partition } = &fixture;
+    let back_up = |stale: Partition| {
+        let ranges = BTreeMap::from([(partition.clone(), 0..1)]);
+        history.backed_up(&history.recovery_point(), ranges, &BTreeSet::from([stale]));
+    };
+    back_up(partition.clone());
+    fixture.assert_valid();
+    assert_eq!(history.backup_end(partition), 0);
+    back_up(Partition::new("another", 0));
     fixture.assert_violation(ViolationKind::BackupIncomplete);
 }
 

@@ -124,6 +124,8 @@ pub enum ViolationKind {
     WrongLookup,
     /// A backup lacks records that were acknowledged before it started.
     BackupIncomplete,
+    /// The backup format changed without an opt-in, or did not change after one.
+    WrongFormat,
     /// A restored cluster or topic differs from its backup.
     WrongRestore,
     /// The same seed had two traces.

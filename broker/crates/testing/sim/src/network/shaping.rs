@@ -26,6 +26,9 @@ impl Apis {
         broker_apis: 0,
         controller_apis: 1 << ApiKey::Fetch as i16 | 1 << ApiKey::FetchSnapshot as i16,
     };
+    /// Fetch requests to brokers.
+    pub const REPLICA_FETCHES: Self =
+        Self { broker_apis: 1 << ApiKey::Fetch as i16, controller_apis: 0 };
     /// Vote, including pre-votes.
     pub const VOTES: Self = Self { broker_apis: 0, controller_apis: 1 << ApiKey::Vote as i16 };
     /// WriteTxnMarkers.

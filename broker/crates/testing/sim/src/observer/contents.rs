@@ -7,10 +7,11 @@ use std::sync::Arc;
 use barnabas_metadata::Image;
 use barnabas_partitions::{PartitionKey, Replica};
 use barnabas_records::{Batches, RecordBatch};
-use barnabas_storage::ReadRequest;
+use barnabas_storage::{Disk, ReadRequest};
 
 use super::Finding;
 use super::compacted::{differing, newest};
+use super::tiers::replicas;
 use crate::cluster::Cluster;
 use crate::history::{FlippedBatch, Partition, Value, ViolationKind};
 
@@ -41,6 +42,24 @@ pub(super) fn compare(cluster: &Cluster) -> Vec<Finding> {
         Some((ViolationKind::ReplicasDiffer, text))
     });
     differences.collect()
+}
+
+/// Finds a segment of a compacted log that has no file of its own. Its records stay readable
+/// through an open file, so clients would notice only after a restart.
+pub(crate) fn find_segment_without_file(cluster: &Cluster) -> Option<Finding> {
+    let mut compacted =
+        replicas(cluster).filter(|it| it.2.settings().log.compact && !it.2.log.is_deleted());
+    compacted.find_map(|(id, partition, replica)| {
+        let disk = &cluster.hosts.iter().find(|host| host.id == id)?.disk;
+        let mut seen = BTreeSet::new();
+        let mut bases = replica.log.segments().into_iter().map(|segment| segment.base_offset);
+        let base = bases.find(|base| {
+            let file = replica.log.dir().join(format!("{base:020}.log"));
+            !seen.insert(*base) || matches!(disk.metadata(&file), Ok(None))
+        })?;
+        let text = format!("{partition} of {id}: the segment at {base} has no file of its own");
+        Some((ViolationKind::Vanished, text))
+    })
 }
 
 /// The last committed value of each key in a replica of a compacted topic.

@@ -10,6 +10,7 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
 
+use super::restore::RESTORE_URL;
 use super::{RECOVERY_TIMEOUT, Run};
 use crate::client::{Consumer, Ledger, Router, create_topics, read_all, write_entry};
 use crate::cluster::Cluster;
@@ -17,7 +18,7 @@ use crate::compaction;
 use crate::history::{Partition, ViolationKind};
 use crate::host::Host;
 use crate::nemesis::Nemesis;
-use crate::observer::{Finding, Observer, tiers, view_of_batches};
+use crate::observer::{Finding, Observer, find_segment_without_file, tiers, view_of_batches};
 use crate::store::AuditedBucket;
 
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
@@ -26,7 +27,9 @@ impl Run<'_> {
     /// Creates the ledger, and writes the first record of each partition with a producer that then
     /// stays idle. A replica that starts from the bucket never fetches that record.
     pub(super) async fn prepare_tiering(&self, router: &mut Router) {
-        create_topics(router, &[Ledger::topic(&self.scenario.topics[0])]).await;
+        if self.scenario.features.tiering {
+            create_topics(router, &[Ledger::topic(&self.scenario.topics[0])]).await;
+        }
         for partition in self.partitions() {
             write_entry(router, self.history, &partition, 0).await;
         }
@@ -38,7 +41,7 @@ impl Run<'_> {
         workers: &mut JoinSet<()>,
         stop: &watch::Receiver<bool>,
     ) {
-        if self.scenario.bucket().is_none() {
+        if !self.scenario.features.tiering {
             return;
         }
         workers.spawn(self.ledger(cluster).write(stop.clone()));
@@ -55,10 +58,16 @@ impl Run<'_> {
     /// Checks that every record is on disk or in the bucket.
     pub(super) fn observe_bucket(&self, cluster: &Cluster, observer: &mut Observer) {
         self.world.store.deliver_late();
+        if self.scenario.features.unknown_topic {
+            self.bucket(AuditedBucket::add_unknown_topic);
+        }
         let image = Arc::clone(observer.newest());
         let finding =
             self.bucket(|it| observer.manifests.observe(cluster, &image, it, self.history));
-        if let Some((kind, text)) = finding {
+        // Only a restored cluster is free of disk errors, which can leave a deletion half done.
+        let is_restored = self.scenario.setting(RESTORE_URL).is_some();
+        let lost_file = if is_restored { find_segment_without_file(cluster) } else { None };
+        if let Some((kind, text)) = finding.or(lost_file) {
             self.history.violation(kind, text);
         }
     }
@@ -74,6 +83,10 @@ impl Run<'_> {
             return;
         }
         self.check_idle_producers(cluster);
+        let features = self.scenario.features;
+        if features.backups {
+            self.bucket(|bucket| bucket.check_format(!features.old_format || features.opt_in));
+        }
         let compacted = self.bucket(|bucket| {
             let (_, log) =
                 bucket.latest_backup()?.logs().find(|it| it.0 == compaction::partition())?;
@@ -82,8 +95,10 @@ impl Run<'_> {
         if let Some(view) = compacted {
             self.history.check_keys(&compaction::partition(), "the backup", &view);
         }
-        let reads = Box::pin(self.read_tiers(self.ledger(cluster)));
-        self.watch_during(cluster, nemesis, observer, reads).await;
+        if features.tiering {
+            let reads = Box::pin(self.read_tiers(self.ledger(cluster)));
+            self.watch_during(cluster, nemesis, observer, reads).await;
+        }
     }
 
     /// Waits for all uploads and a new backup, and then for the sweeper. Returns `false` on
@@ -174,7 +189,9 @@ impl Run<'_> {
 
     fn check_idle_producers(&self, cluster: &Cluster) {
         // A log drops the producers of deleted records.
-        let is_whole = |partition: &&Partition| self.history.start(partition) == 0;
+        let is_whole = |partition: &&Partition| {
+            self.history.start(partition) == self.history.origin(partition)
+        };
         for partition in self.partitions().iter().filter(is_whole) {
             for id in tiers::lacking_first_producer(cluster, partition) {
                 let text = format!("{partition} of {id} lacks the producer of its first record");

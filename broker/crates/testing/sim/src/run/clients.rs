@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
 
+use barnabas_metadata::FormatVersion;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
@@ -16,7 +17,7 @@ use crate::client::{
 };
 use crate::cluster::Cluster;
 use crate::history::{Guarantee, Partition};
-use crate::scenario::{KAFKA_4_4_SEEDS, SCHEMAS_TOPIC};
+use crate::scenario::{COMBINED_SEEDS, KAFKA_4_4_SEEDS, MAIN_BUCKET, SCHEMAS_TOPIC};
 use crate::{compaction, hanging, sharing, transfers};
 
 /// Lower bound of the mean heartbeat interval, so that heartbeats do not dominate the run time.
@@ -192,7 +193,9 @@ impl Run<'_> {
 
     fn registrars(&self, cluster: &Cluster, clients: &mut Clients, stop: &watch::Receiver<bool>) {
         if self.scenario.has_registry() {
-            for number in 0..REGISTRARS {
+            let is_combined = COMBINED_SEEDS.contains(&self.scenario.seed);
+            let count = if is_combined { REGISTRARS / 2 } else { REGISTRARS };
+            for number in 0..count {
                 let (router, history) = (self.router(cluster), Arc::clone(self.history));
                 clients.workers.spawn(Registrar { router, history }.run(number, stop.clone()));
             }
@@ -251,7 +254,7 @@ impl Run<'_> {
         partitions
             .extend(sharing::group(self.scenario).iter().flat_map(sharing::required_partitions));
         partitions.extend(self.scenario.workload.compaction.then(compaction::partition));
-        partitions.extend(self.scenario.bucket().map(|_| Ledger::partition()));
+        partitions.extend(self.scenario.features.tiering.then(Ledger::partition));
         let rotated = self.rotated_topics();
         partitions.retain(|partition| rotated.iter().all(|(topic, _)| **topic != *partition.topic));
         partitions
@@ -332,6 +335,7 @@ impl Run<'_> {
                 partitions: self.moved_partitions(),
                 brokers: self.scenario.brokers(),
                 min_replicas: self.scenario.min_isr,
+                retargets: self.scenario.features.retargeting,
                 stop: stop.clone(),
                 targets: BTreeMap::new(),
                 uncertain: BTreeSet::new(),
@@ -373,10 +377,24 @@ impl Run<'_> {
             };
             clients.workers.spawn(topic_recreator.run());
         }
+        self.upgraders(cluster, clients);
+    }
+
+    fn upgraders(&self, cluster: &Cluster, clients: &mut Clients) {
+        let faults_ms = self.scenario.seconds * 1_000;
+        let upgrader =
+            |feature, pause_ms| Upgrader { router: self.router(cluster), feature, pause_ms };
         if self.scenario.faults.upgrade {
-            let pause_ms = self.scenario.seconds * 1_000 / 4;
-            let upgrader = Upgrader { router: self.router(cluster), pause_ms };
-            clients.workers.spawn(upgrader.run());
+            clients.workers.spawn(upgrader("kraft.version", faults_ms / 4).run());
+        }
+        if self.scenario.features.opt_in {
+            let (opt_in, store) = (upgrader(FormatVersion::FEATURE, 0), self.world.store.clone());
+            let delay = self.scenario.choice("opt-in").millis(0..faults_ms + 1);
+            clients.workers.spawn(async move {
+                tokio::time::sleep(delay).await;
+                store.with_bucket(MAIN_BUCKET, |bucket| bucket.check_format(false));
+                opt_in.run().await;
+            });
         }
     }
 

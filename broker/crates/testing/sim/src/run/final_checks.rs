@@ -11,7 +11,7 @@ use super::clients::Clients;
 use super::{RECOVERY_TIMEOUT, Run};
 use crate::client::{
     LEDGER_COPY, LEDGER_TOPIC, LeavingMember, RECREATED_TOPIC, Registrar, Router,
-    probe_transactional_id, probe_write, read_all,
+    probe_transactional_id, read_all, write_value,
 };
 use crate::history::Partition;
 use crate::observer::Exemptions;
@@ -78,7 +78,7 @@ impl Run<'_> {
         for topic in image.topics.iter().filter(|topic| is_writable(&topic.name)) {
             let partitions = topic.partitions.keys().map(|it| Partition::new(&topic.name, *it));
             for partition in partitions.filter(|it| !exempt.partitions.contains(it)) {
-                if let Err(code) = probe_write(&mut router, &partition, deadline).await {
+                if let Err(code) = write_value(&mut router, &partition, b"probe", deadline).await {
                     self.history.unavailable(&format!("a write to {partition} ({code:?})"));
                 }
             }

@@ -19,10 +19,12 @@ use crate::observer::{Exemptions, Observer};
 use crate::scenario::{Faults, Scenario};
 use crate::store::AuditedBucket;
 use crate::workload::Workload;
-use expectation::Expectation;
+use expectation::{Expectation, chosen_backup};
 
 /// The copy of the first cluster's bucket.
 const SOURCE_BUCKET: &str = "file:///source";
+/// The config that only a restored cluster has.
+pub(super) const RESTORE_URL: &str = "barnabas.restore.url";
 const RESTORED_BUCKET: &str = "file:///restored";
 const RESTORED_CLUSTER_ID: &str = "cmVzdG9yZWQtY2x1c3Rlcg";
 
@@ -31,7 +33,7 @@ impl Run<'_> {
     pub(super) fn freeze_source(&self) {
         let copy = self.bucket(|bucket| bucket.frozen_copy());
         self.world.store.with_bucket(SOURCE_BUCKET, |source| {
-            if source.latest_backup().is_none_or(|it| it.summary.log_bytes == 0) {
+            if chosen_backup(source, self.scenario).is_none_or(|it| it.summary.log_bytes == 0) {
                 *source = copy;
             }
         });
@@ -45,12 +47,13 @@ impl Run<'_> {
             .with_bucket(SOURCE_BUCKET, |it| Expectation::new(it, self.scenario, self.history));
         let Some(expected) = read else { return self.history.unavailable("a readable backup") };
         trace.event(|| "the restore begins".to_owned());
-        let scenario = restored_scenario(self.scenario);
+        let mut scenario = restored_scenario(self.scenario);
+        scenario.settings.extend(expected.generation_setting());
         let network = SimNetwork::new(random.fork(), trace.clone());
         let world = World { network, ..self.world.clone() };
         // The new cluster's offsets and epochs diverge from those in the first history.
         let history = Arc::new(History::new(trace.clone(), scenario.guarantees));
-        expected.copy_log_starts(&history);
+        expected.copy_history(&history);
         let mut cluster = Cluster::with_id(&world, &scenario, RESTORED_CLUSTER_ID)
             .expect("scenario settings should be valid");
         let run = Run { scenario: &scenario, world: &world, history: &history };
@@ -142,7 +145,8 @@ fn restored_scenario(source: &Scenario) -> Scenario {
     };
     (scenario.mix.pause_max_ms, scenario.mix.duration_percent) = (1_500, 20);
     scenario.mix.flaky_traffic = None;
-    let urls = [("barnabas.bucket.url", RESTORED_BUCKET), ("barnabas.restore.url", SOURCE_BUCKET)];
+    (scenario.features.old_format, scenario.features.unknown_topic) = (false, false);
+    let urls = [("barnabas.bucket.url", RESTORED_BUCKET), (RESTORE_URL, SOURCE_BUCKET)];
     scenario.settings.extend(urls.map(|(name, url)| (name.to_owned(), url.to_owned())));
     scenario
 }

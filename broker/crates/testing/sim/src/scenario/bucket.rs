@@ -24,13 +24,13 @@ const RANGES: &[(&str, Range<u64>)] = &[
 ];
 
 /// Settings of all nodes.
-pub(super) fn settings(seed: u64) -> Vec<(String, String)> {
+pub(super) fn settings(seed: u64, has_tiering: bool, has_backups: bool) -> Vec<(String, String)> {
     let choice = |name: &str| Random::named(seed, name);
     let mut settings = vec![
         ("barnabas.bucket.url", MAIN_BUCKET.to_owned()),
         ("barnabas.bucket.cache.bytes", choice("cache").pick(&[1 << 20, 1 << 26]).to_string()),
-        ("remote.log.storage.system.enable", true.to_string()),
-        (BACKUP, choice(BACKUP).chance(0.7).to_string()),
+        ("remote.log.storage.system.enable", has_tiering.to_string()),
+        (BACKUP, has_backups.to_string()),
     ];
     for (name, range) in RANGES {
         settings.push((*name, choice(name).within(range.clone()).to_string()));

@@ -11,8 +11,7 @@ pub const DISRUPTION_SEEDS: Range<u64> = 750_000..800_000;
 
 const BROKERS: i32 = 3;
 /// Short timeouts, so that a seed has time for several elections.
-const SETTINGS: [(&str, &str); 4] = [
-    (bucket::BACKUP, "false"),
+const SETTINGS: [(&str, &str); 3] = [
     ("broker.heartbeat.interval.ms", "500"),
     ("broker.session.timeout.ms", "3000"),
     ("unclean.leader.election.interval.ms", "1000"),

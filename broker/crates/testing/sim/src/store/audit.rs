@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
 
-use barnabas_backup::{Catalog, Generation, GenerationSummary, PartitionBackup};
+use barnabas_backup::{Catalog, Generation, GenerationSummary, Layer, PartitionBackup};
 use barnabas_objects::{
     Condition, MemoryStore, Object, ObjectStore, Page, Reply, StoreError, Version,
 };
@@ -21,6 +21,8 @@ use crate::history::{History, Partition, RecoveryPoint, ViolationKind};
 
 /// Small, so that the bucket changes between the pages of a listing.
 const PAGE_OBJECTS: usize = 100;
+/// The id of the topic that [`AuditedBucket::add_unknown_topic`] adds.
+const UNKNOWN_TOPIC: Uuid = Uuid([0x55; 16]);
 
 type Decoded<T> = Result<T, Box<dyn std::error::Error>>;
 
@@ -39,12 +41,15 @@ pub struct AuditedBucket {
     /// What was acknowledged when the running generation started.
     recovery_point: RecoveryPoint,
     latest: Option<Backup>,
+    /// The newest generation, if it is partial.
+    partial: Option<Backup>,
+    has_unknown_topic: bool,
     is_frozen: bool,
     /// Whether the cluster was restored, so that the history is not its own.
     is_restored: bool,
 }
 
-/// A complete generation.
+/// A generation.
 #[derive(Clone, Debug)]
 pub struct Backup {
     /// The catalog entry.
@@ -62,6 +67,12 @@ impl Backup {
             topic.partitions.iter().map(|log| (Partition::new(&topic.name, log.partition), log))
         })
     }
+
+    /// Whether a partition of `topic` has kept an earlier entry.
+    #[must_use]
+    pub fn is_stale(&self, topic: &str) -> bool {
+        self.logs().any(|(it, log)| *it.topic == *topic && log.stale_since_ms.is_some())
+    }
 }
 
 impl AuditedBucket {
@@ -76,6 +87,8 @@ impl AuditedBucket {
             catalog: Catalog::default(),
             recovery_point: RecoveryPoint::default(),
             latest: None,
+            partial: None,
+            has_unknown_topic: false,
             is_frozen: false,
             is_restored: false,
         }
@@ -88,7 +101,7 @@ impl AuditedBucket {
         for (key, bytes) in self.objects.snapshot() {
             let _ = ready(copy.objects.put(&key, bytes, Condition::None));
         }
-        Self { latest: self.latest.clone(), is_frozen: true, ..copy }
+        Self { latest: self.latest.clone(), partial: self.partial.clone(), is_frozen: true, ..copy }
     }
 
     /// Removes all objects, without checks.
@@ -125,6 +138,12 @@ impl AuditedBucket {
         self.latest.as_ref()
     }
 
+    /// The newest generation, complete or partial.
+    #[must_use]
+    pub fn newest_backup(&self) -> Option<&Backup> {
+        self.partial.as_ref().or(self.latest.as_ref())
+    }
+
     /// The keys of all objects that nothing references, except deletion markers.
     #[must_use]
     pub fn orphans(&self) -> BTreeSet<String> {
@@ -137,16 +156,48 @@ impl AuditedBucket {
         keys
     }
 
+    /// Copies the first tiered segment to a topic that the metadata has never had. Does nothing
+    /// before there is a segment, and after it has succeeded once.
+    pub fn add_unknown_topic(&mut self) {
+        let first = self.manifests.values().find_map(|it| it.segments().first());
+        let Some(original) = first.filter(|_| !self.has_unknown_topic).cloned() else { return };
+        self.has_unknown_topic = true;
+        let mut copy = original.clone();
+        copy.id.partition.topic_id = UNKNOWN_TOPIC;
+        for (from, to) in keys_of(&original).into_iter().zip(keys_of(&copy)) {
+            let bytes = self.get(&from).map(|object| object.bytes).unwrap_or_default();
+            let _ = self.put(&to, &bytes, Condition::None);
+        }
+        let (cluster_id, id) = (&original.id.cluster_id, copy.id.partition);
+        let mut manifest = Manifest::new(id, "unknown");
+        manifest.trim(copy.base_offset);
+        let _ = manifest.append(copy);
+        let root = format::encode(&manifest.next_revision(cluster_id, 0).0);
+        let _ = self.put(&id.manifest_key(cluster_id), &root.into(), Condition::None);
+    }
+
+    /// Checks whether the catalog has the format that 0.3.0 cannot read.
+    pub fn check_format(&self, is_new: bool) {
+        if self.catalog.uses_v2 != is_new {
+            let text = format!("the catalog should have version {}", if is_new { 2 } else { 1 });
+            self.history.violation(ViolationKind::WrongFormat, text);
+        }
+    }
+
     /// Records the deletion of a topic, like `barnabas-broker purge-topic`.
     pub fn purge(&mut self, cluster_id: &str, topic: Uuid) {
+        if topic == UNKNOWN_TOPIC {
+            self.history.deleting_topic(topic);
+        }
         let _ = self.put(&deletion_key(cluster_id, topic), &Bytes::new(), Condition::None);
     }
 
     /// The batches of a partition's backup.
     #[must_use]
     pub fn batches(&self, log: &PartitionBackup) -> Vec<RecordBatch> {
-        let objects = log.segments.iter().filter_map(|it| self.get(&it.log_key()).ok());
-        objects.flat_map(|object| Batches::new(object.bytes).map_while(Result::ok)).collect()
+        let read = |it: &RemoteSegment| self.get_range(&it.log_key(), it.log_range()).ok();
+        let segments = log.segments.iter().filter_map(read);
+        segments.flat_map(|bytes| Batches::new(bytes).map_while(Result::ok)).collect()
     }
 
     /// Reads an object.
@@ -240,19 +291,30 @@ impl AuditedBucket {
     }
 
     fn commit_catalog(&mut self, bytes: &[u8]) -> Decoded<BTreeSet<String>> {
-        let catalog: Catalog = format::decode(bytes)?;
+        let catalog = Catalog::decode(bytes)?;
+        if self.catalog.uses_v2 && !catalog.uses_v2 {
+            let text = "the catalog went back to version 1".to_owned();
+            self.history.violation(ViolationKind::WrongFormat, text);
+        }
         if catalog.revision <= self.catalog.revision {
             let text = format!("the catalog went back to revision {}", catalog.revision);
             self.history.violation(ViolationKind::Overwritten, text);
         }
         let mut keys: BTreeSet<_> = catalog.objects().map(|it| it.key.clone()).collect();
-        let completed = catalog.latest().filter(|it| Some(*it) != self.catalog.latest());
+        let previous = self.catalog.newest().map(|it| it.generation);
+        let mut ended = catalog.newest().filter(|it| Some(it.generation) > previous);
         for list in catalog.topic_lists() {
-            let content = Generation::decode(&self.get(&list.key)?.bytes)?;
+            let top = Layer::decode(&self.get(&list.key)?.bytes)?;
+            let mut content = Generation::default();
+            for base in &top.bases {
+                keys.insert(base.key.clone());
+                content.apply(Layer::decode(&self.get(&base.key)?.bytes)?)?;
+            }
+            content.apply(top)?;
             keys.extend(content.segments().flat_map(keys_of));
-            if let Some(summary) = completed.filter(|it| it.topics == *list).cloned() {
+            if let Some(summary) = ended.take_if(|it| it.topics == *list).cloned() {
                 let recovery_point = std::mem::take(&mut self.recovery_point);
-                self.complete(Backup { summary, content, recovery_point });
+                self.add_generation(Backup { summary, content, recovery_point });
             }
         }
         if catalog.last_started > self.catalog.last_started {
@@ -262,12 +324,42 @@ impl AuditedBucket {
         Ok(keys)
     }
 
-    fn complete(&mut self, backup: Backup) {
+    fn add_generation(&mut self, backup: Backup) {
+        let stale = self.check_stale(&backup);
         if !self.is_restored {
             let ranges = backup.logs().map(|(it, log)| (it, log.log_start_offset..log.end_offset));
-            self.history.backed_up(&backup.recovery_point, ranges.collect());
+            self.history.backed_up(&backup.recovery_point, ranges.collect(), &stale);
         }
-        self.latest = Some(backup);
+        if backup.summary.is_partial() {
+            self.partial = Some(backup);
+        } else {
+            (self.latest, self.partial) = (Some(backup), None);
+        }
+    }
+
+    /// Checks that stale partitions are reported and keep their previous offsets. Returns them.
+    fn check_stale(&self, backup: &Backup) -> BTreeSet<Partition> {
+        let offsets = |log: &PartitionBackup| log.log_start_offset..log.end_offset;
+        let mut stale = BTreeSet::new();
+        for topic in &backup.content.topics {
+            let previous = self.newest_backup().and_then(|it| it.content.topic(topic.id));
+            for log in topic.partitions.iter().filter(|log| log.stale_since_ms.is_some()) {
+                let partition = Partition::new(&topic.name, log.partition);
+                let before = previous.and_then(|it| it.partition(log.partition));
+                let (before, now) = (before.map(offsets).unwrap_or_default(), offsets(log));
+                if now != before {
+                    let text = format!("{partition} is stale with {now:?}, not {before:?}");
+                    self.history.violation(ViolationKind::BackupIncomplete, text);
+                }
+                stale.insert(partition);
+            }
+        }
+        let reported = backup.summary.stale_count;
+        if reported != stale.len() {
+            let text = format!("a generation reports {reported} stale partitions of {stale:?}");
+            self.history.violation(ViolationKind::BackupIncomplete, text);
+        }
+        stale
     }
 
     fn set_references(&mut self, root: &str, keys: BTreeSet<String>) {

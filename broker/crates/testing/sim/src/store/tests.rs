@@ -25,6 +25,7 @@ fn segment() -> RemoteSegment {
         max_timestamp_ms: 0,
         uploaded_ms: 0,
         epochs: Vec::new(),
+        pack: None,
     }
 }
 
@@ -73,6 +74,22 @@ fn reports_references_to_missing_objects() {
         commit(bucket, manifest);
     });
     assert_eq!(found, [ViolationKind::DanglingReference]);
+}
+
+#[test]
+fn protects_unknown_topic_until_purged() {
+    for is_purged in [false, true] {
+        let found = violations(|bucket, manifest| {
+            commit(bucket, manifest);
+            bucket.add_unknown_topic();
+            let unknown = *bucket.manifests().keys().find(|id| **id != manifest.id()).unwrap();
+            if is_purged {
+                bucket.purge("c", unknown.topic_id);
+            }
+            bucket.delete(&unknown.manifest_key("c")).unwrap();
+        });
+        assert_eq!(found.is_empty(), is_purged, "{found:?}");
+    }
 }
 
 #[test]

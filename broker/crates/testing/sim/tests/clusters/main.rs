@@ -4,6 +4,7 @@
 #![allow(unexpected_cfgs, reason = "tokio defines the tokio_unstable cfg")]
 
 mod bucket;
+mod combined;
 mod determinism;
 mod schemas;
 mod shares;

@@ -1,7 +1,7 @@
 //! What a restored cluster has to contain.
 
 use std::collections::BTreeMap;
-use std::ops::Range;
+use std::ops::{Range, RangeInclusive};
 use std::sync::Arc;
 
 use barnabas_backup::snapshot::decode_image;
@@ -14,7 +14,7 @@ use crate::cluster::Cluster;
 use crate::history::{History, Partition, ViolationKind};
 use crate::observer::{tiers, view, view_of_batches};
 use crate::run::FOREVER;
-use crate::scenario::Scenario;
+use crate::scenario::{COMBINED_SEEDS, SCHEMAS_TOPIC, Scenario};
 use crate::store::{AuditedBucket, Backup};
 use crate::{compaction, transfers};
 
@@ -28,13 +28,13 @@ pub(super) struct Expectation {
 }
 
 impl Expectation {
-    /// Reads the latest backup. Returns `None` if there is no readable one.
+    /// Reads the [`chosen_backup`]. Returns `None` if there is no readable one.
     pub(super) fn new(
         source: &AuditedBucket,
         scenario: &Scenario,
         history: &Arc<History>,
     ) -> Option<Self> {
-        let backup = source.latest_backup()?.clone();
+        let backup = chosen_backup(source, scenario)?.clone();
         let image =
             decode_image(&source.get(&backup.summary.metadata.key).ok()?.bytes, None).ok()?;
         let batches = backup.logs().map(|(it, log)| (it, source.batches(log))).collect();
@@ -47,8 +47,19 @@ impl Expectation {
         })
     }
 
-    /// Records in the new cluster's history which records may be deleted.
-    pub(super) fn copy_log_starts(&self, restored: &History) {
+    /// The setting without which a partial backup is not restored.
+    pub(super) fn generation_setting(&self) -> Option<(String, String)> {
+        let (name, summary) = ("barnabas.restore.generation", &self.backup.summary);
+        summary.is_partial().then(|| (name.to_owned(), summary.generation.to_string()))
+    }
+
+    /// Records in the new cluster's history which records may be deleted, and which schemas exist.
+    pub(super) fn copy_history(&self, restored: &History) {
+        if !self.backup.is_stale(SCHEMAS_TOPIC) {
+            for registration in &self.backup.recovery_point.schemas {
+                restored.schema_registered(registration);
+            }
+        }
         for (partition, log) in self.backup.logs() {
             restored.deleting(&partition, self.history.start(&partition).max(log.log_start_offset));
         }
@@ -58,18 +69,21 @@ impl Expectation {
     pub(super) async fn read(self: Arc<Self>, mut router: Router) {
         let first = Partition::new(&self.scenario.topics[0].name, 0);
         for group in (0..self.scenario.groups).map(|number| format!("group{number}")) {
-            let point = &self.backup.recovery_point;
-            let allowed = self.history.restorable_commits(point, &group, &first);
+            let allowed = self.allowed_commits(&group, &first);
             let found = await_committed(&mut router, &group, &first).await;
             if !allowed.contains(&found) {
                 self.report(format!("{group} has offset {found}, not one in {allowed:?}"));
             }
         }
         let transactional = transfers::topic(&self.scenario).map(|topic| topic.name);
-        let ends: Vec<_> = self.backup.logs().map(|(it, log)| (it, log.end_offset)).collect();
-        for (partition, end) in ends {
+        let logs: Vec<_> = self
+            .backup
+            .logs()
+            .map(|(it, log)| (it, log.log_start_offset, log.end_offset))
+            .collect();
+        for (partition, start, end) in logs {
             if transactional.as_deref() == Some(&*partition.topic) {
-                self.read_transactions(&mut router, &partition, end).await;
+                self.read_transactions(&mut router, &partition, start..end).await;
             } else if self.history.has_acked(&partition) {
                 // Probe writes follow the end of the history.
                 let range = self.history.start(&partition)..end.min(self.history.end(&partition));
@@ -122,6 +136,17 @@ impl Expectation {
         }
     }
 
+    /// The restore of a partial backup lowers committed offsets to the end of their partition.
+    fn allowed_commits(&self, group: &str, partition: &Partition) -> RangeInclusive<i64> {
+        let backup = &self.backup;
+        let allowed = self.history.restorable_commits(&backup.recovery_point, group, partition);
+        let (confirmed, attempted) = allowed.into_inner();
+        let lowest = if backup.is_stale("__consumer_offsets") { -1 } else { confirmed };
+        let limit = backup.logs().find(|it| backup.summary.is_partial() && it.0 == *partition);
+        let limit = limit.map_or(i64::MAX, |(_, log)| log.end_offset);
+        lowest.min(limit)..=attempted.min(limit)
+    }
+
     async fn read_records(&self, router: &mut Router, partition: &Partition, range: Range<i64>) {
         match read_range(router, partition, range.clone()).await {
             Some(reads) => self.history.read(partition, range.start, &reads),
@@ -129,8 +154,13 @@ impl Expectation {
         }
     }
 
-    async fn read_transactions(&self, router: &mut Router, partition: &Partition, end: i64) {
-        let reads = read_committed(router, partition, end, FOREVER).await.unwrap_or_default();
+    async fn read_transactions(
+        &self,
+        router: &mut Router,
+        partition: &Partition,
+        range: Range<i64>,
+    ) {
+        let reads = read_committed(router, partition, range, FOREVER).await.unwrap_or_default();
         let reads: Vec<_> = reads.into_iter().filter(|read| read.value.is_some()).collect();
         self.history.read_committed(partition, &reads, 0);
         let found: Vec<i64> = reads.iter().map(|read| read.offset).collect();
@@ -142,6 +172,18 @@ impl Expectation {
 
     fn report(&self, text: String) {
         self.history.violation(ViolationKind::WrongRestore, text);
+    }
+}
+
+/// The backup to restore. Only the [`COMBINED_SEEDS`] choose partial ones.
+pub(super) fn chosen_backup<'a>(
+    source: &'a AuditedBucket,
+    scenario: &Scenario,
+) -> Option<&'a Backup> {
+    if COMBINED_SEEDS.contains(&scenario.seed) {
+        source.newest_backup()
+    } else {
+        source.latest_backup()
     }
 }
 
