@@ -25,7 +25,11 @@ pub(crate) fn convert(key: &str, error: &Error) -> StoreError {
     let is_about_object = matches!(code, Some("NoSuchKey" | "BlobNotFound"));
     // The library takes every 409 for a lost race. Azure also uses it for archived or locked blobs.
     let is_race = matches!(code, None | Some("BlobAlreadyExists" | "ConditionalRequestConflict"));
+    let is_about_kms = code.is_some_and(|it| it.to_ascii_lowercase().starts_with("kms"));
     match (status, error) {
+        (Some(400 | 404), _) if is_about_kms => {
+            StoreError::Unavailable(format!("{message}; check barnabas.bucket.kms.key.id"))
+        }
         (Some(404), _) if !is_about_object => StoreError::Unavailable(format!(
             "{message}; check the endpoint, and that the bucket exists"
         )),
