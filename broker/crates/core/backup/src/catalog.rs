@@ -2,23 +2,32 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use barnabas_tiering::format::text;
+use barnabas_tiering::FormatError;
+use barnabas_tiering::format::{self, text};
+use barnabas_tiering::layout::generation_prefix;
 use barnabas_wire::Uuid;
 use serde::{Deserialize, Serialize};
 
-use crate::generation::TopicBackup;
-use crate::object::{ObjectRef, generation_prefix};
+use crate::generation::{Generation, TopicBackup};
+use crate::object::{ObjectRef, V2};
 use crate::part::{Phase, Positions};
+use crate::read_back::ReadBack;
 
 /// Above this number, the topics that were deleted first expire early.
 const DELETED_TOPICS_MAX: usize = 10_000;
 /// The number of topics that a warning names.
 pub(crate) const NAMED_TOPICS_MAX: usize = 10;
+const DAY_MS: i64 = 86_400_000;
+/// The Unix epoch is this many days after a Monday.
+const EPOCH_WEEKDAY: i64 = 3;
 
 /// The content of `catalog.json`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Catalog {
+    /// Whether the catalog has version 2, which 0.3.0 rejects. Never reset.
+    #[serde(default)]
+    pub uses_v2: bool,
     /// The number of writes so far.
     pub revision: u64,
     /// The last generation that was started. Numbers start at 1 and are never reused.
@@ -34,7 +43,10 @@ pub struct Catalog {
     /// Generations from this one on check the objects that they reuse, until one is complete.
     #[serde(default)]
     pub repair_from: u64,
-    /// The complete generations, oldest first.
+    /// The findings of the read-back when the last generation started.
+    #[serde(default)]
+    pub read_back: ReadBack,
+    /// The complete and partial generations, oldest first.
     pub generations: Vec<GenerationSummary>,
     /// The deleted topics that can be restored, oldest first.
     pub deleted_topics: Vec<DeletedTopic>,
@@ -61,8 +73,8 @@ impl Running {
     }
 }
 
-/// A complete generation.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// A complete or partial generation.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct GenerationSummary {
     /// The generation's number.
@@ -80,12 +92,24 @@ pub struct GenerationSummary {
     /// The cluster's defaults for the topic configs that decide which records are deleted.
     #[serde(default)]
     pub topic_defaults: BTreeMap<String, String>,
-    /// The [`Generation`](crate::Generation).
+    /// The top [`Layer`](crate::Layer) of the topics.
     pub topics: ObjectRef,
+    /// The size of the layers below it.
+    #[serde(default)]
+    pub base_bytes: u64,
     /// The metadata records, without credentials.
     pub metadata: ObjectRef,
     /// The encrypted objects, if the cluster had a backup key.
     pub secrets: Option<Secrets>,
+    /// Set in version 2, whose metadata omits the value because each generation changes it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next_producer_id: Option<i64>,
+    /// The number of partitions that do not reach the recovery point.
+    #[serde(default)]
+    pub stale_count: usize,
+    /// The names of up to 10 of them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub stale_partitions: Vec<String>,
 }
 
 /// The encrypted objects of a generation.
@@ -117,7 +141,7 @@ pub struct DeletedTopic {
     pub deleted_ms: i64,
     /// The size of the record batches.
     pub log_bytes: u64,
-    /// A [`Generation`](crate::Generation) with the topics whose deletion was noticed together.
+    /// A [`Layer`](crate::Layer) with the topics whose deletion was noticed together.
     pub topics: ObjectRef,
     /// Whether no deletion marker was seen yet. The topic may have been lost with the metadata, so
     /// its backup does not expire.
@@ -147,23 +171,60 @@ impl DeletedTopic {
 }
 
 /// What a catalog keeps.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Retention {
-    /// The number of complete generations.
+    /// The number of most recent generations.
     pub generations: usize,
+    /// The number of UTC days whose first generation is kept.
+    pub daily: usize,
+    /// The same for weeks, which start on Monday.
+    pub weekly: usize,
     /// How long a deleted topic is kept.
     pub deleted_topic_ms: i64,
 }
 
 impl Catalog {
+    /// Decodes a catalog of either version.
+    pub fn decode(bytes: &[u8]) -> Result<Self, FormatError> {
+        format::decode_up_to(V2, bytes)
+    }
+
+    /// Encodes the catalog in its version.
+    pub fn encode(&self) -> Vec<u8> {
+        format::encode_as(self.version(), self)
+    }
+
+    /// The version of the catalog and of new topic lists.
+    pub fn version(&self) -> u32 {
+        if self.uses_v2 { V2 } else { format::VERSION }
+    }
+
     /// The latest complete generation.
     pub fn latest(&self) -> Option<&GenerationSummary> {
+        self.generations.iter().rfind(|it| !it.is_partial())
+    }
+
+    /// The generation that the next one builds on. It may be partial.
+    pub fn newest(&self) -> Option<&GenerationSummary> {
         self.generations.last()
     }
 
-    /// A complete generation by number, or the latest one.
+    /// A generation by number, or the latest complete one.
     pub fn find(&self, generation: Option<u64>) -> Option<&GenerationSummary> {
-        self.generations.iter().rfind(|it| generation.is_none_or(|wanted| it.generation == wanted))
+        let Some(wanted) = generation else { return self.latest() };
+        self.generations.iter().rfind(|it| it.generation == wanted)
+    }
+
+    /// The warning for a restore of the latest complete generation, if a partial one is newer.
+    pub fn newer_partial_warning(&self, generation: u64) -> Option<String> {
+        let newest = self.newest().filter(|it| it.is_partial())?;
+        (self.latest()?.generation == generation).then(|| {
+            format!(
+                "generation {} is newer but partial; to restore it, set \
+                 barnabas.restore.generation in a cluster with empty volumes",
+                newest.generation
+            )
+        })
     }
 
     /// The warning for a cluster restore from `generation`, if earlier generations had topics that
@@ -193,7 +254,7 @@ impl Catalog {
     /// The time until the next generation is due. A start far in the future, which a wrong clock
     /// leaves behind, does not delay it.
     pub fn due_in_ms(&self, now_ms: i64, interval_ms: i64) -> i64 {
-        match self.latest().map(|latest| now_ms.saturating_sub(latest.started_ms)) {
+        match self.newest().map(|newest| now_ms.saturating_sub(newest.started_ms)) {
             Some(age) if age.saturating_abs() < interval_ms => interval_ms.saturating_sub(age),
             _ => 0,
         }
@@ -216,7 +277,7 @@ impl Catalog {
     /// Whether `generation` must check that the objects which it reuses exist.
     pub fn needs_repair(&self, generation: u64) -> bool {
         generation >= self.repair_from
-            && self.latest().is_some_and(|latest| latest.generation < self.repair_from)
+            && self.newest().is_some_and(|newest| newest.generation < self.repair_from)
     }
 
     /// Completes the running generation.
@@ -227,12 +288,14 @@ impl Catalog {
     }
 
     /// Drops old generations and deleted topics, except those of the `pinned` generations. The
-    /// latest generation always stays.
+    /// newest generation and the latest complete one always stay.
     pub fn expire(&mut self, retention: Retention, pinned: &BTreeSet<u64>, now_ms: i64) {
-        let excess = self.generations.len().saturating_sub(retention.generations.max(1));
-        let recent = self.generations.split_off(excess);
-        self.generations.retain(|it| pinned.contains(&it.generation));
-        self.generations.extend(recent);
+        let recent = self.generations.iter().rev().take(retention.generations.max(1));
+        let mut kept: BTreeSet<_> = recent.chain(self.latest()).map(|it| it.generation).collect();
+        kept.extend(self.first_of_periods(1, retention.daily));
+        kept.extend(self.first_of_periods(7, retention.weekly));
+        kept.extend(pinned.iter().copied());
+        self.generations.retain(|it| kept.contains(&it.generation));
         let deleted = &mut self.deleted_topics;
         deleted.retain(|it| {
             pinned.contains(&it.generation)
@@ -240,6 +303,20 @@ impl Catalog {
                 || now_ms.saturating_sub(it.deleted_ms) < retention.deleted_topic_ms
         });
         deleted.drain(..deleted.len().saturating_sub(DELETED_TOPICS_MAX));
+    }
+
+    /// The first generation, complete if possible, of the last `count` periods that have any.
+    /// Neither a pause in backups nor a jump of the clock can therefore expire them all.
+    fn first_of_periods(&self, days: i64, count: usize) -> Vec<u64> {
+        let mut firsts = BTreeMap::new();
+        for it in &self.generations {
+            let period = (it.started_ms.div_euclid(DAY_MS) + EPOCH_WEEKDAY).div_euclid(days);
+            let rank = (it.is_partial(), it.generation);
+            let first = firsts.entry(period).or_insert(rank);
+            *first = rank.min(*first);
+        }
+        let numbers: BTreeSet<_> = firsts.into_values().map(|(_, number)| number).collect();
+        numbers.into_iter().rev().take(count).collect()
     }
 
     /// The last generation that can no longer add references to objects.
@@ -263,6 +340,27 @@ impl Catalog {
 }
 
 impl GenerationSummary {
+    /// The fields that follow from the start and the topics of a generation.
+    pub fn of(running: Running, content: &Generation) -> Self {
+        let topics = &content.topics;
+        let stale = || topics.iter().flat_map(TopicBackup::stale_partitions);
+        Self {
+            generation: running.generation,
+            started_ms: running.started_ms,
+            topic_count: topics.len(),
+            partition_count: content.logs().count(),
+            log_bytes: topics.iter().map(TopicBackup::log_bytes).fold(0, u64::saturating_add),
+            stale_count: stale().count(),
+            stale_partitions: stale().take(NAMED_TOPICS_MAX).collect(),
+            ..Self::default()
+        }
+    }
+
+    /// Whether any partition is stale.
+    pub fn is_partial(&self) -> bool {
+        self.stale_count > 0
+    }
+
     /// The objects that describe the generation.
     pub fn objects(&self) -> impl Iterator<Item = &ObjectRef> {
         let secrets = self.secrets.iter().flat_map(|it| it.files.iter().chain([&it.credentials]));

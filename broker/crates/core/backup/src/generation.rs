@@ -1,13 +1,11 @@
-//! The topics of a complete backup.
+//! The topics of a backup.
 
 use std::collections::BTreeMap;
 
-use barnabas_tiering::format::{self, text};
-use barnabas_tiering::{FormatError, RemoteSegment};
+use barnabas_tiering::format::text;
+use barnabas_tiering::{PartitionId, RemoteSegment};
 use barnabas_wire::Uuid;
 use serde::{Deserialize, Serialize};
-
-use crate::error::corrupt;
 
 /// The topics of one generation. Deleted topics are retained in the same format.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -48,19 +46,23 @@ pub struct PartitionBackup {
     /// Contiguous segments from the log start offset to exactly the end offset, all in the
     /// cluster's own prefix. Empty if the two offsets are equal.
     pub segments: Vec<RemoteSegment>,
+    /// Set if the partition was unavailable and kept an earlier entry: the recovery point of that
+    /// entry, or 0 if there was none and the partition is empty.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stale_since_ms: Option<i64>,
+    /// By the nonce of their pack, the bytes of replaced segments whose records all still exist.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub superseded: BTreeMap<u64, u64>,
 }
 
 impl Generation {
-    /// Decodes a stored generation, and checks that its partitions have no gaps.
-    pub fn decode(bytes: &[u8]) -> Result<Self, FormatError> {
-        let generation: Self = format::decode(bytes)?;
-        for topic in &generation.topics {
-            if let Some(broken) = topic.partitions.iter().find(|it| !it.is_contiguous()) {
-                let (name, partition) = (&topic.name, broken.partition);
-                return Err(corrupt(format!("the segments of {name}-{partition} have a gap")));
-            }
-        }
-        Ok(generation)
+    /// All partitions, by topic name and index.
+    pub fn logs(&self) -> impl Iterator<Item = (PartitionId, &PartitionBackup)> {
+        self.topics.iter().flat_map(|topic| {
+            let topic_id = topic.id;
+            let logs = topic.partitions.iter();
+            logs.map(move |log| (PartitionId { topic_id, partition: log.partition }, log))
+        })
     }
 
     /// Finds a topic by id.
@@ -85,6 +87,12 @@ impl TopicBackup {
         self.partitions.iter().flat_map(|partition| &partition.segments)
     }
 
+    /// The names of the partitions that kept an earlier entry.
+    pub fn stale_partitions(&self) -> impl Iterator<Item = String> {
+        let stale = self.partitions.iter().filter(|it| it.stale_since_ms.is_some());
+        stale.map(move |it| format!("{}-{}", self.name, it.partition))
+    }
+
     /// The size of the record batches.
     pub fn log_bytes(&self) -> u64 {
         self.segments().map(|segment| segment.log_bytes).fold(0, u64::saturating_add)
@@ -101,5 +109,30 @@ impl PartitionBackup {
             && last.end_offset == self.end_offset
             && self.segments.iter().all(|segment| segment.base_offset < segment.end_offset)
             && self.segments.windows(2).all(|pair| pair[0].end_offset == pair[1].base_offset)
+    }
+
+    /// Whether `segment` is one of the segments.
+    pub fn has(&self, segment: &RemoteSegment) -> bool {
+        self.overlapping(segment) == Some(segment)
+    }
+
+    /// Removes the segments that `base` has.
+    pub(crate) fn shrink(&mut self, base: &Self) {
+        self.segments.retain(|it| !base.has(it));
+    }
+
+    /// Reverses [`shrink`](Self::shrink): takes the segments for uncovered offsets from `base`.
+    pub(crate) fn expand(&mut self, mut base: Vec<RemoteSegment>) {
+        base.retain(|it| {
+            it.base_offset.max(self.log_start_offset) < it.end_offset.min(self.end_offset)
+                && self.overlapping(it).is_none()
+        });
+        self.segments.extend(base);
+        self.segments.sort_by_key(|it| it.base_offset);
+    }
+
+    fn overlapping(&self, other: &RemoteSegment) -> Option<&RemoteSegment> {
+        let at = self.segments.partition_point(|it| it.end_offset <= other.base_offset);
+        self.segments.get(at).filter(|it| it.base_offset < other.end_offset)
     }
 }

@@ -1,14 +1,17 @@
 //! The keys and checksums of the objects that describe backups.
 
 use barnabas_tiering::FormatError;
-use barnabas_tiering::layout::backups_prefix;
+use barnabas_tiering::layout::{backups_prefix, generation_prefix};
 use crc_fast::CrcAlgorithm;
 use serde::{Deserialize, Serialize};
 
 use crate::error::corrupt;
 
+/// The version of catalogs and topic lists with packs, layers and partial generations.
+pub(crate) const V2: u32 = 2;
+
 /// A reference to an immutable object.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ObjectRef {
     /// The key, relative to the bucket's prefix.
     pub key: String,
@@ -35,11 +38,6 @@ impl ObjectRef {
 /// The key of a cluster's [`Catalog`](crate::Catalog).
 pub fn catalog_key(cluster_id: &str) -> String {
     format!("{}catalog.json", backups_prefix(cluster_id))
-}
-
-/// The directory of the objects that describe a generation.
-pub fn generation_prefix(cluster_id: &str, generation: u64) -> String {
-    format!("{}{generation:010}/", backups_prefix(cluster_id))
 }
 
 /// The generation whose directory contains `key`.

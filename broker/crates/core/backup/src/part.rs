@@ -1,14 +1,15 @@
 //! The brokers' contributions to a running generation, and their assembly.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use barnabas_metadata::Image;
 use barnabas_metadata::image::{ConfigResource, TopicImage};
-use barnabas_tiering::PartitionId;
 use barnabas_tiering::format::text;
+use barnabas_tiering::{FormatError, PartitionId};
 use barnabas_wire::Uuid;
 use serde::{Deserialize, Serialize};
 
+use crate::error::corrupt;
 use crate::generation::{Generation, PartitionBackup, TopicBackup};
 
 /// A step of a generation. Whatever a record refers to is copied in a later phase than the record.
@@ -72,6 +73,11 @@ impl Positions {
         Phase::of(topic) == Some(phase) && (!self.are_running() || self.includes(topic))
     }
 
+    /// Whether the current step waits for `topic`. Unlike brokers, it ignores late positions.
+    pub fn awaits(&self, phase: Phase, topic: &str) -> bool {
+        self.is_due(phase, topic) && (self.are_running() || !self.includes(topic))
+    }
+
     /// Removes from the catalog's part `number` the positions that may be ahead of their records.
     pub fn drop_late(&self, number: usize, part: &mut Part, image: &Image) {
         if self.parts.is_some_and(|parts| number >= parts) {
@@ -86,6 +92,19 @@ impl Positions {
 pub struct Part {
     /// The partitions, in any order.
     pub entries: Vec<PartEntry>,
+    /// The number of partitions of the generation that the part is relative to, or 0.
+    #[serde(default)]
+    pub base: usize,
+    /// The entries that equal those of that generation: the number of its partitions to skip
+    /// before each.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unchanged: Vec<usize>,
+    /// The partitions that the broker leads, but has repeatedly failed to read.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unreadable: Vec<PartitionId>,
+    /// The partitions without which the coordinator has ended a phase.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub stale: Vec<PartitionId>,
 }
 
 /// One partition of a [`Part`].
@@ -99,15 +118,69 @@ pub struct PartEntry {
     pub log: PartitionBackup,
 }
 
+impl Part {
+    /// Removes what `previous` has. Only for catalogs of version 2.
+    pub fn shrink(&mut self, previous: &Generation) {
+        let (mut entries, mut skipped) = (self.take_entries(), 0);
+        for (id, old) in previous.logs() {
+            if entries.get(&id).is_some_and(|entry| entry.log == *old) {
+                entries.remove(&id);
+                self.unchanged.push(std::mem::take(&mut skipped));
+            } else {
+                skipped += 1;
+                entries.entry(id).and_modify(|entry| entry.log.shrink(old));
+            }
+        }
+        self.base = previous.logs().count();
+        self.entries = entries.into_values().collect();
+    }
+
+    /// Reverses [`shrink`](Self::shrink). Fails if only the writer could read `previous`.
+    pub fn expand(&mut self, previous: &Generation) -> Result<(), FormatError> {
+        let mismatch = || corrupt("the part does not match the previous generation");
+        match std::mem::take(&mut self.base) {
+            0 => return Ok(()),
+            base if base != previous.logs().count() => return Err(mismatch()),
+            _ => {}
+        }
+        let mut entries = self.take_entries();
+        for (id, old) in previous.logs() {
+            entries.entry(id).and_modify(|entry| entry.log.expand(old.segments.clone()));
+        }
+        self.entries = entries.into_values().collect();
+        let mut logs = previous.logs();
+        for skipped in std::mem::take(&mut self.unchanged) {
+            let (id, log) = logs.nth(skipped).ok_or_else(mismatch)?;
+            self.entries.push(PartEntry { topic_id: id.topic_id, log: log.clone() });
+        }
+        if self.entries.iter().all(|it| it.log.is_contiguous()) { Ok(()) } else { Err(mismatch()) }
+    }
+
+    fn take_entries(&mut self) -> BTreeMap<PartitionId, PartEntry> {
+        self.entries.drain(..).map(|entry| (entry.id(), entry)).collect()
+    }
+}
+
+impl PartEntry {
+    /// The partition.
+    pub fn id(&self) -> PartitionId {
+        PartitionId { topic_id: self.topic_id, partition: self.log.partition }
+    }
+}
+
 /// The union of a generation's parts.
 #[derive(Debug, Default)]
 pub struct Coverage {
     logs: BTreeMap<PartitionId, PartitionBackup>,
+    unreadable: BTreeSet<PartitionId>,
+    stale: BTreeSet<PartitionId>,
 }
 
 impl Coverage {
     /// Adds a part. If several leaders report a partition, the latest one wins.
     pub fn add(&mut self, part: Part) {
+        self.unreadable.extend(part.unreadable);
+        self.stale.extend(part.stale);
         let rank = |log: &PartitionBackup| (log.leader_epoch, log.end_offset);
         for PartEntry { topic_id, log } in part.entries {
             let id = PartitionId { topic_id, partition: log.partition };
@@ -130,6 +203,29 @@ impl Coverage {
             log.is_none_or(|log| log.leader_epoch < partition.leader_epoch)
         });
         missing.map(|(index, _)| *index).collect()
+    }
+
+    /// Whether a partition has no leader, or one that cannot read it.
+    pub fn is_unavailable(&self, id: PartitionId, image: &Image) -> bool {
+        let state = image.topics.by_id(id.topic_id).and_then(|it| it.partition(id.partition));
+        self.unreadable.contains(&id) || state.is_some_and(|it| !it.has_leader())
+    }
+
+    /// Gives the stale partitions their entries of `previous`, which has the recovery point
+    /// `previous_ms`. Their reports are ignored: they are late, or from deposed leaders.
+    pub fn carry_over(&mut self, previous: &Generation, previous_ms: i64, image: &Image) {
+        let old: BTreeMap<_, _> =
+            previous.logs().filter(|(id, _)| self.stale.contains(id)).collect();
+        for id in &self.stale {
+            let entry = old.get(id).copied();
+            let mut log = entry.cloned().unwrap_or_default();
+            log.partition = id.partition;
+            log.stale_since_ms.get_or_insert(if entry.is_some() { previous_ms } else { 0 });
+            // A restore must pass the epochs that clients have seen since.
+            let state = image.topics.by_id(id.topic_id).and_then(|it| it.partition(id.partition));
+            log.leader_epoch = log.leader_epoch.max(state.map_or(0, |it| it.leader_epoch));
+            self.logs.insert(*id, log);
+        }
     }
 
     /// Builds the generation from an image that is newer than all parts.

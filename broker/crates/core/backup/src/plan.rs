@@ -5,6 +5,8 @@ use std::ops::Range;
 use barnabas_bugs::{Bug, is_seeded};
 use barnabas_tiering::{Lineage, RemoteSegment};
 
+use crate::generation::PartitionBackup;
+
 /// Smaller segments at the end of a backup may be uploaded again together with the new records.
 const MERGE_BYTES: u64 = 32 << 20;
 
@@ -84,6 +86,20 @@ impl Cut {
             reused.pop();
         }
         Ok(BackupPlan { offsets: start..end, steps: fill_gaps(start..end, &reused) })
+    }
+
+    /// Whether the log still has every record of the `previous` backup.
+    pub fn keeps<E>(
+        &self,
+        previous: &PartitionBackup,
+        local_bytes: impl Fn(Range<i64>) -> Result<u64, E>,
+    ) -> Result<bool, E> {
+        let PartitionBackup { log_start_offset: start, end_offset: end, .. } = *previous;
+        let bytes = previous.segments.iter().map(|it| it.log_bytes).fold(0, u64::saturating_add);
+        Ok(self.start_offset <= start
+            && self.end_offset >= end
+            && previous.segments.last().is_none_or(|last| self.lineage.contains(last))
+            && (!self.is_compacted || local_bytes(start..end)? == bytes))
     }
 
     /// The segments that belong to this log, and end within the cut.

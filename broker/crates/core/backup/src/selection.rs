@@ -6,13 +6,16 @@ use barnabas_metadata::image::is_internal;
 
 use crate::catalog::{Catalog, DeletedTopic, GenerationSummary, NAMED_TOPICS_MAX};
 use crate::generation::TopicBackup;
+use crate::part::Phase;
 
 const RETENTION: &str = "retention.ms";
+/// Leaves room for a topic id within the 249 characters of a name.
+const NAME_PREFIX_MAX: usize = 226;
 
 /// How a restored cluster differs from its generation.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct SelectionOptions {
-    /// `barnabas.restore.deleted.topics`: names, or `*` for all.
+    /// `barnabas.restore.deleted.topics`: names, ids, or `*` for all.
     pub deleted_topics: Vec<String>,
     /// `barnabas.restore.min.retention.ms`.
     pub min_retention_ms: i64,
@@ -25,13 +28,13 @@ pub struct Selection {
     pub summary: GenerationSummary,
     /// The topics, with the configs that they get.
     pub topics: Vec<TopicBackup>,
-    /// Names the deleted topics that are left out.
+    /// Names the stale partitions, and the deleted topics that are left out.
     pub warning: Option<String>,
 }
 
 impl Selection {
     /// Removes and returns the `wanted` topics that were deleted before the generation. Of topics
-    /// with the same name, only the latest is restored.
+    /// with the same name, only the latest is restored, and those wanted by id, as `NAME-ID`.
     ///
     /// # Errors
     ///
@@ -42,14 +45,23 @@ impl Selection {
         wanted: &[String],
     ) -> Result<Vec<DeletedTopic>, String> {
         let mut names: BTreeSet<_> = self.topics.iter().map(|it| it.name.clone()).collect();
+        let mut ids: BTreeSet<_> = self.topics.iter().map(|it| it.id.to_string()).collect();
         let is_taken = |topic: &mut DeletedTopic| {
-            topic.generation < self.summary.generation
-                && wanted.iter().any(|it| it == "*" || *it == topic.name)
+            let id = topic.id.to_string();
+            if topic.generation >= self.summary.generation || ids.contains(&id) {
+                return false;
+            }
+            if wanted.contains(&id) && names.contains(&topic.name) {
+                topic.name = format!("{:.NAME_PREFIX_MAX$}-{id}", topic.name);
+            }
+            wanted.iter().any(|it| it == "*" || *it == topic.name || *it == id)
                 && names.insert(topic.name.clone())
+                && ids.insert(id)
         };
         catalog.deleted_topics.reverse();
         let taken = catalog.deleted_topics.extract_if(.., is_taken).collect();
         catalog.deleted_topics.reverse();
+        names.extend(ids);
         wanted.iter().find(|it| *it != "*" && !names.contains(*it)).cloned().map_or(Ok(taken), Err)
     }
 
@@ -82,6 +94,37 @@ impl Selection {
             )
         })
     }
+}
+
+/// The warning for a restore of `topics`, if any of their partitions is stale. The operator looks
+/// for the words "stale partitions".
+pub fn partial_warning(topics: &[TopicBackup]) -> Option<String> {
+    let (mut names, mut phases) = (Vec::new(), BTreeSet::new());
+    for topic in topics {
+        for log in &topic.partitions {
+            let Some(since_ms) = log.stale_since_ms else { continue };
+            let note = if since_ms == 0 { " (never backed up: empty)" } else { "" };
+            names.push(format!("{}-{}{note}", topic.name, log.partition));
+            phases.extend(Phase::of(&topic.name));
+        }
+    }
+    let effect = |phase: Phase| match phase {
+        Phase::Offsets => "; groups may have earlier offsets or none",
+        Phase::Data => {
+            "; a cluster restore lowers group offsets to the restored ends, but source positions \
+             may not match the records: check those of connectors and mirrors"
+        }
+        Phase::Schemas => {
+            "; records may use schemas that are missing: import them with their ids before \
+             clients register others"
+        }
+    };
+    let (count, effects) = (names.len(), phases.into_iter().map(effect).collect::<String>());
+    names.truncate(NAMED_TOPICS_MAX);
+    let names = names.join(", ");
+    (count > 0).then(|| {
+        format!("the backup is partial, with stale partitions {names} ({count} in all){effects}")
+    })
 }
 
 /// The age at which the source deletes the topic's records, if any.

@@ -92,6 +92,13 @@ pub fn unseal_files(key: &BackupKey, sealed: &[u8]) -> Result<Files, ContentErro
     Ok(files)
 }
 
+/// Whether `key` decrypts two outputs of [`seal_credentials`] or [`seal_files`] to the same bytes.
+pub fn is_same_secret(key: &BackupKey, first: &[u8], second: &[u8]) -> bool {
+    [CREDENTIALS, FILES].into_iter().any(|purpose| {
+        matches!((key.open(purpose, first), key.open(purpose, second)), (Ok(a), Ok(b)) if a == b)
+    })
+}
+
 /// An unknown broker config may hold a secret, so it counts as a credential.
 fn is_credential(record: &MetadataRecord) -> bool {
     match record {

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::catalog::{GenerationSummary, Running};
+pub use crate::read_back::LastVerified;
 
 /// The path of the status. A node without a bucket, or without the broker role, responds with 404.
 pub const PATH: &str = "/backup";
@@ -15,6 +16,12 @@ pub struct BackupStatus {
     pub enabled: bool,
     /// The latest complete generation that this broker has seen.
     pub last_complete: Option<LastBackup>,
+    /// The newest generation, if it is partial.
+    pub last_partial: Option<LastPartial>,
+    /// The last read-back after which no damage was known.
+    pub last_verified: Option<LastVerified>,
+    /// The damage that the read-back found, or why it failed. Only the coordinator has it.
+    pub verify_error: Option<String>,
     /// The generation in progress.
     pub running: Option<Running>,
     /// Up to 10 partitions that the running generation waits for. Only the coordinator has them.
@@ -42,6 +49,31 @@ pub struct LastBackup {
     pub log_bytes: u64,
     /// Whether credentials and secret files are included, which needs a backup key.
     pub has_credentials: bool,
+}
+
+/// A generation in which unavailable partitions kept their previous entries.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct LastPartial {
+    /// The generation's number.
+    pub generation: u64,
+    /// The recovery point of the other partitions.
+    pub started_ms: i64,
+    /// The number of stale partitions.
+    pub stale_count: usize,
+    /// The names of up to 10 of them.
+    pub stale_partitions: Vec<String>,
+}
+
+impl From<&GenerationSummary> for LastPartial {
+    fn from(summary: &GenerationSummary) -> Self {
+        Self {
+            generation: summary.generation,
+            started_ms: summary.started_ms,
+            stale_count: summary.stale_count,
+            stale_partitions: summary.stale_partitions.clone(),
+        }
+    }
 }
 
 impl From<&GenerationSummary> for LastBackup {

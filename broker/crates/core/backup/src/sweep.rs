@@ -58,6 +58,9 @@ impl Scan {
 
     /// Disregards the manifests of deleted topics. Returns the manifests to read.
     pub fn retain_topics(&mut self, exists: impl Fn(Uuid) -> bool) -> Vec<PartitionId> {
+        if is_seeded(Bug::SweepUnknownTopics) {
+            self.revisions.retain(|partition, _| exists(partition.topic_id));
+        }
         self.markers.retain(|topic, _| !exists(*topic));
         for topic in self.revisions.keys().map(|it| it.topic_id).filter(|it| !exists(*it)) {
             match self.markers.get(&topic) {
@@ -108,7 +111,8 @@ impl Scan {
         self.keep(segment.index_key());
     }
 
-    fn keep(&mut self, key: String) {
+    /// Keeps a referenced object, such as a layer of a topic list.
+    pub fn keep(&mut self, key: String) {
         if self.unreferenced.remove(&key) {
             self.referenced.insert(key);
         } else if !self.referenced.contains(&key) {

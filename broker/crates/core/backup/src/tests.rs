@@ -1,4 +1,5 @@
 mod catalog;
+mod cost;
 mod metadata;
 mod plan;
 mod sweep;
@@ -28,6 +29,7 @@ fn segment(offsets: Range<i64>) -> RemoteSegment {
         max_timestamp_ms: 0,
         uploaded_ms: 0,
         epochs: vec![EpochStart { epoch: 0, start_offset: base_offset }],
+        pack: None,
     }
 }
 
@@ -48,12 +50,8 @@ fn summary(generation: u64, started_ms: i64) -> GenerationSummary {
         generation,
         started_ms,
         completed_ms: started_ms,
-        topic_count: 0,
-        partition_count: 0,
-        log_bytes: 0,
-        topic_defaults: [].into(),
         topics: object("topics.json"),
         metadata: object("metadata.json"),
-        secrets: None,
+        ..GenerationSummary::default()
     }
 }

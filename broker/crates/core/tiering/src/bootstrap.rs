@@ -65,6 +65,7 @@ mod tests {
                 max_timestamp_ms: 0,
                 uploaded_ms: 0,
                 epochs: vec![EpochStart { epoch, start_offset: base_offset }],
+                pack: None,
             }
         };
         (0..4).map(segment).collect()

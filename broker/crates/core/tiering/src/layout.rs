@@ -29,6 +29,11 @@ pub fn backups_prefix(cluster_id: &str) -> String {
     format!("{cluster_id}/backups/")
 }
 
+/// The directory of the objects that a backup generation writes, except unpacked segments.
+pub fn generation_prefix(cluster_id: &str, generation: u64) -> String {
+    format!("{}{generation:010}/", backups_prefix(cluster_id))
+}
+
 /// The directory of the segments and pages of a partition, or of a topic id.
 pub fn data_prefix(cluster_id: &str, owner: impl Display) -> String {
     format!("{cluster_id}/data/{owner}/")

@@ -1,9 +1,11 @@
 //! The description of an uploaded segment.
 
+use std::ops::Range;
+
 use serde::{Deserialize, Serialize};
 
 use crate::format::text;
-use crate::layout::{ObjectId, ObjectKind};
+use crate::layout::{Committer, ObjectId, ObjectKind, generation_prefix};
 
 /// A leader epoch and its first offset.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -13,6 +15,16 @@ pub struct EpochStart {
     pub epoch: i32,
     /// The first offset of the epoch.
     pub start_offset: i64,
+}
+
+/// The place of a segment in a pack, which is one object with small segments of many partitions.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct PackSlot {
+    /// The position of the batches. The index follows them.
+    pub position: u64,
+    /// The size of the whole pack.
+    pub pack_bytes: u64,
 }
 
 /// An immutable run of whole batches in the bucket: a `.log` and an `.index` object.
@@ -42,17 +54,38 @@ pub struct RemoteSegment {
     pub uploaded_ms: i64,
     /// The leader epochs of the offsets in the segment, ascending.
     pub epochs: Vec<EpochStart>,
+    /// Set if a pack replaces the two objects. The committer and nonce of `id` then name the pack.
+    /// Only backups reference packs; manifests never do.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pack: Option<PackSlot>,
 }
 
 impl RemoteSegment {
     /// The key of the record batches.
     pub fn log_key(&self) -> String {
-        self.id.key(ObjectKind::Log)
+        self.key(ObjectKind::Log)
     }
 
     /// The key of the indexes and the producer state.
     pub fn index_key(&self) -> String {
-        self.id.key(ObjectKind::Index)
+        self.key(ObjectKind::Index)
+    }
+
+    /// The position of the record batches in their object.
+    pub fn log_range(&self) -> Range<u64> {
+        let start = self.pack.map_or(0, |slot| slot.position);
+        start..start.saturating_add(self.log_bytes)
+    }
+
+    /// The position of the index in its object.
+    pub fn index_range(&self) -> Range<u64> {
+        let start = if self.pack.is_some() { self.log_range().end } else { 0 };
+        start..start.saturating_add(self.index_bytes)
+    }
+
+    /// The size of the batches and the index.
+    pub fn stored_bytes(&self) -> u64 {
+        self.log_bytes.saturating_add(self.index_bytes)
     }
 
     /// The leader epoch of the last offset.
@@ -63,5 +96,15 @@ impl RemoteSegment {
     /// Whether the objects are in the bucket from which the cluster `cluster_id` was restored.
     pub fn is_foreign(&self, cluster_id: &str) -> bool {
         self.id.cluster_id != cluster_id
+    }
+
+    fn key(&self, kind: ObjectKind) -> String {
+        let ObjectId { cluster_id, committer, nonce, .. } = &self.id;
+        match committer {
+            Committer::Generation(number) if self.pack.is_some() => {
+                format!("{}{nonce:016x}.pack", generation_prefix(cluster_id, *number))
+            }
+            _ => self.id.key(kind),
+        }
     }
 }

@@ -4,10 +4,11 @@ use std::collections::BTreeSet;
 use std::convert::Infallible;
 
 use barnabas_backup::{
-    BackupStep, Catalog, Coverage, Cut, DeletedTopic, Generation, GenerationSummary, ObjectRef,
-    Part, PartEntry, PartitionBackup, Retention, Secrets, TopicBackup,
+    BackupStep, Catalog, Coverage, Cut, DeletedTopic, Generation, GenerationSummary, Layer,
+    ObjectRef, Part, PartEntry, PartitionBackup, ReadBack, Retention, Secrets, TopicBackup,
+    TopicList,
 };
-use barnabas_tiering::Lineage;
+use barnabas_tiering::{Lineage, PackSlot};
 use barnabas_wire::Source;
 
 use crate::backup_metadata::image;
@@ -17,20 +18,31 @@ const NOW_MS: i64 = 1_000;
 
 /// Decodes the input as each kind of object, and uses it as the next backup does.
 pub fn run(data: &[u8]) {
-    if let Some(catalog) = json::decode(data) {
+    if let Some(catalog) = json::decode::<Catalog>(data).or_else(|| Catalog::decode(data).ok()) {
         advance(catalog);
     }
-    if json::decode::<Generation>(data).is_some()
-        && let Ok(generation) = Generation::decode(data)
+    let mut generation = previous();
+    if let Some(layer) = json::decode::<Layer>(data).or_else(|| Layer::decode(data).ok())
+        && generation.apply(layer).is_ok()
     {
+        let list = TopicList { layers: Vec::new(), content: previous() };
+        let mut read = previous();
+        let layer = list.next_layer(&generation).ok().flatten().unwrap_or_default();
+        assert_eq!(read.apply(layer), Ok(()));
+        assert_eq!(read, generation);
+        assert!(read.evict_packs().values().flatten().all(|it| it.pack.is_some()));
+        assert!(ReadBack::default().sample(&read, 0).len() <= ReadBack::SAMPLE_SEGMENTS);
         for topic in &generation.topics {
             assert!(topic.segments().all(|segment| segment.log_bytes <= topic.log_bytes()));
             topic.partitions.iter().for_each(plan_after);
         }
     }
-    if let Some(part) = json::decode::<Part>(data) {
+    if let Some(mut part) = json::decode::<Part>(data)
+        && part.expand(&previous()).is_ok()
+    {
         let (mut coverage, image) = (Coverage::default(), image());
         coverage.add(part);
+        coverage.carry_over(&previous(), NOW_MS, &image);
         let is_complete = image.topics.iter().all(|topic| coverage.missing(topic).is_empty());
         let generation = coverage.assemble(&image);
         assert!(!is_complete || generation.topic(PARTITION.topic_id).is_some());
@@ -40,21 +52,19 @@ pub fn run(data: &[u8]) {
 /// A catalog, a generation or a part.
 pub fn seed(source: &mut Source) -> Vec<u8> {
     let count = source.below(4) as u8;
-    let log = PartitionBackup {
-        end_offset: i64::from(count) * 10,
-        segments: (0..count).map(segment).collect(),
-        ..PartitionBackup::default()
-    };
-    let topic = TopicBackup {
-        name: "t".to_owned(),
-        id: PARTITION.topic_id,
-        configs: [("retention.ms".to_owned(), "5".to_owned())].into(),
-        replication_factor: 3,
-        partitions: vec![log.clone()],
-    };
+    let mut topic = topic(count);
+    if let Some(last) = topic.partitions[0].segments.last_mut() {
+        last.pack = (source.below(2) == 0).then_some(PackSlot { position: 50, pack_bytes: 200 });
+    }
     match source.below(3) {
-        0 => json::encode(&Generation { topics: vec![topic] }, source),
-        1 => json::encode(&Part { entries: vec![PartEntry { topic_id: topic.id, log }] }, source),
+        0 => json::encode(&Layer { topics: vec![topic], ..Layer::default() }, source),
+        1 => {
+            let entries = vec![PartEntry { topic_id: topic.id, log: topic.partitions.remove(0) }];
+            let stale = Vec::from_iter((count == 0).then_some(PARTITION));
+            let mut part = Part { entries, stale, ..Part::default() };
+            part.shrink(&previous());
+            json::encode(&part, source)
+        }
         _ => {
             let mut catalog = Catalog::default();
             catalog.start(0);
@@ -69,6 +79,26 @@ pub fn seed(source: &mut Source) -> Vec<u8> {
     }
 }
 
+/// The generation that layers and parts are relative to.
+fn previous() -> Generation {
+    Generation { topics: vec![topic(2)] }
+}
+
+fn topic(segments: u8) -> TopicBackup {
+    let log = PartitionBackup {
+        end_offset: i64::from(segments) * 10,
+        segments: (0..segments).map(segment).collect(),
+        ..PartitionBackup::default()
+    };
+    TopicBackup {
+        name: "t".to_owned(),
+        id: PARTITION.topic_id,
+        configs: [("retention.ms".to_owned(), "5".to_owned())].into(),
+        replication_factor: 3,
+        partitions: vec![log],
+    }
+}
+
 /// Runs one more generation, which must then be the latest.
 fn advance(mut catalog: Catalog) {
     assert!(catalog.due_in_ms(NOW_MS, 500) >= 0);
@@ -76,7 +106,11 @@ fn advance(mut catalog: Catalog) {
     catalog.start(NOW_MS);
     let summary = summary(catalog.last_started);
     catalog.complete(summary.clone(), Vec::new());
-    catalog.expire(Retention { generations: 2, deleted_topic_ms: 500 }, &BTreeSet::new(), NOW_MS);
+    catalog.expire(
+        Retention { generations: 2, deleted_topic_ms: 500, daily: 2, weekly: 2 },
+        &BTreeSet::new(),
+        NOW_MS,
+    );
     assert_eq!(catalog.find(None), Some(&summary));
     assert!(catalog.topic_lists().contains(&&summary.topics));
 }
@@ -115,9 +149,9 @@ fn summary(generation: u64) -> GenerationSummary {
         topic_count: 1,
         partition_count: 1,
         log_bytes: 100,
-        topic_defaults: [].into(),
         topics: object("t"),
         metadata: object("m"),
         secrets: Some(secrets),
+        ..GenerationSummary::default()
     }
 }

@@ -1,11 +1,14 @@
-use barnabas_tiering::format;
+use barnabas_tiering::{FormatError, format};
+use barnabas_wire::Uuid;
 
 use super::{segment, summary, topic};
-use crate::{Catalog, DeletedTopic, Generation, Retention, Selection};
+use crate::{
+    Catalog, DeletedTopic, Generation, GenerationSummary, Layer, Retention, Selection, TopicBackup,
+};
 
 #[test]
 fn deleted_topic_outlives_its_generation_until_retention() {
-    let retention = Retention { generations: 1, deleted_topic_ms: 100 };
+    let retention = Retention { generations: 1, deleted_topic_ms: 100, ..Retention::default() };
     let mut catalog = Catalog::default();
     let deleted = DeletedTopic::new(&topic(vec![]), &summary(1, 0), summary(9, 0).topics, 10);
     catalog.complete(summary(1, 0), vec![]);
@@ -40,7 +43,8 @@ fn never_reuses_number_of_stopped_generation() {
 fn rejects_generation_with_gap_or_overlap() {
     for (second, is_valid) in [(5..9, true), (6..9, false), (4..9, false)] {
         let generation = Generation { topics: vec![topic(vec![segment(0..5), segment(second)])] };
-        assert_eq!(Generation::decode(&format::encode(&generation)).is_ok(), is_valid);
+        let layer = Layer::decode(&format::encode(&generation)).unwrap();
+        assert_eq!(Generation::default().apply(layer).is_ok(), is_valid);
     }
 }
 
@@ -51,7 +55,11 @@ fn restore_pins_only_its_generation() {
         let deleted = DeletedTopic::new(&topic(vec![]), &it, it.topics.clone(), 0);
         catalog.complete(it, vec![deleted]);
     }
-    catalog.expire(Retention { generations: 1, deleted_topic_ms: 1 }, &[1].into(), 10);
+    catalog.expire(
+        Retention { generations: 1, deleted_topic_ms: 1, ..Retention::default() },
+        &[1].into(),
+        10,
+    );
     assert_eq!(catalog.generations, [summary(1, 0), summary(3, 0)]);
     assert!(catalog.deleted_topics.iter().map(|it| it.generation).eq([1]));
 }
@@ -79,7 +87,11 @@ fn keeps_topic_whose_deletion_is_unconfirmed() {
     let entry = DeletedTopic::new(&topic(vec![]), &summary(1, 0), summary(9, 0).topics, 0);
     let mut catalog = Catalog::default();
     catalog.complete(summary(2, 0), vec![DeletedTopic { is_unconfirmed: true, ..entry }]);
-    catalog.expire(Retention { generations: 1, deleted_topic_ms: 1 }, &[].into(), 10);
+    catalog.expire(
+        Retention { generations: 1, deleted_topic_ms: 1, ..Retention::default() },
+        &[].into(),
+        10,
+    );
     assert_eq!(catalog.deleted_topics.len(), 1);
 }
 
@@ -96,6 +108,9 @@ fn selects_latest_deleted_topic_whose_name_is_free() {
     assert_eq!(take(vec![], "*"), Ok(vec![deleted(2)]));
     assert_eq!(take(vec![], "orders"), Ok(vec![deleted(2)]));
     assert_eq!(take(vec![topic(vec![])], "*"), Ok(vec![]));
+    let (id, recreated) = (deleted(2).id, TopicBackup { id: Uuid([8; 16]), ..topic(vec![]) });
+    assert_eq!(take(vec![recreated.clone()], "*"), Ok(vec![]));
+    assert_eq!(take(vec![recreated], &id.to_string()).unwrap()[0].name, format!("orders-{id}"));
     assert_eq!(take(vec![], "typo"), Err("typo".to_owned()));
 }
 
@@ -109,4 +124,42 @@ fn warns_of_expired_records_until_retention_is_raised() {
     assert!(selection.retention_warning(101).unwrap().contains("orders"));
     selection.raise_retention(-1);
     assert_eq!(selection.retention_warning(i64::MAX), None);
+}
+
+#[test]
+fn decoder_of_version_1_rejects_version_2() {
+    let mut catalog = Catalog::default();
+    assert!(format::decode::<Catalog>(&catalog.encode()).is_ok());
+    catalog.uses_v2 = true;
+    assert_eq!(format::decode::<Catalog>(&catalog.encode()), Err(FormatError::Version(2)));
+    assert_eq!(Catalog::decode(&format::encode_as(3, &catalog)), Err(FormatError::Version(3)));
+    assert_eq!(Catalog::decode(&catalog.encode()), Ok(catalog));
+}
+
+#[test]
+fn outage_never_expires_last_complete_generation() {
+    let mut catalog = Catalog::default();
+    catalog.complete(summary(1, 0), vec![]);
+    for number in 2..10 {
+        catalog.complete(GenerationSummary { stale_count: 1, ..summary(number, 500) }, vec![]);
+        catalog.expire(Retention { generations: 2, ..Retention::default() }, &[].into(), 0);
+    }
+    assert!(catalog.generations.iter().map(|it| it.generation).eq([1, 8, 9]));
+    assert_eq!(catalog.find(None), Some(&summary(1, 0)));
+    assert_eq!(catalog.due_in_ms(510, 100), 90);
+    assert!(catalog.newer_partial_warning(1).unwrap().contains("generation 9"));
+}
+
+#[test]
+fn keeps_first_complete_generation_of_days_and_weeks() {
+    let retention = Retention { generations: 1, daily: 2, weekly: 2, deleted_topic_ms: 0 };
+    let mut catalog = Catalog::default();
+    // Ten generations a day. Days 11 and 18 are Mondays.
+    for number in 0..215_u64 {
+        let next = summary(number, number.cast_signed() * 8_640_000);
+        let stale_count = usize::from(number == 200);
+        catalog.complete(GenerationSummary { stale_count, ..next }, vec![]);
+        catalog.expire(retention, &[].into(), 0);
+    }
+    assert!(catalog.generations.iter().map(|it| it.generation).eq([110, 180, 201, 210, 214]));
 }

@@ -3,11 +3,12 @@ use barnabas_metadata::image::{ConfigResource, Provenance};
 use barnabas_metadata::record::{
     ConfigRecord, MetadataRecord, PartitionRecord, TopicRecord, UserScramCredentialRecord,
 };
+use barnabas_tiering::PartitionId;
 
-use super::PARTITION;
-use crate::snapshot::{decode_image, encode_metadata, seal_credentials};
+use super::{PARTITION, segment, topic};
+use crate::snapshot::{decode_image, encode_metadata, is_same_secret, seal_credentials};
 use crate::{BackupKey, Coverage, Files, Part, PartEntry, PartitionBackup, Phase, Positions};
-use crate::{seal_files, unseal_files};
+use crate::{Generation, partial_warning, seal_files, unseal_files};
 
 /// A topic with two partitions in leader epoch 3, a user, and public and secret configs.
 fn image() -> Image {
@@ -63,7 +64,7 @@ fn restoring_image(loaded: i32) -> Image {
 
 fn part(leader_epoch: i32, end_offset: i64) -> Part {
     let log = PartitionBackup { leader_epoch, end_offset, ..PartitionBackup::default() };
-    Part { entries: vec![PartEntry { topic_id: PARTITION.topic_id, log }] }
+    Part { entries: vec![PartEntry { topic_id: PARTITION.topic_id, log }], ..Part::default() }
 }
 
 #[test]
@@ -90,6 +91,9 @@ fn stores_credentials_only_encrypted() {
     assert_eq!(public.scram, Image::default().scram);
     assert!(public.topics.is_empty(), "a topic without records in the backup is left out");
     let sealed = seal_credentials(&key, [0; 12], &image).unwrap();
+    assert!(is_same_secret(&key, &sealed, &seal_credentials(&key, [1; 12], &image).unwrap()));
+    let other = seal_credentials(&key, [1; 12], &Image::default()).unwrap();
+    assert!(!is_same_secret(&key, &sealed, &other));
     let full = decode_image(&metadata, Some((&key, &sealed[..]))).unwrap();
     assert_eq!((full.configs, full.scram), (image.configs, image.scram));
 }
@@ -128,5 +132,29 @@ fn copies_positions_first_and_ignores_their_later_reports() {
         let mut part = part(4, 9);
         positions.drop_late(number, &mut part, &image());
         assert_eq!(part.entries.len(), entries);
+    }
+}
+
+#[test]
+fn stale_partition_keeps_its_entry_and_recovery_point_or_is_empty() {
+    let mut generation = Generation { topics: vec![topic(vec![segment(0..5)])] };
+    for previous_ms in [100, 200] {
+        let mut coverage = Coverage::default();
+        let stale = vec![PARTITION, PartitionId { partition: 1, ..PARTITION }];
+        coverage.add(Part { stale, ..part(4, 90) });
+        coverage.carry_over(&generation, previous_ms, &image());
+        generation = coverage.assemble(&image());
+        let logs = generation.logs().map(|(_, log)| (log.end_offset, log.stale_since_ms));
+        assert!(logs.eq([(5, Some(100)), (0, Some(0))]));
+    }
+    for (name, effect) in [
+        ("orders", "source positions"),
+        ("_schemas", "schemas that"),
+        ("__consumer_offsets", "groups"),
+    ] {
+        generation.topics[0].name = name.to_owned();
+        let warning = partial_warning(&generation.topics).unwrap();
+        assert!(warning.contains(&format!("stale partitions {name}-0, {name}-1 (never")));
+        assert!(warning.contains(effect), "{warning}");
     }
 }

@@ -2,11 +2,11 @@ use std::ops::Range;
 
 use barnabas_tiering::{EpochStart, Lineage, RemoteSegment};
 
-use super::segment;
+use super::{segment, topic};
 use crate::BackupStep::{Reuse, Upload};
 use crate::{BackupStep, Cut};
 
-fn cut(offsets: Range<i64>) -> Cut {
+pub(super) fn cut(offsets: Range<i64>) -> Cut {
     let epochs = vec![EpochStart { epoch: 0, start_offset: 0 }];
     Cut {
         start_offset: offsets.start,
@@ -88,4 +88,15 @@ fn replaces_segment_with_deleted_records_once() {
     assert_eq!(steps(&cut(10..50), &[], &[segment(10..50)]), [Reuse(segment(10..50))]);
     let remote = Cut { local_start_offset: 50, ..cut(10..50) };
     assert_eq!(steps(&remote, &[], &previous), [Reuse(segment(0..50))]);
+}
+
+#[test]
+fn notices_each_kind_of_deletion() {
+    let previous = topic(vec![segment(0..50)]).partitions.remove(0);
+    let keeps = |cut: Cut, bytes: u64| cut.keeps(&previous, |_| Ok::<_, ()>(bytes)).unwrap();
+    let compacted = Cut { is_compacted: true, ..cut(0..60) };
+    let mut diverged = cut(0..60);
+    diverged.lineage.epochs.push(EpochStart { epoch: 1, start_offset: 40 });
+    assert!(keeps(compacted.clone(), 50) && !keeps(compacted, 49));
+    assert_eq!([cut(1..60), cut(0..49), diverged].map(|it| keeps(it, 50)), [false; 3]);
 }

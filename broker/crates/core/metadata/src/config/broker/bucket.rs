@@ -8,6 +8,14 @@ const CENTURY_MS: i64 = 100 * 365 * 24 * 3_600_000;
 
 pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
     def(
+        "barnabas.backup.daily.generations",
+        ConfigType::Int,
+        "0",
+        "Number of days whose first backup is also kept. Not a config of Apache Kafka.",
+    )
+    .between(0, 366)
+    .internal(),
+    def(
         "barnabas.backup.deleted.topic.retention.ms",
         ConfigType::Long,
         "604800000",
@@ -28,7 +36,8 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "barnabas.backup.generations",
         ConfigType::Int,
         "12",
-        "Number of complete backups to keep. Not a config of Apache Kafka.",
+        "Number of recent backups to keep. The latest complete one always stays. Not a config of \
+         Apache Kafka.",
     )
     .between(1, 1000)
     .internal(),
@@ -61,6 +70,14 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "Directory of additional files to back up encrypted, such as CA keys. Not a config of \
          Apache Kafka.",
     )
+    .internal(),
+    def(
+        "barnabas.backup.weekly.generations",
+        ConfigType::Int,
+        "0",
+        "Number of weeks whose first backup is also kept. Not a config of Apache Kafka.",
+    )
+    .between(0, 520)
     .internal(),
     null(
         "barnabas.bucket.account",
@@ -183,8 +200,8 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         "barnabas.restore.deleted.topics",
         ConfigType::List,
         "",
-        "Names of the topics that are restored although they were deleted before the backup, or \
-         `*` for all. Not a config of Apache Kafka.",
+        "Names or ids of the topics that are restored although they were deleted before the \
+         backup, or `*` for all. Not a config of Apache Kafka.",
     )
     .internal(),
     null(
