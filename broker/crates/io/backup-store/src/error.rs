@@ -1,5 +1,7 @@
 //! Errors of reading backups.
 
+use std::fmt::Display;
+
 use barnabas_backup::ContentError;
 use barnabas_objects::StoreError;
 use barnabas_tiering::FormatError;
@@ -21,7 +23,7 @@ pub enum ReadError {
     /// The prefix has no `cluster.json`.
     #[error("no cluster has used this bucket prefix: check the URL")]
     NoCluster,
-    /// The catalog is absent or empty.
+    /// The catalog has no complete generation.
     #[error("the bucket has no complete backup: check the URL and that backups were enabled")]
     NoBackup,
     /// The catalog does not have this generation.
@@ -30,6 +32,17 @@ pub enum ReadError {
     /// No backup has a topic with this name or id.
     #[error("topic {0} is not in the backup: see `barnabas backup list`")]
     NoTopic(String),
+    /// The topic's last backup has stale partitions, and the caller named no generation.
+    #[error(
+        "the topic's last backup is partial, with stale partitions {partitions}: to accept it, \
+         specify generation {generation}"
+    )]
+    Partial {
+        /// The partial generation.
+        generation: u64,
+        /// Up to 10 names.
+        partitions: String,
+    },
     /// The fingerprints of the keys differ.
     #[error("the backup is encrypted with key {expected}, not {given}: use the original key")]
     WrongKey {
@@ -48,6 +61,10 @@ impl ReadError {
             Self::Store(StoreError::NotFound(_))
                 | Self::Content { cause: ContentError::Format(FormatError::Corrupt(_)), .. }
         )
+    }
+
+    pub(crate) fn corrupt(key: &str, cause: impl Display) -> Self {
+        Self::content(key, FormatError::Corrupt(cause.to_string()))
     }
 
     /// The object `key` cannot be decoded.

@@ -2,8 +2,10 @@
 
 mod error;
 mod reader;
+mod segment;
 mod verify;
 
 pub use error::ReadError;
 pub use reader::BackupReader;
-pub use verify::{Depth, Verification, verify_generation, verify_topics};
+pub use segment::SegmentReader;
+pub use verify::{Depth, Verification, verify_generation, verify_segment, verify_topics};

@@ -3,8 +3,8 @@
 use std::ops::Range;
 
 use barnabas_backup::{
-    BackupKey, Catalog, DeletedTopic, Generation, GenerationSummary, ObjectRef, Part, Selection,
-    SelectionOptions, TopicBackup, catalog_key, snapshot,
+    BackupKey, Catalog, DeletedTopic, Generation, GenerationSummary, Layer, ObjectRef, Part,
+    Selection, SelectionOptions, TopicBackup, TopicList, catalog_key, partial_warning, snapshot,
 };
 use barnabas_metadata::Image;
 use barnabas_objects::{Bucket, Condition};
@@ -17,6 +17,8 @@ use crate::error::ReadError;
 
 /// The size of one download, so that a large object does not need a longer request timeout.
 const RANGE_BYTES: u64 = 8 << 20;
+/// The number of stale partitions that an error names.
+const NAMED_PARTITIONS: usize = 10;
 
 /// A read-only view of a cluster's backups. Nothing is cached.
 #[derive(Clone, Debug)]
@@ -55,11 +57,11 @@ impl BackupReader {
         let Some(object) = self.store.find(&key).await? else {
             return Ok((Catalog::default(), Condition::Absent));
         };
-        let catalog = format::decode(&object.bytes).map_err(|it| ReadError::content(&key, it))?;
+        let catalog = Catalog::decode(&object.bytes).map_err(|it| ReadError::content(&key, it))?;
         Ok((catalog, Condition::Matches(object.version)))
     }
 
-    /// Finds a complete generation by number, or the latest one.
+    /// Finds a generation by number, or the latest complete one.
     pub async fn summary(&self, generation: Option<u64>) -> Result<GenerationSummary, ReadError> {
         let missing = generation.map_or(ReadError::NoBackup, ReadError::NoGeneration);
         self.catalog().await?.find(generation).cloned().ok_or(missing)
@@ -81,12 +83,16 @@ impl BackupReader {
         let mut selection = Selection { summary, topics, warning: None };
         let deleted = selection.take_deleted(&mut catalog, &options.deleted_topics);
         selection.topics.extend(self.deleted_topics(&deleted.map_err(ReadError::NoTopic)?).await?);
-        selection.warning = catalog.deleted_topics_warning(selection.summary.generation);
+        let number = selection.summary.generation;
+        let mut warnings = Vec::from_iter(partial_warning(&selection.topics));
+        warnings.extend(catalog.deleted_topics_warning(number));
+        warnings.extend(catalog.newer_partial_warning(number));
+        selection.warning = (!warnings.is_empty()).then(|| warnings.join("; "));
         selection.raise_retention(options.min_retention_ms);
         Ok(selection)
     }
 
-    /// Reads the last backups of deleted topics.
+    /// Reads the last backups of deleted topics, under the names in `deleted`.
     pub async fn deleted_topics(
         &self,
         deleted: &[DeletedTopic],
@@ -94,8 +100,11 @@ impl BackupReader {
         let (mut topics, mut rest) = (Vec::new(), deleted);
         while let Some(first) = rest.first() {
             let count = rest.iter().take_while(|it| it.topics == first.topics).count();
-            let list = self.topics(&first.topics).await?.topics.into_iter();
-            topics.extend(list.filter(|topic| rest[..count].iter().any(|it| it.id == topic.id)));
+            for topic in self.topics(&first.topics).await?.topics {
+                if let Some(entry) = rest[..count].iter().find(|it| it.id == topic.id) {
+                    topics.push(TopicBackup { name: entry.name.clone(), ..topic });
+                }
+            }
             rest = &rest[count..];
         }
         Ok(topics)
@@ -103,8 +112,13 @@ impl BackupReader {
 
     /// Reads a list of topics that the catalog references.
     pub async fn topics(&self, object: &ObjectRef) -> Result<Generation, ReadError> {
-        let bytes = self.object(object).await?;
-        Generation::decode(&bytes).map_err(|cause| ReadError::content(&object.key, cause))
+        merge(self.layers(object).await?)
+    }
+
+    /// Like [`topics`](Self::topics), but also returns the layers.
+    pub async fn topic_list(&self, object: &ObjectRef) -> Result<TopicList, ReadError> {
+        let layers = self.layers(object).await?;
+        Ok(TopicList { content: merge(layers.clone())?, layers })
     }
 
     /// Reads the metadata, which has exactly the generation's topics. Credentials are included if
@@ -123,8 +137,12 @@ impl BackupReader {
             None => None,
         };
         let metadata = self.object(&summary.metadata).await?;
-        snapshot::decode_image(&metadata, key.zip(sealed.as_deref()))
-            .map_err(|cause| ReadError::content(&summary.metadata.key, cause))
+        let mut image = snapshot::decode_image(&metadata, key.zip(sealed.as_deref()))
+            .map_err(|cause| ReadError::content(&summary.metadata.key, cause))?;
+        if let Some(next) = summary.next_producer_id {
+            image.producer_ids.next_producer_id = next;
+        }
+        Ok(image)
     }
 
     /// Reads the secret files without decrypting them. See [`barnabas_backup::unseal_files`].
@@ -139,7 +157,7 @@ impl BackupReader {
     }
 
     /// Finds the latest backup of an existing or deleted topic, or its backup in `generation`.
-    /// Returns the generation that the backup is from.
+    /// Returns the generation that the backup is from. Stale partitions need a `generation`.
     pub async fn topic(
         &self,
         name_or_id: &str,
@@ -152,26 +170,38 @@ impl BackupReader {
             is_wanted(&it.name, it.id) && generation.is_none_or(|wanted| it.generation == wanted)
         });
         let kept = catalog.find(generation).map(|it| (it.generation, &it.topics));
-        for source in [kept, deleted.map(|it| (it.generation, &it.topics))] {
-            let Some((number, object)) = source else { continue };
-            let mut topics = self.topics(object).await?.topics.into_iter();
-            if let Some(topic) = topics.find(|it| is_wanted(&it.name, it.id)) {
-                return Ok((number, topic));
-            }
+        let mut sources = [kept, deleted.map(|it| (it.generation, &it.topics))];
+        // A topic that was deleted during an outage has a backup after the last complete one.
+        if deleted.zip(kept).is_some_and(|(deleted, kept)| deleted.generation > kept.0) {
+            sources.reverse();
         }
-        Err(match kept {
+        let mut error = match kept {
             Some(_) => ReadError::NoTopic(name_or_id.to_owned()),
             None => generation.map_or(ReadError::NoBackup, ReadError::NoGeneration),
-        })
+        };
+        for source in sources {
+            let Some((number, object)) = source else { continue };
+            let mut topics = self.topics(object).await?.topics.into_iter();
+            let Some(topic) = topics.find(|it| is_wanted(&it.name, it.id)) else { continue };
+            let stale: Vec<_> = topic.stale_partitions().take(NAMED_PARTITIONS).collect();
+            if stale.is_empty() || generation.is_some() {
+                return Ok((number, topic));
+            }
+            error = ReadError::Partial { generation: number, partitions: stale.join(", ") };
+        }
+        Err(error)
     }
 
-    /// Reads a part of the running generation.
-    pub async fn part(&self, key: &str) -> Result<Part, ReadError> {
-        let object = self.store.get(key).await?;
-        format::decode(&object.bytes).map_err(|cause| ReadError::content(key, cause))
+    /// Reads a part of the running generation, which follows `previous`.
+    pub async fn part(&self, key: &str, previous: &Generation) -> Result<Part, ReadError> {
+        let bytes = self.store.get(key).await?.bytes;
+        let mut part: Part = format::decode(&bytes).map_err(|it| ReadError::content(key, it))?;
+        part.expand(previous).map_err(|cause| ReadError::content(key, cause))?;
+        Ok(part)
     }
 
-    pub(crate) async fn object(&self, object: &ObjectRef) -> Result<Bytes, ReadError> {
+    /// Reads an object and checks its checksum.
+    pub async fn object(&self, object: &ObjectRef) -> Result<Bytes, ReadError> {
         let mut content = Vec::new();
         for range in ranges(self.store.size(&object.key).await?.min(object.bytes)) {
             content.extend_from_slice(&self.store.get_range(&object.key, range).await?);
@@ -179,10 +209,32 @@ impl BackupReader {
         object.check(&content).map_err(|cause| ReadError::content(&object.key, cause))?;
         Ok(content.into())
     }
+
+    async fn layers(&self, object: &ObjectRef) -> Result<Vec<(ObjectRef, Layer)>, ReadError> {
+        let (top, mut layers) = (self.layer(object).await?, Vec::new());
+        for base in &top.bases {
+            layers.push((base.clone(), self.layer(base).await?));
+        }
+        layers.push((object.clone(), top));
+        Ok(layers)
+    }
+
+    async fn layer(&self, object: &ObjectRef) -> Result<Layer, ReadError> {
+        let bytes = self.object(object).await?;
+        Layer::decode(&bytes).map_err(|cause| ReadError::content(&object.key, cause))
+    }
+}
+
+fn merge(layers: Vec<(ObjectRef, Layer)>) -> Result<Generation, ReadError> {
+    let mut content = Generation::default();
+    for (object, layer) in layers {
+        content.apply(layer).map_err(|cause| ReadError::content(&object.key, cause))?;
+    }
+    Ok(content)
 }
 
 /// Splits an object into downloads.
-pub(crate) fn ranges(bytes: u64) -> impl Iterator<Item = Range<u64>> {
+fn ranges(bytes: u64) -> impl Iterator<Item = Range<u64>> {
     let starts = (0..bytes.div_ceil(RANGE_BYTES)).map(|number| number * RANGE_BYTES);
     starts.map(move |start| start..bytes.min(start.saturating_add(RANGE_BYTES)))
 }
