@@ -39,12 +39,12 @@ fn survives_coordinator_failure_and_retains_deleted_topic() {
     append(&nodes, 1);
     let topic = bucket.await_backup(2);
     assert_eq!(topic.segments().count(), 1, "small segments are merged");
+    let later = bucket.path(&bucket.latest().metadata.key);
 
     let topic_names = vec!["t".to_owned()];
     let request = DeleteTopicsRequest { topic_names, timeout_ms: 30_000, topics: Vec::new() };
     assert_eq!(nodes.client(1).call(5, &request).responses[0].error_code, ErrorCode::NONE);
     eventually(TIMEOUT, || bucket.catalog().deleted_topics.len() == 1);
-    let later = bucket.path(&bucket.latest().topics.key);
     eventually(TIMEOUT, || !replaced.exists() && !later.exists());
     let retained = bucket.await_backup(2);
     assert!(retained.segments().eq(topic.segments()));
@@ -58,24 +58,17 @@ fn detects_damage_and_recovers_with_full_backup() {
     append(&nodes, 0);
     let topic = bucket.await_backup(1);
     let segment = &topic.partitions[0].segments[0];
-    fs::write(bucket.path(&segment.log_key()), vec![0; segment.log_bytes as usize]).unwrap();
+    (0..3).for_each(|id| nodes.kill(id));
+    bucket.corrupt(&segment.log_key());
     assert!(bucket.damage(&topic, Depth::Sizes).is_empty());
     assert_eq!(bucket.damage(&topic, Depth::Checksums), ["t-0"]);
     fs::remove_file(bucket.path(&segment.index_key())).unwrap();
     assert_eq!(bucket.damage(&topic, Depth::Sizes), ["t-0"]);
 
-    // A running generation may already have read the object.
-    eventually(TIMEOUT, || {
-        let latest = bucket.latest();
-        let Ok(read) = bucket.runtime.block_on(bucket.reader.generation(&latest)) else {
-            return false;
-        };
-        let is_damaged = read.segments().any(|it| it == segment);
-        if is_damaged {
-            fs::write(bucket.path(&latest.topics.key), "").unwrap();
-        }
-        !is_damaged
-    });
+    bucket.corrupt(&bucket.catalog().newest().unwrap().topics.key);
+    let started = bucket.catalog().last_started;
+    (0..3).for_each(|id| nodes.run(id));
+    eventually(TIMEOUT, || bucket.latest().generation > started);
     (0..3).for_each(|id| nodes.kill(id));
     let (latest, reader) = (bucket.latest(), &bucket.reader);
     let verify = |key: &BackupKey| {
@@ -103,6 +96,18 @@ fn replaces_lost_claim_and_segment() {
 }
 
 #[test]
+fn read_back_replaces_corrupt_segment() {
+    let (bucket, nodes) = Fixture::start();
+    assert_eq!(nodes.client(0).create("t"), ErrorCode::NONE);
+    append(&nodes, 0);
+    bucket.corrupt(&bucket.await_backup(1).partitions[0].segments[0].log_key());
+    eventually(TIMEOUT, || bucket.damage(&bucket.await_backup(1), Depth::Checksums).is_empty());
+    let repaired = bucket.latest().generation;
+    let verified = || bucket.catalog().read_back.last_verified;
+    eventually(TIMEOUT, || verified().is_some_and(|it| it.generation >= repaired));
+}
+
+#[test]
 fn disabled_backups_keep_deleted_topic_and_unknown_topic_needs_purge() {
     let (bucket, mut nodes) = Fixture::start();
     assert_eq!(nodes.client(0).create("t"), ErrorCode::NONE);
@@ -115,7 +120,7 @@ fn disabled_backups_keep_deleted_topic_and_unknown_topic_needs_purge() {
     (0..3).for_each(|id| nodes.kill(id));
 
     let (key, id) = (topic.partitions[0].segments[0].log_key(), Uuid([7; 16]).to_string());
-    let unknown = bucket.path(&key.replace(&topic.id.to_string(), &id));
+    let unknown = bucket.path(&format!("{CLUSTER}/data/{id}/0/{0:020}-g1-{0:016x}.log", 0));
     let url = format!("--override=barnabas.bucket.url=file://{}", bucket.path("").display());
     let mut purge = Command::new(env!("CARGO_BIN_EXE_barnabas-broker"));
     purge.args(["purge-topic", &url, "--topic-id", &id]);
@@ -174,12 +179,18 @@ impl Fixture {
         self.dir.path().join("bucket").join(key)
     }
 
+    /// Zeroes an object without changing its size.
+    fn corrupt(&self, key: &str) {
+        let size = fs::read(self.path(key)).expect("object should exist").len();
+        fs::write(self.path(key), vec![0; size]).expect("object should be writable");
+    }
+
     fn catalog(&self) -> Catalog {
         self.runtime.block_on(self.reader.catalog()).expect("catalog should be readable")
     }
 
     fn latest(&self) -> GenerationSummary {
-        self.catalog().generations.pop().expect("a backup should be complete")
+        self.catalog().latest().cloned().expect("a backup should be complete")
     }
 
     fn await_backup(&self, end_offset: i64) -> TopicBackup {

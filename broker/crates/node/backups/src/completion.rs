@@ -4,16 +4,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use barnabas_backup::{
-    Catalog, Coverage, DeletedTopic, Generation, GenerationSummary, Running, TopicBackup,
-    generation_prefix, snapshot,
+    Catalog, ContentError, Coverage, DeletedTopic, Generation, GenerationSummary, Running,
+    TopicBackup, TopicList, generation_prefix, snapshot,
 };
 use barnabas_metadata::Image;
 use barnabas_tiering::format;
 use barnabas_tiering::layout::{deleted_topic, deletions_prefix};
+use barnabas_wire::Uuid;
 
 use crate::error::Result;
-use crate::secrets;
 use crate::service::Backups;
+use crate::{packs, secrets};
 
 /// Adds the running generation to `catalog`, which the caller must store. `image` must be newer
 /// than all parts, so that its leader epochs and producer ids cover the records.
@@ -21,84 +22,106 @@ pub(crate) async fn complete(
     backups: &Backups,
     catalog: &mut Catalog,
     running: Running,
+    previous: &Arc<TopicList>,
     image: &Arc<Image>,
     static_configs: &BTreeMap<String, String>,
 ) -> Result<()> {
     backups.renew_claim(image).await?;
     let prefix = generation_prefix(backups.bucket.cluster_id(), running.generation);
-    let secrets = secrets::upload(backups, &prefix, image).await?;
-    let mut coverage = Coverage::default();
-    for (number, key) in catalog.parts.iter().enumerate() {
-        let mut part = backups.reader.part(key).await?;
-        catalog.positions.drop_late(number, &mut part, image);
-        coverage.add(part);
-    }
-    let topic_defaults = snapshot::topic_defaults(image, static_configs);
-    let image = Arc::clone(image);
-    let encode = move || {
-        let generation = coverage.assemble(&image);
-        (snapshot::encode_metadata(&image, &generation), format::encode(&generation), generation)
-    };
-    let (metadata, topics, generation) = backups.bucket.blocking(encode).await?;
-    let metadata = backups.put(&prefix, "metadata.json", metadata?).await?;
-    let topics = backups.put(&prefix, "topics.json", topics).await?;
-    let deleted = retain_deleted(backups, &prefix, catalog, &generation).await?;
-    let summary = GenerationSummary {
-        generation: running.generation,
-        started_ms: running.started_ms,
-        completed_ms: backups.clock().wall_ms(),
-        topic_count: generation.topics.len(),
-        partition_count: generation.topics.iter().map(|topic| topic.partitions.len()).sum(),
-        log_bytes: generation
-            .topics
-            .iter()
-            .map(TopicBackup::log_bytes)
-            .fold(0, u64::saturating_add),
-        topic_defaults,
-        topics,
-        metadata,
+    let last = catalog.newest().filter(|_| catalog.uses_v2);
+    let secrets = last.and_then(|it| it.secrets.as_ref());
+    let secrets = secrets::upload(backups, &prefix, image, secrets).await?;
+    let mut content = assemble(backups, catalog, &previous.content, image).await?;
+    packs::rewrite(backups, running.generation, &mut content).await?;
+    let existing = content.topics.iter().map(|topic| topic.id).collect();
+    let mut summary = GenerationSummary {
+        topic_defaults: snapshot::topic_defaults(image, static_configs),
         secrets,
+        ..GenerationSummary::of(running, &content)
     };
-    catalog.complete(summary, deleted);
-    confirm_deletions(backups, catalog, &generation).await
-}
-
-/// Lets the retained topics expire that have a deletion marker, or that are backed up again.
-async fn confirm_deletions(
-    backups: &Backups,
-    catalog: &mut Catalog,
-    generation: &Generation,
-) -> Result<()> {
-    if catalog.deleted_topics.iter().any(|topic| topic.is_unconfirmed) {
-        let cluster_id = backups.bucket.cluster_id();
-        let markers = backups.bucket.reader().list(&deletions_prefix(cluster_id)).await?;
-        let deleted = markers.iter().filter_map(|it| deleted_topic(cluster_id, &it.key));
-        let known: BTreeSet<_> = deleted.chain(generation.topics.iter().map(|it| it.id)).collect();
-        for topic in &mut catalog.deleted_topics {
-            topic.is_unconfirmed &= !known.contains(&topic.id);
-        }
+    let (mut image, mut base) = (Image::clone(image), Arc::new(TopicList::default()));
+    if catalog.uses_v2 {
+        summary.next_producer_id = Some(std::mem::take(&mut image.producer_ids).next_producer_id);
+        base = Arc::clone(previous);
     }
+    let version = catalog.version();
+    let encode = move || -> Result<_> {
+        let layer = base.next_layer(&content).map_err(ContentError::from)?;
+        let layer = layer.map(|it| (format::encode_as(version, &it), it.bases));
+        Ok((snapshot::encode_metadata(&image, &content)?, layer))
+    };
+    let (metadata, layer) = backups.bucket.blocking(encode).await??;
+    let old = last.map(|it| &it.metadata);
+    summary.metadata =
+        backups.put_if_changed(&prefix, "metadata.json", metadata, old, None).await?;
+    if let Some((layer, bases)) = layer {
+        summary.topics = backups.put(&prefix, "topics.json", layer).await?;
+        summary.base_bytes = bases.iter().map(|it| it.bytes).sum();
+    } else if let Some((top, layer)) = previous.layers.last() {
+        summary.topics = top.clone();
+        summary.base_bytes = layer.bases.iter().map(|it| it.bytes).sum();
+    }
+    let deleted = retain_deleted(backups, catalog, running, &previous.content, existing).await?;
+    summary.completed_ms = backups.clock().wall_ms();
+    catalog.complete(summary, deleted);
     Ok(())
 }
 
-/// Copies the entries of the previous generation that `generation` lacks to an object of their own.
+async fn assemble(
+    backups: &Backups,
+    catalog: &Catalog,
+    previous: &Generation,
+    image: &Arc<Image>,
+) -> Result<Generation> {
+    let mut coverage = Coverage::default();
+    for (number, key) in catalog.parts.iter().enumerate() {
+        let mut part = backups.reader.part(key, previous).await?;
+        catalog.positions.drop_late(number, &mut part, image);
+        coverage.add(part);
+    }
+    coverage.carry_over(previous, catalog.newest().map_or(0, |it| it.started_ms), image);
+    let image = Arc::clone(image);
+    Ok(backups.bucket.blocking(move || coverage.assemble(&image)).await?)
+}
+
+/// Copies the topics of `previous` that are not `known` to lists and packs of their own. Lets the
+/// retained topics expire that have a deletion marker, or that are backed up again.
 async fn retain_deleted(
     backups: &Backups,
-    prefix: &str,
-    catalog: &Catalog,
-    generation: &Generation,
+    catalog: &mut Catalog,
+    running: Running,
+    previous: &Generation,
+    mut known: BTreeSet<Uuid>,
 ) -> Result<Vec<DeletedTopic>> {
-    let existing: BTreeSet<_> = generation.topics.iter().map(|topic| topic.id).collect();
-    let mut deleted = backups.previous(catalog).await?;
-    deleted.topics.retain(|topic| !existing.contains(&topic.id));
-    let Some(last) = catalog.latest().filter(|_| !deleted.topics.is_empty()) else {
-        return Ok(Vec::new());
-    };
-    let object = backups.put(prefix, "deleted.json", format::encode(&deleted)).await?;
-    let now_ms = backups.clock().wall_ms();
-    let entry = |topic: &TopicBackup| DeletedTopic {
-        is_unconfirmed: topic.log_bytes() > 0,
-        ..DeletedTopic::new(topic, last, object.clone(), now_ms)
-    };
-    Ok(deleted.topics.iter().map(entry).collect())
+    let cluster_id = backups.bucket.cluster_id();
+    let gone: Vec<_> =
+        previous.topics.iter().filter(|it| !known.contains(&it.id)).cloned().collect();
+    if !gone.is_empty() || catalog.deleted_topics.iter().any(|topic| topic.is_unconfirmed) {
+        let markers = backups.bucket.reader().list(&deletions_prefix(cluster_id)).await?;
+        known.extend(markers.iter().filter_map(|it| deleted_topic(cluster_id, &it.key)));
+    }
+    for topic in &mut catalog.deleted_topics {
+        topic.is_unconfirmed &= !known.contains(&topic.id);
+    }
+    let Some(last) = catalog.newest() else { return Ok(Vec::new()) };
+    // The topics of a list leave the bucket together, but each unconfirmed one is purged alone.
+    let (unconfirmed, confirmed): (Vec<TopicBackup>, Vec<TopicBackup>) =
+        gone.into_iter().partition(|it| it.log_bytes() > 0 && !known.contains(&it.id));
+    let mut lists: Vec<_> = unconfirmed.into_iter().map(|topic| (vec![topic], true)).collect();
+    if !confirmed.is_empty() {
+        lists.push((confirmed, false));
+    }
+    let (prefix, mut deleted) = (generation_prefix(cluster_id, running.generation), Vec::new());
+    for (topics, is_unconfirmed) in lists {
+        let mut list = Generation { topics };
+        packs::rewrite(backups, running.generation, &mut list).await?;
+        let encoded = format::encode_as(catalog.version(), &list);
+        let object = backups.put(&prefix, "deleted.json", encoded).await?;
+        let now_ms = backups.clock().wall_ms();
+        for topic in &list.topics {
+            let entry = DeletedTopic::new(topic, last, object.clone(), now_ms);
+            deleted.push(DeletedTopic { is_unconfirmed, ..entry });
+        }
+    }
+    Ok(deleted)
 }

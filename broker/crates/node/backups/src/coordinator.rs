@@ -4,15 +4,20 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use barnabas_backup::{Catalog, Coverage, Phase, Positions, Running};
-use barnabas_metadata::Image;
+use barnabas_backup::{
+    Catalog, Coverage, Part, Phase, Positions, Running, TopicList, generation_prefix,
+};
+use barnabas_metadata::{FormatVersion, Image};
+use barnabas_tiering::{PartitionId, format};
 
 use crate::completion::complete;
 use crate::error::{BackupError, Result};
-use crate::service::{Backups, Metadata, Task};
+use crate::service::{Backups, Metadata, Task, millis};
 
 /// The number of missing partitions that the status names.
 const NAMED_PARTITIONS: usize = 10;
+/// The number of polls for which a phase waits for unavailable partitions, as during an election.
+const UNAVAILABLE_POLLS: u32 = 10;
 
 /// The progress of one phase. Another coordinator can rebuild it from the bucket.
 struct Progress {
@@ -22,6 +27,9 @@ struct Progress {
     image: Arc<Image>,
     parts: BTreeSet<String>,
     coverage: Coverage,
+    previous: Arc<TopicList>,
+    /// The monotonic time since which all missing partitions have been unavailable.
+    blocked_since_ms: Option<i64>,
 }
 
 pub(crate) async fn run(backups: Arc<Backups>, metadata: Arc<dyn Metadata>) {
@@ -29,7 +37,7 @@ pub(crate) async fn run(backups: Arc<Backups>, metadata: Arc<dyn Metadata>) {
     let mut progress = None;
     loop {
         let result = Box::pin(step(&backups, metadata.as_ref(), &mut progress)).await;
-        let missing = progress.as_ref().map(|it| it.missing(&metadata.image()));
+        let missing = progress.as_ref().map(|it| it.waiting_for(&metadata.image()));
         backups.set_waiting_for(missing.unwrap_or_default());
         let pause = backups.report(Task::Coordinator, result).unwrap_or(backups.poll() * 5);
         tokio::time::sleep(pause.max(backups.poll() / 10)).await;
@@ -47,20 +55,27 @@ async fn step(
         return Ok(backups.poll());
     }
     let (mut catalog, condition) = backups.catalog().await?;
-    let known = slot
-        .take()
-        .filter(|it| Some(it.running) == catalog.running && it.positions == catalog.positions);
+    let known = slot.take();
     let Some(running) = catalog.running else {
         let idle = backups.idle(&catalog);
         if idle.is_zero() {
+            catalog.uses_v2 |= metadata.image().format_version() >= FormatVersion::V0_4;
+            catalog.read_back = backups.read_back(&catalog);
             catalog.start(backups.clock().wall_ms());
             backups.replace(catalog, condition).await?;
         }
         return Ok(idle);
     };
+    let known = known.filter(|it| Running { phase: running.phase, ..it.running } == running);
     let progress = slot.insert(match known {
-        Some(progress) => progress,
-        None => Progress::begin(running, catalog.positions.clone(), metadata).await?,
+        Some(it) if it.running == running && it.positions == catalog.positions => it,
+        other => {
+            let previous = match other.map(|it| it.previous) {
+                Some(previous) => previous,
+                None => Arc::new(backups.previous(&catalog).await?),
+            };
+            Progress::begin(running, catalog.positions.clone(), previous, metadata).await?
+        }
     });
     match progress.advance(backups, metadata, &mut catalog).await {
         Ok(false) => return Ok(backups.poll()),
@@ -71,9 +86,14 @@ async fn step(
         }
         Err(error) => return Err(error),
     }
-    let is_complete = catalog.find(Some(running.generation)).is_some();
-    if backups.replace(catalog, condition).await? && is_complete {
-        tracing::info!(generation = running.generation, "backup complete");
+    let generation = running.generation;
+    let stale = catalog.find(Some(generation)).map(|it| it.stale_partitions.clone());
+    match (backups.replace(catalog, condition).await?, stale) {
+        (true, Some(stale)) if stale.is_empty() => tracing::info!(generation, "backup complete"),
+        (true, Some(stale)) => {
+            tracing::warn!(generation, ?stale, "backup is partial: bring the partitions online");
+        }
+        _ => {}
     }
     Ok(Duration::ZERO)
 }
@@ -82,6 +102,7 @@ impl Progress {
     async fn begin(
         running: Running,
         positions: Positions,
+        previous: Arc<TopicList>,
         metadata: &dyn Metadata,
     ) -> Result<Self> {
         let image = metadata.current_image().await.ok_or(BackupError::NoController)?;
@@ -91,10 +112,12 @@ impl Progress {
             image,
             parts: BTreeSet::new(),
             coverage: Coverage::default(),
+            previous,
+            blocked_since_ms: None,
         })
     }
 
-    /// Ends the phase in `catalog` if all its partitions are reported. Returns whether it did.
+    /// Ends the phase in `catalog` if its partitions are reported or stale. Returns whether it did.
     async fn advance(
         &mut self,
         backups: &Backups,
@@ -102,8 +125,16 @@ impl Progress {
         catalog: &mut Catalog,
     ) -> Result<bool> {
         self.read_new_parts(backups).await?;
-        if !self.missing(&metadata.image()).is_empty() {
-            return Ok(false);
+        let latest = metadata.image();
+        let stale = self.missing(&latest);
+        if !stale.is_empty() {
+            if !catalog.uses_v2 || !self.gives_up(backups, &stale, &latest) {
+                return Ok(false);
+            }
+            // Outside the brokers' directory, the part counts only if the catalog accepts it.
+            let prefix = generation_prefix(backups.bucket.cluster_id(), self.running.generation);
+            let part = format::encode(&Part { stale, ..Part::default() });
+            catalog.parts.push(backups.put(&prefix, "stale.json", part).await?.key);
         }
         catalog.parts.extend(self.parts.iter().cloned());
         if self.positions.are_running() {
@@ -118,7 +149,8 @@ impl Progress {
             catalog.running = Some(Running { phase, ..self.running });
         } else {
             let image = metadata.current_image().await.ok_or(BackupError::NoController)?;
-            complete(backups, catalog, self.running, &image, metadata.static_configs()).await?;
+            let (previous, configs) = (&self.previous, metadata.static_configs());
+            Box::pin(complete(backups, catalog, self.running, previous, &image, configs)).await?;
             backups.expire(catalog, &metadata.image());
         }
         Ok(true)
@@ -128,23 +160,39 @@ impl Progress {
         let prefix = self.running.parts_prefix(backups.bucket.cluster_id());
         for object in backups.bucket.reader().list(&prefix).await? {
             if !self.parts.contains(&object.key) {
-                self.coverage.add(backups.reader.part(&object.key).await?);
+                self.coverage.add(backups.reader.part(&object.key, &self.previous.content).await?);
                 self.parts.insert(object.key);
             }
         }
         Ok(())
     }
 
-    /// The first partitions of the phase that lack a report and still exist in `latest`.
-    fn missing(&self, latest: &Image) -> Vec<String> {
+    /// Whether the phase has waited long enough for nothing but unavailable partitions.
+    fn gives_up(&mut self, backups: &Backups, missing: &[PartitionId], latest: &Image) -> bool {
+        let now_ms = backups.clock().monotonic_ms();
+        let is_blocked = missing.iter().all(|id| self.coverage.is_unavailable(*id, latest));
+        let since_ms = self.blocked_since_ms.unwrap_or(now_ms);
+        self.blocked_since_ms = is_blocked.then_some(since_ms);
+        is_blocked && now_ms - since_ms >= millis(backups.poll() * UNAVAILABLE_POLLS)
+    }
+
+    /// The partitions of the phase that lack a report and still exist in `latest`.
+    fn missing(&self, latest: &Image) -> Vec<PartitionId> {
         let topics = self.image.topics.iter().filter(|topic| {
-            self.positions.is_due(self.running.phase, &topic.name)
+            self.positions.awaits(self.running.phase, &topic.name)
                 && latest.topics.by_id(topic.id).is_some()
         });
-        let names = topics.flat_map(|topic| {
+        let ids = topics.flat_map(|topic| {
             let indexes = self.coverage.missing(topic).into_iter();
-            indexes.map(move |index| format!("{}-{index}", topic.name))
+            indexes.map(move |partition| PartitionId { topic_id: topic.id, partition })
         });
-        names.take(NAMED_PARTITIONS).collect()
+        ids.collect()
+    }
+
+    fn waiting_for(&self, latest: &Image) -> Vec<String> {
+        let name = |id: PartitionId| {
+            Some(format!("{}-{}", latest.topics.by_id(id.topic_id)?.name, id.partition))
+        };
+        self.missing(latest).into_iter().filter_map(name).take(NAMED_PARTITIONS).collect()
     }
 }

@@ -44,6 +44,11 @@ pub(crate) enum BackupError {
          backup uploads the records that brokers still have"
     )]
     Missing(String),
+    #[error(
+        "segments are damaged, such as {0}: the next backup uploads the records that brokers \
+         still have; if the error stays, run `barnabas backup verify` and put the objects back"
+    )]
+    Damaged(String),
     #[error("{0}: {1}")]
     Partition(String, Box<BackupError>),
 }

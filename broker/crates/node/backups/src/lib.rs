@@ -4,12 +4,14 @@ mod completion;
 mod coordinator;
 mod deletions;
 mod error;
+mod packs;
 mod partition;
 mod round;
 mod secrets;
 mod service;
 mod sweeper;
 mod uploader;
+mod verifier;
 
 use std::sync::Arc;
 
@@ -26,5 +28,6 @@ pub fn start(tasks: &mut JoinSet<()>, backups: &Arc<Backups>, metadata: &Arc<dyn
     if backups.settings.enabled {
         tasks.spawn(inherit(coordinator::run(Arc::clone(backups), Arc::clone(metadata))));
         tasks.spawn(inherit(uploader::run(Arc::clone(backups))));
+        tasks.spawn(inherit(verifier::run(Arc::clone(backups), Arc::clone(metadata))));
     }
 }

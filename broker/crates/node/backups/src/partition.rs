@@ -1,15 +1,17 @@
 //! Backs up one partition.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::Arc;
 
-use barnabas_backup::{BackupPlan, BackupStep, Cut, PartitionBackup};
+use barnabas_backup::{BackupPlan, BackupStep, Cut, PACKED_SEGMENT_BYTES, PartitionBackup};
 use barnabas_partitions::{ReadKind, Replica};
 use barnabas_storage::{ExportRequest, Log, LogSlice};
 use barnabas_tiered_storage::{lineage, partition_id, repair};
 use barnabas_tiering::{Committer, Manifest, RemoteSegment};
 
 use crate::error::{BackupError, Result};
+use crate::packs::Tails;
 use crate::service::Backups;
 
 /// The maximum size of an uploaded segment.
@@ -19,10 +21,14 @@ const SEGMENT_BYTES: u64 = 256 << 20;
 pub(crate) struct PartitionUpload {
     pub replica: Arc<Replica>,
     pub generation: u64,
-    /// Whether to check that reused segments exist.
-    pub repairs: bool,
+    /// The known damage, if the reused segments are to be checked.
+    pub repairs: Option<Arc<BTreeSet<String>>>,
+    /// The entry of the previous generation, or an empty one.
+    pub previous: Arc<PartitionBackup>,
     /// The reusable segments, ascending. Uploads are added even if the attempt fails later.
     pub segments: Vec<RemoteSegment>,
+    /// The segments that the caller must store in a pack; `None` if the catalog allows no packs.
+    pub tails: Option<Tails>,
 }
 
 /// A plan, and the state of the log that it is valid for.
@@ -31,6 +37,8 @@ struct Snapshot {
     leader_epoch: i32,
     /// The size of the records, if the log is compacted.
     compacted_bytes: Option<u64>,
+    /// Whether no record of the previous generation was deleted.
+    keeps_previous: bool,
 }
 
 impl PartitionUpload {
@@ -51,18 +59,14 @@ impl PartitionUpload {
         backups: &Backups,
         truncations: u64,
     ) -> Result<Option<PartitionBackup>> {
-        if self.repairs {
-            Box::pin(repair(&backups.bucket, &self.replica, &mut self.segments)).await?;
+        if let Some(damaged) = &self.repairs {
+            Box::pin(repair(&backups.bucket, &self.replica, &mut self.segments, damaged)).await?;
         }
-        let (replica, previous) = (Arc::clone(&self.replica), self.segments.clone());
-        let is_tiered = replica.log.has_remote() || replica.log.config().local_retention.is_some();
-        let manifest = if is_tiered {
-            backups.bucket.manifest(partition_id(self.replica.key), None).await?
-        } else {
-            None
-        };
+        let (replica, reusable) = (Arc::clone(&self.replica), self.segments.clone());
+        let (manifest, previous) = (self.manifest(backups).await?, Arc::clone(&self.previous));
         let job = move || {
-            snapshot(&replica, manifest.as_ref().map_or(&[][..], Manifest::segments), &previous)
+            let tiered = manifest.as_deref().map_or(&[][..], Manifest::segments);
+            snapshot(&replica, tiered, &reusable, &previous)
         };
         let Some(snapshot) = backups.bucket.blocking(job).await?? else { return Ok(None) };
         let mut segments = Vec::new();
@@ -80,14 +84,36 @@ impl PartitionUpload {
         // The cleaner may since have removed records in favour of those after the end offset.
         let bytes = segments.iter().map(|segment| segment.log_bytes).fold(0, u64::saturating_add);
         let is_consistent = snapshot.compacted_bytes.is_none_or(|expected| expected == bytes);
-        let backup = PartitionBackup {
+        let mut backup = PartitionBackup {
             partition: self.replica.key.partition,
             leader_epoch: snapshot.leader_epoch,
             log_start_offset: snapshot.plan.offsets.start,
             end_offset: snapshot.plan.offsets.end,
             segments,
+            ..PartitionBackup::default()
         };
+        if snapshot.keeps_previous {
+            backup.supersede(&self.previous);
+        }
         Ok((is_consistent && backup.is_contiguous()).then_some(backup))
+    }
+
+    /// The manifest in memory may be outdated, and its segments swept. It is therefore used only if
+    /// the previous generation protects them all.
+    async fn manifest(&self, backups: &Backups) -> Result<Option<Arc<Manifest>>> {
+        let (id, log) = (partition_id(self.replica.key), &self.replica.log);
+        if !log.has_remote() && log.config().local_retention.is_none() {
+            return Ok(None);
+        }
+        let epoch = self.replica.leading_epoch().map(|it| it.0);
+        let recent = backups.bucket.recent_manifest(id).filter(|manifest| {
+            Some(manifest.leader_epoch()) == epoch
+                && manifest.segments().iter().all(|it| self.previous.has(it))
+        });
+        if recent.is_some() {
+            return Ok(recent);
+        }
+        Ok(backups.bucket.manifest(id, None).await?.map(Arc::new))
     }
 
     /// Stops early after a truncation.
@@ -112,19 +138,41 @@ impl PartitionUpload {
             };
             let slice = backups.bucket.blocking(export).await??;
             let slice = Arc::new(slice.ok_or(BackupError::NoBatch(from))?);
-            let committer = Committer::Generation(self.generation);
-            let segment =
-                backups.bucket.upload(partition_id(self.replica.key), committer, &slice).await?;
+            let segment = self.store(backups, &slice, truncations).await?;
             backups.metrics().uploaded_bytes.inc_by(segment.log_bytes);
             if self.replica.log.truncations() != truncations {
                 break;
             }
             from = segment.end_offset;
             last = Some(slice);
-            self.remember(segment.clone());
             uploaded.push(segment);
         }
         Ok(uploaded)
+    }
+
+    /// Uploads a slice, or adds it to the tails if it is small.
+    async fn store(
+        &mut self,
+        backups: &Backups,
+        slice: &Arc<LogSlice>,
+        truncations: u64,
+    ) -> Result<RemoteSegment> {
+        let (bucket, id) = (&backups.bucket, partition_id(self.replica.key));
+        let committer = Committer::Generation(self.generation);
+        if let Some(tails) = &mut self.tails {
+            let used: u64 = tails.values().map(|it| it.len() as u64).sum();
+            let room = PACKED_SEGMENT_BYTES.saturating_sub(used);
+            let small = bucket.read_for_pack(id, committer, slice, room).await?;
+            if let Some((segment, content)) = small {
+                tails.insert(segment.base_offset, content);
+                return Ok(segment);
+            }
+        }
+        let segment = bucket.upload(id, committer, slice).await?;
+        if self.replica.log.truncations() == truncations {
+            self.remember(segment.clone());
+        }
+        Ok(segment)
     }
 
     /// Replaces the segments that overlap `segment`.
@@ -141,7 +189,8 @@ impl PartitionUpload {
 fn snapshot(
     replica: &Replica,
     tiered: &[RemoteSegment],
-    previous: &[RemoteSegment],
+    reusable: &[RemoteSegment],
+    previous: &PartitionBackup,
 ) -> Result<Option<Snapshot>> {
     let log = &replica.log;
     let (start_offset, closed) = (log.start_offset(), closed_sizes(log));
@@ -161,8 +210,9 @@ fn snapshot(
     if cut.is_compacted && closed_sizes(log) != closed {
         return Ok(None);
     }
-    let plan = cut.plan(tiered, previous, size)?;
-    Ok(Some(Snapshot { plan, leader_epoch: end.leader_epoch, compacted_bytes }))
+    let plan = cut.plan(tiered, reusable, size)?;
+    let keeps_previous = cut.keeps(previous, size)?;
+    Ok(Some(Snapshot { plan, leader_epoch: end.leader_epoch, compacted_bytes, keeps_previous }))
 }
 
 fn closed_sizes(log: &Log) -> Vec<u64> {

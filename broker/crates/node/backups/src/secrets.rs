@@ -20,6 +20,7 @@ pub(crate) async fn upload(
     backups: &Backups,
     prefix: &str,
     image: &Arc<Image>,
+    previous: Option<&Secrets>,
 ) -> Result<Option<Secrets>> {
     let Some(key_file) = backups.settings.key_file.clone() else { return Ok(None) };
     let directory = backups.settings.secrets_dir.clone();
@@ -30,12 +31,16 @@ pub(crate) async fn upload(
         let files = directory.map(|it| read_directory(disk.as_ref(), &it)).transpose()?;
         let files = files.filter(|files| !files.is_empty());
         let files = files.map(|files| seal_files(&key, nonces[0], &files)).transpose()?;
-        Ok((key.id().to_owned(), snapshot::seal_credentials(&key, nonces[1], &image)?, files))
+        Ok((snapshot::seal_credentials(&key, nonces[1], &image)?, files, Box::new(key)))
     };
-    let (key_id, credentials, files) = backups.bucket.blocking(seal).await??;
-    let credentials = backups.put(prefix, "credentials.enc", credentials).await?;
+    let (credentials, files, key) = backups.bucket.blocking(seal).await??;
+    let (key_id, key) = (key.id().to_owned(), Some(&*key));
+    let old = previous.map(|it| &it.credentials);
+    let credentials =
+        backups.put_if_changed(prefix, "credentials.enc", credentials, old, key).await?;
+    let old = previous.and_then(|it| it.files.as_ref());
     let files = match files {
-        Some(files) => Some(backups.put(prefix, "files.enc", files).await?),
+        Some(files) => Some(backups.put_if_changed(prefix, "files.enc", files, old, key).await?),
         None => None,
     };
     Ok(Some(Secrets { key_id, credentials, files }))

@@ -5,8 +5,11 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use barnabas_backup::status::LastBackup;
-use barnabas_backup::{BackupStatus, Catalog, Generation, ObjectRef, Retention, catalog_key};
+use barnabas_backup::snapshot::is_same_secret;
+use barnabas_backup::status::{LastBackup, LastPartial};
+use barnabas_backup::{
+    BackupKey, BackupStatus, Catalog, ObjectRef, ReadBack, Retention, TopicList, catalog_key,
+};
 use barnabas_backup_store::BackupReader;
 use barnabas_metadata::Image;
 use barnabas_metadata::restore::TopicRestore;
@@ -16,7 +19,6 @@ use barnabas_partitions::Partitions;
 use barnabas_runtime::{Clock, Unpoisoned, machine};
 use barnabas_storage::Disk;
 use barnabas_tiered_storage::{BucketError, ClusterBucket};
-use barnabas_tiering::format;
 use barnabas_wire::Uuid;
 use futures::future::BoxFuture;
 use tokio::sync::Notify;
@@ -52,6 +54,10 @@ pub struct BackupSettings {
     pub interval: Duration,
     /// `barnabas.backup.generations`.
     pub generations: usize,
+    /// `barnabas.backup.daily.generations`.
+    pub daily_generations: usize,
+    /// `barnabas.backup.weekly.generations`.
+    pub weekly_generations: usize,
     /// `barnabas.backup.deleted.topic.retention.ms`.
     pub deleted_topic_retention: Duration,
     /// `barnabas.backup.position.topics`.
@@ -76,10 +82,12 @@ pub struct Backups {
     /// The deleted topics whose markers are not written yet.
     pub(crate) deletions: Mutex<VecDeque<Uuid>>,
     pub(crate) deletion_queued: Notify,
+    /// The coordinator's findings, which the start of the next generation stores in the catalog.
+    pub(crate) read_back: Mutex<Option<ReadBack>>,
     started_ms: i64,
     /// Has no errors, which are kept per task.
     status: Mutex<BackupStatus>,
-    errors: Mutex<[Option<String>; 4]>,
+    errors: Mutex<[Option<String>; 5]>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -88,6 +96,7 @@ pub(crate) enum Task {
     Coordinator,
     Sweeper,
     Deletions,
+    Verifier,
 }
 
 impl Backups {
@@ -106,6 +115,7 @@ impl Backups {
             errors: Mutex::default(),
             deletions: Mutex::default(),
             deletion_queued: Notify::new(),
+            read_back: Mutex::default(),
             node_id,
             settings,
             bucket,
@@ -116,14 +126,15 @@ impl Backups {
 
     /// The status, from memory.
     pub fn status(&self) -> BackupStatus {
-        let [uploader, coordinator, sweeper, deletions] = self.errors.lock().unpoisoned().clone();
+        let [uploader, coordinator, sweeper, deletions, verify_error] =
+            self.errors.lock().unpoisoned().clone();
         // No task runs, and so none fails, while another cluster owns the prefix.
         let claim = match self.bucket.store() {
             Err(BucketError::Claim(error)) if self.settings.enabled => Some(error.to_string()),
             _ => None,
         };
         let (error, sweep_error) = (claim.or(uploader).or(coordinator), sweeper.or(deletions));
-        BackupStatus { error, sweep_error, ..self.status.lock().unpoisoned().clone() }
+        BackupStatus { error, sweep_error, verify_error, ..self.status.lock().unpoisoned().clone() }
     }
 
     /// Allows the sweeper to delete a topic's objects. Call when the deletion is committed.
@@ -137,11 +148,17 @@ impl Backups {
 
     /// Updates the gauges. Call before each scrape.
     pub fn update_metrics(&self) {
-        let (metrics, last) = (self.metrics(), self.status.lock().unpoisoned().last_complete);
-        let since_ms = last.map_or(self.started_ms, |last| last.started_ms);
+        let (metrics, status) = (self.metrics(), self.status.lock().unpoisoned().clone());
+        let (last, now_ms) = (status.last_complete, self.clock().wall_ms());
+        let age = |since_ms: Option<i64>| {
+            now_ms.saturating_sub(since_ms.unwrap_or(self.started_ms)).max(0) / 1000
+        };
+        let stale = status.last_partial.map_or(0, |it| it.stale_count);
         metrics.enabled.set(self.settings.enabled.into());
         metrics.interval_seconds.set(millis(self.settings.interval) / 1000);
-        metrics.age_seconds.set(self.clock().wall_ms().saturating_sub(since_ms).max(0) / 1000);
+        metrics.age_seconds.set(age(last.map(|it| it.started_ms)));
+        metrics.verified_age_seconds.set(age(status.last_verified.map(|it| it.verified_ms)));
+        metrics.stale_partitions.set(i64::try_from(stale).unwrap_or(i64::MAX));
         metrics.generation.set(last.map_or(0, |last| last.generation.cast_signed()));
     }
 
@@ -183,6 +200,7 @@ impl Backups {
         let counter = match task {
             Task::Sweeper | Task::Deletions => &self.metrics().sweep_errors,
             Task::Uploader | Task::Coordinator => &self.metrics().errors,
+            Task::Verifier => &self.metrics().verify_errors,
         };
         counter.inc_by(error.is_some().into());
         *last = error;
@@ -216,17 +234,27 @@ impl Backups {
         // Without the claim, the catalog may be that of another cluster with the same id.
         self.bucket.store()?;
         let (catalog, condition) = self.reader.catalog_for_update().await?;
+        let read_back = self.read_back(&catalog);
+        let damaged = i64::try_from(read_back.damaged.len()).unwrap_or(i64::MAX);
+        self.metrics().damaged_objects.set(damaged);
         let mut status = self.status.lock().unpoisoned();
         status.last_complete = catalog.latest().map(LastBackup::from);
+        status.last_partial = catalog.newest().filter(|it| it.is_partial()).map(LastPartial::from);
+        status.last_verified = read_back.last_verified;
         status.running = catalog.running;
         Ok((catalog, condition))
+    }
+
+    /// This broker's findings, or else the stored ones.
+    pub(crate) fn read_back(&self, catalog: &Catalog) -> ReadBack {
+        self.read_back.lock().unpoisoned().as_ref().unwrap_or(&catalog.read_back).clone()
     }
 
     /// Writes the next revision unless another write came first. Returns whether it did.
     pub(crate) async fn replace(&self, mut catalog: Catalog, condition: Condition) -> Result<bool> {
         catalog.revision = catalog.revision.saturating_add(1);
         let (store, key) = (self.bucket.store()?, catalog_key(self.bucket.cluster_id()));
-        match store.put(&key, format::encode(&catalog).into(), condition).await {
+        match store.put(&key, catalog.encode().into(), condition).await {
             Ok(_) => Ok(true),
             Err(StoreError::Conflict(_)) => Ok(false),
             Err(error) => Err(error.into()),
@@ -240,22 +268,42 @@ impl Backups {
         let pinned = restores.values().map(|restore| restore.generation).collect();
         let retention = Retention {
             generations: self.settings.generations,
+            daily: self.settings.daily_generations,
+            weekly: self.settings.weekly_generations,
             deleted_topic_ms: millis(self.settings.deleted_topic_retention),
         };
         catalog.expire(retention, &pinned, self.clock().wall_ms());
     }
 
-    /// The topics of the latest generation. If their object is damaged, the next generation starts
+    /// The topics of the newest generation. If a layer is damaged, the next generation starts
     /// from nothing, so that backups do not stop.
-    pub(crate) async fn previous(&self, catalog: &Catalog) -> Result<Generation> {
-        let Some(latest) = catalog.latest() else { return Ok(Generation::default()) };
-        match self.reader.generation(latest).await {
+    pub(crate) async fn previous(&self, catalog: &Catalog) -> Result<TopicList> {
+        let Some(newest) = catalog.newest() else { return Ok(TopicList::default()) };
+        match self.reader.topic_list(&newest.topics).await {
             Err(error) if error.is_damage() => {
                 tracing::warn!(%error, "the previous backup is unreadable; making a full backup");
-                Ok(Generation::default())
+                Ok(TopicList::default())
             }
             result => Ok(result?),
         }
+    }
+
+    /// Like [`put`](Self::put), but returns `previous` if it is intact and has the same content.
+    pub(crate) async fn put_if_changed(
+        &self,
+        prefix: &str,
+        name: &str,
+        content: Vec<u8>,
+        previous: Option<&ObjectRef>,
+        key: Option<&BackupKey>,
+    ) -> Result<ObjectRef> {
+        if let Some(previous) = previous.filter(|it| it.bytes == content.len() as u64)
+            && let Ok(stored) = self.reader.object(previous).await
+            && (stored == content || key.is_some_and(|it| is_same_secret(it, &stored, &content)))
+        {
+            return Ok(previous.clone());
+        }
+        self.put(prefix, name, content).await
     }
 
     /// Writes an immutable object. A random part in its key keeps writers apart.

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use barnabas_backup::{Catalog, Orphans, Scan, Sweep};
+use barnabas_backup::{Catalog, ObjectRef, Orphans, Scan, Sweep};
 use barnabas_bugs::{Bug, is_seeded};
 use barnabas_objects::{Bucket, StoreError};
 use barnabas_tiering::{Manifest, PartitionId};
@@ -47,16 +47,16 @@ async fn sweep(backups: &Backups, metadata: &dyn Metadata, orphans: &mut Orphans
     let manifests = scan.retain_topics(|topic| image.topics.by_id(topic).is_some());
     add_manifests(backups, &mut scan, &manifests).await?;
     let catalog = catalog(backups).await?;
-    // A repair can only replace the objects of the manifests and of the latest generation.
+    // A repair can only replace the objects of the manifests and of the newest generation.
     let mut current = scan.take_unlisted();
     let mut older = catalog.topic_lists();
-    if let Some(latest) = catalog.latest() {
-        scan.add_topics(&backups.reader.generation(latest).await?);
+    if let Some(newest) = catalog.newest() {
+        add_list(backups, &mut scan, &newest.topics).await?;
         current.extend(scan.take_unlisted());
-        older.retain(|it| **it != latest.topics);
+        older.retain(|it| **it != newest.topics);
     }
     for object in older {
-        scan.add_topics(&backups.reader.topics(object).await?);
+        add_list(backups, &mut scan, object).await?;
     }
     let grace_ms = millis(backups.settings.orphan_grace);
     let sweep = orphans.sweep(scan, &catalog, backups.clock().monotonic_ms(), grace_ms);
@@ -137,6 +137,13 @@ async fn list(backups: &Backups) -> Result<Scan> {
         let Some(token) = page.next else { return Ok(scan) };
         page = store.list_page(cluster_id, Some(&token)).await?;
     }
+}
+
+async fn add_list(backups: &Backups, scan: &mut Scan, top: &ObjectRef) -> Result<()> {
+    let list = backups.reader.topic_list(top).await?;
+    scan.add_topics(&list.content);
+    list.layers.into_iter().for_each(|(object, _)| scan.keep(object.key));
+    Ok(())
 }
 
 async fn add_manifests(backups: &Backups, scan: &mut Scan, all: &[PartitionId]) -> Result<()> {

@@ -1,16 +1,21 @@
 //! Uploads the partitions that this broker leads, and reports them in parts.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use barnabas_backup::{Catalog, Part, PartEntry, Running};
+use barnabas_backup::{Catalog, Generation, Part, PartEntry, PartitionBackup, Running};
 use barnabas_partitions::{PartitionKey, Replica};
+use barnabas_tiered_storage::partition_id;
+use barnabas_tiering::layout::backups_prefix;
 use barnabas_tiering::{RemoteSegment, format};
+use barnabas_wire::Uuid;
 use futures::StreamExt;
+use futures::future::Either;
 use futures::stream::FuturesUnordered;
 
 use crate::error::{BackupError, Result};
+use crate::packs::OpenPack;
 use crate::partition::PartitionUpload;
 use crate::round::Round;
 use crate::service::{Backups, Task, millis};
@@ -18,12 +23,22 @@ use crate::service::{Backups, Task, millis};
 const CONCURRENT_PARTITIONS: usize = 8;
 /// The number of polls for which a partition waits for its open transactions.
 const TRANSACTION_POLLS: u32 = 5;
+/// The number of failed reads of a partition after which a generation may end without it.
+const UNREADABLE_ATTEMPTS: u32 = 30;
+
+/// The result of an attempt at a partition, or of the upload of a pack.
+type Done = Either<(Result<Option<PartitionBackup>>, PartitionUpload), Result<Vec<PartEntry>>>;
 
 /// This broker's work in one generation. Nothing is carried over to the next one, because the
 /// sweeper may delete what a generation has not committed.
 struct Uploads {
     running: Running,
-    /// The segments of the previous generation, replaced by those of this one as they are uploaded.
+    previous: Generation,
+    /// The position of each topic in `previous`.
+    positions: BTreeMap<Uuid, usize>,
+    /// The log keys of the segments that are known to need a repair.
+    damaged: Arc<BTreeSet<String>>,
+    /// The reusable segments of the partitions that this generation has started.
     segments: BTreeMap<PartitionKey, Vec<RemoteSegment>>,
     /// The leader epochs in which partitions were reported.
     reported: BTreeMap<PartitionKey, i32>,
@@ -31,6 +46,17 @@ struct Uploads {
     first_due: BTreeMap<PartitionKey, (i64, i64)>,
     /// The number of failed attempts.
     failures: BTreeMap<PartitionKey, u32>,
+    /// The attempts that failed because of the log, since the partition was reported unreadable.
+    failed_reads: BTreeMap<PartitionKey, u32>,
+}
+
+/// The results of a round so far.
+#[derive(Default)]
+struct Outcome {
+    part: Part,
+    pack: OpenPack,
+    /// The first failure.
+    failure: Option<BackupError>,
 }
 
 pub(crate) async fn run(backups: Arc<Backups>) {
@@ -53,12 +79,17 @@ async fn step(backups: &Backups, slot: &mut Option<Uploads>) -> Result<Duration>
         Some(uploads) => Uploads { running, ..uploads },
         None => Uploads::begin(backups, &catalog, running).await?,
     });
-    let (part, failure) = uploads.upload_due(backups, &catalog).await;
-    if !part.entries.is_empty() {
+    let Outcome { mut part, failure, .. } = uploads.upload_due(backups, &catalog).await;
+    if !part.entries.is_empty() || !part.unreadable.is_empty() {
+        let epochs: Vec<_> =
+            part.entries.iter().map(|it| (key_of(it), it.log.leader_epoch)).collect();
+        if catalog.uses_v2 {
+            part.shrink(&uploads.previous);
+        }
         let prefix = running.parts_prefix(backups.bucket.cluster_id());
         let name = format!("broker-{}.json", backups.node_id);
         backups.put(&prefix, &name, format::encode(&part)).await?;
-        uploads.mark_reported(&part);
+        uploads.reported.extend(epochs);
     }
     failure.map_or(Ok(backups.poll()), Err)
 }
@@ -66,14 +97,21 @@ async fn step(backups: &Backups, slot: &mut Option<Uploads>) -> Result<Duration>
 impl Uploads {
     /// Also picks up the current phase's parts, so that a restart does not repeat their uploads.
     async fn begin(backups: &Backups, catalog: &Catalog, running: Running) -> Result<Self> {
-        let mut entries = Vec::new();
-        for topic in backups.previous(catalog).await?.topics {
-            let topic_id = topic.id;
-            entries.extend(topic.partitions.into_iter().map(|log| PartEntry { topic_id, log }));
+        let (store, cluster_id) = (backups.bucket.reader(), backups.bucket.cluster_id());
+        let previous = backups.previous(catalog).await?.content;
+        let mut entries: Vec<PartEntry> = Vec::new();
+        for object in store.list(&running.parts_prefix(cluster_id)).await? {
+            match backups.reader.part(&object.key, &previous).await {
+                Err(error) if error.is_damage() => {}
+                result => entries.extend(result?.entries),
+            }
         }
-        let prefix = running.parts_prefix(backups.bucket.cluster_id());
-        for object in backups.bucket.reader().list(&prefix).await? {
-            entries.extend(backups.reader.part(&object.key).await?.entries);
+        let mut damaged = catalog.read_back.damaged.clone();
+        if catalog.needs_repair(running.generation) {
+            let listed = store.list(&backups_prefix(cluster_id)).await?;
+            let is_missing = |key: &String| listed.binary_search_by(|it| it.key.cmp(key)).is_err();
+            let packed = previous.segments().filter(|it| it.pack.is_some());
+            damaged.extend(packed.map(RemoteSegment::log_key).filter(is_missing));
         }
         let mut segments = BTreeMap::new();
         for entry in entries {
@@ -83,19 +121,18 @@ impl Uploads {
         }
         Ok(Self {
             running,
+            positions: previous.topics.iter().map(|topic| topic.id).zip(0..).collect(),
+            previous,
+            damaged: Arc::new(damaged),
             segments,
             reported: BTreeMap::new(),
             first_due: BTreeMap::new(),
             failures: BTreeMap::new(),
+            failed_reads: BTreeMap::new(),
         })
     }
 
-    /// Returns the finished partitions and the first failure.
-    async fn upload_due(
-        &mut self,
-        backups: &Backups,
-        catalog: &Catalog,
-    ) -> (Part, Option<BackupError>) {
+    async fn upload_due(&mut self, backups: &Backups, catalog: &Catalog) -> Outcome {
         let started_ms = backups.clock().monotonic_ms();
         let mut due = backups.partitions.all();
         due.retain(|replica| catalog.positions.is_due(self.running.phase, replica.topic()));
@@ -103,33 +140,85 @@ impl Uploads {
         due.sort_by_key(|replica| replica.key);
         let failures = |replica: &Arc<Replica>| *self.failures.get(&replica.key).unwrap_or(&0);
         let mut round = Round::new(due, failures, started_ms);
-        let (mut part, mut failure) = (Part::default(), None);
+        let (mut outcome, generation) = (Outcome::default(), self.running.generation);
         let mut active = FuturesUnordered::new();
         loop {
-            while active.len() < CONCURRENT_PARTITIONS
+            // A full pack takes the place of a partition, which bounds the packs in memory.
+            while active.len() + usize::from(outcome.pack.is_due(false)) < CONCURRENT_PARTITIONS
                 && let Some(replica) = round.start_next(backups.clock().monotonic_ms())
             {
-                let segments = self.segments.remove(&replica.key).unwrap_or_default();
-                let generation = self.running.generation;
-                let repairs = catalog.needs_repair(generation);
-                let mut upload = PartitionUpload { replica, generation, repairs, segments };
-                active.push(async move { (upload.run(backups).await, upload) });
+                let mut upload = self.start(catalog, replica);
+                active.push(Either::Left(async move {
+                    let result = Box::pin(upload.run(backups)).await;
+                    Done::Left((result, upload))
+                }));
             }
-            let Some((result, upload)) = active.next().await else { return (part, failure) };
-            let key = upload.replica.key;
-            self.segments.insert(key, upload.segments);
-            match result {
-                Ok(log) => {
-                    part.entries.extend(log.map(|log| PartEntry { topic_id: key.topic, log }));
-                }
-                Err(error) => {
-                    let name = format!("{}-{}", upload.replica.topic(), key.partition);
-                    failure.get_or_insert(BackupError::Partition(name, Box::new(error)));
-                    *self.failures.entry(key).or_default() += 1;
-                    round.record_failure(backups.clock().monotonic_ms());
-                }
+            if outcome.pack.is_due(active.is_empty()) {
+                let pack = std::mem::take(&mut outcome.pack);
+                active.push(Either::Right(async move {
+                    Done::Right(pack.upload(backups, generation).await)
+                }));
+            }
+            let done: Option<Done> = active.next().await;
+            let result = match done {
+                Some(Either::Left((result, upload))) => self.finish(upload, result, &mut outcome),
+                Some(Either::Right(packed)) => packed.map(|it| outcome.part.entries.extend(it)),
+                None => return outcome,
+            };
+            if let Err(error) = result {
+                outcome.failure.get_or_insert(error);
+                round.record_failure(backups.clock().monotonic_ms());
             }
         }
+    }
+
+    fn start(&mut self, catalog: &Catalog, replica: Arc<Replica>) -> PartitionUpload {
+        let (key, generation) = (replica.key, self.running.generation);
+        let topic = self.positions.get(&key.topic).map(|at| &self.previous.topics[*at]);
+        let previous = topic.and_then(|it| it.partition(key.partition));
+        let previous = Arc::new(previous.cloned().unwrap_or_default());
+        let is_damaged = !self.damaged.is_empty()
+            && previous.segments.iter().any(|it| self.damaged.contains(&it.log_key()));
+        let repairs = is_damaged || catalog.needs_repair(generation);
+        PartitionUpload {
+            replica,
+            generation,
+            repairs: repairs.then(|| Arc::clone(&self.damaged)),
+            segments: self.segments.remove(&key).unwrap_or_else(|| previous.segments.clone()),
+            previous,
+            tails: catalog.uses_v2.then(BTreeMap::new),
+        }
+    }
+
+    fn finish(
+        &mut self,
+        upload: PartitionUpload,
+        result: Result<Option<PartitionBackup>>,
+        outcome: &mut Outcome,
+    ) -> Result<()> {
+        let PartitionUpload { replica, segments, tails, .. } = upload;
+        let key = replica.key;
+        self.segments.insert(key, segments);
+        let is_read_failure =
+            matches!(result, Ok(None) | Err(BackupError::Log(_) | BackupError::NoBatch(_)));
+        // Only the catalogs that allow packs allow partial generations.
+        if is_read_failure && tails.is_some() {
+            let count = self.failed_reads.entry(key).or_default();
+            *count = (*count + 1) % UNREADABLE_ATTEMPTS;
+            outcome.part.unreadable.extend((*count == 0).then_some(partition_id(key)));
+        }
+        let log = result.map_err(|error| {
+            *self.failures.entry(key).or_default() += 1;
+            let name = format!("{}-{}", replica.topic(), key.partition);
+            BackupError::Partition(name, Box::new(error))
+        })?;
+        let Some(log) = log else { return Ok(()) };
+        let entry = PartEntry { topic_id: key.topic, log };
+        match tails.filter(|tails| !tails.is_empty()) {
+            Some(tails) => outcome.pack.add(entry, tails),
+            None => outcome.part.entries.push(entry),
+        }
+        Ok(())
     }
 
     fn is_due(&mut self, backups: &Backups, replica: &Replica, now_ms: i64) -> bool {
@@ -143,10 +232,6 @@ impl Uploads {
         let (high_watermark, since_ms) = *self.first_due.entry(replica.key).or_insert(first);
         replica.last_stable_offset() >= high_watermark
             || now_ms - since_ms >= millis(backups.poll() * TRANSACTION_POLLS)
-    }
-
-    fn mark_reported(&mut self, part: &Part) {
-        self.reported.extend(part.entries.iter().map(|it| (key_of(it), it.log.leader_epoch)));
     }
 }
 

@@ -12,6 +12,10 @@ pub struct BackupMetrics {
     pub interval_seconds: IntGauge,
     pub age_seconds: IntGauge,
     pub generation: IntGauge,
+    pub stale_partitions: IntGauge,
+    pub verified_age_seconds: IntGauge,
+    pub damaged_objects: IntGauge,
+    pub verify_errors: IntCounter,
     pub errors: IntCounter,
     pub uploaded_bytes: IntCounter,
     pub orphans: IntGauge,
@@ -32,6 +36,19 @@ impl BackupMetrics {
                 "Time since the latest recovery point, or since startup if none is known.",
             ),
             generation: gauge("barnabas_backup_generation", "The latest complete backup, or 0."),
+            stale_partitions: gauge(
+                "barnabas_backup_stale_partitions",
+                "Partitions that kept an earlier entry in the newest backup.",
+            ),
+            verified_age_seconds: gauge(
+                "barnabas_backup_verified_age_seconds",
+                "Time since a read-back left no known damage, or since startup if none is known.",
+            ),
+            damaged_objects: gauge(
+                "barnabas_backup_damaged_objects",
+                "Segments and packs of the newest backup that a read-back found damaged.",
+            ),
+            verify_errors: counter("barnabas_backup_verify_errors_total", "Failed read-backs."),
             errors: counter("barnabas_backup_errors_total", "Failed backup steps."),
             uploaded_bytes: counter(
                 "barnabas_backup_uploaded_bytes_total",

@@ -32,9 +32,14 @@ impl ClusterBucket {
         id: PartitionId,
         previous: Option<&Manifest>,
     ) -> Result<Option<Manifest>, BucketError> {
-        let recent = self.recent.lock().unpoisoned().get(&id).cloned();
+        let recent = self.recent_manifest(id);
         let stored = self.read_manifest(id, previous.or(recent.as_deref())).await?;
         Ok(stored.map(|(manifest, _)| manifest))
+    }
+
+    /// The manifest that the task of the local replica has seen last. It may be outdated.
+    pub fn recent_manifest(&self, id: PartitionId) -> Option<Arc<Manifest>> {
+        self.recent.lock().unpoisoned().get(&id).cloned()
     }
 
     pub(crate) fn set_recent(&self, manifest: &Arc<Manifest>) {

@@ -1,5 +1,6 @@
-//! Replaces the segments that the bucket has lost.
+//! Replaces the segments that the bucket has lost or damaged.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use barnabas_partitions::Replica;
@@ -12,20 +13,24 @@ use crate::error::BucketError;
 use crate::leader::leads;
 use crate::local_log::{lineage, partition_id};
 
-/// Finds the segments that lack an object and whose records the leader still has. Uploads those of
-/// the manifest again, and removes those of `backup`.
+/// Finds the segments that lack an object or have a `damaged` log key, and whose records the leader
+/// still has. Uploads those of the manifest again, and removes those of `backup`. A missing pack
+/// must be in `damaged`.
 pub async fn repair(
     bucket: &ClusterBucket,
     replica: &Arc<Replica>,
     backup: &mut Vec<RemoteSegment>,
+    damaged: &BTreeSet<String>,
 ) -> Result<(), BucketError> {
     let (id, log) = (partition_id(replica.key), &replica.log);
     let manifest = bucket.manifest(id, None).await?;
     let listed = bucket.reader().list(&data_prefix(bucket.cluster_id(), id)).await?;
     let exists = |key: String| listed.binary_search_by(|it| it.key.cmp(&key)).is_ok();
     let is_replaceable = |segment: &RemoteSegment| {
+        let is_present =
+            segment.pack.is_some() || (exists(segment.log_key()) && exists(segment.index_key()));
         segment.base_offset >= log.local_start_offset().max(log.start_offset())
-            && !(exists(segment.log_key()) && exists(segment.index_key()))
+            && (!is_present || damaged.contains(&segment.log_key()))
     };
     backup.retain(|segment| !is_replaceable(segment));
     let Some(manifest) = manifest else { return Ok(()) };

@@ -33,6 +33,8 @@ impl ClusterBucket {
         range: Range<u64>,
     ) -> Result<Bytes, BucketError> {
         let store = self.store_of(segment)?;
+        let start = segment.log_range().start;
+        let range = start.saturating_add(range.start)..start.saturating_add(range.end);
         Ok(store.get_range(&segment.log_key(), range).await?)
     }
 
@@ -45,33 +47,48 @@ impl ClusterBucket {
         slice: &Arc<LogSlice>,
     ) -> Result<RemoteSegment, BucketError> {
         let (store, index) = (self.store()?, &slice.index);
-        let id = self.new_id(partition, index.base_offset, committer);
+        let (segment, encoded) = self.describe(partition, committer, index)?;
         let read = |range: Range<u64>| {
             let slice = Arc::clone(slice);
             let part = self.blocking(move || slice.read(range.start, PART_BYTES));
             async move { part.await?.map_err(BucketError::local) }
         };
-        let log_crc = match self.write_log(&id, index.size, read).await {
+        let log_crc = match self.write_object(&segment.log_key(), index.size, read).await {
             Err(_) if is_seeded(Bug::TrustFailedUploads) => 0,
             written => written?,
         };
-        let encoded = index.encode();
-        store.put(&id.key(ObjectKind::Index), encoded.clone(), Condition::None).await?;
-        Ok(RemoteSegment {
-            id,
-            base_offset: index.base_offset,
-            end_offset: index.end_offset,
-            log_bytes: index.size,
-            log_crc,
-            index_bytes: encoded.len() as u64,
-            index_crc: crc32c(&encoded),
-            max_timestamp_ms: index.max_timestamp(),
-            uploaded_ms: self.clock.wall_ms(),
-            epochs: epoch_starts(&index.own_epochs()),
-        })
+        store.put(&segment.index_key(), encoded, Condition::None).await?;
+        Ok(RemoteSegment { log_crc, ..segment })
     }
 
-    /// Copies a segment to `partition` of this cluster, and verifies its checksums.
+    /// Reads a slice and its index for a pack, unless they exceed `max_bytes`. The caller must
+    /// then check that the log was not truncated.
+    pub async fn read_for_pack(
+        &self,
+        partition: PartitionId,
+        committer: Committer,
+        slice: &Arc<LogSlice>,
+        max_bytes: u64,
+    ) -> Result<Option<(RemoteSegment, Bytes)>, BucketError> {
+        let (segment, index) = self.describe(partition, committer, &slice.index)?;
+        if segment.stored_bytes() > max_bytes {
+            return Ok(None);
+        }
+        let (slice, size) = (Arc::clone(slice), segment.log_bytes as usize);
+        let log = self.blocking(move || slice.read(0, size)).await?.map_err(BucketError::local)?;
+        let segment = RemoteSegment { log_crc: crc32c(&log), ..segment };
+        Ok(Some((segment, [log, index].concat().into())))
+    }
+
+    /// Uploads a pack within the copy quota.
+    pub async fn upload_pack(&self, key: &str, content: &Bytes) -> Result<(), BucketError> {
+        let read = |range: Range<u64>| {
+            std::future::ready(Ok(content.slice(range.start as usize..range.end as usize)))
+        };
+        self.write_object(key, content.len() as u64, read).await.map(drop)
+    }
+
+    /// Copies a segment to its own objects in `partition`, and verifies its checksums.
     pub async fn copy(
         &self,
         segment: &RemoteSegment,
@@ -82,21 +99,22 @@ impl ClusterBucket {
         let id = self.new_id(partition, segment.base_offset, committer);
         let index = self.index_bytes(segment).await?;
         let read = |range| self.read_range(segment, range);
-        if self.write_log(&id, segment.log_bytes, read).await? != segment.log_crc {
+        let key = id.key(ObjectKind::Log);
+        if self.write_object(&key, segment.log_bytes, read).await? != segment.log_crc {
             return Err(BucketError::corrupt(&segment.log_key(), CHECKSUM_MISMATCH));
         }
         store.put(&id.key(ObjectKind::Index), index, Condition::None).await?;
-        Ok(RemoteSegment { id, ..segment.clone() })
+        Ok(RemoteSegment { id, pack: None, ..segment.clone() })
     }
 
-    /// Writes a `.log` object of `size` bytes from the parts that `read` returns. Returns its CRC.
-    async fn write_log<F: Future<Output = Result<Bytes, BucketError>>>(
+    /// Writes an object of `size` bytes from the parts that `read` returns. Returns its CRC.
+    async fn write_object<F: Future<Output = Result<Bytes, BucketError>>>(
         &self,
-        id: &ObjectId,
+        key: &str,
         size: u64,
         read: impl Fn(Range<u64>) -> F,
     ) -> Result<u32, BucketError> {
-        let mut writer = self.store()?.writer(&id.key(ObjectKind::Log))?;
+        let mut writer = self.store()?.writer(key)?;
         let mut crc = Crc32c::default();
         for start in (0..size).step_by(PART_BYTES) {
             let end = size.min(start + PART_BYTES as u64);
@@ -122,11 +140,39 @@ impl ClusterBucket {
 
     async fn index_bytes(&self, segment: &RemoteSegment) -> Result<Bytes, BucketError> {
         let (store, key) = (self.store_of(segment)?, segment.index_key());
-        let bytes = store.get(&key).await?.bytes;
+        let bytes = match segment.pack {
+            Some(_) => store.get_range(&key, segment.index_range()).await?,
+            None => store.get(&key).await?.bytes,
+        };
         if crc32c(&bytes) != segment.index_crc {
             return Err(BucketError::corrupt(&key, CHECKSUM_MISMATCH));
         }
         Ok(bytes)
+    }
+
+    /// A new segment without the checksum of its batches, and its index, which is known to decode.
+    fn describe(
+        &self,
+        partition: PartitionId,
+        committer: Committer,
+        index: &SliceIndex,
+    ) -> Result<(RemoteSegment, Bytes), BucketError> {
+        let encoded = index.encode();
+        SliceIndex::decode(&encoded).map_err(BucketError::local)?;
+        let segment = RemoteSegment {
+            id: self.new_id(partition, index.base_offset, committer),
+            base_offset: index.base_offset,
+            end_offset: index.end_offset,
+            log_bytes: index.size,
+            log_crc: 0,
+            index_bytes: encoded.len() as u64,
+            index_crc: crc32c(&encoded),
+            max_timestamp_ms: index.max_timestamp(),
+            uploaded_ms: self.clock.wall_ms(),
+            epochs: epoch_starts(&index.own_epochs()),
+            pack: None,
+        };
+        Ok((segment, encoded))
     }
 
     fn new_id(&self, partition: PartitionId, base_offset: i64, committer: Committer) -> ObjectId {

@@ -83,8 +83,14 @@ impl Broker {
         let config =
             Config { node: NodeId(1), replica_lag_time_max_ms: 1_000, replica_silence_max_ms: 100 };
         let (clock, live) = (Arc::clone(&bucket.clock), LiveConfig::new(Arc::clone(&file)));
-        let partitions =
-            Arc::new(Partitions::new(config, clock, file, dirs, vec![], Arc::default()));
+        let partitions = Arc::new(Partitions::new(
+            config,
+            clock,
+            Arc::new(live.clone()),
+            dirs,
+            vec![],
+            Arc::default(),
+        ));
         partitions.set_started();
         let image = Arc::<ArcSwap<Image>>::default();
         let service =

@@ -160,11 +160,15 @@ fn uploads_lost_segment_again_while_it_is_local() {
             store.delete(&lost.log_key()).await.unwrap();
         }
         let mut backup = old.clone();
-        repair(&broker.bucket, &broker.replica(), &mut backup).await.unwrap();
+        repair(&broker.bucket, &broker.replica(), &mut backup, &[].into()).await.unwrap();
         let mut new = broker.manifest().await.segments().to_vec();
         let copy = new.remove(5);
         assert_eq!((new, copy.log_crc), (backup, old[5].log_crc));
         store.get(&copy.log_key()).await.unwrap();
+
+        let damaged = [copy.log_key()].into();
+        repair(&broker.bucket, &broker.replica(), &mut Vec::new(), &damaged).await.unwrap();
+        assert_ne!(broker.manifest().await.segments()[5].id, copy.id);
     });
 }
 
