@@ -38,15 +38,22 @@ async fn check_source(config: &RestoreConfig) -> Result<Vec<String>, Box<dyn Err
     let key = read_key(config.key_file.as_deref())?;
     let reader = BackupReader::open(&Bucket::open(&CloudStores, &config.source)?).await?;
     let summary = reader.summary(config.generation).await?;
-    let (warning, expiring) = if summary.topics.bytes <= TOPICS_BYTES_MAX {
+    let list_bytes = summary.topics.bytes.saturating_add(summary.base_bytes);
+    let (first, second) = if list_bytes <= TOPICS_BYTES_MAX {
         let selection = reader.select(Some(summary.generation), &config.selection).await?;
         (selection.warning.clone(), selection.retention_warning(SystemClock::default().wall_ms()))
     } else {
-        (reader.catalog().await?.deleted_topics_warning(summary.generation), None)
+        let (catalog, stale) = (reader.catalog().await?, summary.stale_partitions.join(", "));
+        let partial = if summary.is_partial() {
+            Some(format!("the backup is partial, with stale partitions such as {stale}"))
+        } else {
+            catalog.newer_partial_warning(summary.generation)
+        };
+        (partial, catalog.deleted_topics_warning(summary.generation))
     };
     let (url, generation, id) = (&config.source.url, summary.generation, reader.cluster_id());
     let mut lines = vec![format!("{url} has backup {generation} of cluster {id}.")];
-    lines.extend(warning.iter().chain(&expiring).map(|warning| format!("Warning: {warning}")));
+    lines.extend(first.iter().chain(&second).map(|warning| format!("Warning: {warning}")));
     let Some(key) = key else {
         lines.extend(summary.secrets.as_ref().map(|_| MISSING_KEY.to_owned()));
         return Ok(lines);

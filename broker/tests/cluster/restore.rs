@@ -1,35 +1,33 @@
 //! Restores of a lost cluster and of a deleted topic.
 
 mod fixture;
+mod formats;
 
-use std::collections::BTreeMap;
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
 
 use barnabas_records::{BatchOptions, ProducerFields};
 use barnabas_wire::api::alter_user_scram_credentials::ScramCredentialUpsertion;
 use barnabas_wire::api::create_topics::CreatableTopic;
 use barnabas_wire::api::incremental_alter_configs::{AlterConfigsResource, AlterableConfig};
-use barnabas_wire::api::offset_commit::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
 use barnabas_wire::api::{
     AlterUserScramCredentialsRequest, CreateAclsRequest, DeleteTopicsRequest,
     DescribeUserScramCredentialsRequest, ElectLeadersRequest, IncrementalAlterConfigsRequest,
-    MetadataRequest, OffsetCommitRequest,
+    MetadataRequest,
 };
 use barnabas_wire::{ErrorCode, SecretBytes};
 
-use self::fixture::{Fixture, create, fetch, shared_dir};
+use self::fixture::{Fixture, NEW_CLUSTER, commit, create, fetch, files, shared_dir};
 use crate::TIMEOUT;
 use crate::acls::grant;
 use crate::client::Client;
-use crate::groups::{committed, coordinator};
+use crate::groups::committed;
 use crate::nodes::{CLUSTER, TestCluster, eventually};
 use crate::ports::reserved_address;
 use crate::schema_registry::http;
 use crate::tiered_replicas::{delete_records, offset};
 
-const NEW_CLUSTER: &str = "5L6g3nShT-eMCtK--X86sw";
 const EARLIEST_LOCAL: i64 = -4;
 const COMPACTED: &[(&str, &str)] =
     &[("cleanup.policy", "compact"), ("min.compaction.lag.ms", "3600000")];
@@ -46,7 +44,7 @@ const TOPICS: [(&str, &[(&str, &str)]); 4] = [
 #[test]
 fn restores_lost_cluster_through_crashes_until_independent() {
     let dir = shared_dir();
-    let old = Fixture::start(dir.path(), CLUSTER, "");
+    let old = Fixture::start_in_old_format(dir.path(), CLUSTER, "");
     write_records(&old);
     write_state(&old);
     old.create("dropped", &[]);
@@ -110,7 +108,7 @@ fn restores_lost_cluster_through_crashes_until_independent() {
 #[test]
 fn loads_partitions_again_after_loss_of_only_loaded_replica() {
     let dir = shared_dir();
-    let old = Fixture::start(dir.path(), CLUSTER, "");
+    let old = Fixture::start_in_old_format(dir.path(), CLUSTER, "");
     write_records(&old);
     let expected = TOPICS.map(|(topic, _)| old.content(topic));
     old.await_backup();
@@ -310,15 +308,7 @@ fn write_state(cluster: &Fixture) {
         salted_password: SecretBytes(vec![2; 32].into()),
     }];
     client.call(0, &AlterUserScramCredentialsRequest { deletions: Vec::new(), upsertions });
-    let partitions =
-        vec![OffsetCommitRequestPartition { committed_offset: 3, ..Default::default() }];
-    let topic = OffsetCommitRequestTopic { name: "t".into(), partitions, ..Default::default() };
-    let commit =
-        OffsetCommitRequest { group_id: "g".into(), topics: vec![topic], ..Default::default() };
-    eventually(TIMEOUT, || {
-        let response = coordinator(&mut client).map(|id| cluster.nodes.client(id).call(9, &commit));
-        response.is_some_and(|it| it.topics[0].partitions[0].error_code == ErrorCode::NONE)
-    });
+    commit(cluster);
     eventually(TIMEOUT, || {
         let schema = r#"{"schema":"\"int\""}"#;
         let response = http(cluster.registry_ports[1], "POST /subjects/s/versions", schema);
@@ -358,11 +348,4 @@ fn release(cluster: &Fixture) {
         vec![AlterConfigsResource { resource_type: 4, resource_name: String::new(), configs }];
     let request = IncrementalAlterConfigsRequest { resources, validate_only: false };
     assert_eq!(cluster.nodes.client(1).call(1, &request).responses[0].error_code, ErrorCode::NONE);
-}
-
-fn files(path: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
-    match fs::read_dir(path) {
-        Ok(entries) => entries.flatten().flat_map(|entry| files(&entry.path())).collect(),
-        Err(_) => [(path.to_owned(), fs::read(path).expect("file should be readable"))].into(),
-    }
 }

@@ -1,13 +1,16 @@
 //! Clusters with ACLs, a Schema Registry and a bucket in a directory.
 
+use std::collections::BTreeMap;
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use barnabas_records::{BatchOptions, Batches};
+use barnabas_wire::api::OffsetCommitRequest;
 use barnabas_wire::api::create_topics::{
     CreatableTopic, CreatableTopicConfig, CreateTopicsRequest,
 };
 use barnabas_wire::api::fetch::{FetchPartition, FetchRequest, FetchTopic, PartitionData};
+use barnabas_wire::api::offset_commit::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
 use barnabas_wire::{ErrorCode, Records};
 use bytes::Bytes;
 use serde_json::Value;
@@ -16,12 +19,15 @@ use tempfile::TempDir;
 use crate::TIMEOUT;
 use crate::acls::settings_with_users;
 use crate::client::Client;
+use crate::groups::coordinator;
 use crate::nodes::{TestCluster, eventually};
 use crate::ports::reserved_address;
 use crate::schema_registry::http;
 use crate::tiered_replicas::offset;
 use crate::tls::write_certificates;
 use crate::validation::fixture::request;
+
+pub(super) const NEW_CLUSTER: &str = "5L6g3nShT-eMCtK--X86sw";
 
 /// Node 0 is the controller, and nodes 1 and 2 are brokers.
 pub(super) struct Fixture {
@@ -40,6 +46,20 @@ pub(super) fn shared_dir() -> TempDir {
 
 impl Fixture {
     pub(super) fn start(dir: &Path, cluster_id: &'static str, extra: &str) -> Self {
+        Self::start_with(dir, cluster_id, extra, None)
+    }
+
+    /// A cluster that writes the formats of release 0.3.0.
+    pub(super) fn start_in_old_format(dir: &Path, cluster_id: &'static str, extra: &str) -> Self {
+        Self::start_with(dir, cluster_id, extra, Some("barnabas.format.version=0"))
+    }
+
+    fn start_with(
+        dir: &Path,
+        cluster_id: &'static str,
+        extra: &str,
+        feature: Option<&str>,
+    ) -> Self {
         fs::create_dir(dir.join(cluster_id)).expect("path should be writable");
         let settings = format!(
             "{}barnabas.bucket.url=file://{dir}/{cluster_id}\nbarnabas.backup.key.file={dir}/key\n\
@@ -52,6 +72,9 @@ impl Fixture {
         );
         let roles = ["controller", "broker", "broker"];
         let nodes = TestCluster::stopped(cluster_id, roles, &settings, false, Some("node"));
+        if let Some(feature) = feature {
+            nodes.format(0, feature);
+        }
         let ports = || [(); 3].map(|()| reserved_address().port());
         let mut fixture = Self { nodes, status_ports: ports(), registry_ports: ports() };
         (0..3).for_each(|id| fixture.run(id));
@@ -155,4 +178,26 @@ pub(super) fn fetch(
     let topics = vec![FetchTopic { topic: topic.into(), partitions, ..Default::default() }];
     let request = FetchRequest { topics, isolation_level, ..Default::default() };
     client.call(12, &request).responses.remove(0).partitions.remove(0)
+}
+
+/// Commits offset 3 of `t-0`.
+pub(super) fn commit(cluster: &Fixture) {
+    let mut client = cluster.nodes.client(1);
+    let partitions =
+        vec![OffsetCommitRequestPartition { committed_offset: 3, ..Default::default() }];
+    let topic = OffsetCommitRequestTopic { name: "t".into(), partitions, ..Default::default() };
+    let commit =
+        OffsetCommitRequest { group_id: "g".into(), topics: vec![topic], ..Default::default() };
+    eventually(TIMEOUT, || {
+        let response = coordinator(&mut client).map(|id| cluster.nodes.client(id).call(9, &commit));
+        response.is_some_and(|it| it.topics[0].partitions[0].error_code == ErrorCode::NONE)
+    });
+}
+
+/// Skips the files that a sweeper deletes meanwhile.
+pub(super) fn files(path: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
+    match fs::read_dir(path) {
+        Ok(entries) => entries.flatten().flat_map(|entry| files(&entry.path())).collect(),
+        Err(_) => fs::read(path).map(|content| (path.to_owned(), content)).into_iter().collect(),
+    }
 }

@@ -23,5 +23,5 @@ pub use partition::{
     DeadLetter, DeadLetterCause, DeadLetters, Limits, ReadBatch, SharePartition, Write,
     WriteNumber, acknowledgements,
 };
-pub use record::{Record, RecordError};
+pub use record::{Record, RecordError, truncate_state};
 pub use sessions::{ClosedSession, SessionError, SessionRequest, ShareSessions, TopicPartition};

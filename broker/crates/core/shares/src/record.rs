@@ -78,6 +78,43 @@ pub(crate) enum StateRecord {
     Removed,
 }
 
+/// Removes the state at and after a partition's `end` offset from a record's value. Returns `None`
+/// if the record is unreadable or has no such state.
+pub fn truncate_state(
+    key: Bytes,
+    value: Bytes,
+    end: impl FnOnce(&ShareKey) -> Option<i64>,
+) -> Option<Bytes> {
+    let (key, mut record) = decode(key, Some(value)).ok()?;
+    let end = end(&key)?;
+    let (StateRecord::Snapshot(Snapshot {
+        start_offset,
+        delivery_complete_count: complete,
+        state_batches: batches,
+        ..
+    })
+    | StateRecord::Update(Update {
+        start_offset,
+        delivery_complete_count: complete,
+        state_batches: batches,
+        ..
+    })) = &mut record
+    else {
+        return None;
+    };
+    if *start_offset <= end && batches.iter().all(|it| it.last_offset < end) {
+        return None;
+    }
+    *start_offset = end.min(*start_offset);
+    // The count only affects the reported lag, and the partition's next write corrects it.
+    *complete = 0;
+    batches.retain_mut(|batch| {
+        batch.last_offset = batch.last_offset.min(end.saturating_sub(1));
+        batch.first_offset < end
+    });
+    encode(&key, &record).ok()?.value
+}
+
 pub(crate) fn decode(
     key: Bytes,
     value: Option<Bytes>,

@@ -1,46 +1,11 @@
-//! Splits and checks downloaded batches, and builds those that end a restored log. No I/O.
-
-use std::ops::Range;
+//! Builds the batches that end a restored log. No I/O.
 
 use barnabas_backup::PartitionBackup;
 use barnabas_records::{
-    BatchBuilder, BatchOptions, ControlType, EndTxnMarker, ProducerFields, RecordBatch, emptied,
+    BatchBuilder, BatchOptions, ControlType, EndTxnMarker, ProducerFields, emptied,
 };
-use barnabas_storage::{OpenTransaction, SliceIndex};
+use barnabas_storage::OpenTransaction;
 use bytes::Bytes;
-
-/// Splits a segment into byte ranges of whole batches, each with the offset at which it ends.
-pub(crate) fn downloads(index: &SliceIndex, min_bytes: u64) -> Vec<(Range<u64>, i64)> {
-    let (mut downloads, mut start) = (Vec::new(), 0);
-    for chunk in &index.chunks {
-        if chunk.position.saturating_sub(start) >= min_bytes {
-            downloads.push((start..chunk.position, chunk.offset));
-            start = chunk.position;
-        }
-    }
-    if start < index.size {
-        downloads.push((start..index.size, index.end_offset));
-    }
-    downloads
-}
-
-/// Checks the header fields that a batch's checksum does not cover. An append silently stops at a
-/// partial batch or a later epoch, which would look like a compaction gap.
-pub(crate) fn are_whole(records: &Bytes, end_offset: i64, max_epoch: i32) -> bool {
-    let (mut rest, mut next) = (records.clone(), 0);
-    while !rest.is_empty() {
-        let Ok(RecordBatch { header, .. }) = RecordBatch::parse(&rest) else { return false };
-        if !(next..end_offset).contains(&header.base_offset)
-            || header.next_offset() > end_offset
-            || header.partition_leader_epoch > max_epoch
-        {
-            return false;
-        }
-        next = header.next_offset();
-        rest = rest.slice(header.size()..);
-    }
-    true
-}
 
 /// The batches that follow the records of `backup` in a log that ends at `log_end`: an empty one if
 /// compaction removed the last offsets, and a marker that aborts each open transaction.
@@ -82,7 +47,7 @@ pub(crate) fn tail(
 
 #[cfg(test)]
 mod tests {
-    use barnabas_storage::SliceChunk;
+    use barnabas_records::RecordBatch;
 
     use super::*;
 
@@ -100,15 +65,6 @@ mod tests {
     }
 
     #[test]
-    fn splits_segment_at_indexed_batches() {
-        let chunk = |offset, position| SliceChunk { offset, position, max_timestamp: 0 };
-        let chunks = vec![chunk(0, 0), chunk(3, 60), chunk(5, 120), chunk(8, 180)];
-        let index = SliceIndex { end_offset: 9, size: 200, chunks, ..SliceIndex::default() };
-        assert_eq!(downloads(&index, 100), [(0..120, 5), (120..200, 9)]);
-        assert!(downloads(&SliceIndex::default(), 100).is_empty());
-    }
-
-    #[test]
     fn keeps_end_offset_after_compaction_gap() {
         assert!(tail_of(10, &[]).is_empty());
         let filler = RecordBatch::parse(&tail_of(6, &[])).unwrap();
@@ -119,15 +75,5 @@ mod tests {
     #[test]
     fn resumed_load_writes_same_markers() {
         assert_eq!(tail_of(10, &[2, 1]), [tail_of(10, &[1]), tail_of(11, &[2])].concat());
-    }
-
-    #[test]
-    fn rejects_damaged_headers() {
-        let records = tail_of(10, &[1, 2]);
-        assert!(are_whole(&records, 12, 7));
-        assert!(!are_whole(&records, 11, 7));
-        assert!(!are_whole(&records, 12, 6));
-        assert!(!are_whole(&records.slice(..records.len() - 1), 12, 7));
-        assert!(!are_whole(&records.repeat(2).into(), 12, 7));
     }
 }

@@ -104,7 +104,7 @@ async fn write_metadata(
         "restored the metadata"
     );
     if let Some(warning) = &backup.warning {
-        tracing::warn!(%warning, "deleted topics are not restored");
+        tracing::warn!(%warning, "the restored backup lacks some data");
     }
     Ok(())
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use barnabas_metadata::restore::RestorePhase;
 use barnabas_partitions::{PartitionKey, Replica};
-use barnabas_storage::{LogSlice, SliceIndex};
+use barnabas_storage::{EpochEntry, LogSlice, SliceIndex};
 use barnabas_tiered_storage::{BucketError, ClusterBucket, leads, partition_id};
 use barnabas_tiering::{Manifest, PartitionId, RemoteSegment};
 use futures::{StreamExt, stream};
@@ -107,7 +107,7 @@ async fn copy_segments(
 }
 
 /// A segment whose loss the user accepts becomes one without records, which readers skip.
-async fn copy_segment(
+pub(crate) async fn copy_segment(
     context: &RestoreContext,
     segment: &RemoteSegment,
     manifest: &Manifest,
@@ -116,7 +116,12 @@ async fn copy_segment(
     let is_given_up = context.source.lost_objects.contains(&segment.log_key());
     match bucket.copy(segment, id, committer).await {
         Err(error) if is_given_up && error.is_damage() => {
-            let index = SliceIndex { size: 0, chunks: Vec::new(), ..bucket.index(segment).await? };
+            let index = match bucket.index(segment).await {
+                Err(error) if segment.pack.is_some() && error.is_damage() => {
+                    substitute_index(bucket, segment, manifest).await?
+                }
+                index => SliceIndex { size: 0, chunks: Vec::new(), ..index? },
+            };
             let (topic, offsets) = (manifest.topic(), index.base_offset..index.end_offset);
             tracing::warn!(topic, id.partition, ?offsets, %error, "skipping lost records");
             let gap = LogSlice { ranges: Vec::new(), index, truncations: 0 };
@@ -124,6 +129,25 @@ async fn copy_segment(
         }
         result => result,
     }
+}
+
+/// An index for a `lost` segment that follows `manifest`, with the state of its predecessor.
+async fn substitute_index(
+    bucket: &ClusterBucket,
+    lost: &RemoteSegment,
+    manifest: &Manifest,
+) -> Result<SliceIndex, BucketError> {
+    let SliceIndex { mut epochs, producers, .. } = match manifest.segments().last() {
+        Some(last) => bucket.index(last).await?,
+        None => SliceIndex::default(),
+    };
+    for it in &lost.epochs {
+        if epochs.last().is_none_or(|last| last.epoch < it.epoch) {
+            epochs.push(EpochEntry { epoch: it.epoch, start_offset: it.start_offset });
+        }
+    }
+    let (base_offset, end_offset) = (lost.base_offset, lost.end_offset);
+    Ok(SliceIndex { base_offset, end_offset, epochs, producers, ..SliceIndex::default() })
 }
 
 /// The newest segment comes first, because retention may remove the oldest meanwhile.

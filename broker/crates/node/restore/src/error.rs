@@ -31,6 +31,8 @@ pub enum RestoreError {
     Key(#[from] KeyFileError),
     #[error("object {0} is corrupt: find an intact generation with `barnabas backup verify`")]
     Corrupt(String),
+    #[error("{0}: find an intact generation with `barnabas backup verify`")]
+    Damaged(ReadError),
     #[error("the backup lacks this partition: delete the topic")]
     MissingPartition,
     #[error(
@@ -48,7 +50,10 @@ impl RestoreError {
     pub fn code(&self) -> ErrorCode {
         match self {
             Self::Backup(
-                ReadError::NoBackup | ReadError::NoGeneration(_) | ReadError::NoTopic(_),
+                ReadError::NoBackup
+                | ReadError::NoGeneration(_)
+                | ReadError::NoTopic(_)
+                | ReadError::Partial { .. },
             ) => ErrorCode::RESOURCE_NOT_FOUND,
             _ => ErrorCode::KAFKA_STORAGE_ERROR,
         }

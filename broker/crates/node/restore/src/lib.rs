@@ -7,6 +7,7 @@ mod batches;
 mod context;
 mod coordinator;
 mod copier;
+mod ends;
 mod error;
 mod gate;
 mod loader;

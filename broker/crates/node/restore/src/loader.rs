@@ -16,6 +16,7 @@ use futures::{StreamExt, stream};
 use tokio::time::sleep;
 
 use crate::context::RestoreContext;
+use crate::ends::RestoredEnds;
 use crate::error::RestoreError;
 use crate::partition::{PartitionLoad, is_broker_state};
 use crate::progress::Progress;
@@ -24,8 +25,13 @@ use crate::source;
 /// Each load holds one download in memory.
 const CONCURRENT_LOADS: usize = 8;
 
-/// Backups by the id of the restored topic.
-type Backups = BTreeMap<Uuid, TopicBackup>;
+/// What the assigned partitions are loaded from.
+#[derive(Default)]
+struct Backups {
+    /// By the id of the restored topic.
+    topics: BTreeMap<Uuid, TopicBackup>,
+    ends: Arc<RestoredEnds>,
+}
 
 /// A partition that this broker has to load.
 struct Assignment {
@@ -36,13 +42,13 @@ struct Assignment {
 
 /// Runs forever, because a topic can be restored at any time.
 pub(crate) async fn run(context: &RestoreContext, progress: &Progress) {
-    let mut backups = Backups::new();
+    let mut backups = Backups::default();
     loop {
         let image = context.image.load_full();
         let assigned = assignments(&image, context.node_id);
         let is_idle = assigned.is_empty();
         if is_idle {
-            backups.clear();
+            backups = Backups::default();
         } else {
             read_backups(context, progress, &image, &assigned, &mut backups).await;
             let backups = &backups;
@@ -99,17 +105,20 @@ async fn read_backups(
     let mut ids: Vec<Uuid> = assigned.iter().map(|assignment| assignment.key.topic).collect();
     ids.dedup();
     for id in ids {
-        if backups.contains_key(&id) {
+        if backups.topics.contains_key(&id) {
             continue;
         }
         if let Some(pinned) = single.get(&id) {
             match source::pinned_topic(&context.bucket, *pinned).await {
-                Ok(topic) => backups.extend([(id, topic)]),
+                Ok(topic) => backups.topics.extend([(id, topic)]),
                 Err(error) => progress.fail(error),
             }
         } else if let Some(pinned) = cluster.take() {
             match source::pinned_topics(&context.bucket, &pinned, image).await {
-                Ok(topics) => backups.extend(topics.into_iter().map(|topic| (topic.id, topic))),
+                Ok(topics) => {
+                    backups.ends = Arc::new(RestoredEnds::of(&topics));
+                    backups.topics.extend(topics.into_iter().map(|topic| (topic.id, topic)));
+                }
                 Err(error) => progress.fail(error),
             }
         }
@@ -123,10 +132,11 @@ async fn load(
     backups: &Backups,
 ) -> Result<(), RestoreError> {
     let Assignment { key, state, .. } = assignment;
-    let backup = backups.get(&key.topic).and_then(|topic| topic.partition(key.partition));
+    let backup = backups.topics.get(&key.topic).and_then(|topic| topic.partition(key.partition));
     let load = PartitionLoad {
         context,
         backup: backup.ok_or(RestoreError::MissingPartition)?,
+        ends: &backups.ends,
         replica: context.partitions.get(key).ok_or(RestoreError::NoReplica)?,
         epoch: state.leader_epoch,
     };

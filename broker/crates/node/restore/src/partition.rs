@@ -7,10 +7,10 @@
 use std::sync::Arc;
 
 use barnabas_backup::PartitionBackup;
+use barnabas_backup_store::SegmentReader;
 use barnabas_bugs::{Bug, is_seeded};
 use barnabas_metadata::image::is_internal;
 use barnabas_partitions::{PartitionError, Partitions, Replica, Replicated};
-use barnabas_records::crc::Crc32c;
 use barnabas_replication::{LeaderEpoch, UNKNOWN_OFFSET};
 use barnabas_storage::SliceIndex;
 use barnabas_tiered_storage::{BucketError, partition_id};
@@ -19,16 +19,16 @@ use bytes::Bytes;
 
 use crate::batches;
 use crate::context::RestoreContext;
+use crate::copier::copy_segment;
+use crate::ends::RestoredEnds;
 use crate::error::RestoreError;
 use crate::progress::ROUND_BYTES;
-
-/// The size from which a download ends at the next indexed batch.
-const DOWNLOAD_BYTES: u64 = 4 << 20;
 
 /// A replica and its backup.
 pub(crate) struct PartitionLoad<'a> {
     pub(crate) context: &'a RestoreContext,
     pub(crate) backup: &'a PartitionBackup,
+    pub(crate) ends: &'a Arc<RestoredEnds>,
     pub(crate) replica: Arc<Replica>,
     /// The leader epoch of the restoring partition. Writes fail once an election has ended it.
     pub(crate) epoch: i32,
@@ -63,8 +63,14 @@ impl PartitionLoad<'_> {
             let mut next = writer.manifest().clone();
             next.trim(self.backup.log_start_offset);
             let start = next.log_start_offset();
-            for segment in self.backup.segments.iter().filter(|it| it.end_offset > start) {
-                next.append(segment.clone()).map_err(BucketError::from)?;
+            let expired = self.backup.segments.partition_point(|it| it.end_offset <= start);
+            for segment in &self.backup.segments[expired..] {
+                // A reference to a pack would keep other partitions' deleted records in the bucket.
+                let segment = match segment.pack {
+                    Some(_) => Box::pin(copy_segment(self.context, segment, &next)).await?,
+                    None => segment.clone(),
+                };
+                next.append(segment).map_err(BucketError::from)?;
             }
             writer.commit(next).await?;
         }
@@ -102,20 +108,18 @@ impl PartitionLoad<'_> {
     /// The last batches are appended only if the checksum of the whole segment matches.
     async fn download_segment(&self, segment: &RemoteSegment) -> Result<(), RestoreError> {
         let bucket = &self.context.bucket;
-        let mut crc = Crc32c::default();
-        let downloads = batches::downloads(&bucket.index(segment).await?, DOWNLOAD_BYTES);
-        for (range, end_offset) in downloads {
-            let is_last = range.end >= segment.log_bytes;
-            let records = bucket.read_range(segment, range).await?;
-            crc.update(&records);
-            if (is_last && crc.value() != segment.log_crc)
-                || !batches::are_whole(&records, end_offset, self.backup.leader_epoch)
-            {
-                return Err(RestoreError::Corrupt(segment.log_key()));
-            }
+        let store = bucket.store_of(segment)?;
+        let mut reader = SegmentReader::new(segment, self.backup.leader_epoch);
+        loop {
+            let records = match reader.read(store).await {
+                Err(error) if error.is_damage() => return Err(RestoreError::Damaged(error)),
+                result => result?,
+            };
+            let Some(records) = records else { return Ok(()) };
+            let (ends, replica) = (Arc::clone(self.ends), Arc::clone(&self.replica));
+            let records = bucket.blocking(move || ends.lower(replica.topic(), records)).await?;
             self.append(self.uncommitted(records)).await?;
         }
-        Ok(())
     }
 
     /// Aborts open transactions, commits the log and syncs it.

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use barnabas_backup::{BackupKey, Selection, TopicBackup};
+use barnabas_backup::{BackupKey, Selection, TopicBackup, partial_warning};
 use barnabas_backup_store::BackupReader;
 use barnabas_controller::{RestoredCluster, RestoredTopic};
 use barnabas_metadata::image::{Delta, Image};
@@ -13,7 +13,8 @@ use barnabas_tiered_storage::ClusterBucket;
 use crate::context::RestoreContext;
 use crate::error::RestoreError;
 
-/// Finds a topic in the cluster's own backups, and returns it with its generation.
+/// Finds a topic in the cluster's own backups, and returns it with its generation and the warning
+/// about its stale partitions.
 ///
 /// # Errors
 ///
@@ -22,9 +23,9 @@ pub async fn find_topic(
     bucket: &ClusterBucket,
     name_or_id: &str,
     generation: Option<u64>,
-) -> Result<(u64, RestoredTopic), RestoreError> {
+) -> Result<(u64, RestoredTopic, Option<String>), RestoreError> {
     let (generation, topic) = own_backups(bucket).topic(name_or_id, generation).await?;
-    Ok((generation, metadata_of(&topic)))
+    Ok((generation, metadata_of(&topic), partial_warning(&[topic])))
 }
 
 /// The segments of a single restored topic.

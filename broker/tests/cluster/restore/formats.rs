@@ -1,0 +1,164 @@
+//! Partial generations, packs, and the change of the catalog's version.
+
+use std::fs;
+use std::path::Path;
+
+use barnabas_backup::{Catalog, catalog_key};
+use barnabas_backup_store::{BackupReader, Depth, verify_generation};
+use barnabas_objects::{Bucket, LocalStores, StoreSettings};
+use barnabas_records::BatchOptions;
+use barnabas_wire::ErrorCode;
+use barnabas_wire::api::UpdateFeaturesRequest;
+use barnabas_wire::api::create_topics::{CreatableReplicaAssignment, CreatableTopic};
+use barnabas_wire::api::update_features::FeatureUpdateKey;
+
+use super::fixture::{Fixture, NEW_CLUSTER, commit, create, files, shared_dir};
+use crate::TIMEOUT;
+use crate::groups::committed;
+use crate::nodes::{CLUSTER, eventually};
+use crate::tiered_replicas::delete_records;
+use crate::validation::fixture::request;
+
+const ERASED: &[u8] = b"erased";
+
+#[test]
+fn restores_partial_generation_with_lowered_offsets() {
+    let dir = shared_dir();
+    let mut old = Fixture::start(dir.path(), CLUSTER, "barnabas.backup.generations=1\n");
+    old.create("live", &[]);
+    create_on(&old, 2, 1);
+    old.produce("t", BatchOptions::default());
+    commit(&old);
+    old.await_backup();
+    assert_eq!(old.nodes.terminate(2), Some(0));
+    old.produce("live", BatchOptions::default());
+    let started = catalog(dir.path()).last_started;
+    let partial = || old.status(1, "/backup")["lastPartial"].clone();
+    eventually(TIMEOUT, || partial()["generation"].as_u64() > Some(started + 1));
+    assert_eq!(partial()["stalePartitions"][0], "t-0");
+    drop(old);
+    let kept = catalog(dir.path()).generations;
+    assert!(kept.iter().map(|it| it.stale_count).eq([0, 1]));
+
+    let settings = format!(
+        "barnabas.restore.url=file://{}\nbarnabas.restore.generation={}\n",
+        dir.path().join(CLUSTER).display(),
+        kept[1].generation
+    );
+    let new = Fixture::start(dir.path(), NEW_CLUSTER, &settings);
+    new.await_phase("Independent");
+    assert!(new.status(1, "/restore")["warning"].to_string().contains("stale partitions t-0"));
+    assert_eq!(["t", "live"].map(|topic| new.content(topic).1.len()), [1, 1]);
+    let offset = || committed(&mut new.leader("__consumer_offsets")).ok().flatten();
+    eventually(TIMEOUT, || offset() == Some(1));
+}
+
+#[test]
+fn requests_follow_generations_instead_of_partitions() {
+    let dir = shared_dir();
+    let mut cluster = Fixture::start(dir.path(), CLUSTER, "");
+    back_up_small_partitions(&cluster);
+    let busy = catalog(dir.path()).latest().cloned().unwrap();
+    cluster.await_backup();
+    let idle = catalog(dir.path()).latest().cloned().unwrap();
+    assert!(busy.log_bytes > 0 && idle.objects().eq(busy.objects()));
+
+    // Nothing is swept yet, so each upload has left a file.
+    (0..3).for_each(|id| cluster.nodes.kill(id));
+    let objects = files(&dir.path().join(CLUSTER));
+    let count =
+        |text: &str| objects.keys().filter(|it| it.to_string_lossy().contains(text)).count();
+    assert_eq!(count(&format!("{CLUSTER}/data/")), 0);
+    assert!(count(".pack") <= 20, "{} packs", count(".pack"));
+    assert!(count(&format!("/{:010}/", idle.generation)) <= 3, "only parts are written");
+}
+
+#[test]
+fn deleted_records_leave_shared_pack() {
+    let dir = shared_dir();
+    let settings = "barnabas.backup.generations=1\nbarnabas.bucket.orphan.grace.ms=200\n";
+    let cluster = Fixture::start(dir.path(), CLUSTER, settings);
+    back_up_small_partitions(&cluster);
+    let source = dir.path().join(CLUSTER);
+    let is_stored =
+        || files(&source).values().any(|it| it.windows(ERASED.len()).any(|it| it == ERASED));
+    assert!(is_stored());
+    delete_records(&mut cluster.leader("t"), "t", 1);
+    eventually(TIMEOUT, || !is_stored());
+    drop(cluster);
+
+    let store = StoreSettings::new(format!("file://{}", source.display()).parse().unwrap());
+    let reader = BackupReader::new(&Bucket::open(&LocalStores, &store).unwrap(), CLUSTER);
+    let latest = catalog(dir.path()).latest().cloned().unwrap();
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+    let check = verify_generation(&reader, &latest, None, Depth::Checksums);
+    let checked = runtime.block_on(check).unwrap();
+    assert!(checked.problems.is_empty() && checked.objects > 2 * 99, "{checked:?}");
+}
+
+#[test]
+fn restores_generations_from_before_and_after_format_upgrade() {
+    let dir = shared_dir();
+    let settings = "barnabas.backup.generations=1000\nbarnabas.bucket.orphan.grace.ms=200\n";
+    let cluster = Fixture::start_in_old_format(dir.path(), CLUSTER, settings);
+    cluster.create("t", &[]);
+    (0..4).for_each(|at| assert_eq!(cluster.produce("t", BatchOptions::default()), at));
+    cluster.await_backup();
+    let (before, old) = (cluster.content("t"), catalog(dir.path()));
+    let feature_updates = vec![FeatureUpdateKey {
+        feature: "barnabas.format.version".into(),
+        max_version_level: 1,
+        ..Default::default()
+    }];
+    let upgrade = UpdateFeaturesRequest { feature_updates, ..Default::default() };
+    assert!(!old.uses_v2);
+    eventually(TIMEOUT, || cluster.nodes.client(1).call(2, &upgrade).error_code == ErrorCode::NONE);
+    eventually(TIMEOUT, || catalog(dir.path()).uses_v2);
+    cluster.produce("t", BatchOptions::default());
+    cluster.await_backup();
+    let after = (cluster.content("t"), catalog(dir.path()));
+    for (name, (expected, catalog)) in [("before", (before, old)), ("after", after)] {
+        let topic = CreatableTopic {
+            name: name.to_owned(),
+            restore_from: format!("t@{}", catalog.latest().unwrap().generation),
+            ..CreatableTopic::default()
+        };
+        assert_eq!(create(&mut cluster.nodes.client(1), topic), ErrorCode::NONE);
+        assert_eq!(cluster.content(name), expected);
+    }
+}
+
+/// Backs up 100 partitions of `t` with one record each. That of `t-0` is [`ERASED`].
+fn back_up_small_partitions(cluster: &Fixture) {
+    create_on(cluster, 1, 100);
+    cluster.await_backup();
+    let mut produce = request("t", BatchOptions::default(), &[Some(&b"value"[..])]);
+    let partitions = &mut produce.topic_data[0].partition_data;
+    *partitions = vec![partitions[0].clone(); 100];
+    partitions.iter_mut().zip(0..).for_each(|(it, index)| it.index = index);
+    let erased = request("t", BatchOptions::default(), &[Some(ERASED)]);
+    partitions[0].clone_from(&erased.topic_data[0].partition_data[0]);
+    let results = cluster.leader("t").call(11, &produce).responses.remove(0).partition_responses;
+    assert!(results.iter().all(|it| it.error_code == ErrorCode::NONE));
+    cluster.await_backup();
+}
+
+/// Creates the topic `t` with all its partitions on one broker.
+fn create_on(cluster: &Fixture, broker: i32, partitions: i32) {
+    let assign =
+        |partition_index| CreatableReplicaAssignment { partition_index, broker_ids: vec![broker] };
+    let topic = CreatableTopic {
+        name: "t".to_owned(),
+        num_partitions: -1,
+        replication_factor: -1,
+        assignments: (0..partitions).map(assign).collect(),
+        ..CreatableTopic::default()
+    };
+    eventually(TIMEOUT, || cluster.nodes.client(1).brokers() == 2);
+    assert_eq!(create(&mut cluster.nodes.client(1), topic), ErrorCode::NONE);
+}
+
+fn catalog(dir: &Path) -> Catalog {
+    let bytes = fs::read(dir.join(CLUSTER).join(catalog_key(CLUSTER)));
+    Catalog::decode(&bytes.expect("catalog should exist")).expect("catalog should be valid")
+}
