@@ -44,7 +44,7 @@ pub use maintenance::{
     Weekday,
 };
 pub use metadata_version::{
-    METADATA_VERSION, MetadataVersion, MetadataVersionStatus, SHARE_VERSION,
+    FormatVersion, METADATA_VERSION, MetadataVersion, MetadataVersionStatus, SHARE_VERSION,
 };
 pub use pool::{AutoExpand, NodePool, Role, Storage};
 pub use quotas::{DefaultUserQuotas, DefaultUserQuotasStatus};
@@ -377,6 +377,12 @@ pub struct KafkaClusterSpec {
     #[schemars(length(max = 16), regex(pattern = r"^[0-9]+\.[0-9]+(-IV[0-9]+)?$"))]
     pub metadata_version: Option<String>,
 
+    /// Set to 1 to enable the storage formats of Barnabas 0.4 in an upgraded cluster, which rules
+    /// out a downgrade to earlier releases. By default the version never changes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 0, max = 1))]
+    pub format_version: Option<i32>,
+
     /// The broker container image. Defaults to the image configured in the operator.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 512), regex(pattern = r"^[^\s]+$"))]
@@ -567,6 +573,10 @@ pub struct KafkaClusterStatus {
     /// The cluster's `metadata.version`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub metadata_version: Option<MetadataVersionStatus>,
+
+    /// The level of `barnabas.format.version`. At 0, brokers write only what 0.3.0 can read.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub format_version: Option<i32>,
 
     /// The expiry time of the nodes' certificate, if any. The operator renews it after two
     /// thirds of its lifetime.

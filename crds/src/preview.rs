@@ -33,6 +33,7 @@ pub fn predict(old: Option<&KafkaCluster>, new: &KafkaCluster) -> Vec<PlannedAct
     all.extend(voter_change(old, new));
     all.extend(action(ActionType::RemoveNodes, "nodePools has fewer nodes", &before - &after));
     all.extend(metadata_upgrade(old, new));
+    all.extend(format_upgrade(old, new));
     if new.spec.hibernate && !old.spec.hibernate {
         all.extend(action(ActionType::StopNodes, "hibernate is set", after));
     }
@@ -181,4 +182,12 @@ fn metadata_upgrade(old: &KafkaCluster, new: &KafkaCluster) -> Option<PlannedAct
         && current.is_none_or(|it| it.current != *requested);
     let reason = format!("metadataVersion is {requested}; an upgrade cannot be undone");
     action(ActionType::UpgradeMetadataVersion, &reason, nodes(&new.spec, None)).filter(|_| is_new)
+}
+
+fn format_upgrade(old: &KafkaCluster, new: &KafkaCluster) -> Option<PlannedAction> {
+    let current = old.status.as_ref().and_then(|status| status.format_version);
+    let known = current.max(old.spec.format_version).unwrap_or_default();
+    let requested = new.spec.format_version.filter(|level| *level > known)?;
+    let reason = format!("formatVersion is {requested}; an upgrade cannot be undone");
+    action(ActionType::UpgradeMetadataVersion, &reason, nodes(&new.spec, None))
 }

@@ -121,7 +121,7 @@ pub enum ActionType {
     RemoveNodes,
     /// Recreates a broker on an empty volume.
     RebuildBroker,
-    /// Raises `metadata.version`.
+    /// Raises `metadata.version` or `barnabas.format.version`.
     UpgradeMetadataVersion,
     /// Stops all nodes for a hibernation.
     StopNodes,

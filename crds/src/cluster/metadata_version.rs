@@ -1,5 +1,6 @@
 //! The status of the `metadata.version` feature.
 
+pub use barnabas_metadata::FormatVersion;
 pub use barnabas_metadata::feature::{METADATA_VERSION, MetadataVersion, SHARE_VERSION};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

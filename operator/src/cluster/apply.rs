@@ -191,6 +191,9 @@ async fn apply_to_kafka(
         AdminRequest::RaiseMetadataVersion(version) => {
             (Some("UpgradingMetadataVersion"), admin.raise_metadata_version(*version).await)
         }
+        AdminRequest::RaiseFormatVersion(level) => {
+            (Some("UpgradingFormatVersion"), admin.raise_format_version(*level).await)
+        }
         AdminRequest::SetDefaultQuotas { change, exempt } => {
             (Some("SettingDefaultQuotas"), admin.set_default_quotas(change, exempt).await)
         }

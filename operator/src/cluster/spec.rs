@@ -169,6 +169,8 @@ pub(crate) struct Spec {
     pub self_healing: SelfHealing,
     /// The requested `metadata.version`.
     pub metadata_version: Option<String>,
+    /// The requested level of `barnabas.format.version`.
+    pub format_version: Option<i16>,
     /// Label of Kubernetes nodes that names the rack of brokers on them.
     pub topology_key: String,
     /// Whether `spec.rack` is set.
@@ -428,6 +430,7 @@ pub(super) fn parse(raw: &KafkaCluster, id: &str, defaults: &Defaults) -> Result
         approved_plan: raw.annotations().get(APPROVE).cloned(),
         self_healing: spec.self_healing.clone().unwrap_or_default(),
         metadata_version: spec.metadata_version.clone(),
+        format_version: spec.format_version.and_then(|level| level.try_into().ok()),
         topology_key: spec.rack.as_ref().map_or(ZONE, |rack| &rack.topology_key).to_owned(),
         rack_configured: spec.rack.is_some(),
         network_policy: spec.network_policy != Some(NetworkPolicyMode::Unmanaged),

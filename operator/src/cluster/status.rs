@@ -89,6 +89,10 @@ pub(crate) fn status(cluster: &Target, inputs: &StatusInputs<'_>) -> KafkaCluste
         schema_registry: http_apis::status(cluster, inputs.observed, HttpApiKind::REGISTRY),
         rest_proxy: http_apis::status(cluster, inputs.observed, HttpApiKind::PROXY),
         metadata_version: metadata_version::status(inputs.live),
+        format_version: inputs
+            .live
+            .and_then(|it| it.format_levels.as_ref())
+            .map(|it| it.current.into()),
         default_user_quotas: Some(quotas::status(cluster, inputs.live)),
         node_pools: pools,
         nodes,

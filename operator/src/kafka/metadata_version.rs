@@ -1,15 +1,18 @@
-//! Reads and raises the `metadata.version` feature (KIP-778).
+//! Reads and raises the features `metadata.version` (KIP-778) and `barnabas.format.version`.
 
-use barnabas_crds::cluster::{METADATA_VERSION, MetadataVersion, SHARE_VERSION};
+use std::ops::RangeInclusive;
+
+use barnabas_crds::cluster::{FormatVersion, METADATA_VERSION, MetadataVersion, SHARE_VERSION};
 use barnabas_wire::ErrorCode;
+use barnabas_wire::api::ApiVersionsResponse;
 use barnabas_wire::api::update_features::{FeatureUpdateKey, UpdateFeaturesRequest};
 
 use super::config::api_versions_request;
 use super::{Admin, ApiError, Error};
 
-/// The levels of `metadata.version` in a cluster.
+/// The levels of a feature in a cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct MetadataLevels {
+pub(crate) struct FeatureLevels {
     /// The finalized level.
     pub current: i16,
     /// The highest level that all nodes support and the operator knows. At least `current`.
@@ -19,28 +22,46 @@ pub(crate) struct MetadataLevels {
 }
 
 impl Admin {
-    /// Returns the levels, if the broker reports them. Only the controller knows what every node
-    /// supports, so higher levels are tested with validate-only requests.
-    pub(crate) async fn metadata_levels(&self) -> Result<Option<MetadataLevels>, Error> {
+    /// Returns the levels of `metadata.version` and of `barnabas.format.version`, unless the broker
+    /// reports no finalized features.
+    pub(crate) async fn feature_levels(
+        &self,
+    ) -> Result<Option<(FeatureLevels, FeatureLevels)>, Error> {
         let response = self.send(api_versions_request()).await?;
         response.error_code.ok().map_err(Error::Rejected)?;
-        let finalized = response.finalized_features.iter().find(|it| it.name == METADATA_VERSION);
-        let range = response.supported_features.iter().find(|it| it.name == METADATA_VERSION);
-        let Some((finalized, range)) = finalized.zip(range) else { return Ok(None) };
-        let current = finalized.max_version_level;
-        let mut levels = MetadataLevels { current, supported: current, limit: None };
-        let highest = range.max_version.min(MetadataVersion::LATEST_PRODUCTION.level());
-        let lowest = current.saturating_add(1).max(MetadataVersion::OLDEST.level());
+        let is_supported = response.supported_features.iter().any(|it| it.name == METADATA_VERSION);
+        if !is_supported || finalized(&response, METADATA_VERSION) == 0 {
+            return Ok(None);
+        }
+        let known = MetadataVersion::OLDEST.level()..=MetadataVersion::LATEST_PRODUCTION.level();
+        let metadata = self.levels(&response, METADATA_VERSION, known).await?;
+        let known = 0..=FormatVersion::LATEST.level();
+        Ok(Some((metadata, self.levels(&response, FormatVersion::FEATURE, known).await?)))
+    }
+
+    /// Only the controller knows what every node supports, so higher levels are tested with
+    /// validate-only requests.
+    async fn levels(
+        &self,
+        response: &ApiVersionsResponse,
+        feature: &str,
+        known: RangeInclusive<i16>,
+    ) -> Result<FeatureLevels, Error> {
+        let current = finalized(response, feature);
+        let mut levels = FeatureLevels { current, supported: current, limit: None };
+        let range = response.supported_features.iter().find(|it| it.name == feature);
+        let highest = range.map_or(0, |it| it.max_version).min(*known.end());
+        let lowest = current.saturating_add(1).max(*known.start());
         for level in (lowest..=highest).rev() {
-            match self.update_features(&[(METADATA_VERSION, level)], true).await? {
-                Ok(()) => return Ok(Some(MetadataLevels { supported: level, ..levels })),
+            match self.update_features(&[(feature, level)], true).await? {
+                Ok(()) => return Ok(FeatureLevels { supported: level, ..levels }),
                 Err(error) if error.code == ErrorCode::INVALID_UPDATE_VERSION => {
                     levels.limit = Some(error.message);
                 }
                 Err(error) => return Err(Error::Rejected(error.code)),
             }
         }
-        Ok(Some(levels))
+        Ok(levels)
     }
 
     /// Whether ACLs can have CIDR ranges. Older brokers store a range, but ignore it.
@@ -58,11 +79,18 @@ impl Admin {
         self.update_features(&upgrades(version, share_level), false).await
     }
 
+    /// Raises `barnabas.format.version`. The controller rejects a lower or unsupported level.
+    pub(crate) async fn raise_format_version(
+        &self,
+        level: i16,
+    ) -> Result<Result<(), ApiError>, Error> {
+        self.update_features(&[(FormatVersion::FEATURE, level)], false).await
+    }
+
     pub(super) async fn finalized_level(&self, feature: &str) -> Result<i16, Error> {
         let response = self.send(api_versions_request()).await?;
         response.error_code.ok().map_err(Error::Rejected)?;
-        let finalized = response.finalized_features.iter().find(|it| it.name == feature);
-        Ok(finalized.map_or(0, |it| it.max_version_level))
+        Ok(finalized(&response, feature))
     }
 
     async fn update_features(
@@ -83,6 +111,11 @@ impl Admin {
         let response = self.send(request).await?;
         Ok(ApiError::check(response.error_code, response.error_message))
     }
+}
+
+fn finalized(response: &ApiVersionsResponse, feature: &str) -> i16 {
+    let found = response.finalized_features.iter().find(|it| it.name == feature);
+    found.map_or(0, |it| it.max_version_level)
 }
 
 /// The levels to set atomically. Kafka 4.4 adds dead-letter queues, unless share groups are off.

@@ -77,6 +77,7 @@ pub(crate) fn waits_for(
             | PlanStep::Kafka(
                 AdminRequest::Cordon { .. }
                 | AdminRequest::RaiseMetadataVersion(_)
+                | AdminRequest::RaiseFormatVersion(_)
                 | AdminRequest::RemoveVoter { .. },
             ),
             _,

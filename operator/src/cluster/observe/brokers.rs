@@ -114,9 +114,9 @@ async fn query(
     let topics: Vec<String> = topics.into_iter().map(str::to_owned).collect();
     let min_isr = admin.min_isr(&topics).await?;
     let defaults = admin.defaults(&[defaults::MANAGED, &dynamic::NAMES].concat()).await?;
-    let metadata_levels = match quorum.leader {
-        Some(_) => admin.metadata_levels().await.unwrap_or_default(),
-        None => None,
+    let (metadata_levels, format_levels) = match quorum.leader {
+        Some(_) => admin.feature_levels().await.unwrap_or_default().unzip(),
+        None => (None, None),
     };
     let default_quotas = admin.default_quotas().await?;
     let lacks_tls = !admin.supports_tls().await?;
@@ -129,6 +129,7 @@ async fn query(
         defaults,
         default_quotas,
         metadata_levels,
+        format_levels,
         inherited_quotas: InheritedQuotas::new(),
         quorum,
         unregistered_controllers: BTreeSet::new(),

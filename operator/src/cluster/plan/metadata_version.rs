@@ -1,6 +1,8 @@
-//! Decides when `metadata.version` is raised, and reports it. No I/O.
+//! Decides when `metadata.version` and `barnabas.format.version` are raised. No I/O.
 
-use barnabas_crds::cluster::{ActionType, MetadataVersion, MetadataVersionStatus};
+use barnabas_crds::cluster::{
+    ActionType, FormatVersion, METADATA_VERSION, MetadataVersion, MetadataVersionStatus,
+};
 
 use super::quorum;
 use super::roll::Node;
@@ -13,17 +15,42 @@ use crate::cluster::state::observed::Observed;
 use crate::cluster::target::Target;
 use crate::condition::Health;
 use crate::k8s::pods::PodState;
-use crate::kafka::MetadataLevels;
+use crate::kafka::FeatureLevels;
 
-/// How `spec.metadataVersion` relates to the cluster.
-enum Request {
-    /// The field is unset or in effect, or the cluster's version is unknown.
-    None,
-    Raise(MetadataVersion),
-    /// Some node does not support the version. A pending image change may fix that.
-    Unsupported(MetadataVersion, String),
-    /// A condition reason and message.
-    Invalid(&'static str, String),
+/// A feature whose level the spec can raise, and its condition reasons.
+struct Feature {
+    name: &'static str,
+    field: &'static str,
+    level_name: fn(i16) -> String,
+    upgrading: &'static str,
+    unsupported: &'static str,
+    downgrade: &'static str,
+}
+
+const METADATA: Feature = Feature {
+    name: METADATA_VERSION,
+    field: "spec.metadataVersion",
+    level_name: name,
+    upgrading: "UpgradingMetadataVersion",
+    unsupported: "MetadataVersionUnsupported",
+    downgrade: "MetadataVersionDowngrade",
+};
+
+const FORMAT: Feature = Feature {
+    name: FormatVersion::FEATURE,
+    field: "spec.formatVersion",
+    level_name: |level| level.to_string(),
+    upgrading: "UpgradingFormatVersion",
+    unsupported: "FormatVersionUnsupported",
+    downgrade: "FormatVersionDowngrade",
+};
+
+/// A level in the spec that differs from the cluster's.
+struct Request<'a> {
+    feature: Feature,
+    level: i16,
+    levels: &'a FeatureLevels,
+    step: AdminRequest,
 }
 
 /// Returns the version that empty volumes are formatted with, unless it is the image's highest.
@@ -38,7 +65,7 @@ pub(super) fn initial(cluster: &Target, observed: &Observed) -> Option<String> {
     version.supports_dynamic_quorum().then(|| version.to_string())
 }
 
-/// Proposes the upgrade. It cannot be undone, so it waits until every node runs the spec and no
+/// Proposes the upgrades. They cannot be undone, so they wait until every node runs the spec and no
 /// rollback can follow. `is_settled` is whether the StatefulSets are up to date.
 #[must_use]
 pub(crate) fn propose(
@@ -48,6 +75,9 @@ pub(crate) fn propose(
     is_settled: bool,
 ) -> Proposal {
     let mut proposal = Proposal::idle(Operation::UpgradeMetadata);
+    if cluster.rollout_outcome == RolloutOutcome::Failed {
+        return proposal;
+    }
     let runs_spec = |node: &Node| {
         node.pod.as_ref().is_some_and(|pod| pod.phase == PodState::Ready && pod.outdated.is_none())
     };
@@ -55,80 +85,82 @@ pub(crate) fn propose(
         && cluster.rollout_outcome == RolloutOutcome::Verified
         && cluster.gate == RolloutGate::Open
         && nodes.iter().all(runs_spec);
-    let version = match request(cluster, live) {
-        _ if cluster.rollout_outcome == RolloutOutcome::Failed => {
-            return proposal;
+    for Request { feature, level, levels, step } in requests(cluster, live) {
+        // A pending image change may add support for the level.
+        if level < levels.current || (level > levels.supported && is_steady) {
+            continue;
         }
-        Request::Raise(version) => version,
-        Request::Unsupported(version, _) if !is_steady => version,
-        _ => return proposal,
-    };
-    let reason = format!("spec.metadataVersion requests {version}");
-    proposal.actions.push(action(ActionType::UpgradeMetadataVersion, reason, []));
-    if is_steady && live.is_some_and(|live| !live.is_degraded()) {
-        proposal.steps.push(PlanStep::Kafka(AdminRequest::RaiseMetadataVersion(version)));
+        let reason = format!("{} requests {}", feature.field, (feature.level_name)(level));
+        proposal.actions.push(action(ActionType::UpgradeMetadataVersion, reason, []));
+        if is_steady && live.is_some_and(|live| !live.is_degraded()) {
+            proposal.steps.push(PlanStep::Kafka(step));
+        }
     }
     proposal
 }
 
 /// Adds a pending or impossible request to `health`.
 #[must_use]
-pub(crate) fn explain(health: Health, cluster: &Target, live: Option<&KafkaState>) -> Health {
+pub(crate) fn explain(mut health: Health, cluster: &Target, live: Option<&KafkaState>) -> Health {
     if cluster.rollout_outcome != RolloutOutcome::Verified {
         return health;
     }
-    match request(cluster, live) {
-        Request::Raise(version) => health.or_reconciling(
-            "UpgradingMetadataVersion",
-            format!("raising metadata.version to {version} once all nodes are ready and in sync"),
-        ),
-        Request::None => health,
-        Request::Unsupported(_, why) => health.or_stalled("MetadataVersionUnsupported", why),
-        Request::Invalid(reason, why) => health.or_stalled(reason, why),
-    }
-}
-
-/// Builds `status.metadataVersion`.
-#[must_use]
-pub(crate) fn status(live: Option<&KafkaState>) -> Option<MetadataVersionStatus> {
-    let MetadataLevels { current, supported, .. } = *live?.metadata_levels.as_ref()?;
-    let available = (supported > current).then(|| name(supported));
-    Some(MetadataVersionStatus { current: name(current), available })
-}
-
-fn request(cluster: &Target, live: Option<&KafkaState>) -> Request {
-    let Some(requested) = &cluster.metadata_version else { return Request::None };
-    let Some(version) = MetadataVersion::from_name(requested) else {
+    if let Some(requested) = &cluster.metadata_version
+        && MetadataVersion::from_name(requested).is_none()
+    {
         let message = format!(
             "spec.metadataVersion {requested} is unknown: use a version from {} to {}, or upgrade \
              the operator",
             MetadataVersion::OLDEST,
             MetadataVersion::LATEST_PRODUCTION
         );
-        return Request::Invalid("MetadataVersionUnknown", message);
-    };
-    let Some(levels) = live.and_then(|it| it.metadata_levels.as_ref()) else {
-        return Request::None;
-    };
-    if version.level() < levels.current {
-        let current = name(levels.current);
+        health = health.or_stalled("MetadataVersionUnknown", message);
+    }
+    requests(cluster, live).iter().fold(health, explain_request)
+}
+
+/// Builds `status.metadataVersion`.
+#[must_use]
+pub(crate) fn status(live: Option<&KafkaState>) -> Option<MetadataVersionStatus> {
+    let FeatureLevels { current, supported, .. } = *live?.metadata_levels.as_ref()?;
+    let available = (supported > current).then(|| name(supported));
+    Some(MetadataVersionStatus { current: name(current), available })
+}
+
+fn requests<'a>(cluster: &Target, live: Option<&'a KafkaState>) -> Vec<Request<'a>> {
+    let Some(live) = live else { return Vec::new() };
+    let version = cluster.metadata_version.as_deref().and_then(MetadataVersion::from_name);
+    let metadata = version.zip(live.metadata_levels.as_ref()).map(|(version, levels)| {
+        let step = AdminRequest::RaiseMetadataVersion(version);
+        Request { feature: METADATA, level: version.level(), levels, step }
+    });
+    let format = cluster.format_version.zip(live.format_levels.as_ref()).map(|(level, levels)| {
+        Request { feature: FORMAT, level, levels, step: AdminRequest::RaiseFormatVersion(level) }
+    });
+    metadata.into_iter().chain(format).filter(|it| it.level != it.levels.current).collect()
+}
+
+fn explain_request(health: Health, request: &Request<'_>) -> Health {
+    let Request { feature, level, levels, .. } = request;
+    let Feature { name, field, .. } = feature;
+    let [version, current, supported] =
+        [*level, levels.current, levels.supported].map(feature.level_name);
+    if *level < levels.current {
         let message = format!(
-            "metadata.version cannot be lowered from {current} to {version}: set \
-             spec.metadataVersion to the current version or remove it"
+            "{name} cannot be lowered from {current} to {version}: set {field} to the current \
+             version or remove it"
         );
-        Request::Invalid("MetadataVersionDowngrade", message)
-    } else if version.level() > levels.supported {
+        health.or_stalled(feature.downgrade, message)
+    } else if *level > levels.supported {
         let cause = levels.limit.as_ref().map(|it| format!(" ({it})")).unwrap_or_default();
         let message = format!(
-            "not all nodes support metadata.version {version}: upgrade the broker image, or set \
-             spec.metadataVersion to {}{cause}",
-            name(levels.supported)
+            "not all nodes support {name} {version}: upgrade the broker image, or set {field} to \
+             {supported}{cause}"
         );
-        Request::Unsupported(version, message)
-    } else if version.level() == levels.current {
-        Request::None
+        health.or_stalled(feature.unsupported, message)
     } else {
-        Request::Raise(version)
+        let message = format!("raising {name} to {version} once all nodes are ready and in sync");
+        health.or_reconciling(feature.upgrading, message)
     }
 }
 
@@ -144,6 +176,7 @@ mod tests {
     use crate::cluster::fixtures::{running, three_node_cluster};
     use crate::cluster::plan::nodes::nodes;
     use crate::cluster::plan::roll::tests::healthy;
+    use crate::cluster::resources::build;
     use crate::cluster::spec::Spec;
 
     /// A cluster at 4.1-IV1 whose nodes support 4.2-IV1.
@@ -151,7 +184,7 @@ mod tests {
         let metadata_version = requested.map(str::to_owned);
         let cluster = draft(&Spec { metadata_version, ..three_node_cluster().spec });
         let nodes = nodes(&cluster, &running(&cluster));
-        let levels = MetadataLevels { current: 27, supported: 29, limit: None };
+        let levels = FeatureLevels { current: 27, supported: 29, limit: None };
         (cluster, nodes, KafkaState { metadata_levels: Some(levels), ..healthy() })
     }
 
@@ -194,6 +227,31 @@ mod tests {
     }
 
     #[test]
+    fn raises_format_only_on_request_and_never_lowers_it() {
+        for (requested, current, supported, raised, reason) in [
+            (None, 0, 1, None, None),
+            (Some(0), 0, 1, None, None),
+            (Some(1), 0, 1, Some(1), None),
+            (Some(1), 0, 0, None, Some("FormatVersionUnsupported")),
+            (Some(1), 1, 1, None, None),
+            (None, 1, 1, None, None),
+            (Some(0), 1, 1, None, Some("FormatVersionDowngrade")),
+        ] {
+            let (mut cluster, nodes, mut live) = upgradable(None);
+            let objects = build(&cluster);
+            cluster.format_version = requested;
+            assert_eq!(build(&cluster), objects, "no pod restarts");
+            live.format_levels = Some(FeatureLevels { current, supported, limit: None });
+            let step = raised.map(AdminRequest::RaiseFormatVersion).map(PlanStep::Kafka);
+            assert_eq!(propose(&cluster, &nodes, Some(&live), true).steps, step.as_slice());
+            let health = explain(Health::ready("BrokersReady", ""), &cluster, Some(&live));
+            assert_eq!((health.ready.0, health.stalled.as_deref()), (true, reason));
+            cluster.rollout_outcome = RolloutOutcome::Pending;
+            assert_eq!(propose(&cluster, &nodes, Some(&live), true).steps, []);
+        }
+    }
+
+    #[test]
     fn waits_while_rollback_is_possible() {
         let (cluster, nodes, mut live) = upgradable(Some("4.2"));
         for gate in [RolloutGate::Canary(0), RolloutGate::Closed, RolloutGate::Rollback] {
@@ -225,7 +283,7 @@ mod tests {
         let (.., mut live) = upgradable(None);
         let found = status(Some(&live)).unwrap();
         assert_eq!((&*found.current, found.available.as_deref()), ("4.1-IV1", Some("4.2-IV1")));
-        live.metadata_levels = Some(MetadataLevels { current: 99, supported: 99, limit: None });
+        live.metadata_levels = Some(FeatureLevels { current: 99, supported: 99, limit: None });
         let found = status(Some(&live)).unwrap();
         assert_eq!((&*found.current, found.available), ("level 99", None));
     }

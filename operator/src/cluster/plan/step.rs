@@ -194,6 +194,7 @@ pub(crate) enum AdminRequest {
     /// Applies dynamic configs from the spec.
     Configure(Box<ConfigUpdate>),
     RaiseMetadataVersion(MetadataVersion),
+    RaiseFormatVersion(i16),
     /// Changes the default user quotas.
     SetDefaultQuotas {
         change: DefaultQuotaChange,
@@ -245,6 +246,7 @@ impl AdminRequest {
             }
             Self::Configure(update) => update.title(),
             Self::RaiseMetadataVersion(version) => format!("raised metadata.version to {version}"),
+            Self::RaiseFormatVersion(level) => format!("raised barnabas.format.version to {level}"),
             Self::SetDefaultQuotas { change, .. } => {
                 let describe_change = |(name, value): (&String, &Option<i64>)| match value {
                     Some(value) => format!("set the default user quota {name}={value}"),

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use barnabas_crds::cluster::{PartitionsStatus, QuorumStatus};
 
 use crate::kafka::{
-    Broker, DefaultQuotas, InheritedQuotas, MetadataLevels, Partition, Quorum, Reassignments,
+    Broker, DefaultQuotas, FeatureLevels, InheritedQuotas, Partition, Quorum, Reassignments,
 };
 
 /// The cluster state read through the Kafka protocol.
@@ -29,7 +29,9 @@ pub(crate) struct KafkaState {
     /// The default quotas that would throttle the nodes or the operator.
     pub inherited_quotas: InheritedQuotas,
     /// The levels of `metadata.version`, if they could be read.
-    pub metadata_levels: Option<MetadataLevels>,
+    pub metadata_levels: Option<FeatureLevels>,
+    /// The levels of `barnabas.format.version`, if they could be read.
+    pub format_levels: Option<FeatureLevels>,
     pub quorum: Quorum,
     /// Removed controllers that are known to have no registration.
     pub unregistered_controllers: BTreeSet<i32>,

@@ -28,6 +28,7 @@ pub(crate) fn healthy() -> KafkaState {
         defaults: BTreeMap::new(),
         default_quotas: None,
         metadata_levels: None,
+        format_levels: None,
         inherited_quotas: crate::kafka::InheritedQuotas::new(),
         quorum: Quorum {
             leader: Some(1),

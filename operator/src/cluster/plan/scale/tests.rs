@@ -6,7 +6,7 @@ use super::{hold, to_unregister, wait_for_ids};
 use crate::cluster::fixtures::{cluster, dedicated_controller_cluster, running};
 use crate::cluster::state::live::KafkaState;
 use crate::cluster::target::Target;
-use crate::kafka::{Broker, MetadataLevels, Partition};
+use crate::kafka::{Broker, FeatureLevels, Partition};
 
 /// A controller and `brokers` brokers, whose ids start at 10.
 fn with_brokers(brokers: i32) -> Target {
@@ -88,7 +88,7 @@ fn unregisters_removed_controller_once_if_supported() {
     let pod = before.pools[0].pod(3);
     observed.claims.entry(format!("data-{pod}")).or_default();
     let at = |current| KafkaState {
-        metadata_levels: Some(MetadataLevels { current, supported: current, limit: None }),
+        metadata_levels: Some(FeatureLevels { current, supported: current, limit: None }),
         ..healthy()
     };
     assert!(controllers_to_unregister(&after, &observed, &at(33)).is_empty(), "it still runs");

@@ -160,6 +160,7 @@ impl Model {
             defaults: BTreeMap::new(),
             default_quotas: None,
             metadata_levels: None,
+            format_levels: None,
             inherited_quotas: crate::kafka::InheritedQuotas::new(),
             quorum: Quorum {
                 leader: self.active,
