@@ -59,8 +59,8 @@ pub use status::{
 pub use template::{PodMetadata, PodTemplate};
 pub(crate) use tiered_storage::declare_bucket_rules;
 pub use tiered_storage::{
-    Backup, BackupStatus, BucketAccess, RestoreFrom, RestorePhase, RestoreStatus, TieredStorage,
-    TieredStorageStatus, WorkloadIdentity,
+    Backup, BackupStatus, BucketAccess, PartialBackupStatus, RestoreFrom, RestorePhase,
+    RestoreStatus, TieredStorage, TieredStorageStatus, VerifiedBackupStatus, WorkloadIdentity,
 };
 
 /// KafkaCluster annotation that disables TLS between nodes, to prepare a downgrade to a release

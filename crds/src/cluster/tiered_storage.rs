@@ -4,7 +4,10 @@ mod rules;
 mod status;
 
 pub(crate) use rules::declare_bucket_rules;
-pub use status::{BackupStatus, RestorePhase, RestoreStatus, TieredStorageStatus};
+pub use status::{
+    BackupStatus, PartialBackupStatus, RestorePhase, RestoreStatus, TieredStorageStatus,
+    VerifiedBackupStatus,
+};
 
 use std::collections::BTreeMap;
 
@@ -96,10 +99,20 @@ pub struct Backup {
     #[schemars(range(min = 5, max = 604_800))]
     pub interval_seconds: Option<i32>,
 
-    /// The number of complete backups to keep. Defaults to 12.
+    /// The number of recent backups to keep. The last complete one always stays. Defaults to 12.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 1000))]
     pub generations: Option<i32>,
+
+    /// Also keeps the first backup of this many days (UTC). Defaults to 0.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 0, max = 366))]
+    pub daily_generations: Option<i32>,
+
+    /// Also keeps the first backup of this many weeks, which start on Monday. Defaults to 0.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 0, max = 520))]
+    pub weekly_generations: Option<i32>,
 
     /// How long a deleted topic can still be restored. Defaults to 168.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -125,7 +138,8 @@ pub struct RestoreFrom {
     #[serde(flatten)]
     pub access: BucketAccess,
 
-    /// The backup to restore, as `barnabas backup list` shows it. Defaults to the latest.
+    /// The backup to restore, as `barnabas backup list` shows it. Defaults to the latest complete
+    /// one. A partial backup is restored only if it is named here.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1))]
     pub generation: Option<i64>,

@@ -65,3 +65,20 @@ fn allows_corrections_only_until_settings_are_in_use() {
         assert_result(&cluster(new, status), Some(&cluster(old, status)), expected);
     }
 }
+
+#[test]
+fn long_term_retention_ends_only_explicitly() {
+    let with = |backup: &str| {
+        cluster(&format!("tieredStorage: {{url: 's3://b', workloadIdentity: {{}}, {backup}}}"), "")
+    };
+    let (daily, none) = ("backup: {dailyGenerations: 7}", "backup: {dailyGenerations: 0}");
+    for (old, new, expected) in [
+        ("", daily, ""),
+        (daily, none, ""),
+        (none, "", ""),
+        (daily, "", "removing backup.dailyGenerations"),
+        ("backup: {weeklyGenerations: 4}", daily, "removing backup.weeklyGenerations"),
+    ] {
+        assert_result(&with(new), Some(&with(old)), expected);
+    }
+}

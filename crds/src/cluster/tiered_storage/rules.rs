@@ -36,6 +36,16 @@ pub(crate) fn declare_bucket_rules(schema: &mut Value) {
         "self.url.startsWith('az:') == has(self.account)",
         "set account for an az:// url, and only for that",
     );
+    for field in ["dailyGenerations", "weeklyGenerations"] {
+        add(
+            &mut fields["tieredStorage"],
+            &format!(
+                "!has(oldSelf.backup) || !has(oldSelf.backup.{field}) || \
+                 oldSelf.backup.{field} == 0 || (has(self.backup) && has(self.backup.{field}))"
+            ),
+            &format!("removing backup.{field} would delete backups: keep it, or set it to 0 first"),
+        );
+    }
     let has_one_identity = "has(self.credentialsSecretName) != has(self.workloadIdentity)";
     add(
         &mut fields["tieredStorage"],

@@ -15,6 +15,12 @@ pub struct TieredStorageStatus {
     /// The last complete backup. Absent until there is one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_backup: Option<BackupStatus>,
+    /// The newest backup, if it is partial.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_partial_backup: Option<PartialBackupStatus>,
+    /// The last time that the brokers read back a sample of a backup and knew of no damage.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_verified: Option<VerifiedBackupStatus>,
 }
 
 /// A complete backup.
@@ -27,6 +33,30 @@ pub struct BackupStatus {
     pub time: Time,
     /// Whether the backup includes credentials and CA keys, which requires an encryption key.
     pub includes_credentials: bool,
+}
+
+/// A backup in which unavailable partitions have the records of an earlier backup, or none.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct PartialBackupStatus {
+    /// The number of the backup, for `restoreFrom.generation`.
+    pub generation: i64,
+    /// The recovery point of the partitions that are not stale.
+    pub time: Time,
+    /// The number of stale partitions.
+    pub stale_count: i64,
+    /// Up to 10 of the stale partitions.
+    pub stale_partitions: Vec<String>,
+}
+
+/// A successful read-back.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct VerifiedBackupStatus {
+    /// The number of the backup that was sampled.
+    pub generation: i64,
+    /// The time of the check.
+    pub time: Time,
 }
 
 /// The progress of a restore.

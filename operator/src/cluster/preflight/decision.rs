@@ -52,6 +52,10 @@ pub(super) fn select(
     if is_pending {
         cluster.keep_annotations(accepted.as_deref());
         cluster.bucket = accepted;
+    } else if let Some((new, old)) = cluster.bucket.as_mut().zip(accepted)
+        && new.has_same_spec(&old)
+    {
+        new.retains_while_disabled = old.retains_while_disabled;
     }
     if let Some(bucket) = cluster.bucket.as_mut().filter(|it| it.source.is_some()) {
         bucket.restore_brokers = restore_brokers;

@@ -102,12 +102,28 @@ async fn discards_result_for_other_settings_or_secrets() {
 }
 
 #[tokio::test]
+async fn upgrade_keeps_pods_of_cluster_with_disabled_backups() {
+    fn disabled(raw: &mut KafkaCluster) {
+        with_bucket(raw);
+        let backup = from_value(json!({"enabled": false, "generations": 288})).unwrap();
+        raw.spec.tiered_storage.as_mut().unwrap().backup = backup;
+    }
+    let mut old = cluster(disabled);
+    old.bucket.as_mut().unwrap().retains_while_disabled = false;
+    assert_ne!(build(&old), build(&cluster(disabled)));
+    let mut world = World::new(running(&old), disabled);
+    assert_eq!(build(&world.resolve().await.0), build(&old));
+}
+
+#[tokio::test]
 async fn check_uses_bucket_configs() {
     let mut world = World::new(Observed::default(), with_bucket);
-    let config = json!({"barnabas.bucket.kms.key.id": "key"});
+    let config =
+        json!({"barnabas.bucket.kms.key.id": "key", "barnabas.bucket.checksum.enable": true});
     world.raw.spec.config = serde_json::from_value(config).unwrap();
     world.resolve().await;
     assert!(world.pod().to_string().contains("--override=barnabas.bucket.kms.key.id=key"));
+    assert!(world.pod().to_string().contains("--override=barnabas.bucket.checksum.enable=true"));
 }
 
 #[tokio::test]

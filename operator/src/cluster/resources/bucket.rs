@@ -3,7 +3,6 @@
 
 use std::collections::BTreeMap;
 
-use barnabas_crds::cluster::Backup;
 use k8s_openapi::api::core::v1::{KeyToPath, SecretVolumeSource, Volume, VolumeMount};
 
 use crate::cluster::spec::Pool;
@@ -105,12 +104,17 @@ pub(super) fn configs(
     }
     let cache_bytes = settings.storage.cache_size.as_ref().and_then(quantity::bytes);
     set("barnabas.bucket.cache.bytes", cache_bytes.map(|it| it.to_string()));
+    let ms = |count: Option<i32>, unit: i64| count.map(|it| (i64::from(it) * unit).to_string());
     if let Some(backup) = settings.backup() {
-        let Backup { interval_seconds, deleted_topic_retention_hours: hours, .. } = backup;
-        let ms = |count: Option<i32>, unit: i64| count.map(|it| (i64::from(it) * unit).to_string());
         set("barnabas.backup.enable", enabled());
-        set("barnabas.backup.interval.ms", ms(interval_seconds, 1000));
-        set("barnabas.backup.generations", backup.generations.map(|it| it.to_string()));
+        set("barnabas.backup.interval.ms", ms(backup.interval_seconds, 1000));
+    }
+    if let Some(backup) = settings.retention() {
+        let text = |count: Option<i32>| count.map(|it| it.to_string());
+        set("barnabas.backup.generations", text(backup.generations));
+        set("barnabas.backup.daily.generations", text(backup.daily_generations));
+        set("barnabas.backup.weekly.generations", text(backup.weekly_generations));
+        let hours = backup.deleted_topic_retention_hours;
         set("barnabas.backup.deleted.topic.retention.ms", ms(hours, 3_600_000));
     }
     if let Some(source) = &settings.source {
@@ -123,6 +127,8 @@ pub(super) fn configs(
 
 #[cfg(test)]
 mod tests {
+    use serde_json::{from_value, json};
+
     use super::*;
     use crate::cluster::fixtures::{cluster, with_bucket};
 
@@ -137,5 +143,26 @@ mod tests {
         assert!(!mounts_cas(&cluster, false));
         cluster.bucket.as_mut().unwrap().storage.backup = None;
         assert!(!mounts_cas(&cluster, true));
+    }
+
+    #[test]
+    fn renders_only_given_retention_also_while_disabled() {
+        let disabled = json!({
+            "enabled": false, "generations": 288, "dailyGenerations": 7, "weeklyGenerations": 4,
+        });
+        for (backup, expected) in [
+            (json!({}), "enable=true"),
+            (disabled, "daily.generations=7 generations=288 weekly.generations=4"),
+        ] {
+            let cluster = cluster(|raw| {
+                with_bucket(raw);
+                raw.spec.tiered_storage.as_mut().unwrap().backup = from_value(backup).unwrap();
+            });
+            let all = properties(&cluster, &cluster.pools[0]);
+            let found = all.iter().filter_map(|(name, value)| {
+                Some(format!("{}={value}", name.strip_prefix("barnabas.backup.")?))
+            });
+            assert_eq!(found.collect::<Vec<_>>().join(" "), expected);
+        }
     }
 }

@@ -13,12 +13,18 @@ pub(crate) struct BucketSettings {
     pub source: Option<RestoreFrom>,
     /// The number of brokers that a restore waits for before it places replicas.
     pub restore_brokers: i32,
+    /// Whether backups are disabled, but nodes get their retention. Brokers of 0.3.0 would
+    /// apply the default. Absent from settings that 0.3.0 recorded, whose pods must not change.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub retains_while_disabled: bool,
 }
 
 impl BucketSettings {
     pub(super) fn of(spec: &KafkaClusterSpec) -> Option<Box<Self>> {
         let (storage, source) = (spec.tiered_storage.clone()?, spec.restore_source());
-        Some(Box::new(Self { storage, source, restore_brokers: 0 }))
+        let retains_while_disabled =
+            storage.backup.as_ref().is_some_and(|it| it.enabled == Some(false));
+        Some(Box::new(Self { storage, source, restore_brokers: 0, retains_while_disabled }))
     }
 
     /// The annotations that bind the ServiceAccount to a cloud identity. The own bucket's win.
@@ -36,6 +42,14 @@ impl BucketSettings {
     /// The backup settings, unless backups are disabled.
     pub(crate) fn backup(&self) -> Option<Backup> {
         Some(self.storage.backup.clone().unwrap_or_default()).filter(|it| it.enabled != Some(false))
+    }
+
+    /// The backup settings whose retention the nodes get.
+    pub(crate) fn retention(&self) -> Option<&Backup> {
+        self.storage
+            .backup
+            .as_ref()
+            .filter(|it| it.enabled != Some(false) || self.retains_while_disabled)
     }
 
     /// Each store's part of its config names, its URL and its access settings.

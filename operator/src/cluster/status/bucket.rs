@@ -2,7 +2,10 @@
 
 mod warnings;
 
-use barnabas_crds::cluster::{BackupStatus, RestorePhase, RestoreStatus, TieredStorageStatus};
+use barnabas_crds::cluster::{
+    BackupStatus, PartialBackupStatus, RestorePhase, RestoreStatus, TieredStorageStatus,
+    VerifiedBackupStatus,
+};
 use barnabas_crds::condition::WARNING;
 use barnabas_crds::{KafkaCluster, KafkaClusterStatus};
 use barnabas_tiering::restore_status::RestorePhase as NodePhase;
@@ -28,12 +31,9 @@ pub(crate) fn report(
     let Some(settings) = &cluster.bucket else { return (status, health) };
     let (nodes, now) = (&state.bucket.nodes, state.observed.at);
     let before = raw.status.clone().unwrap_or_default();
-    let known = before.tiered_storage.and_then(|it| it.last_backup);
-    let backups = known.into_iter().chain(nodes.iter().filter_map(last_backup));
-    status.tiered_storage = Some(TieredStorageStatus {
-        url: Some(settings.storage.url.clone()),
-        last_backup: backups.max_by_key(|backup| backup.generation),
-    });
+    let url = Some(settings.storage.url.clone());
+    let known = TieredStorageStatus { url, ..before.tiered_storage.unwrap_or_default() };
+    status.tiered_storage = Some(backups(known, nodes));
     if settings.source.is_some() {
         let restore = restore(before.restore.unwrap_or_default(), nodes);
         health = explain_restore(health, restore.phase, nodes);
@@ -45,6 +45,42 @@ pub(crate) fn report(
     }
     warn(&mut status.conditions, &warnings, &before.conditions, now);
     (status, health)
+}
+
+/// Brokers learn of a backup at different times, so the newest report wins.
+fn backups(known: TieredStorageStatus, nodes: &[NodeReport]) -> TieredStorageStatus {
+    let complete = known.last_backup.into_iter().chain(nodes.iter().filter_map(last_backup));
+    let complete = complete.max_by_key(|it| it.generation);
+    let partial =
+        known.last_partial_backup.into_iter().chain(nodes.iter().filter_map(last_partial));
+    let partial = partial
+        .max_by_key(|it| it.generation)
+        .filter(|it| complete.as_ref().is_none_or(|last| last.generation < it.generation));
+    let verified = known.last_verified.into_iter().chain(nodes.iter().filter_map(last_verified));
+    TieredStorageStatus {
+        url: known.url,
+        last_backup: complete,
+        last_partial_backup: partial,
+        last_verified: verified.max_by_key(|it| it.time.0),
+    }
+}
+
+fn last_partial(node: &NodeReport) -> Option<PartialBackupStatus> {
+    let last = node.backup.as_ref()?.last_partial.as_ref()?;
+    Some(PartialBackupStatus {
+        generation: last.generation.try_into().ok()?,
+        time: time(last.started_ms)?,
+        stale_count: last.stale_count.try_into().ok()?,
+        stale_partitions: last.stale_partitions.clone(),
+    })
+}
+
+fn last_verified(node: &NodeReport) -> Option<VerifiedBackupStatus> {
+    let last = node.backup.as_ref()?.last_verified?;
+    Some(VerifiedBackupStatus {
+        generation: last.generation.try_into().ok()?,
+        time: time(last.verified_ms)?,
+    })
 }
 
 fn last_backup(node: &NodeReport) -> Option<BackupStatus> {

@@ -1,3 +1,4 @@
+use barnabas_backup::{PartitionBackup, TopicBackup, partial_warning};
 use serde_json::{Value, from_value, json};
 
 use super::*;
@@ -63,6 +64,58 @@ fn keeps_latest_backup_and_warns_when_overdue() {
 }
 
 #[test]
+fn reports_partial_backup_until_later_one_is_complete() {
+    let mut raw = edited(with_bucket);
+    let partial = json!({"tiering": {}, "backup": {"lastPartial": {
+        "generation": 8, "startedMs": 1000, "staleCount": 11, "stalePartitions": ["orders-2"],
+    }}});
+    let (status, health) = reconcile(&mut raw, 0, &[json!({}), partial.clone()]);
+    assert!(health.ready.0 && status["tieredStorage"]["lastBackup"].is_null());
+    assert_eq!(status["tieredStorage"]["lastPartialBackup"]["generation"], 8);
+    assert_eq!(status["conditions"][0]["reason"], "BackupPartial");
+    assert!(status["conditions"][0]["message"].to_string().contains("orders-2 (11 in all)"));
+    assert_eq!(reconcile(&mut raw, 1, &[]).0, status, "no broker responds");
+    let complete = json!({"backup": {"lastComplete": {
+        "generation": 9, "startedMs": 2000, "completedMs": 2000, "logBytes": 1,
+        "hasCredentials": false,
+    }}});
+    let (status, _) = reconcile(&mut raw, 2, &[complete, partial]);
+    assert!(status["tieredStorage"]["lastPartialBackup"].is_null());
+    assert_eq!(status["conditions"], json!([]));
+}
+
+#[test]
+fn keeps_latest_verification() {
+    let mut raw = edited(with_bucket);
+    let node = |ms: i64| json!({"backup": {"lastVerified": {"generation": 7, "verifiedMs": ms}}});
+    let expected = json!({"generation": 7, "time": "1970-01-01T00:00:05Z"});
+    for nodes in [vec![node(5500), node(1000)], vec![node(1000)], vec![]] {
+        assert_eq!(reconcile(&mut raw, 9, &nodes).0["tieredStorage"]["lastVerified"], expected);
+    }
+}
+
+#[test]
+fn names_records_that_need_attention() {
+    let stale = PartitionBackup { stale_since_ms: Some(0), ..PartitionBackup::default() };
+    let partial = partial_warning(&[TopicBackup {
+        name: "t".to_owned(),
+        id: barnabas_wire::Uuid::ZERO,
+        configs: Default::default(),
+        replication_factor: 1,
+        partitions: vec![stale],
+    }]);
+    for (responses, reason) in [
+        (json!({"restore": {"warning": partial}}), "PartialRestore"),
+        (json!({"restore": {"retentionWarning": "t-0"}}), "RestoredRecordsExpire"),
+        (json!({"backup": {"unknownTopics": ["t-0"]}}), "UnknownTopics"),
+    ] {
+        let (status, _) = reconcile(&mut edited(with_restore), 0, &[responses]);
+        assert_eq!(status["conditions"][0]["reason"], reason);
+        assert!(status["conditions"][0]["message"].to_string().contains("t-0"));
+    }
+}
+
+#[test]
 fn reports_errors_of_any_node() {
     for (responses, reason) in [
         (json!({"tiering": {"bucket": "ClaimedByOtherCluster", "message": "why"}}), "PrefixInUse"),
@@ -70,6 +123,7 @@ fn reports_errors_of_any_node() {
         (json!({"restore": {"error": "why"}}), "RestoreDelayed"),
         (json!({"backup": {"error": "why"}}), "BackupOverdue"),
         (json!({"backup": {"sweepError": "why"}}), "SweepFailed"),
+        (json!({"backup": {"verifyError": "why"}}), "BackupUnverified"),
     ] {
         let (status, _) = reconcile(&mut edited(with_bucket), 0, &[json!({}), responses]);
         assert_eq!(status["conditions"][0]["reason"], reason);

@@ -19,6 +19,8 @@ const INTERVAL_SECONDS: i32 = 300;
 /// A backup is overdue after this many intervals and [`SLACK_SECONDS`].
 const INTERVALS_MAX: i64 = 3;
 const SLACK_SECONDS: i64 = 60;
+/// Occurs in a restore's warning only if the restored backup is partial.
+const PARTIAL_MARKER: &str = "stale partitions";
 
 /// Returns the warnings, most urgent first.
 pub(super) fn all(
@@ -32,6 +34,9 @@ pub(super) fn all(
                    restoreFrom, or restore into a cluster with new volumes";
     // The first backup of a restored cluster waits until it is independent.
     let can_back_up = phase.is_none_or(|phase| phase >= RestorePhase::Independent);
+    let omissions = phase.and_then(|_| first(nodes, |node| node.restore.as_ref()?.warning.clone()));
+    let is_partial = omissions.as_ref().is_some_and(|it| it.contains(PARTIAL_MARKER));
+    let expiring = first(nodes, |node| node.restore.as_ref()?.retention_warning.clone());
     let causes = [
         ("PrefixInUse", bucket_in_state(nodes, BucketState::ClaimedByOtherCluster)),
         ("UploadsStalled", stalled_uploads(nodes)),
@@ -40,10 +45,11 @@ pub(super) fn all(
         ("RestoreRefused", (phase == Some(RestorePhase::Refused)).then(|| refusal.to_owned())),
         ("BackupOverdue", overdue_backup(settings, status, nodes, now).filter(|_| can_back_up)),
         ("SweepFailed", first(nodes, |node| node.backup.as_ref()?.sweep_error.clone())),
-        (
-            "TopicsNotRestored",
-            phase.and_then(|_| first(nodes, |node| node.restore.as_ref()?.warning.clone())),
-        ),
+        ("BackupUnverified", first(nodes, |node| node.backup.as_ref()?.verify_error.clone())),
+        ("BackupPartial", settings.backup().and_then(|_| partial_backup(status))),
+        (if is_partial { "PartialRestore" } else { "TopicsNotRestored" }, omissions),
+        ("RestoredRecordsExpire", phase.and(expiring)),
+        ("UnknownTopics", first(nodes, unknown_topics)),
     ];
     let warning = |(reason, message): (_, Option<String>)| {
         Some(Warning { reason, message: truncate(&message?) })
@@ -74,6 +80,22 @@ fn stalled_uploads(nodes: &[NodeReport]) -> Option<String> {
     names.extend((count > stalled.len()).then(|| format!("and {} more", count - stalled.len())));
     let names = names.join(", ");
     Some(format!("uploads of {names} make no progress, so their local data grows: {cause}"))
+}
+
+fn partial_backup(status: &KafkaClusterStatus) -> Option<String> {
+    let partial = status.tiered_storage.as_ref()?.last_partial_backup.as_ref()?;
+    Some(format!(
+        "backups are partial until you recover these partitions or delete their topics: {} ({} in \
+         all)",
+        partial.stale_partitions.join(", "),
+        partial.stale_count
+    ))
+}
+
+fn unknown_topics(node: &NodeReport) -> Option<String> {
+    let ids = &node.backup.as_ref()?.unknown_topics;
+    let problem = "the bucket has topics that the metadata lacks; restore or purge them";
+    (!ids.is_empty()).then(|| format!("{problem}: {}", ids.join(", ")))
 }
 
 fn overdue_backup(
