@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use barnabas_backup::{BackupKey, Catalog, Generation};
+use barnabas_backup::{BackupKey, Catalog, Generation, partial_warning};
 use barnabas_backup_store::{
     BackupReader, Depth, ReadError, Verification, verify_generation, verify_topics,
 };
@@ -15,12 +15,15 @@ use serde_json::{Value, json};
 use crate::error::{Error, Result};
 use crate::output::{Report, Table};
 
-const GUARANTEE: &str = "a backup has all records that were committed before its recovery point; \
-    transactions are atomic within each partition, but not across partitions";
+const GUARANTEE: &str = "a complete backup has all records that were committed before its recovery \
+    point; transactions are atomic within each partition, but not across partitions";
+const QUICK: &str = "no records were read: omit --quick to check that a restore can load them";
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum BackupCommand {
-    /// List the complete backups and the deleted topics that can be restored.
+    /// List the complete and partial backups, and the deleted topics that can be restored.
+    ///
+    /// Exits with 3 if no backup is complete.
     List {
         #[command(flatten)]
         bucket: BucketArguments,
@@ -28,7 +31,7 @@ pub(crate) enum BackupCommand {
         #[arg(long, value_name = "NUMBER")]
         generation: Option<u64>,
     },
-    /// Check that all objects of a backup exist and match their checksums.
+    /// Check that all objects of a backup are intact, and that a restore can load them.
     ///
     /// Downloads the whole backup unless `--quick` is set. Exits with 3 if the backup is damaged.
     Verify(Verify),
@@ -38,7 +41,7 @@ pub(crate) enum BackupCommand {
 pub(crate) struct Verify {
     #[command(flatten)]
     bucket: BucketArguments,
-    /// Backup to check. Defaults to the latest.
+    /// Backup to check. Defaults to the latest complete one.
     #[arg(long, value_name = "NUMBER")]
     generation: Option<u64>,
     /// Check only this existing or deleted topic, given by name or id.
@@ -83,7 +86,10 @@ pub(crate) async fn run(command: &BackupCommand) -> Result<Report> {
         }
         BackupCommand::Verify(verify) => {
             let key = verify.key_file.as_deref().map(read_key).transpose()?;
-            verify.run(&verify.bucket.open()?, key.as_ref()).await.map_err(|error| failure(&error))
+            let result = verify.run(&verify.bucket.open()?, key.as_ref()).await;
+            let mut report = result.map_err(|error| failure(&error))?;
+            report.warnings.extend(verify.quick.then(|| QUICK.to_owned()));
+            Ok(report)
         }
     }
 }
@@ -118,7 +124,12 @@ impl Verify {
         let depth = if self.quick { Depth::Sizes } else { Depth::Checksums };
         if let Some(topic) = &self.topic {
             let (generation, topic) = reader.topic(topic, self.generation).await?;
-            return Ok(verdict(generation, &verify_topics(&reader, &[topic], depth).await?));
+            let topics = [topic];
+            let verification = verify_topics(&reader, &topics, depth).await?;
+            let stale = topics[0].stale_partitions().count();
+            let mut report = verdict(generation, stale, &verification);
+            report.warnings.extend(partial_warning(&topics));
+            return Ok(report);
         }
         let summary = reader.summary(self.generation).await?;
         let verification = verify_generation(&reader, &summary, key, depth).await?;
@@ -126,7 +137,13 @@ impl Verify {
             // A backup that expired during the check is not damaged.
             reader.summary(Some(summary.generation)).await?;
         }
-        let mut report = verdict(summary.generation, &verification);
+        let mut report = verdict(summary.generation, summary.stale_count, &verification);
+        if summary.is_partial() && verification.problems.is_empty() {
+            report.warnings.extend(partial_warning(&reader.generation(&summary).await?.topics));
+        }
+        if self.generation.is_none() {
+            report.warnings.extend(partial_note(&reader.catalog().await?));
+        }
         add_credentials_result(&mut report, summary.secrets.is_some(), key.is_some());
         Ok(report)
     }
@@ -153,14 +170,14 @@ async fn list(bucket: &Bucket, generation: Option<u64>) -> std::result::Result<R
         return Ok(partitions(&reader.generation(&reader.summary(generation).await?).await?));
     }
     let catalog = reader.catalog().await?;
-    catalog.latest().ok_or(ReadError::NoBackup)?;
+    catalog.newest().ok_or(ReadError::NoBackup)?;
     Ok(overview(&catalog))
 }
 
 fn overview(catalog: &Catalog) -> Report {
     let mut backups =
         Table::new(&["generation", "recoveryPoint", "topics", "partitions", "bytes", "keyId"]);
-    for it in &catalog.generations {
+    for it in catalog.generations.iter().filter(|it| !it.is_partial()) {
         backups.push([
             json!(it.generation),
             time(it.started_ms),
@@ -182,34 +199,85 @@ fn overview(catalog: &Catalog) -> Report {
             json!(it.log_bytes),
         ]);
     }
-    let mut report = Report::from_table("backups", backups).with_table("deletedTopics", deleted);
-    report.warnings.push(GUARANTEE.to_owned());
+    let mut report = Report::from_table("backups", backups)
+        .with_table("partialBackups", partial_backups(catalog))
+        .with_table("deletedTopics", deleted);
+    report.warnings.extend(partial_note(catalog));
+    match catalog.latest() {
+        Some(_) => report.warnings.push(GUARANTEE.to_owned()),
+        None => report.failures.push(failure(&ReadError::NoBackup)),
+    }
     report
 }
 
+/// A separate table, so that a script which takes a number from `backups` gets a complete one.
+fn partial_backups(catalog: &Catalog) -> Table {
+    let mut table = Table::new(&[
+        "partialGeneration",
+        "recoveryPoint",
+        "bytes",
+        "keyId",
+        "stale",
+        "stalePartitions",
+    ]);
+    for it in catalog.generations.iter().filter(|it| it.is_partial()) {
+        table.push([
+            json!(it.generation),
+            time(it.started_ms),
+            json!(it.log_bytes),
+            json!(it.secrets.as_ref().map(|secrets| &secrets.key_id)),
+            json!(it.stale_count),
+            json!(it.stale_partitions),
+        ]);
+    }
+    table
+}
+
+fn partial_note(catalog: &Catalog) -> Option<String> {
+    let number = catalog.newest().filter(|it| it.is_partial())?.generation;
+    Some(format!(
+        "the newest backup is partial, so it is only restored or verified by its number; \
+         `backup list --generation {number}` shows its stale partitions"
+    ))
+}
+
 fn partitions(generation: &Generation) -> Report {
-    let mut table = Table::new(&["topic", "partition", "startOffset", "endOffset", "bytes"]);
+    let mut table =
+        Table::new(&["topic", "partition", "startOffset", "endOffset", "bytes", "staleAsOf"]);
     for topic in &generation.topics {
         for it in &topic.partitions {
             let bytes: u64 = it.segments.iter().map(|segment| segment.log_bytes).sum();
             let (start, end) = (json!(it.log_start_offset), json!(it.end_offset));
-            table.push([json!(topic.name), json!(it.partition), start, end, json!(bytes)]);
+            let stale = match it.stale_since_ms {
+                None => Value::Null,
+                Some(0) => json!("never backed up"),
+                Some(ms) => time(ms),
+            };
+            table.push([json!(topic.name), json!(it.partition), start, end, json!(bytes), stale]);
         }
     }
-    Report::from_table("partitions", table)
+    let mut report = Report::from_table("partitions", table);
+    report.warnings.extend(partial_warning(&generation.topics));
+    report
 }
 
-fn verdict(generation: u64, verification: &Verification) -> Report {
+fn verdict(generation: u64, stale: usize, verification: &Verification) -> Report {
     let Verification { objects, bytes, problems } = verification;
-    let mut totals = Table::new(&["generation", "objects", "bytes", "damaged"]);
-    totals.push([json!(generation), json!(objects), json!(bytes), json!(problems.len())]);
+    let mut totals = Table::new(&["generation", "objects", "bytes", "damaged", "stale"]);
+    totals.push([
+        json!(generation),
+        json!(objects),
+        json!(bytes),
+        json!(problems.len()),
+        json!(stale),
+    ]);
     let mut damage = Table::new(&["content", "problem"]);
     for (content, problem) in problems {
         damage.push([json!(content), json!(problem.to_string())]);
     }
     let mut report = Report::from_table("backups", totals).with_table("problems", damage);
     if problems.is_empty() {
-        report.warnings.push(GUARANTEE.to_owned());
+        report.warnings.extend((stale == 0).then(|| GUARANTEE.to_owned()));
     } else {
         let message = format!("backup {generation} is damaged: check another with --generation");
         report.failures.push(Error::Unhealthy(message));
@@ -234,6 +302,7 @@ fn failure(error: &ReadError) -> Error {
         ReadError::NoCluster
         | ReadError::NoBackup
         | ReadError::NoGeneration(_)
+        | ReadError::Partial { .. }
         | ReadError::NoTopic(_) => Error::NotFound(message),
         _ if error.is_damage() => Error::Unhealthy(message),
         _ => Error::Failed(message),
@@ -242,6 +311,8 @@ fn failure(error: &ReadError) -> Error {
 
 #[cfg(test)]
 mod tests {
+    use barnabas_backup::{GenerationSummary, PartitionBackup, TopicBackup};
+
     use super::*;
     use crate::output::Format;
 
@@ -249,10 +320,10 @@ mod tests {
     fn damage_is_named_and_differs_from_outage() {
         let missing = ReadError::Store(StoreError::NotFound("a.log".to_owned()));
         let problems = vec![("orders-0".to_owned(), missing)];
-        let report = verdict(7, &Verification { objects: 2, bytes: 9, problems });
+        let report = verdict(7, 0, &Verification { objects: 2, bytes: 9, problems });
         assert!(report.render(Format::Table).contains("orders-0  object a.log does not exist"));
         assert_eq!(report.failures[0].exit_code(), 3);
-        assert!(verdict(7, &Verification::default()).failures.is_empty());
+        assert!(verdict(7, 0, &Verification::default()).failures.is_empty());
         assert_eq!(failure(&StoreError::Unavailable("503".to_owned()).into()).exit_code(), 1);
     }
 
@@ -265,6 +336,41 @@ mod tests {
         };
         let cases = [(false, true), (false, false), (true, false), (true, true)];
         assert_eq!(cases.map(exit_code), [Some(3), None, None, None]);
+    }
+
+    #[test]
+    fn lists_partial_backups_apart_and_fails_without_complete_one() {
+        let summary = |generation, stale_count| GenerationSummary {
+            generation,
+            stale_count,
+            stale_partitions: vec!["orders-2".to_owned(); stale_count],
+            ..GenerationSummary::default()
+        };
+        let listed = |generations| overview(&Catalog { generations, ..Catalog::default() });
+        let report = listed(vec![summary(7, 0), summary(8, 1)]);
+        assert_eq!(report.render(Format::Name), "7\n");
+        let shown: Value = serde_json::from_str(&report.render(Format::Json)).unwrap();
+        assert_eq!(shown["partialBackups"][0]["stalePartitions"], json!(["orders-2"]));
+        assert!(report.failures.is_empty() && report.warnings[0].contains("--generation 8"));
+        assert_eq!(listed(vec![summary(8, 1), summary(9, 0)]).warnings, [GUARANTEE]);
+        assert_eq!(listed(vec![summary(8, 1)]).failures[0].exit_code(), 3);
+    }
+
+    #[test]
+    fn shows_recovery_points_of_stale_partitions() {
+        let log = |stale_since_ms| PartitionBackup { stale_since_ms, ..PartitionBackup::default() };
+        let topic = TopicBackup {
+            name: "orders".to_owned(),
+            id: barnabas_wire::Uuid::ZERO,
+            configs: Default::default(),
+            replication_factor: 1,
+            partitions: [None, Some(0), Some(1000)].map(log).into(),
+        };
+        let report = partitions(&Generation { topics: vec![topic] });
+        let rows: Vec<Value> = serde_json::from_str(&report.render(Format::Json)).unwrap();
+        let stale: Value = rows.iter().map(|row| row["staleAsOf"].clone()).collect();
+        assert_eq!(stale, json!([null, "never backed up", "1970-01-01T00:00:01Z"]));
+        assert!(report.warnings[0].contains("orders-0"));
     }
 
     #[test]

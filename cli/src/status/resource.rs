@@ -1,4 +1,4 @@
-//! The Kubernetes part of `status`: conditions, certificate expiry and Warning Events.
+//! The Kubernetes part of `status`: conditions, backups, certificate expiry and Warning Events.
 
 use jiff::Timestamp;
 use kube::ResourceExt;
@@ -18,15 +18,15 @@ const WARNINGS_MAX: usize = 3;
 /// Adds the KafkaCluster's tables to `report`.
 pub(super) async fn add_to(report: Report, kubernetes: &KubernetesArguments) -> Report {
     let tables = query_or_warn("the KafkaCluster status", Box::pin(collect(kubernetes)));
-    report.with_tables_or_warning(["cluster", "certificates", "warnings"], tables.await)
+    report.with_tables_or_warning(["cluster", "backups", "certificates", "warnings"], tables.await)
 }
 
-async fn collect(kubernetes: &KubernetesArguments) -> Result<[Table; 3]> {
+async fn collect(kubernetes: &KubernetesArguments) -> Result<[Table; 4]> {
     let namespace = kubernetes.namespace().await?;
     let cluster = kubernetes.cluster_in(&namespace).await?;
     let events = namespace.events(KAFKA_CLUSTER, &cluster.name_any()).await;
     let certificates = certificates(&cluster.data["status"], Timestamp::now());
-    Ok([readiness(&cluster), certificates, warnings(events)])
+    Ok([readiness(&cluster), backups(&cluster.data["status"]), certificates, warnings(events)])
 }
 
 /// Shows readiness and the most important condition: `Stalled`, then `Reconciling`, then `Ready`.
@@ -34,6 +34,22 @@ fn readiness(cluster: &DynamicObject) -> Table {
     let [status, reason, message] = summary::readiness(cluster);
     let mut table = Table::new(&["cluster", "ready", "reason", "message"]);
     table.push([json!(cluster.name_any()), status, reason, message]);
+    table
+}
+
+/// Shows the last complete backup, a newer partial one, and the last read-back.
+fn backups(status: &Value) -> Table {
+    let mut table = Table::new(&["backup", "generation", "time", "stale", "stalePartitions"]);
+    for (name, field) in
+        [("complete", "lastBackup"), ("partial", "lastPartialBackup"), ("verified", "lastVerified")]
+    {
+        if let Some(backup) = status["tieredStorage"].get(field) {
+            let [generation, time, count, names] =
+                ["generation", "time", "staleCount", "stalePartitions"]
+                    .map(|it| backup[it].clone());
+            table.push([json!(name), generation, time, count, names]);
+        }
+    }
     table
 }
 
@@ -118,5 +134,17 @@ mod tests {
         let newest = "2026-01-01T00:00:04Z\n2026-01-01T00:00:03Z\n2026-01-01T00:00:02Z\n";
         assert_eq!(shown.render(Format::Name), newest);
         assert!(warnings(vec![event(("Normal", 1))]).is_empty());
+    }
+
+    #[test]
+    fn shows_reported_backups() {
+        let status = json!({"tieredStorage": {
+            "lastBackup": {"generation": 7},
+            "lastPartialBackup": {"generation": 8, "stalePartitions": ["orders-2"]},
+        }});
+        let report = Report::from_table("backups", backups(&status));
+        assert_eq!(report.render(Format::Name), "complete\npartial\n");
+        assert!(report.render(Format::Table).contains("orders-2"));
+        assert!(backups(&json!({})).is_empty());
     }
 }

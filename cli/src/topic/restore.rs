@@ -27,7 +27,7 @@ pub(crate) struct Restore {
     /// Name of the new topic (default: TOPIC).
     #[arg(long, value_name = "NAME")]
     to: Option<String>,
-    /// Backup generation (default: the latest one that has the topic).
+    /// Backup generation (default: the latest one that has the topic without stale partitions).
     #[arg(long)]
     generation: Option<u64>,
     /// Replication factor (default: that of the backup).
@@ -43,13 +43,18 @@ pub(crate) struct Restore {
 
 pub(super) async fn run(cluster: &Cluster, restore: &Restore) -> Result<Report> {
     let name = restore.to.as_ref().unwrap_or(&restore.topic);
+    let mut warnings = Vec::new();
     for topic in cluster.admin(request(restore, name)).await?.topics {
+        // The message of a successful restore names stale partitions.
+        warnings.extend(topic.error_message.as_deref().filter(|it| !it.is_empty()).map(printable));
         Rejection::check(&topic.name, topic.error_code, topic.error_message).map_err(explain)?;
     }
     let is_done = restore.dry_run || timeout(LOAD_TIMEOUT, loaded(cluster, name)).await.is_ok();
     let mut changes = Changes::new(if is_done { "restored" } else { "loading" }, restore.dry_run);
     changes.record(name, Ok(()));
-    Ok(changes.report())
+    let mut report = changes.report();
+    report.warnings.extend(warnings);
+    Ok(report)
 }
 
 fn request(restore: &Restore, name: &str) -> CreateTopicsRequest {
