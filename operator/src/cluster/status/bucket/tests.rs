@@ -1,4 +1,4 @@
-use barnabas_backup::{PartitionBackup, TopicBackup, partial_warning};
+use barnabas_backup::{Catalog, GenerationSummary, PartitionBackup, TopicBackup, partial_warning};
 use serde_json::{Value, from_value, json};
 
 use super::*;
@@ -92,6 +92,16 @@ fn keeps_latest_verification() {
     for nodes in [vec![node(5500), node(1000)], vec![node(1000)], vec![]] {
         assert_eq!(reconcile(&mut raw, 9, &nodes).0["tieredStorage"]["lastVerified"], expected);
     }
+}
+
+#[test]
+fn warns_that_restore_skipped_partial_backup() {
+    let partial = GenerationSummary { generation: 1, stale_count: 1, ..Default::default() };
+    let generations = vec![GenerationSummary::default(), partial];
+    let warning = Catalog { generations, ..Catalog::default() }.newer_partial_warning(0);
+    let nodes = [json!({"restore": {"warning": warning}})];
+    let (status, _) = reconcile(&mut edited(with_restore), 0, &nodes);
+    assert_eq!(status["conditions"][0]["reason"], "PartialBackupSkipped");
 }
 
 #[test]

@@ -19,8 +19,6 @@ const INTERVAL_SECONDS: i32 = 300;
 /// A backup is overdue after this many intervals and [`SLACK_SECONDS`].
 const INTERVALS_MAX: i64 = 3;
 const SLACK_SECONDS: i64 = 60;
-/// Occurs in a restore's warning only if the restored backup is partial.
-const PARTIAL_MARKER: &str = "stale partitions";
 
 /// Returns the warnings, most urgent first.
 pub(super) fn all(
@@ -35,7 +33,6 @@ pub(super) fn all(
     // The first backup of a restored cluster waits until it is independent.
     let can_back_up = phase.is_none_or(|phase| phase >= RestorePhase::Independent);
     let omissions = phase.and_then(|_| first(nodes, |node| node.restore.as_ref()?.warning.clone()));
-    let is_partial = omissions.as_ref().is_some_and(|it| it.contains(PARTIAL_MARKER));
     let expiring = first(nodes, |node| node.restore.as_ref()?.retention_warning.clone());
     let causes = [
         ("PrefixInUse", bucket_in_state(nodes, BucketState::ClaimedByOtherCluster)),
@@ -47,7 +44,7 @@ pub(super) fn all(
         ("SweepFailed", first(nodes, |node| node.backup.as_ref()?.sweep_error.clone())),
         ("BackupUnverified", first(nodes, |node| node.backup.as_ref()?.verify_error.clone())),
         ("BackupPartial", settings.backup().and_then(|_| partial_backup(status))),
-        (if is_partial { "PartialRestore" } else { "TopicsNotRestored" }, omissions),
+        (omission_reason(omissions.as_deref().unwrap_or_default()), omissions),
         ("RestoredRecordsExpire", phase.and(expiring)),
         ("UnknownTopics", first(nodes, unknown_topics)),
     ];
@@ -80,6 +77,17 @@ fn stalled_uploads(nodes: &[NodeReport]) -> Option<String> {
     names.extend((count > stalled.len()).then(|| format!("and {} more", count - stalled.len())));
     let names = names.join(", ");
     Some(format!("uploads of {names} make no progress, so their local data grows: {cause}"))
+}
+
+/// Nodes store one text for all that a restore lacks. Topic names have no spaces, so none matches.
+fn omission_reason(warning: &str) -> &'static str {
+    if warning.contains("stale partitions") {
+        "PartialRestore"
+    } else if warning.contains("newer but partial") {
+        "PartialBackupSkipped"
+    } else {
+        "TopicsNotRestored"
+    }
 }
 
 fn partial_backup(status: &KafkaClusterStatus) -> Option<String> {
