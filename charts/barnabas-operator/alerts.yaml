@@ -85,6 +85,20 @@ groups:
     annotations:
       summary: '{{ $labels.kafka_barnabas_dev_cluster }} has no backup of the last {{ $value | humanizeDuration }}'
       runbook_url: docs/alerts.md#kafkabackupoverdue
+  # The read-back pauses for up to 33 intervals after a large segment.
+  - alert: KafkaBackupUnverified
+    expr: |
+      min by (namespace, kafka_barnabas_dev_cluster) (barnabas_backup_verified_age_seconds and barnabas_backup_enabled == 1)
+      > (
+        3 * max by (namespace, kafka_barnabas_dev_cluster) (barnabas_backup_interval_seconds
+          and (barnabas_backup_damaged_objects > 0 or increase(barnabas_backup_verify_errors_total[15m]) > 0))
+        or 40 * max by (namespace, kafka_barnabas_dev_cluster) (barnabas_backup_interval_seconds)
+      )
+    for: 20m
+    labels: {severity: warning}
+    annotations:
+      summary: 'No backup of {{ $labels.kafka_barnabas_dev_cluster }} has passed its read-back for {{ $value | humanizeDuration }}'
+      runbook_url: docs/alerts.md#kafkabackupunverified
 - name: kafka-nodes
   rules:
   - alert: KafkaNoActiveController

@@ -1,15 +1,19 @@
-//! The alerts for a bucket that cannot be written.
+//! The alerts for a bucket that cannot be written or read back.
 
 use std::fs;
 use std::path::Path;
+use std::thread;
+use std::time::Duration;
 
-use barnabas_testkit::broker::Broker;
+use barnabas_testkit::broker::{Broker, CLUSTER_ID};
+use barnabas_testkit::cluster::until;
 use barnabas_testkit::error::Result;
 use barnabas_testkit::kafka::{self, Connection};
 use barnabas_testkit::prometheus::{Prometheus, ScrapeTarget};
 
 const TOPIC: &str = "archive";
 const ALERTS: [&str; 3] = ["KafkaBucketUnusable", "KafkaBackupOverdue", "KafkaUploadsStalled"];
+const UNVERIFIED: &str = "KafkaBackupUnverified";
 
 pub(super) fn run(binary: &Path) -> Result<()> {
     let (dir, store) = (tempfile::tempdir()?, tempfile::tempdir()?);
@@ -38,5 +42,16 @@ pub(super) fn run(binary: &Path) -> Result<()> {
     prometheus.until_present(&format!("ALERTS{{topic=\"{TOPIC}\",partition=\"0\"}}"))?;
     fs::remove_file(&bucket)?;
     fs::create_dir_all(&bucket)?;
-    ALERTS.iter().try_for_each(|alert| prometheus.until_resolved(alert))
+    ALERTS.iter().try_for_each(|alert| prometheus.until_resolved(alert))?;
+
+    let catalog = bucket.join(CLUSTER_ID).join("backups/catalog.json");
+    let intact = fs::read(&catalog)?;
+    until("the read-back fails", Duration::from_secs(120), || {
+        // A concurrent write of the broker can undo the damage.
+        fs::write(&catalog, "damaged")?;
+        thread::sleep(Duration::from_secs(1));
+        Ok(prometheus.raised(&[UNVERIFIED])?.is_empty().then(|| "no alert".to_owned()))
+    })?;
+    fs::write(&catalog, intact)?;
+    prometheus.until_resolved(UNVERIFIED)
 }

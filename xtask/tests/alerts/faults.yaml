@@ -46,6 +46,7 @@ tests:
   - {series: 'barnabas_backup_enabled{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a"}', values: '1x400'}
   - {series: 'barnabas_backup_interval_seconds{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a"}', values: '300x400'}
   - {series: 'barnabas_backup_age_seconds{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a"}', values: '0+60x400'}
+  - {series: 'barnabas_backup_verified_age_seconds{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a"}', values: '0+60x400'}
   - {series: 'barnabas_connect_workers{namespace="shop", name="cdc", state="ready"}', values: '1x400'}
   - {series: 'barnabas_connect_workers{namespace="shop", name="cdc", state="updated"}', values: '2x400'}
   - {series: 'barnabas_connect_workers{namespace="shop", name="cdc", state="expected"}', values: '2x400'}
@@ -57,6 +58,7 @@ tests:
     eval_time: 398m
     exp_samples:
     - {labels: '{alertname="KafkaBackupOverdue"}', value: 1}
+    - {labels: '{alertname="KafkaBackupUnverified"}', value: 1}
     - {labels: '{alertname="KafkaBucketUnusable"}', value: 1}
     - {labels: '{alertname="KafkaCertificateExpires"}', value: 2}
     - {labels: '{alertname="KafkaClientsThrottled"}', value: 1}
@@ -177,3 +179,23 @@ tests:
     eval_time: 178m
     exp_samples:
     - {labels: '{alertname="KafkaConnectorLagGrows", name="growing"}', value: 1}
+# Only damage raises the alert early: not a large segment, a single error or disabled backups.
+- interval: 1m
+  input_series:
+  - {series: 'barnabas_operator_leader', values: '1x170'}
+  - {series: 'barnabas_backup_enabled{namespace="kafka", kafka_barnabas_dev_cluster="damaged", pod="a"}', values: '1x170'}
+  - {series: 'barnabas_backup_interval_seconds{namespace="kafka", kafka_barnabas_dev_cluster="damaged", pod="a"}', values: '300x170'}
+  - {series: 'barnabas_backup_verified_age_seconds{namespace="kafka", kafka_barnabas_dev_cluster="damaged", pod="a"}', values: '0+60x170'}
+  - {series: 'barnabas_backup_damaged_objects{namespace="kafka", kafka_barnabas_dev_cluster="damaged", pod="a"}', values: '1x170'}
+  - {series: 'barnabas_backup_enabled{namespace="kafka", kafka_barnabas_dev_cluster="large", pod="a"}', values: '1x170'}
+  - {series: 'barnabas_backup_interval_seconds{namespace="kafka", kafka_barnabas_dev_cluster="large", pod="a"}', values: '300x170'}
+  - {series: 'barnabas_backup_verified_age_seconds{namespace="kafka", kafka_barnabas_dev_cluster="large", pod="a"}', values: '0+60x170'}
+  - {series: 'barnabas_backup_verify_errors_total{namespace="kafka", kafka_barnabas_dev_cluster="large", pod="a"}', values: '0x60 1x109'}
+  - {series: 'barnabas_backup_enabled{namespace="kafka", kafka_barnabas_dev_cluster="disabled", pod="a"}', values: '0x170'}
+  - {series: 'barnabas_backup_interval_seconds{namespace="kafka", kafka_barnabas_dev_cluster="disabled", pod="a"}', values: '300x170'}
+  - {series: 'barnabas_backup_verified_age_seconds{namespace="kafka", kafka_barnabas_dev_cluster="disabled", pod="a"}', values: '0+60x170'}
+  - {series: 'barnabas_backup_damaged_objects{namespace="kafka", kafka_barnabas_dev_cluster="disabled", pod="a"}', values: '1x170'}
+  promql_expr_test:
+  - expr: count by (kafka_barnabas_dev_cluster) (max_over_time(ALERTS{alertstate="firing"}[170m]))
+    eval_time: 170m
+    exp_samples: [{labels: '{kafka_barnabas_dev_cluster="damaged"}', value: 1}]

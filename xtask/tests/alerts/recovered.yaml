@@ -48,6 +48,8 @@ tests:
   - {series: 'barnabas_backup_enabled{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a"}', values: '1x260'}
   - {series: 'barnabas_backup_interval_seconds{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a"}', values: '300x260'}
   - {series: 'barnabas_backup_age_seconds{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a"}', values: '0+60x60 310x199'}
+  - {series: 'barnabas_backup_verified_age_seconds{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a"}', values: '0+60x60 310x199'}
+  - {series: 'barnabas_backup_verify_errors_total{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a"}', values: '0+1x60 60x199'}
   - {series: 'barnabas_connect_workers{namespace="shop", name="cdc", state="ready"}', values: '1x60 2x199'}
   - {series: 'barnabas_connect_workers{namespace="shop", name="cdc", state="updated"}', values: '2x260'}
   - {series: 'barnabas_connect_workers{namespace="shop", name="cdc", state="expected"}', values: '2x260'}
@@ -56,7 +58,7 @@ tests:
   - {series: 'barnabas_connector_tasks{kind="KafkaMirror", namespace="shop", name="old", state="running"}', values: '4x260'}
   promql_expr_test:
   # All but the one that says that no operator acts.
-  - {expr: 'count(count by (alertname) (ALERTS{alertstate="firing"}))', eval_time: 60m, exp_samples: [{labels: '{}', value: 29}]}
+  - {expr: 'count(count by (alertname) (ALERTS{alertstate="firing"}))', eval_time: 60m, exp_samples: [{labels: '{}', value: 30}]}
   - {expr: ALERTS, eval_time: 200m, exp_samples: []}
 # An operator acts again.
 - interval: 1m

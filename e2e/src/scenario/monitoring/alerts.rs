@@ -38,6 +38,7 @@ const ALERTS: &[(&str, Cause)] = &[
     ("KafkaBucketUnusable", Standalone),
     ("KafkaUploadsStalled", Standalone),
     ("KafkaBackupOverdue", Standalone),
+    ("KafkaBackupUnverified", Standalone),
     ("KafkaNoActiveController", Quorum),
     ("KafkaNodeDown", Broker),
     ("KafkaNodeRestarts", Standalone),
