@@ -128,6 +128,10 @@ impl Cluster for View {
         self.image.topics.by_id(id).map(|topic| group_topic(topic))
     }
 
+    fn allows_rollback(&self) -> bool {
+        self.image.format_version() < FormatVersion::V0_4
+    }
+
     fn topics_version(&self) -> i64 {
         self.topics_version
     }
@@ -201,6 +205,15 @@ mod tests {
 
     fn start() -> (CurrentCluster, Arc<Image>) {
         (CurrentCluster::new(1, ConfigBounds::new(&LiveConfig::default())), Arc::default())
+    }
+
+    #[test]
+    fn format_version_ends_rollback() {
+        let (current, mut image) = start();
+        for (version, expected) in [(FormatVersion::V0_3, true), (FormatVersion::V0_4, false)] {
+            let cluster = publish(&current, &mut image, vec![version.record()]);
+            assert_eq!(cluster.allows_rollback(), expected);
+        }
     }
 
     #[test]
