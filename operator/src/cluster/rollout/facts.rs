@@ -44,6 +44,7 @@ pub(super) struct Facts {
     /// Whether the nodes need an image with TLS support.
     pub needs_tls: bool,
     pub metadata_version: Option<i16>,
+    pub format_version: Option<i16>,
     /// The node that an unrestricted rolling update would restart now.
     pub next_restart: Option<i32>,
     /// The reason and message if Kafka rejected the dynamic configs, or Kubernetes a pod template.
@@ -144,6 +145,7 @@ pub(super) fn gather(request: &Request, target: &DesiredState, state: &ClusterSt
         is_urgent: revocation::is_due(cluster, observed),
         needs_tls: cluster.has_tls() || cluster.stage > TlsStage::AcceptsTls,
         metadata_version: live.and_then(|live| live.metadata_levels.as_ref()).map(|it| it.current),
+        format_version: live.and_then(|live| live.format_levels.as_ref()).map(|it| it.current),
         next_restart,
         rejection: dynamic_config::rejection(cluster, state)
             .map(|it| (dynamic_config::REJECTED, it))

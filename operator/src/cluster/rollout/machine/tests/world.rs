@@ -78,6 +78,7 @@ impl World {
             is_urgent: false,
             needs_tls: false,
             metadata_version: Some(1),
+            format_version: Some(1),
             next_restart: None,
             rejection: None,
             deployed: None,
