@@ -292,7 +292,9 @@ fn check(attempt: &mut Attempt, facts: &Facts) -> Result<(), Failure> {
         return Err(Failure::new(reason, message.clone()));
     }
     // A sole node with an older image starts, but does not report the level.
-    if attempt.format_version.zip(facts.format_version).is_some_and(|(before, now)| now < before) {
+    let formats = attempt.format_version.zip(facts.format_version);
+    let has_updated = attempt.nodes.values().any(|it| it.stage >= Stage::Updated);
+    if has_updated && formats.is_some_and(|(before, now)| now < before) {
         let message = "the image does not support the cluster's barnabas.format.version";
         return Err(Failure::new("FormatVersionUnsupported", message.to_owned()));
     }
