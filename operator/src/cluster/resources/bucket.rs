@@ -110,7 +110,8 @@ pub(super) fn configs(
         set("barnabas.backup.interval.ms", ms(backup.interval_seconds, 1000));
     }
     if let Some(backup) = settings.retention() {
-        let text = |count: Option<i32>| count.map(|it| it.to_string());
+        // 0 is the default of the configs that 0.3.0 rejects.
+        let text = |count: Option<i32>| count.filter(|it| *it > 0).map(|it| it.to_string());
         set("barnabas.backup.generations", text(backup.generations));
         set("barnabas.backup.daily.generations", text(backup.daily_generations));
         set("barnabas.backup.weekly.generations", text(backup.weekly_generations));
@@ -152,6 +153,7 @@ mod tests {
         });
         for (backup, expected) in [
             (json!({}), "enable=true"),
+            (json!({"dailyGenerations": 0, "weeklyGenerations": 0}), "enable=true"),
             (disabled, "daily.generations=7 generations=288 weekly.generations=4"),
         ] {
             let cluster = cluster(|raw| {
