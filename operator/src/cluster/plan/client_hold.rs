@@ -45,13 +45,17 @@ pub(crate) fn is_unsupported(rejection: &ApiError, spec: &Spec, observed: &Obser
         && images.iter().all(|it| is_same_image(it, images[0]))
 }
 
-/// A cluster is not ready during a hold.
+/// A cluster is not ready during a hold. Other causes keep their reason, but do not hide the token.
 pub(crate) fn explain(health: Health, spec: &Spec, state: &ClusterState) -> Health {
-    let Some(token) = pending(spec, state).filter(|_| health.ready.0) else { return health };
+    let is_running = health.ready.0 || state.live.is_some();
+    let Some(token) = pending(spec, state).filter(|_| is_running) else { return health };
     let message = format!(
         "clients are rejected until removed users and ACLs are revoked: if this lasts, check the \
          KafkaUsers and the operator's log, or set the annotation {ADMIT_CLIENTS}={token}"
     );
+    if !health.ready.0 {
+        return Health { message: format!("{}; {message}", health.message), ..health };
+    }
     Health { ready: (false, REVOKING), ..health }.or_failure(Health::reconciling(REVOKING, message))
 }
 
@@ -87,8 +91,20 @@ mod tests {
     use barnabas_wire::ErrorCode;
 
     use super::super::pod_change::before_roll;
+    use super::super::roll::tests::healthy;
     use super::*;
-    use crate::cluster::fixtures::three_node_cluster;
+    use crate::cluster::fixtures::{running, three_node_cluster};
+
+    #[test]
+    fn names_token_while_unready_for_another_cause() {
+        let mut cluster = three_node_cluster();
+        cluster.client_hold = Some(ClientHold { token: "7".to_owned(), is_released: false });
+        let (observed, live) = (running(&cluster), Some(healthy()));
+        let state = ClusterState { observed, live, ..ClusterState::default() };
+        let health = explain(Health::reconciling("Starting", "waiting"), &cluster, &state);
+        assert_eq!(health.reconciling, Some("Starting"));
+        assert!(health.message.ends_with("admit-clients=7"), "{}", health.message);
+    }
 
     #[test]
     fn skips_release_only_if_no_node_knows_holds() {
