@@ -75,6 +75,11 @@ pub(crate) trait Reconciler: Send + 'static {
     /// Drops the cached state of a changed resource that is about to be reconciled by a resync.
     fn invalidate(&mut self, _resource: &Self::Resource) {}
 
+    /// Whether clients wait for a resync, so that [`ResyncPolicy::pause_factor`] must not apply.
+    fn is_resync_urgent(&self) -> bool {
+        false
+    }
+
     /// Removes the next batch from `dirty`. Returns all resources if `full` is set.
     fn next_batch(&mut self, dirty: &mut BTreeSet<Name>, full: bool) -> Vec<Arc<Self::Resource>> {
         let (key, context) = self.scope();
@@ -113,13 +118,17 @@ pub(crate) async fn run<R: Reconciler>(
     let mut outage = Outage::default();
     let mut backoff = REQUEUE_BACKOFF.build();
     while !changed.is_closed() {
+        let poll_at = resync_at.min(Instant::now() + RESYNC_INTERVAL);
+        if reconciler.is_resync_urgent() {
+            resync_at = poll_at;
+        }
         if dirty.is_empty() {
             tokio::select! {
                 name = changed.recv() => match name {
                     Some(name) => { dirty.insert(name); }
                     None => return,
                 },
-                () = sleep_until(resync_at) => {}
+                () = sleep_until(poll_at) => if poll_at < resync_at { continue; },
             }
             backoff = REQUEUE_BACKOFF.build();
         }

@@ -75,6 +75,10 @@ impl Reconciler for UserReconciler {
         self.secrets.invalidate(&resource.uid().unwrap_or_default());
     }
 
+    fn is_resync_urgent(&self) -> bool {
+        self.context.connections.pending_hold(&self.key).is_some() || self.held_cluster().is_some()
+    }
+
     async fn reconcile(
         &mut self,
         resources: &[Arc<KafkaUser>],

@@ -1,3 +1,4 @@
+mod pacing;
 mod property;
 mod restore;
 mod revocation;

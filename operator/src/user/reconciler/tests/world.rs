@@ -38,7 +38,7 @@ pub(super) struct World {
     pub tenants: BTreeMap<&'static str, Value>,
     /// A namespace whose KafkaUsers the watch does not list.
     pub unwatched: Option<&'static str>,
-    worker: UserReconciler,
+    pub worker: UserReconciler,
     writers: (Writer<KafkaCluster>, Writer<KafkaTenant>, Writer<KafkaUser>),
     created: u32,
 }
