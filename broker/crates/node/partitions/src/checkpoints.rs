@@ -14,6 +14,8 @@ const KINDS: [OffsetCheckpoint; 4] = [
     OffsetCheckpoint::Replication,
     OffsetCheckpoint::Cleaner,
 ];
+/// The size of a well-formed file without entries.
+const EMPTY_FILE_BYTES: u64 = 4;
 
 /// A cache of the checkpoint files. Reads them once at startup and writes them only on change.
 #[derive(Debug)]
@@ -22,6 +24,7 @@ pub(super) struct Checkpoints {
     dir: PathBuf,
     state: DiskMutex<CheckpointState>,
     were_absent: bool,
+    were_lost: bool,
 }
 
 #[derive(Debug)]
@@ -82,8 +85,21 @@ impl Checkpoints {
             revision: 0,
         };
         let file = dir.join(OffsetCheckpoint::RecoveryPoint.file_name());
-        let were_absent = disk.metadata(&file)?.is_none();
-        Ok(Self { disk, dir: dir.to_path_buf(), state: DiskMutex::new(state), were_absent })
+        let size = disk.metadata(&file)?.map(|found| found.size);
+        let were_absent = size.is_none();
+        let were_lost = state.recovery_points.offsets.is_empty() && size != Some(EMPTY_FILE_BYTES);
+        Ok(Self {
+            disk,
+            dir: dir.to_path_buf(),
+            state: DiskMutex::new(state),
+            were_absent,
+            were_lost,
+        })
+    }
+
+    /// Whether the recovery point file was missing or malformed at the start.
+    pub(super) fn were_lost(&self) -> bool {
+        self.were_lost
     }
 
     /// Whether the directory had no recovery point file at the start: it was new, or wiped.

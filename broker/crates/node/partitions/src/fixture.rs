@@ -35,7 +35,7 @@ pub(crate) async fn apply(partitions: &Arc<Partitions>, directory: Uuid, isr: &[
     apply_with(partitions, directory, isr, &[]).await;
 }
 
-/// Like [`apply`], with the topic configs in `enabled` set to `true`.
+/// Like [`apply`], with the topic configs in `enabled`: `name=value`, or `name` for `true`.
 pub(crate) async fn apply_with(
     partitions: &Arc<Partitions>,
     directory: Uuid,
@@ -59,8 +59,9 @@ pub(crate) async fn apply_with(
     for record in [MetadataRecord::from(version), topic.into(), partition.into()] {
         delta.replay(&record).unwrap();
     }
-    for &name in enabled {
-        let (name, value) = (name.into(), Some("true".into()));
+    for &entry in enabled {
+        let (name, value) = entry.split_once('=').unwrap_or((entry, "true"));
+        let (name, value) = (name.into(), Some(value.into()));
         let config = ConfigRecord { resource_type: 2, resource_name: "t".into(), name, value };
         delta.replay(&config.into()).unwrap();
     }

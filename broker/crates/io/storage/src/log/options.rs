@@ -23,6 +23,8 @@ pub struct OpenOptions {
     pub log_start_offset: i64,
     /// From the recovery-point checkpoint, else 0.
     pub recovery_point: i64,
+    /// That checkpoint is missing or malformed, so any segment may be synced and compacted.
+    pub is_checkpoint_lost: bool,
     /// The log directory was shut down cleanly: nothing needs to be checked.
     pub clean_shutdown: bool,
     /// The current time, milliseconds since the epoch.
@@ -40,6 +42,7 @@ impl OpenOptions {
             config: LogConfig::default(),
             log_start_offset: 0,
             recovery_point: 0,
+            is_checkpoint_lost: false,
             clean_shutdown: true,
             now_ms,
         }

@@ -43,8 +43,9 @@ pub(super) struct Recovery<'a> {
     remote: Option<&'a SliceIndex>,
     /// Segments whose index file is missing.
     pub(super) unindexed: BTreeSet<i64>,
-    /// Apache Kafka had the log open, and did not stop cleanly.
-    is_left_by_kafka: bool,
+    /// The recovery point does not bound the gaps of Apache Kafka's compaction: its checkpoint is
+    /// lost, or Kafka had the log open and did not stop cleanly.
+    may_have_gaps: bool,
     has_unsynced_gap: bool,
     /// Epochs from the checkpoint file; `None` if they must be rebuilt.
     pub(super) epochs: Option<EpochCache>,
@@ -94,7 +95,8 @@ impl<'a> Recovery<'a> {
             snapshots: found.snapshots,
             remote,
             unindexed: missing.map(|(base, _)| *base).collect(),
-            is_left_by_kafka: active.is_some_and(|it| it.is_preallocated(index_bytes_max)),
+            may_have_gaps: options.is_checkpoint_lost
+                || active.is_some_and(|it| it.is_preallocated(index_bytes_max)),
             has_unsynced_gap: false,
             epochs: None,
             epochs_dirty: false,
@@ -205,8 +207,8 @@ impl<'a> Recovery<'a> {
     }
 
     /// Whether a segment is not contiguous with its predecessor, because of a crash or an earlier
-    /// roll. Gaps in compacted logs are valid below the recovery point, or anywhere if Apache Kafka
-    /// was killed. So is a gap that no segment could span: the roll synced its predecessor.
+    /// roll. Gaps in compacted logs are valid below the recovery point, or anywhere if that is
+    /// unreliable. So is a gap that no segment could span: the roll synced its predecessor.
     fn is_detached(
         &self,
         segment: &Segment,
@@ -214,8 +216,7 @@ impl<'a> Recovery<'a> {
         recover_from: i64,
     ) -> Result<bool, DiskError> {
         let base = segment.base();
-        let compacted =
-            self.options.config.compact && (base <= recover_from || self.is_left_by_kafka);
+        let compacted = self.options.config.compact && (base <= recover_from || self.may_have_gaps);
         if base <= end || compacted {
             return Ok(base < end);
         }

@@ -409,10 +409,11 @@ fn open_logs(partitions: &Partitions, jobs: &[OpenJob]) -> Vec<Result<Log, OpenE
 
 /// Opens or creates a log.
 fn open_log(job: &OpenJob) -> Result<Log, OpenError> {
-    job.dir.remove_shutdown_marker()?;
+    // Check before any I/O: the retry after a disk error would take the partition for a new one.
     if job.is_missing {
         check_loss_allowed(job, Loss::Directory)?;
     }
+    job.dir.remove_shutdown_marker()?;
     let dir = job.dir.path_of(&job.partition);
     let found = prepare_dir(job, &dir)?;
     let checkpoints = &job.dir.checkpoints;
@@ -428,10 +429,13 @@ fn open_log(job: &OpenJob) -> Result<Log, OpenError> {
         config: (*job.settings.log).clone(),
         log_start_offset: checkpointed.log_start,
         recovery_point: checkpointed.durable(),
+        is_checkpoint_lost: checkpoints.were_lost(),
         clean_shutdown: was_closed && job.dir.clean_shutdown().is_some(),
         now_ms: job.now_ms,
     };
-    let is_recovered = !options.clean_shutdown;
+    // Without a checkpoint, the next recovery would mistake compaction gaps for lost records.
+    let needs_checkpoint =
+        !options.clean_shutdown || (options.config.compact && options.recovery_point == 0);
     let is_strict = options.clean_shutdown || job.is_reported;
     if was_closed
         && let Some(scanned) = &found
@@ -458,7 +462,7 @@ fn open_log(job: &OpenJob) -> Result<Log, OpenError> {
         check_loss_allowed(job, Loss::End { end, synced })?;
         checkpoints.lower(OffsetCheckpoint::RecoveryPoint, &job.partition, end)?;
     }
-    if is_recovered && log.recovery_point() > checkpointed.durable() {
+    if needs_checkpoint && log.recovery_point() > checkpointed.durable() {
         checkpoints.set_recovery_point(&job.partition, log.recovery_point())?;
     }
     checkpoints.lower(OffsetCheckpoint::Cleaner, &job.partition, log.end_offset())?;

@@ -2,13 +2,15 @@ use std::path::Path;
 
 use barnabas_metadata::image::{REMOVED_DIR, toggle_unavailable};
 use barnabas_storage::directory::{OffsetCheckpoint, TopicPartition};
-use barnabas_storage::disk::{CrashKind, Fault, FaultKind};
+use barnabas_storage::disk::{CrashKind, Fault, FaultKind, OpenMode};
 use barnabas_storage::{Disk, SimDisk};
 use barnabas_wire::Uuid;
 use futures::FutureExt;
 
 use crate::Partitions;
 use crate::fixture::{DIR, DIR_ID, KEY, apply, apply_with, start};
+
+const SHUTDOWN_MARKER: &str = ".kafka_cleanshutdown";
 
 /// The disk after a clean shutdown, with an empty log.
 async fn stopped() -> SimDisk {
@@ -123,4 +125,44 @@ async fn does_not_repeat_recovery_of_incomplete_log() {
     disk.heal();
     apply(&partitions, Uuid::LOST_DIR, &[2]).await;
     assert!(partitions.get(&KEY).is_some());
+}
+
+#[tokio::test]
+async fn keeps_compaction_gap_without_checkpoints() {
+    let dir = Path::new(DIR);
+    let checkpoint = dir.join(OffsetCheckpoint::RecoveryPoint.file_name());
+    for (is_clean, is_malformed) in [(false, false), (false, true), (true, false)] {
+        let mut disk = stopped().await;
+        disk.open(&dir.join(format!("t-0/{:020}.log", 5)), OpenMode::Create).unwrap();
+        if is_malformed {
+            disk.open(&checkpoint, OpenMode::Write).unwrap().truncate(1).unwrap();
+        } else {
+            disk.remove_file(&checkpoint).unwrap();
+        }
+        if !is_clean {
+            disk.remove_file(&dir.join(SHUTDOWN_MARKER)).unwrap();
+        }
+        for _ in 0..2 {
+            let partitions = start(&disk, Vec::new());
+            apply_with(&partitions, DIR_ID, &[2, 1], &["cleanup.policy=compact"]).await;
+            partitions.set_started();
+            partitions.remove_strays().await;
+            let end = partitions.get(&KEY).unwrap().log.end_offset();
+            assert_eq!(end, 5, "clean: {is_clean}, malformed: {is_malformed}");
+            disk = disk.restart(CrashKind::Kill, 0);
+        }
+    }
+}
+
+#[tokio::test]
+async fn disk_error_does_not_hide_missing_log() {
+    let disk = stopped().await;
+    let synced = [(TopicPartition::new("t", 0), 5)].into_iter().collect();
+    OffsetCheckpoint::RecoveryPoint.store(&disk, Path::new(DIR), &synced).unwrap();
+    disk.remove_dir(&Path::new(DIR).join("t-0")).unwrap();
+    let partitions = start(&disk, Vec::new());
+    let (path, kind) = (SHUTDOWN_MARKER, FaultKind::Full);
+    disk.inject(Fault { operation: "remove", path, after: 0, times: u64::MAX, kind });
+    apply(&partitions, DIR_ID, &[2]).await;
+    assert_eq!(reported(&partitions), Some(Uuid::LOST_DIR));
 }
