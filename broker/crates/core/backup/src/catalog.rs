@@ -13,7 +13,8 @@ use crate::object::{ObjectRef, V2};
 use crate::part::{Phase, Positions};
 use crate::read_back::ReadBack;
 
-/// Above this number, the topics that were deleted first expire early.
+/// Above this number, the topics that were deleted first expire early. Unconfirmed and pinned ones
+/// do not count.
 const DELETED_TOPICS_MAX: usize = 10_000;
 /// The number of topics that a warning names.
 pub(crate) const NAMED_TOPICS_MAX: usize = 10;
@@ -147,6 +148,10 @@ pub struct DeletedTopic {
     /// its backup does not expire.
     #[serde(default)]
     pub is_unconfirmed: bool,
+    /// Whether only a marker proves the deletion: the entry of a lost topic also expires if it is
+    /// empty, or if the topic has returned. Unset in the entries of 0.3.0, which wrote no markers.
+    #[serde(default)]
+    pub needs_marker: bool,
 }
 
 impl DeletedTopic {
@@ -166,6 +171,7 @@ impl DeletedTopic {
             log_bytes: topic.log_bytes(),
             topics,
             is_unconfirmed: false,
+            needs_marker: true,
         }
     }
 }
@@ -296,13 +302,17 @@ impl Catalog {
         kept.extend(self.first_of_periods(7, retention.weekly));
         kept.extend(pinned.iter().copied());
         self.generations.retain(|it| kept.contains(&it.generation));
+        let is_held = |it: &DeletedTopic| it.is_unconfirmed || pinned.contains(&it.generation);
         let deleted = &mut self.deleted_topics;
         deleted.retain(|it| {
-            pinned.contains(&it.generation)
-                || it.is_unconfirmed
-                || now_ms.saturating_sub(it.deleted_ms) < retention.deleted_topic_ms
+            is_held(it) || now_ms.saturating_sub(it.deleted_ms) < retention.deleted_topic_ms
         });
-        deleted.drain(..deleted.len().saturating_sub(DELETED_TOPICS_MAX));
+        let mut remaining = deleted.iter().filter(|it| !is_held(it)).count();
+        deleted.retain(|it| {
+            let is_excess = remaining > DELETED_TOPICS_MAX && !is_held(it);
+            remaining -= usize::from(is_excess);
+            !is_excess
+        });
     }
 
     /// The first generation, complete if possible, of the last `count` periods that have any.

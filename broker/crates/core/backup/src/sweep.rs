@@ -192,7 +192,7 @@ impl Orphans {
         let earlier = std::mem::take(&mut self.marks);
         let is_hasty = is_seeded(Bug::SweepPendingUploads);
         let unknown = std::mem::replace(&mut self.unknown, scan.keep_unknown(catalog));
-        let deleted = catalog.deleted_topics.iter().filter(|it| !it.is_unconfirmed);
+        let deleted = catalog.deleted_topics.iter().filter(|it| !it.needs_marker);
         let mut sweep = Sweep {
             unmarked: deleted.map(|it| it.id).filter(|id| scan.unknown.contains(id)).collect(),
             unknown: unknown.intersection(&self.unknown).copied().collect(),

@@ -163,3 +163,16 @@ fn keeps_first_complete_generation_of_days_and_weeks() {
     }
     assert!(catalog.generations.iter().map(|it| it.generation).eq([110, 180, 201, 210, 214]));
 }
+
+#[test]
+fn many_deletions_displace_no_unconfirmed_or_pinned_topic() {
+    let entry =
+        |last| DeletedTopic::new(&topic(vec![]), &summary(last, 0), summary(9, 0).topics, 0);
+    let mut deleted = vec![DeletedTopic { is_unconfirmed: true, ..entry(1) }, entry(2), entry(3)];
+    deleted.resize(10_003, entry(4));
+    let mut catalog = Catalog::default();
+    catalog.complete(summary(5, 0), deleted);
+    catalog.expire(Retention { deleted_topic_ms: 1, ..Retention::default() }, &[2].into(), 0);
+    assert_eq!(catalog.deleted_topics.len(), 10_002);
+    assert!(catalog.deleted_topics.iter().map(|it| it.generation).take(3).eq([1, 2, 4]));
+}

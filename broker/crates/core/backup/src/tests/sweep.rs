@@ -153,13 +153,15 @@ fn deletes_only_marker_of_existing_topic() {
 }
 
 #[test]
-fn marks_only_deletions_that_catalog_confirms() {
+fn marks_only_deletions_from_before_markers() {
     let mut bucket = Fixture { topic_exists: false, ..Fixture::new() };
     let entry = DeletedTopic::new(&topic(vec![]), &summary(1, 0), summary(1, 0).topics, 0);
     bucket.catalog.deleted_topics.push(entry);
+    assert_eq!(bucket.sweep(0).unmarked, [], "the topic may have been lost with the metadata");
+    let stored = String::from_utf8(bucket.catalog.encode()).unwrap();
+    let old = stored.replace(",\"needsMarker\":true", "");
+    bucket.catalog = Catalog::decode(old.as_bytes()).unwrap();
     assert_eq!(bucket.sweep(0).unmarked, [PARTITION.topic_id]);
-    bucket.catalog.deleted_topics[0].is_unconfirmed = true;
-    assert_eq!(bucket.sweep(0).unmarked, []);
 }
 
 #[test]
