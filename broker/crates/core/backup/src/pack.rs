@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use barnabas_tiering::{Committer, PackSlot, RemoteSegment};
 use bytes::Bytes;
+use crc_fast::CrcAlgorithm;
 
 use crate::generation::{Generation, PartitionBackup};
 
@@ -48,6 +49,21 @@ impl Pack {
             key.get_or_insert_with(|| segment.log_key());
         }
         Some(Self { key: key?, content: content.into() })
+    }
+
+    /// Copies a segment out of its pack's `content`, unless it is cut off or corrupt.
+    pub fn extract(content: &[u8], segment: &RemoteSegment) -> Option<Bytes> {
+        let mut copy = Vec::<u8>::new();
+        for (range, crc) in
+            [(segment.log_range(), segment.log_crc), (segment.index_range(), segment.index_crc)]
+        {
+            let bytes = content.get(range.start as usize..range.end as usize)?;
+            if crc_fast::checksum(CrcAlgorithm::Crc32Iscsi, bytes) != u64::from(crc) {
+                return None;
+            }
+            copy.extend_from_slice(bytes);
+        }
+        Some(copy.into())
     }
 }
 

@@ -8,6 +8,7 @@ use barnabas_backup::{
     TopicBackup, TopicList, generation_prefix, snapshot,
 };
 use barnabas_metadata::Image;
+use barnabas_runtime::Unpoisoned;
 use barnabas_tiering::format;
 use barnabas_tiering::layout::{deleted_topic, deletions_prefix};
 use barnabas_wire::Uuid;
@@ -32,7 +33,10 @@ pub(crate) async fn complete(
     let secrets = last.and_then(|it| it.secrets.as_ref());
     let secrets = secrets::upload(backups, &prefix, image, secrets).await?;
     let mut content = assemble(backups, catalog, &previous.content, image).await?;
-    packs::rewrite(backups, running.generation, &mut content).await?;
+    for segment in packs::rewrite(backups, running.generation, &mut content).await? {
+        let mut findings = backups.read_back.lock().unpoisoned();
+        findings.get_or_insert_with(|| catalog.read_back.clone()).record(&segment, false);
+    }
     let existing = content.topics.iter().map(|topic| topic.id).collect();
     let mut summary = GenerationSummary {
         topic_defaults: snapshot::topic_defaults(image, static_configs),

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use barnabas_backup::{Generation, PACK_BYTES, Pack, PartEntry};
 use barnabas_runtime::machine;
+use barnabas_tiering::RemoteSegment;
 use bytes::Bytes;
 
 use crate::error::Result;
@@ -49,20 +50,21 @@ impl OpenPack {
     }
 }
 
-/// Moves the segments of [`Generation::evict_packs`]. They keep their checksums, and stay in a pack
-/// that is missing or too short, so damage remains visible until a leader repairs it.
+/// Moves the segments of [`Generation::evict_packs`], and returns the damaged ones. Those stay in
+/// their pack, because the read-back knows damage by key, and a user may put the object back.
 pub(crate) async fn rewrite(
     backups: &Backups,
     generation: u64,
     content: &mut Generation,
-) -> Result<()> {
-    let (mut members, mut bytes) = (Vec::new(), 0);
+) -> Result<Vec<RemoteSegment>> {
+    let (mut members, mut bytes, mut damaged) = (Vec::new(), 0, Vec::new());
     for (key, segments) in content.evict_packs() {
-        let Some(old) = backups.bucket.reader().find(&key).await? else { continue };
+        let old = backups.bucket.reader().find(&key).await?.map(|it| it.bytes).unwrap_or_default();
         for segment in segments {
-            let range = segment.log_range().start as usize..segment.index_range().end as usize;
-            // A slice would keep the whole old pack in memory.
-            let Some(copy) = old.bytes.get(range).map(Bytes::copy_from_slice) else { continue };
+            let Some(copy) = Pack::extract(&old, segment) else {
+                damaged.push(segment.clone());
+                continue;
+            };
             bytes += copy.len() as u64;
             members.push((segment, copy));
             if bytes >= PACK_BYTES {
@@ -72,7 +74,8 @@ pub(crate) async fn rewrite(
             }
         }
     }
-    store(backups, Pack::join(generation, machine::random(), members)).await
+    store(backups, Pack::join(generation, machine::random(), members)).await?;
+    Ok(damaged)
 }
 
 async fn store(backups: &Backups, pack: Option<Pack>) -> Result<()> {

@@ -154,3 +154,17 @@ fn samples_all_segments_in_turn_and_forgets_replaced_damage() {
     state.record(&segment(0..1), true);
     assert!(state.damaged.is_empty());
 }
+
+#[test]
+fn moves_only_intact_segments_out_of_pack() {
+    let crc = |bytes: &[u8]| ObjectRef::new(String::new(), bytes).crc as u32;
+    let (log_crc, index_crc) = (crc(b"log"), crc(b"index"));
+    let mut first = segment(0..1);
+    let mut second = RemoteSegment { log_crc, index_bytes: 5, index_crc, ..segment(1..4) };
+    let members = vec![(&mut first, Bytes::from("-")), (&mut second, Bytes::from("logindex"))];
+    let pack = Pack::join(1, 0, members).unwrap();
+    assert_eq!(Pack::extract(&pack.content, &second), Some(Bytes::from("logindex")));
+    for damaged in ["", "-log", "-LOGindex", "-logINDEX"] {
+        assert_eq!(Pack::extract(damaged.as_bytes(), &second), None, "{damaged}");
+    }
+}
