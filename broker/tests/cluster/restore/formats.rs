@@ -6,13 +6,16 @@ use std::path::Path;
 use barnabas_backup::{Catalog, catalog_key};
 use barnabas_backup_store::{BackupReader, Depth, verify_generation};
 use barnabas_objects::{Bucket, LocalStores, StoreSettings};
-use barnabas_records::BatchOptions;
+use barnabas_records::{BatchOptions, ProducerFields};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::UpdateFeaturesRequest;
 use barnabas_wire::api::create_topics::{CreatableReplicaAssignment, CreatableTopic};
 use barnabas_wire::api::update_features::FeatureUpdateKey;
+use barnabas_wire::api::write_txn_markers::{
+    WritableTxnMarker, WritableTxnMarkerTopic, WriteTxnMarkersRequest,
+};
 
-use super::fixture::{Fixture, NEW_CLUSTER, commit, create, files, shared_dir};
+use super::fixture::{Fixture, NEW_CLUSTER, commit, create, fetch, files, shared_dir};
 use crate::TIMEOUT;
 use crate::groups::committed;
 use crate::nodes::{CLUSTER, eventually};
@@ -87,8 +90,7 @@ fn deleted_records_leave_shared_pack() {
     eventually(TIMEOUT, || !is_stored());
     drop(cluster);
 
-    let store = StoreSettings::new(format!("file://{}", source.display()).parse().unwrap());
-    let reader = BackupReader::new(&Bucket::open(&LocalStores, &store).unwrap(), CLUSTER);
+    let reader = open_reader(&source);
     let latest = catalog(dir.path()).latest().cloned().unwrap();
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     let check = verify_generation(&reader, &latest, None, Depth::Checksums);
@@ -126,6 +128,51 @@ fn restores_generations_from_before_and_after_format_upgrade() {
         assert_eq!(create(&mut cluster.nodes.client(1), topic), ErrorCode::NONE);
         assert_eq!(cluster.content(name), expected);
     }
+}
+
+#[test]
+fn lost_pack_with_abort_marker_exposes_no_aborted_record() {
+    let dir = shared_dir();
+    let old = Fixture::start(dir.path(), CLUSTER, "");
+    create_on(&old, 1, 1);
+    let producer = ProducerFields { id: 9, epoch: 0, base_sequence: 0 };
+    old.produce("t", BatchOptions { producer, transactional: true, ..Default::default() });
+    old.await_backup();
+    let topics = vec![WritableTxnMarkerTopic { name: "t".into(), partition_indexes: vec![0] }];
+    let markers = vec![WritableTxnMarker { producer_id: 9, topics, ..Default::default() }];
+    old.leader("t").call(1, &WriteTxnMarkersRequest { markers });
+    // Each upload is too small to be merged with the previous one.
+    for value in [&[7_u8; 200][..], &[7_u8][..]] {
+        old.leader("t").call(11, &request("t", BatchOptions::default(), &[Some(value)]));
+        old.await_backup();
+    }
+    let (_, mut expected) = old.content("t");
+    drop(old);
+
+    let source = dir.path().join(CLUSTER);
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+    let (_, topic) = runtime.block_on(open_reader(&source).topic("t", None)).unwrap();
+    assert_eq!(Vec::from_iter(topic.segments().map(|it| it.end_offset)), [1, 3, 4]);
+    let lost = topic.partitions[0].segments[1].log_key();
+    fs::remove_file(source.join(&lost)).unwrap();
+    let settings = format!(
+        "barnabas.restore.url=file://{}\nbarnabas.restore.lost.objects={lost}\n",
+        source.display()
+    );
+    let new = Fixture::start(dir.path(), NEW_CLUSTER, &settings);
+    new.await_phase("Independent");
+    expected.drain(1..3);
+    assert_eq!(new.content("t"), (0, expected));
+    eventually(TIMEOUT, || {
+        let aborted = fetch(&mut new.leader("t"), "t", 0, 1).aborted_transactions;
+        aborted.unwrap_or_default().iter().any(|it| it.producer_id == 9)
+    });
+}
+
+fn open_reader(source: &Path) -> BackupReader {
+    let url = format!("file://{}", source.display()).parse().expect("URL should be valid");
+    let store = Bucket::open(&LocalStores, &StoreSettings::new(url)).expect("bucket should open");
+    BackupReader::new(&store, CLUSTER)
 }
 
 /// Backs up 100 partitions of `t` with one record each. That of `t-0` is [`ERASED`].

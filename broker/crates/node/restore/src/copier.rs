@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use barnabas_metadata::restore::RestorePhase;
 use barnabas_partitions::{PartitionKey, Replica};
-use barnabas_storage::{EpochEntry, LogSlice, SliceIndex};
+use barnabas_storage::{AbortedTxn, EpochEntry, LogSlice, SliceIndex};
 use barnabas_tiered_storage::{BucketError, ClusterBucket, leads, partition_id};
 use barnabas_tiering::{Manifest, PartitionId, RemoteSegment};
 use futures::{StreamExt, stream};
@@ -131,7 +131,8 @@ pub(crate) async fn copy_segment(
     }
 }
 
-/// An index for a `lost` segment that follows `manifest`, with the state of its predecessor.
+/// An index for a `lost` segment that follows `manifest`, with the state of its predecessor. The
+/// transactions that were open count as aborted, because the segment may have had their markers.
 async fn substitute_index(
     bucket: &ClusterBucket,
     lost: &RemoteSegment,
@@ -147,7 +148,17 @@ async fn substitute_index(
         }
     }
     let (base_offset, end_offset) = (lost.base_offset, lost.end_offset);
-    Ok(SliceIndex { base_offset, end_offset, epochs, producers, ..SliceIndex::default() })
+    let open = || producers.iter().filter_map(|it| Some((it.producer_id, it.txn_first_offset?)));
+    let last_stable_offset = open().map(|(_, first)| first).min().unwrap_or(base_offset);
+    let last_offset = end_offset - 1;
+    let abort = |(producer_id, first_offset)| AbortedTxn {
+        producer_id,
+        first_offset,
+        last_offset,
+        last_stable_offset,
+    };
+    let aborted = open().map(abort).collect();
+    Ok(SliceIndex { base_offset, end_offset, aborted, epochs, producers, ..SliceIndex::default() })
 }
 
 /// The newest segment comes first, because retention may remove the oldest meanwhile.
