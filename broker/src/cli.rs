@@ -41,6 +41,16 @@ pub(crate) enum Command {
     /// Records the topic's deletion, after which the brokers delete its objects. Has no effect on a
     /// topic that exists.
     PurgeTopic(PurgeTopicArguments),
+    /// Give up the backups whose topic list is missing or corrupt.
+    ///
+    /// Such backups cannot be restored, and stop all deletions from the bucket. Other backups stay.
+    PurgeUnreadableBackups {
+        #[command(flatten)]
+        bucket: CheckBucketArguments,
+        /// Only print the backups that would be removed.
+        #[arg(long)]
+        dry_run: bool,
+    },
     /// Print a random UUID for use as a cluster or directory ID.
     RandomUuid,
     /// Print the version.

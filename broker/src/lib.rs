@@ -16,7 +16,7 @@ mod options;
 mod peers;
 mod permissions;
 mod preset;
-mod purge_topic;
+mod purge;
 mod repeats;
 mod run;
 mod scram;
@@ -64,7 +64,12 @@ fn execute(cli: Cli) -> Result<(), StartError> {
         }
         Command::Format(arguments) => format::command(&arguments),
         Command::CheckBucket(arguments) => check_bucket::command(&arguments),
-        Command::PurgeTopic(arguments) => purge_topic::command(&arguments),
+        Command::PurgeTopic(arguments) => {
+            purge::command(&arguments.bucket, purge::Target::Topic(arguments.topic_id))
+        }
+        Command::PurgeUnreadableBackups { bucket, dry_run } => {
+            purge::command(&bucket, purge::Target::UnreadableBackups { dry_run })
+        }
         Command::Run(arguments) => run::command(arguments, &cli.log),
         Command::Dev(arguments) => run::dev(&arguments, &cli.log),
         Command::Container(arguments) => run::container(&arguments, &cli.log),

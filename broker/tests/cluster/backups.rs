@@ -139,6 +139,31 @@ fn disabled_backups_keep_deleted_topic_and_unknown_topic_needs_purge() {
     eventually(TIMEOUT, || !bucket.path(&key).exists());
 }
 
+#[test]
+fn purge_of_unreadable_backup_resumes_sweeper() {
+    let (bucket, mut nodes) = Fixture::start();
+    assert_eq!(nodes.client(0).create("t"), ErrorCode::NONE);
+    append(&nodes, 0);
+    bucket.await_backup(1);
+    (0..3).for_each(|id| nodes.kill(id));
+    let (damaged, started) = (bucket.latest(), bucket.catalog().last_started);
+    bucket.corrupt(&damaged.topics.key);
+    (0..3).for_each(|id| nodes.run_overriding(id, &["barnabas.backup.generations=1000"]));
+    eventually(TIMEOUT, || bucket.latest().generation > started);
+    let healthy = bucket.latest();
+
+    let url = format!("--override=barnabas.bucket.url=file://{}", bucket.path("").display());
+    for dry_run in [Some("--dry-run"), None] {
+        assert!(bucket.catalog().generations.contains(&damaged));
+        let mut purge = Command::new(env!("CARGO_BIN_EXE_barnabas-broker"));
+        purge.args(["purge-unreadable-backups", &url]).args(dry_run);
+        assert!(purge.output().unwrap().status.success());
+    }
+    eventually(TIMEOUT, || !bucket.path(&damaged.topics.key).exists());
+    assert!(bucket.catalog().generations.contains(&healthy));
+    assert!(bucket.damage(&bucket.await_backup(1), Depth::Checksums).is_empty());
+}
+
 /// Produces the record with the offset `at`.
 fn append(nodes: &TestCluster, at: i64) {
     eventually(TIMEOUT, || {

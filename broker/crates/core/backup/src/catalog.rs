@@ -315,6 +315,18 @@ impl Catalog {
         });
     }
 
+    /// Drops the generations and deleted topics that have one of the topic `lists`, and names them.
+    pub fn remove_lists(&mut self, lists: &[ObjectRef]) -> Vec<String> {
+        // The parts of a running generation are relative to the newest one.
+        if self.newest().is_some_and(|it| lists.contains(&it.topics)) {
+            self.stop();
+        }
+        let generations = self.generations.extract_if(.., |it| lists.contains(&it.topics));
+        let topics = self.deleted_topics.extract_if(.., |it| lists.contains(&it.topics));
+        let topics = topics.map(|it| format!("the backup of topic {} ({})", it.name, it.id));
+        generations.map(|it| format!("generation {}", it.generation)).chain(topics).collect()
+    }
+
     /// The first generation, complete if possible, of the last `count` periods that have any.
     /// Neither a pause in backups nor a jump of the clock can therefore expire them all.
     fn first_of_periods(&self, days: i64, count: usize) -> Vec<u64> {

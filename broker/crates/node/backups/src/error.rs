@@ -49,6 +49,11 @@ pub(crate) enum BackupError {
          still have; if the error stays, run `barnabas backup verify` and put the objects back"
     )]
     Damaged(String),
+    #[error(
+        "nothing is deleted while a backup's topic list is unreadable: put the object back, or run \
+         `barnabas-broker purge-unreadable-backups`: {0}"
+    )]
+    UnreadableList(ReadError),
     #[error("{0}: {1}")]
     Partition(String, Box<BackupError>),
 }

@@ -140,7 +140,10 @@ async fn list(backups: &Backups) -> Result<Scan> {
 }
 
 async fn add_list(backups: &Backups, scan: &mut Scan, top: &ObjectRef) -> Result<()> {
-    let list = backups.reader.topic_list(top).await?;
+    let list = match backups.reader.topic_list(top).await {
+        Err(error) if error.is_damage() => return Err(BackupError::UnreadableList(error)),
+        result => result?,
+    };
     scan.add_topics(&list.content);
     list.layers.into_iter().for_each(|(object, _)| scan.keep(object.key));
     Ok(())

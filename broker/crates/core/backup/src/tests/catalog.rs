@@ -176,3 +176,19 @@ fn many_deletions_displace_no_unconfirmed_or_pinned_topic() {
     assert_eq!(catalog.deleted_topics.len(), 10_002);
     assert!(catalog.deleted_topics.iter().map(|it| it.generation).take(3).eq([1, 2, 4]));
 }
+
+#[test]
+fn removal_stops_only_generation_that_builds_on_list() {
+    let list = |generation| summary(generation, 0).topics;
+    let mut catalog = Catalog::default();
+    let deleted = DeletedTopic::new(&topic(vec![]), &summary(1, 0), list(9), 0);
+    catalog.complete(summary(1, 0), vec![]);
+    catalog.complete(summary(2, 0), vec![deleted]);
+    catalog.complete(summary(3, 0), vec![]);
+    catalog.start(0);
+    assert_eq!(catalog.remove_lists(&[list(1), list(9)]).len(), 2);
+    assert!(catalog.running.is_some());
+    assert_eq!(catalog.remove_lists(&[list(3)]), ["generation 3"]);
+    assert!(catalog.running.is_none());
+    assert_eq!(catalog.topic_lists(), [&list(2)]);
+}
