@@ -158,3 +158,12 @@ fn stale_partition_keeps_its_entry_and_recovery_point_or_is_empty() {
         assert!(warning.contains(effect), "{warning}");
     }
 }
+
+#[test]
+fn partition_is_unavailable_without_leader_or_after_failed_reads() {
+    let (image, mut coverage) = (restoring_image(1), Coverage::default());
+    assert!(coverage.is_unavailable(PartitionId { partition: 1, ..PARTITION }, &image));
+    assert!(!coverage.is_unavailable(PARTITION, &image));
+    coverage.add(Part { unreadable: vec![PARTITION], ..Part::default() });
+    assert!(coverage.is_unavailable(PARTITION, &image));
+}
