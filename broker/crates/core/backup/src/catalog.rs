@@ -242,11 +242,8 @@ impl Catalog {
             let expiry = if is_kept(topic) { "" } else { ", expired" };
             format!("{} (last in generation {}{expiry})", topic.name, topic.generation)
         };
-        let step = if is_kept(deleted().next()?) {
-            "to get a topic back, restore its last generation into a cluster with empty volumes"
-        } else {
-            "to get them back, repeat the restore with barnabas.restore.deleted.topics"
-        };
+        deleted().next()?;
+        let step = "to get them back, repeat the restore with barnabas.restore.deleted.topics";
         let mut names: Vec<_> = deleted().take(NAMED_TOPICS_MAX).map(describe).collect();
         let others = deleted().count() - names.len();
         names.extend((others > 0).then(|| format!("and {others} more in `barnabas backup list`")));

@@ -78,7 +78,7 @@ fn warns_of_topics_deleted_before_restored_generation() {
         "{expired}"
     );
     let kept = catalog.deleted_topics_warning(3).unwrap();
-    assert!(kept.contains("empty volumes: orders (last in generation 2), orders"), "{kept}");
+    assert!(kept.contains("deleted.topics: orders (last in generation 2), orders"), "{kept}");
     assert!(kept.contains("and 2 more"), "{kept}");
 }
 
