@@ -78,7 +78,7 @@ fn warns_of_topics_deleted_before_restored_generation() {
         "{expired}"
     );
     let kept = catalog.deleted_topics_warning(3).unwrap();
-    assert!(kept.contains("empty volumes: orders (last in generation 2), orders"), "{kept}");
+    assert!(kept.contains("deleted.topics: orders (last in generation 2), orders"), "{kept}");
     assert!(kept.contains("and 2 more"), "{kept}");
 }
 
@@ -162,4 +162,33 @@ fn keeps_first_complete_generation_of_days_and_weeks() {
         catalog.expire(retention, &[].into(), 0);
     }
     assert!(catalog.generations.iter().map(|it| it.generation).eq([110, 180, 201, 210, 214]));
+}
+
+#[test]
+fn many_deletions_displace_no_unconfirmed_or_pinned_topic() {
+    let entry =
+        |last| DeletedTopic::new(&topic(vec![]), &summary(last, 0), summary(9, 0).topics, 0);
+    let mut deleted = vec![DeletedTopic { is_unconfirmed: true, ..entry(1) }, entry(2), entry(3)];
+    deleted.resize(10_003, entry(4));
+    let mut catalog = Catalog::default();
+    catalog.complete(summary(5, 0), deleted);
+    catalog.expire(Retention { deleted_topic_ms: 1, ..Retention::default() }, &[2].into(), 0);
+    assert_eq!(catalog.deleted_topics.len(), 10_002);
+    assert!(catalog.deleted_topics.iter().map(|it| it.generation).take(3).eq([1, 2, 4]));
+}
+
+#[test]
+fn removal_stops_only_generation_that_builds_on_list() {
+    let list = |generation| summary(generation, 0).topics;
+    let mut catalog = Catalog::default();
+    let deleted = DeletedTopic::new(&topic(vec![]), &summary(1, 0), list(9), 0);
+    catalog.complete(summary(1, 0), vec![]);
+    catalog.complete(summary(2, 0), vec![deleted]);
+    catalog.complete(summary(3, 0), vec![]);
+    catalog.start(0);
+    assert_eq!(catalog.remove_lists(&[list(1), list(9)]).len(), 2);
+    assert!(catalog.running.is_some());
+    assert_eq!(catalog.remove_lists(&[list(3)]), ["generation 3"]);
+    assert!(catalog.running.is_none());
+    assert_eq!(catalog.topic_lists(), [&list(2)]);
 }
