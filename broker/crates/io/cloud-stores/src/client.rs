@@ -24,8 +24,8 @@ pub(crate) const RELOAD_INTERVAL: Duration = Duration::from_secs(1);
 const MAX_RETRIES: usize = 3;
 /// A slow part is retried for this long, within the lifetime of its signature.
 const RETRY_WINDOW: Duration = Duration::from_secs(300);
-/// GCS throttles more frequent writes to one object, such as a manifest or the probe.
-pub(crate) const GCS_WRITE_INTERVAL: Duration = Duration::from_secs(1);
+/// GCS and Cloudflare R2 throttle more frequent writes to one object, such as a manifest or the probe.
+pub(crate) const WRITE_INTERVAL: Duration = Duration::from_secs(1);
 
 pub(crate) trait Backend: ObjectStore + MultipartStore + PaginatedListStore {}
 
@@ -130,11 +130,12 @@ fn http_options(settings: &StoreSettings) -> Result<ClientOptions, StoreError> {
     Ok(options.with_allow_http(url.scheme() == "http"))
 }
 
-fn retry(settings: &StoreSettings) -> RetryConfig {
+pub(crate) fn retry(settings: &StoreSettings) -> RetryConfig {
     let retry_timeout = settings.request_timeout.max(RETRY_WINDOW);
     let mut backoff = BackoffConfig::default();
-    if settings.url.provider == Provider::Gcs {
-        backoff.init_backoff = GCS_WRITE_INTERVAL;
+    let is_r2 = settings.endpoint.as_ref().is_some_and(|it| it.contains(".r2.cloudflarestorage."));
+    if settings.url.provider == Provider::Gcs || is_r2 {
+        backoff.init_backoff = WRITE_INTERVAL;
     }
     RetryConfig { backoff, max_retries: MAX_RETRIES, retry_timeout }
 }

@@ -2,7 +2,7 @@
 
 use std::fmt;
 use std::ops::Range;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use barnabas_objects::{
     Condition, Object, ObjectInfo, ObjectStore, PAGE_OBJECTS, Page, Provider, Reply, StoreError,
@@ -21,13 +21,20 @@ pub(crate) struct CloudStore {
     client: Arc<Client>,
     /// Empty, or ends with a slash.
     prefix: String,
+    /// Whether `If-Match` needs ETags without quotes, as in some Ceph releases. Only the probe
+    /// decides this, because it then checks that the store rejects a stale ETag of that form.
+    strips_quotes: OnceLock<bool>,
 }
 
 impl CloudStore {
     pub(crate) fn new(settings: &StoreSettings) -> Result<Self, StoreError> {
         let prefix = &settings.url.prefix;
         let prefix = if prefix.is_empty() { String::new() } else { format!("{prefix}/") };
-        Ok(Self { client: Arc::new(Client::new(settings)?), prefix })
+        Ok(Self {
+            client: Arc::new(Client::new(settings)?),
+            prefix,
+            strips_quotes: OnceLock::new(),
+        })
     }
 
     fn path(&self, key: &str) -> Path {
@@ -47,6 +54,27 @@ impl CloudStore {
         self.client.start(move |backend| async move {
             send(backend, path).await.map_err(|error| convert(&key, &error))
         })
+    }
+
+    fn write(
+        &self,
+        key: &str,
+        bytes: Bytes,
+        condition: Condition,
+        strips_quotes: bool,
+    ) -> Reply<'_, Version> {
+        let mode = match condition {
+            Condition::None => PutMode::Overwrite,
+            Condition::Absent => PutMode::Create,
+            Condition::Matches(Version(it)) => {
+                let it = if strips_quotes { it.trim_matches('"').to_owned() } else { it };
+                PutMode::Update(UpdateVersion { e_tag: Some(it.clone()), version: Some(it) })
+            }
+        };
+        let reply = self.request(key, move |it, path| async move {
+            it.put_opts(&path, bytes.into(), mode.into()).await
+        });
+        Box::pin(async move { reply.await.and_then(|it| self.version(it.e_tag, it.version)) })
     }
 
     /// GCS compares generations; the others compare ETags.
@@ -90,17 +118,25 @@ impl ObjectStore for CloudStore {
     }
 
     fn put<'a>(&'a self, key: &'a str, bytes: Bytes, condition: Condition) -> Reply<'a, Version> {
-        let mode = match condition {
-            Condition::None => PutMode::Overwrite,
-            Condition::Absent => PutMode::Create,
-            Condition::Matches(Version(it)) => {
-                PutMode::Update(UpdateVersion { e_tag: Some(it.clone()), version: Some(it) })
+        let known = self.strips_quotes.get().copied();
+        let is_trial = known.is_none()
+            && self.client.settings.url.provider == Provider::S3
+            && key.starts_with("probes/")
+            && matches!(condition, Condition::Matches(_));
+        if !is_trial {
+            return self.write(key, bytes, condition, known == Some(true));
+        }
+        Box::pin(async move {
+            let mut result = self.write(key, bytes.clone(), condition.clone(), false).await;
+            let is_rejected = matches!(result, Err(StoreError::Conflict(_)));
+            if is_rejected {
+                result = self.write(key, bytes, condition, true).await;
             }
-        };
-        let reply = self.request(key, move |it, path| async move {
-            it.put_opts(&path, bytes.into(), mode.into()).await
-        });
-        Box::pin(async move { reply.await.and_then(|it| self.version(it.e_tag, it.version)) })
+            if result.is_ok() {
+                self.strips_quotes.get_or_init(|| is_rejected);
+            }
+            result
+        })
     }
 
     fn upload<'a>(&'a self, key: &'a str) -> Reply<'a, Box<dyn Upload>> {

@@ -136,7 +136,42 @@ async fn retry_outlasts_the_write_limit_of_gcs() {
         server.answer(200, "").await
     };
     tokio::join!(bucket.put("k", "".into(), Condition::Absent), throttle).0.unwrap();
-    assert!(started.elapsed() >= crate::client::GCS_WRITE_INTERVAL);
+    assert!(started.elapsed() >= crate::client::WRITE_INTERVAL);
+}
+
+#[test]
+fn only_r2_gets_the_long_backoff_of_s3_stores() {
+    let mut settings = StoreSettings::new(URLS[0].parse().unwrap());
+    for (host, is_long) in [("a.eu.r2.cloudflarestorage.invalid", true), ("s3.invalid", false)] {
+        settings.endpoint = Some(format!("https://{host}"));
+        let backoff = crate::client::retry(&settings).backoff.init_backoff;
+        assert_eq!(backoff >= crate::client::WRITE_INTERVAL, is_long, "{host}");
+    }
+}
+
+#[tokio::test]
+async fn strips_quotes_only_if_the_probe_needs_it() {
+    let (quoted, bare) = ("if-match: \"a\"", "if-match: a");
+    for (statuses, form) in [(&[200, 412][..], quoted), (&[412, 200, 412][..], bare)] {
+        let server = Server::new(URLS[0]).await;
+        let bucket = server.bucket();
+        let condition = Condition::Matches(Version("\"a\"".to_owned()));
+        let put = |key: &'static str| bucket.put(key, "".into(), condition.clone());
+        let (result, head) = tokio::join!(put("k"), server.answer(412, ""));
+        assert!(matches!(result, Err(StoreError::Conflict(_))) && head.contains(quoted), "{head}");
+        let probe = async {
+            put("probes/1").await.unwrap();
+            assert!(matches!(put("probes/1").await, Err(StoreError::Conflict(_))));
+        };
+        let answers = async {
+            for status in statuses {
+                server.answer(*status, "").await;
+            }
+        };
+        tokio::join!(probe, answers);
+        let (result, head) = tokio::join!(put("k"), server.answer(200, ""));
+        assert!(result.is_ok() && head.contains(form), "{head}");
+    }
 }
 
 #[tokio::test]
