@@ -14,8 +14,6 @@ const KINDS: [OffsetCheckpoint; 4] = [
     OffsetCheckpoint::Replication,
     OffsetCheckpoint::Cleaner,
 ];
-/// The size of a well-formed file without entries.
-const EMPTY_FILE_BYTES: u64 = 4;
 
 /// A cache of the checkpoint files. Reads them once at startup and writes them only on change.
 #[derive(Debug)]
@@ -24,7 +22,6 @@ pub(super) struct Checkpoints {
     dir: PathBuf,
     state: DiskMutex<CheckpointState>,
     were_absent: bool,
-    were_lost: bool,
 }
 
 #[derive(Debug)]
@@ -40,7 +37,7 @@ struct CheckpointState {
 #[derive(Debug)]
 struct CheckpointFile {
     offsets: Offsets,
-    /// Partitions that are gone but still in the file.
+    /// Partitions that are gone but still in the file, or that the file must list but does not.
     stale: BTreeSet<TopicPartition>,
     /// The last attempt to write the file failed.
     unwritten: bool,
@@ -85,21 +82,21 @@ impl Checkpoints {
             revision: 0,
         };
         let file = dir.join(OffsetCheckpoint::RecoveryPoint.file_name());
-        let size = disk.metadata(&file)?.map(|found| found.size);
-        let were_absent = size.is_none();
-        let were_lost = state.recovery_points.offsets.is_empty() && size != Some(EMPTY_FILE_BYTES);
-        Ok(Self {
-            disk,
-            dir: dir.to_path_buf(),
-            state: DiskMutex::new(state),
-            were_absent,
-            were_lost,
-        })
+        let were_absent = disk.metadata(&file)?.is_none();
+        Ok(Self { disk, dir: dir.to_path_buf(), state: DiskMutex::new(state), were_absent })
     }
 
-    /// Whether the recovery point file was missing or malformed at the start.
-    pub(super) fn were_lost(&self) -> bool {
-        self.were_lost
+    pub(super) fn has_recovery_point(&self, partition: &TopicPartition) -> bool {
+        self.state().recovery_points.offsets.contains_key(partition)
+    }
+
+    /// Adds a recovery point of 0 if there is none. [`Checkpoints::purge`] writes it.
+    pub(super) fn ensure_recovery_point(&self, partition: &TopicPartition) {
+        let mut state = self.state();
+        if !state.recovery_points.offsets.contains_key(partition) {
+            state.recovery_points.offsets.insert(partition.clone(), 0);
+            state.recovery_points.stale.insert(partition.clone());
+        }
     }
 
     /// Whether the directory had no recovery point file at the start: it was new, or wiped.
@@ -216,13 +213,13 @@ impl Checkpoints {
         }
     }
 
-    /// Whether a file still lists a removed partition.
+    /// Whether a file still lists a removed partition, or lacks a required one.
     pub(super) fn has_stale(&self) -> bool {
         let mut state = self.state();
         KINDS.into_iter().any(|kind| !state.file_mut(kind).stale.is_empty())
     }
 
-    /// Writes the files that still list removed partitions; durable on return.
+    /// Writes the files that have stale partitions; durable on return.
     pub(super) fn purge(&self) -> Result<(), DiskError> {
         let mut state = self.state();
         for kind in KINDS {

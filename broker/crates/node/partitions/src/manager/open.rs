@@ -20,6 +20,7 @@ use barnabas_wire::Uuid;
 use futures::stream::{self, StreamExt};
 
 use super::loss::{Loss, LossAction, is_cleanly_electable, loss_action};
+use super::removal::purge_checkpoints;
 use super::{Partitions, role_of};
 use crate::directory::Claim;
 use crate::{LogDir, PartitionKey, Replica, Settings};
@@ -107,6 +108,12 @@ impl Partitions {
         stream::iter(batches)
             .for_each_concurrent(OPENING_MAX, |batch| self.open_batch(batch))
             .await;
+        // At startup, losses must be reported before checkpoints are written.
+        if self.has_started() {
+            for dir in &self.dirs {
+                purge_checkpoints(dir).await;
+            }
+        }
     }
 
     async fn open_batch(self: &Arc<Self>, Batch { dir, logs }: Batch) {
@@ -429,7 +436,7 @@ fn open_log(job: &OpenJob) -> Result<Log, OpenError> {
         config: (*job.settings.log).clone(),
         log_start_offset: checkpointed.log_start,
         recovery_point: checkpointed.durable(),
-        is_checkpoint_lost: checkpoints.were_lost(),
+        is_checkpoint_lost: was_closed && !checkpoints.has_recovery_point(&job.partition),
         clean_shutdown: was_closed && job.dir.clean_shutdown().is_some(),
         now_ms: job.now_ms,
     };
@@ -464,6 +471,10 @@ fn open_log(job: &OpenJob) -> Result<Log, OpenError> {
     }
     if needs_checkpoint && log.recovery_point() > checkpointed.durable() {
         checkpoints.set_recovery_point(&job.partition, log.recovery_point())?;
+    }
+    if job.settings.log.compact {
+        // Without an entry, recovery would mistake lost records for a compaction gap.
+        checkpoints.ensure_recovery_point(&job.partition);
     }
     checkpoints.lower(OffsetCheckpoint::Cleaner, &job.partition, log.end_offset())?;
     if job.settings.syncs_every_append() {

@@ -2,7 +2,7 @@ use std::path::Path;
 
 use barnabas_metadata::image::{REMOVED_DIR, toggle_unavailable};
 use barnabas_storage::directory::{OffsetCheckpoint, TopicPartition};
-use barnabas_storage::disk::{CrashKind, Fault, FaultKind, OpenMode};
+use barnabas_storage::disk::{CrashKind, Fault, FaultKind, OpenMode, write_atomically};
 use barnabas_storage::{Disk, SimDisk};
 use barnabas_wire::Uuid;
 use futures::FutureExt;
@@ -131,13 +131,13 @@ async fn does_not_repeat_recovery_of_incomplete_log() {
 async fn keeps_compaction_gap_without_checkpoints() {
     let dir = Path::new(DIR);
     let checkpoint = dir.join(OffsetCheckpoint::RecoveryPoint.file_name());
-    for (is_clean, is_malformed) in [(false, false), (false, true), (true, false)] {
+    for (is_clean, content) in [(false, ""), (false, "0"), (false, "0\n0\n"), (true, "")] {
         let mut disk = stopped().await;
         disk.open(&dir.join(format!("t-0/{:020}.log", 5)), OpenMode::Create).unwrap();
-        if is_malformed {
-            disk.open(&checkpoint, OpenMode::Write).unwrap().truncate(1).unwrap();
-        } else {
+        if content.is_empty() {
             disk.remove_file(&checkpoint).unwrap();
+        } else {
+            write_atomically(&disk, &checkpoint, content.as_bytes(), true).unwrap();
         }
         if !is_clean {
             disk.remove_file(&dir.join(SHUTDOWN_MARKER)).unwrap();
@@ -148,7 +148,7 @@ async fn keeps_compaction_gap_without_checkpoints() {
             partitions.set_started();
             partitions.remove_strays().await;
             let end = partitions.get(&KEY).unwrap().log.end_offset();
-            assert_eq!(end, 5, "clean: {is_clean}, malformed: {is_malformed}");
+            assert_eq!(end, 5, "clean: {is_clean}, checkpoint: {content:?}");
             disk = disk.restart(CrashKind::Kill, 0);
         }
     }
@@ -165,4 +165,17 @@ async fn disk_error_does_not_hide_missing_log() {
     disk.inject(Fault { operation: "remove", path, after: 0, times: u64::MAX, kind });
     apply(&partitions, DIR_ID, &[2]).await;
     assert_eq!(reported(&partitions), Some(Uuid::LOST_DIR));
+}
+
+#[tokio::test]
+async fn truncates_new_compacted_log_at_crash_gap() {
+    let mut disk = SimDisk::new(0);
+    for _ in 0..2 {
+        let partitions = start(&disk, Vec::new());
+        partitions.set_started();
+        apply_with(&partitions, DIR_ID, &[2, 1], &["cleanup.policy=compact"]).await;
+        assert_eq!(partitions.get(&KEY).unwrap().log.end_offset(), 0);
+        disk.open(&Path::new(DIR).join(format!("t-0/{:020}.log", 5)), OpenMode::Create).unwrap();
+        disk = disk.restart(CrashKind::Kill, 0);
+    }
 }
