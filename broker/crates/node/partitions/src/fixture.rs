@@ -42,6 +42,23 @@ pub(crate) async fn apply_with(
     isr: &[i32],
     enabled: &[&str],
 ) {
+    let mut configs: Vec<MetadataRecord> = Vec::new();
+    for &entry in enabled {
+        let (name, value) = entry.split_once('=').unwrap_or((entry, "true"));
+        let (name, value) = (name.into(), Some(value.into()));
+        let config = ConfigRecord { resource_type: 2, resource_name: "t".into(), name, value };
+        configs.push(config.into());
+    }
+    apply_records(partitions, directory, isr, &configs).await;
+}
+
+/// Like [`apply`], followed by `records`.
+pub(crate) async fn apply_records(
+    partitions: &Arc<Partitions>,
+    directory: Uuid,
+    isr: &[i32],
+    records: &[MetadataRecord],
+) {
     let partition = PartitionRecord {
         topic_id: KEY.topic,
         partition_id: KEY.partition,
@@ -59,11 +76,8 @@ pub(crate) async fn apply_with(
     for record in [MetadataRecord::from(version), topic.into(), partition.into()] {
         delta.replay(&record).unwrap();
     }
-    for &entry in enabled {
-        let (name, value) = entry.split_once('=').unwrap_or((entry, "true"));
-        let (name, value) = (name.into(), Some(value.into()));
-        let config = ConfigRecord { resource_type: 2, resource_name: "t".into(), name, value };
-        delta.replay(&config.into()).unwrap();
+    for record in records {
+        delta.replay(record).unwrap();
     }
     let provenance = Provenance { offset: 1, epoch: 1, last_contained_log_timestamp: 0 };
     let (image, changes) = delta.finish(provenance);

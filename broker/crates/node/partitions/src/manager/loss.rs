@@ -51,6 +51,25 @@ pub(super) fn loss_action(
     if is_last || (allows_unclean && is_active) { LossAction::Accept } else { LossAction::Wait }
 }
 
+/// Chooses the action for records without a topic id, which may be those of a deleted topic. They
+/// are kept while they may be the only copy.
+pub(super) fn unidentified_action(
+    partition: &PartitionImage,
+    me: i32,
+    is_offline: bool,
+) -> LossAction {
+    if is_cleanly_electable(partition, me) {
+        LossAction::Accept
+    } else if partition.has_leader() {
+        LossAction::Replicate
+    } else if is_offline {
+        // No election could end the wait.
+        LossAction::Accept
+    } else {
+        LossAction::Wait
+    }
+}
+
 /// Whether the controller may elect the broker without an unclean election being allowed.
 pub(super) fn is_cleanly_electable(partition: &PartitionImage, me: i32) -> bool {
     [&partition.isr, &partition.elr, &partition.last_known_elr].iter().any(|set| set.contains(&me))
@@ -92,6 +111,14 @@ mod tests {
         assert_eq!(loss_action(&leaderless(&[LOST]), 0, false, true), LossAction::Accept);
         assert_eq!(loss_action(&leaderless(&[LOST, LOST]), 0, false, true), LossAction::Accept);
         assert_eq!(loss_action(&leaderless(&[LOST, LOST]), 1, false, true), LossAction::Wait);
+    }
+
+    #[test]
+    fn log_without_topic_id_waits_only_if_it_can_be_elected() {
+        let partition = leaderless(&[ONLINE, ONLINE]);
+        assert_eq!(unidentified_action(&partition, 0, false), LossAction::Accept);
+        assert_eq!(unidentified_action(&partition, 1, false), LossAction::Wait);
+        assert_eq!(unidentified_action(&partition, 1, true), LossAction::Accept);
     }
 
     #[test]

@@ -15,11 +15,11 @@ use barnabas_replication::{
 };
 use barnabas_runtime::{Unpoisoned, machine};
 use barnabas_storage::directory::{OffsetCheckpoint, PartitionMetadata, TopicPartition};
-use barnabas_storage::{DiskError, Log, LogError, OpenOptions, ScannedDir};
+use barnabas_storage::{Disk, DiskError, Log, LogError, OpenOptions, ScannedDir};
 use barnabas_wire::Uuid;
 use futures::stream::{self, StreamExt};
 
-use super::loss::{Loss, LossAction, is_cleanly_electable, loss_action};
+use super::loss::{Loss, LossAction, is_cleanly_electable, loss_action, unidentified_action};
 use super::removal::purge_checkpoints;
 use super::{Partitions, role_of};
 use crate::directory::Claim;
@@ -70,6 +70,8 @@ struct OpenJob {
     /// The metadata assigns the replica to the lost directory.
     is_reported: bool,
     loss_action: LossAction,
+    /// Applies if the log has records but no topic id.
+    unidentified_action: LossAction,
 }
 
 /// Why a log was not opened.
@@ -77,6 +79,8 @@ struct OpenJob {
 enum OpenError {
     #[error(transparent)]
     Incomplete(#[from] Loss),
+    #[error("the log has no topic id")]
+    Unidentified,
     #[error(transparent)]
     Log(#[from] LogError),
 }
@@ -205,6 +209,10 @@ impl Partitions {
                 // trigger an open.
                 self.unopened.record_failed(key);
                 self.report(opening, Uuid::LOST_DIR);
+            }
+            OpenError::Unidentified => {
+                tracing::warn!(partition = %key, %error, "waiting for the partition's leader");
+                self.unopened.record_failed(key);
             }
             OpenError::Log(LogError::Disk(error)) => {
                 tracing::error!(partition = %key, %error, "partition is offline");
@@ -380,6 +388,8 @@ impl Partitions {
             DirectoryChoice::Copy(_) => dir.claim_copy(&partition),
             _ => None,
         };
+        let is_offline =
+            opening.is_unavailable || opening.directory.is_some_and(|id| !self.is_own_dir(id));
         OpenJob {
             key: opening.key,
             partition,
@@ -390,6 +400,12 @@ impl Partitions {
             now_ms: self.clock.wall_ms(),
             is_reported: opening.directory == Some(Uuid::LOST_DIR),
             loss_action: self.loss_action(opening),
+            // Before this process is registered, the metadata may be old.
+            unidentified_action: if self.has_started() {
+                unidentified_action(&opening.image, self.node_id, is_offline)
+            } else {
+                LossAction::Wait
+            },
         }
     }
 
@@ -510,13 +526,22 @@ fn remove(job: &OpenJob, path: &Path) -> Result<(), DiskError> {
 
 /// Renames the claimed directory to `target` and scans it. The log of an earlier topic with the
 /// same name becomes a stray without being opened, since it may be corrupt.
-fn prepare_dir(job: &OpenJob, target: &Path) -> Result<Option<ScannedDir>, DiskError> {
+fn prepare_dir(job: &OpenJob, target: &Path) -> Result<Option<ScannedDir>, OpenError> {
     let disk = job.dir.disk.as_ref();
     // Check even without a claim, because removing an earlier log may have failed.
     let found = job.found.as_ref().map_or(target, |claim| &claim.path);
     let metadata = PartitionMetadata::load(disk, found)?;
-    if metadata.is_some_and(|metadata| metadata.topic_id != job.key.topic) {
-        tracing::warn!(partition = %job.key, "marked an earlier topic's log as stray");
+    let is_stray = match metadata {
+        Some(metadata) => metadata.topic_id != job.key.topic,
+        None if job.found.is_some() && has_records(disk, found)? => match job.unidentified_action {
+            LossAction::Wait => return Err(OpenError::Unidentified),
+            LossAction::Replicate => true,
+            LossAction::Accept => false,
+        },
+        None => false,
+    };
+    if is_stray {
+        tracing::warn!(partition = %job.key, "marked a log with another or no topic id as stray");
         // Remove the checkpoints first: after a crash, entries without a directory look like data
         // loss.
         job.dir.checkpoints.remove_durably(&job.partition)?;
@@ -530,5 +555,10 @@ fn prepare_dir(job: &OpenJob, target: &Path) -> Result<Option<ScannedDir>, DiskE
         job.dir.renamed(&job.partition, target);
         disk.sync_dir(&job.dir.path)?;
     }
-    job.found.as_ref().map(|_| ScannedDir::list(disk, target, metadata)).transpose()
+    Ok(job.found.as_ref().map(|_| ScannedDir::list(disk, target, metadata)).transpose()?)
+}
+
+fn has_records(disk: &dyn Disk, dir: &Path) -> Result<bool, DiskError> {
+    let is_segment = |name: &str| Path::new(name).extension().is_some_and(|it| it == "log");
+    Ok(disk.list(dir)?.iter().any(|entry| entry.metadata.size > 0 && is_segment(&entry.name)))
 }

@@ -1,6 +1,7 @@
 use std::path::Path;
 
 use barnabas_metadata::image::{REMOVED_DIR, toggle_unavailable};
+use barnabas_metadata::record::{ClearElrRecord, MetadataRecord};
 use barnabas_storage::directory::{OffsetCheckpoint, TopicPartition};
 use barnabas_storage::disk::{CrashKind, Fault, FaultKind, OpenMode, write_atomically};
 use barnabas_storage::{Disk, SimDisk};
@@ -8,7 +9,7 @@ use barnabas_wire::Uuid;
 use futures::FutureExt;
 
 use crate::Partitions;
-use crate::fixture::{DIR, DIR_ID, KEY, apply, apply_with, start};
+use crate::fixture::{DIR, DIR_ID, KEY, apply, apply_records, apply_with, start};
 
 const SHUTDOWN_MARKER: &str = ".kafka_cleanshutdown";
 
@@ -177,5 +178,25 @@ async fn truncates_new_compacted_log_at_crash_gap() {
         assert_eq!(partitions.get(&KEY).unwrap().log.end_offset(), 0);
         disk.open(&Path::new(DIR).join(format!("t-0/{:020}.log", 5)), OpenMode::Create).unwrap();
         disk = disk.restart(CrashKind::Kill, 0);
+    }
+}
+
+#[tokio::test]
+async fn moves_log_without_topic_id_aside_unless_it_is_eligible() {
+    let dir = Path::new(DIR);
+    let clear = [MetadataRecord::from(ClearElrRecord { topic_name: "t".into() })];
+    for (records, is_stray) in [(&clear[..], true), (&[], false)] {
+        let disk = stopped().await;
+        disk.remove_file(&dir.join(SHUTDOWN_MARKER)).unwrap();
+        disk.remove_file(&dir.join("t-0/partition.metadata")).unwrap();
+        write_atomically(&disk, &dir.join(format!("t-0/{:020}.log", 0)), &[0], true).unwrap();
+        let partitions = start(&disk, Vec::new());
+        apply_records(&partitions, DIR_ID, &[2], records).await;
+        assert_eq!((partitions.has_open_failures(), reported(&partitions)), (true, None));
+        partitions.set_started();
+        partitions.remove_strays().await;
+        apply_records(&partitions, DIR_ID, &[2], records).await;
+        assert!(partitions.get(&KEY).is_some());
+        assert_eq!(disk.list(dir).unwrap().iter().any(|it| it.name.ends_with("-stray")), is_stray);
     }
 }
