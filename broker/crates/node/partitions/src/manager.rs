@@ -367,6 +367,11 @@ impl Partitions {
                 is_unavailable: unavailable.is_some(),
                 image: Arc::clone(partition),
                 settings: self.settings(&topic.name, resolver),
+                withholds_report: resolver.withholds_report(
+                    partition,
+                    self.node_id,
+                    self.has_started(),
+                ),
                 is_active: resolver.is_active(self.node_id),
             }),
         }
