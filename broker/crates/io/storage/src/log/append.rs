@@ -208,7 +208,9 @@ impl Log {
         };
         if writer.has_unsynced_topic_id && !is_seeded(Bug::SkipTopicIdSync) {
             // Records that outlive their topic id would pass for those of a recreated topic.
-            self.sync_for_append(|| self.partition_dir().sync_topic_id())?;
+            let dir = self.partition_dir();
+            self.sync_for_append(|| dir.sync_topic_id())?;
+            self.sync_for_append(|| dir.disk().sync_dir(&dir.dir()))?;
             writer.has_unsynced_topic_id = false;
         }
         info.rolled = self.roll_if_due(writer, &view, &info, &config, now_ms)?;

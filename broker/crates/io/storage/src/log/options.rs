@@ -23,7 +23,7 @@ pub struct OpenOptions {
     pub log_start_offset: i64,
     /// From the recovery-point checkpoint, else 0.
     pub recovery_point: i64,
-    /// That checkpoint is missing or malformed, so any segment may be synced and compacted.
+    /// That checkpoint does not list the log, so any segment may be synced and compacted.
     pub is_checkpoint_lost: bool,
     /// The log directory was shut down cleanly: nothing needs to be checked.
     pub clean_shutdown: bool,

@@ -194,8 +194,8 @@ fn records_never_outlive_their_topic_id() {
         }
         append(&open_sim(&disk, of(old)), batch(3, 100));
         let log = open_sim(&disk.restart(CrashKind::Power, seed), of(new));
+        assert_eq!(log.topic_id(), old, "seed {seed}");
         if log.end_offset() > 0 {
-            assert_eq!(log.topic_id(), old, "seed {seed}");
             survivals += 1;
         }
     }
