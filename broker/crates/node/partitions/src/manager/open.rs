@@ -541,6 +541,7 @@ fn prepare_dir(job: &OpenJob, target: &Path) -> Result<Option<ScannedDir>, OpenE
     let metadata = PartitionMetadata::load(disk, found)?;
     let is_stray = match metadata {
         Some(metadata) => metadata.topic_id != job.key.topic,
+        None if is_seeded(Bug::SkipTopicIdSync) => false,
         None if job.found.is_some() && has_records(disk, found)? => match job.unidentified_action {
             LossAction::Wait => return Err(OpenError::Unidentified),
             LossAction::Replicate => true,
