@@ -1,6 +1,5 @@
 //! What restores need from their node.
 
-use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -9,7 +8,7 @@ use std::sync::atomic::AtomicI64;
 use arc_swap::ArcSwap;
 use barnabas_backup::SelectionOptions;
 use barnabas_controller::{RestoreRequest, RestoreResponse};
-use barnabas_metadata::Image;
+use barnabas_metadata::{Image, LiveConfig};
 use barnabas_partitions::Partitions;
 use barnabas_storage::Disk;
 use barnabas_tiered_storage::ClusterBucket;
@@ -24,7 +23,7 @@ pub struct RestoreContext {
     /// The epoch of this process's broker registration.
     pub broker_epoch: Arc<AtomicI64>,
     /// The static configs.
-    pub properties: Arc<BTreeMap<String, String>>,
+    pub static_config: LiveConfig,
     /// The committed metadata.
     pub image: Arc<ArcSwap<Image>>,
     /// The local replicas.

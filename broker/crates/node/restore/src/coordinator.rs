@@ -41,7 +41,7 @@ pub(crate) async fn run(context: &RestoreContext, progress: &Progress) {
             progress.end_round();
             return;
         }
-        if RestorePhase::of(&image, &context.properties).is_none() {
+        if RestorePhase::of(&image, context.static_config.file()).is_none() {
             drop(image);
             progress.idle().await;
             continue;
@@ -61,7 +61,7 @@ async fn step(
     image: &Image,
     checks: &mut Checks,
 ) -> Result<(), RestoreError> {
-    match RestorePhase::of(image, &context.properties) {
+    match RestorePhase::of(image, context.static_config.file()) {
         Some(RestorePhase::Pending | RestorePhase::Metadata) => {
             let (backup, warning) = source::cluster(context).await?;
             write_metadata(context, Arc::new(backup)).await?;
@@ -70,7 +70,7 @@ async fn step(
                 progress.warning.get_or_init(|| warning);
             }
         }
-        Some(RestorePhase::Held) if !holds_listeners(image, &context.properties) => {
+        Some(RestorePhase::Held) if !holds_listeners(image, context.static_config.file()) => {
             send(context, RestoreRequest::Advance(RestorePhase::Serving)).await?;
             tracing::info!("released the client listeners of the restored cluster");
         }
@@ -91,7 +91,7 @@ async fn write_metadata(
     context: &RestoreContext,
     backup: Arc<RestoredCluster>,
 ) -> Result<(), RestoreError> {
-    while awaits_metadata(&context.image.load_full(), &context.properties) {
+    while awaits_metadata(&context.image.load_full(), context.static_config.file()) {
         send(context, RestoreRequest::Cluster(Arc::clone(&backup))).await?;
         // A step without records returns before the image has caught up.
         sleep(Duration::from_millis(1)).await;

@@ -1,11 +1,10 @@
 //! Keeps clients out of a cluster whose ACLs and users are not yet in place.
 
-use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
 
-use barnabas_metadata::Image;
 use barnabas_metadata::image::ConfigResource;
 use barnabas_metadata::restore::RestorePhase;
+use barnabas_metadata::{Image, LiveConfig};
 
 /// A static value holds clients until the cluster-wide dynamic value equals it.
 const HOLD_TOKEN: &str = "barnabas.hold.token";
@@ -30,24 +29,24 @@ pub struct ListenerGate {
 }
 
 impl ListenerGate {
-    /// The gate of a node that has no metadata yet. `properties` are the static configs.
+    /// The gate of a node that has no metadata yet.
     #[must_use]
-    pub fn new(properties: &BTreeMap<String, String>) -> Self {
-        let is_held = properties.get(HOLD_TOKEN).is_some_and(|token| !token.is_empty());
+    pub fn new(static_config: &LiveConfig) -> Self {
+        let is_held = !static_config.text(HOLD_TOKEN).is_empty();
         Self {
-            admission: AtomicU8::new(admission(&Image::default(), properties, is_held) as u8),
+            admission: AtomicU8::new(admission(&Image::default(), static_config, is_held) as u8),
             is_held: AtomicBool::new(is_held),
         }
     }
 
     /// Follows restores and holds. Call after the image's ACLs and credentials are in effect.
-    pub fn apply(&self, image: &Image, properties: &BTreeMap<String, String>) {
+    pub fn apply(&self, image: &Image, static_config: &LiveConfig) {
         let released = image.configs.value(&ConfigResource::default_broker(), HOLD_TOKEN);
-        if released == properties.get(HOLD_TOKEN).map(String::as_str) {
+        if released.is_some_and(|token| token.trim() == static_config.text(HOLD_TOKEN)) {
             self.is_held.store(false, Ordering::Release);
         }
         let is_held = self.is_held.load(Ordering::Acquire);
-        self.admission.store(admission(image, properties, is_held) as u8, Ordering::Release);
+        self.admission.store(admission(image, static_config, is_held) as u8, Ordering::Release);
     }
 
     /// The requests that are served now.
@@ -60,8 +59,8 @@ impl ListenerGate {
     }
 }
 
-fn admission(image: &Image, properties: &BTreeMap<String, String>, is_held: bool) -> Admission {
-    match RestorePhase::of(image, properties) {
+fn admission(image: &Image, static_config: &LiveConfig, is_held: bool) -> Admission {
+    match RestorePhase::of(image, static_config.file()) {
         Some(RestorePhase::Pending | RestorePhase::Metadata) => Admission::Closed,
         Some(RestorePhase::Held) => Admission::Brokers,
         Some(RestorePhase::Serving | RestorePhase::Independent | RestorePhase::Refused) | None => {
@@ -84,8 +83,8 @@ mod tests {
 
     #[test]
     fn holds_clients_until_own_token_is_released() {
-        let properties = BTreeMap::from([(HOLD_TOKEN.to_owned(), "2".to_owned())]);
-        let gate = ListenerGate::new(&properties);
+        let static_config = LiveConfig::from_iter(&[(HOLD_TOKEN, "2")]);
+        let gate = ListenerGate::new(&static_config);
         assert_eq!(gate.admission(), Admission::Brokers);
         for (token, expected) in
             [("1", Admission::Brokers), ("2", Admission::Open), ("3", Admission::Open)]
@@ -97,15 +96,15 @@ mod tests {
                 value: Some(token.to_owned()),
             });
             let image = Image::from_records(&[record], Provenance::default()).unwrap();
-            gate.apply(&image, &properties);
+            gate.apply(&image, &static_config);
             assert_eq!(gate.admission(), expected, "{token}");
         }
     }
 
     #[test]
     fn follows_stored_phase_even_without_restore_settings() {
-        assert_eq!(ListenerGate::new(&BTreeMap::new()).admission(), Admission::Open);
-        let gate = ListenerGate::new(&[(SOURCE_CONFIG.into(), "file:///old".into())].into());
+        assert_eq!(ListenerGate::new(&LiveConfig::default()).admission(), Admission::Open);
+        let gate = ListenerGate::new(&LiveConfig::from_iter(&[(SOURCE_CONFIG, "file:///old")]));
         assert_eq!(gate.admission(), Admission::Closed);
         for (phase, expected) in [
             (RestorePhase::Metadata, Admission::Closed),
@@ -113,7 +112,7 @@ mod tests {
             (RestorePhase::Serving, Admission::Open),
         ] {
             let image = Image::from_records(&[phase.record()], Provenance::default()).unwrap();
-            gate.apply(&image, &BTreeMap::new());
+            gate.apply(&image, &LiveConfig::default());
             assert_eq!(gate.admission(), expected);
         }
     }

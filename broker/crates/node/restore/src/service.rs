@@ -47,7 +47,7 @@ impl Restorer {
     /// The status of the cluster restore, if one was requested.
     pub fn status(&self) -> Option<RestoreStatus> {
         let image = self.context.image.load();
-        let phase = match RestorePhase::of(&image, &self.context.properties)? {
+        let phase = match RestorePhase::of(&image, self.context.static_config.file())? {
             RestorePhase::Pending => StatusPhase::Pending,
             RestorePhase::Metadata => StatusPhase::Metadata,
             RestorePhase::Held => StatusPhase::Held,

@@ -132,7 +132,7 @@ impl Node {
             monitoring: Monitoring::new(metrics, &cluster.bounds),
             http_apis: HttpApis::default(),
             cpu: CpuPool::default(),
-            bucket_services: BucketServices::new(config.file()),
+            bucket_services: BucketServices::new(&config),
             schema_checks: schema_checks::SchemaChecks::default(),
             schema_registry: OnceLock::new(),
             clock,
@@ -164,7 +164,7 @@ impl Node {
         if changes.quotas || !changes.configs.is_empty() {
             self.apply_quotas(image);
         }
-        self.bucket_services.listener_gate.apply(image, self.cluster.static_config.file());
+        self.bucket_services.listener_gate.apply(image, &self.cluster.static_config);
         self.monitoring.telemetry.apply(image, changes);
         self.coordinators.groups.apply(image, changes);
         self.coordinators.transactions.apply(image);

@@ -31,7 +31,7 @@ pub(crate) fn restorer(
     Arc::new(Restorer::new(RestoreContext {
         node_id: node.cluster.identity.node_id,
         broker_epoch: Arc::clone(&node.cluster.registered_epoch),
-        properties: Arc::clone(node.cluster.static_config.file()),
+        static_config: node.cluster.static_config.clone(),
         image: Arc::clone(&node.cluster.image),
         partitions: Arc::clone(&node.replicas.partitions),
         bucket: Arc::clone(bucket),

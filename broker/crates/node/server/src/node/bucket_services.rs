@@ -1,9 +1,9 @@
 //! The parts of a node that use the cluster's bucket.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use barnabas_backups::Backups;
+use barnabas_metadata::LiveConfig;
 use barnabas_metadata::image::{ImageChanges, TopicChange};
 use barnabas_restore::{ListenerGate, Restorer};
 use barnabas_tiered_storage::{ClusterBucket, TieredStorage};
@@ -22,14 +22,14 @@ pub(crate) struct BucketServices {
 }
 
 impl BucketServices {
-    /// The state of a node without a bucket. `properties` are the static configs.
-    pub(super) fn new(properties: &BTreeMap<String, String>) -> Self {
+    /// The state of a node without a bucket.
+    pub(super) fn new(static_config: &LiveConfig) -> Self {
         Self {
             bucket: None,
             tiered_storage: None,
             backups: None,
             restorer: None,
-            listener_gate: Arc::new(ListenerGate::new(properties)),
+            listener_gate: Arc::new(ListenerGate::new(static_config)),
         }
     }
 
