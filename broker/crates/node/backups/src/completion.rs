@@ -1,13 +1,14 @@
 //! Writes the objects that describe a generation.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use barnabas_backup::{
     Catalog, ContentError, Coverage, DeletedTopic, Generation, GenerationSummary, Running,
     TopicBackup, TopicList, generation_prefix, snapshot,
 };
-use barnabas_metadata::Image;
+use barnabas_backup_store::BackupReader;
+use barnabas_metadata::{Image, LiveConfig};
 use barnabas_runtime::Unpoisoned;
 use barnabas_tiering::format;
 use barnabas_tiering::layout::{deleted_topic, deletions_prefix};
@@ -25,7 +26,7 @@ pub(crate) async fn complete(
     running: Running,
     previous: &Arc<TopicList>,
     image: &Arc<Image>,
-    static_configs: &BTreeMap<String, String>,
+    static_config: &LiveConfig,
 ) -> Result<()> {
     backups.renew_claim(image).await?;
     let prefix = generation_prefix(backups.bucket.cluster_id(), running.generation);
@@ -39,7 +40,7 @@ pub(crate) async fn complete(
     }
     let existing = content.topics.iter().map(|topic| topic.id).collect();
     let mut summary = GenerationSummary {
-        topic_defaults: snapshot::topic_defaults(image, static_configs),
+        topic_defaults: snapshot::topic_defaults(image, static_config.file()),
         secrets,
         ..GenerationSummary::of(running, &content)
     };
@@ -65,7 +66,7 @@ pub(crate) async fn complete(
         summary.topics = top.clone();
         summary.base_bytes = layer.bases.iter().map(|it| it.bytes).sum();
     }
-    let deleted = retain_deleted(backups, catalog, running, &previous.content, existing).await?;
+    let deleted = retain_deleted(backups, catalog, running, previous, existing).await?;
     summary.completed_ms = backups.clock().wall_ms();
     catalog.complete(summary, deleted);
     Ok(())
@@ -88,18 +89,43 @@ async fn assemble(
     Ok(backups.bucket.blocking(move || coverage.assemble(&image)).await?)
 }
 
-/// Copies the topics of `previous` that are not `known` to lists and packs of their own. Lets the
+/// The latest readable generation, and its topics that are neither `existing` nor retained yet.
+/// `previous` is the newest generation's list, which has no layers if it is damaged.
+pub(crate) async fn gone_topics(
+    reader: &BackupReader,
+    catalog: &Catalog,
+    previous: &TopicList,
+    existing: &BTreeSet<Uuid>,
+) -> Result<(GenerationSummary, Vec<TopicBackup>)> {
+    let gone = |last: &GenerationSummary, content: &Generation| {
+        let retained = catalog.deleted_topics.iter().filter(|it| it.generation >= last.generation);
+        let retained: BTreeSet<_> = retained.map(|it| it.id).collect();
+        let absent = content.topics.iter().filter(|it| !existing.contains(&it.id));
+        (last.clone(), absent.filter(|it| !retained.contains(&it.id)).cloned().collect::<Vec<_>>())
+    };
+    if let Some(newest) = catalog.newest().filter(|_| !previous.layers.is_empty()) {
+        return Ok(gone(newest, &previous.content));
+    }
+    for last in catalog.generations.iter().rev() {
+        match reader.generation(last).await {
+            Err(error) if error.is_damage() => {}
+            result => return Ok(gone(last, &result?)),
+        }
+    }
+    Ok((GenerationSummary::default(), Vec::new()))
+}
+
+/// Copies the backed-up topics that are not `known` to lists and packs of their own. Lets the
 /// retained topics expire that have a deletion marker, or that are backed up again.
 async fn retain_deleted(
     backups: &Backups,
     catalog: &mut Catalog,
     running: Running,
-    previous: &Generation,
+    previous: &TopicList,
     mut known: BTreeSet<Uuid>,
 ) -> Result<Vec<DeletedTopic>> {
     let cluster_id = backups.bucket.cluster_id();
-    let gone: Vec<_> =
-        previous.topics.iter().filter(|it| !known.contains(&it.id)).cloned().collect();
+    let (last, gone) = gone_topics(&backups.reader, catalog, previous, &known).await?;
     if !gone.is_empty() || catalog.deleted_topics.iter().any(|topic| topic.is_unconfirmed) {
         let markers = backups.bucket.reader().list(&deletions_prefix(cluster_id)).await?;
         known.extend(markers.iter().filter_map(|it| deleted_topic(cluster_id, &it.key)));
@@ -107,7 +133,6 @@ async fn retain_deleted(
     for topic in &mut catalog.deleted_topics {
         topic.is_unconfirmed &= !known.contains(&topic.id);
     }
-    let Some(last) = catalog.newest() else { return Ok(Vec::new()) };
     // The topics of a list leave the bucket together, but each unconfirmed one is purged alone.
     let (unconfirmed, confirmed): (Vec<TopicBackup>, Vec<TopicBackup>) =
         gone.into_iter().partition(|it| it.log_bytes() > 0 && !known.contains(&it.id));
@@ -123,7 +148,7 @@ async fn retain_deleted(
         let object = backups.put(&prefix, "deleted.json", encoded).await?;
         let now_ms = backups.clock().wall_ms();
         for topic in &list.topics {
-            let entry = DeletedTopic::new(topic, last, object.clone(), now_ms);
+            let entry = DeletedTopic::new(topic, &last, object.clone(), now_ms);
             deleted.push(DeletedTopic { is_unconfirmed, ..entry });
         }
     }

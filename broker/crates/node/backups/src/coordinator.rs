@@ -149,8 +149,8 @@ impl Progress {
             catalog.running = Some(Running { phase, ..self.running });
         } else {
             let image = metadata.current_image().await.ok_or(BackupError::NoController)?;
-            let (previous, configs) = (&self.previous, metadata.static_configs());
-            Box::pin(complete(backups, catalog, self.running, previous, &image, configs)).await?;
+            let (previous, config) = (&self.previous, metadata.static_config());
+            Box::pin(complete(backups, catalog, self.running, previous, &image, config)).await?;
             backups.expire(catalog, &metadata.image());
         }
         Ok(true)

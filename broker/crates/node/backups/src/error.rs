@@ -50,6 +50,11 @@ pub(crate) enum BackupError {
     )]
     Damaged(String),
     #[error(
+        "the older generation {0} is damaged: put the object back, or use other generations until \
+         it expires: {1}"
+    )]
+    OlderDamaged(u64, ReadError),
+    #[error(
         "nothing is deleted while a backup's topic list is unreadable: put the object back, or run \
          `barnabas-broker purge-unreadable-backups`: {0}"
     )]

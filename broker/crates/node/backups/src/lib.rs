@@ -4,12 +4,15 @@ mod completion;
 mod coordinator;
 mod deletions;
 mod error;
+mod older;
 mod packs;
 mod partition;
 mod round;
 mod secrets;
 mod service;
 mod sweeper;
+#[cfg(test)]
+mod tests;
 mod uploader;
 mod verifier;
 

@@ -106,10 +106,8 @@ impl PartitionUpload {
             return Ok(None);
         }
         let epoch = self.replica.leading_epoch().map(|it| it.0);
-        let recent = backups.bucket.recent_manifest(id).filter(|manifest| {
-            Some(manifest.leader_epoch()) == epoch
-                && manifest.segments().iter().all(|it| self.previous.has(it))
-        });
+        let recent =
+            backups.bucket.recent_manifest(id).filter(|it| is_covered(it, epoch, &self.previous));
         if recent.is_some() {
             return Ok(recent);
         }
@@ -182,6 +180,15 @@ impl PartitionUpload {
         let position = self.segments.partition_point(|it| it.end_offset <= base);
         self.segments.insert(position, segment);
     }
+}
+
+/// Whether the leader of `epoch` wrote `manifest`, and `previous` has all of its segments.
+pub(crate) fn is_covered(
+    manifest: &Manifest,
+    epoch: Option<i32>,
+    previous: &PartitionBackup,
+) -> bool {
+    Some(manifest.leader_epoch()) == epoch && manifest.segments().iter().all(|it| previous.has(it))
 }
 
 /// Blocks on the disk. Returns `None` unless the replica is a leader whose high watermark covers

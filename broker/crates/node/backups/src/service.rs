@@ -1,6 +1,6 @@
 //! The state and the bucket access that the tasks share.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -11,8 +11,8 @@ use barnabas_backup::{
     BackupKey, BackupStatus, Catalog, ObjectRef, ReadBack, Retention, TopicList, catalog_key,
 };
 use barnabas_backup_store::BackupReader;
-use barnabas_metadata::Image;
 use barnabas_metadata::restore::TopicRestore;
+use barnabas_metadata::{Image, LiveConfig};
 use barnabas_metrics::BackupMetrics;
 use barnabas_objects::{Condition, StoreError};
 use barnabas_partitions::Partitions;
@@ -39,7 +39,7 @@ pub trait Metadata: Send + Sync {
     fn current_image(&self) -> BoxFuture<'_, Option<Arc<Image>>>;
 
     /// This broker's static configs.
-    fn static_configs(&self) -> &BTreeMap<String, String>;
+    fn static_config(&self) -> &LiveConfig;
 
     /// Whether the cluster still depends on the backup that it is restored from.
     fn is_restoring(&self) -> bool;

@@ -199,13 +199,10 @@ impl Uploads {
         let PartitionUpload { replica, segments, tails, .. } = upload;
         let key = replica.key;
         self.segments.insert(key, segments);
-        let is_read_failure =
-            matches!(result, Ok(None) | Err(BackupError::Log(_) | BackupError::NoBatch(_)));
         // Only the catalogs that allow packs allow partial generations.
-        if is_read_failure && tails.is_some() {
-            let count = self.failed_reads.entry(key).or_default();
-            *count = (*count + 1) % UNREADABLE_ATTEMPTS;
-            outcome.part.unreadable.extend((*count == 0).then_some(partition_id(key)));
+        if tails.is_some() && count_failed_read(self.failed_reads.entry(key).or_default(), &result)
+        {
+            outcome.part.unreadable.push(partition_id(key));
         }
         let log = result.map_err(|error| {
             *self.failures.entry(key).or_default() += 1;
@@ -233,6 +230,15 @@ impl Uploads {
         replica.last_stable_offset() >= high_watermark
             || now_ms - since_ms >= millis(backups.poll() * TRANSACTION_POLLS)
     }
+}
+
+/// Counts `result` if the log caused a failure. Returns whether to report it as unreadable now.
+pub(crate) fn count_failed_read(count: &mut u32, result: &Result<Option<PartitionBackup>>) -> bool {
+    if !matches!(result, Ok(None) | Err(BackupError::Log(_) | BackupError::NoBatch(_))) {
+        return false;
+    }
+    *count = (*count + 1) % UNREADABLE_ATTEMPTS;
+    *count == 0
 }
 
 fn key_of(entry: &PartEntry) -> PartitionKey {

@@ -1,12 +1,11 @@
 //! Connects the backup tasks to a node.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use barnabas_backups::Metadata;
-use barnabas_metadata::Image;
 use barnabas_metadata::restore::RestorePhase;
+use barnabas_metadata::{Image, LiveConfig};
 use futures::future::BoxFuture;
 
 use crate::Node;
@@ -35,8 +34,8 @@ impl Metadata for Node {
         Box::pin(async move { tokio::time::timeout(IMAGE_TIMEOUT, barrier).await.ok()? })
     }
 
-    fn static_configs(&self) -> &BTreeMap<String, String> {
-        self.cluster.static_config.file()
+    fn static_config(&self) -> &LiveConfig {
+        &self.cluster.static_config
     }
 
     fn is_restoring(&self) -> bool {

@@ -1,0 +1,128 @@
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use barnabas_backup::{
+    Catalog, DeletedTopic, Generation, GenerationSummary, ObjectRef, PartitionBackup, TopicBackup,
+    TopicList,
+};
+use barnabas_backup_store::BackupReader;
+use barnabas_objects::{Bucket, Condition, MemoryStore, StoreError};
+use barnabas_tiering::{
+    Committer, EpochStart, Manifest, ObjectId, PartitionId, RemoteSegment, format,
+};
+use barnabas_wire::Uuid;
+
+use crate::completion::gone_topics;
+use crate::error::BackupError;
+use crate::older::OlderGenerations;
+use crate::partition::is_covered;
+use crate::uploader::count_failed_read;
+
+const PARTITION: PartitionId = PartitionId { topic_id: Uuid([1; 16]), partition: 0 };
+
+fn segment(base_offset: i64) -> RemoteSegment {
+    let (cluster_id, committer) = ("c".to_owned(), Committer::Revision(1));
+    RemoteSegment {
+        id: ObjectId { cluster_id, partition: PARTITION, base_offset, committer, nonce: 0 },
+        base_offset,
+        end_offset: base_offset + 1,
+        log_bytes: 1,
+        log_crc: 0,
+        index_bytes: 1,
+        index_crc: 0,
+        max_timestamp_ms: 0,
+        uploaded_ms: 0,
+        epochs: vec![EpochStart { epoch: 0, start_offset: base_offset }],
+        pack: None,
+    }
+}
+
+fn topic(id: u8) -> TopicBackup {
+    let log = PartitionBackup { end_offset: 1, segments: vec![segment(0)], ..Default::default() };
+    TopicBackup {
+        name: id.to_string(),
+        id: Uuid([id; 16]),
+        configs: [].into(),
+        replication_factor: 1,
+        partitions: vec![log],
+    }
+}
+
+/// Stores generations from 1 on, with the number as the key of the topic list, and no segments.
+async fn stored(generations: &[Vec<u8>]) -> (Bucket, BackupReader, Catalog) {
+    let store = Bucket::new(Arc::new(MemoryStore::default()), Duration::from_secs(300));
+    let mut catalog = Catalog::default();
+    for (ids, generation) in generations.iter().zip(1_u64..) {
+        let list = format::encode(&Generation { topics: ids.iter().copied().map(topic).collect() });
+        let topics = ObjectRef::new(generation.to_string(), &list);
+        store.put(&topics.key, list.into(), Condition::None).await.unwrap();
+        let metadata = topics.clone();
+        let summary = GenerationSummary { generation, topics, metadata, ..Default::default() };
+        catalog.complete(summary, Vec::new());
+    }
+    let reader = BackupReader::new(&store, "c");
+    (store, reader, catalog)
+}
+
+#[tokio::test]
+async fn retains_topics_from_latest_readable_list() {
+    let (store, reader, mut catalog) = stored(&[vec![1, 2], vec![1, 2, 3], vec![1, 2]]).await;
+    // Topic 2 was lost once before and has returned, so its entry is outdated.
+    for (id, last) in [2, 3].into_iter().zip(&catalog.generations) {
+        catalog.deleted_topics.push(DeletedTopic::new(&topic(id), last, ObjectRef::default(), 0));
+    }
+    let intact = reader.topic_list(&catalog.generations[2].topics).await.unwrap();
+    store.delete("3").await.unwrap();
+    let existing = BTreeSet::from([topic(1).id]);
+    for (previous, expected) in [(intact, 3), (TopicList::default(), 2)] {
+        let (last, gone) = gone_topics(&reader, &catalog, &previous, &existing).await.unwrap();
+        assert_eq!((last.generation, gone), (expected, vec![topic(2)]));
+    }
+}
+
+#[tokio::test]
+async fn reports_older_damage_until_it_is_put_back_or_expires() {
+    let (store, reader, mut catalog) = stored(&[vec![1, 2], vec![1], vec![1], vec![1]]).await;
+    let (mut older, newest) = (OlderGenerations::default(), Generation { topics: vec![topic(1)] });
+    let mut check = async |catalog: &Catalog| {
+        let result = Box::pin(older.check(&reader, catalog, &newest, 7, &mut 0)).await;
+        match result {
+            Ok(()) => None,
+            Err(BackupError::OlderDamaged(generation, _)) => Some(generation),
+            Err(error) => panic!("{error}"),
+        }
+    };
+    let list = store.get("2").await.unwrap().bytes;
+    store.delete("2").await.unwrap();
+    for expected in [None, Some(2), Some(2), Some(2)] {
+        assert_eq!(check(&catalog).await, expected);
+    }
+    store.put("2", list, Condition::None).await.unwrap();
+    assert_eq!(check(&catalog).await, Some(1), "the segment of topic 2 is missing");
+    catalog.generations.remove(0);
+    assert_eq!(check(&catalog).await, None);
+}
+
+#[test]
+fn skips_download_only_of_own_manifest_that_previous_generation_covers() {
+    let (mut manifest, previous) = (Manifest::new(PARTITION, "1"), topic(1).partitions.remove(0));
+    manifest.fence(3).unwrap();
+    manifest.append(segment(0)).unwrap();
+    let covered = [Some(3), Some(4), None].map(|epoch| is_covered(&manifest, epoch, &previous));
+    assert_eq!(covered, [true, false, false]);
+    manifest.append(segment(1)).unwrap();
+    assert!(!is_covered(&manifest, Some(3), &previous));
+}
+
+#[test]
+fn reports_every_thirtieth_failed_read_and_no_store_failure() {
+    let (mut count, store) = (0, Err(BackupError::Store(StoreError::NotFound(String::new()))));
+    for failure in [Ok(None), Err(BackupError::NoBatch(0))] {
+        for attempt in 1..=30 {
+            assert!(!count_failed_read(&mut count, &store));
+            assert!(!count_failed_read(&mut count, &Ok(Some(PartitionBackup::default()))));
+            assert_eq!(count_failed_read(&mut count, &failure), attempt == 30);
+        }
+    }
+}
