@@ -268,6 +268,11 @@ spec:
                 maxLength: 100
                 pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                 type: string
+              formatVersion:
+                description: Set to 1 to enable the storage formats of Barnabas 0.4 in an upgraded cluster, which rules out a downgrade to earlier releases. By default the version never changes.
+                maximum: 1.0
+                minimum: 0.0
+                type: integer
               hibernate:
                 description: Stops all nodes, and keeps their volumes and addresses. Subject to `maintenance`.
                 type: boolean
@@ -1339,8 +1344,8 @@ spec:
                                 pattern: ^[-._a-zA-Z][-._a-zA-Z0-9]*$
                                 type: string
                                 x-kubernetes-validations:
-                                - message: 'the operator sets BARNABAS_RELEASE_VERSION, CONTROLLERS, INITIAL_CONTROLLERS, NODE_ID, POD_NAME: choose another name'
-                                  rule: '!(self in [''BARNABAS_RELEASE_VERSION'', ''CONTROLLERS'', ''INITIAL_CONTROLLERS'', ''NODE_ID'', ''POD_NAME''])'
+                                - message: 'the operator sets BARNABAS_HOLD_TOKEN, BARNABAS_RELEASED_TOKEN, BARNABAS_RELEASE_VERSION, CONTROLLERS, INITIAL_CONTROLLERS, NODE_ID, POD_NAME: choose another name'
+                                  rule: '!(self in [''BARNABAS_HOLD_TOKEN'', ''BARNABAS_RELEASED_TOKEN'', ''BARNABAS_RELEASE_VERSION'', ''CONTROLLERS'', ''INITIAL_CONTROLLERS'', ''NODE_ID'', ''POD_NAME''])'
                               value:
                                 description: A literal value.
                                 maxLength: 4096
@@ -2045,7 +2050,7 @@ spec:
                     pattern: ^https?://[-A-Za-z0-9._~/:\[\]]+$
                     type: string
                   generation:
-                    description: The backup to restore, as `barnabas backup list` shows it. Defaults to the latest.
+                    description: The backup to restore, as `barnabas backup list` shows it. Defaults to the latest complete one. A partial backup is restored only if it is named here.
                     format: int64
                     minimum: 1.0
                     type: integer
@@ -2195,6 +2200,11 @@ spec:
                   backup:
                     description: Configures backups to the same bucket. They are enabled by default.
                     properties:
+                      dailyGenerations:
+                        description: Also keeps the first backup of this many days (UTC). Defaults to 0.
+                        maximum: 366.0
+                        minimum: 0.0
+                        type: integer
                       deletedTopicRetentionHours:
                         description: How long a deleted topic can still be restored. Defaults to 168.
                         maximum: 87600.0
@@ -2209,7 +2219,7 @@ spec:
                         pattern: ^[-a-z0-9.]+$
                         type: string
                       generations:
-                        description: The number of complete backups to keep. Defaults to 12.
+                        description: The number of recent backups to keep. The last complete one always stays. Defaults to 12.
                         maximum: 1000.0
                         minimum: 1.0
                         type: integer
@@ -2217,6 +2227,11 @@ spec:
                         description: The time between backups. Defaults to 300.
                         maximum: 604800.0
                         minimum: 5.0
+                        type: integer
+                      weeklyGenerations:
+                        description: Also keeps the first backup of this many weeks, which start on Monday. Defaults to 0.
+                        maximum: 520.0
+                        minimum: 0.0
                         type: integer
                     type: object
                   caSecretName:
@@ -2269,6 +2284,10 @@ spec:
                 x-kubernetes-validations:
                 - message: set account for an az:// url, and only for that
                   rule: self.url.startsWith('az:') == has(self.account)
+                - message: 'removing backup.dailyGenerations would delete backups: keep it, or set it to 0 first'
+                  rule: '!has(oldSelf.backup) || !has(oldSelf.backup.dailyGenerations) || oldSelf.backup.dailyGenerations == 0 || (has(self.backup) && has(self.backup.dailyGenerations))'
+                - message: 'removing backup.weeklyGenerations would delete backups: keep it, or set it to 0 first'
+                  rule: '!has(oldSelf.backup) || !has(oldSelf.backup.weeklyGenerations) || oldSelf.backup.weeklyGenerations == 0 || (has(self.backup) && has(self.backup.weeklyGenerations))'
                 - message: set either credentialsSecretName or workloadIdentity
                   rule: has(self.credentialsSecretName) != has(self.workloadIdentity)
               tls:
@@ -2421,6 +2440,10 @@ spec:
                     description: Whether the quotas come from `spec.defaultUserQuotas`. The operator does not change defaults that were set by other means.
                     type: boolean
                 type: object
+              formatVersion:
+                description: The level of `barnabas.format.version`. At 0, brokers write only what 0.3.0 can read.
+                format: int32
+                type: integer
               image:
                 description: The desired broker image.
                 type: string
@@ -2832,6 +2855,47 @@ spec:
                     required:
                     - generation
                     - includesCredentials
+                    - time
+                    type: object
+                  lastPartialBackup:
+                    description: The newest backup, if it is partial.
+                    properties:
+                      generation:
+                        description: The number of the backup, for `restoreFrom.generation`.
+                        format: int64
+                        type: integer
+                      staleCount:
+                        description: The number of stale partitions.
+                        format: int64
+                        type: integer
+                      stalePartitions:
+                        description: Up to 10 of the stale partitions.
+                        items:
+                          type: string
+                        type: array
+                      time:
+                        description: The recovery point of the partitions that are not stale.
+                        format: date-time
+                        type: string
+                    required:
+                    - generation
+                    - staleCount
+                    - stalePartitions
+                    - time
+                    type: object
+                  lastVerified:
+                    description: The last time that the brokers read back a sample of a backup and knew of no damage.
+                    properties:
+                      generation:
+                        description: The number of the backup that was sampled.
+                        format: int64
+                        type: integer
+                      time:
+                        description: The time of the check.
+                        format: date-time
+                        type: string
+                    required:
+                    - generation
                     - time
                     type: object
                   url:

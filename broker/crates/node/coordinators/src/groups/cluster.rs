@@ -5,7 +5,7 @@ use std::sync::{Arc, RwLock};
 
 use barnabas_groups::{Cluster, Topic};
 use barnabas_metadata::image::{ConfigResource, ImageChanges, TopicImage};
-use barnabas_metadata::{Image, LiveConfig};
+use barnabas_metadata::{FormatVersion, Image, LiveConfig};
 use barnabas_runtime::Unpoisoned;
 use barnabas_wire::Uuid;
 
