@@ -238,12 +238,14 @@ impl Manifest {
         Ok(())
     }
 
-    /// Replaces the segment that has the same offsets as `copy`. Returns whether there is one.
+    /// Replaces the segment that has the same offsets as `copy`, apart from those below the log
+    /// start offset. Returns whether there is one.
     pub fn replace(&mut self, copy: RemoteSegment) -> bool {
         let (base, end) = (copy.base_offset, copy.end_offset);
-        let at = self.count_below(base);
+        let (at, start) = (self.count_below(base), self.log_start_offset);
+        let live = |it: &RemoteSegment| it.base_offset.max(start)..it.end_offset;
         match self.segments.get_mut(at) {
-            Some(old) if (old.base_offset, old.end_offset) == (base, end) => *old = copy,
+            Some(old) if live(old) == live(&copy) => *old = copy,
             _ => return false,
         }
         self.pages.retain(|page| page.end_offset <= base || page.id.base_offset >= end);

@@ -26,17 +26,18 @@ pub async fn repair(
     let manifest = bucket.manifest(id, None).await?;
     let listed = bucket.reader().list(&data_prefix(bucket.cluster_id(), id)).await?;
     let exists = |key: String| listed.binary_search_by(|it| it.key.cmp(&key)).is_ok();
-    let is_replaceable = |segment: &RemoteSegment| {
+    let is_replaceable = |segment: &RemoteSegment, from: i64| {
         let is_present =
             segment.pack.is_some() || (exists(segment.log_key()) && exists(segment.index_key()));
-        segment.base_offset >= log.local_start_offset().max(log.start_offset())
-            && (!is_present || damaged.contains(&segment.log_key()))
+        from >= log.local_start_offset() && (!is_present || damaged.contains(&segment.log_key()))
     };
-    backup.retain(|segment| !is_replaceable(segment));
+    backup.retain(|segment| !is_replaceable(segment, segment.base_offset));
     let Some(manifest) = manifest else { return Ok(()) };
     for segment in manifest.segments() {
-        if is_replaceable(segment) {
-            upload_again(bucket, replica, segment).await?;
+        // DeleteRecords can leave the log start offset inside the first segment.
+        let from = segment.base_offset.max(manifest.log_start_offset());
+        if is_replaceable(segment, from) {
+            upload_again(bucket, replica, segment, from).await?;
         }
     }
     Ok(())
@@ -46,10 +47,11 @@ async fn upload_again(
     bucket: &ClusterBucket,
     replica: &Arc<Replica>,
     lost: &RemoteSegment,
+    from: i64,
 ) -> Result<(), BucketError> {
     let Some(epoch) = replica.leading_epoch().map(|it| it.0) else { return Ok(()) };
     let mut writer = bucket.edit(partition_id(replica.key), replica.topic(), epoch).await?;
-    let (from, until, source) = (lost.base_offset, lost.end_offset, Arc::clone(replica));
+    let (until, source) = (lost.end_offset, Arc::clone(replica));
     let request = ExportRequest { from, until, max_bytes: u64::MAX, previous: None };
     let exported = bucket.blocking(move || source.log.export(&request)).await?;
     let Some(slice) = exported.map_err(BucketError::local)? else { return Ok(()) };

@@ -173,6 +173,26 @@ fn uploads_lost_segment_again_while_it_is_local() {
 }
 
 #[test]
+fn uploads_rest_of_lost_segment_after_delete_records() {
+    simulate(|store| async move {
+        let broker = Broker::start(&store, 0).await;
+        broker.set("local.retention.bytes", "-2").await;
+        broker.set("internal.segment.bytes", "2500").await;
+        broker.produce(3);
+        wait(31).await;
+        broker.replica().delete_records(1).unwrap();
+        wait(31).await;
+        let lost = broker.manifest().await.segments()[0].clone();
+        assert_eq!((lost.base_offset, lost.end_offset), (0, 2));
+        store.delete(&lost.log_key()).await.unwrap();
+        repair(&broker.bucket, &broker.replica(), &mut Vec::new(), &[].into()).await.unwrap();
+        let copy = broker.manifest().await.segments()[0].clone();
+        assert_eq!((copy.base_offset, copy.end_offset), (1, 2));
+        store.get(&copy.log_key()).await.unwrap();
+    });
+}
+
+#[test]
 fn upload_does_not_end_in_compaction_gap() {
     simulate(|store| async move {
         let broker = Broker::start(&store, 0).await;
