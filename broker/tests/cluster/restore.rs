@@ -106,6 +106,28 @@ fn restores_lost_cluster_through_crashes_until_independent() {
 }
 
 #[test]
+fn retention_warning_of_held_restore_follows_configs_and_survives_restart() {
+    let dir = shared_dir();
+    let old = Fixture::start(dir.path(), CLUSTER, "");
+    old.create("t", &[]);
+    old.produce("t", BatchOptions::default());
+    old.await_backup();
+    drop(old);
+    let url = format!("barnabas.restore.url=file://{}", dir.path().join(CLUSTER).display());
+    let settings = format!("{url}\nbarnabas.restore.hold.listeners=true\n");
+    let mut new = Fixture::start(dir.path(), NEW_CLUSTER, &settings);
+    new.await_phase("Held");
+    let warns = |it: &Fixture| it.status(0, "/restore")["retentionWarning"].is_string();
+    for (retention, expires) in [("1", true), ("-1", false), ("1", true)] {
+        set_config(&new, (2, "t"), "retention.ms", retention);
+        eventually(TIMEOUT, || warns(&new) == expires);
+    }
+    new.nodes.kill(0);
+    new.run(0);
+    eventually(TIMEOUT, || warns(&new));
+}
+
+#[test]
 fn loads_partitions_again_after_loss_of_only_loaded_replica() {
     let dir = shared_dir();
     let old = Fixture::start_in_old_format(dir.path(), CLUSTER, "");
@@ -342,10 +364,14 @@ fn serves(cluster: &Fixture, user: &str) -> bool {
 }
 
 fn release(cluster: &Fixture) {
-    let (name, value) = ("barnabas.restore.hold.listeners".into(), Some("false".into()));
+    set_config(cluster, (4, ""), "barnabas.restore.hold.listeners", "false");
+}
+
+fn set_config(cluster: &Fixture, (resource_type, resource): (i8, &str), name: &str, value: &str) {
+    let (name, value) = (name.into(), Some(value.into()));
     let configs = vec![AlterableConfig { name, config_operation: 0, value }];
     let resources =
-        vec![AlterConfigsResource { resource_type: 4, resource_name: String::new(), configs }];
+        vec![AlterConfigsResource { resource_type, resource_name: resource.to_owned(), configs }];
     let request = IncrementalAlterConfigsRequest { resources, validate_only: false };
     assert_eq!(cluster.nodes.client(1).call(1, &request).responses[0].error_code, ErrorCode::NONE);
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use barnabas_metadata::image::is_internal;
+use barnabas_metadata::image::{ConfigResource, Image, is_internal};
 
 use crate::catalog::{Catalog, DeletedTopic, GenerationSummary, NAMED_TOPICS_MAX};
 use crate::generation::TopicBackup;
@@ -72,6 +72,17 @@ impl Selection {
                 topic.configs.insert(RETENTION.to_owned(), ms.to_string());
             }
         }
+    }
+
+    /// Keeps the topics that the restored cluster has, with their names and configs in its `image`.
+    pub fn update_topics(&mut self, image: &Image) {
+        self.topics.retain_mut(|topic| {
+            let Some(current) = image.topics.by_id(topic.id) else { return false };
+            topic.name = current.name.to_string();
+            let configs = image.configs.get(&ConfigResource::topic(topic.name.as_str()));
+            topic.configs = configs.map(|it| (**it).clone()).unwrap_or_default();
+            true
+        });
     }
 
     /// Names the topics that have a segment past their retention time.

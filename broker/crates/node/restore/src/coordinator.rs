@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use barnabas_backup::Selection;
 use barnabas_controller::{RestoreRequest, RestoredCluster};
 use barnabas_metadata::Image;
-use barnabas_metadata::restore::{RestorePhase, awaits_metadata, holds_listeners};
+use barnabas_metadata::restore::{ClusterRestore, RestorePhase, awaits_metadata, holds_listeners};
 use barnabas_tiering::{Manifest, PartitionId};
 use futures::future::try_join_all;
 use tokio::time::sleep;
@@ -19,10 +20,10 @@ use crate::source;
 
 /// Manifests that are read concurrently.
 const CONCURRENT_READS: usize = 16;
-/// The pause after finding a manifest that still references the source.
+/// The pause before the manifests or the retention are checked again.
 const RECHECK_PAUSE: Duration = Duration::from_secs(1);
 
-/// What earlier checks for independence have found.
+/// What earlier checks have found.
 #[derive(Default)]
 struct Checks {
     /// The leader epochs in which partitions passed. An election may follow the loss of a replica.
@@ -30,6 +31,8 @@ struct Checks {
     /// Up to [`CONCURRENT_READS`] manifests that reference the source. The next check downloads
     /// only their changed pages.
     pending: BTreeMap<PartitionId, Manifest>,
+    /// The backup, while the restore is held.
+    held: Option<Selection>,
 }
 
 /// Runs until the restore has ended.
@@ -46,10 +49,13 @@ pub(crate) async fn run(context: &RestoreContext, progress: &Progress) {
             progress.idle().await;
             continue;
         }
-        if context.controller.active() == Some(context.node_id)
-            && let Err(error) = step(context, progress, &image, &mut checks).await
-        {
-            progress.fail(error);
+        if context.controller.active() == Some(context.node_id) {
+            if let Err(error) = step(context, progress, &image, &mut checks).await {
+                progress.fail(error);
+            }
+        } else if checks.held.take().is_some() {
+            // The next active controller keeps the warning up to date.
+            progress.set_warning(None);
         }
         sleep(progress.end_round()).await;
     }
@@ -65,12 +71,20 @@ async fn step(
         Some(RestorePhase::Pending | RestorePhase::Metadata) => {
             let (backup, warning) = source::cluster(context).await?;
             write_metadata(context, Arc::new(backup)).await?;
-            if let Some(warning) = warning {
-                tracing::warn!(%warning, "restored records are past their retention");
-                progress.warning.get_or_init(|| warning);
-            }
+            progress.set_warning(warning);
         }
-        Some(RestorePhase::Held) if !holds_listeners(image, context.static_config.file()) => {
+        Some(RestorePhase::Held) if holds_listeners(image, context.static_config.file()) => {
+            if checks.held.is_none()
+                && let Some(pinned) = ClusterRestore::of(image)
+            {
+                checks.held = Some(source::pinned_cluster(&context.bucket, &pinned, image).await?);
+            }
+            check_retention(context, progress, image, checks);
+            sleep(RECHECK_PAUSE).await;
+        }
+        Some(RestorePhase::Held) => {
+            check_retention(context, progress, image, checks);
+            checks.held = None;
             send(context, RestoreRequest::Advance(RestorePhase::Serving)).await?;
             tracing::info!("released the client listeners of the restored cluster");
         }
@@ -85,6 +99,19 @@ async fn step(
         _ => {}
     }
     Ok(())
+}
+
+/// Updates the warning of a held restore: its records age, and the user may raise their retention.
+fn check_retention(
+    context: &RestoreContext,
+    progress: &Progress,
+    image: &Image,
+    checks: &mut Checks,
+) {
+    if let Some(backup) = &mut checks.held {
+        backup.update_topics(image);
+        progress.set_warning(backup.retention_warning(context.partitions.clock().wall_ms()));
+    }
 }
 
 async fn write_metadata(

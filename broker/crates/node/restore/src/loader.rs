@@ -114,8 +114,9 @@ async fn read_backups(
                 Err(error) => progress.fail(error),
             }
         } else if let Some(pinned) = cluster.take() {
-            match source::pinned_topics(&context.bucket, &pinned, image).await {
-                Ok(topics) => {
+            match source::pinned_cluster(&context.bucket, &pinned, image).await {
+                Ok(backup) => {
+                    let topics = backup.topics;
                     backups.ends = Arc::new(RestoredEnds::of(&topics));
                     backups.topics.extend(topics.into_iter().map(|topic| (topic.id, topic)));
                 }

@@ -1,7 +1,7 @@
 //! The pace and the current error of a task that works in rounds.
 
 use std::fmt::Display;
-use std::sync::{Mutex, OnceLock};
+use std::sync::Mutex;
 use std::time::Duration;
 
 use barnabas_runtime::Unpoisoned;
@@ -17,7 +17,7 @@ pub(crate) struct Progress {
     state: Mutex<State>,
     metadata_changed: Notify,
     /// What the task has found that does not delay it.
-    pub(crate) warning: OnceLock<String>,
+    warning: Mutex<Option<String>>,
 }
 
 #[derive(Debug, Default)]
@@ -41,6 +41,21 @@ impl Progress {
             state.error = Some(error);
         }
         state.has_failed = true;
+    }
+
+    pub(crate) fn warning(&self) -> Option<String> {
+        self.warning.lock().unpoisoned().clone()
+    }
+
+    /// Replaces the retention warning, and logs it unless it repeats.
+    pub(crate) fn set_warning(&self, new: Option<String>) {
+        let mut current = self.warning.lock().unpoisoned();
+        if *current != new
+            && let Some(warning) = &new
+        {
+            tracing::warn!(%warning, "restored records are past their retention");
+        }
+        *current = new;
     }
 
     /// Starts the next round without a pause, unless this one fails.

@@ -67,7 +67,7 @@ impl Restorer {
             loading_partitions,
             error: self.tasks().into_iter().find_map(Progress::error),
             warning: restore_warning(&image).map(str::to_owned),
-            retention_warning: self.coordinator.warning.get().cloned(),
+            retention_warning: self.coordinator.warning(),
         })
     }
 

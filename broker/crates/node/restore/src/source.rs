@@ -38,11 +38,11 @@ pub(crate) async fn pinned_topic(
 }
 
 /// The segments of a restored cluster, including the deleted topics that `image` has again.
-pub(crate) async fn pinned_topics(
+pub(crate) async fn pinned_cluster(
     bucket: &ClusterBucket,
     pinned: &ClusterRestore,
     image: &Image,
-) -> Result<Vec<TopicBackup>, RestoreError> {
+) -> Result<Selection, RestoreError> {
     let store = bucket.source().ok_or(RestoreError::NoSource)?;
     let reader = BackupReader::new(store, &pinned.source_cluster_id);
     let summary = reader.summary(Some(pinned.generation)).await?;
@@ -51,7 +51,7 @@ pub(crate) async fn pinned_topics(
     // A later entry for the same topic takes precedence.
     let mut topics = reader.deleted_topics(&deleted).await?;
     topics.extend(reader.generation(&summary).await?.topics);
-    Ok(topics)
+    Ok(Selection { summary, topics, warning: None })
 }
 
 /// The metadata of the pinned generation, or else of the configured one, and the warning
