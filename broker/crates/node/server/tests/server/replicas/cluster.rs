@@ -23,8 +23,8 @@ use barnabas_wire::api::produce::{
 use barnabas_wire::{Request as WireRequest, Uuid, VersionRange};
 use bytes::Bytes;
 use tempfile::TempDir;
+use tokio::runtime::{Builder, Runtime};
 use tokio::sync::watch;
-use tokio::task::JoinHandle;
 
 use crate::support::{Member, Quorum, listen, parts, records};
 
@@ -45,7 +45,8 @@ pub(super) struct Cluster {
 struct RunningNode {
     member: Member,
     port: u16,
-    replication: Mutex<Option<JoinHandle<()>>>,
+    /// A runtime of its own, because aborting a task does not wait for the fetchers it spawned.
+    replication: Mutex<Option<Runtime>>,
     _stop: watch::Sender<bool>,
 }
 
@@ -94,15 +95,14 @@ impl Cluster {
 
     /// Stops the broker's fetches and ISR updates, as if its process were suspended.
     pub(super) async fn suspend(&self, id: i32) {
-        let handle = self.running(id).replication.lock().unwrap().take();
-        let handle = handle.expect("task should be running");
-        handle.abort();
-        let _ = handle.await;
+        let runtime = self.running(id).replication.lock().unwrap().take();
+        let runtime = runtime.expect("replication should be running");
+        tokio::task::spawn_blocking(move || drop(runtime)).await.unwrap();
     }
 
     /// Resumes replication from the in-memory state.
     pub(super) fn resume(&self, id: i32) {
-        let replication = tokio::spawn(replicate(self.node(id)));
+        let replication = start_replication(self.node(id));
         *self.running(id).replication.lock().unwrap() = Some(replication);
     }
 
@@ -211,17 +211,23 @@ impl RunningNode {
         let member = Member::join(node, quorum).await;
         let stop = watch::Sender::new(false);
         let port = listen(&member.node, "PLAINTEXT", &stop).port();
-        let replication = Some(tokio::spawn(replicate(Arc::clone(&member.node))));
+        let replication = Some(start_replication(Arc::clone(&member.node)));
         Self { member, port, replication: Mutex::new(replication), _stop: stop }
     }
 }
 
 impl Drop for RunningNode {
     fn drop(&mut self) {
-        if let Some(replication) = self.replication.get_mut().unwrap() {
-            replication.abort();
+        if let Some(replication) = self.replication.get_mut().unwrap().take() {
+            replication.shutdown_background();
         }
     }
+}
+
+fn start_replication(node: Arc<Node>) -> Runtime {
+    let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
+    runtime.spawn(replicate(node));
+    runtime
 }
 
 fn change(leader: i32, isr: &[i32]) -> PartitionChangeRecord {
