@@ -261,13 +261,17 @@ fn restores_deleted_topics_for_cluster_admins() {
     assert_eq!(restore("node", "t@latest", "t"), ErrorCode::INVALID_REQUEST);
 
     // A restore that cannot finish does not stop backups.
-    let (data, hidden) =
-        (dir.path().join(CLUSTER).join(CLUSTER).join("data"), dir.path().join("x"));
-    fs::rename(&data, &hidden).unwrap();
+    let mut packs = files(&dir.path().join(CLUSTER));
+    packs.retain(|path, _| path.extension().is_some_and(|it| it == "pack"));
+    for path in packs.keys() {
+        fs::remove_file(path).unwrap();
+    }
     assert_eq!(restore("node", "compacted", "delayed"), ErrorCode::NONE);
     cluster.await_backup();
     assert_eq!(cluster.nodes.client(1).leader("delayed"), None);
-    fs::rename(&hidden, &data).unwrap();
+    for (path, content) in packs {
+        fs::write(path, content).unwrap();
+    }
 
     let names = ["t", "emptied", "renamed", "tiered"];
     for ((topic, _), name) in TOPICS.iter().zip(names) {

@@ -284,6 +284,7 @@ const REFERENCE: Section = &[
         &[("describe certificates", Skipped("it needs cert-manager, which Debian does not have"))],
     ),
     ("docs/concepts/disaster-recovery.md", &[("topic restore", RunBy(Commands))]),
+    ("docs/concepts/users.md", &[("admit-clients", Skipped("it needs a revocation that fails"))]),
     ("docs/reference/backups.md", &[("backup list", RunBy(Commands))]),
     ("docs/reference/conditions.md", &[("get kafkacluster events", RunBy(Kubernetes))]),
     ("docs/reference/logging.md", &[("broker-loggers", RunBy(Configuration))]),

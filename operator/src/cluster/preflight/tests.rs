@@ -119,7 +119,7 @@ async fn upgrade_keeps_pods_of_cluster_with_disabled_backups() {
 async fn check_uses_bucket_configs() {
     let mut world = World::new(Observed::default(), with_bucket);
     let config =
-        json!({"barnabas.bucket.kms.key.id": "key", "barnabas.bucket.checksum.enable": true});
+        json!({"barnabas.bucket.kms.key.id": "key", "barnabas.bucket.checksum.enable": "true"});
     world.raw.spec.config = serde_json::from_value(config).unwrap();
     world.resolve().await;
     assert!(world.pod().to_string().contains("--override=barnabas.bucket.kms.key.id=key"));

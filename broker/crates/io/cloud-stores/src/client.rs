@@ -24,7 +24,7 @@ pub(crate) const RELOAD_INTERVAL: Duration = Duration::from_secs(1);
 const MAX_RETRIES: usize = 3;
 /// A slow part is retried for this long, within the lifetime of its signature.
 const RETRY_WINDOW: Duration = Duration::from_secs(300);
-/// GCS and Cloudflare R2 throttle more frequent writes to one object, such as a manifest or the probe.
+/// GCS and R2 throttle more frequent writes to one object, such as a manifest or the probe.
 pub(crate) const WRITE_INTERVAL: Duration = Duration::from_secs(1);
 
 pub(crate) trait Backend: ObjectStore + MultipartStore + PaginatedListStore {}
