@@ -45,7 +45,8 @@ fn writes_same_files_as_kafka() {
     assert_eq!(print(&log), printed);
     log.close().unwrap();
 
-    let (ours, mut theirs) = (files(&ours), files(&theirs));
+    let (mut ours, mut theirs) = (files(&ours), files(&theirs));
+    assert_eq!(ours.remove("contiguous-from-0.deleted"), Some(Vec::new()));
     // Kafka creates the file for a topic without an id, too.
     theirs.remove("partition.metadata");
     assert_eq!(ours.keys().collect::<Vec<_>>(), theirs.keys().collect::<Vec<_>>());
@@ -75,6 +76,7 @@ fn kafka_opens_our_logs() {
         }
         let how = if clean { "clean" } else { "unclean" };
         assert_eq!(oracle(&["open", text(&dir), how]), expected, "{how}");
+        assert!(!dir.join("contiguous-from-0.deleted").exists(), "Kafka must remove the marker");
     }
 }
 

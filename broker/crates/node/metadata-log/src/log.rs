@@ -321,6 +321,7 @@ fn open_options(options: &MetadataOptions, dir: &Path) -> OpenOptions {
             delete: false,
             ..LogConfig::default()
         },
+        is_never_compacted: true,
         clean_shutdown: false,
         ..OpenOptions::new(dir.to_path_buf(), partition, options.clock.wall_ms())
     }

@@ -37,7 +37,7 @@ struct CheckpointState {
 #[derive(Debug)]
 struct CheckpointFile {
     offsets: Offsets,
-    /// Partitions that are gone but still in the file, or that the file must list but does not.
+    /// Partitions that are gone but still in the file.
     stale: BTreeSet<TopicPartition>,
     /// The last attempt to write the file failed.
     unwritten: bool,
@@ -57,8 +57,7 @@ pub(super) struct Checkpointed {
 
 impl Checkpointed {
     /// The offset below which the log is synced. Compacted data is always synced, and after a crash
-    /// Apache Kafka's cleaner offset can exceed its recovery point. Recovery would mistake the gaps
-    /// between compacted segments for lost records.
+    /// Apache Kafka's cleaner offset can exceed its recovery point.
     pub(super) fn durable(&self) -> i64 {
         self.recovery_point.max(self.cleaned)
     }
@@ -84,19 +83,6 @@ impl Checkpoints {
         let file = dir.join(OffsetCheckpoint::RecoveryPoint.file_name());
         let were_absent = disk.metadata(&file)?.is_none();
         Ok(Self { disk, dir: dir.to_path_buf(), state: DiskMutex::new(state), were_absent })
-    }
-
-    pub(super) fn has_recovery_point(&self, partition: &TopicPartition) -> bool {
-        self.state().recovery_points.offsets.contains_key(partition)
-    }
-
-    /// Adds a recovery point of 0 if there is none. [`Checkpoints::purge`] writes it.
-    pub(super) fn ensure_recovery_point(&self, partition: &TopicPartition) {
-        let mut state = self.state();
-        if !state.recovery_points.offsets.contains_key(partition) {
-            state.recovery_points.offsets.insert(partition.clone(), 0);
-            state.recovery_points.stale.insert(partition.clone());
-        }
     }
 
     /// Whether the directory had no recovery point file at the start: it was new, or wiped.
@@ -213,13 +199,13 @@ impl Checkpoints {
         }
     }
 
-    /// Whether a file still lists a removed partition, or lacks a required one.
+    /// Whether a file still lists a removed partition.
     pub(super) fn has_stale(&self) -> bool {
         let mut state = self.state();
         KINDS.into_iter().any(|kind| !state.file_mut(kind).stale.is_empty())
     }
 
-    /// Writes the files that have stale partitions; durable on return.
+    /// Writes the files that still list removed partitions; durable on return.
     pub(super) fn purge(&self) -> Result<(), DiskError> {
         let mut state = self.state();
         for kind in KINDS {

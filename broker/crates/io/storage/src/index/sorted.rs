@@ -57,11 +57,6 @@ impl<E: Entry<N>, const N: usize> SortedIndex<E, N> {
         self.load(partition_dir).inspect_err(|_| self.entries.unload())
     }
 
-    /// `bytes_max` rounded down to a multiple of the entry size.
-    pub(crate) fn full_size(bytes_max: u32) -> u64 {
-        u64::from(bytes_max) / N as u64 * N as u64
-    }
-
     /// Bytes of all entries.
     pub(crate) fn size(&self) -> u64 {
         self.entries.len() * N as u64

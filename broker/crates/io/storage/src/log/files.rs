@@ -5,7 +5,7 @@ use std::path::Path;
 
 use crate::directory::PartitionMetadata;
 use crate::disk::{Disk, DiskError, Entry, OpenMode, PartitionDir};
-use crate::index::{OffsetIndex, TimeIndex, TxnIndex};
+use crate::index::TxnIndex;
 use crate::segment::{Stage, Suffix, Walk, file_name, parse_file_name};
 
 /// A partition directory, read once for all checks that precede opening its log.
@@ -44,17 +44,7 @@ pub(super) struct FoundSegment {
     pub(super) has_log: bool,
     /// Bytes of the offset index; `None` if it is missing.
     pub(super) index_size: Option<u64>,
-    time_index_size: u64,
     txn_index_size: u64,
-}
-
-impl FoundSegment {
-    /// Whether both indexes are preallocated, as Apache Kafka's active indexes are until a clean
-    /// shutdown. Barnabas never preallocates them.
-    pub(super) fn is_preallocated(&self, index_bytes_max: u32) -> bool {
-        self.index_size == Some(OffsetIndex::full_size(index_bytes_max))
-            && self.time_index_size == TimeIndex::full_size(index_bytes_max)
-    }
 }
 
 /// Removes leftovers of interrupted deletions and cleanings, completes pending swaps, and lists the
@@ -108,7 +98,7 @@ impl FoundFiles {
                 self.segments.entry(offset).or_default().index_size = Some(entry.metadata.size);
             }
             Suffix::TimeIndex => {
-                self.segments.entry(offset).or_default().time_index_size = entry.metadata.size;
+                self.segments.entry(offset).or_default();
             }
             Suffix::TxnIndex => {
                 self.segments.entry(offset).or_default().txn_index_size = entry.metadata.size;

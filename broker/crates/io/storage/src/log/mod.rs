@@ -26,6 +26,7 @@ mod replace;
 mod replay;
 mod retention;
 mod roll;
+mod roll_marker;
 mod stats;
 mod timestamp;
 mod truncate;
@@ -120,6 +121,8 @@ struct Writer {
     snapshots_taken: u64,
     /// `partition.metadata` must be synced before the next append.
     has_unsynced_topic_id: bool,
+    /// The offset of the [`roll_marker`].
+    contiguous_from: Option<i64>,
 }
 
 #[derive(Debug)]

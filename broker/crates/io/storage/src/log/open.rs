@@ -7,9 +7,11 @@ use barnabas_disk::DiskMutex;
 use barnabas_wire::Uuid;
 
 use super::files::{ScannedDir, clean_up};
-use super::recovery::Recovery;
+use super::recovery::{RecoveredLog, Recovery};
 use super::view::View;
-use super::{Epochs, Log, LogError, NOT_UPLOADED, OpenOptions, UP_TO_DATE, Writer, remote_file};
+use super::{
+    Epochs, Log, LogError, NOT_UPLOADED, OpenOptions, UP_TO_DATE, Writer, remote_file, roll_marker,
+};
 use crate::directory::PartitionMetadata;
 use crate::disk::{Disk, DiskError, PartitionDir};
 use crate::epoch;
@@ -48,20 +50,15 @@ impl Log {
         let topic_id = open_metadata(disk.as_ref(), &options, scanned.metadata)?;
         let remote = remote_file::load(disk.as_ref(), &options.dir, scanned)?;
         let mut recovery = Recovery::new(&partition_dir, &options, found, remote.as_ref())?;
+        let markers = scanned.entries.iter().filter_map(|entry| roll_marker::parse(&entry.name));
+        let contiguous_from = if options.is_never_compacted { Some(0) } else { markers.min() };
+        recovery.contiguous_from = contiguous_from;
         let has_file = scanned.entries.iter().any(|entry| entry.name == epoch::EPOCH_FILE);
         if has_file {
             recovery.epochs = epoch::load(disk.as_ref(), &options.dir)?;
         }
         let opened = recovery.run(scanned.entries.is_empty())?;
-        tracing::debug!(
-            dir = %options.dir.display(),
-            clean = options.clean_shutdown,
-            start = opened.start,
-            end = opened.end,
-            recovery_point = opened.recovery_point,
-            epochs = ?opened.epochs.entries(),
-            "opened a log"
-        );
+        log_opened(&options, &opened);
         let was_synced = options.clean_shutdown || options.recovery_point > opened.start;
         let has_unsynced_topic_id = adds_topic_id || (topic_id.is_some() && !was_synced);
         let log = Self {
@@ -72,6 +69,7 @@ impl Log {
             writer: DiskMutex::new(Writer {
                 snapshot: opened.snapshot,
                 has_unsynced_topic_id,
+                contiguous_from,
                 ..Writer::default()
             }),
             flushing: Mutex::new(()),
@@ -104,6 +102,18 @@ impl Log {
         }
         Ok(log)
     }
+}
+
+fn log_opened(options: &OpenOptions, opened: &RecoveredLog) {
+    tracing::debug!(
+        dir = %options.dir.display(),
+        clean = options.clean_shutdown,
+        start = opened.start,
+        end = opened.end,
+        recovery_point = opened.recovery_point,
+        epochs = ?opened.epochs.entries(),
+        "opened a log"
+    );
 }
 
 fn open_metadata(

@@ -23,8 +23,8 @@ pub struct OpenOptions {
     pub log_start_offset: i64,
     /// From the recovery-point checkpoint, else 0.
     pub recovery_point: i64,
-    /// That checkpoint does not list the log, so any segment may be synced and compacted.
-    pub is_checkpoint_lost: bool,
+    /// No cleaner can have touched the log under any configuration, so every gap is a loss.
+    pub is_never_compacted: bool,
     /// The log directory was shut down cleanly: nothing needs to be checked.
     pub clean_shutdown: bool,
     /// The current time, milliseconds since the epoch.
@@ -42,7 +42,7 @@ impl OpenOptions {
             config: LogConfig::default(),
             log_start_offset: 0,
             recovery_point: 0,
-            is_checkpoint_lost: false,
+            is_never_compacted: false,
             clean_shutdown: true,
             now_ms,
         }

@@ -28,8 +28,7 @@ pub(super) struct RecoveredLog {
     pub(super) epochs_outdated_from: Option<i64>,
     pub(super) producers: Producers,
     pub(super) snapshot: Option<i64>,
-    /// There is a gap above the recovery point that the next recovery would mistake for lost
-    /// records.
+    /// There is a gap above the recovery point, which 0.3.0 would mistake for lost records.
     pub(super) has_unsynced_gap: bool,
 }
 
@@ -43,9 +42,8 @@ pub(super) struct Recovery<'a> {
     remote: Option<&'a SliceIndex>,
     /// Segments whose index file is missing.
     pub(super) unindexed: BTreeSet<i64>,
-    /// The recovery point does not bound the gaps of Apache Kafka's compaction: its checkpoint is
-    /// lost, or Kafka had the log open and did not stop cleanly.
-    may_have_gaps: bool,
+    /// The offset above which a gap between segments cannot come from compaction.
+    pub(super) contiguous_from: Option<i64>,
     has_unsynced_gap: bool,
     /// Epochs from the checkpoint file; `None` if they must be rebuilt.
     pub(super) epochs: Option<EpochCache>,
@@ -86,8 +84,6 @@ impl<'a> Recovery<'a> {
             )?));
         }
         let missing = found.segments.iter().filter(|(_, segment)| segment.index_size.is_none());
-        let active = found.segments.values().next_back();
-        let index_bytes_max = options.config.segment_index_bytes;
         Ok(Self {
             partition_dir,
             options,
@@ -95,8 +91,7 @@ impl<'a> Recovery<'a> {
             snapshots: found.snapshots,
             remote,
             unindexed: missing.map(|(base, _)| *base).collect(),
-            may_have_gaps: options.is_checkpoint_lost
-                || active.is_some_and(|it| it.is_preallocated(index_bytes_max)),
+            contiguous_from: None,
             has_unsynced_gap: false,
             epochs: None,
             epochs_dirty: false,
@@ -165,7 +160,7 @@ impl<'a> Recovery<'a> {
             let segment = Arc::clone(&self.segments[index]);
             let next_base = self.segments.get(index + 1).map(|next| next.base());
             let intact_below = next_base.is_some_and(|next| next <= recover_from);
-            if index > 0 && self.is_detached(&segment, end, recover_from)? {
+            if index > 0 && self.is_detached(&segment, end)? {
                 let (next, dir) = (segment.base(), self.partition_dir.dir());
                 tracing::warn!(end, next, dir = %dir.display(), "removed segments after a gap");
                 self.drop_from(index)?;
@@ -207,17 +202,11 @@ impl<'a> Recovery<'a> {
     }
 
     /// Whether a segment is not contiguous with its predecessor, because of a crash or an earlier
-    /// roll. Gaps in compacted logs are valid below the recovery point, or anywhere if that is
-    /// unreliable. So is a gap that no segment could span: the roll synced its predecessor.
-    fn is_detached(
-        &self,
-        segment: &Segment,
-        end: i64,
-        recover_from: i64,
-    ) -> Result<bool, DiskError> {
+    /// roll. A gap is valid if Apache Kafka's cleaner may have left it, or if no segment could span
+    /// it: the roll then synced its predecessor.
+    fn is_detached(&self, segment: &Segment, end: i64) -> Result<bool, DiskError> {
         let base = segment.base();
-        let compacted = self.options.config.compact && (base <= recover_from || self.may_have_gaps);
-        if base <= end || compacted {
+        if base <= end || self.contiguous_from.is_none_or(|from| base <= from) {
             return Ok(base < end);
         }
         let first = Walk::new(segment.file()?.as_ref(), 0, segment.size()).next_valid()?;

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use barnabas_bugs::{Bug, Unpoisoned, invariant, is_seeded};
 
-use super::{Log, LogError, Writer};
+use super::{Log, LogError, Writer, roll_marker};
 use crate::disk::DiskError;
 use crate::segment::Segment;
 
@@ -41,6 +41,7 @@ impl Log {
             let exists = std::io::ErrorKind::AlreadyExists.into();
             return Err(DiskError::new("roll", &self.dir(), exists));
         }
+        roll_marker::lower(&self.partition_dir(), &mut writer.contiguous_from, old.base())?;
         old.seal()?;
         self.take_snapshot(writer)?;
         let next = Segment::create(self.partition_dir(), base, now_ms)?;

@@ -460,11 +460,11 @@ fn open_log(job: &OpenJob) -> Result<Log, OpenError> {
         config: (*job.settings.log).clone(),
         log_start_offset: checkpointed.log_start,
         recovery_point: checkpointed.durable(),
-        is_checkpoint_lost: was_closed && !checkpoints.has_recovery_point(&job.partition),
+        is_never_compacted: false,
         clean_shutdown: was_closed && job.dir.clean_shutdown().is_some(),
         now_ms: job.now_ms,
     };
-    // Without a checkpoint, the next recovery would mistake compaction gaps for lost records.
+    // Without a checkpoint, a recovery by 0.3.0 would mistake compaction gaps for lost records.
     let needs_checkpoint =
         !options.clean_shutdown || (options.config.compact && options.recovery_point == 0);
     let is_strict = options.clean_shutdown || job.is_reported;
@@ -495,10 +495,6 @@ fn open_log(job: &OpenJob) -> Result<Log, OpenError> {
     }
     if needs_checkpoint && log.recovery_point() > checkpointed.durable() {
         checkpoints.set_recovery_point(&job.partition, log.recovery_point())?;
-    }
-    if job.settings.log.compact {
-        // Without an entry, recovery would mistake lost records for a compaction gap.
-        checkpoints.ensure_recovery_point(&job.partition);
     }
     checkpoints.lower(OffsetCheckpoint::Cleaner, &job.partition, log.end_offset())?;
     if job.settings.syncs_every_append() {

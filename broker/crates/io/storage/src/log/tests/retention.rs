@@ -24,7 +24,7 @@ fn bases(log: &Log) -> Vec<i64> {
 
 fn names(disk: &SimDisk) -> Vec<String> {
     let entries = disk.list(std::path::Path::new("/d/topic-0")).unwrap();
-    entries.into_iter().map(|entry| entry.name).collect()
+    entries.into_iter().map(|it| it.name).filter(|it| roll_marker::parse(it).is_none()).collect()
 }
 
 #[test]

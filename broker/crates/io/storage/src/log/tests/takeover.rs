@@ -24,6 +24,56 @@ fn preallocate(disk: &SimDisk, base: i64, options: &OpenOptions) {
     }
 }
 
+/// Removes the files that Apache Kafka removes when it opens a log.
+fn start_kafka(disk: &SimDisk) {
+    for entry in disk.list(Path::new(DIR)).unwrap() {
+        if entry.name.ends_with(".deleted") {
+            disk.remove_file(&Path::new(DIR).join(entry.name)).unwrap();
+        }
+    }
+}
+
+/// Appends two batches, rolls, and removes the second batch from the closed segment.
+fn leave_gap(disk: &SimDisk, log: Log) {
+    append(&log, batch(1, 50));
+    let (base, size) = log.segments().last().map(|it| (it.base_offset, it.size)).unwrap();
+    append(&log, batch(1, 50));
+    log.roll(1_000).unwrap();
+    append(&log, batch(1, 50));
+    drop(log);
+    disk.open(&path(base, "log"), OpenMode::Write).unwrap().truncate(size).unwrap();
+}
+
+#[test]
+fn tells_gaps_of_kafka_from_lost_records_without_checkpoints() {
+    for compact in [false, true] {
+        let disk = SimDisk::new(0);
+        let mut options = OpenOptions { clean_shutdown: false, ..options(DIR) };
+        options.config.compact = compact;
+        let recover = || open_sim(&disk, options.clone());
+        leave_gap(&disk, recover());
+        start_kafka(&disk);
+        assert_eq!(read_all(&recover(), 0), [(0, 0), (2, 2)]);
+
+        leave_gap(&disk, recover());
+        let log = recover();
+        assert_eq!(read_all(&log, 0), [(0, 0), (2, 2), (3, 3)]);
+
+        log.truncate_to(0, 1_000).unwrap();
+        leave_gap(&disk, log);
+        assert_eq!(recover().end_offset(), 1, "after a truncation below the marker");
+    }
+}
+
+#[test]
+fn never_compacted_log_ends_at_any_gap() {
+    let disk = SimDisk::new(0);
+    let options = OpenOptions { clean_shutdown: false, is_never_compacted: true, ..options(DIR) };
+    leave_gap(&disk, open_sim(&disk, options.clone()));
+    start_kafka(&disk);
+    assert_eq!(open_sim(&disk, options).end_offset(), 1);
+}
+
 #[test]
 fn rebuilds_missing_transaction_indexes() {
     for (clean_shutdown, removed_from) in [(true, 0), (false, 0), (true, 3), (false, 3)] {
@@ -67,6 +117,7 @@ fn recovers_log_of_kafka_killed_during_compaction() {
     append(&log, batch(1, 50));
     log.close().unwrap();
     disk.open(&path(0, "log"), OpenMode::Write).unwrap().truncate(retained_bytes).unwrap();
+    start_kafka(&disk);
     preallocate(&disk, 2, &options);
 
     let log = open_sim(&disk, options.clone());

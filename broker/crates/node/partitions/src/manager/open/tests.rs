@@ -178,7 +178,9 @@ async fn truncates_new_compacted_log_at_crash_gap() {
         partitions.set_started();
         apply_with(&partitions, DIR_ID, &[2, 1], &["cleanup.policy=compact"]).await;
         assert_eq!(partitions.get(&KEY).unwrap().log.end_offset(), 0);
-        disk.open(&Path::new(DIR).join(format!("t-0/{:020}.log", 5)), OpenMode::Create).unwrap();
+        for name in ["contiguous-from-0.deleted", "00000000000000000005.log"] {
+            disk.open(&Path::new(DIR).join("t-0").join(name), OpenMode::Create).unwrap();
+        }
         disk = disk.restart(CrashKind::Kill, 0);
     }
 }
