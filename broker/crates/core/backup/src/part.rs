@@ -232,14 +232,15 @@ impl Coverage {
     ///
     /// A partition can only lack a report if it was created or restored during the generation. One
     /// that was added to a topic is empty in the backup. Otherwise, its topic is left out.
-    pub fn assemble(&self, image: &Image) -> Generation {
+    pub fn assemble(mut self, image: &Image) -> Generation {
         let topics = image.topics.iter().filter_map(|topic| {
             self.log(topic, 0)?;
             let partitions = topic.partitions.iter().map(|(&partition, state)| {
                 // Only a restore starts the leader epoch above the partition epoch.
                 let started_empty = state.leader_epoch <= state.partition_epoch;
                 let empty = || PartitionBackup { partition, ..PartitionBackup::default() };
-                self.log(topic, partition).cloned().or_else(|| started_empty.then(empty))
+                let id = PartitionId { topic_id: topic.id, partition };
+                self.logs.remove(&id).or_else(|| started_empty.then(empty))
             });
             let configs = image.configs.get(&ConfigResource::topic(&*topic.name));
             Some(TopicBackup {

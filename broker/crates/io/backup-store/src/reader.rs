@@ -115,7 +115,17 @@ impl BackupReader {
         merge(self.layers(object).await?)
     }
 
-    /// Like [`topics`](Self::topics), but also returns the layers.
+    /// Like [`topics`](Self::topics), but also returns the keys of the layers.
+    pub async fn topics_and_keys(
+        &self,
+        object: &ObjectRef,
+    ) -> Result<(Generation, Vec<String>), ReadError> {
+        let layers = self.layers(object).await?;
+        let keys = layers.iter().map(|(object, _)| object.key.clone()).collect();
+        Ok((merge(layers)?, keys))
+    }
+
+    /// Like [`topics`](Self::topics), but also returns a copy of the layers.
     pub async fn topic_list(&self, object: &ObjectRef) -> Result<TopicList, ReadError> {
         let layers = self.layers(object).await?;
         Ok(TopicList { content: merge(layers.clone())?, layers })

@@ -9,7 +9,6 @@ use barnabas_backup::{
 };
 use barnabas_backup_store::BackupReader;
 use barnabas_metadata::{Image, LiveConfig};
-use barnabas_runtime::Unpoisoned;
 use barnabas_tiering::format;
 use barnabas_tiering::layout::{deleted_topic, deletions_prefix};
 use barnabas_wire::Uuid;
@@ -35,8 +34,7 @@ pub(crate) async fn complete(
     let secrets = secrets::upload(backups, &prefix, image, secrets).await?;
     let mut content = assemble(backups, catalog, &previous.content, image).await?;
     for segment in packs::rewrite(backups, running.generation, &mut content).await? {
-        let mut findings = backups.read_back.lock().unpoisoned();
-        findings.get_or_insert_with(|| catalog.read_back.clone()).record(&segment, false);
+        backups.findings.update(catalog, |state| state.record(&segment, false));
     }
     let existing = content.topics.iter().map(|topic| topic.id).collect();
     let mut summary = GenerationSummary {

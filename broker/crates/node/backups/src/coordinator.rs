@@ -60,7 +60,7 @@ async fn step(
         let idle = backups.idle(&catalog);
         if idle.is_zero() {
             catalog.uses_v2 |= metadata.image().format_version() >= FormatVersion::V0_4;
-            catalog.read_back = backups.read_back(&catalog);
+            catalog.read_back = backups.findings.get(&catalog);
             catalog.start(backups.clock().wall_ms());
             backups.replace(catalog, condition).await?;
         }

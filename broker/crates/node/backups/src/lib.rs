@@ -8,6 +8,7 @@ mod older;
 mod packs;
 mod partition;
 mod round;
+mod sample;
 mod secrets;
 mod service;
 mod sweeper;

@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 
 use barnabas_backup::{Catalog, Generation, GenerationSummary, ReadBack};
-use barnabas_backup_store::{BackupReader, Depth, ReadError, verify_segment};
+use barnabas_backup_store::{BackupReader, ReadError};
 use barnabas_tiering::RemoteSegment;
 
 use crate::error::BackupError;
+use crate::sample::{check_descriptions, find_damage};
 
 const SAMPLE_SEGMENTS: usize = 4;
 
@@ -30,13 +31,17 @@ impl OlderGenerations {
         debt: &mut u64,
     ) -> Result<(), BackupError> {
         self.damaged.retain(|number, _| catalog.find(Some(*number)).is_some());
-        let Some((_, older)) = catalog.generations.split_last() else { return Ok(()) };
+        let Some((latest, older)) = catalog.generations.split_last() else { return Ok(()) };
         // In ascending order, the turn would follow the new generations and never wrap around.
         let next = older.iter().rfind(|it| it.generation < self.last).or(older.last());
         let Some(summary) = next else { return Ok(()) };
         self.last = summary.generation;
         let mut cursor = self.damaged.get(&self.last).map_or(random, |it| it.0);
-        let result = read(reader, summary, newest, &mut cursor, debt).await;
+        let result = if summary.topics == latest.topics {
+            check_descriptions(reader, summary).await
+        } else {
+            read(reader, summary, newest, &mut cursor, debt).await
+        };
         match result {
             Ok(()) => self.damaged.remove(&self.last),
             Err(error) if error.is_damage() => self.damaged.insert(self.last, (cursor, error)),
@@ -55,18 +60,11 @@ async fn read(
     cursor: &mut usize,
     debt: &mut u64,
 ) -> Result<(), ReadError> {
-    let objects: Vec<_> = summary.objects().filter(|it| **it != summary.topics).collect();
-    for object in objects {
-        reader.object(object).await?;
-    }
+    check_descriptions(reader, summary).await?;
     let segments = sample(&reader.generation(summary).await?, newest, *cursor);
     for (position, segment, epoch) in segments {
         *cursor = position;
-        *debt = debt.saturating_add(segment.stored_bytes());
-        verify_segment(reader, &segment, epoch, Depth::Checksums)
-            .await
-            .pop()
-            .map_or(Ok(()), Err)?;
+        find_damage(reader, &segment, epoch, debt).await?.map_or(Ok(()), Err)?;
         if *debt >= ReadBack::SAMPLE_BYTES {
             break;
         }

@@ -8,9 +8,10 @@ use std::time::Duration;
 use barnabas_backup::snapshot::is_same_secret;
 use barnabas_backup::status::{LastBackup, LastPartial};
 use barnabas_backup::{
-    BackupKey, BackupStatus, Catalog, ObjectRef, ReadBack, Retention, TopicList, catalog_key,
+    BackupKey, BackupStatus, Catalog, Generation, ObjectRef, ReadBack, Retention, TopicList,
+    catalog_key,
 };
-use barnabas_backup_store::BackupReader;
+use barnabas_backup_store::{BackupReader, ReadError};
 use barnabas_metadata::restore::TopicRestore;
 use barnabas_metadata::{Image, LiveConfig};
 use barnabas_metrics::BackupMetrics;
@@ -83,7 +84,7 @@ pub struct Backups {
     pub(crate) deletions: Mutex<VecDeque<Uuid>>,
     pub(crate) deletion_queued: Notify,
     /// The coordinator's findings, which the start of the next generation stores in the catalog.
-    pub(crate) read_back: Mutex<Option<ReadBack>>,
+    pub(crate) findings: Findings,
     started_ms: i64,
     /// Has no errors, which are kept per task.
     status: Mutex<BackupStatus>,
@@ -115,7 +116,7 @@ impl Backups {
             errors: Mutex::default(),
             deletions: Mutex::default(),
             deletion_queued: Notify::new(),
-            read_back: Mutex::default(),
+            findings: Findings::default(),
             node_id,
             settings,
             bucket,
@@ -234,7 +235,7 @@ impl Backups {
         // Without the claim, the catalog may be that of another cluster with the same id.
         self.bucket.store()?;
         let (catalog, condition) = self.reader.catalog_for_update().await?;
-        let read_back = self.read_back(&catalog);
+        let read_back = self.findings.get(&catalog);
         let damaged = i64::try_from(read_back.damaged.len()).unwrap_or(i64::MAX);
         self.metrics().damaged_objects.set(damaged);
         let mut status = self.status.lock().unpoisoned();
@@ -243,11 +244,6 @@ impl Backups {
         status.last_verified = read_back.last_verified;
         status.running = catalog.running;
         Ok((catalog, condition))
-    }
-
-    /// This broker's findings, or else the stored ones.
-    pub(crate) fn read_back(&self, catalog: &Catalog) -> ReadBack {
-        self.read_back.lock().unpoisoned().as_ref().unwrap_or(&catalog.read_back).clone()
     }
 
     /// Writes the next revision unless another write came first. Returns whether it did.
@@ -275,17 +271,16 @@ impl Backups {
         catalog.expire(retention, &pinned, self.clock().wall_ms());
     }
 
-    /// The topics of the newest generation. If a layer is damaged, the next generation starts
-    /// from nothing, so that backups do not stop.
+    /// The topics of the newest generation, and their layers.
     pub(crate) async fn previous(&self, catalog: &Catalog) -> Result<TopicList> {
         let Some(newest) = catalog.newest() else { return Ok(TopicList::default()) };
-        match self.reader.topic_list(&newest.topics).await {
-            Err(error) if error.is_damage() => {
-                tracing::warn!(%error, "the previous backup is unreadable; making a full backup");
-                Ok(TopicList::default())
-            }
-            result => Ok(result?),
-        }
+        empty_if_damaged(self.reader.topic_list(&newest.topics).await)
+    }
+
+    /// Like [`previous`](Self::previous), without the layers, which double the memory.
+    pub(crate) async fn previous_topics(&self, catalog: &Catalog) -> Result<Generation> {
+        let Some(newest) = catalog.newest() else { return Ok(Generation::default()) };
+        empty_if_damaged(self.reader.generation(newest).await)
     }
 
     /// Like [`put`](Self::put), but returns `previous` if it is intact and has the same content.
@@ -319,6 +314,40 @@ impl Backups {
         writer.write(content.into()).await?;
         writer.finish().await?;
         Ok(object)
+    }
+}
+
+/// The read-back state. Several tasks change it, so none may write back a copy.
+#[derive(Debug, Default)]
+pub(crate) struct Findings(Mutex<Option<ReadBack>>);
+
+impl Findings {
+    /// This broker's findings, or else the stored ones.
+    pub(crate) fn get(&self, catalog: &Catalog) -> ReadBack {
+        self.0.lock().unpoisoned().as_ref().unwrap_or(&catalog.read_back).clone()
+    }
+
+    pub(crate) fn update<T>(
+        &self,
+        catalog: &Catalog,
+        change: impl FnOnce(&mut ReadBack) -> T,
+    ) -> T {
+        change(self.0.lock().unpoisoned().get_or_insert_with(|| catalog.read_back.clone()))
+    }
+
+    pub(crate) fn clear(&self) {
+        *self.0.lock().unpoisoned() = None;
+    }
+}
+
+/// If a layer is damaged, the next generation starts from nothing, so that backups do not stop.
+fn empty_if_damaged<T: Default>(previous: std::result::Result<T, ReadError>) -> Result<T> {
+    match previous {
+        Err(error) if error.is_damage() => {
+            tracing::warn!(%error, "the previous backup is unreadable; making a full backup");
+            Ok(T::default())
+        }
+        result => Ok(result?),
     }
 }
 

@@ -140,12 +140,12 @@ async fn list(backups: &Backups) -> Result<Scan> {
 }
 
 async fn add_list(backups: &Backups, scan: &mut Scan, top: &ObjectRef) -> Result<()> {
-    let list = match backups.reader.topic_list(top).await {
+    let (content, keys) = match backups.reader.topics_and_keys(top).await {
         Err(error) if error.is_damage() => return Err(BackupError::UnreadableList(error)),
         result => result?,
     };
-    scan.add_topics(&list.content);
-    list.layers.into_iter().for_each(|(object, _)| scan.keep(object.key));
+    scan.add_topics(&content);
+    keys.into_iter().for_each(|key| scan.keep(key));
     Ok(())
 }
 

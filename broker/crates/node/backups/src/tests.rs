@@ -17,7 +17,9 @@ use crate::completion::gone_topics;
 use crate::error::BackupError;
 use crate::older::OlderGenerations;
 use crate::partition::is_covered;
+use crate::service::Findings;
 use crate::uploader::count_failed_read;
+use crate::verifier;
 
 const PARTITION: PartitionId = PartitionId { topic_id: Uuid([1; 16]), partition: 0 };
 
@@ -118,11 +120,37 @@ fn skips_download_only_of_own_manifest_that_previous_generation_covers() {
 #[test]
 fn reports_every_thirtieth_failed_read_and_no_store_failure() {
     let (mut count, store) = (0, Err(BackupError::Store(StoreError::NotFound(String::new()))));
-    for failure in [Ok(None), Err(BackupError::NoBatch(0))] {
-        for attempt in 1..=30 {
-            assert!(!count_failed_read(&mut count, &store));
-            assert!(!count_failed_read(&mut count, &Ok(Some(PartitionBackup::default()))));
-            assert_eq!(count_failed_read(&mut count, &failure), attempt == 30);
+    let cases =
+        [(Ok(None), false, 30), (Err(BackupError::NoBatch(0)), true, 30), (Ok(None), true, 300)];
+    for (failure, has_end, limit) in cases {
+        for attempt in 1..=limit {
+            assert!(!count_failed_read(&mut count, &store, has_end));
+            assert!(!count_failed_read(&mut count, &Ok(Some(PartitionBackup::default())), has_end));
+            assert_eq!(count_failed_read(&mut count, &failure, has_end), attempt == limit);
         }
     }
+}
+
+#[tokio::test]
+async fn keeps_damage_that_is_recorded_during_read_back() {
+    let (_, reader, catalog) = stored(&[vec![]]).await;
+    let (findings, newest, mut debt) = (Findings::default(), &catalog.generations[0], 0);
+    // The check reads the clock after its last download.
+    let now_ms = || {
+        findings.update(&catalog, |state| state.record(&segment(0), false));
+        0
+    };
+    let check = verifier::check(&reader, &findings, &catalog, newest, &mut debt, now_ms);
+    assert!(matches!(Box::pin(check).await, Err(BackupError::Damaged(_))));
+    let state = findings.get(&catalog);
+    assert_eq!((state.damaged.len(), state.last_verified), (1, None));
+}
+
+#[tokio::test]
+async fn does_not_read_list_again_that_older_generation_shares() {
+    let (store, reader, mut catalog) = stored(&[vec![1], vec![1]]).await;
+    catalog.generations[0].topics = catalog.newest().unwrap().topics.clone();
+    store.delete("2").await.unwrap();
+    let (mut older, newest) = (OlderGenerations::default(), Generation { topics: vec![topic(1)] });
+    Box::pin(older.check(&reader, &catalog, &newest, 0, &mut 0)).await.unwrap();
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use barnabas_backup::{Catalog, Generation, Part, PartEntry, PartitionBackup, Running};
-use barnabas_partitions::{PartitionKey, Replica};
+use barnabas_partitions::{PartitionKey, ReadKind, Replica};
 use barnabas_tiered_storage::partition_id;
 use barnabas_tiering::layout::backups_prefix;
 use barnabas_tiering::{RemoteSegment, format};
@@ -25,6 +25,9 @@ const CONCURRENT_PARTITIONS: usize = 8;
 const TRANSACTION_POLLS: u32 = 5;
 /// The number of failed reads of a partition after which a generation may end without it.
 const UNREADABLE_ATTEMPTS: u32 = 30;
+/// The number of retries that count as one failed read. A log that changes under every attempt
+/// must not block all backups.
+const RETRIES_PER_FAILURE: u32 = 10;
 
 /// The result of an attempt at a partition, or of the upload of a pack.
 type Done = Either<(Result<Option<PartitionBackup>>, PartitionUpload), Result<Vec<PartEntry>>>;
@@ -46,7 +49,7 @@ struct Uploads {
     first_due: BTreeMap<PartitionKey, (i64, i64)>,
     /// The number of failed attempts.
     failures: BTreeMap<PartitionKey, u32>,
-    /// The attempts that failed because of the log, since the partition was reported unreadable.
+    /// The counts of [`count_failed_read`].
     failed_reads: BTreeMap<PartitionKey, u32>,
 }
 
@@ -98,7 +101,7 @@ impl Uploads {
     /// Also picks up the current phase's parts, so that a restart does not repeat their uploads.
     async fn begin(backups: &Backups, catalog: &Catalog, running: Running) -> Result<Self> {
         let (store, cluster_id) = (backups.bucket.reader(), backups.bucket.cluster_id());
-        let previous = backups.previous(catalog).await?.content;
+        let previous = backups.previous_topics(catalog).await?;
         let mut entries: Vec<PartEntry> = Vec::new();
         for object in store.list(&running.parts_prefix(cluster_id)).await? {
             match backups.reader.part(&object.key, &previous).await {
@@ -199,8 +202,10 @@ impl Uploads {
         let PartitionUpload { replica, segments, tails, .. } = upload;
         let key = replica.key;
         self.segments.insert(key, segments);
+        let has_end = replica.latest(ReadKind::Uncommitted).is_some();
         // Only the catalogs that allow packs allow partial generations.
-        if tails.is_some() && count_failed_read(self.failed_reads.entry(key).or_default(), &result)
+        if tails.is_some()
+            && count_failed_read(self.failed_reads.entry(key).or_default(), &result, has_end)
         {
             outcome.part.unreadable.push(partition_id(key));
         }
@@ -233,12 +238,22 @@ impl Uploads {
 }
 
 /// Counts `result` if the log caused a failure. Returns whether to report it as unreadable now.
-pub(crate) fn count_failed_read(count: &mut u32, result: &Result<Option<PartitionBackup>>) -> bool {
-    if !matches!(result, Ok(None) | Err(BackupError::Log(_) | BackupError::NoBatch(_))) {
-        return false;
+/// Without `has_end`, the high watermark is below the leader's epoch, which prevents any read.
+pub(crate) fn count_failed_read(
+    count: &mut u32,
+    result: &Result<Option<PartitionBackup>>,
+    has_end: bool,
+) -> bool {
+    *count += match result {
+        Ok(None) if has_end => 1,
+        Ok(None) | Err(BackupError::Log(_) | BackupError::NoBatch(_)) => RETRIES_PER_FAILURE,
+        _ => 0,
+    };
+    let is_unreadable = *count >= UNREADABLE_ATTEMPTS * RETRIES_PER_FAILURE;
+    if is_unreadable {
+        *count = 0;
     }
-    *count = (*count + 1) % UNREADABLE_ATTEMPTS;
-    *count == 0
+    is_unreadable
 }
 
 fn key_of(entry: &PartEntry) -> PartitionKey {

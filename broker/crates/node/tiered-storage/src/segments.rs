@@ -70,6 +70,9 @@ impl ClusterBucket {
         slice: &Arc<LogSlice>,
         max_bytes: u64,
     ) -> Result<Option<(RemoteSegment, Bytes)>, BucketError> {
+        if slice.index.size >= max_bytes {
+            return Ok(None);
+        }
         let (segment, index) = self.describe(partition, committer, &slice.index)?;
         if segment.stored_bytes() > max_bytes {
             return Ok(None);

@@ -115,9 +115,9 @@ fn waits_for_restored_topic_only_once_it_serves() {
 
 #[test]
 fn never_backs_up_restored_partition_as_empty() {
-    let mut coverage = Coverage::default();
-    coverage.add(part(10_000, 80));
     for loaded in [1, 2] {
+        let mut coverage = Coverage::default();
+        coverage.add(part(10_000, 80));
         assert!(coverage.assemble(&restoring_image(loaded)).topics.is_empty());
     }
 }
