@@ -72,15 +72,16 @@ struct View {
     node_id: i32,
     image: Arc<Image>,
     topics_version: i64,
+    config: LiveConfig,
     bounds: ConfigBounds,
 }
 
 /// The range to which each per-group config is clamped.
 #[derive(Clone, Debug)]
-pub(super) struct ConfigBounds(Arc<BTreeMap<&'static str, (i32, i32)>>);
+struct ConfigBounds(Arc<BTreeMap<&'static str, (i32, i32)>>);
 
 impl ConfigBounds {
-    pub(super) fn new(config: &LiveConfig) -> Self {
+    fn new(config: &LiveConfig) -> Self {
         let bounds =
             GROUP_CONFIGS.map(|(name, min, max)| (name, (config.int(min), config.int(max))));
         let mut bounds = BTreeMap::from(bounds);
@@ -94,8 +95,9 @@ impl ConfigBounds {
 
 impl CurrentCluster {
     /// A cluster without topics.
-    pub(super) fn new(node_id: i32, bounds: ConfigBounds) -> Self {
-        let view = View { node_id, image: Arc::default(), topics_version: 0, bounds };
+    pub(super) fn new(node_id: i32, config: &LiveConfig) -> Self {
+        let (config, bounds) = (config.clone(), ConfigBounds::new(config));
+        let view = View { node_id, image: Arc::default(), topics_version: 0, config, bounds };
         Self(Arc::new(RwLock::new(Arc::new(view))))
     }
 
@@ -114,6 +116,7 @@ impl CurrentCluster {
             node_id: view.node_id,
             image: Arc::clone(image),
             topics_version: view.topics_version + i64::from(has_changed),
+            config: view.config.with_image(view.node_id, image),
             bounds: view.bounds.clone(),
         });
     }
@@ -137,13 +140,11 @@ impl Cluster for View {
     }
 
     fn group_config(&self, group: &str, name: &str) -> Option<i32> {
-        let set =
-            |resource, name: &str| self.image.configs.value(&resource, name)?.parse::<i32>().ok();
-        let group_override = set(ConfigResource::group(group), name);
+        let group_override =
+            self.group_config_text(group, name).and_then(|it| it.parse::<i32>().ok());
         let broker_default = || {
             let name = format!("group.{name}");
-            set(ConfigResource::broker(self.node_id), &name)
-                .or_else(|| set(ConfigResource::default_broker(), &name))
+            self.config.is_set(&name).then(|| self.config.int(&name))
         };
         let (min, max) = self.bounds.0.get(name).copied().unwrap_or((i32::MIN, i32::MAX));
         group_override.map(|value| value.clamp(min, max.max(min))).or_else(broker_default)
@@ -204,7 +205,7 @@ mod tests {
     }
 
     fn start() -> (CurrentCluster, Arc<Image>) {
-        (CurrentCluster::new(1, ConfigBounds::new(&LiveConfig::default())), Arc::default())
+        (CurrentCluster::new(1, &LiveConfig::default()), Arc::default())
     }
 
     #[test]
@@ -239,7 +240,7 @@ mod tests {
     fn own_broker_config_overrides_cluster_default() {
         let (current, mut image) = start();
         let name = "consumer.assignment.interval.ms";
-        for (broker, value, expected) in [("", "10", 10), ("2", "20", 10), ("1", "30", 30)] {
+        for (broker, value, expected) in [("", "10", 10), ("2", "20", 10), ("1", " 30", 30)] {
             let config = ConfigRecord {
                 resource_type: 4,
                 resource_name: broker.to_owned(),

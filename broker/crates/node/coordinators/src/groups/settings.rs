@@ -4,7 +4,6 @@ use barnabas_groups::{Assignor, Config, ConsumerConfig, Migration, ShareConfig, 
 use barnabas_metadata::LiveConfig;
 use barnabas_records::Codec;
 
-use super::cluster::ConfigBounds;
 use crate::LogSettings;
 
 /// Static broker configs for groups and `__consumer_offsets`.
@@ -12,8 +11,8 @@ use crate::LogSettings;
 pub struct GroupSettings {
     /// The state machine's configs.
     pub core: Config,
-    /// Bounds on per-group configs.
-    pub(super) bounds: ConfigBounds,
+    /// The source of the defaults and bounds of per-group configs.
+    pub(super) config: LiveConfig,
     /// `offsets.commit.timeout.ms`, `offsets.load.buffer.size` and
     /// `offsets.topic.compression.codec`.
     pub log: LogSettings,
@@ -45,7 +44,7 @@ impl GroupSettings {
                 offsets_retention_ms: config.number("offsets.retention.minutes") * 60_000,
                 ..Config::default()
             },
-            bounds: ConfigBounds::new(config),
+            config: config.clone(),
             log: LogSettings {
                 commit_timeout_ms: config.number("offsets.commit.timeout.ms"),
                 load_buffer_bytes: config.size("offsets.load.buffer.size"),
