@@ -23,7 +23,8 @@ pub(super) fn run(broker: Connection, system: &System, start_ms: i64) -> Result<
     let is_reference = !system.is_barnabas();
     let mut script = Script { broker, is_reference, start_ms, topic: "", transcript: Vec::new() };
     script.validation()?;
-    script.reads_and_retention()?;
+    script.reads()?;
+    script.retention()?;
     script.enabling_and_disabling()?;
     script.transactions()?;
     Ok(script.transcript)
@@ -68,7 +69,7 @@ impl Script {
         Ok(())
     }
 
-    fn reads_and_retention(&mut self) -> Result<()> {
+    fn reads(&mut self) -> Result<()> {
         self.create("history", TIERED)?;
         self.observe("empty", &[1])?;
         self.produce(0..13)?;
@@ -78,7 +79,17 @@ impl Script {
             let result = requests::delete_records(&mut self.broker, self.topic, offset)?;
             self.record(&format!("delete records before {offset}"), &result);
         }
-        self.observe("records deleted", &[0, 3, 4])?;
+        self.observe("records deleted", &[0, 3, 4])
+    }
+
+    /// No whole segment may be below the log start. Until Kafka has deleted such a segment, it
+    /// counts toward `retention.bytes`, but its deletion does not, so one more segment expires.
+    fn retention(&mut self) -> Result<()> {
+        self.create("retention", TIERED)?;
+        self.produce(0..13)?;
+        self.wait(EARLIEST_LOCAL, 12)?;
+        let result = requests::delete_records(&mut self.broker, self.topic, 1)?;
+        self.record("delete records before 1", &result);
         self.alter("retention.bytes=1000000")?;
         self.wait(EARLIEST, 9)?;
         self.observe("size limited", &[8, 9])?;
