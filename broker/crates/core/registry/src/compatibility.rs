@@ -1,5 +1,6 @@
 //! Applies a compatibility level to a new schema and the versions before it.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use barnabas_schema::{Policy, Schema};
@@ -10,6 +11,9 @@ use crate::image::Image;
 use crate::references::Parser;
 use crate::settings::Config;
 
+/// The metadata property that lists reserved field names, separated by commas.
+const RESERVED: &str = "confluent:reserved";
+
 /// Describes the conflicts with the most recent version that has any. `earlier` is ascending.
 pub(crate) fn conflicts(
     image: &Image,
@@ -18,6 +22,11 @@ pub(crate) fn conflicts(
     (schema, content): (&Schema, &Content),
     earlier: &[Arc<Entry>],
 ) -> Result<Vec<String>, Error> {
+    if config.field("validateFields") == Some(true)
+        && let Some(conflict) = reservation_conflict(schema, content, earlier)
+    {
+        return Ok(vec![conflict]);
+    }
     let level = config.level();
     if !level.is_backward() && !level.is_forward() {
         return Ok(Vec::new());
@@ -53,4 +62,25 @@ pub(crate) fn conflicts(
         }
     }
     Ok(Vec::new())
+}
+
+/// A reserved name must stay reserved and unused, at every compatibility level.
+fn reservation_conflict(
+    schema: &Schema,
+    content: &Content,
+    earlier: &[Arc<Entry>],
+) -> Option<String> {
+    let names: BTreeSet<&str> = reserved(content).collect();
+    if let Some(latest) = earlier.iter().rfind(|entry| !entry.is_deleted)
+        && let Some(name) = reserved(&latest.content).find(|name| !names.contains(name))
+    {
+        return Some(format!("The field '{name:.200}' is reserved: keep it in {RESERVED}"));
+    }
+    let name = schema.top_level_fields().into_iter().find(|it| names.contains(it.as_str()))?;
+    Some(format!("The field '{name:.200}' is listed in {RESERVED}: use another name"))
+}
+
+fn reserved(content: &Content) -> impl Iterator<Item = &str> {
+    let names = content.property(RESERVED).unwrap_or_default().split(',');
+    names.map(str::trim).filter(|name| !name.is_empty())
 }

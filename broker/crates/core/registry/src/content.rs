@@ -5,6 +5,8 @@ use std::str::FromStr;
 use std::sync::{Arc, OnceLock};
 
 use barnabas_schema::Format;
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
 use md5::{Digest, Md5};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
@@ -13,6 +15,8 @@ use crate::contract::{Metadata, RuleSet};
 use crate::error::{Code, Error};
 
 pub(crate) const AVRO: &str = "AVRO";
+/// Precedes metadata and rules in a GUID's input, so that empty ones differ from absent ones.
+const PRESENT: [u8; 1] = [1];
 
 /// One version of a subject.
 #[derive(Clone, Debug)]
@@ -46,6 +50,8 @@ pub struct Content {
     pub rule_set: Option<RuleSet>,
     /// Whether the text comes from another registry, which may print schemas differently.
     pub(crate) is_imported: bool,
+    /// The record's `md5`, which Confluent computes before it encrypts sensitive metadata.
+    pub(crate) stored_guid: Option<Guid>,
     /// The hash of the normalized text, computed on demand; `None` if the text does not parse.
     pub(crate) normalized_hash: OnceLock<Option<Guid>>,
 }
@@ -72,20 +78,48 @@ impl Content {
         self.metadata.as_ref()?.properties.get(name).map(String::as_str)
     }
 
-    /// The hash of the content. It equals Confluent's GUID unless there is a rule set.
+    /// The GUID that Confluent Schema Registry gives this content.
     #[must_use]
     pub fn guid(&self) -> Guid {
+        self.stored_guid.unwrap_or_else(|| {
+            let mut hash = self.schema_hash();
+            if let Some(metadata) = &self.metadata {
+                hash.update(PRESENT);
+                metadata.strings().for_each(|text| hash.update(text));
+            }
+            if let Some(rules) = &self.rule_set {
+                hash.update(PRESENT);
+                hash.update(rules.hashed_text());
+            }
+            Guid(hash.finalize().into())
+        })
+    }
+
+    /// Every GUID that a record may carry for this content.
+    pub(crate) fn guids(&self) -> impl Iterator<Item = Guid> {
+        let differs =
+            self.stored_guid.is_some() || self.metadata.is_some() || self.rule_set.is_some();
+        std::iter::once(self.guid()).chain(differs.then(|| self.legacy_guid()))
+    }
+
+    /// The GUID that release 0.3.0 returned. It depends only on the content.
+    pub(crate) fn legacy_guid(&self) -> Guid {
+        let mut hash = self.schema_hash();
+        self.metadata.iter().flat_map(Metadata::strings).for_each(|text| hash.update(text));
+        if let Some(rules) = &self.rule_set {
+            hash.update(json!(rules).to_string());
+        }
+        Guid(hash.finalize().into())
+    }
+
+    fn schema_hash(&self) -> Md5 {
         let mut hash = Md5::new_with_prefix(&self.text);
         for reference in &self.references {
             hash.update(&reference.name);
             hash.update(&reference.subject);
             hash.update(reference.version.to_be_bytes());
         }
-        self.metadata.iter().flat_map(Metadata::strings).for_each(|text| hash.update(text));
-        if let Some(rules) = &self.rule_set {
-            hash.update(json!(rules).to_string());
-        }
-        Guid(hash.finalize().into())
+        hash
     }
 }
 
@@ -139,7 +173,7 @@ impl FromStr for Version {
 }
 
 /// An MD5 hash, printed as a UUID. Equal hashes do not prove equal content.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Guid([u8; 16]);
 
 impl Guid {
@@ -147,11 +181,25 @@ impl Guid {
         Self(Md5::digest(text).into())
     }
 
+    pub(crate) fn from_base64(text: &str) -> Option<Self> {
+        STANDARD.decode(text).ok()?.try_into().ok().map(Self)
+    }
+
+    pub(crate) fn to_base64(self) -> String {
+        STANDARD.encode(self.0)
+    }
+
     /// Parses 32 hexadecimal digits, with or without hyphens.
     #[must_use]
     pub fn parse(text: &str) -> Option<Self> {
         let digits = Some(text.replace('-', "")).filter(|digits| digits.len() == 32)?;
         u128::from_str_radix(&digits, 16).ok().map(|number| Self(number.to_be_bytes()))
+    }
+}
+
+impl From<[u8; 16]> for Guid {
+    fn from(bytes: [u8; 16]) -> Self {
+        Self(bytes)
     }
 }
 

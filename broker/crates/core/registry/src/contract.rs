@@ -10,6 +10,9 @@ use crate::error::{Code, Error};
 /// The property that pins a schema to its version.
 pub(crate) const VERSION_PROPERTY: &str = "confluent:version";
 const RULE_LISTS: [&str; 3] = ["migrationRules", "domainRules", "encodingRules"];
+const KINDS: [&str; 2] = ["TRANSFORM", "CONDITION"];
+const MODES: [&str; 6] = ["UPGRADE", "DOWNGRADE", "UPDOWN", "WRITE", "READ", "WRITEREAD"];
+const ENVIRONMENTS: [&str; 5] = ["ALL", "CLIENT", "GATEWAY", "SERVER", "NONE"];
 
 /// Tags and properties of a schema.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
@@ -32,11 +35,10 @@ struct NullableMetadata {
 
 impl From<NullableMetadata> for Metadata {
     fn from(metadata: NullableMetadata) -> Self {
-        let text = |value: Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
         let properties = metadata.properties.into_iter().flatten();
         Self {
             tags: metadata.tags.unwrap_or_default(),
-            properties: properties.map(|(name, value)| (name, text(value))).collect(),
+            properties: properties.map(|(name, value)| (name, text(&value))).collect(),
             sensitive: metadata.sensitive.unwrap_or_default(),
         }
     }
@@ -104,11 +106,85 @@ impl RuleSet {
         Ok(())
     }
 
+    /// Rejects values that clients cannot deserialize. Stored rules are exempt.
+    pub(crate) fn check_new(&self) -> Result<(), Error> {
+        self.validate()?;
+        let own = self.0.get_key_value("enableAt").into_iter();
+        for (field, value) in own.chain(self.rules().filter_map(Value::as_object).flatten()) {
+            if let Some(expected) = expectation(field, value) {
+                return Err(Code::InvalidRuleSet.with(format!(
+                    "Invalid rule set: {field} must be {expected}, not {:.100}",
+                    value.to_string()
+                )));
+            }
+        }
+        Ok(())
+    }
+
+    /// The input of Confluent's `RuleSet.updateHash`, with its defaults for omitted fields.
+    pub(crate) fn hashed_text(&self) -> String {
+        let mut parts = Vec::new();
+        for rule in self.rules() {
+            let field = |name: &str| rule.get(name).filter(|it| !it.is_null()).map(text);
+            parts.extend(["name", "doc"].into_iter().filter_map(field));
+            parts.push(field("kind").unwrap_or_else(|| "TRANSFORM".to_owned()));
+            parts.push(field("mode").unwrap_or_else(|| "WRITEREAD".to_owned()));
+            parts.extend(field("type"));
+            let tags = rule["tags"].as_array().into_iter().flatten();
+            parts.extend(tags.map(text).collect::<BTreeSet<_>>());
+            let params: BTreeMap<_, _> = rule["params"].as_object().into_iter().flatten().collect();
+            for (name, value) in params {
+                parts.extend([name.clone(), text(value)]);
+            }
+            parts.extend(["expr", "onSuccess", "onFailure"].into_iter().filter_map(field));
+            if rule["disabled"].as_bool() == Some(true) {
+                parts.push("\u{1}".to_owned());
+            }
+        }
+        parts.extend(self.0.get("enableAt").and_then(Value::as_str).map(str::to_owned));
+        parts.concat()
+    }
+
+    fn rules(&self) -> impl Iterator<Item = &Value> {
+        RULE_LISTS.into_iter().filter_map(move |list| self.0.get(list)?.as_array()).flatten()
+    }
+
     /// Whether any rule has this `type`.
     #[must_use]
     pub fn has_rule_type(&self, rule_type: &str) -> bool {
-        self.0.values().filter_map(Value::as_array).flatten().any(|rule| rule["type"] == rule_type)
+        self.rules().any(|rule| rule["type"] == rule_type)
     }
+}
+
+/// Describes what a known field must be, unless `value` is valid.
+fn expectation(field: &str, value: &Value) -> Option<String> {
+    let is_scalar = |it: &Value| it.is_string() || it.is_number() || it.is_boolean();
+    let one_of = |names: &[&str]| {
+        (names.iter().any(|name| value == name), format!("one of {}", names.join(", ")))
+    };
+    let (is_valid, expected) = match field {
+        "kind" => one_of(&KINDS),
+        "mode" => one_of(&MODES),
+        "enableAt" => one_of(&ENVIRONMENTS),
+        "doc" | "type" | "expr" | "onSuccess" | "onFailure" => {
+            (is_scalar(value), "a string".into())
+        }
+        "tags" => (
+            value.as_array().is_some_and(|it| it.iter().all(is_scalar)),
+            "a list of strings".into(),
+        ),
+        "params" => (
+            value.as_object().is_some_and(|it| it.values().all(is_scalar)),
+            "a map of strings".into(),
+        ),
+        "disabled" => (value.is_boolean(), "true or false".into()),
+        _ => return None,
+    };
+    (!is_valid && !value.is_null()).then_some(expected)
+}
+
+fn text(value: &Value) -> String {
+    value.as_str().map_or_else(|| value.to_string(), str::to_owned)
 }
 
 fn name(rule: &Value) -> &str {

@@ -6,6 +6,7 @@ mod scopes;
 
 use std::sync::Arc;
 
+use barnabas_schema::framing::SchemaId;
 use bytes::Bytes;
 use imbl::{OrdMap, OrdSet};
 
@@ -158,6 +159,44 @@ impl Image {
         let space = self.id_spaces.get(context).into_iter();
         let ids = space.flat_map(move |it| it.guids.range((guid, i32::MIN)..=(guid, i32::MAX)));
         ids.flat_map(move |(_, id)| self.by_id(context, *id))
+    }
+
+    /// The version of the subject, or of its alias target, that has this id or GUID. An unqualified
+    /// subject is sought in every context, like in Confluent's `getSchemaKeyUsingContexts`.
+    #[must_use]
+    pub fn version_using(&self, subject: &str, id: SchemaId) -> Option<&Arc<Entry>> {
+        if subject::is_context(subject) {
+            return None;
+        }
+        let subject = self.resolve_alias(subject);
+        self.search_path(&subject).find_map(|name| match id {
+            SchemaId::Id(id) => self.version_with_id(&name, id),
+            SchemaId::Guid(guid) => {
+                self.by_guid(subject::context(&name), guid.into()).find(|it| *it.subject == *name)
+            }
+        })
+    }
+
+    /// The versions that `id` stands for in a record of `subject`, starting with
+    /// [`Self::version_using`]. Without that one, a number belongs to the subject's own context.
+    pub fn resolve<'a>(
+        &'a self,
+        subject: &str,
+        id: SchemaId,
+    ) -> impl Iterator<Item = &'a Arc<Entry>> + use<'a> {
+        let (own, target) = (self.version_using(subject, id), self.resolve_alias(subject));
+        let context = subject::context(own.map_or(&*target, |entry| &*entry.subject));
+        let (by_id, guid) = match id {
+            SchemaId::Id(id) => (self.by_id(context, id), None),
+            SchemaId::Guid(guid) => (&[][..], Some(Guid::from(guid))),
+        };
+        let by_guid = guid.into_iter().flat_map(move |guid| self.all_by_guid(guid));
+        own.into_iter().chain(by_id).chain(by_guid)
+    }
+
+    /// Like [`Self::by_guid`], for all contexts.
+    pub fn all_by_guid(&self, guid: Guid) -> impl Iterator<Item = &Arc<Entry>> {
+        self.contexts().flat_map(move |context| self.by_guid(context, guid))
     }
 
     /// One version for each id whose text came from another registry.

@@ -22,6 +22,7 @@ mod tests;
 mod updates;
 pub mod validation;
 
+pub use barnabas_schema::framing::SchemaId;
 pub use content::{Content, Entry, Guid, Reference, Version};
 pub use contract::{Metadata, RuleSet};
 pub use deletion::{delete_context, delete_subject, delete_version};

@@ -34,7 +34,7 @@ impl Candidate {
             let is_inlined = |it: Arc<Schema>| it.formatted("resolved") == self.schema.canonical();
             return stored.is_avro() && parser.parse(image, entry).is_ok_and(is_inlined);
         }
-        self.is_same_schema(image, parser, entry)
+        self.is_same_schema(image, parser, entry) || self.is_reordered(image, parser, entry)
     }
 
     /// Finds this schema, annotated as in `content`, under any subject of the context.
@@ -45,7 +45,8 @@ impl Candidate {
         context: &'a str,
         content: &Content,
     ) -> Option<&'a Arc<Entry>> {
-        let exact = image.by_guid(context, content.guid()).find(|it| *it.content == *content);
+        let exact =
+            image.by_guid(context, content.legacy_guid()).find(|it| *it.content == *content);
         // Every printing contains the record's name, so most schemas need no parsing.
         let name = self.schema.record_name().unwrap_or_default();
         let word = name.rsplit(|it: char| !it.is_ascii_alphanumeric()).next().unwrap_or_default();
@@ -68,6 +69,19 @@ impl Candidate {
             && (own.text == stored.text
                 || (stored.is_imported && self.is_reprint(image, parser, entry)))
             && targets(image, entry, own) == targets(image, entry, stored)
+    }
+
+    /// Whether two Avro schemas differ only in the order of their properties.
+    fn is_reordered(&self, image: &Image, parser: &dyn Parser, entry: &Entry) -> bool {
+        let (own, stored) = (&self.content, &entry.content);
+        // Independent of order. It rules out most versions without parsing them.
+        let checksum = |text: &str| text.bytes().map(|it| u64::from(it).pow(3)).sum::<u64>();
+        own.is_avro()
+            && stored.is_avro()
+            && own.text.len() == stored.text.len()
+            && checksum(&own.text) == checksum(&stored.text)
+            && targets(image, entry, own) == targets(image, entry, stored)
+            && parser.parse(image, entry).is_ok_and(|it| it.is_equivalent(&self.schema))
     }
 
     /// Compares normalized texts, because other registries change spacing and order.

@@ -7,7 +7,7 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value, json};
 
-use crate::content::{AVRO, Content, Entry};
+use crate::content::{AVRO, Content, Entry, Guid};
 use crate::subject::{self, DEFAULT_CONTEXT};
 
 /// Precedes the context in the subject of a [`Key::MaxId`].
@@ -135,6 +135,7 @@ pub(crate) fn decode_entry(
         metadata: take(&mut fields, "metadata")?,
         rule_set: take(&mut fields, "ruleSet")?,
         is_imported: provenance != Provenance::Native,
+        stored_guid: fields.get("md5").and_then(Value::as_str).and_then(Guid::from_base64),
         ..Content::default()
     };
     let id = take(&mut fields, "id")?;
@@ -152,6 +153,7 @@ pub(crate) fn encode_entry(entry: &Entry) -> Value {
         ("subject", json!(*entry.subject)),
         ("version", json!(entry.version)),
         ("id", json!(entry.id)),
+        ("md5", json!(content.stored_guid.map(Guid::to_base64))),
         ("schemaType", json!((!content.is_avro()).then_some(&content.schema_type))),
         ("references", json!((!content.references.is_empty()).then_some(&content.references))),
         ("metadata", json!(content.metadata)),

@@ -51,12 +51,6 @@ impl<'a> Dependencies<'a> {
         self.entries.iter().map(|(_, entry)| &*entry.subject)
     }
 
-    /// The size of the referenced texts.
-    #[must_use]
-    pub fn bytes(&self) -> usize {
-        self.bytes
-    }
-
     /// Parses the schema that has these references.
     ///
     /// # Errors

@@ -39,6 +39,9 @@ pub struct SchemaRequest {
     pub id: Option<i32>,
     /// The expected version. -1 requests a new version unless the latest one matches.
     pub version: Option<i32>,
+    schema_tags_to_add: Option<Vec<de::IgnoredAny>>,
+    schema_tags_to_remove: Option<Vec<de::IgnoredAny>>,
+    propagate_schema_tags: Option<bool>,
 }
 
 impl SchemaRequest {
@@ -93,8 +96,9 @@ impl<'a> Registration<'a> {
     ///
     /// # Errors
     ///
-    /// Fails if the schema is invalid.
+    /// Fails if the schema is invalid, or the request has a field that cannot be applied.
     pub fn existing(&self) -> Result<Option<&'a Arc<Entry>>, Error> {
+        self.check_tag_instructions()?;
         let id = self.request.imported_id();
         let version = match self.request.version.unwrap_or(0) {
             0 => None,
@@ -139,6 +143,7 @@ impl<'a> Registration<'a> {
             return Ok(Plan::new(Arc::clone(existing)));
         }
         self.check_subject()?;
+        self.request.rule_set.as_ref().map_or(Ok(()), RuleSet::check_new)?;
         let entry = Arc::new(match self.request.imported_id() {
             Some(id) => self.imported_entry(id)?,
             None => self.new_entry(force)?,
@@ -165,6 +170,28 @@ impl<'a> Registration<'a> {
         });
         plan.remove_entries(image, &superseded.collect::<Vec<_>>());
         Ok(plan)
+    }
+
+    /// The registry cannot edit tags, and without them, clients skip the rules that mask fields.
+    fn check_tag_instructions(&self) -> Result<(), Error> {
+        let (image, request) = (self.image, self.request);
+        let field = if request.schema_tags_to_add.as_ref().is_some_and(|it| !it.is_empty()) {
+            "schemaTagsToAdd"
+        } else if request.schema_tags_to_remove.as_ref().is_some_and(|it| !it.is_empty()) {
+            "schemaTagsToRemove"
+        } else if request.propagate_schema_tags == Some(true)
+            && let Some(latest) = self.latest()
+            && self.parser.parse(image, latest)?.has_inline_tags()
+            && !self.candidate()?.matches(image, self.parser, latest)
+        {
+            "propagateSchemaTags"
+        } else {
+            return Ok(());
+        };
+        Err(Code::InvalidSchema.with(format!(
+            "{field} is not supported. Omit it, and write the tags in the schema or in \
+             metadata.tags, which later versions inherit."
+        )))
     }
 
     /// Printing can lose information, and an id whose text does not parse is unusable.
@@ -324,6 +351,10 @@ impl<'a> Registration<'a> {
                 (name.to_ascii_uppercase(), text, references.unwrap_or_default())
             }
             (_, Some(latest)) => {
+                if references.is_some_and(|it| !it.is_empty() && it != latest.content.references) {
+                    let message = "To change the references, also set the field 'schema'";
+                    return Err(Code::InvalidSchema.with(message));
+                }
                 let Content { schema_type, text, references, .. } = Content::clone(&latest.content);
                 (schema_type, text, references)
             }
@@ -345,14 +376,25 @@ impl<'a> Registration<'a> {
     /// Applies the stricter rules for new schemas. One that the context already has is exempt.
     fn new_candidate(&self) -> Result<&Candidate, Error> {
         let (image, candidate) = (self.image, self.candidate()?);
+        let is_lenient = self.config.field("validateNewSchemas") == Some(false);
         for reference in &candidate.content.references {
-            target(image, self.subject, reference, false)?;
+            target(image, self.subject, reference, is_lenient)?;
+        }
+        let is_avro = candidate.content.is_avro();
+        if is_lenient && is_avro {
+            return Ok(candidate);
         }
         let context = subject::context(self.subject);
         if let Err(error) = candidate.schema.check_new()
             && candidate.find_in_context(image, self.parser, context, &candidate.content).is_none()
         {
-            return Err(error.into());
+            let mut error = Error::from(error);
+            if is_avro {
+                error
+                    .message
+                    .push_str(" (or set validateNewSchemas=false in the subject's config)");
+            }
+            return Err(error);
         }
         Ok(candidate)
     }

@@ -1,5 +1,6 @@
 //! A registry over an in-memory log. Every change also checks that compaction preserves the state.
 
+mod contracts;
 mod foreign;
 mod lifecycle;
 

@@ -143,8 +143,9 @@ fn stored_value(scope: &str, field: &str, value: &Value) -> Result<Option<Value>
             };
             (text.filter(is_valid).map(Value::from), "a subject name, set on a subject".into())
         }
+        "aliasForDeks" => (text.map(Value::from), "a subject name".into()),
         "compatibilityGroup" => (text.map(Value::from), "a property name".into()),
-        "normalize" | "validateFields" | "validateRules" => {
+        "normalize" | "validateFields" | "validateNewSchemas" | "validateRules" => {
             (value.as_bool().map(Value::from), "true or false".into())
         }
         "defaultMetadata" | "overrideMetadata" => {
@@ -152,7 +153,7 @@ fn stored_value(scope: &str, field: &str, value: &Value) -> Result<Option<Value>
         }
         "defaultRuleSet" | "overrideRuleSet" => {
             let rules = RuleSet::deserialize(value).ok();
-            rules.as_ref().map_or(Ok(()), RuleSet::validate)?;
+            rules.as_ref().map_or(Ok(()), RuleSet::check_new)?;
             (rules.map(|rules| json!(rules)), "a rule set".into())
         }
         _ => return Ok(None),

@@ -166,6 +166,7 @@ impl Image {
         let context = subject::context(&subject);
         if let Some(holder) = self.by_id(context, entry.id).first()
             && holder.content == entry.content
+            && holder.content.stored_guid == entry.content.stored_guid
         {
             entry.content = Arc::clone(&holder.content);
         }
@@ -176,7 +177,7 @@ impl Image {
         self.references.extend(reference_pairs(&entry));
         let entry = Arc::new(entry);
         let space = self.id_spaces.entry(context.to_owned()).or_default();
-        space.guids.insert((entry.content.guid(), entry.id));
+        space.guids.extend(entry.content.guids().map(|guid| (guid, entry.id)));
         if entry.content.is_imported {
             space.imported.insert(entry.id);
         }
@@ -203,7 +204,9 @@ impl Image {
             && space.entries.get_mut(&entry.id).is_some_and(removes_last)
         {
             space.entries.remove(&entry.id);
-            space.guids.remove(&(entry.content.guid(), entry.id));
+            for guid in entry.content.guids() {
+                space.guids.remove(&(guid, entry.id));
+            }
             space.imported.remove(&entry.id);
         }
     }

@@ -136,3 +136,28 @@ fn duplicate_id_keeps_its_schema_after_compaction() {
     assert!(registry.compacted().by_id(".", 1).is_empty());
     assert_eq!(registry.register("b", &record("b")), Ok((2, 1)));
 }
+
+#[test]
+fn resolves_guids_of_confluent_and_of_release_0_3() {
+    let rules = json!({
+        "domainRules": [
+            { "name": "d", "tags": ["b", "a"], "params": { "k": "v" }, "disabled": true },
+        ],
+        "migrationRules": [{ "name": "m", "mode": "UPGRADE", "type": "T", "expr": "e" }],
+        "enableAt": "ALL",
+    });
+    let hashed = "1\u{1}mTRANSFORMUPGRADETedTRANSFORMWRITEREADabkv\u{1}ALL";
+    for (field, value, confluent, legacy) in [
+        ("metadata", json!({ "properties": { "k": "v" } }), "1\u{1}kv", "1kv".to_owned()),
+        ("ruleSet", rules.clone(), hashed, format!("1{rules}")),
+        ("md5", json!("1B2M2Y8AsgTpgAmY7PhCfg=="), "", "1".to_owned()),
+    ] {
+        let mut registry = Registry { takeover: true, ..Registry::default() };
+        registry.foreign(&key("a"), &json!({ "id": 1, "schema": "1", field: value })).unwrap();
+        registry.delete("a", false).unwrap();
+        for guid in [Guid::of(confluent), Guid::of(&legacy)] {
+            let found = registry.image.all_by_guid(guid).next().expect(field);
+            assert_eq!(found.content.guid(), Guid::of(confluent));
+        }
+    }
+}
