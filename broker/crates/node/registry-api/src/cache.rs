@@ -1,16 +1,16 @@
-//! A bounded cache of parsed schemas, with second-chance eviction.
+//! A bounded cache of compiled schemas, with second-chance eviction.
 
 use std::collections::{HashMap, VecDeque};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, Weak};
 
 use barnabas_registry::{Content, Dependencies, Entry, Error, Image, Parser};
 use barnabas_runtime::Unpoisoned;
 use barnabas_schema::Schema;
 
-/// The total text of the cached schemas and their references.
-const CAPACITY_BYTES: usize = 16 << 20;
-/// The minimum weight of a schema, which limits their number to 4,096.
-const SLOT_BYTES: usize = 4 << 10;
+/// The memory that the cached schemas retain. A single larger schema is cached alone.
+const CAPACITY_BYTES: usize = 32 << 20;
+/// The memory of a slot besides its schema or error.
+const SLOT_BYTES: usize = 512;
 
 type Parsed = Result<Arc<Schema>, Error>;
 
@@ -21,8 +21,8 @@ pub(crate) struct SchemaCache(Mutex<Slots>);
 #[derive(Debug, Default)]
 struct Slots {
     by_address: HashMap<usize, Slot>,
-    /// The eviction order. Holding the contents keeps their addresses unique.
-    queue: VecDeque<(Arc<Content>, usize)>,
+    /// The eviction order. A weak pointer keeps an address unique without retaining deleted text.
+    queue: VecDeque<(Weak<Content>, usize)>,
     bytes: usize,
 }
 
@@ -49,15 +49,15 @@ impl SchemaCache {
         while slots.bytes > CAPACITY_BYTES
             && let Some((oldest, weight)) = slots.queue.pop_front()
         {
-            let slot = slots.by_address.get_mut(&address(&oldest));
+            let slot = slots.by_address.get_mut(&oldest.as_ptr().addr());
             if slot.is_some_and(|slot| std::mem::take(&mut slot.is_used)) {
                 slots.queue.push_back((oldest, weight));
             } else {
-                slots.by_address.remove(&address(&oldest));
+                slots.by_address.remove(&oldest.as_ptr().addr());
                 slots.bytes -= weight;
             }
         }
-        slots.queue.push_back((Arc::clone(content), bytes));
+        slots.queue.push_back((Arc::downgrade(content), bytes));
     }
 }
 
@@ -69,9 +69,10 @@ impl Parser for SchemaCache {
         }
         // A missing reference is not cached: a mirror may still deliver it.
         let dependencies = Dependencies::resolve(image, &entry.subject, &content.references)?;
-        let parsed = dependencies.parse(content).map(Arc::new);
-        let bytes = SLOT_BYTES.max(content.text.len() + dependencies.bytes());
-        self.insert(content, parsed.clone(), bytes);
+        // A schema that was compiled on first use would outgrow its weight.
+        let parsed = dependencies.parse(content).inspect(Schema::compile).map(Arc::new);
+        let bytes = parsed.as_ref().map_or_else(|it| it.message.len(), |it| it.retained_bytes());
+        self.insert(content, parsed.clone(), SLOT_BYTES + bytes);
         parsed
     }
 }
@@ -82,7 +83,27 @@ fn address(content: &Arc<Content>) -> usize {
 
 #[cfg(test)]
 mod tests {
+    use barnabas_registry::{Provenance, StoredRecord};
+    use serde_json::json;
+
     use super::*;
+
+    #[test]
+    fn weight_covers_schema_after_validation() {
+        let text = json!({ "type": "string", "pattern": r"^\p{L}{1,40}$" }).to_string();
+        let value = json!({ "id": 1, "schemaType": "JSON", "schema": text }).to_string();
+        let record = StoredRecord {
+            offset: 0,
+            key: br#"{"keytype":"SCHEMA","subject":"a","version":1}"#,
+            value: Some(value.as_bytes()),
+            provenance: Provenance::Native,
+        };
+        let (mut image, cache) = (Image::default(), SchemaCache::default());
+        image.apply(&record).unwrap();
+        let schema = cache.parse(&image, &image.by_id(".", 1)[0]).unwrap();
+        schema.validate(br#""Ann""#).unwrap();
+        assert_eq!(cache.0.lock().unwrap().bytes, SLOT_BYTES + schema.retained_bytes());
+    }
 
     #[test]
     fn evicts_unused_schemas_first() {

@@ -17,6 +17,8 @@ mod tests;
 mod view;
 mod workers;
 
-pub use barnabas_registry::{Code, Content, Entry, Error, Image, Level, Reference, TOPIC, Version};
+pub use barnabas_registry::{
+    Code, Content, Entry, Error, Guid, Image, Level, Reference, SchemaId, TOPIC, Version,
+};
 pub use log::{Fetched, Leader, LogBound, LogError, SchemaLog};
 pub use service::{Registered, SchemaRegistry, Settings, Stats};

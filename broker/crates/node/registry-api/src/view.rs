@@ -71,6 +71,7 @@ impl View<'_> {
             Read::ByMetadata => self.render_version(self.by_metadata(deleted)?),
             Read::IdSubjects => self.subjects_of_id(),
             Read::IdVersions => self.versions_of_id(),
+            Read::GuidIds => self.ids_of_guid(),
             Read::Schemas => self.schemas(),
             Read::Subjects => Ok(self.subjects()),
             Read::Versions => self.versions(),

@@ -2,9 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use hyper::Method;
+use serde_json::Value;
+
 use super::RegistryClient;
 use crate::error::RegistryError;
-use crate::model::{Dependency, Reference};
+use crate::model::{Dependency, Reference, SchemaContent};
 
 const SCHEMAS_MAX: usize = 1_000;
 /// Maximum size of all fetched schemas as JSON.
@@ -16,6 +19,32 @@ enum Step {
 }
 
 impl RegistryClient {
+    /// Fetches the schema of a record of `subject` with its references. `id` is a number or a GUID.
+    pub async fn schema_with_dependencies(
+        &self,
+        id: &str,
+        subject: &str,
+    ) -> Result<(SchemaContent, Vec<Dependency>), RegistryError> {
+        let (kind, uses) =
+            if id.parse::<i32>().is_ok() { ("ids", "versions") } else { ("guids", "ids") };
+        let (path, query) =
+            (["schemas", kind, id, uses], [("subject", subject), ("deleted", "true")]);
+        let content: SchemaContent = self.call(Method::GET, &path[..3], &query[..1], None).await?;
+        if content.references.is_empty() {
+            return Ok((content, Vec::new()));
+        }
+        // References are relative to the context in which the registry found the schema.
+        let uses: Value = match self.call(Method::GET, &path, &query, None).await {
+            // Not every registry has these routes, or lets a consumer call them.
+            Err(error) if !error.is_retriable() => Value::Null,
+            result => result?,
+        };
+        let context = uses[0]["context"].as_str().map(|context| format!(":{context}:"));
+        let referrer = context.as_deref().or(uses[0]["subject"].as_str()).unwrap_or(subject);
+        let dependencies = self.dependencies(referrer, &content.references).await?;
+        Ok((content, dependencies))
+    }
+
     /// Fetches the direct and indirect references of a schema in `subject`, dependencies first. The
     /// first use of a name wins. Only the context of `subject` matters, so it may be empty.
     pub async fn dependencies(

@@ -1,12 +1,13 @@
 //! Parsed schemas for record validation, the REST proxy and the web UI.
 //!
-//! A record carries an id but no context, so a bare id belongs to the default context.
+//! A record carries an id but no context, so every lookup takes the record's subject: see
+//! [`Image::resolve`]. The returned schemas are compiled.
 
 use std::sync::Arc;
 
 use barnabas_http_api::{ApiError, ApiRequest, Caller, Method, encode_segment, parse_json};
 use barnabas_registry::subject::{self, DEFAULT_CONTEXT};
-use barnabas_registry::{Code, Entry, Error, Image, Parser, Version};
+use barnabas_registry::{Code, Entry, Error, Image, Parser, SchemaId, Version};
 use barnabas_schema::{Format, Schema};
 use serde::Deserialize;
 use serde_json::json;
@@ -36,18 +37,22 @@ impl SchemaRegistry {
     /// Whether the local image has the id under this subject or its alias target, even if
     /// soft-deleted. After a miss, call [`Self::catch_up`] and ask again.
     #[must_use]
-    pub fn has_id(&self, subject: &str, id: i32) -> bool {
-        let image = self.0.replay.image.load();
-        let subject = image.resolve_alias(subject);
-        subject::context(&subject) == DEFAULT_CONTEXT
-            && image.version_with_id(&subject, id).is_some()
+    pub fn has_id(&self, subject: &str, id: SchemaId) -> bool {
+        self.0.replay.image.load().version_using(subject, id).is_some()
+    }
+
+    /// Whether the id resolves in the local image, possibly to a schema of another subject.
+    #[must_use]
+    pub fn knows(&self, subject: &str, id: SchemaId) -> bool {
+        self.0.replay.image.load().resolve(subject, id).next().is_some()
     }
 
     /// The schema, if it is already parsed.
     #[must_use]
-    pub fn cached(&self, id: i32) -> Option<Arc<Schema>> {
+    pub fn cached(&self, subject: &str, id: SchemaId) -> Option<Arc<Schema>> {
         let image = self.0.replay.image.load();
-        self.0.cache.get(&image.by_id(DEFAULT_CONTEXT, id).first()?.content)?.ok()
+        let entry = image.resolve(subject, id).next()?;
+        self.0.cache.get(&entry.content)?.ok()
     }
 
     /// Finds the schema in the local image, and parses it on this thread if necessary.
@@ -55,9 +60,9 @@ impl SchemaRegistry {
     /// # Errors
     ///
     /// 40403 if this broker does not know the id, 42201 if the schema is invalid.
-    pub fn parse_local(&self, id: i32) -> Result<Arc<Schema>, ApiError> {
+    pub fn parse_local(&self, subject: &str, id: SchemaId) -> Result<Arc<Schema>, ApiError> {
         let image = self.image();
-        let entry = image.by_id(DEFAULT_CONTEXT, id).first().ok_or_else(|| Error::id_not_found(id));
+        let entry = image.resolve(subject, id).next().ok_or_else(|| Error::id_not_found(id));
         Ok(entry.and_then(|entry| self.0.cache.parse(&image, entry)).map_err(Failure::from)?)
     }
 
@@ -66,23 +71,31 @@ impl SchemaRegistry {
     /// # Errors
     ///
     /// See [`Self::schema_as`].
-    pub async fn schema(&self, id: i32) -> Result<Arc<Schema>, ApiError> {
-        self.schema_as(&Caller::broker(), id).await
+    pub async fn schema(&self, subject: &str, id: SchemaId) -> Result<Arc<Schema>, ApiError> {
+        Ok(self.schema_as(&Caller::broker(), subject, id).await?.schema)
     }
 
-    /// Finds a schema by id.
+    /// Finds a schema by id or GUID.
     ///
     /// # Errors
     ///
-    /// Fails like `GET /schemas/ids/{id}`, or with 42201 if the schema is invalid.
-    pub async fn schema_as(&self, caller: &Caller, id: i32) -> Result<Arc<Schema>, ApiError> {
+    /// Fails like `GET /schemas/ids/{id}?subject=`, or with 42201 if the schema is invalid.
+    pub async fn schema_as(
+        &self,
+        caller: &Caller,
+        subject: &str,
+        id: SchemaId,
+    ) -> Result<Registered, ApiError> {
+        let name = subject::qualify(DEFAULT_CONTEXT, subject);
         let image = &*self.image();
-        let mut entries = image.by_id(DEFAULT_CONTEXT, id).iter();
-        let is_local = entries.any(|entry| Access { caller, image }.may(READ, &entry.subject));
+        // Otherwise the subject may just have got the same id in another context.
+        let is_settled = subject::is_context(&name) || image.version_using(&name, id).is_some();
+        let is_local = is_settled
+            && image.resolve(&name, id).any(|it| Access { caller, image }.may(READ, &it.subject));
         let found = self.find(caller, is_local, |image| {
-            Access { caller, image }.any_readable(image.by_id(DEFAULT_CONTEXT, id), id).cloned()
+            Access { caller, image }.any_readable(image.resolve(&name, id), id).cloned()
         });
-        Ok(found.await?.schema)
+        Ok(found.await?)
     }
 
     /// Finds an undeleted version of a subject.
@@ -115,7 +128,9 @@ impl SchemaRegistry {
         id: i32,
     ) -> Result<Registered, ApiError> {
         let name = subject::qualify(DEFAULT_CONTEXT, subject);
-        let found = self.find(caller, self.has_id(&name, id), |image| {
+        let local = self.image();
+        let is_local = local.version_with_id(&local.resolve_alias(&name), id).is_some();
+        let found = self.find(caller, is_local, |image| {
             let subject = Access { caller, image }.subject(READ, &name)?;
             image.version_with_id(&subject, id).cloned().ok_or_else(|| {
                 Code::SchemaNotFound.with(format!("Schema {id} not found in subject '{subject}'"))

@@ -51,7 +51,8 @@ async fn every_route_denies_other_topics() {
             assert_eq!(cluster.send_as(&owner(), 1, &line).await, 40301, "{line}");
         }
     }
-    assert_eq!(cluster.registry(1).schema_as(&owner(), 1).await.unwrap_err().error_code, 40301);
+    let denied = cluster.registry(1).schema_as(&owner(), "", crate::SchemaId::Id(1)).await;
+    assert_eq!(denied.unwrap_err().error_code, 40301);
 }
 
 #[tokio::test(start_paused = true)]

@@ -1,6 +1,7 @@
 use std::collections::BTreeSet;
 
 use super::*;
+use crate::SchemaId;
 use crate::route::ROUTES;
 
 #[tokio::test(start_paused = true)]
@@ -112,4 +113,29 @@ async fn lookup_by_id_and_subject_returns_version_to_new_clients() {
     let response = cluster.registry(1).handle(Caller::broker(), request).await;
     let body: Value = serde_json::from_slice(&response.body).unwrap();
     assert_eq!(json!([body["subject"], body["version"]]), json!(["b", 2]));
+}
+
+#[tokio::test(start_paused = true)]
+async fn resolves_ids_of_records_in_context_of_their_subject() {
+    let cluster = Cluster::start();
+    let script = r#"
+        POST /subjects/refunds/versions {"schema":"\"long\""} => {"id":1}
+        POST /contexts/.c/subjects/orders/versions {"schema":"\"int\""} => {"id":1}
+        GET /schemas/guids/ef524ea1-b91e-7317-3d93-8ade36c1db32/ids => [{"context":".c","id":1}]
+    "#;
+    cluster.expect(&Caller::broker(), script).await;
+    let registry = cluster.registry(1);
+    let guid = SchemaId::Guid(0xef52_4ea1_b91e_7317_3d93_8ade_36c1_db32_u128.to_be_bytes());
+    for (subject, id, text, has_id) in [
+        ("orders", SchemaId::Id(1), "\"int\"", true),
+        ("refunds", SchemaId::Id(1), "\"long\"", true),
+        ("other", SchemaId::Id(1), "\"long\"", false),
+        (":.c:refunds", SchemaId::Id(1), "\"int\"", false),
+        ("orders", guid, "\"int\"", true),
+        ("refunds", guid, "\"int\"", false),
+    ] {
+        assert_eq!(registry.schema(subject, id).await.unwrap().canonical(), text, "{subject}");
+        assert_eq!(registry.cached(subject, id).unwrap().canonical(), text, "{subject}");
+        assert_eq!(registry.has_id(subject, id), has_id, "{subject}");
+    }
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use barnabas_http_api::{ApiResponse, Operation, Resource};
 use barnabas_registry::subject::{self, ANY_CONTEXT, DEFAULT_CONTEXT};
-use barnabas_registry::{Code, Entry, Error, Version};
+use barnabas_registry::{Code, Entry, Error, Guid, Version};
 use serde::Serialize;
 use serde_json::json;
 
@@ -69,6 +69,22 @@ impl View<'_> {
         let uses = self.uses_of_id()?.into_iter();
         Ok(self
             .list(uses.map(|(subject, version)| json!({"subject": subject, "version": version}))))
+    }
+
+    /// As in Confluent, an unknown GUID yields an empty list.
+    pub(super) fn ids_of_guid(&self) -> Outcome {
+        if let Err(error) = self.by_guid()
+            && error.code == Code::Forbidden
+        {
+            return Err(error.into());
+        }
+        let guid = Guid::parse(self.selector()).into_iter();
+        let ids: BTreeSet<_> = guid
+            .flat_map(|guid| self.image.all_by_guid(guid))
+            .filter(|entry| self.access.may(READ, &entry.subject))
+            .map(|entry| (subject::context(&entry.subject), entry.id))
+            .collect();
+        Ok(self.list(ids.into_iter().map(|(context, id)| json!({"context": context, "id": id}))))
     }
 
     pub(super) fn referrers(&self) -> Outcome {

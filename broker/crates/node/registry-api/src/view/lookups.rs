@@ -2,7 +2,9 @@
 
 use std::sync::Arc;
 
-use barnabas_registry::{Code, Entry, Error, Guid, Registration, SchemaRequest, Version, subject};
+use barnabas_registry::{
+    Code, Entry, Error, Guid, Registration, SchemaId, SchemaRequest, Version, subject,
+};
 use serde_json::json;
 
 use super::render::ok;
@@ -13,6 +15,7 @@ impl<'a> View<'a> {
     /// Whether a more recent image would resolve the id in the same way, barring deletions.
     pub(crate) fn has_id(&self) -> bool {
         let (Ok(id), hint) = (self.selector().parse(), self.hint()) else { return false };
+        let hint = self.image.resolve_alias(&hint);
         let is_readable = |entry: &Arc<Entry>| self.access.may(READ, &entry.subject);
         match subject::split(&hint) {
             (context, "") => self.image.by_id(context, id).iter().any(is_readable),
@@ -22,19 +25,14 @@ impl<'a> View<'a> {
 
     /// The `subject` parameter selects the context: the first one in which that subject has the id.
     pub(super) fn by_id(&self) -> Result<&'a Arc<Entry>, Error> {
-        let (image, hint) = (self.image, self.hint());
         let id = self.selector().parse().map_err(|_| Error::id_not_found(self.selector()))?;
-        let hinted = (!subject::is_context(&hint))
-            .then(|| image.search_path(&hint).find_map(|it| image.version_with_id(&it, id)))
-            .flatten();
-        let context = subject::context(hinted.map_or(hint.as_str(), |entry| &entry.subject));
-        self.access.any_readable(hinted.into_iter().chain(image.by_id(context, id)), id)
+        self.access.any_readable(self.image.resolve(&self.hint(), SchemaId::Id(id)), id)
     }
 
     pub(super) fn by_guid(&self) -> Result<&'a Arc<Entry>, Error> {
         let (image, text) = (self.image, self.selector());
         let guid = Guid::parse(text).ok_or_else(|| Error::id_not_found(text))?;
-        self.access.any_readable(image.contexts().flat_map(|it| image.by_guid(it, guid)), guid)
+        self.access.any_readable(image.all_by_guid(guid), guid)
     }
 
     pub(super) fn by_version(&self, deleted: bool) -> Result<&'a Arc<Entry>, Error> {
@@ -110,8 +108,7 @@ impl<'a> View<'a> {
     }
 
     fn hint(&self) -> String {
-        let subject = self.call.qualify(self.call.query.get("subject").unwrap_or_default());
-        self.image.resolve_alias(&subject).into_owned()
+        self.call.qualify(self.call.query.get("subject").unwrap_or_default())
     }
 
     fn no_match(&self, subject: &str, deleted: bool) -> Error {
