@@ -1,9 +1,12 @@
 //! `barnabas schema`.
 
 mod check;
+mod config;
 mod copy;
 mod delete;
 mod file;
+mod inventory;
+mod preflight;
 mod progress;
 mod read;
 mod settings;
@@ -39,6 +42,12 @@ pub(crate) enum SchemaCommand {
     /// Checks for conflicts before it writes. The destination is in IMPORT mode during the copy.
     /// Repeat the command to resume, or to copy new versions.
     Copy(copy::CopySchemas),
+    /// Report what would behave differently if this registry replaced another one.
+    ///
+    /// Run it once this registry has the schemas, before you switch clients or take over the topic.
+    /// It changes nothing. Exit codes: 0 no differences, 1 a check could not run, 2 invalid
+    /// arguments, 3 differences.
+    Preflight(preflight::Preflight),
 }
 
 pub(crate) async fn run(client: &RegistryClient, command: &SchemaCommand) -> Result<Report> {
@@ -51,5 +60,6 @@ pub(crate) async fn run(client: &RegistryClient, command: &SchemaCommand) -> Res
         SchemaCommand::Mode(mode) => mode.run(client).await,
         SchemaCommand::Delete(delete) => delete.run(client).await,
         SchemaCommand::Copy(copy) => Box::pin(copy.run(client)).await,
+        SchemaCommand::Preflight(preflight) => Box::pin(preflight.run(client)).await,
     }
 }

@@ -4,6 +4,7 @@ use barnabas_registry_client::{Compatibility, RegistryClient, SchemaContent, Sta
 use clap::Args;
 use serde_json::json;
 
+use super::config::broken_rule;
 use super::submission::Submission;
 use crate::error::{Error, Result};
 use crate::output::{Report, Table};
@@ -74,7 +75,8 @@ async fn check(
     // Registries report an invalid schema as incompatible, or do not parse it for a new subject.
     let validate = async || {
         let parsed = parse(&content, &dependencies(client, subject, &content).await?);
-        parsed.and_then(|it| it.check_new()).map_err(|error| schema.invalid(error))
+        let parsed = parsed.map_err(|error| schema.invalid(error))?;
+        broken_rule(client, subject, &parsed).await.map_or(Ok(()), |it| Err(schema.invalid(it)))
     };
     let mut verdict = Compatibility { is_compatible: true, messages: Vec::new() };
     let versions = optional(client.versions(subject, false).await)?.unwrap_or_default();

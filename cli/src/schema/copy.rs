@@ -1,39 +1,30 @@
 //! `barnabas schema copy`.
 
 mod configs;
-mod inventory;
 mod plan;
 
 use std::collections::BTreeSet;
-use std::path::PathBuf;
 
 use barnabas_registry_client::{Method, RegistryClient, RegistryError, SubjectVersion};
-use clap::{ArgGroup, Args};
+use clap::Args;
 use serde_json::{Value, json};
 
 use self::configs::Difference;
 use self::plan::{Plan, label};
+use super::config;
+use super::inventory::{self, SourceRegistry, failed, has_same_content};
 use super::progress::{READS, run_all};
-use crate::connection::ConnectionArguments;
 use crate::error::{Error, Result};
 use crate::interrupt::Interrupts;
 use crate::output::{Report, Table};
-use crate::registry::{Setting, context, dependencies, parse};
+use crate::registry::{Setting, context};
 
 const CONFLICTS_SHOWN: usize = 20;
 
 #[derive(Debug, Default, Args)]
-#[command(group = ArgGroup::new("source").required(true))]
 pub(crate) struct CopySchemas {
-    /// URL of a source registry that needs no credentials.
-    #[arg(long, value_name = "URL", group = "source")]
-    from: Option<String>,
-    /// Java client properties file with the source's URL and credentials.
-    #[arg(long, value_name = "PATH", group = "source")]
-    from_properties: Option<PathBuf>,
-    /// Profile of the source registry.
-    #[arg(long, value_name = "NAME", group = "source")]
-    from_profile: Option<String>,
+    #[command(flatten)]
+    source: SourceRegistry,
     /// Check for conflicts and count the changes without copying.
     #[arg(long)]
     dry_run: bool,
@@ -44,22 +35,11 @@ type Switch<'a> = (Option<&'a str>, Option<String>);
 
 impl CopySchemas {
     pub(super) async fn run(&self, to: &RegistryClient) -> Result<Report> {
-        let source = ConnectionArguments::from_profile_or_file(
-            self.from_profile.clone(),
-            self.from_properties.clone(),
-        );
-        let from = source.with_registry(self.from.clone()).registry().await;
-        self.copy(&from.map_err(|error| Error::Usage(format!("source: {error}")))?, to).await
+        self.copy(&self.source.connect().await?, to).await
     }
 
     async fn copy(&self, from: &RegistryClient, to: &RegistryClient) -> Result<Report> {
-        let destination = inventory::read(to).await.map_err(failed("destination"))?;
-        let source = inventory::read(from).await.map_err(failed("source"))?;
-        if source.is_empty() {
-            let text = "the source has no subjects, or none that its ACLs let you list";
-            return Err(Error::NotFound(text.to_owned()));
-        }
-        let destination = inventory::without_url_context(to, destination, &source).await?;
+        let (source, destination) = inventory::read_both(from, to).await?;
         let plan = plan::plan(&source, &destination);
         check_conflicts(from, to, &plan).await?;
         let configs = configs::differences((from, &source), (to, &destination)).await?;
@@ -92,13 +72,12 @@ impl CopySchemas {
         }
         if !self.dry_run {
             while_importing(to, &switches, write(to, &plan, &configs)).await?;
+            for it in configs.iter().filter(|it| it.existing.is_some()) {
+                config::add_undo(&mut report, it.scope, it.existing.as_ref(), true);
+            }
         }
         Ok(report)
     }
-}
-
-fn failed<E: std::fmt::Display>(what: impl std::fmt::Display) -> impl Fn(E) -> Error {
-    move |error| Error::Failed(format!("{what}: {error}"))
 }
 
 fn still_importing(scope: Option<&str>) -> String {
@@ -126,15 +105,7 @@ async fn check_conflicts(
     let mut conflicts = plan.conflicts.clone();
     conflicts.extend(mode_conflicts(to, plan).await?);
     for &(ours, theirs) in &plan.to_compare {
-        let (a, b) = (&ours.content, &theirs.content);
-        let is_same = a.format() == b.format()
-            && a.references == b.references
-            && (a.schema == b.schema || {
-                let dependencies = dependencies(from, &ours.subject, a).await?;
-                let [a, b] = [a, b].map(|it| parse(it, &dependencies).map(|it| it.normalized()));
-                a.is_ok() && a == b
-            });
-        if !is_same {
+        if !has_same_content(from, ours, theirs).await? {
             conflicts.push(format!(
                 "ID {} of {} is a different schema in the destination ({})",
                 ours.id,

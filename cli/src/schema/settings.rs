@@ -4,10 +4,12 @@ use barnabas_registry_client::RegistryClient;
 use clap::{ArgGroup, Args};
 use serde_json::json;
 
+use super::config;
 use crate::changes::Changes;
 use crate::error::{Error, Result};
 use crate::output::{Report, Table};
 use crate::registry::{Setting, context, qualify};
+use crate::text::{print_note, printable};
 
 const LEVELS: [&str; 7] = [
     "BACKWARD",
@@ -68,15 +70,24 @@ impl Config {
     pub(super) async fn run(&self, client: &RegistryClient) -> Result<Report> {
         let subject = self.scope.subject.as_deref();
         let current = Setting::Compatibility.effective(client, subject).await;
-        match &self.set {
-            None if !self.unset => {
-                return Ok(self.scope.show(&["subject", "compatibility"], &current?));
-            }
-            _ if self.scope.dry_run => drop(current?),
+        if self.set.is_none() && !self.unset {
+            return Ok(self.scope.show(&["subject", "compatibility"], &current?));
+        }
+        let (scope, set) = (subject.unwrap_or_default(), self.set.as_deref());
+        if self.scope.dry_run {
+            return Ok(self.scope.changed(client, Some(current?), set).await);
+        }
+        let previous = config::read(client, scope).await;
+        match set {
             Some(level) => client.set_compatibility(subject, &level.to_ascii_uppercase()).await?,
             None => client.delete_config(subject).await?,
         }
-        Ok(self.scope.changed(client, self.set.is_some()).await)
+        let mut report = self.scope.changed(client, current.ok(), set).await;
+        match previous {
+            Ok(previous) => config::add_undo(&mut report, scope, previous.as_ref(), self.unset),
+            Err(error) => report.warnings.push(format!("the previous config is unknown: {error}")),
+        }
+        Ok(report)
     }
 }
 
@@ -91,13 +102,24 @@ impl Mode {
         {
             require_empty(client, &qualify("", subject.unwrap_or_default())).await?;
         }
-        match &self.set {
-            None if !self.unset => return Ok(self.scope.show(&["subject", "mode"], &current?)),
-            _ if self.scope.dry_run => drop(current?),
+        if self.set.is_none() && !self.unset {
+            return Ok(self.scope.show(&["subject", "mode"], &current?));
+        }
+        let (scope, set) = (subject.unwrap_or_default(), self.set.as_deref());
+        if self.scope.dry_run {
+            return Ok(self.scope.changed(client, Some(current?), set).await);
+        }
+        let previous = client.mode(subject).await;
+        match set {
             Some(mode) => client.set_mode(subject, &mode.to_ascii_uppercase(), self.force).await?,
             None => client.delete_mode(subject).await?,
         }
-        Ok(self.scope.changed(client, self.set.is_some()).await)
+        let mut report = self.scope.changed(client, current.ok(), set).await;
+        match previous {
+            Ok(mode) => report.undo.push(config::restore("schema mode", scope, mode.as_deref())),
+            Err(error) => report.warnings.push(format!("the previous mode is unknown: {error}")),
+        }
+        Ok(report)
     }
 }
 
@@ -108,9 +130,18 @@ impl Scope {
         Report::from_table("settings", table)
     }
 
-    async fn changed(&self, client: &RegistryClient, is_set: bool) -> Report {
+    async fn changed(
+        &self,
+        client: &RegistryClient,
+        old: Option<String>,
+        new: Option<&str>,
+    ) -> Report {
+        let (name, is_set) = (self.subject.as_deref().unwrap_or("(global)"), new.is_some());
+        let old = old.unwrap_or_else(|| "unknown".to_owned());
+        let new = new.map_or_else(|| "inherited".to_owned(), str::to_ascii_uppercase);
+        print_note(&printable(&format!("{name}: {old} -> {new}")));
         let mut changes = Changes::new("altered", self.dry_run);
-        changes.record(self.subject.as_deref().unwrap_or("(global)"), Ok(()));
+        changes.record(name, Ok(()));
         let mut report = changes.report();
         // A setting may precede the first version, so registries accept a misspelled subject.
         if let Some(subject) = self.subject.as_deref().filter(|it| is_set && !it.ends_with(':'))
@@ -138,6 +169,20 @@ async fn require_empty(client: &RegistryClient, scope: &str) -> Result<()> {
 mod tests {
     use super::*;
     use crate::registry::mock::Mock;
+
+    #[tokio::test]
+    async fn undo_restores_own_level_or_inheritance() {
+        for (own, expected) in [
+            (json!({"compatibilityLevel": "FULL"}), "--set=FULL"),
+            (json!({"error_code": 40408}), "--unset"),
+        ] {
+            let (client, _) = Mock::start(json!({"GET /config/a": own, "PUT /config/a": {}}));
+            let scope = Scope { subject: Some("a".to_owned()), global: false, dry_run: false };
+            let config = Config { scope, set: Some("none".to_owned()), unset: false };
+            let report = config.run(&client).await.unwrap();
+            assert!(report.undo[0].render(&["barnabas".to_owned()]).contains(expected));
+        }
+    }
 
     #[tokio::test]
     async fn import_mode_needs_force_unless_scope_is_empty() {

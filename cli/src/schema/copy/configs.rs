@@ -3,11 +3,12 @@
 use std::collections::BTreeSet;
 
 use barnabas_registry_client::{Method, RegistryClient};
-use serde_json::{Map, Value};
+use serde_json::Value;
 
-use super::inventory::Inventory;
 use crate::error::Result;
-use crate::registry::{context, optional};
+use crate::registry::context;
+use crate::schema::config::{Fields, path, read};
+use crate::schema::inventory::Inventory;
 use crate::schema::progress::{READS, run_all};
 
 /// A config that differs in the destination.
@@ -15,7 +16,8 @@ pub(super) struct Difference<'a> {
     /// A subject or a context; empty for the global config.
     pub scope: &'a str,
     pub is_copied: bool,
-    fields: Map<String, Value>,
+    pub existing: Option<Fields>,
+    fields: Fields,
 }
 
 impl Difference<'_> {
@@ -44,15 +46,8 @@ pub(super) async fn differences<'a>(
         let existing = read(to, scope).await?;
         let is_copied =
             if scope == context(scope) { !shared.contains(scope) } else { existing.is_none() };
-        Ok((existing.as_ref() != Some(&fields)).then_some(Difference { scope, is_copied, fields }))
+        let differs = existing.as_ref() != Some(&fields);
+        Ok(differs.then_some(Difference { scope, is_copied, existing, fields }))
     });
     Ok(run_all("configs read", READS, steps).await?.into_iter().flatten().collect())
-}
-
-async fn read(client: &RegistryClient, scope: &str) -> Result<Option<Map<String, Value>>> {
-    optional(client.call(Method::GET, &path(scope), &[], None).await)
-}
-
-fn path(scope: &str) -> Vec<&str> {
-    if scope.is_empty() { vec!["config"] } else { vec!["config", scope] }
 }

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use barnabas_registry_client::SubjectVersion;
 
-use super::inventory::{Inventory, Stored};
 use crate::registry::{context, qualify};
+use crate::schema::inventory::{Inventory, Stored};
 
 #[derive(Debug, Default)]
 pub(super) struct Plan<'a> {
