@@ -15,6 +15,10 @@ use self::scheduler::{SPARE_THREADS, Scheduler, Turn};
 use crate::disk::DiskThreads;
 use crate::{Unpoisoned, backpressure, machine};
 
+/// The largest parsed record or request body that needs no shared memory. Larger ones count in
+/// full, so that their sum does not grow with the number of cores.
+pub const SMALL_TREE_BYTES: usize = 512 << 10;
+
 /// Runs one job per core, shared fairly between principals. Clones share the pool, whose threads
 /// start with the first job.
 #[derive(Clone, Default)]
@@ -25,6 +29,13 @@ pub struct Permit {
     workers: Arc<Workers>,
     turn: Turn,
     granted: Instant,
+}
+
+/// Shared memory that outlasts a job. Its holder may wait for a [`Permit`], but not for anything
+/// that needs shared memory, such as another lease or a Produce request.
+pub struct Lease {
+    workers: Arc<Workers>,
+    bytes: u64,
 }
 
 /// A job did not run to completion.
@@ -90,6 +101,20 @@ impl CpuPool {
         self.submit(principal, THREAD_MEMORY_BYTES, Job::InCaller(grant), granted).await
     }
 
+    /// Waits for `bytes` of shared memory, or for all of it. Like [`Self::permit`], this is cancel
+    /// safe and not for Kafka request handlers.
+    ///
+    /// # Errors
+    ///
+    /// See [`Self::run`].
+    pub async fn lease(&self, principal: &str, bytes: u64) -> Result<Lease, Unavailable> {
+        let (grant, granted) = oneshot::channel::<Permit>();
+        let total = THREAD_MEMORY_BYTES.saturating_add(bytes);
+        let mut permit = self.submit(principal, total, Job::InCaller(grant), granted).await?;
+        let bytes = std::mem::take(&mut permit.turn.shared_bytes);
+        Ok(Lease { workers: Arc::clone(&permit.workers), bytes })
+    }
+
     async fn submit<T>(
         &self,
         principal: &str,
@@ -148,6 +173,13 @@ impl Debug for Permit {
 impl Drop for Permit {
     fn drop(&mut self) {
         self.workers.scheduler.lock().unpoisoned().finish(&self.turn, self.granted.elapsed());
+        self.workers.dispatch();
+    }
+}
+
+impl Drop for Lease {
+    fn drop(&mut self) {
+        self.workers.scheduler.lock().unpoisoned().release(self.bytes);
         self.workers.dispatch();
     }
 }
@@ -244,5 +276,16 @@ mod tests {
             permit.run(|| receive.recv().unwrap())
         });
         assert_eq!(task.await.unwrap(), 7);
+    }
+
+    #[test]
+    fn lease_holds_memory_but_no_thread() {
+        let pool = CpuPool::default();
+        let lease = pool.lease("a", u64::MAX).now_or_never().unwrap().unwrap();
+        let mut waiting = Box::pin(pool.lease("a", 1));
+        assert!(waiting.as_mut().now_or_never().is_none());
+        assert_eq!(occupy(&pool).len(), machine::cores());
+        drop(lease);
+        assert!(waiting.now_or_never().is_some());
     }
 }

@@ -12,8 +12,8 @@ use std::time::Duration;
 
 /// Memory that each running job may use without waiting for other jobs.
 pub const THREAD_MEMORY_BYTES: u64 = 48 << 20;
-/// Further memory that the running jobs share. A job that needs more reserves all of it.
-const SHARED_MEMORY_BYTES: u64 = 256 << 20;
+/// Further memory that jobs and leases share. One that needs more reserves all of it.
+const SHARED_MEMORY_BYTES: u64 = 48 << 20;
 /// Threads beyond one per core.
 pub(super) const SPARE_THREADS: usize = 1;
 /// Maximum queued jobs per principal.
@@ -32,7 +32,7 @@ pub(super) struct Scheduler<T> {
 /// The resources of a running job.
 pub(super) struct Turn {
     principal: Arc<str>,
-    shared_bytes: u64,
+    pub(super) shared_bytes: u64,
 }
 
 struct Account<T> {
@@ -94,6 +94,11 @@ impl<T> Scheduler<T> {
             }
         }
         None
+    }
+
+    /// Returns shared memory that was taken out of a [`Turn`].
+    pub(super) fn release(&mut self, shared_bytes: u64) {
+        self.free_bytes += shared_bytes;
     }
 
     pub(super) fn finish(&mut self, turn: &Turn, time: Duration) {
