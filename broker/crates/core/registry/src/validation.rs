@@ -1,4 +1,7 @@
 //! Checks the keys and values of a produced batch against registered schemas.
+//!
+//! Data is valid under the schema id in its prefix or, failing that, in its header. Stream
+//! processors copy headers from their input, so a header does not overrule a valid prefix.
 
 mod findings;
 #[cfg(test)]
@@ -11,7 +14,8 @@ use std::sync::Arc;
 
 use barnabas_metadata::config::{SchemaRule, SchemaValidation, SubjectStrategy};
 use barnabas_records::{Inspector, RecordPart};
-use barnabas_schema::{Schema, framing};
+use barnabas_schema::framing::{self, SchemaId};
+use barnabas_schema::{Format, Schema};
 
 use self::findings::Violation;
 
@@ -34,10 +38,10 @@ const RECORD_NAME_BYTES: usize = 512;
 /// The registry as one producer sees it on this broker.
 pub trait SchemaSource {
     /// Whether `id` is registered under `subject`.
-    fn has_id(&self, subject: &str, id: i32) -> bool;
+    fn has_id(&self, subject: &str, id: SchemaId) -> bool;
 
-    /// The schema, or `None` if the id is unknown or its schema cannot be parsed.
-    fn schema(&self, id: i32) -> Option<Arc<Schema>>;
+    /// The schema in the context that `subject` selects. `None` if it is unknown or invalid.
+    fn schema(&self, subject: &str, id: SchemaId) -> Option<Arc<Schema>>;
 
     /// Whether the producer may see the field names of a subject that is named after a record.
     fn may_read(&self, subject: &str) -> bool;
@@ -73,11 +77,24 @@ pub struct BatchCheck<'a> {
     source: &'a dyn SchemaSource,
     /// Indexed by [`RecordPart`].
     parts: [PartCheck; 2],
-    schemas: BTreeMap<i32, Arc<Schema>>,
+    schemas: BTreeMap<(RecordPart, SchemaId), Arc<Schema>>,
+    /// The parts of the current record that wait for its headers.
+    undecided: Vec<Undecided>,
+    memory_max: usize,
+    memory_needed: usize,
     payload_bytes: usize,
     steps_max: usize,
     steps_left: usize,
     findings: Findings,
+}
+
+/// A key or value that is invalid unless a header names its schema.
+struct Undecided {
+    part: RecordPart,
+    violation: Violation,
+    prefix: Vec<u8>,
+    length: usize,
+    header: Option<Vec<u8>>,
 }
 
 #[derive(Default)]
@@ -87,7 +104,7 @@ struct PartCheck {
     /// The subject of the latest record.
     subject: String,
     /// An id that is registered under `subject`.
-    registered_id: Option<i32>,
+    registered_id: Option<SchemaId>,
     /// Whether `registered_id` alone makes a record valid.
     is_id_sufficient: bool,
 }
@@ -116,6 +133,9 @@ impl<'a> BatchCheck<'a> {
             source,
             parts,
             schemas: BTreeMap::new(),
+            undecided: Vec::new(),
+            memory_max: usize::MAX,
+            memory_needed: 0,
             payload_bytes: 0,
             steps_max: BATCH_STEPS_MAX,
             steps_left: BATCH_STEPS_MAX,
@@ -127,6 +147,18 @@ impl<'a> BatchCheck<'a> {
     pub fn limit_steps(&mut self, steps: usize) {
         self.steps_max = BATCH_STEPS_MAX.min(steps);
         self.steps_left = self.steps_max;
+    }
+
+    /// Limits the memory for parsing one payload. See [`Self::needed_memory`].
+    pub fn limit_memory(&mut self, bytes: usize) {
+        self.memory_max = bytes;
+    }
+
+    /// The memory that the batch needs, if that exceeds the limit. Payloads were then skipped, so
+    /// the caller must discard the findings and check the batch again.
+    #[must_use]
+    pub fn needed_memory(&self) -> Option<usize> {
+        (self.memory_needed > self.memory_max).then_some(self.memory_needed)
     }
 
     /// Whether the step budget is used up, so that further records fail unchecked.
@@ -143,15 +175,23 @@ impl<'a> BatchCheck<'a> {
 
     /// Kept out of line, so that the test for a repeated id is inlined into the scan.
     #[inline(never)]
-    fn check_and_count(&mut self, index: i32, part: RecordPart, prefix: &[u8], length: usize) {
-        if let Err(violation) = self.check(part, prefix, length) {
-            self.findings.add(self.topic, index, part, violation);
+    fn check_prefix(&mut self, part: RecordPart, prefix: &[u8], length: usize) {
+        if let Err(violation) = self.check(part, None, prefix, length) {
+            let prefix = prefix.to_vec();
+            self.undecided.push(Undecided { part, violation, prefix, length, header: None });
         }
     }
 
-    fn check(&mut self, part: RecordPart, prefix: &[u8], length: usize) -> Result<(), Violation> {
+    fn check(
+        &mut self,
+        part: RecordPart,
+        header: Option<&[u8]>,
+        prefix: &[u8],
+        length: usize,
+    ) -> Result<(), Violation> {
         let Some(rule) = self.parts[part as usize].rule else { return Ok(()) };
-        let (id, payload) = framing::split(prefix).map_err(|_| Violation::MissingId)?;
+        let (id, payload) = framing::locate(header, prefix).map_err(|_| Violation::MissingId)?;
+        let payload: &[u8] = &payload;
         if self.is_out_of_steps() {
             return Err(OUT_OF_STEPS);
         }
@@ -166,8 +206,18 @@ impl<'a> BatchCheck<'a> {
         if self.payload_bytes > BATCH_BYTES_MAX {
             return Err(Violation::Limit(BATCH_BYTES_MAX, "uncompressed bytes per batch"));
         }
+        let schema = self.schema(part, id, rule.strategy)?;
+        // Only Protobuf's message indexes may follow the id in a header.
+        if payload.len() > prefix.len() && schema.format() != Format::Protobuf {
+            return Err(Violation::MissingId);
+        }
+        let memory = schema.validation_bytes(payload);
+        self.memory_needed = self.memory_needed.max(memory);
+        if self.needed_memory().is_some() {
+            return Ok(());
+        }
         let mut steps = self.steps_left;
-        let result = self.schema(id, rule.strategy)?.validate_within(payload, &mut steps);
+        let result = self.schema(part, id, rule.strategy)?.validate_within(payload, &mut steps);
         self.steps_left = steps;
         result.map_err(|error| {
             if self.is_out_of_steps() {
@@ -183,13 +233,13 @@ impl<'a> BatchCheck<'a> {
         &mut self,
         part: RecordPart,
         strategy: SubjectStrategy,
-        id: i32,
+        id: SchemaId,
         payload: &[u8],
     ) -> Result<(), Violation> {
         let unknown = || Violation::UnknownId { id, strategy };
         if strategy != SubjectStrategy::Topic {
             let mut subject =
-                self.schema(id, strategy)?.record_name_of(payload).ok_or_else(unknown)?;
+                self.schema(part, id, strategy)?.record_name_of(payload).ok_or_else(unknown)?;
             // The title of a JSON Schema can be as long as the schema.
             self.steps_left = self.steps_left.saturating_sub(subject.len() / NAME_BYTES_PER_STEP);
             if strategy == SubjectStrategy::TopicRecord {
@@ -208,14 +258,19 @@ impl<'a> BatchCheck<'a> {
         Ok(())
     }
 
-    fn schema(&mut self, id: i32, strategy: SubjectStrategy) -> Result<&Schema, Violation> {
+    fn schema(
+        &mut self,
+        part: RecordPart,
+        id: SchemaId,
+        strategy: SubjectStrategy,
+    ) -> Result<&Schema, Violation> {
         let is_full = self.schemas.len() >= SCHEMAS_MAX;
-        match self.schemas.entry(id) {
+        match self.schemas.entry((part, id)) {
             Entry::Occupied(entry) => Ok(entry.into_mut()),
             Entry::Vacant(_) if is_full => Err(Violation::Limit(SCHEMAS_MAX, "schemas per batch")),
             Entry::Vacant(entry) => {
-                Ok(entry
-                    .insert(self.source.schema(id).ok_or(Violation::UnknownId { id, strategy })?))
+                let schema = self.source.schema(&[self.topic, part.name()].join("-"), id);
+                Ok(entry.insert(schema.ok_or(Violation::UnknownId { id, strategy })?))
             }
         }
     }
@@ -228,12 +283,40 @@ impl Inspector for BatchCheck<'_> {
     }
 
     #[inline]
-    fn inspect(&mut self, index: i32, part: RecordPart, prefix: &[u8], length: usize) {
+    fn inspect(&mut self, _: i32, part: RecordPart, prefix: &[u8], length: usize) {
         let state = &self.parts[part as usize];
-        let repeats_id =
-            framing::split(prefix).is_ok_and(|(id, _)| state.registered_id == Some(id));
+        let repeats_id = framing::split(prefix)
+            .is_ok_and(|(id, _)| state.registered_id == Some(SchemaId::Id(id)));
         if !(state.is_id_sufficient && repeats_id) {
-            self.check_and_count(index, part, prefix, length);
+            self.check_prefix(part, prefix, length);
+        }
+    }
+
+    #[inline]
+    fn header_bytes(&self) -> usize {
+        if self.undecided.is_empty() { 0 } else { RECORD_NAME_BYTES }
+    }
+
+    fn inspect_header(&mut self, key: &[u8], value: Option<&[u8]>) {
+        for undecided in &mut self.undecided {
+            let name = [framing::KEY_HEADER, framing::VALUE_HEADER][undecided.part as usize];
+            if key == name.as_bytes() {
+                undecided.header = value.map(<[u8]>::to_vec);
+            }
+        }
+    }
+
+    fn finish_headers(&mut self, index: i32) {
+        for undecided in std::mem::take(&mut self.undecided) {
+            let Undecided { part, violation, prefix, length, header } = undecided;
+            let result = header.map(|it| self.check(part, Some(it.as_slice()), &prefix, length));
+            let violation = match (result, violation) {
+                (Some(Ok(())), _) => continue,
+                // An unknown id makes the caller catch up with the registry.
+                (None, violation) | (_, violation @ Violation::UnknownId { .. }) => violation,
+                (Some(Err(of_header)), _) => of_header,
+            };
+            self.findings.add(self.topic, index, part, violation);
         }
     }
 }

@@ -27,6 +27,19 @@ pub trait Inspector {
 
     /// Inspects `part` of the record at `index`. `length` is its full size in bytes.
     fn inspect(&mut self, index: i32, part: RecordPart, prefix: &[u8], length: usize);
+
+    /// How many leading bytes of the current record's header keys and values to inspect; 0 skips
+    /// its headers.
+    #[inline]
+    fn header_bytes(&self) -> usize {
+        0
+    }
+
+    /// Inspects a header of the current record, after its key and value.
+    fn inspect_header(&mut self, _key: &[u8], _value: Option<&[u8]>) {}
+
+    /// Follows the headers of the record at `index`, unless they were skipped.
+    fn finish_headers(&mut self, _index: i32) {}
 }
 
 /// Inspects nothing, at no cost.

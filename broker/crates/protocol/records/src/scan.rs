@@ -19,6 +19,7 @@ pub const MAX_COMPACTED_BYTES: usize = 100 << 20;
 
 /// Bytes of decompressed records held at a time.
 const WINDOW: usize = 16 << 10;
+const NULL_HEADER_KEY: BatchError = BatchError::MalformedRecord("null header key");
 
 /// The metadata of a scanned record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -120,11 +121,16 @@ fn read_meta<S: Source>(
     if headers < 0 {
         return Err(BatchError::MalformedRecord("negative header count"));
     }
-    for _ in 0..headers {
-        if !skip_nullable(source, end)? {
-            return Err(BatchError::MalformedRecord("null header key"));
+    if inspector.header_bytes() > 0 {
+        inspect_headers(source, end, headers, inspector)?;
+        inspector.finish_headers(index);
+    } else {
+        for _ in 0..headers {
+            if !skip_nullable(source, end)? {
+                return Err(NULL_HEADER_KEY);
+            }
+            skip_nullable(source, end)?;
         }
-        skip_nullable(source, end)?;
     }
     if source.consumed() == end {
         Ok(RecordMeta { offset_delta, timestamp_delta, has_key, length })
@@ -149,6 +155,28 @@ fn inspect_nullable<S: Source>(
     inspector.inspect(index, part, source.take(length.min(wanted))?, length);
     source.skip(length.saturating_sub(wanted))?;
     Ok(true)
+}
+
+fn inspect_headers<S: Source>(
+    source: &mut S,
+    end: u64,
+    count: i32,
+    inspector: &mut impl Inspector,
+) -> Result<(), BatchError> {
+    let (wanted, mut key) = (inspector.header_bytes(), Vec::new());
+    for _ in 0..count {
+        let length = nullable_length(source, end)?.ok_or(NULL_HEADER_KEY)?;
+        key.clear();
+        key.extend_from_slice(source.take(length.min(wanted))?);
+        source.skip(length.saturating_sub(wanted))?;
+        if let Some(length) = nullable_length(source, end)? {
+            inspector.inspect_header(&key, Some(source.take(length.min(wanted))?));
+            source.skip(length.saturating_sub(wanted))?;
+        } else {
+            inspector.inspect_header(&key, None);
+        }
+    }
+    Ok(())
 }
 
 #[inline]

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use barnabas_metadata::config::SubjectStrategy;
 use barnabas_records::RecordPart;
 use barnabas_schema::DataError;
-use barnabas_schema::framing::FramingError;
+use barnabas_schema::framing::{FramingError, SchemaId};
 
 pub(super) const ERRORS_MAX: usize = 100;
 const MESSAGE_BYTES_MAX: usize = 512;
@@ -15,7 +15,7 @@ const COUNTS_MAX: usize = 100;
 /// The check that a key or value failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Reason {
-    /// The data does not start with a schema id.
+    /// Neither the data nor a header has a schema id.
     MissingId,
     /// This broker does not know the id under the required subject.
     UnknownId,
@@ -41,11 +41,11 @@ impl Reason {
 pub(super) enum Violation {
     MissingId,
     UnknownId {
-        id: i32,
+        id: SchemaId,
         strategy: SubjectStrategy,
     },
     Payload {
-        id: i32,
+        id: SchemaId,
         error: DataError,
         is_visible: bool,
     },

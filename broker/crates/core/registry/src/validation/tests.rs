@@ -13,16 +13,16 @@ const MESSAGES: &str = "syntax = 'proto3'; package shop; message Order {} messag
 struct Subject(&'static str);
 
 impl SchemaSource for Subject {
-    fn has_id(&self, subject: &str, id: i32) -> bool {
-        subject == self.0 && self.schema(id).is_some()
+    fn has_id(&self, subject: &str, id: SchemaId) -> bool {
+        subject == self.0 && self.schema(subject, id).is_some()
     }
 
-    fn schema(&self, id: i32) -> Option<Arc<Schema>> {
+    fn schema(&self, _: &str, id: SchemaId) -> Option<Arc<Schema>> {
         let (format, text) = match id {
-            1 => (Format::Avro, ORDER),
-            2 => (Format::Protobuf, MESSAGES),
-            4 => (Format::Json, r#"{"type":"integer"}"#),
-            10.. => (Format::Avro, "\"bytes\""),
+            SchemaId::Id(1) | SchemaId::Guid([1, ..]) => (Format::Avro, ORDER),
+            SchemaId::Id(2) => (Format::Protobuf, MESSAGES),
+            SchemaId::Id(4) => (Format::Json, r#"{"type":"integer"}"#),
+            SchemaId::Id(10..) => (Format::Avro, "\"bytes\""),
             _ => return None,
         };
         Some(Arc::new(Schema::parse(format, text, &[]).unwrap()))
@@ -47,10 +47,14 @@ fn check(subject: &'static str, rules: SchemaValidation, values: &[Vec<u8>]) -> 
     for value in values.iter().map(|value| Some(&value[..])).chain([None]) {
         batch.append(0, Some(b"key"), value);
     }
+    check_batch(subject, rules, &batch.build().to_bytes())
+}
+
+fn check_batch(subject: &'static str, rules: SchemaValidation, batch: &[u8]) -> Findings {
     let source = Subject(subject);
     let mut check = BatchCheck::new("t", rules, &source);
     validate_with(
-        &batch.build().to_bytes(),
+        &batch.to_vec().into(),
         &ValidationRules::default(),
         DecodeLimits::MAX,
         0,
@@ -123,6 +127,7 @@ fn limits_only_payload_validation() {
     let allowed = (BATCH_BYTES_MAX / PAYLOAD_BYTES_MAX) as i32;
     for index in 0..=allowed {
         batch.inspect(index, RecordPart::Value, &large[..PAYLOAD_BYTES_MAX], PAYLOAD_BYTES_MAX);
+        batch.finish_headers(index);
     }
     assert_eq!(indexes(&batch.finish()), [allowed]);
 }
@@ -135,6 +140,7 @@ fn records_of_a_batch_share_the_step_budget() {
         batch.limit_steps(20);
         for index in 0..=20 {
             batch.inspect(index, RecordPart::Value, &value, value.len());
+            batch.finish_headers(index);
         }
         assert!(batch.is_out_of_steps());
         let findings = batch.finish();
@@ -148,9 +154,47 @@ fn request_budget_grows_with_the_request() {
     let value = frame(10, &vec![0; 1 << 20]);
     let mut batch = BatchCheck::new("t", rules(true, SubjectStrategy::Topic), &Subject("t-value"));
     batch.inspect(0, RecordPart::Value, &value, value.len());
+    batch.finish_headers(0);
     for (batch_bytes, is_exhausted) in [(value.len() / 20, false), (100, true)] {
         let mut budget = RequestBudget::default();
         (0..100).for_each(|_| budget.charge(batch_bytes, &batch));
         assert_eq!(budget.is_exhausted(), is_exhausted);
     }
+}
+
+#[test]
+fn accepts_id_from_prefix_or_last_header() {
+    let (known, unknown) = (vec![1_u8; 17], [vec![1_u8], vec![9; 16]].concat());
+    for codec in [Codec::None, Codec::Zstd] {
+        let mut batch = BatchBuilder::new(BatchOptions { codec, ..Default::default() });
+        for (value, ids) in [
+            (vec![2], [&unknown, &known]),
+            (vec![2], [&known, &unknown]),
+            (Vec::new(), [&known, &known]),
+            (frame(1, &[2]), [&unknown, &unknown]),
+        ] {
+            let headers = ids.map(|id| (framing::VALUE_HEADER.as_bytes(), Some(id.as_slice())));
+            batch.append_with_headers(0, None, Some(&value[..]), &headers);
+        }
+        let rules = rules(true, SubjectStrategy::Topic);
+        assert_eq!(indexes(&check_batch("t-value", rules, &batch.build().to_bytes())), [1, 2]);
+    }
+}
+
+#[test]
+fn reports_memory_of_largest_payload_instead_of_parsing() {
+    let attempt = |limit| {
+        let source = Subject("t-value");
+        let mut batch = BatchCheck::new("t", rules(true, SubjectStrategy::Topic), &source);
+        batch.limit_memory(limit);
+        for (index, items) in [(0, 1000), (1, 9000), (2, 1)] {
+            let value = frame(4, format!("[{}0]", "0,".repeat(items)).as_bytes());
+            batch.inspect(index, RecordPart::Value, &value, value.len());
+            batch.finish_headers(index);
+        }
+        (batch.needed_memory(), batch.finish().errors.len())
+    };
+    let (needed, errors) = attempt(0);
+    assert_eq!(errors, 0);
+    assert_eq!(attempt(needed.unwrap()), (None, 3));
 }

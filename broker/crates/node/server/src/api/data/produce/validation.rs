@@ -11,10 +11,10 @@ use barnabas_records::validation::validate_with;
 use barnabas_records::{
     BatchHeader, Codec, DecodeLimits, Levels, Validated, ValidationError, ValidationRules,
 };
-use barnabas_registry::subject::DEFAULT_CONTEXT;
 use barnabas_registry::validation::{BatchCheck, Findings, RequestBudget, SchemaSource};
-use barnabas_runtime::cpu::{THREAD_MEMORY_BYTES, Unavailable};
+use barnabas_runtime::cpu::{SMALL_TREE_BYTES, THREAD_MEMORY_BYTES, Unavailable};
 use barnabas_schema::Schema;
+use barnabas_schema::framing::SchemaId;
 use bytes::Bytes;
 
 use crate::access::{Operation, Resource};
@@ -60,6 +60,8 @@ pub(super) struct Verdict {
     pub(super) budget: RequestBudget,
     /// Whether higher limits may give another verdict.
     is_limited: bool,
+    /// The memory for the largest parsed payload, if the attempt had less.
+    needed_memory: Option<usize>,
 }
 
 impl BatchValidation<'_> {
@@ -80,7 +82,7 @@ impl BatchValidation<'_> {
             decompressed: INLINE_COST_MAX / cost,
             rewritten: if is_fast { INLINE_COST_MAX / CONVERSION_COST } else { 0 },
         };
-        let verdict = self.attempt(limits, Some(INLINE_STEPS_PER_BYTE * self.records.len()));
+        let verdict = self.attempt(limits, 0, Some(INLINE_STEPS_PER_BYTE * self.records.len()));
         *spent += match &verdict.validated {
             Ok(it) if it.rewritten => {
                 CODEC_COST_MIN + it.decoded_bytes.max(bytes) * CONVERSION_COST
@@ -96,11 +98,19 @@ impl BatchValidation<'_> {
     pub(super) async fn run_in_pool(&self) -> Result<Verdict, Unavailable> {
         let ordinary =
             DecodeLimits { decompressed: ORDINARY_BYTES_MAX, rewritten: ORDINARY_BYTES_MAX };
-        let verdict = self.attempt_in_pool(ordinary).await?;
-        if verdict.validated != Err(DecodeLimits::EXCEEDED) {
-            return Ok(verdict);
+        let (mut is_large, mut tree_bytes) = (false, 0);
+        loop {
+            let limits = if is_large { DecodeLimits::MAX } else { ordinary };
+            let verdict = self.attempt_in_pool(limits, tree_bytes).await?;
+            if !is_large && verdict.validated == Err(DecodeLimits::EXCEEDED) {
+                // The next attempt reserves all shared memory anyway.
+                (is_large, tree_bytes) = (true, usize::MAX);
+            } else if let Some(bytes) = verdict.needed_memory {
+                tree_bytes = bytes;
+            } else {
+                return Ok(verdict);
+            }
         }
-        self.attempt_in_pool(DecodeLimits::MAX).await
     }
 
     /// For a batch of the registry's own topic, returns the reason if the registry rejects it.
@@ -113,25 +123,36 @@ impl BatchValidation<'_> {
         self.ctx.compute(THREAD_MEMORY_BYTES, check).await
     }
 
-    async fn attempt_in_pool(&self, limits: DecodeLimits) -> Result<Verdict, Unavailable> {
+    async fn attempt_in_pool(
+        &self,
+        limits: DecodeLimits,
+        tree_bytes: usize,
+    ) -> Result<Verdict, Unavailable> {
         let Self { rules, schemas, budget, .. } = *self;
         let (ctx, topic, records) = (self.ctx.clone(), self.topic.to_owned(), self.records.clone());
         let block = if self.codec() == Codec::Snappy { records.len() as u64 } else { 0 };
         let memory_bytes = (COPIES * limits.decompressed).max(SNAPPY_RATIO_MAX * block);
         let work = move || {
             BatchValidation { ctx: &ctx, topic: &topic, records: &records, rules, schemas, budget }
-                .attempt(limits, None)
+                .attempt(limits, tree_bytes, None)
         };
-        self.ctx.compute(memory_bytes, work).await
+        self.ctx.compute(memory_bytes.saturating_add(tree_bytes as u64), work).await
     }
 
-    /// Validates the batch and its schemas in one pass. `inline_steps` is `None` in the pool.
-    fn attempt(&self, limits: DecodeLimits, inline_steps: Option<usize>) -> Verdict {
+    /// Validates the batch and its schemas in one pass. `tree_bytes` is the shared memory reserved
+    /// for parsing payloads. `inline_steps` is `None` in the pool.
+    fn attempt(
+        &self,
+        limits: DecodeLimits,
+        tree_bytes: usize,
+        inline_steps: Option<usize>,
+    ) -> Verdict {
         let (now_ms, mut budget) = (self.ctx.node().clock.wall_ms(), self.budget);
         let Some(schemas) = self.schemas else {
             let validated = validate_with(self.records, &self.rules, limits, now_ms, &mut ());
             let is_limited = validated == Err(DecodeLimits::EXCEEDED);
-            return Verdict { validated, findings: Findings::default(), budget, is_limited };
+            let findings = Findings::default();
+            return Verdict { validated, findings, budget, is_limited, needed_memory: None };
         };
         let source = LocalSchemas {
             ctx: self.ctx,
@@ -139,14 +160,17 @@ impl BatchValidation<'_> {
             needs_pool: AtomicBool::new(false),
         };
         let mut check = BatchCheck::new(self.topic, schemas, &source);
+        check.limit_memory(tree_bytes.max(SMALL_TREE_BYTES));
         check.limit_steps(inline_steps.unwrap_or(usize::MAX));
         let validated = validate_with(self.records, &self.rules, limits, now_ms, &mut check);
+        let needed_memory = check.needed_memory();
         let is_limited = check.is_out_of_steps()
+            || needed_memory.is_some()
             || source.needs_pool.load(Ordering::Relaxed)
             || validated == Err(DecodeLimits::EXCEEDED);
         budget.charge(self.records.len(), &check);
         let findings = if validated.is_ok() { check.finish() } else { Findings::default() };
-        Verdict { validated, findings, budget, is_limited }
+        Verdict { validated, findings, budget, is_limited, needed_memory }
     }
 
     fn codec(&self) -> Codec {
@@ -168,21 +192,18 @@ struct LocalSchemas<'a> {
 }
 
 impl SchemaSource for LocalSchemas<'_> {
-    fn has_id(&self, subject: &str, id: i32) -> bool {
+    fn has_id(&self, subject: &str, id: SchemaId) -> bool {
         self.ctx.node().schema_registry().is_some_and(|registry| registry.has_id(subject, id))
     }
 
-    fn schema(&self, id: i32) -> Option<Arc<Schema>> {
+    fn schema(&self, subject: &str, id: SchemaId) -> Option<Arc<Schema>> {
         let registry = self.ctx.node().schema_registry()?;
-        registry.cached(id).filter(|schema| schema.is_compiled()).or_else(|| {
-            registry.image().by_id(DEFAULT_CONTEXT, id).first()?;
+        registry.cached(subject, id).or_else(|| {
             if self.is_inline {
-                self.needs_pool.store(true, Ordering::Relaxed);
+                self.needs_pool.fetch_or(registry.knows(subject, id), Ordering::Relaxed);
                 return None;
             }
-            // The first validation compiles a JSON Schema.
-            let prepare = |schema: &Arc<Schema>| drop(schema.validate(b""));
-            registry.parse_local(id).ok().inspect(prepare)
+            registry.parse_local(subject, id).ok()
         })
     }
 
