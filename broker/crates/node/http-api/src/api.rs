@@ -16,6 +16,12 @@ pub trait Api: Debug + Send + Sync {
     /// The OpenAPI document as JSON, served at `/openapi.json`.
     fn openapi(&self) -> &'static str;
 
+    /// How many times its size a request body occupies while it is handled. The listener reserves
+    /// that at once, so that new requests cannot take the memory that admitted ones still need.
+    fn body_copies(&self) -> usize {
+        1
+    }
+
     /// Called once when the broker starts to shut down, while it still serves Kafka requests. Ends
     /// long polls and releases what the API holds in the cluster.
     fn shut_down(&self) -> BoxFuture<'_, ()> {

@@ -25,6 +25,7 @@ mod response;
 mod service;
 mod slots;
 mod throttles;
+mod transfer;
 mod write_deadline;
 
 pub use api::{Api, ApiKind};
@@ -44,3 +45,4 @@ pub use request::{Abandonment, ApiRequest, Query, encode_segment};
 pub use response::ApiResponse;
 pub use service::ApiService;
 pub use throttles::Throttles;
+pub use transfer::Transfer;

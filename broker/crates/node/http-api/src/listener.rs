@@ -29,6 +29,7 @@ use crate::authentication::HttpAuthenticator;
 use crate::body::{RequestBody, declared_length};
 use crate::memory::Reservation;
 use crate::slots::{ConnectionSlot, ConnectionSlots};
+use crate::transfer::{Transfer, Unsent};
 use crate::write_deadline::WriteDeadline;
 use crate::{ApiError, ApiRequest, ApiService, Caller, ListenerEvents, UserStore, browsers};
 
@@ -49,6 +50,7 @@ struct HttpConnection {
     listener: Arc<HttpListener>,
     context: ConnectionContext,
     slot: Arc<ConnectionSlot>,
+    unsent: Unsent,
 }
 
 impl HttpListener {
@@ -105,21 +107,23 @@ impl HttpListener {
             }
         };
         let Some((stream, context)) = ready else { return };
-        HttpConnection { listener: self, context, slot: Arc::new(slot) }.serve(stream, stop).await;
+        let (slot, unsent) = (Arc::new(slot), Unsent::default());
+        HttpConnection { listener: self, context, slot, unsent }.serve(stream, stop).await;
     }
 }
 
 impl HttpConnection {
     async fn serve(self, stream: Box<dyn Stream>, mut stop: watch::Receiver<bool>) {
         let (limits, peer) = (self.listener.service.limits, self.context.peer);
-        let slot = Arc::clone(&self.slot);
+        let (slot, unsent) = (Arc::clone(&self.slot), self.unsent.clone());
         let mut http = http1::Builder::new();
         // `Date` would come from the real clock, also in a simulation.
         http.timer(TokioTimer::new())
             .header_read_timeout(limits.idle_timeout)
             .max_buf_size(HEAD_BYTES_MAX)
             .auto_date_header(false);
-        let stream = TokioIo::new(WriteDeadline::new(stream, limits.transfer_timeout));
+        let stream =
+            TokioIo::new(WriteDeadline::new(stream, limits.transfer_timeout, unsent.clone()));
         let service = TowerToHyperService::new(warp::service(self.into_filter()));
         let service = service_fn(move |request| service.call(with_path(request)));
         let mut connection = pin!(http.serve_connection(stream, service));
@@ -138,6 +142,7 @@ impl HttpConnection {
         if let Err(error) = closed {
             tracing::debug!(%peer, %error, "HTTP connection closed");
         }
+        unsent.fail().await;
     }
 
     fn into_filter(self) -> BoxedFilter<(Response,)> {
@@ -161,7 +166,13 @@ impl HttpConnection {
         let HttpListener { service, authenticator, events, .. } = &*self.listener;
         let (started, method) = (Instant::now(), request.method.clone());
         let mut reply = match self.receive(&mut request, &mut body).await {
-            Ok((caller, reservation)) => service.run(caller, request, Some(reservation)).await,
+            Ok((caller, reservation)) => {
+                let (outcome, transfer) = Transfer::start();
+                request.transfer = transfer;
+                let reply = service.run(caller, request, Some(reservation)).await;
+                self.unsent.push(outcome);
+                reply
+            }
             Err(error) => {
                 body.discard(&request.headers).await;
                 error.into()

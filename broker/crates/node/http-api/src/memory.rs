@@ -50,16 +50,28 @@ impl MemoryShare {
         Self(reservation.map(|it| Arc::new(Mutex::new(it))))
     }
 
-    /// Grows or shrinks the share. It is capped, so that any single request can complete.
+    /// Grows or shrinks the share.
     pub(crate) fn resize(&self, bytes: usize) -> Result<(), ApiError> {
         let Some(reservation) = &self.0 else { return Ok(()) };
         let mut reservation = reservation.lock().unpoisoned();
         // Rounding avoids locking the pool for every record.
-        let bytes = bytes.min(reservation.pool.capacity / 4) / REQUEST_BYTES * REQUEST_BYTES;
+        let bytes = reservation.pool.cap(bytes) / REQUEST_BYTES * REQUEST_BYTES;
         if bytes + REQUEST_BYTES < reservation.bytes {
             reservation.resize_if(bytes + REQUEST_BYTES, |_, _| true);
         }
         reservation.grow_to(bytes)
+    }
+
+    /// Charges the same principal for state that outlives the request, unless it is under 8 KiB.
+    ///
+    /// # Errors
+    ///
+    /// 503 if the principal or the API has too much data in flight.
+    pub fn retain(&self, bytes: usize) -> Result<Self, ApiError> {
+        let reservation = self.0.as_ref().filter(|_| bytes >= REQUEST_BYTES);
+        let Some(reservation) = reservation else { return Ok(Self::default()) };
+        let reservation = reservation.lock().unpoisoned();
+        Ok(Self::new(Some(reservation.pool.reserve(&reservation.principal, bytes)?)))
     }
 
     /// Counts a response body until it is dropped. This may exceed the limits, because the request
@@ -74,6 +86,11 @@ impl MemoryShare {
 impl MemoryPool {
     pub(crate) fn new(capacity: usize) -> Arc<Self> {
         Arc::new(Self { capacity, usage: Mutex::default() })
+    }
+
+    /// Caps the charge for a request, so that any single one can complete.
+    pub(crate) fn cap(&self, bytes: usize) -> usize {
+        bytes.min(self.capacity / 4)
     }
 
     pub(crate) fn reserve(
@@ -162,5 +179,15 @@ mod tests {
         second.resize(256 << 10).unwrap();
         drop((first, second, other));
         assert_eq!(pool.usage.lock().unwrap().total, 0);
+    }
+
+    #[test]
+    fn retained_state_counts_after_its_request() {
+        let pool = MemoryPool::new(1 << 20);
+        let share = || MemoryShare::new(pool.reserve(&Principal::user("a"), 0).ok());
+        let retained = share().retain(300 << 10).unwrap();
+        assert!(share().retain(300 << 10).is_err());
+        drop(retained);
+        assert!(share().retain(300 << 10).is_ok());
     }
 }

@@ -11,7 +11,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_perc
 use serde::Deserialize;
 use tokio::sync::watch;
 
-use crate::{ApiError, MemoryShare, parse_json};
+use crate::{ApiError, MemoryShare, Transfer, parse_json};
 
 /// Everything but the unreserved characters of RFC 3986.
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
@@ -37,6 +37,8 @@ pub struct ApiRequest {
     pub abandonment: Abandonment,
     /// Set by the listener. See [`ApiRequest::reserve`].
     pub memory: MemoryShare,
+    /// Set by the listener.
+    pub transfer: Transfer,
 }
 
 impl ApiRequest {

@@ -67,9 +67,10 @@ impl ApiService {
         caller: &Caller,
         body_bytes: usize,
     ) -> Result<Reservation, ApiError> {
+        let bytes = self.memory.cap(body_bytes.saturating_mul(self.api.body_copies()));
         match self.throttles.remaining(caller.principal()) {
             Some(time) => Err(ApiError::throttled(time)),
-            None => self.memory.reserve(caller.principal(), body_bytes),
+            None => self.memory.reserve(caller.principal(), bytes.max(body_bytes)),
         }
     }
 

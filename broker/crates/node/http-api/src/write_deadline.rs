@@ -9,17 +9,20 @@ use barnabas_runtime::network::Stream;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Sleep, sleep};
 
+use crate::transfer::Unsent;
+
 /// A stream that must be flushed within a timeout of its first blocked write. hyper flushes only
 /// after a whole response, so reading a few bytes does not extend the deadline.
 pub(crate) struct WriteDeadline {
     stream: Box<dyn Stream>,
     timeout: Duration,
     deadline: Option<Pin<Box<Sleep>>>,
+    unsent: Unsent,
 }
 
 impl WriteDeadline {
-    pub(crate) fn new(stream: Box<dyn Stream>, timeout: Duration) -> Self {
-        Self { stream, timeout, deadline: None }
+    pub(crate) fn new(stream: Box<dyn Stream>, timeout: Duration, unsent: Unsent) -> Self {
+        Self { stream, timeout, deadline: None, unsent }
     }
 
     fn check<T>(
@@ -72,6 +75,9 @@ impl AsyncWrite for WriteDeadline {
         let polled = Pin::new(&mut self.stream).poll_flush(cx);
         if polled.is_ready() {
             self.deadline = None;
+        }
+        if matches!(polled, Poll::Ready(Ok(()))) {
+            self.unsent.mark_written();
         }
         self.check(cx, polled)
     }

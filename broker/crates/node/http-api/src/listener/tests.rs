@@ -245,3 +245,18 @@ async fn reconnecting_does_not_skip_the_delay_after_a_wrong_plain_password() {
         assert_eq!(start.elapsed() >= FAILURE_DELAY, is_delayed, "{wrong}");
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn reports_whether_response_was_written() {
+    let server = Server::new(None);
+    server.connect("a").call("GET /large?watch", &[], "").await;
+    assert!(!server.transfer().has_failed().await);
+    for stays_connected in [true, false] {
+        let mut client = server.connect("a");
+        client.send("GET /large?watch", &[], "").await;
+        client.0.read_exact(&mut [0; 5000]).await.unwrap();
+        let _client = stays_connected.then_some(client);
+        assert!(server.transfer().has_failed().await);
+        sleep(SECOND).await;
+    }
+}

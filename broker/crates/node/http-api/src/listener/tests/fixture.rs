@@ -32,6 +32,7 @@ struct FakeBroker {
     scram: Mutex<Option<ScramCredential>>,
     throttles: Arc<Throttles>,
     events: Mutex<Vec<String>>,
+    transfer: Mutex<Transfer>,
 }
 
 pub(super) struct Server {
@@ -57,6 +58,7 @@ impl Server {
             scram: Mutex::default(),
             throttles: throttles.clone(),
             events: Mutex::default(),
+            transfer: Mutex::default(),
         });
         let listener = HttpListener::new(
             Arc::new(ApiService::new(broker.clone(), broker.clone(), throttles, LIMITS)),
@@ -78,6 +80,11 @@ impl Server {
 
     pub(super) fn stall_hashing(&self) {
         self.listener.authenticator.passwords.stall();
+    }
+
+    /// The transfer of the latest request with the query `watch`.
+    pub(super) fn transfer(&self) -> Transfer {
+        std::mem::take(&mut *self.broker.transfer.lock().unwrap())
     }
 
     pub(super) fn events(&self) -> Vec<String> {
@@ -143,6 +150,9 @@ impl Api for FakeBroker {
     fn handle(&self, caller: Caller, request: ApiRequest) -> BoxFuture<'_, ApiResponse> {
         Box::pin(async move {
             assert!(request.header(header::AUTHORIZATION).is_none() && !request.is_forwarded);
+            if request.query == "watch" {
+                *self.transfer.lock().unwrap() = request.transfer.clone();
+            }
             match request.path.as_str() {
                 "/large" => return ApiResponse::ok("text/plain", vec![b'x'; 1 << 20]),
                 "/throttle" => {
