@@ -36,7 +36,7 @@ fn polls_without_memory_lose_nothing(http: &Http) {
         let http = http.via(broker);
         let record = json!({"key": "x".repeat(100_000), "value": broker});
         http.post("/topics/large", &json!({"records": [record]})).ok();
-        let uploads = [230_000; 2].map(|bytes| http.stall_upload(bytes));
+        let uploads = [76_666; 2].map(|bytes| http.stall_upload(bytes));
         for source in ["/topics/large/partitions/0", &instance] {
             eventually(TIMEOUT, || {
                 let response = http.get(&format!("{source}/records?timeout=1"));

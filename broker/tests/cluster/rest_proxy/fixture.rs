@@ -89,7 +89,7 @@ impl Http {
         self.connect(method, path, &format!("Content-Length: {}\r\n\r\n{body}", body.len()))
     }
 
-    /// Holds `bytes` of the user's memory with an upload that never starts.
+    /// Holds three times `bytes` of the user's memory with an upload that never starts.
     pub(super) fn stall_upload(&self, bytes: usize) -> TcpStream {
         let rest = format!("Content-Length: {bytes}\r\nExpect: 100-continue\r\n\r\n");
         let (mut stream, mut status) = (self.connect("POST", "/topics/t", &rest), [0; 12]);

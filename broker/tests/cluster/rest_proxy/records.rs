@@ -45,6 +45,35 @@ fn round_trips_every_format() {
         }
     }
     v3_reports_each_record(&fixture.http.format("avro"));
+    fixture.create_topic("refunds", 1);
+    resolves_ids_by_context_header_and_record_name(&fixture.http.format("avro"));
+}
+
+/// Schema 1 of the default context is [`AVRO`].
+fn resolves_ids_by_context_header_and_record_name(http: &Http) {
+    let path = format!("/v3/clusters/{CLUSTER}/topics/refunds/records");
+    let produce = |subject: &str, kind: Value, sum: Value| {
+        let fields = json!([{"name": "sum", "type": kind}]);
+        let schema = json!({"type": "record", "name": "Refund", "fields": fields}).to_string();
+        let data = json!({"sum": sum});
+        let value = json!({"type": "AVRO", "subject": subject, "schema": schema, "data": data});
+        http.post(&path, &json!({"value": value})).ok()["value"]["schema_id"].clone()
+    };
+    assert_eq!(produce(":.shop:refunds-value", json!("int"), json!(7)), 1);
+    let headers = json!([{"key": "__value_schema_id", "value": "AAAAAAE="}]);
+    let body = json!({"records": [{"value": "Ag==", "headers": headers}]});
+    http.format("binary").post("/topics/refunds", &body).ok();
+    let decimal = json!({"type": "bytes", "logicalType": "decimal", "precision": 4, "scale": 2});
+    let id = produce("Refund", decimal, json!(19.99));
+    let by_id = |sum: f64| json!({"value_schema_id": id, "records": [{"value": {"sum": sum}}]});
+    http.post("/topics/refunds", &by_id(199.99)).assert_error(42203);
+    http.format("json").post("/topics/refunds", &by_id(0.65)).assert_error(422);
+    http.post("/topics/refunds", &by_id(0.65)).ok();
+    for (offset, sum) in [json!(7), json!(1), json!("\u{7}Ï"), json!("A")].into_iter().enumerate()
+    {
+        let path = format!("/topics/refunds/partitions/0/records?timeout=20000&offset={offset}");
+        assert_eq!(http.get(&path).ok()[0]["value"]["sum"], sum);
+    }
 }
 
 fn v3_reports_each_record(http: &Http) {

@@ -19,6 +19,7 @@ pub struct ResponseBudget {
     ordinary: Arc<Semaphore>,
     large: Arc<Semaphore>,
     pool_bytes: u32,
+    max_response_bytes: usize,
     pub(crate) receive_timeout: Duration,
 }
 
@@ -34,11 +35,18 @@ impl ResponseBudget {
     #[must_use]
     pub fn new(pool_bytes: u32, receive_timeout: Duration) -> Self {
         let pool = || Arc::new(Semaphore::new(pool_bytes as usize));
-        Self { ordinary: pool(), large: pool(), pool_bytes, receive_timeout }
+        let max_response_bytes = pool_bytes as usize;
+        Self { ordinary: pool(), large: pool(), pool_bytes, max_response_bytes, receive_timeout }
+    }
+
+    /// Allows responses that exceed their pool. Each of them reserves the whole pool.
+    #[must_use]
+    pub fn with_max_response_bytes(self, max_response_bytes: usize) -> Self {
+        Self { max_response_bytes, ..self }
     }
 
     pub(crate) fn max_response_bytes(&self) -> usize {
-        self.pool_bytes as usize
+        self.max_response_bytes
     }
 
     /// Waits, in FIFO order, until `size` bytes are available.
@@ -47,7 +55,7 @@ impl ResponseBudget {
             return Reservation::default();
         }
         let pool = if size > ORDINARY_MAX { self.large } else { self.ordinary };
-        let size = u32::try_from(size).unwrap_or(self.pool_bytes);
+        let size = u32::try_from(size).unwrap_or(u32::MAX).min(self.pool_bytes);
         // Only a closed semaphore fails, and the pools are never closed.
         Reservation { _permit: pool.acquire_many_owned(size).await.ok() }
     }

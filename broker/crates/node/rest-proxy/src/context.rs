@@ -9,7 +9,7 @@ use barnabas_http_api::{ApiError, ApiRequest, Caller, ClusterAccess, Operation, 
 use barnabas_metrics::RestProxyMetrics;
 use barnabas_registry_api::SchemaRegistry;
 use barnabas_runtime::Clock;
-use barnabas_runtime::cpu::CpuPool;
+use barnabas_runtime::cpu::{CpuPool, Lease, SMALL_TREE_BYTES};
 use tokio::sync::Semaphore;
 
 use crate::cpu::RequestCpu;
@@ -58,8 +58,6 @@ pub(crate) struct Context<'a> {
     pub session: &'a Arc<Session>,
     /// Limits the number of decompressed batches in memory.
     pub decoders: &'a Semaphore,
-    /// Limits the number of large parsed produce requests in memory.
-    pub encoders: &'a Semaphore,
     pub cpu: &'a RequestCpu,
     /// Limits the memory of Fetch responses that are being received.
     pub fetch_budget: &'a ResponseBudget,
@@ -73,6 +71,19 @@ impl<'a> Context<'a> {
                            schema.registry.listener, or use the binary or JSON format.";
             ApiError::new(SERIALIZATION_FAILED, message)
         })
+    }
+
+    /// Waits for the memory and the CPU to build `bytes` of parsed JSON. A request may hold one
+    /// lease at a time.
+    pub(crate) async fn admit_tree(self, bytes: usize) -> Result<Option<Lease>> {
+        let mut lease = None;
+        if bytes > SMALL_TREE_BYTES {
+            let granted =
+                self.services.cpu.lease(self.caller.principal().name(), bytes as u64).await;
+            lease = Some(granted.map_err(|error| ApiError::unavailable(error.to_string()))?);
+        }
+        self.cpu.admit(bytes).await;
+        Ok(lease)
     }
 
     /// Whether a long poll should end early.

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use barnabas_client::cluster::{
-    Client, ClientError, EARLIEST, Isolation, LATEST, Metadata, Partition,
+    Client, ClientError, EARLIEST, Isolation, LATEST, Metadata, Partition, Rejection,
 };
 use barnabas_http_api::{ApiError, ApiResponse, Operation, Resource};
 use barnabas_wire::api::DescribeConfigsRequest;
@@ -40,6 +40,7 @@ pub(crate) async fn topic(ctx: Context<'_>, name: &str) -> Result<ApiResponse> {
         }];
         let request = DescribeConfigsRequest { resources, ..Default::default() };
         for result in ctx.session.control.admin(request).await.map_err(from_kafka)?.results {
+            Rejection::check(name, result.error_code, None).map_err(from_kafka)?;
             configs.extend(result.configs.into_iter().map(|it| (it.name, it.value)));
         }
     }

@@ -6,3 +6,5 @@ mod selector;
 pub(crate) mod v2;
 pub(crate) mod v3;
 mod writer;
+
+pub(crate) use writer::BODY_COPIES;

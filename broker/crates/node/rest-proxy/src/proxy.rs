@@ -27,7 +27,6 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(90);
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(2);
 const SESSION_EXPIRY_INTERVAL: Duration = Duration::from_secs(30);
 const DECODERS: usize = 4;
-const ENCODERS: usize = 4;
 
 /// The REST proxy of one broker.
 #[derive(Debug)]
@@ -36,7 +35,6 @@ pub struct RestProxy {
     sessions: Sessions,
     instances: Arc<Instances>,
     decoders: Semaphore,
-    encoders: Semaphore,
     fetch_budget: ResponseBudget,
     is_stopping: AtomicBool,
 }
@@ -50,7 +48,6 @@ impl RestProxy {
             services,
             sessions: Sessions::default(),
             decoders: Semaphore::new(DECODERS),
-            encoders: Semaphore::new(ENCODERS),
             fetch_budget: read::Reader::budget(),
             is_stopping: AtomicBool::new(false),
         });
@@ -71,7 +68,7 @@ impl RestProxy {
         let Some(route) = Route::find(request.method.as_str(), &path, request.is_forwarded) else {
             return Ok(unmatched(&path));
         };
-        let Self { services, decoders, encoders, fetch_budget, is_stopping, .. } = self;
+        let Self { services, decoders, fetch_budget, is_stopping, .. } = self;
         let session = &self.sessions.of(caller, &*services.cluster);
         let ctx = Context {
             services,
@@ -79,7 +76,6 @@ impl RestProxy {
             request,
             session,
             decoders,
-            encoders,
             cpu: &RequestCpu::new(),
             fetch_budget,
             is_stopping,
@@ -136,6 +132,10 @@ impl Api for RestProxy {
 
     fn openapi(&self) -> &'static str {
         include_str!("../openapi.json")
+    }
+
+    fn body_copies(&self) -> usize {
+        produce::BODY_COPIES
     }
 
     fn shut_down(&self) -> BoxFuture<'_, ()> {

@@ -2,7 +2,7 @@
 
 use barnabas_http_api::{ApiError, ApiResponse, header};
 
-/// The path below an instance at which another broker confirms a delivery.
+/// The path below an instance at which another broker confirms or reverts a delivery.
 pub(crate) const DELIVERY: &str = "delivery";
 const METHODS: [&str; 3] = ["GET", "POST", "DELETE"];
 
@@ -42,6 +42,8 @@ pub(crate) enum Action {
     SeekToEnd,
     /// Only between brokers.
     ConfirmDelivery,
+    /// Only between brokers.
+    RevertDelivery,
 }
 
 impl<'a> Route<'a> {
@@ -96,6 +98,7 @@ impl Action {
             ("POST", ["positions", "beginning"]) => Self::SeekToBeginning,
             ("POST", ["positions", "end"]) => Self::SeekToEnd,
             ("POST", [DELIVERY]) if is_forwarded => Self::ConfirmDelivery,
+            ("DELETE", [DELIVERY]) if is_forwarded => Self::RevertDelivery,
             _ => return None,
         })
     }

@@ -1,7 +1,7 @@
 //! Handles requests for an instance on the broker that holds it.
 
 use barnabas_client::cluster::{EARLIEST, LATEST, Subscription};
-use barnabas_http_api::{ApiError, ApiResponse, Operation};
+use barnabas_http_api::{ApiError, ApiResponse, MemoryShare, Operation};
 use serde_json::json;
 
 use super::bodies::{self, Commit, PartitionOffset, Partitions, Seek, Subscribe, TopicPartition};
@@ -13,6 +13,9 @@ use crate::error::{FORMAT_MISMATCH, ILLEGAL_STATE, Result};
 use crate::format::{Embedded, V2};
 use crate::metadata::check_readable;
 use crate::route::Action;
+
+/// The memory of a subscribed topic or assigned partition, besides its name.
+const ENTRY_BYTES: usize = 64;
 
 pub(super) async fn handle(
     ctx: Context<'_>,
@@ -36,6 +39,7 @@ pub(super) async fn handle(
             return Ok(ApiResponse::json(V2, &json!({"topics": membership.topics()})));
         }
         Action::ConfirmDelivery => confirm(ctx, instance)?,
+        Action::RevertDelivery => instance.positions().revert(ctx.request.json()?),
         Action::Delete => {
             instance.positions().acknowledge();
             instances.close(instance).await;
@@ -48,7 +52,8 @@ pub(super) async fn handle(
         Action::Assign => {
             let partitions = bodies::required::<Partitions>(ctx.request)?.into_vec();
             check_readable(ctx, &partitions).await?;
-            instance.membership(ctx).await?.assign(partitions).await?;
+            let memory = retain(ctx, partitions.iter().map(|(topic, _)| topic))?;
+            instance.membership(ctx).await?.assign(partitions, memory).await?;
         }
         Action::Seek => {
             let (offsets, timestamps) = bodies::required::<Seek>(ctx.request)?.targets()?;
@@ -88,16 +93,26 @@ async fn subscribe(
     instance: &Instance,
     subscription: Option<Subscription>,
 ) -> Result<()> {
-    if let Some(Subscription::Topics(topics)) = &subscription {
-        topics.iter().try_for_each(|topic| ctx.authorize_topic(Operation::Read, topic))?;
-    }
+    let memory = match &subscription {
+        Some(Subscription::Topics(topics)) => {
+            topics.iter().try_for_each(|topic| ctx.authorize_topic(Operation::Read, topic))?;
+            retain(ctx, topics.iter())?
+        }
+        Some(Subscription::Pattern(pattern)) => retain(ctx, std::iter::once(pattern))?,
+        None => MemoryShare::default(),
+    };
     let mut membership = instance.membership(ctx).await?;
     if let Some(subscription) = subscription {
-        return membership.subscribe(subscription).await;
+        return membership.subscribe(subscription, memory).await;
     }
     instance.positions().acknowledge();
     membership.unsubscribe().await;
     Ok(())
+}
+
+/// Reserves memory for names that an instance keeps, and that its heartbeats and polls copy.
+fn retain<'a>(ctx: Context<'_>, names: impl Iterator<Item = &'a String>) -> Result<MemoryShare> {
+    ctx.request.memory.retain(names.map(|name| 2 * (name.len() + ENTRY_BYTES)).sum())
 }
 
 fn assignment(instance: &Instance) -> ApiResponse {

@@ -112,8 +112,13 @@ impl Instance {
         let (page, before) = (reader.finish()?, self.positions().delivered());
         let mut moved = page.positions.clone();
         moved.retain(|partition, offset| before.get(partition) != Some(offset));
-        let receipt =
-            Receipt { version, positions: moved.into_iter().collect(), records: page.count };
+        let starts = before.into_iter().filter(|(it, _)| moved.contains_key(it)).collect();
+        let receipt = Receipt {
+            version,
+            positions: moved.into_iter().collect(),
+            starts,
+            records: page.count,
+        };
         Ok((page, receipt))
     }
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use barnabas_client::cluster::{
     AssignedPartition, ClientError, CommittedOffset, GroupMember, Partition, Subscription,
 };
-use barnabas_http_api::ApiError;
+use barnabas_http_api::{ApiError, MemoryShare};
 use barnabas_runtime::Unpoisoned;
 use barnabas_wire::ErrorCode;
 use tokio::time::Instant;
@@ -27,6 +27,8 @@ const POLLING_HEARTBEAT_INTERVAL: Duration = Duration::from_millis(500);
 pub(super) struct Membership {
     /// The session of the latest request.
     pub session: Arc<Session>,
+    /// Covers the subscribed topics or the manual assignment.
+    _memory: MemoryShare,
     settings: Settings,
     positions: Arc<Mutex<Positions>>,
     member: GroupMember,
@@ -45,6 +47,7 @@ impl Membership {
     ) -> Self {
         Self {
             session,
+            _memory: MemoryShare::default(),
             settings,
             positions,
             member: GroupMember::new(group),
@@ -63,7 +66,11 @@ impl Membership {
         }
     }
 
-    pub(super) async fn subscribe(&mut self, subscription: Subscription) -> Result<()> {
+    pub(super) async fn subscribe(
+        &mut self,
+        subscription: Subscription,
+        memory: MemoryShare,
+    ) -> Result<()> {
         if self.subscription.is_none() && !self.positions().assigned().is_empty() {
             return Err(mutually_exclusive());
         }
@@ -75,18 +82,24 @@ impl Membership {
             self.subscription = previous;
             return Err(from_kafka(error));
         }
+        self._memory = memory;
         // Fixes what `latest` means now. After a failure, the next poll repeats the lookup.
         let _ = self.resolve_positions().await;
         Ok(())
     }
 
-    pub(super) async fn assign(&mut self, partitions: Vec<Partition>) -> Result<()> {
+    pub(super) async fn assign(
+        &mut self,
+        partitions: Vec<Partition>,
+        memory: MemoryShare,
+    ) -> Result<()> {
         if self.subscription.is_some() {
             return Err(mutually_exclusive());
         }
         self.positions().acknowledge();
         self.commit_automatically().await;
         self.positions().assign(partitions);
+        self._memory = memory;
         // As in `subscribe`.
         let _ = self.resolve_positions().await;
         Ok(())
@@ -96,6 +109,7 @@ impl Membership {
     pub(super) async fn unsubscribe(&mut self) {
         self.commit_automatically().await;
         self.own(BTreeSet::new());
+        self._memory = MemoryShare::default();
         if self.subscription.take().is_some()
             && let Err(error) = self.member.leave(&self.session.control).await
         {

@@ -8,12 +8,14 @@ use serde::{Deserialize, Serialize};
 pub(super) type Offsets = BTreeMap<Partition, i64>;
 
 /// The effect of a poll, to be applied once its records go to the client.
-#[derive(Debug, Deserialize, Serialize)]
+#[derive(Clone, Debug, Deserialize, Serialize)]
 pub(super) struct Receipt {
     /// The [`Positions::version`] that the poll read from.
     pub version: u64,
     /// The positions that moved.
     pub positions: Vec<(Partition, i64)>,
+    /// Where those positions were before.
+    pub starts: Vec<(Partition, i64)>,
     pub records: usize,
 }
 
@@ -22,6 +24,8 @@ struct Position {
     /// The first offset that has not been delivered. `None` until it is looked up.
     next: Option<i64>,
     committed: Option<i64>,
+    /// The version since which only polls have moved `next`.
+    sought_at: u64,
 }
 
 #[derive(Debug)]
@@ -81,6 +85,7 @@ impl Positions {
             if let Some(position) = self.partitions.get_mut(&partition) {
                 position.next = Some(offset);
                 self.version += 1;
+                position.sought_at = self.version;
             }
         }
     }
@@ -96,9 +101,25 @@ impl Positions {
         let is_current = receipt.version == self.version;
         if is_current {
             self.is_processing |= receipt.records > 0;
-            self.seek(receipt.positions);
+            for (partition, offset) in receipt.positions {
+                self.partitions.entry(partition).and_modify(|it| it.next = Some(offset));
+                self.version += 1;
+            }
         }
         is_current
+    }
+
+    /// Rewinds to the start of a poll whose response was cut off, also past later polls. A later
+    /// seek or reassignment of a partition takes precedence.
+    pub(super) fn revert(&mut self, receipt: Receipt) {
+        for (partition, start) in receipt.starts {
+            if let Some(position) = self.partitions.get_mut(&partition)
+                && (position.sought_at..=self.version).contains(&receipt.version)
+            {
+                position.next = position.next.map(|next| next.min(start));
+                self.version += 1;
+            }
+        }
     }
 
     /// Rejects the receipts of all polls in progress. Returns whether the client has finished with
@@ -135,7 +156,8 @@ mod tests {
     }
 
     fn poll(positions: &Positions, next: i64) -> Receipt {
-        Receipt { version: positions.version(), positions: vec![(partition(), next)], records: 1 }
+        let (version, starts) = (positions.version(), Vec::from_iter(positions.delivered()));
+        Receipt { version, positions: vec![(partition(), next)], starts, records: 1 }
     }
 
     #[test]
@@ -176,5 +198,22 @@ mod tests {
         positions.assign([]);
         positions.assign([partition()]);
         assert_eq!(positions.unresolved(), [partition()]);
+    }
+
+    #[test]
+    fn redelivers_cut_off_poll_unless_client_has_sought() {
+        let changes: [fn(&mut Positions); 3] =
+            [|_| {}, |it| assert!(it.confirm(poll(it, 8))), |it| it.seek([(partition(), 9)])];
+        for (change, expected) in changes.into_iter().zip([0, 0, 9]) {
+            let mut positions = at_start();
+            let receipt = poll(&positions, 5);
+            assert!(positions.confirm(receipt.clone()));
+            change(&mut positions);
+            let running = poll(&positions, 20);
+            positions.revert(receipt);
+            positions.acknowledge();
+            assert_eq!(positions.committable(), [(partition(), expected)].into());
+            assert_eq!(positions.confirm(running), expected == 9);
+        }
     }
 }

@@ -151,7 +151,8 @@ impl<'a> Router<'a> {
     /// Confirms the receipt of a poll if the client is still connected, and returns the records.
     async fn deliver(&self, broker: i32, mut response: ApiResponse) -> Result<ApiResponse> {
         let end = response.body.iter().position(|byte| *byte == b'\n').map_or(0, |at| at + 1);
-        let receipt = response.body.split_to(end);
+        // A slice would keep the records in memory for as long as the receipt.
+        let receipt = Bytes::copy_from_slice(&response.body.split_to(end));
         let empty = |response| ApiResponse { body: Bytes::from_static(b"[]"), ..response };
         if receipt.trim_ascii().is_empty() || self.ctx.request.is_abandoned() {
             return Ok(empty(response));
@@ -164,13 +165,46 @@ impl<'a> Router<'a> {
         let ctx = Context { caller: &Caller::broker(), ..self.ctx };
         let as_broker =
             Router { ctx, instances: self.instances, id: self.id.clone(), path: self.path.clone() };
-        match as_broker.send(broker, Action::ConfirmDelivery, &request).await {
+        let confirmed = as_broker.send(broker, Action::ConfirmDelivery, &request).await;
+        match confirmed {
             Ok(result) if result.status == StatusCode::CONFLICT => Ok(empty(response)),
             Ok(result) if !result.status.is_success() => Ok(result),
             // Without a response, the positions may have moved. Prefer a duplicate to a loss.
-            Ok(_) | Err(ForwardError::NoResponse(..)) => Ok(response),
+            Ok(_) | Err(ForwardError::NoResponse(..)) => {
+                self.revert_if_cut_off(broker, ApiRequest { method: Method::DELETE, ..request });
+                Ok(response)
+            }
             Err(error) => Err(unreachable(&error)),
         }
+    }
+
+    /// Sends `request`, which holds the receipt, if the response cannot be written to the client.
+    fn revert_if_cut_off(&self, broker: i32, request: ApiRequest) {
+        let mut transfer = self.ctx.request.transfer.clone();
+        let local = self.instances.find(&self.id).filter(|_| self.is_local(broker));
+        let (cluster, id) = (Arc::clone(&self.ctx.services.cluster), self.id.clone());
+        machine::spawn(async move {
+            if !transfer.has_failed().await {
+                return;
+            }
+            let is_rewound = if let Some(instance) = local {
+                request.json().map(|receipt| instance.positions().revert(receipt)).is_ok()
+            } else {
+                let (api, caller) = (ApiKind::RestProxy, Caller::broker());
+                let result = cluster.forward(broker, api, &caller, request, SHORT_TIMEOUT).await;
+                result.is_ok_and(|response| response.status.is_success())
+            };
+            if !is_rewound {
+                let InstanceId { principal, group, name } = id;
+                tracing::warn!(
+                    ?principal,
+                    ?group,
+                    ?name,
+                    "a REST poll was cut off, and its instance could not be rewound; seek to the \
+                     last processed offsets"
+                );
+            }
+        });
     }
 
     async fn send(

@@ -42,10 +42,9 @@ pub(super) struct Encoder {
 }
 
 impl Encoder {
-    /// The size to declare in addition to the data. The first use of a schema may compile it.
-    pub(super) fn setup_cost(&self) -> usize {
-        let is_compiled = self.schema.as_ref().is_none_or(|it| it.schema.is_compiled());
-        if is_compiled { 0 } else { UNKNOWN_BYTES }
+    /// The size to declare in addition to the data. A schema can make even small data expensive.
+    pub(super) fn schema_cost(&self) -> usize {
+        if self.schema.is_some() { UNKNOWN_BYTES } else { 0 }
     }
 
     /// Absent data stays null in every format.

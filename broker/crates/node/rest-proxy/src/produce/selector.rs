@@ -2,12 +2,15 @@
 
 use barnabas_http_api::ApiError;
 use barnabas_registry_api::{Registered, Version};
+use barnabas_schema::framing::SchemaId;
 use barnabas_schema::{Format, Schema};
 
 use super::encoder::{Part, SubjectSchema};
 use crate::context::Context;
 use crate::cpu::UNKNOWN_BYTES;
-use crate::error::{INVALID_SCHEMA, Result, from_registry, invalid};
+use crate::error::{
+    INVALID_SCHEMA, KAFKA_RETRIABLE, Result, SERIALIZATION_FAILED, from_registry, invalid,
+};
 
 /// An explicit subject, or a subject name strategy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -42,8 +45,8 @@ impl Selector<'_> {
         let subject = match self.subject {
             Subject::Named(name) => name.to_owned(),
             Subject::Topic => format!("{topic}-{}", self.part.name()),
-            Subject::Record => self.record_name(ctx).await?,
-            Subject::TopicRecord => format!("{topic}-{}", self.record_name(ctx).await?),
+            Subject::Record => self.record_name(ctx, topic).await?,
+            Subject::TopicRecord => format!("{topic}-{}", self.record_name(ctx, topic).await?),
         };
         let registered = match self.source {
             Source::Id(id) => registry.version_of_id_as(caller, &subject, id).await,
@@ -67,10 +70,33 @@ impl Selector<'_> {
         Ok(SubjectSchema { subject, id, version, schema })
     }
 
-    async fn record_name(self, ctx: Context<'_>) -> Result<String> {
+    /// Also looks for an id under the record name strategies, which a v2 request cannot select.
+    pub(super) async fn resolve_any_strategy(
+        self,
+        ctx: Context<'_>,
+        topic: &str,
+    ) -> Result<SubjectSchema> {
+        let result = self.resolve(ctx, topic).await;
+        let is_missing = result.as_ref().is_err_and(|it| it.error_code == SERIALIZATION_FAILED);
+        if is_missing && matches!(self.source, Source::Id(_)) {
+            for subject in [Subject::TopicRecord, Subject::Record] {
+                let selector = Self { subject, ..self };
+                match selector.resolve(ctx, topic).await {
+                    Err(error) if !matches!(error.error_code, KAFKA_RETRIABLE | INVALID_SCHEMA) => {
+                    }
+                    found => return found,
+                }
+            }
+        }
+        result
+    }
+
+    async fn record_name(self, ctx: Context<'_>, topic: &str) -> Result<String> {
         let schema = match self.source {
             Source::Id(id) => {
-                ctx.registry()?.schema_as(ctx.caller, id).await.map_err(from_registry)?
+                let subject = format!("{topic}-{}", self.part.name());
+                let found = ctx.registry()?.schema_as(ctx.caller, &subject, SchemaId::Id(id)).await;
+                found.map_err(from_registry)?.schema
             }
             Source::Text(format, text) => {
                 ctx.cpu.admit(UNKNOWN_BYTES).await;

@@ -57,7 +57,6 @@ pub(crate) async fn produce(
 ) -> Result<ApiResponse> {
     let format = Embedded::of_body(ctx.request)?;
     let mut writer = Writer::open(ctx, topic).await?;
-    ctx.cpu.admit(ctx.request.body.len()).await;
     let json = fields::parse(&ctx.request.body)?;
     let body = Fields::new(&json, BODY)?;
     let records = body.array("records")?;
@@ -69,17 +68,17 @@ pub(crate) async fn produce(
     // One record can hold most of the body, and resolving a schema may have ended the permit.
     ctx.cpu.admit(ctx.request.body.len()).await;
     for (number, json) in records.iter().enumerate() {
-        ctx.cpu.admit(keys.setup_cost().max(values.setup_cost())).await;
+        ctx.cpu.admit(keys.schema_cost().max(values.schema_cost())).await;
         let record = ctx.cpu.measure(|| record(json, partition, &keys, &values));
         let record = record.map_err(|error| within(&format!("records[{number}]"), error))?;
         record.partition.map_or(Ok(()), |index| writer.check_partition(index))?;
         writer.push(Ok(record)).await?;
     }
     drop(json);
+    let [key_schema_id, value_schema_id] = [keys, values].map(|it| Some(it.schema?.id));
     let offsets: Vec<_> = writer.finish().await?.into_iter().map(RecordResult::from).collect();
     let is_denied = offsets.iter().any(|result| result.error_code == Some(FORBIDDEN));
     let status = if is_denied { StatusCode::FORBIDDEN } else { StatusCode::OK };
-    let [key_schema_id, value_schema_id] = [keys, values].map(|it| Some(it.schema?.id));
     let response = Response { offsets, key_schema_id, value_schema_id };
     Ok(ApiResponse::json(V2, &response).with_status(status))
 }
@@ -91,14 +90,22 @@ async fn encoder(
     format: Embedded,
     part: Part,
 ) -> Result<Encoder> {
+    let name = part.name();
+    let id = body.integer(&format!("{name}_schema_id"))?;
+    let text = body.text(&format!("{name}_schema"))?;
     let mut schema = None;
     if let Embedded::Schema(format) = format {
-        let id = body.integer(&format!("{}_schema_id", part.name()))?;
-        let text = body.text(&format!("{}_schema", part.name()))?;
         if let Some(source) = id.map(Source::Id).or(text.map(|text| Source::Text(format, text))) {
             let selector = Selector { part, subject: Subject::Topic, source, format: Some(format) };
-            schema = Some(Box::pin(selector.resolve(ctx, topic)).await?);
+            schema = Some(Box::pin(selector.resolve_any_strategy(ctx, topic)).await?);
         }
+    } else if id.is_some_and(|id| id > 0) || text.is_some_and(|text| !text.is_empty()) {
+        // Clients with fixed structs send 0 and "" for absent fields.
+        return Err(invalid(format!(
+            "{} stores no schema. Remove '{name}_schema' and '{name}_schema_id', or use the \
+             Content-Type for avro, protobuf or jsonschema.",
+            format.media_type()
+        )));
     }
     Ok(Encoder { part, format, schema })
 }

@@ -32,7 +32,6 @@ type Parts = Vec<(Encoder, usize)>;
 /// Produces concatenated JSON objects, and responds with one line for each.
 pub(crate) async fn stream(ctx: Context<'_>, cluster: &str, topic: &str) -> Result<ApiResponse> {
     let mut writer = open(ctx, cluster, topic).await?;
-    ctx.cpu.admit(ctx.request.body.len()).await;
     let records = documents(&ctx.request.body)?;
     let parts = convert(ctx, topic, &mut writer, &records, RECORD).await?;
     drop(records);
@@ -48,7 +47,6 @@ pub(crate) async fn stream(ctx: Context<'_>, cluster: &str, topic: &str) -> Resu
 
 pub(crate) async fn batch(ctx: Context<'_>, cluster: &str, topic: &str) -> Result<ApiResponse> {
     let mut writer = open(ctx, cluster, topic).await?;
-    ctx.cpu.admit(ctx.request.body.len()).await;
     let body = fields::parse(&ctx.request.body)?;
     let entries = Fields::new(&body, &["entries"])?.array("entries")?;
     let ids: Vec<_> = entries.iter().filter_map(entry_id).map(str::to_owned).collect();
@@ -64,12 +62,16 @@ pub(crate) async fn batch(ctx: Context<'_>, cluster: &str, topic: &str) -> Resul
     let (mut successes, mut failures) = (Vec::new(), Vec::new());
     for ((result, parts), id) in writer.finish().await?.into_iter().zip(parts).zip(ids) {
         match result {
-            Ok(stored) => successes.push(with(report(cluster, topic, stored, parts), "id", id)),
-            Err(error) => failures.push(with(json!(error), "id", id)),
+            Ok(stored) => {
+                successes.push(with(report(cluster, topic, stored, parts), "id", id).to_string());
+            }
+            Err(error) => failures.push(with(json!(error), "id", id).to_string()),
         }
     }
-    let body = json!({"successes": successes, "failures": failures});
-    Ok(ApiResponse::json(JSON, &body).with_status(StatusCode::MULTI_STATUS))
+    // A tree of all reports would be ten times as large as their text.
+    let (failures, successes) = (failures.join(","), successes.join(","));
+    let body = format!(r#"{{"failures":[{failures}],"successes":[{successes}]}}"#);
+    Ok(ApiResponse::ok(JSON, body).with_status(StatusCode::MULTI_STATUS))
 }
 
 async fn open<'a>(ctx: Context<'a>, cluster: &str, topic: &'a str) -> Result<Writer<'a>> {
@@ -183,7 +185,7 @@ impl<'a> Converter<'a> {
         let Some(json) = record.get(part.name()) else { return Ok(None) };
         let fields = Fields::new(json, DATA).map_err(|error| within(part.name(), error))?;
         let encoder = self.encoder(fields, part).await.map_err(|it| within(part.name(), it))?;
-        self.ctx.cpu.admit(encoder.setup_cost()).await;
+        self.ctx.cpu.admit(encoder.schema_cost()).await;
         let data = self.ctx.cpu.measure(|| encoder.encode(fields.get("data")))?;
         parts.push((encoder, data.as_ref().map_or(0, Vec::len)));
         Ok(data)

@@ -6,13 +6,14 @@ use std::time::Duration;
 use barnabas_client::cluster::{ClientError, Metadata, Partitioner, metadata_request, retry};
 use barnabas_http_api::{ApiError, Operation, Resource};
 use barnabas_records::{BatchBuilder, BatchOptions};
+use barnabas_runtime::cpu::Lease;
 use barnabas_runtime::machine;
+use barnabas_schema::Json;
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::MetadataRequest;
 use barnabas_wire::api::metadata::MetadataResponsePartition;
 use bytes::Bytes;
 use futures::{FutureExt, StreamExt, stream};
-use tokio::sync::SemaphorePermit;
 use tokio::time::Instant;
 
 use super::fields::Header;
@@ -26,12 +27,14 @@ pub(super) const RECORDS_MAX: usize = 10_000;
 const EXPANSION_MAX: usize = 4;
 /// The approximate memory of an empty record and its result.
 const RECORD_OVERHEAD_BYTES: usize = 256;
-/// Smaller requests are parsed without waiting for a permit.
-const LARGE_BODY_BYTES: usize = 8 << 10;
+/// Data is in memory as the body, as records and as batches.
+pub(crate) const BODY_COPIES: usize = 3;
+/// The parsed body, and what a schema's encoder builds from it.
+const TREE_COPIES: usize = 2;
 /// Below the default `max.message.bytes`. A larger record is sent alone.
 const BATCH_BYTES: usize = 512 << 10;
 const PARTITIONS_IN_FLIGHT: usize = 32;
-/// No batch is started later than this after the request arrived.
+/// No batch is started later than this after the body was admitted for parsing.
 const SEND_TIMEOUT: Duration = Duration::from_secs(30);
 /// An error message is repeated for every record of its batch.
 const MESSAGE_CHARS_MAX: usize = 500;
@@ -67,13 +70,19 @@ pub(super) struct Writer<'a> {
     partitions: Vec<MetadataResponsePartition>,
     records: Vec<Result<NewRecord>>,
     bytes: usize,
+    /// The memory of `records` besides their `bytes`.
+    overhead_bytes: usize,
     now_ms: i64,
     deadline: Instant,
-    permit: Option<SemaphorePermit<'a>>,
+    /// The body and, without a lease, its tree.
+    input_bytes: usize,
+    /// Covers the parsed body.
+    lease: Option<Lease>,
 }
 
 impl<'a> Writer<'a> {
-    /// Checks the caller's ACLs and quota, and that the topic exists or can be created.
+    /// Checks the caller's ACLs and quota, and that the topic exists or can be created. Then waits
+    /// until the body may be parsed.
     pub(super) async fn open(ctx: Context<'a>, topic: &'a str) -> Result<Self> {
         ctx.authorize_topic(Operation::Write, topic)?;
         check_quota(&ctx.session.producer)?;
@@ -86,11 +95,27 @@ impl<'a> Writer<'a> {
             Err(error) if error.is_not_found() && is_creatable() => Vec::new(),
             found => found.map_err(from_kafka)?,
         };
+        let body = &ctx.request.body;
+        ctx.cpu.admit(body.len()).await;
+        let tree_bytes = Json::parsing_bytes(body).saturating_mul(TREE_COPIES);
+        let lease = ctx.admit_tree(tree_bytes).await?;
+        // A small tree has no lease, but stays in memory while its schema is resolved.
+        let input_bytes = body.len() + if lease.is_some() { 0 } else { tree_bytes / TREE_COPIES };
+        ctx.request.reserve(input_bytes.max(BODY_COPIES * body.len()))?;
         let (now_ms, deadline) = (ctx.services.clock.wall_ms(), Instant::now() + SEND_TIMEOUT);
-        let is_large = ctx.request.body.len() > LARGE_BODY_BYTES;
-        let permit = if is_large { ctx.encoders.acquire().await.ok() } else { None };
         let records = Vec::new();
-        Ok(Self { ctx, topic, partitions, records, bytes: 0, now_ms, deadline, permit })
+        Ok(Self {
+            ctx,
+            topic,
+            partitions,
+            records,
+            bytes: 0,
+            overhead_bytes: 0,
+            now_ms,
+            deadline,
+            input_bytes,
+            lease,
+        })
     }
 
     /// Adds a record, or the error to report in its place.
@@ -103,8 +128,15 @@ impl<'a> Writer<'a> {
             );
             return Err(ApiError::new(413, message));
         }
-        self.records.push(record.map_err(shorten));
-        self.ctx.request.reserve(self.bytes + self.records.len() * RECORD_OVERHEAD_BYTES)?;
+        let record = record.map_err(shorten);
+        self.overhead_bytes += RECORD_OVERHEAD_BYTES
+            + match &record {
+                Ok(record) => size_of_val(record.headers.as_slice()),
+                Err(error) => error.message.len(),
+            };
+        self.records.push(record);
+        let held = self.input_bytes + (BODY_COPIES - 1) * self.bytes + self.overhead_bytes;
+        self.ctx.request.reserve(held.max(BODY_COPIES * self.ctx.request.body.len()))?;
         self.ctx.cpu.check_limit()?;
         self.ctx.cpu.admit(0).await;
         Ok(())
@@ -122,7 +154,8 @@ impl<'a> Writer<'a> {
     /// Sends the records and returns their results in request order. Drop the parsed body first: it
     /// is many times larger than the records, and acknowledgements can take long.
     pub(super) async fn finish(mut self) -> Result<Vec<Result<Stored>>> {
-        drop(self.permit.take());
+        // Validating the batches may need the same memory.
+        drop(self.lease.take());
         let (ctx, topic) = (self.ctx, self.topic);
         if self.partitions.is_empty() && self.records.iter().any(Result::is_ok) {
             let is_pending = |error: &ClientError| error.is_not_found() || error.is_transient();

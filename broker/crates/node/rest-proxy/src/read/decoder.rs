@@ -2,17 +2,19 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 use barnabas_client::cluster::Partition;
 use barnabas_http_api::{ApiError, check_json};
-use barnabas_records::Record;
-use barnabas_schema::{Json, Schema, framing};
+use barnabas_records::{Record, RecordPart};
+use barnabas_schema::framing::{self, SchemaId};
+use barnabas_schema::{Json, Schema};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
 
 use super::options::ReadOptions;
 use crate::context::Context;
+use crate::cpu::UNKNOWN_BYTES;
 use crate::error::{Result, SERIALIZATION_FAILED, from_registry};
 use crate::format::Embedded;
 
@@ -24,8 +26,9 @@ const CACHED_SCHEMAS_MAX: usize = 16;
 pub(super) struct Decoder<'a> {
     ctx: Context<'a>,
     options: ReadOptions,
-    /// Schemas that the caller was authorized to read during this request.
-    schemas: BTreeMap<i32, Arc<Schema>>,
+    /// Schemas that the caller was authorized to read during this request, by subject and id. A
+    /// long poll does not keep them alive once the registry's cache has evicted them.
+    schemas: BTreeMap<(String, SchemaId), Weak<Schema>>,
 }
 
 impl<'a> Decoder<'a> {
@@ -34,58 +37,89 @@ impl<'a> Decoder<'a> {
     }
 
     pub(super) async fn record(&mut self, from: &Partition, record: &Record<'_>) -> Result<String> {
-        let mut members = vec![
-            ("topic", from.0.as_str().into()),
-            ("key", self.key(record.key).await?),
-            ("value", self.data(record.value).await?),
-            ("partition", from.1.into()),
-            ("offset", record.offset.into()),
-        ];
+        let key = self.key(&from.0, record).await?;
+        let value = self.data(&from.0, record, RecordPart::Value).await?;
+        let (topic, index, offset) = (Json::from(from.0.as_str()), from.1, record.offset);
+        let mut details = String::new();
         if self.options.has_details {
-            members.extend([("timestamp", record.timestamp.into()), ("headers", headers(record)?)]);
+            details =
+                format!(r#","timestamp":{},"headers":{}"#, record.timestamp, headers(record)?);
         }
-        let text = Json::object(members).to_string();
+        let position = format!(r#""partition":{index},"offset":{offset}"#);
+        let text =
+            format!(r#"{{"topic":{topic},"key":{key},"value":{value},{position}{details}}}"#);
         check_size(text.len())?;
         Ok(text)
     }
 
     /// Plain text keys are common beside JSON or Avro values, so they are returned as strings.
-    async fn key(&mut self, key: Option<&[u8]>) -> Result<Json> {
-        self.data(key).await.or_else(|error| {
-            let unframed = key.filter(|key| framing::split(key).is_err());
-            unframed.and_then(|key| str::from_utf8(key).ok()).map(Json::from).ok_or(error)
+    async fn key(&mut self, topic: &str, record: &Record<'_>) -> Result<String> {
+        self.data(topic, record, RecordPart::Key).await.or_else(|error| {
+            let has_header = matches!(self.options.format, Embedded::Schema(_))
+                && last_header(record, framing::KEY_HEADER).is_some();
+            let may_be_text = error.error_code == SERIALIZATION_FAILED && !has_header;
+            let unframed = record.key.filter(|key| may_be_text && framing::split(key).is_err());
+            let text = unframed.and_then(|key| str::from_utf8(key).ok());
+            text.map(|text| Json::from(text).to_string()).ok_or(error)
         })
     }
 
-    async fn data(&mut self, data: Option<&[u8]>) -> Result<Json> {
-        let Some(data) = data else { return Ok(Json::Null) };
+    /// Returns JSON text, so that no tree outlives its lease.
+    async fn data(&mut self, topic: &str, record: &Record<'_>, part: RecordPart) -> Result<String> {
+        let (data, header) = match part {
+            RecordPart::Key => (record.key, framing::KEY_HEADER),
+            RecordPart::Value => (record.value, framing::VALUE_HEADER),
+        };
+        let Some(data) = data else { return Ok("null".to_owned()) };
         check_size(data.len())?;
         self.ctx.cpu.admit(data.len()).await;
         match self.options.format {
-            Embedded::Binary => Ok(BASE64.encode(data).into()),
-            Embedded::Text => str::from_utf8(data).map(Json::from).map_err(undecodable),
+            Embedded::Binary => to_text(&Json::from(BASE64.encode(data))),
+            Embedded::Text => to_text(&Json::from(str::from_utf8(data).map_err(undecodable)?)),
             Embedded::Json => {
                 check_json(data).map_err(|_| undecodable("the JSON is too deep or too large"))?;
-                Json::from_slice(data).map_err(|error| undecodable(format!("not JSON: {error}")))
+                let _lease = self.ctx.admit_tree(Json::parsing_bytes(data)).await?;
+                let json = Json::from_slice(data);
+                to_text(&json.map_err(|error| undecodable(format!("not JSON: {error}")))?)
             }
             Embedded::Schema(_) => {
-                let (id, payload) = framing::split(data).map_err(undecodable)?;
-                let schema = self.schema(id).await?;
-                // Waiting for the schema may have ended the permit.
-                self.ctx.cpu.admit(data.len()).await;
-                schema.decode(payload).map_err(undecodable)
+                let (subject, header) =
+                    ([topic, part.name()].join("-"), last_header(record, header));
+                // A stream processor may have copied the header from its input.
+                let has_both = header.is_some() && framing::split(data).is_ok();
+                match self.decode(&subject, header, data).await {
+                    Err(error) if has_both && !error.status().is_server_error() => {
+                        self.decode(&subject, None, data).await
+                    }
+                    result => result,
+                }
             }
         }
     }
 
-    async fn schema(&mut self, id: i32) -> Result<Arc<Schema>> {
-        if let Some(schema) = self.schemas.get(&id) {
-            return Ok(Arc::clone(schema));
+    async fn decode(
+        &mut self,
+        subject: &str,
+        header: Option<&[u8]>,
+        data: &[u8],
+    ) -> Result<String> {
+        let (id, payload) = framing::locate(header, data).map_err(undecodable)?;
+        let schema = self.schema(subject, id).await?;
+        // A schema can make even a small record expensive to measure.
+        self.ctx.cpu.admit(UNKNOWN_BYTES).await;
+        let _lease = self.ctx.admit_tree(schema.decoding_bytes(&payload)).await?;
+        to_text(&schema.decode(&payload).map_err(undecodable)?)
+    }
+
+    async fn schema(&mut self, subject: &str, id: SchemaId) -> Result<Arc<Schema>> {
+        let key = (subject.to_owned(), id);
+        if let Some(schema) = self.schemas.get(&key).and_then(Weak::upgrade) {
+            return Ok(schema);
         }
-        let schema = Box::pin(self.ctx.registry()?.schema_as(self.ctx.caller, id)).await;
-        let schema = schema.map_err(from_registry)?;
+        let found = Box::pin(self.ctx.registry()?.schema_as(self.ctx.caller, subject, id)).await;
+        let schema = found.map_err(from_registry)?.schema;
         if self.schemas.len() < CACHED_SCHEMAS_MAX {
-            self.schemas.insert(id, Arc::clone(&schema));
+            self.schemas.insert(key, Arc::downgrade(&schema));
         }
         Ok(schema)
     }
@@ -98,6 +132,16 @@ pub(super) fn unreadable(cause: impl Display) -> ApiError {
 
 fn undecodable(cause: impl Display) -> ApiError {
     ApiError::new(SERIALIZATION_FAILED, format!("{cause}. Skip it, or use the binary format."))
+}
+
+fn to_text(json: &Json) -> Result<String> {
+    let text = json.to_string();
+    check_size(text.len())?;
+    Ok(text)
+}
+
+fn last_header<'r>(record: &'r Record<'_>, name: &str) -> Option<&'r [u8]> {
+    record.headers().filter(|header| header.key == name.as_bytes()).last()?.value
 }
 
 fn check_size(bytes: usize) -> Result<()> {

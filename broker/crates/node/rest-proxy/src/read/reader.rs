@@ -33,7 +33,12 @@ const VERSIONS: VersionRange = VersionRange { min: 4, max: 10 };
 const ROUND_BYTES: usize = 1 << 20;
 const DECOMPRESSED_BYTES_MAX: usize = 32 << 20;
 /// The default `socket.request.max.bytes`, so that every stored batch can at least be reported.
-const FETCH_BYTES_MAX: u32 = 100 << 20;
+const FETCH_BYTES_MAX: usize = 100 << 20;
+/// The size of each pool for Fetch responses that are being received.
+const RECEIVING_BYTES: u32 = 8 << 20;
+/// Batches are kept only if this many times their size is free. If they could fill the memory, no
+/// reader would have room for its page.
+const HEADROOM_FACTOR: usize = 3;
 const WAIT: Duration = Duration::from_millis(500);
 /// A round ends when all leaders have responded, so an idle leader delays records by this much.
 const WAIT_WITH_SEVERAL_LEADERS: Duration = Duration::from_millis(100);
@@ -78,7 +83,7 @@ pub(crate) struct Reader<'a> {
 impl<'a> Reader<'a> {
     /// Creates the budget that all readers of a broker share.
     pub(crate) fn budget() -> ResponseBudget {
-        ResponseBudget::new(FETCH_BYTES_MAX, FETCH_TIMEOUT)
+        ResponseBudget::new(RECEIVING_BYTES, FETCH_TIMEOUT).with_max_response_bytes(FETCH_BYTES_MAX)
     }
 
     pub(crate) fn new(ctx: Context<'a>, options: ReadOptions) -> Result<Self> {
@@ -179,11 +184,12 @@ impl<'a> Reader<'a> {
             });
             let topics = topics.or_else(|error| round.tolerate(error).map(|()| Vec::new()))?;
             let bytes: usize = topics.iter().flat_map(|it| &it.partitions).map(size).sum();
-            if let Err(error) = self.reserve(bytes) {
+            if let Err(error) = self.reserve(HEADROOM_FACTOR * bytes) {
                 self.shortage = Some(error);
                 continue;
             }
             self.fetched_bytes += bytes;
+            self.reserve(0)?;
             for topic in topics {
                 for data in topic.partitions {
                     let partition = (topic.topic.clone(), data.partition_index);

@@ -48,7 +48,8 @@ pub(crate) async fn by_offset(ctx: Context<'_>, topic: &str, index: i32) -> Resu
         return Err(from_kafka(error));
     }
     ctx.services.metrics.consumed_records.inc_by(page.count as u64);
-    let next = page.positions.get(&partition).copied().unwrap_or_default();
+    let unknown = || ApiError::unavailable("The partition's leader reported no offset. Retry.");
+    let next = page.positions.get(&partition).copied().ok_or_else(unknown)?;
     Ok(ApiResponse::ok(format.media_type(), page.to_json()).with_header(NEXT_OFFSET, next))
 }
 
