@@ -5,18 +5,20 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use barnabas_testkit::cgroup::Cgroup;
 use barnabas_testkit::cluster::{Cluster, ClusterOptions, Node};
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::security_config::{ADMIN, SecurityConfig};
 use barnabas_testkit::system::System;
 use barnabas_testkit::test_cluster::packages;
-use barnabas_testkit::{cache, npm, pip, ports, process, progress, repository};
+use barnabas_testkit::{cache, npm, pip, ports, process, progress, registry, repository};
 use serde_json::json;
 use tempfile::TempDir;
 
 const PASSWORD: &str = "schemas-secret";
 /// The time limit of a test program, in the syntax of `timeout`.
 const RUN_TIMEOUT: &str = "25m";
+const MEMORY_LIMIT_BYTES: u64 = 256 << 20;
 
 /// Round-trips all formats with the Python serializers only, which need no build.
 ///
@@ -47,6 +49,32 @@ pub fn serializers(broker: &Path) -> Result<()> {
 /// succeeds.
 pub fn schemathesis(broker: &Path) -> Result<()> {
     run(broker, &mut python("requirements-schemathesis.txt", "openapi.py")?)
+}
+
+/// Loads one broker with default settings in a 256 MiB cgroup, and prints its peak memory. Needs
+/// root.
+///
+/// # Errors
+///
+/// Fails if the broker is killed, or a valid record is not acknowledged.
+pub fn memory(broker: &Path) -> Result<()> {
+    let mut program = python("requirements.txt", "memory.py")?;
+    let system = System::Barnabas(broker.to_owned());
+    let options = ClusterOptions { brokers: 1, ..ClusterOptions::three_nodes(&system) };
+    let [registry_port, proxy_port] = ports::free()?;
+    let mut cluster = Cluster::launch(&options, &std::env::temp_dir(), |node| {
+        let cgroup = Cgroup::create()?;
+        cgroup.limit_memory(MEMORY_LIMIT_BYTES)?;
+        node.set_cgroup(cgroup);
+        let proxy = format!("rest.proxy.listener=PLAINTEXT://127.0.0.1:{proxy_port}");
+        node.append_configs(&[registry::listener_config(registry_port), proxy])
+    })?;
+    let pid = cluster.node(0)?.pid().context("the broker is not running")?;
+    program.args(cluster.bootstrap());
+    program.args([registry_port.to_string(), proxy_port.to_string(), pid.to_string()]);
+    let result = process::run(&mut program);
+    cluster.node_mut(0)?.ensure_alive()?;
+    result.map_err(|error| cluster.with_log_tails(&error))
 }
 
 /// Runs `program` against a new cluster, whose addresses it gets in its environment.

@@ -80,6 +80,7 @@ pub(super) const SHARDS: &[Shard] = &[
             "schema-failover",
             "schema-simulation",
             "schema-bench",
+            "schema-memory",
         ])],
     },
     Shard {

@@ -106,6 +106,7 @@ pub(super) const ALL: &[Stage] = &[
     stage("stall-simulation", "Simulated clusters with stalled disks", stall_simulation),
     stage("schema-simulation", "Simulated registries under faults", schema_simulation),
     stage("schema-bench", "Registry and validation benchmarks", schema_bench),
+    stage("schema-memory", "Validation and REST clients within 256 MiB", schema_memory),
     stage("s3", "Bucket tests on SeaweedFS", || on_store(StoreKind::SeaweedFs)),
     stage("minio", "Bucket tests on MinIO", || on_store(StoreKind::Minio)),
     stage("object-lock", "MinIO with Object Lock and SSE-KMS", || on_store(StoreKind::LockedMinio)),
@@ -417,6 +418,11 @@ fn exactly_once() -> Result<Tally> {
 
 fn scalability() -> Result<Tally> {
     scalability::run_on_shared_machine(&artifacts::released_broker()?)?;
+    Ok(Tally::ONE)
+}
+
+fn schema_memory() -> Result<Tally> {
+    schemas::memory(&artifacts::released_broker()?)?;
     Ok(Tally::ONE)
 }
 
