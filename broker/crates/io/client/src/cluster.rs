@@ -5,6 +5,7 @@
 
 mod aborted;
 mod admin;
+mod classic;
 mod client;
 mod config;
 mod error;
@@ -25,6 +26,7 @@ mod tests;
 
 pub use aborted::AbortedFilter;
 pub use admin::{AdminRequest, Route, config_operation};
+pub use classic::ClassicMember;
 pub use client::Client;
 pub use config::{ClientConfig, ConnectionMode};
 pub use error::{ClientError, ConnectionError, Rejection};

@@ -1,6 +1,6 @@
 //! Fetches records from partition leaders.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::ops::{ControlFlow, Range};
 use std::time::Duration;
@@ -15,7 +15,7 @@ use tokio::time::{Instant, sleep};
 
 use super::error::{ClientError, Rejection, Result};
 use super::fetched::FetchedBatches;
-use super::{Client, EARLIEST, Isolation, Metadata};
+use super::{Client, EARLIEST, Isolation, Metadata, Partition};
 use crate::PeerAddress;
 
 /// `fetch.max.wait.ms`.
@@ -56,6 +56,10 @@ pub trait Sink {
         record: &Record<'_>,
     ) -> io::Result<ControlFlow<()>>;
 
+    /// Called after each batch: all records before the offset `next` were delivered. The offset
+    /// also passes transaction markers and aborted records.
+    fn on_progress(&mut self, _partition: &Partition, _next: i64) {}
+
     /// Called after each response. No further request is sent until it completes.
     fn flush(&mut self) -> impl Future<Output = Result<(), Self::Error>>;
 }
@@ -72,13 +76,13 @@ impl<E, C: Into<ClientError>> From<C> for FetchError<E> {
     }
 }
 
-/// Reads partitions of one topic.
+/// Reads partitions, with one request in flight per leader.
 pub struct Fetcher<'a> {
     client: &'a Client,
     topic: &'a str,
     metadata: Metadata,
     isolation: Isolation,
-    partitions: BTreeMap<i32, Position>,
+    partitions: BTreeMap<Partition, Position>,
     /// Rotates the order of partitions in requests.
     rotation: usize,
     last_response: Instant,
@@ -114,6 +118,11 @@ impl<'a> Fetcher<'a> {
 
     /// Assigns a partition, to be read from `next` up to the optional, exclusive offset `until`.
     pub fn add(&mut self, partition: i32, next: i64, until: Option<i64>) {
+        self.assign((self.topic.to_owned(), partition), next, until);
+    }
+
+    /// Like [`Fetcher::add`], for a partition of any topic in the metadata.
+    pub fn assign(&mut self, partition: Partition, next: i64, until: Option<i64>) {
         self.partitions.insert(partition, Position { next, until });
     }
 
@@ -136,8 +145,9 @@ impl<'a> Fetcher<'a> {
             }
             sleep(RETRY_BACKOFF).await;
             // Leaders may have changed.
-            let topic = [self.topic.to_owned()];
-            if let Ok(metadata) = self.client.metadata(Some(&topic)).await {
+            let topics: BTreeSet<&String> = self.partitions.keys().map(|it| &it.0).collect();
+            let topics: Vec<String> = topics.into_iter().cloned().collect();
+            if let Ok(metadata) = self.client.metadata(Some(&topics)).await {
                 self.metadata = metadata;
             }
         }
@@ -146,15 +156,14 @@ impl<'a> Fetcher<'a> {
     /// Advances to the log start offsets, because retention may delete records during a long read.
     async fn skip_deleted(&mut self, rejection: Rejection) -> Result<()> {
         let unfinished = self.partitions.iter().filter(|(_, position)| !position.is_done());
-        let timestamps =
-            unfinished.map(|(index, _)| ((self.topic.to_owned(), *index), EARLIEST)).collect();
+        let timestamps = unfinished.map(|(partition, _)| (partition.clone(), EARLIEST)).collect();
         let starts = self.client.offsets(&self.metadata, &timestamps, self.isolation).await?;
         let mut has_skipped = false;
-        for ((topic, index), start) in starts {
-            if let Some(position) = self.partitions.get_mut(&index)
+        for (partition, start) in starts {
+            if let Some(position) = self.partitions.get_mut(&partition)
                 && position.next < start
             {
-                (self.on_skip)(&topic, index, position.next..start);
+                (self.on_skip)(&partition.0, partition.1, position.next..start);
                 position.next = start;
                 has_skipped = true;
             }
@@ -166,7 +175,7 @@ impl<'a> Fetcher<'a> {
         let mut in_flight = FuturesUnordered::new();
         let mut leaders = BTreeMap::new();
         for (partition, _) in self.partitions.iter().filter(|(_, position)| !position.is_done()) {
-            let leader = self.metadata.leader(self.topic, *partition)?;
+            let leader = self.metadata.leader(&partition.0, partition.1)?;
             leaders.insert(leader.id, leader.clone());
         }
         for leader in leaders.into_values() {
@@ -175,8 +184,12 @@ impl<'a> Fetcher<'a> {
             }
         }
         while let Some((leader, response)) = in_flight.next().await {
-            let should_stop = self.handle_response(response?, sink)?.is_break();
-            sink.flush().await.map_err(FetchError::Sink)?;
+            let flow = self.handle_response(response?, sink);
+            // Other partitions may have delivered records before one failed.
+            if !matches!(flow, Err(FetchError::Sink(_))) {
+                sink.flush().await.map_err(FetchError::Sink)?;
+            }
+            let should_stop = flow?.is_break();
             // Time spent in the sink is excluded from the retry timeout.
             self.last_response = Instant::now();
             if should_stop {
@@ -191,32 +204,34 @@ impl<'a> Fetcher<'a> {
 
     /// Builds a request for the leader's unfinished partitions, if there are any.
     fn request(&mut self, leader: i32) -> Option<FetchRequest> {
-        let is_led = |partition: i32| {
-            self.metadata.leader(self.topic, partition).is_ok_and(|found| found.id == leader)
+        let is_led = |(topic, index): &Partition| {
+            self.metadata.leader(topic, *index).is_ok_and(|found| found.id == leader)
         };
-        let unfinished = self.partitions.iter();
-        let unfinished =
-            unfinished.filter(|(partition, position)| !position.is_done() && is_led(**partition));
-        let partition = |(partition, position): (&i32, &Position)| FetchPartition {
-            partition: *partition,
-            fetch_offset: position.next,
-            partition_max_bytes: PARTITION_MAX,
-            ..FetchPartition::default()
-        };
-        let mut partitions: Vec<FetchPartition> = unfinished.map(partition).collect();
+        let mut partitions: Vec<(&Partition, &Position)> = self.partitions.iter().collect();
+        partitions.retain(|&(partition, position)| !position.is_done() && is_led(partition));
         if partitions.is_empty() {
             return None;
         }
         // Without rotation, the first partitions could fill every response.
         self.rotation = (self.rotation + 1) % partitions.len();
         partitions.rotate_left(self.rotation);
-        let topic = self.topic.to_owned();
+        let topics = partitions.chunk_by(|(a, _), (b, _)| a.0 == b.0).filter_map(|chunk| {
+            let ((topic, _), _) = chunk.first()?;
+            let partitions = chunk.iter().map(|((_, index), position)| FetchPartition {
+                partition: *index,
+                fetch_offset: position.next,
+                partition_max_bytes: PARTITION_MAX,
+                ..FetchPartition::default()
+            });
+            let (topic, partitions) = (topic.clone(), partitions.collect());
+            Some(FetchTopic { topic, partitions, ..FetchTopic::default() })
+        });
         Some(FetchRequest {
             max_wait_ms: WAIT_MS,
             min_bytes: 1,
             max_bytes: RESPONSE_MAX,
             isolation_level: self.isolation.code(),
-            topics: vec![FetchTopic { topic, partitions, ..FetchTopic::default() }],
+            topics: topics.collect(),
             ..FetchRequest::default()
         })
     }
@@ -228,9 +243,11 @@ impl<'a> Fetcher<'a> {
     ) -> Result<ControlFlow<()>, FetchError<S::Error>> {
         Rejection::check(self.topic, response.error_code, None)?;
         self.last_response = Instant::now();
-        for partition in response.responses.into_iter().flat_map(|topic| topic.partitions) {
-            if self.handle_partition(partition, sink)?.is_break() {
-                return Ok(ControlFlow::Break(()));
+        for topic in response.responses {
+            for partition in topic.partitions {
+                if self.handle_partition(&topic.topic, partition, sink)?.is_break() {
+                    return Ok(ControlFlow::Break(()));
+                }
             }
         }
         Ok(ControlFlow::Continue(()))
@@ -238,12 +255,14 @@ impl<'a> Fetcher<'a> {
 
     fn handle_partition<S: Sink>(
         &mut self,
+        topic: &str,
         data: PartitionData,
         sink: &mut S,
     ) -> Result<ControlFlow<()>, FetchError<S::Error>> {
-        let (topic, index) = (self.topic, data.partition_index);
+        let index = data.partition_index;
+        let partition = (topic.to_owned(), index);
         Rejection::check(format!("{topic}-{index}"), data.error_code, None)?;
-        let Some(position) = self.partitions.get_mut(&index) else {
+        let Some(position) = self.partitions.get_mut(&partition) else {
             return Ok(ControlFlow::Continue(()));
         };
         for batch in FetchedBatches::new(data, BATCH_MAX) {
@@ -263,6 +282,7 @@ impl<'a> Fetcher<'a> {
                 }
             }
             position.next = position.next.max(batch.next_offset());
+            sink.on_progress(&partition, position.next.min(position.until.unwrap_or(i64::MAX)));
         }
         Ok(ControlFlow::Continue(()))
     }
@@ -410,6 +430,20 @@ mod tests {
         fetcher.add(0, 2, Some(START + 2));
         fetcher.run(&mut output).await.unwrap();
         assert_eq!(output, "5=a 6=b ");
+    }
+
+    #[tokio::test]
+    async fn requests_several_topics_together() {
+        let client = Client::new(Arc::new(Broker), ClientConfig::new("test", Vec::new()));
+        let mut metadata = metadata(1);
+        let topic = metadata.topics["t"].clone();
+        metadata.topics.insert("u".to_owned(), topic);
+        let mut fetcher = Fetcher::new(&client, "t", metadata, Isolation::Committed);
+        fetcher.add(0, 3, None);
+        fetcher.assign(("u".to_owned(), 0), 7, None);
+        let topics = fetcher.request(1).unwrap().topics;
+        let found = topics.iter().map(|it| (it.topic.as_str(), it.partitions[0].fetch_offset));
+        assert_eq!(found.collect::<Vec<_>>(), [("u", 7), ("t", 3)]);
     }
 
     #[tokio::test]

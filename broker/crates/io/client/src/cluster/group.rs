@@ -1,6 +1,7 @@
 //! Consumer group membership (KIP-848) and committed offsets.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use barnabas_runtime::machine;
@@ -12,7 +13,7 @@ use barnabas_wire::api::{
     ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, MetadataRequest,
     OffsetCommitRequest, OffsetFetchRequest,
 };
-use barnabas_wire::{ErrorCode, Request, Uuid, VersionRange};
+use barnabas_wire::{ApiKey, ErrorCode, Request, Uuid, VersionRange};
 use tokio::time::{Instant, sleep};
 
 use super::error::{Rejection, Result};
@@ -21,12 +22,14 @@ use super::{Client, Partition, metadata_request};
 use crate::PeerAddress;
 
 /// The member epochs that join and leave a group.
-const JOIN: i32 = 0;
+pub(super) const JOIN: i32 = 0;
 const LEAVE: i32 = -1;
 /// The time that a member may take to give up revoked partitions.
-const REBALANCE_TIMEOUT_MS: i32 = 300_000;
+pub(super) const REBALANCE_TIMEOUT_MS: i32 = 300_000;
 /// Well below the session timeout, so that a member can find a new coordinator in time.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+/// JoinGroup and SyncGroup wait for the other members, for up to the rebalance timeout.
+const JOIN_TIMEOUT: Duration = Duration::from_secs(310);
 
 /// The topics that a member consumes.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -53,9 +56,10 @@ pub struct CommittedOffset {
 /// like a consumer with manually assigned partitions. All methods are safe to cancel.
 #[derive(Debug)]
 pub struct GroupMember {
-    group: String,
-    member_id: String,
-    epoch: i32,
+    pub(super) group: String,
+    pub(super) member_id: String,
+    /// The member epoch, or the generation of a classic group.
+    pub(super) epoch: i32,
     coordinator: Option<PeerAddress>,
     heartbeat_interval: Duration,
     assignment: Vec<TopicPartitions>,
@@ -158,8 +162,8 @@ impl GroupMember {
             request.member_id.clone_from(&self.member_id);
             request.generation_id_or_member_epoch = self.epoch;
         }
-        // The only version with both member epochs and topic names.
-        self.call(client, 9, request, |_, response| {
+        // Only version 9 has both member epochs and topic names. Classic members also use 8.
+        self.call(client, 8..=9, request, |_, response| {
             for topic in response.topics {
                 for partition in topic.partitions {
                     let resource = format!("{}-{}", topic.name, partition.partition_index);
@@ -187,7 +191,7 @@ impl GroupMember {
             require_stable: true,
         };
         // The last version for a single group.
-        self.call(client, 7, request, |group, response| {
+        self.call(client, 7..=7, request, |group, response| {
             Rejection::check(group, response.error_code, None)?;
             let mut offsets = BTreeMap::new();
             for topic in response.topics {
@@ -218,7 +222,7 @@ impl GroupMember {
         request: ConsumerGroupHeartbeatRequest,
     ) -> Result<Option<ConsumerGroupHeartbeatResponse>> {
         let is_joining = request.member_epoch == JOIN;
-        self.call(client, 1, request, |group, mut response| match response.error_code {
+        self.call(client, 1..=1, request, |group, mut response| match response.error_code {
             ErrorCode::UNKNOWN_MEMBER_ID | ErrorCode::FENCED_MEMBER_EPOCH => Ok(None),
             ErrorCode::GROUP_ID_NOT_FOUND if !is_joining => Ok(None),
             code => {
@@ -247,21 +251,23 @@ impl GroupMember {
     }
 
     /// Sends an idempotent request to the coordinator, and follows the coordinator if it moves.
-    async fn call<R: Request + Clone + Send + 'static, T>(
+    pub(super) async fn call<R: Request + Clone + Send + 'static, T>(
         &mut self,
         client: &Client,
-        version: i16,
+        versions: RangeInclusive<i16>,
         request: R,
         read: impl Fn(&str, R::Response) -> Result<T>,
     ) -> Result<T> {
-        let versions = VersionRange { min: version, max: version };
+        let versions = VersionRange { min: *versions.start(), max: *versions.end() };
+        let is_join = matches!(R::KEY, ApiKey::JoinGroup | ApiKey::SyncGroup);
+        let timeout = if is_join { JOIN_TIMEOUT } else { REQUEST_TIMEOUT };
         let deadline = Instant::now() + RETRY_TIMEOUT;
         loop {
             let to = match self.coordinator.take() {
                 Some(coordinator) => coordinator,
                 None => Box::pin(client.coordinator(&self.group)).await?,
             };
-            let sent = client.send_with_timeout(&to, versions, request.clone(), REQUEST_TIMEOUT);
+            let sent = client.send_with_timeout(&to, versions, request.clone(), timeout);
             match sent.await.and_then(|response| read(&self.group, response)) {
                 Err(error) if error.is_retriable() && Instant::now() < deadline => {}
                 result => {

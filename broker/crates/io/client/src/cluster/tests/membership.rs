@@ -47,3 +47,33 @@ async fn follows_the_coordinator_and_rejoins_after_fencing() {
     heartbeat(&mock, "b2", (0, 0), ErrorCode::NONE);
     assert_eq!(member.heartbeat(&client, &topics, &owned).await.unwrap(), owned);
 }
+
+#[tokio::test(start_paused = true)]
+async fn classic_leader_rejoins_when_partitions_are_added() {
+    let mock = MockCluster::default();
+    let (client, mut member) = (mock.client(), ClassicMember::new("g".to_owned()));
+    coordinator(&mock, 1);
+    let (error_code, member_id) = (ErrorCode::MEMBER_ID_REQUIRED, "m".to_owned());
+    mock.reply("b1", api::JoinGroupResponse { error_code, member_id, ..Default::default() });
+    mock.inspect("b1", |request: api::JoinGroupRequest| {
+        let (member_id, metadata) = (request.member_id, request.protocols[0].metadata.clone());
+        assert_eq!(member_id, "m");
+        let members = vec![api::join_group::JoinGroupResponseMember {
+            member_id: member_id.clone(),
+            group_instance_id: None,
+            metadata,
+        }];
+        Some(api::JoinGroupResponse { generation_id: 1, member_id, members, ..Default::default() })
+    });
+    mock.reply("seed", response(&[1]));
+    mock.inspect("b1", |request: api::SyncGroupRequest| {
+        let assignment = request.assignments[0].assignment.clone();
+        Some(api::SyncGroupResponse { assignment, ..Default::default() })
+    });
+    assert_eq!(member.join(&client, &["t".to_owned()]).await.unwrap(), [("t".to_owned(), 0)]);
+
+    mock.reply("b1", api::HeartbeatResponse::default()).reply("seed", response(&[1]));
+    member.heartbeat(&client).await.unwrap();
+    mock.reply("b1", api::HeartbeatResponse::default()).reply("seed", response(&[1, 1]));
+    assert!(ClassicMember::must_rejoin(&member.heartbeat(&client).await.unwrap_err()));
+}
