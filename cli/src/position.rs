@@ -2,11 +2,14 @@
 
 use std::collections::BTreeMap;
 use std::ops::Range;
+use std::time::Duration;
 
 use jiff::Timestamp;
+use tokio::time::{Instant, sleep};
 
 use crate::cluster::{Cluster, EARLIEST, Isolation, LATEST, Metadata, Partition};
 use crate::error::Result;
+use crate::text::print_note;
 
 /// A position to consume from, reset to or trim to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,19 +35,37 @@ pub(crate) struct OffsetRange {
     pub end: i64,
 }
 
+/// Where a read stops.
+#[derive(Debug)]
+pub(crate) struct Ends {
+    /// The first offset not to read in each partition.
+    pub offsets: BTreeMap<Partition, i64>,
+    /// Describes an open transaction that hides requested records.
+    pub blocked: Option<String>,
+}
+
 const FORMS: &str = "expected start, end, an offset, -10 (last 10 records), @-5m (last 5 \
      minutes), or a timestamp with a time zone such as @2026-12-31T23:59:59Z";
 /// Timestamps that are probably in seconds (years 2001 to 2286) rather than ms (early 1970).
 const LIKE_SECONDS: Range<i64> = 1_000_000_000..10_000_000_000;
+/// The same years in ms. Dates written as digits, and microseconds, lie outside.
+const PLAUSIBLE_MS: Range<i64> = 1_000_000_000_000..10_000_000_000_000;
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 impl Position {
     pub(crate) fn parse(text: &str) -> std::result::Result<Self, String> {
+        if text.trim_start_matches(['@', '-']).starts_with('+') {
+            return Err("a plus sign is ambiguous: omit it for an absolute position, or move a \
+                        group forward with `group reset --shift`"
+                .to_owned());
+        }
         let parsed = match text {
             "start" | "beginning" | "earliest" => Some(Self::Start),
             "end" | "latest" => Some(Self::End),
             _ => match text.strip_prefix('@') {
                 Some(time) => parse_time(time),
                 None => text.parse().ok().and_then(|number: i64| match number {
+                    0 if text.starts_with('-') => None,
                     0.. => Some(Self::Offset(number)),
                     _ => number.checked_neg().map(Self::BeforeEnd),
                 }),
@@ -58,10 +79,24 @@ impl Position {
         }
     }
 
+    /// Also rejects a number that is unlikely to be a time in ms. For commands in which a misread
+    /// position loses records.
+    pub(crate) fn parse_strict(text: &str) -> std::result::Result<Self, String> {
+        match Self::parse(text)? {
+            Self::Time(ms) if ms != 0 && !PLAUSIBLE_MS.contains(&ms) && !text.contains('-') => {
+                Err("as milliseconds, this is not between the years 2001 and 2286: write a date \
+                     such as @2026-12-31 or @2026-12-31T23:59:59Z"
+                    .to_owned())
+            }
+            position => Ok(position),
+        }
+    }
+
     /// Returns the ListOffsets timestamp of a time-based position.
     fn timestamp(self, now_ms: i64) -> Option<i64> {
         match self {
-            Self::Time(time_ms) => Some(time_ms),
+            // Negative timestamps are sentinels.
+            Self::Time(time_ms) => Some(time_ms.max(0)),
             Self::Last(duration_ms) => Some(now_ms.saturating_sub(duration_ms).max(0)),
             Self::Start | Self::End | Self::Offset(_) | Self::BeforeEnd(_) => None,
         }
@@ -126,6 +161,45 @@ pub(crate) async fn locate(
     Ok(ends.into_iter().map(resolve).collect())
 }
 
+/// Resolves `until`, then waits up to `wait` for the transactions before it to end. An open
+/// transaction hides all later records of its partition, including those of other producers.
+pub(crate) async fn await_ends(
+    cluster: &Cluster,
+    metadata: &Metadata,
+    partitions: &[Partition],
+    until: Position,
+    isolation: Isolation,
+    wait: Duration,
+) -> Result<Ends> {
+    // Fixed first, so that new transactions cannot prolong the wait.
+    let wanted = locate(cluster, metadata, partitions, until, Isolation::Uncommitted).await?;
+    let latest = partitions.iter().map(|partition| (partition.clone(), LATEST)).collect();
+    let (started, mut has_noted) = (Instant::now(), false);
+    loop {
+        let mut offsets = cluster.offsets(metadata, &latest, isolation).await?;
+        let mut blocked = None;
+        for (partition, range) in &wanted {
+            let ((topic, index), end) = (partition, range.start);
+            let stable = offsets.entry(partition.clone()).or_default();
+            if *stable < end {
+                blocked = Some(format!(
+                    "an open transaction in {topic}-{index} hides offsets {stable} to {}",
+                    end - 1
+                ));
+            } else if until != Position::End {
+                *stable = end;
+            }
+        }
+        if blocked.is_none() || started.elapsed() >= wait {
+            return Ok(Ends { offsets, blocked });
+        }
+        if !std::mem::replace(&mut has_noted, true) {
+            print_note(&format!("waiting up to {} s for open transactions", wait.as_secs()));
+        }
+        sleep(POLL_INTERVAL).await;
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -150,6 +224,24 @@ mod tests {
     fn rejects_timestamps_in_seconds() {
         assert!(Position::parse("@1766188800").unwrap_err().ends_with("e.g. @1766188800000"));
         assert_eq!(Position::parse("@0"), Ok(Position::Time(0)));
+    }
+
+    #[test]
+    fn rejects_ambiguous_numbers() {
+        for text in ["+1", "-0", "-00", "@+5", "@-+5m"] {
+            assert!(Position::parse(text).is_err(), "{text}");
+        }
+        for text in ["@2026", "@20261230", "@202612301413", "@20261230141317", "@1766188800000000"]
+        {
+            assert!(
+                Position::parse(text).is_ok() && Position::parse_strict(text).is_err(),
+                "{text}"
+            );
+        }
+        for text in ["0", "@0", "@1999-01-01", "@1766188800000", "@-5m"] {
+            assert!(Position::parse_strict(text).is_ok(), "{text}");
+        }
+        assert_eq!(Position::Time(LATEST).timestamp(0), Some(0));
     }
 
     #[test]

@@ -3,8 +3,10 @@
 mod writer;
 
 use std::path::PathBuf;
+use std::time::Duration;
 
 use barnabas_client::cluster::Sink;
+use barnabas_crds::mirror::configs::{TopicConfigs, needed, shortfalls};
 use barnabas_wire::api::describe_configs::DescribeConfigsResourceResult;
 use barnabas_wire::api::metadata::MetadataResponseTopic;
 use clap::Args;
@@ -17,11 +19,11 @@ use crate::cluster::{Cluster, Isolation, Resource, ResourceKind};
 use crate::connection::ConnectionArguments;
 use crate::error::{Error, Result};
 use crate::output::{Report, Table};
-use crate::position::{Position, locate};
+use crate::position::{Position, await_ends, locate};
 use crate::produce::BATCH_BYTES;
 use crate::text::{print_note, records};
 
-#[derive(Debug, Args)]
+#[derive(Debug, Default, Args)]
 pub(crate) struct CopyTopic {
     /// Source topic.
     from: String,
@@ -30,6 +32,12 @@ pub(crate) struct CopyTopic {
     /// Append to a destination topic that already has records.
     #[arg(long)]
     append: bool,
+    /// Copy even if the existing destination topic keeps less than the source.
+    #[arg(long)]
+    allow_shorter_retention: bool,
+    /// Fail if an open transaction still hides records of the source after this time.
+    #[arg(long, value_name = "SECONDS", default_value_t = 10)]
+    transaction_wait: u64,
     /// Profile of the destination cluster.
     #[arg(long, value_name = "NAME", conflicts_with = "to_properties")]
     to_profile: Option<String>,
@@ -62,13 +70,21 @@ pub(super) async fn run(cluster: &Cluster, copy: &CopyTopic) -> Result<Report> {
     let metadata = cluster.metadata(Some(std::slice::from_ref(from))).await?;
     let source = metadata.topic(from)?.clone();
     let partitions = metadata.partitions(from)?;
+    let wait = Duration::from_secs(copy.transaction_wait);
+    let ends =
+        await_ends(cluster, &metadata, &partitions, Position::End, Isolation::Committed, wait);
+    if let Some(reason) = Box::pin(ends).await?.blocked {
+        return Err(Error::Failed(format!(
+            "nothing was copied: {reason}\nRepeat the command after the transaction ends, or raise \
+             --transaction-wait."
+        )));
+    }
     let ranges =
         locate(cluster, &metadata, &partitions, Position::Start, Isolation::Committed).await?;
     // An upper bound, because offsets may have gaps.
     let upper_bound: i64 = ranges.values().map(|range| range.end - range.start).sum();
     let configs = if destination_exists(target, copy, &source).await? {
-        // Write access does not imply the DescribeConfigs permission.
-        target.configs(&resource(to)).await.unwrap_or_default()
+        Box::pin(check_retention(cluster, target, copy)).await?
     } else {
         let configs = cluster.configs(&resource(from)).await?;
         let create = destination_spec(copy, &source, &configs, other.is_some());
@@ -168,8 +184,52 @@ async fn destination_exists(
     Ok(true)
 }
 
+/// Returns the configs of an existing destination. Fails if they keep less than the source's.
+async fn check_retention(
+    cluster: &Cluster,
+    target: &Cluster,
+    copy: &CopyTopic,
+) -> Result<Vec<DescribeConfigsResourceResult>> {
+    let (from, to) = (&copy.from, &copy.to);
+    let (source, configs) =
+        (visible_configs(cluster, from).await?, visible_configs(target, to).await?);
+    if source.is_empty() || configs.is_empty() {
+        print_note(&format!(
+            "retention is unchecked, so {to} may delete copied records: the check needs the \
+             DescribeConfigs ACL on both topics"
+        ));
+        return Ok(configs);
+    }
+    let found = shortfalls(&effective(&source), &effective(&configs));
+    if found.is_empty() || copy.allow_shorter_retention {
+        return Ok(configs);
+    }
+    Err(Error::Failed(format!(
+        "nothing was copied, because {to} keeps less than {from} ({})\nChange its configs with \
+         `barnabas topic alter`, or use --allow-shorter-retention.",
+        found.join("; ")
+    )))
+}
+
+/// Empty if denied: Read and Write do not imply the DescribeConfigs permission.
+async fn visible_configs(
+    cluster: &Cluster,
+    topic: &str,
+) -> Result<Vec<DescribeConfigsResourceResult>> {
+    match cluster.configs(&resource(topic)).await {
+        Err(Error::Rejected(rejection)) if rejection.is_unauthorized() => Ok(Vec::new()),
+        result => result,
+    }
+}
+
+fn effective<'a>(
+    configs: impl IntoIterator<Item = &'a DescribeConfigsResourceResult>,
+) -> TopicConfigs {
+    configs.into_iter().filter_map(|it| Some((it.name.clone(), it.value.clone()?))).collect()
+}
+
 /// Derives the destination topic from the source. Another cluster uses its own replication
-/// defaults.
+/// defaults, and gets the source's inherited retention as overrides.
 fn destination_spec(
     copy: &CopyTopic,
     source: &MetadataResponseTopic,
@@ -184,15 +244,20 @@ fn destination_spec(
             || is_cross_cluster && name == "min.insync.replicas"
     };
     let set = configs.iter().filter(|it| it.config_source == SET_ON_TOPIC);
-    let set = set.filter(|it| !is_excluded(&it.name));
+    let mut set = effective(set.filter(|it| !is_excluded(&it.name)));
+    if is_cross_cluster {
+        let mut inherited = needed(&effective(configs), &TopicConfigs::new());
+        // Kafka before 3.6 lacks these. A timestamp that the target rejects fails the copy.
+        inherited.retain(|name, _| !name.starts_with("message.timestamp."));
+        set = inherited.into_iter().chain(set).collect();
+    }
+    let partitions = i32::try_from(source.partitions.len()).unwrap_or(i32::MAX);
     let replicas = i16::try_from(replicas(source)).unwrap_or(i16::MAX);
     Create {
-        topics: vec![copy.to.clone()],
-        partitions: i32::try_from(source.partitions.len()).unwrap_or(i32::MAX),
         replicas: if is_cross_cluster { -1 } else { replicas },
-        set: set.filter_map(|it| Some((it.name.clone(), it.value.clone()?))).collect(),
+        set: set.into_iter().collect(),
         dry_run: copy.dry_run,
-        yaml: false,
+        ..Create::single_topic(copy.to.clone(), partitions)
     }
 }
 

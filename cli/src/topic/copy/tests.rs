@@ -10,8 +10,9 @@ use barnabas_wire::api::fetch::{AbortedTransaction, FetchableTopicResponse, Part
 use barnabas_wire::api::list_offsets::{ListOffsetsPartitionResponse, ListOffsetsTopicResponse};
 use barnabas_wire::api::metadata::{MetadataResponseBroker, MetadataResponsePartition};
 use barnabas_wire::api::{
-    ApiVersionsResponse, DescribeConfigsResponse, FetchResponse, ListOffsetsRequest,
-    ListOffsetsResponse, MetadataRequest, MetadataResponse, ProduceRequest, ProduceResponse,
+    ApiVersionsResponse, DescribeConfigsRequest, DescribeConfigsResponse, FetchResponse,
+    ListOffsetsRequest, ListOffsetsResponse, MetadataRequest, MetadataResponse, ProduceRequest,
+    ProduceResponse,
 };
 use barnabas_wire::{ApiKey, Decoder, Message, Records, RequestHeader, Uuid, encode_response};
 use bytes::Bytes;
@@ -22,8 +23,14 @@ use super::*;
 use crate::cluster::EARLIEST;
 
 /// Name, partition count and end offset of each topic.
-const TOPICS: [(&str, i32, i64); 4] =
-    [("orders", 1, 4), ("empty", 1, 0), ("used", 1, 9), ("wide", 2, 0)];
+const TOPICS: [(&str, i32, i64); 6] = [
+    ("orders", 1, 4),
+    ("empty", 1, 0),
+    ("used", 1, 9),
+    ("wide", 2, 0),
+    ("open", 1, 4),
+    ("short", 1, 0),
+];
 
 /// A mock broker that serves [`TOPICS`] and records produced batches.
 #[derive(Clone, Debug, Default)]
@@ -60,7 +67,10 @@ impl Broker {
                     let request = ListOffsetsRequest::decode(&mut body, version).unwrap();
                     encode_response(key, version, id, &offsets(request))
                 }
-                ApiKey::DescribeConfigs => encode_response(key, version, id, &configs()),
+                ApiKey::DescribeConfigs => {
+                    let request = DescribeConfigsRequest::decode(&mut body, version).unwrap();
+                    encode_response(key, version, id, &configs(&request.resources[0].resource_name))
+                }
                 ApiKey::Fetch => encode_response(key, version, id, &fetched()),
                 _ => {
                     let request = ProduceRequest::decode(&mut body, version).unwrap();
@@ -79,8 +89,7 @@ impl Broker {
     async fn copy(&self, from: &str, to: &str, append: bool) -> Result<Report> {
         let cluster = Cluster::plaintext(Arc::new(self.clone()), &["b".to_owned()]).unwrap();
         let (from, to) = (from.to_owned(), to.to_owned());
-        let (to_profile, to_properties, dry_run) = (None, None, false);
-        let copy = CopyTopic { from, to, append, to_profile, to_properties, dry_run };
+        let copy = CopyTopic { from, to, append, ..CopyTopic::default() };
         Box::pin(run(&cluster, &copy)).await
     }
 }
@@ -122,8 +131,10 @@ fn metadata(request: MetadataRequest) -> MetadataResponse {
 }
 
 fn offsets(request: ListOffsetsRequest) -> ListOffsetsResponse {
+    let is_committed = request.isolation_level == Isolation::Committed.code();
     let topics = request.topics.into_iter().map(|topic| {
         let end = TOPICS.iter().find(|(name, _, _)| *name == topic.name).unwrap().2;
+        let end = if topic.name == "open" && is_committed { 1 } else { end };
         let partitions = topic.partitions.iter().map(|it| ListOffsetsPartitionResponse {
             partition_index: it.partition_index,
             offset: if it.timestamp == EARLIEST { 0 } else { end },
@@ -134,8 +145,16 @@ fn offsets(request: ListOffsetsRequest) -> ListOffsetsResponse {
     ListOffsetsResponse { topics: topics.collect(), ..ListOffsetsResponse::default() }
 }
 
-fn configs() -> DescribeConfigsResponse {
-    let results = vec![DescribeConfigsResult::default()];
+/// Inherited configs. Only the topic `short` expires records.
+fn configs(topic: &str) -> DescribeConfigsResponse {
+    let ms = if topic == "short" { "9" } else { "-1" };
+    let configs = [("cleanup.policy", "delete"), ("retention.ms", ms), ("retention.bytes", "-1")];
+    let configs = configs.map(|(name, value)| DescribeConfigsResourceResult {
+        name: name.to_owned(),
+        value: Some(value.to_owned()),
+        ..DescribeConfigsResourceResult::default()
+    });
+    let results = vec![DescribeConfigsResult { configs: configs.into(), ..Default::default() }];
     DescribeConfigsResponse { results, ..DescribeConfigsResponse::default() }
 }
 
@@ -196,6 +215,28 @@ async fn rejects_unsuitable_destinations() {
     assert_eq!(broker.sent.lock().unpoisoned().len(), 1);
 }
 
+#[tokio::test]
+async fn rejects_copies_that_would_lack_records() {
+    let broker = Broker::default();
+    for (from, to, expected) in [
+        ("open", "empty", "transaction in open-0 hides offsets 1 to 3"),
+        ("orders", "short", "retention.ms: source -1, target 9"),
+    ] {
+        let error = broker.copy(from, to, false).await.unwrap_err().to_string();
+        assert!(error.contains(expected), "{error}");
+    }
+    assert!(broker.sent.lock().unpoisoned().is_empty());
+}
+
+#[test]
+fn pins_inherited_retention_in_another_cluster() {
+    let (copy, source) = (CopyTopic::default(), MetadataResponseTopic::default());
+    let inherited = configs("orders").results.remove(0).configs;
+    assert!(destination_spec(&copy, &source, &inherited, false).set.is_empty());
+    let set = destination_spec(&copy, &source, &inherited, true).set;
+    assert!(set.contains(&("retention.ms".to_owned(), "-1".to_owned())), "{set:?}");
+}
+
 #[test]
 fn destination_inherits_source_settings() {
     let config = |(name, value): (&str, &str)| DescribeConfigsResourceResult {
@@ -223,8 +264,7 @@ fn destination_inherits_source_settings() {
         ..MetadataResponseTopic::default()
     };
     let (from, to) = ("a".to_owned(), "b".to_owned());
-    let (to_profile, to_properties) = (None, None);
-    let copy = CopyTopic { from, to, append: false, to_profile, to_properties, dry_run: false };
+    let copy = CopyTopic { from, to, ..CopyTopic::default() };
     let shown = |is_cross_cluster: bool| {
         let create = destination_spec(&copy, &source, &configs, is_cross_cluster);
         let names: Vec<String> = create.set.into_iter().map(|(name, _)| name).collect();
