@@ -33,12 +33,14 @@ const NEAR_MISSES: [(&str, &[&str]); 2] =
 /// Maximum length of an unknown member's name in an error, in characters.
 const NAME_SHOWN_MAX: usize = 40;
 const OBJECT: &str = "expected an object such as {\"key\": \"a\", \"value\": \"b\"}";
-const HEADERS: &str = "headers: expected a list such as [{\"name\": \"a\", \"value\": \"b\"}]";
+const HEADERS: &str = "headers: expected a list such as [{\"name\": \"a\", \"value\": \"b\"}], \
+                       or an object such as {\"a\": \"b\"}";
 const NO_VALUE: &str = "neither value nor valueBase64 is set: use \"value\": null for a tombstone";
 const WHOLE_LINES: &str = "To produce each line as a record value, omit --json.";
 const FROM_KCAT: &str = "Convert the output of kcat -J with `jq -c '{key, value: .payload}'`.";
 
 type Members<'a> = BTreeMap<&'static str, Raw<'a>>;
+type Header = (Vec<u8>, Option<Vec<u8>>);
 
 /// A record to produce.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -110,12 +112,8 @@ impl<'a> Envelope<'a> {
             if is_encoded { json_text(&members, name) } else { bytes(&members, name, &mut ignored) }
         };
         let (key, value) = (part("key", encodes[0])?, part("value", encodes[1])?);
-        let mut headers = Vec::new();
-        if let Some(list) = non_null_member(&members, "headers") {
-            for item in list.items().ok_or(HEADERS)? {
-                headers.push(header(item, &mut ignored)?);
-            }
-        }
+        let given = non_null_member(&members, "headers");
+        let headers = given.map(|it| headers(it, &mut ignored)).transpose()?.unwrap_or_default();
         Ok(Self {
             entry: Entry { key, value, headers, ..Entry::default() },
             timestamp: non_null_member(&members, "timestamp").map(Raw::text),
@@ -182,14 +180,29 @@ fn non_null_member<'a>(members: &Members<'a>, name: &str) -> Option<Raw<'a>> {
     members.get(name).copied().filter(|value| !value.is_null())
 }
 
-fn header(
-    header: Raw<'_>,
-    ignored: &mut Option<String>,
-) -> Result<(Vec<u8>, Option<Vec<u8>>), String> {
-    let members = collect_members(header.members().ok_or(HEADERS)?, HEADER_MEMBERS, ignored);
-    let members = members.map_err(|reason| format!("headers: {reason}"))?;
-    let name = bytes(&members, "name", ignored)?.ok_or(HEADERS)?;
-    Ok((name, bytes(&members, "value", ignored)?))
+/// Reads a list of headers, or an object as kafkactl writes it. Keeps order and duplicates.
+fn headers(given: Raw<'_>, ignored: &mut Option<String>) -> Result<Vec<Header>, String> {
+    let Some(pairs) = given.members() else {
+        return given.items().ok_or(HEADERS)?.map(|item| header(item, ignored)).collect();
+    };
+    let all = pairs.map(|(name, value)| Members::from([("name", name), ("value", value)]));
+    all.map(|members| name_and_value(&members, ignored)).collect()
+}
+
+fn header(header: Raw<'_>, ignored: &mut Option<String>) -> Result<Header, String> {
+    let all: Vec<_> = header.members().ok_or(HEADERS)?.collect();
+    // rpk calls the name `key`.
+    let has_name = all.iter().any(|(it, _)| matches!(it.text(), "\"name\"" | "\"nameBase64\""));
+    let mut names = HEADER_MEMBERS.to_vec();
+    names.extend((!has_name).then_some("key"));
+    let members = collect_members(all.into_iter(), &names, ignored);
+    name_and_value(&members.map_err(|reason| format!("headers: {reason}"))?, ignored)
+}
+
+fn name_and_value(members: &Members<'_>, ignored: &mut Option<String>) -> Result<Header, String> {
+    let name = if has_member(members, "name") { "name" } else { "key" };
+    let name = bytes(members, name, ignored)?.ok_or(HEADERS)?;
+    Ok((name, bytes(members, "value", ignored)?))
 }
 
 /// The JSON text of the member `name`. Null with a schema id is a decoded null, not a tombstone.
@@ -310,6 +323,15 @@ mod tests {
             }
         }
         assert_eq!(entry(r#"{"value": {"a": 1}}"#).unwrap().value, Some(br#"{"a":1}"#.to_vec()));
+    }
+
+    #[test]
+    fn reads_headers_of_other_tools() {
+        for headers in [r#"{"b": "1", "a": null}"#, r#"[{"key": "b", "value": "1"}, {"key": "a"}]"#]
+        {
+            let found = entry(&format!(r#"{{"value": 1, "headers": {headers}}}"#)).unwrap().headers;
+            assert_eq!(found, [(b"b".to_vec(), Some(b"1".to_vec())), (b"a".to_vec(), None)]);
+        }
     }
 
     #[test]

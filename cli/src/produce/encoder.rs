@@ -3,13 +3,15 @@
 use std::sync::Arc;
 
 use barnabas_registry_client::{RegistryClient, Version};
+use barnabas_schema::framing::SchemaId;
 use barnabas_schema::{Format, Json, Schema, framing};
 use clap::Args;
 
 use crate::error::{Error, Result};
-use crate::registry::{Part, dependencies, parse, read_version, split_version};
+use crate::registry::{Part, SchemaCache, dependencies, parse, read_version, split_version};
 
 const ARRAY_HINT: &str = "; if this is an array of records, split it with `jq -c '.[]'`";
+const DECIMAL_HINT: &str = "; if the string is Avro's byte encoding, use --decimal-bytes";
 
 #[derive(Debug, Args)]
 pub(crate) struct EncodeArguments {
@@ -29,6 +31,9 @@ pub(crate) struct EncodeArguments {
     /// Protobuf message of the keys (default: the first in the schema).
     #[arg(long, value_name = "NAME", requires = "encode_key")]
     key_message: Option<String>,
+    /// Read every string for an Avro decimal as its bytes, even one that looks like a number.
+    #[arg(long)]
+    decimal_bytes: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -44,6 +49,7 @@ pub(super) struct Encoder {
     id: i32,
     schema: Arc<Schema>,
     message: Option<String>,
+    decimal_bytes: bool,
 }
 
 impl EncodeArguments {
@@ -62,23 +68,29 @@ impl EncodeArguments {
             Part::Key => (&self.encode_key, self.key_message.clone()),
             Part::Value => (&self.encode, self.message.clone()),
         };
-        let (subject, id, content) = match selector {
+        let (id, schema) = match selector {
             None => return Ok(None),
-            Some(Selector::Id(id)) => (String::new(), *id, client.schema(*id, None).await?),
+            Some(Selector::Id(id)) => {
+                // Consumers resolve the id with the topic's subject.
+                let found =
+                    SchemaCache::fetch(client, &part.subject(topic), SchemaId::Id(*id)).await?;
+                (*id, found.map_err(Error::Failed)?)
+            }
             Some(Selector::Version(subject, version)) => {
                 let subject = if subject.is_empty() { &part.subject(topic) } else { subject };
                 let found = read_version(client, subject, *version, false).await?;
-                (found.subject, found.id, found.content)
+                let (id, content) = (found.id, &found.content);
+                let schema = parse(content, &dependencies(client, &found.subject, content).await?)
+                    .map_err(|error| Error::Failed(format!("cannot parse schema {id}: {error}")))?;
+                (id, Arc::new(schema))
             }
         };
-        let schema = parse(&content, &dependencies(client, &subject, &content).await?)
-            .map_err(|error| Error::Failed(format!("cannot parse schema {id}: {error}")))?;
         if message.is_some() && schema.format() != Format::Protobuf {
             return Err(Error::Usage(format!(
                 "schema {id} is not Protobuf: omit the message name"
             )));
         }
-        Ok(Some(Encoder { part, id, schema: Arc::new(schema), message }))
+        Ok(Some(Encoder { part, id, schema, message, decimal_bytes: self.decimal_bytes }))
     }
 }
 
@@ -95,10 +107,17 @@ impl Encoder {
             };
             format!("{part}: {}{hint}", error.to_string().replace(" at line 1, ", " at "))
         })?;
-        let payload = self.schema.encode(&json, self.message.as_deref());
+        let payload = if self.decimal_bytes {
+            self.schema.encode(&json, self.message.as_deref())
+        } else {
+            self.schema.encode_typed(&json, self.message.as_deref(), text)
+        };
         let payload = payload.map_err(|error| {
-            let hint =
-                if json.as_array().is_some() && error.path.is_empty() { ARRAY_HINT } else { "" };
+            let hint = match json.as_array() {
+                _ if error.is_quoted_decimal() => DECIMAL_HINT,
+                Some(_) if error.path.is_empty() => ARRAY_HINT,
+                _ => "",
+            };
             format!("{part} does not match schema {id}: {error}{hint}")
         })?;
         Ok(framing::frame(id, &payload))
@@ -118,13 +137,17 @@ mod tests {
     use super::*;
     use crate::produce::input_options::InputOptions;
 
+    fn encoder(schema: &str) -> Encoder {
+        let schema = Arc::new(Schema::parse(Format::Avro, schema, &[]).unwrap());
+        Encoder { part: Part::Value, id: 1, schema, message: None, decimal_bytes: false }
+    }
+
     fn value(
         schema: &str,
         is_json: bool,
         line: &str,
     ) -> std::result::Result<Option<Vec<u8>>, String> {
-        let schema = Arc::new(Schema::parse(Format::Avro, schema, &[]).unwrap());
-        let value_encoder = Some(Encoder { part: Part::Value, id: 1, schema, message: None });
+        let value_encoder = Some(encoder(schema));
         let options = InputOptions { is_json, value_encoder, ..InputOptions::default() };
         Ok(options.entry(2, line.as_bytes(), |note| panic!("{note}"))?.ok_or("skipped")?.value)
     }
@@ -152,6 +175,26 @@ mod tests {
         assert_eq!(value("\"null\"", true, r#"{"value": null}"#), Ok(None));
         assert_eq!(value("\"null\"", true, r#"{"value": null, "valueSchemaId": 1}"#), framed(b""));
         assert!(value("\"int\"", true, r#"{"valueBase64": "MQ=="}"#).is_err());
+    }
+
+    #[test]
+    fn rejects_quoted_decimals_unless_bytes_are_meant() {
+        let schema = r#"{"type":"bytes","logicalType":"decimal","precision":18,"scale":2}"#;
+        assert_eq!(value(schema, false, "19.99"), Ok(Some(framing::frame(1, b"\x04\x07\xcf"))));
+        assert!(value(schema, false, r#""19.99""#).unwrap_err().contains("--decimal-bytes"));
+        let bytes = framing::frame(1, b"\n19.99");
+        assert_eq!(value(schema, true, r#"{"value":"19\u002e99"}"#), Ok(Some(bytes.clone())));
+        let encoder = Encoder { decimal_bytes: true, ..encoder(schema) };
+        assert_eq!(encoder.encode(br#""19.99""#), Ok(bytes));
+    }
+
+    #[test]
+    fn removes_outdated_schema_header() {
+        let value_encoder = Some(encoder("\"int\""));
+        let options = InputOptions { is_json: true, value_encoder, ..InputOptions::default() };
+        let line = br#"{"value":1,"headers":{"__value_schema_id":"a","__key_schema_id":null}}"#;
+        let entry = options.entry(1, line, |_| {}).unwrap().unwrap();
+        assert_eq!(entry.headers, [(b"__key_schema_id".to_vec(), None)]);
     }
 
     #[test]

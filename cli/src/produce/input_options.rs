@@ -1,5 +1,7 @@
 //! Converts input lines to records.
 
+use barnabas_schema::framing::{KEY_HEADER, VALUE_HEADER};
+
 use super::encoder::Encoder;
 use super::separator::Separator;
 use crate::envelope::{Entry, Envelope};
@@ -61,9 +63,14 @@ impl InputOptions {
 
     /// Replaces JSON text with its encoding. Null stays null.
     pub(super) fn encode(&self, mut entry: Entry) -> Result<Entry, String> {
-        for part in [(&self.key_encoder, &mut entry.key), (&self.value_encoder, &mut entry.value)] {
-            if let (Some(encoder), Some(data)) = part {
+        for part in [
+            (&self.key_encoder, &mut entry.key, KEY_HEADER),
+            (&self.value_encoder, &mut entry.value, VALUE_HEADER),
+        ] {
+            if let (Some(encoder), Some(data), header) = part {
                 *data = encoder.encode(data)?;
+                // Readers prefer an id in a header to the new prefix.
+                entry.headers.retain(|(name, _)| name.as_slice() != header.as_bytes());
             }
         }
         Ok(entry)

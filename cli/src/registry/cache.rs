@@ -4,13 +4,14 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use barnabas_registry_client::{RegistryClient, StatusCode};
-use barnabas_schema::Schema;
+use barnabas_schema::framing::SchemaId;
+use barnabas_schema::{Dependency, Schema};
 
-use super::{dependencies, parse};
+use super::parse;
 use crate::error::{Error, Result};
 
 const SCHEMAS_MAX: usize = 1_000;
-/// Maximum text of the cached schemas and their references.
+/// Maximum memory that the cached schemas retain.
 const BYTES_MAX: usize = 32 << 20;
 
 /// A schema, or why it is missing, forbidden or invalid.
@@ -19,7 +20,7 @@ type Lookup = std::result::Result<Arc<Schema>, String>;
 pub(crate) struct SchemaCache {
     client: RegistryClient,
     /// The subject is part of the key, because each context has its own ids.
-    schemas: BTreeMap<(String, i32), Lookup>,
+    schemas: BTreeMap<(String, SchemaId), Lookup>,
     bytes: usize,
 }
 
@@ -28,7 +29,7 @@ impl SchemaCache {
         Self { client, schemas: BTreeMap::new(), bytes: 0 }
     }
 
-    pub(crate) fn get(&self, subject: &str, id: i32) -> Option<&Lookup> {
+    pub(crate) fn get(&self, subject: &str, id: SchemaId) -> Option<&Lookup> {
         self.schemas.get(&(subject.to_owned(), id))
     }
 
@@ -41,11 +42,11 @@ impl SchemaCache {
     }
 
     /// Fetches a schema unless it is cached. Fails only if the registry as a whole is unusable.
-    pub(crate) async fn load(&mut self, subject: &str, id: i32) -> Result<Lookup> {
+    pub(crate) async fn load(&mut self, subject: &str, id: SchemaId) -> Result<Lookup> {
         if let Some(found @ Ok(_)) = self.get(subject, id) {
             return Ok(found.clone());
         }
-        let found = match self.fetch(subject, id).await {
+        let found = match Self::fetch(&self.client, subject, id).await {
             Err(Error::Registry(error))
                 if error.is_not_found() || error.status() == Some(StatusCode::FORBIDDEN) =>
             {
@@ -53,19 +54,26 @@ impl SchemaCache {
             }
             result => result?,
         };
+        self.bytes += found.as_ref().map_or_else(String::len, |it| it.retained_bytes());
         self.schemas.insert((subject.to_owned(), id), found.clone());
         Ok(found)
     }
 
-    async fn fetch(&mut self, subject: &str, id: i32) -> Result<Lookup> {
-        let content = match self.client.schema(id, Some(subject)).await {
+    /// Fetches a schema without caching it. The subject selects the context of a numeric id.
+    pub(crate) async fn fetch(
+        client: &RegistryClient,
+        subject: &str,
+        id: SchemaId,
+    ) -> Result<Lookup> {
+        let id = id.to_string();
+        let (content, all) = match client.schema_with_dependencies(&id, subject).await {
             // Some registries require the id to be in the subject, which other strategies break.
-            Err(error) if error.is_not_found() => self.client.schema(id, None).await?,
+            Err(error) if error.is_not_found() => client.schema_with_dependencies(&id, "").await?,
             result => result?,
         };
-        let dependencies = dependencies(&self.client, subject, &content).await?;
-        self.bytes +=
-            content.schema.len() + dependencies.iter().map(|it| it.text.len()).sum::<usize>();
+        let all = all.into_iter();
+        let dependencies: Vec<Dependency> =
+            all.map(|it| Dependency { name: it.name, text: it.target.content.schema }).collect();
         let parsed = parse(&content, &dependencies);
         Ok(parsed.map(Arc::new).map_err(|error| format!("cannot parse schema {id}: {error}")))
     }
