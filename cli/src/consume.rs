@@ -1,27 +1,45 @@
 //! `barnabas consume`.
 
 mod decoder;
+mod filter;
+mod member;
 mod printer;
-mod tail;
+mod proto;
+mod reader;
+pub(crate) mod tail;
 mod template;
 
+pub(crate) use self::member::Group;
+pub(crate) use self::reader::{Output, Selection};
+
+use std::future::pending;
 use std::io::{self, IsTerminal};
+use std::time::Duration;
 
 use barnabas_registry_client::RegistryClient;
 use clap::Args;
+use jiff::Timestamp;
 
 use self::decoder::{DecodeArguments, Decoder};
+use self::filter::Filter;
 use self::printer::{Printer, RecordFormat};
+use self::reader::Reader;
 use self::template::Template;
-use crate::cluster::{Cluster, Isolation, Partition};
+use crate::cluster::{Cluster, Isolation};
 use crate::error::{Error, Result};
 use crate::output::{Format, Report};
-use crate::position::{Position, locate};
+use crate::position::Position;
 
 #[derive(Debug, Args)]
 pub(crate) struct Consume {
-    /// Topic to consume from.
-    topic: String,
+    /// Topics to consume from.
+    #[arg(required = true, value_name = "TOPIC")]
+    topics: Vec<String>,
+    /// Join this consumer group, and commit the offsets of printed records. --offset then applies
+    /// only to partitions without a committed offset.
+    #[arg(short, long, conflicts_with_all = ["partitions", "grep", "headers"])]
+    #[arg(value_parser = clap::builder::NonEmptyStringValueParser::new())]
+    group: Option<String>,
     /// Start position: start, end, an offset, -10 (last 10 records of each partition), or a time
     /// such as @-5m or @2026-12-31T23:59:59Z.
     #[arg(short, long, value_name = "POSITION", value_parser = Position::parse)]
@@ -36,13 +54,19 @@ pub(crate) struct Consume {
     /// Exit at the current end of the topic instead of waiting for new records.
     #[arg(short, long)]
     exit: bool,
+    /// Stop each partition before this offset or past time, e.g. @-1h. Implies --exit.
+    #[arg(long, value_name = "POSITION", value_parser = Position::parse_strict)]
+    #[arg(allow_hyphen_values = true)]
+    until: Option<Position>,
+    /// With --exit or --until, fail if an open transaction still hides records after this time.
+    #[arg(long, value_name = "SECONDS", default_value_t = 10)]
+    transaction_wait: u64,
     /// Record format: %t topic, %p partition, %o offset, %T timestamp in ms, %k key, %s value, %h
     /// headers, %K key length, %S value length. Supports \n, \t and \x00 escapes.
     #[arg(short, long, value_name = "TEXT", value_parser = Template::parse)]
     format: Option<Template>,
-    /// Only print records whose key or value contains this text.
-    #[arg(long, value_name = "TEXT")]
-    grep: Option<String>,
+    #[command(flatten)]
+    filter: Filter,
     /// Include records from open and aborted transactions.
     #[arg(long)]
     uncommitted: bool,
@@ -57,22 +81,17 @@ pub(crate) async fn run(
     consume: &Consume,
     output: Format,
 ) -> Result<Report> {
-    let topic = &consume.topic;
-    let isolation = if consume.uncommitted { Isolation::Uncommitted } else { Isolation::Committed };
-    let metadata = cluster.metadata(Some(std::slice::from_ref(topic))).await?;
-    let all = metadata.topic(topic)?.partitions.iter().map(|partition| partition.partition_index);
-    let all: Vec<i32> = all.collect();
-    if let Some(unknown) = consume.partitions.iter().find(|index| !all.contains(index)) {
-        return Err(Error::NotFound(format!("{topic} has no partition {unknown}")));
+    if matches!(consume.until, Some(Position::Time(ms)) if ms > Timestamp::now().as_millisecond()) {
+        let text = "--until is in the future: use --exit to stop at the current end";
+        return Err(Error::Usage(text.to_owned()));
     }
-    let chosen = if consume.partitions.is_empty() { &all } else { &consume.partitions };
-    let partitions: Vec<Partition> = chosen.iter().map(|index| (topic.clone(), *index)).collect();
-    let ranges = match consume.offset {
-        Position::BeforeEnd(count @ ..=tail::COUNTED_MAX) => {
-            let chosen = (topic.as_str(), partitions.as_slice());
-            Box::pin(tail::locate_last(cluster, &metadata, chosen, count, isolation)).await?
-        }
-        position => locate(cluster, &metadata, &partitions, position, isolation).await?,
+    let selection = Selection {
+        topics: &consume.topics,
+        partitions: &consume.partitions,
+        from: consume.offset,
+        until: consume.until.or(consume.exit.then_some(Position::End)),
+        isolation: if consume.uncommitted { Isolation::Uncommitted } else { Isolation::Committed },
+        transaction_wait: Duration::from_secs(consume.transaction_wait),
     };
     let form = match (&consume.format, output) {
         (Some(template), _) => RecordFormat::Template(template.clone()),
@@ -80,29 +99,43 @@ pub(crate) async fn run(
         (None, Format::Yaml) => RecordFormat::Yaml,
         (None, Format::Table | Format::Name) => RecordFormat::Template(Template::value()),
     };
-    let mut printer = Printer {
+    let printer = Printer {
         out: Box::new(io::BufWriter::new(io::stdout().lock())),
         is_terminal: io::stdout().is_terminal(),
         form,
-        grep: consume.grep.clone(),
+        filter: consume.filter.clone(),
         remaining: consume.max,
     };
-    let mut reader = cluster.fetcher(topic, metadata, isolation);
-    for ((_, index), range) in &ranges {
-        reader.add(*index, range.start, consume.exit.then_some(range.end));
+    let mut decoder = Decoder::new(&consume.decoding, registry, printer)?;
+    let group = consume.group.as_deref().map(|name| Group { name, commits: true });
+    let outcome = Box::pin(read(cluster, selection, group, &mut decoder, pending())).await;
+    decoder.summarize();
+    outcome.map(|()| Report::default())
+}
+
+/// Passes the selected records to `output`, until that is full or `stop` completes.
+pub(crate) async fn read(
+    cluster: &Cluster,
+    selection: Selection<'_>,
+    group: Option<Group<'_>>,
+    output: &mut impl Output,
+    stop: impl Future<Output = ()>,
+) -> Result<()> {
+    let reader = Box::pin(Reader::new(cluster, selection)).await?;
+    match group {
+        _ if output.is_full() => {}
+        Some(group) => Box::pin(member::run(&reader, group, output, stop)).await?,
+        None => tokio::select! {
+            biased;
+            outcome = Box::pin(reader.read(&reader.starts, output)) => outcome?,
+            () = stop => {}
+        },
     }
-    match registry {
-        _ if consume.max == Some(0) => {}
-        None => reader.run(&mut printer).await?,
-        Some(client) => {
-            let mut decoder = Decoder::new(consume.decoding, client, printer);
-            loop {
-                reader.run(&mut decoder).await?;
-                let Some((index, offset)) = decoder.resume().await? else { break };
-                let range = ranges.get(&(topic.clone(), index)).filter(|_| consume.exit);
-                reader.add(index, offset, range.map(|range| range.end));
-            }
-        }
+    match reader.ends.as_ref().and_then(|ends| ends.blocked.as_ref()) {
+        Some(reason) if !output.is_full() => Err(Error::Failed(format!(
+            "the output is incomplete: {reason}\nRepeat the command after the transaction ends, \
+             raise --transaction-wait, or use --uncommitted."
+        ))),
+        _ => Ok(()),
     }
-    Ok(Report::default())
 }

@@ -1,23 +1,28 @@
-//! Decodes records with the schemas that their ids name.
+//! Decodes records with the schemas that their ids name, or with a local one.
 
 use std::io;
 use std::ops::ControlFlow;
+use std::path::PathBuf;
 
 use barnabas_client::cluster::Sink;
 use barnabas_records::{Codec, Record};
 use barnabas_registry_client::RegistryClient;
-use barnabas_schema::framing;
+use barnabas_schema::framing::{self, SchemaId};
+use barnabas_schema::{LogicalTypes, Schema};
 use clap::{ArgGroup, Args, ValueEnum};
 
 use super::printer::{Decoded, Printer};
+use super::proto;
+use super::reader::Output;
 use crate::error::{Error, Result};
 use crate::registry::{Part, SchemaCache};
 use crate::text::{print_note, records};
 
 /// Undecodable records that are reported individually.
 const NOTES_MAX: u64 = 10;
+const PARTS: [Part; 2] = [Part::Key, Part::Value];
 
-#[derive(Clone, Copy, Debug, Args)]
+#[derive(Debug, Default, Args)]
 #[command(group = ArgGroup::new("decoding").multiple(true))]
 pub(crate) struct DecodeArguments {
     /// Decode Avro, Protobuf and JSON Schema values to JSON, using the schema registry.
@@ -26,6 +31,22 @@ pub(crate) struct DecodeArguments {
     /// Like --decode, for keys.
     #[arg(long, group = "decoding")]
     decode_key: bool,
+    /// Decode Protobuf values to JSON with this .proto file instead of the schema registry.
+    #[arg(long, value_name = "FILE", group = "decoding", conflicts_with = "decode")]
+    proto: Option<PathBuf>,
+    /// Directory to search for the imports of --proto (repeatable).
+    #[arg(long, value_name = "DIRECTORY", requires = "proto", conflicts_with = "decode")]
+    proto_path: Vec<PathBuf>,
+    /// Message of the values in --proto (default: the first).
+    #[arg(long, value_name = "NAME", requires = "proto", conflicts_with = "decode")]
+    message: Option<String>,
+    /// Also decode keys, as this message in --proto.
+    #[arg(long, value_name = "NAME", requires = "proto")]
+    #[arg(conflicts_with_all = ["decode", "decode_key"])]
+    key_message: Option<String>,
+    /// Form of Avro decimals, dates and times (default: readable on a terminal, otherwise raw).
+    #[arg(long, value_enum, value_name = "FORM", requires = "decoding")]
+    logical_types: Option<Form>,
     /// What to do with a record that cannot be decoded.
     #[arg(long, value_enum, default_value_t, value_name = "ACTION", requires = "decoding")]
     on_error: OnError,
@@ -42,82 +63,133 @@ enum OnError {
     Raw,
 }
 
-/// A sink cannot wait inside a batch, so this one stops the fetcher at an unknown schema id.
-pub(super) struct Decoder {
-    arguments: DecodeArguments,
+#[derive(Clone, Copy, Debug, ValueEnum)]
+enum Form {
+    /// Avro's JSON encoding: bytes and integers.
+    Raw,
+    /// Decimal numbers and ISO 8601.
+    Readable,
+}
+
+/// Decodes the selected parts of records, if any, and prints them. A sink cannot wait inside a
+/// batch, so this one stops the fetcher at an unknown schema id.
+pub(super) struct Decoder<'a> {
+    arguments: &'a DecodeArguments,
     printer: Printer,
-    cache: SchemaCache,
+    cache: Option<SchemaCache>,
+    local: Option<Schema>,
     stop: Option<Stop>,
     undecodable: u64,
 }
 
 enum Stop {
     /// The record needs the schemas with these subjects and ids.
-    Lookup {
-        partition: i32,
-        offset: i64,
-        schemas: Vec<(String, i32)>,
-    },
+    Lookup(Vec<(String, SchemaId)>),
     Failed(String),
 }
 
+/// The result for a key or value.
+enum Outcome {
+    Unchanged,
+    Decoded(Decoded),
+    /// The schema is not cached yet.
+    Unknown,
+}
+
 impl DecodeArguments {
-    pub(crate) fn is_enabled(self) -> bool {
+    /// Whether decoding needs the schema registry.
+    pub(crate) fn is_enabled(&self) -> bool {
         self.decode || self.decode_key
+    }
+
+    fn uses_registry(&self, part: Part) -> bool {
+        if part == Part::Key { self.decode_key } else { self.decode }
     }
 }
 
-impl Decoder {
+impl<'a> Decoder<'a> {
     pub(super) fn new(
-        arguments: DecodeArguments,
-        client: RegistryClient,
+        arguments: &'a DecodeArguments,
+        client: Option<RegistryClient>,
         printer: Printer,
-    ) -> Self {
-        Self { arguments, printer, cache: SchemaCache::new(client), stop: None, undecodable: 0 }
+    ) -> Result<Self> {
+        let local = arguments.proto.as_deref().map(|it| proto::load(it, &arguments.proto_path));
+        let (cache, local) = (client.map(SchemaCache::new), local.transpose()?);
+        Ok(Self { arguments, printer, cache, local, stop: None, undecodable: 0 })
     }
 
-    /// Handles a stopped fetcher. Returns the partition and offset to fetch again, if any.
-    pub(super) async fn resume(&mut self) -> Result<Option<(i32, i64)>> {
-        match self.stop.take() {
-            Some(Stop::Lookup { partition, offset, schemas }) => {
-                self.cache.trim();
-                for (subject, id) in schemas {
-                    // A missing schema is cached too, and reported with its record.
-                    drop(self.cache.load(&subject, id).await?);
-                }
-                Ok(Some((partition, offset)))
-            }
-            Some(Stop::Failed(reason)) => Err(Error::Failed(format!(
-                "{reason}\nTo continue past such records, use --on-error skip or --on-error raw."
-            ))),
-            None => {
-                if self.undecodable > NOTES_MAX {
-                    print_note(&format!("could not decode {}", records(self.undecodable)));
-                }
-                Ok(None)
-            }
+    pub(super) fn summarize(&self) {
+        if self.undecodable > NOTES_MAX {
+            print_note(&format!("could not decode {}", records(self.undecodable)));
         }
     }
 
-    /// `None` if the schema is not cached yet.
+    /// Includes cached schemas, because a lookup may empty the cache.
+    fn schemas(&self, topic: &str, record: &Record<'_>) -> Vec<(String, SchemaId)> {
+        let schema = |part: Part| {
+            let data = content(record, part).filter(|_| self.arguments.uses_registry(part))?;
+            Some((part.subject(topic), framing::locate(header(record, part), data).ok()?.0))
+        };
+        PARTS.into_iter().filter_map(schema).collect()
+    }
+
     fn decode(
         &self,
         topic: &str,
         part: Part,
-        data: &[u8],
-    ) -> Option<std::result::Result<Decoded, String>> {
-        let decoded = match framing::split(data) {
-            Ok((id, payload)) => self.cache.get(&part.subject(topic), id)?.clone().and_then(|it| {
-                let json = it.decode(payload).map_err(|error| format!("schema {id}: {error}"))?;
-                Ok(Decoded { part, id, json })
-            }),
-            Err(_) => Err("no schema ID".to_owned()),
+        record: &Record<'_>,
+    ) -> std::result::Result<Outcome, String> {
+        let flags = self.arguments;
+        let message = if part == Part::Key { &flags.key_message } else { &flags.message };
+        let Some(data) = content(record, part) else { return Ok(Outcome::Unchanged) };
+        if let Some(schema) = &self.local
+            && (part == Part::Value || message.is_some())
+        {
+            let json = proto::decode(schema, message.as_deref(), header(record, part), data)?;
+            return Ok(Outcome::Decoded(Decoded::Local(json)));
+        }
+        let Some(cache) = self.cache.as_ref().filter(|_| flags.uses_registry(part)) else {
+            return Ok(Outcome::Unchanged);
         };
-        Some(decoded.map_err(|reason| format!("cannot decode the {}: {reason}", part.name())))
+        let (id, payload) =
+            framing::locate(header(record, part), data).map_err(|_| "no schema ID")?;
+        let Some(schema) = cache.get(&part.subject(topic), id) else {
+            return Ok(Outcome::Unknown);
+        };
+        let form = match (flags.logical_types, self.printer.is_terminal) {
+            (Some(Form::Readable), _) | (None, true) => LogicalTypes::Readable,
+            (Some(Form::Raw), _) | (None, false) => LogicalTypes::Raw,
+        };
+        let decoded = schema.clone()?.decode_as(&payload, form);
+        let decoded = decoded.map_err(|error| format!("schema {id}: {error}"))?;
+        Ok(Outcome::Decoded(Decoded::Registered(id, decoded)))
     }
 }
 
-impl Sink for Decoder {
+impl Output for Decoder<'_> {
+    fn is_full(&self) -> bool {
+        self.printer.remaining == Some(0)
+    }
+
+    async fn resume(&mut self) -> Result<()> {
+        match (self.stop.take(), &mut self.cache) {
+            (Some(Stop::Lookup(schemas)), Some(cache)) => {
+                cache.trim();
+                for (subject, id) in schemas {
+                    // A missing schema is cached too, and reported with its record.
+                    drop(Box::pin(cache.load(&subject, id)).await?);
+                }
+                Ok(())
+            }
+            (Some(Stop::Failed(reason)), _) => Err(Error::Failed(format!(
+                "{reason}\nTo continue past such records, use --on-error skip or --on-error raw."
+            ))),
+            _ => Ok(()),
+        }
+    }
+}
+
+impl Sink for Decoder<'_> {
     type Error = Error;
 
     fn on_record(
@@ -127,21 +199,27 @@ impl Sink for Decoder {
         _: Codec,
         record: &Record<'_>,
     ) -> io::Result<ControlFlow<()>> {
-        let (DecodeArguments { decode, decode_key, on_error }, offset) =
-            (self.arguments, record.offset);
-        let key = record.key.filter(|_| decode_key).map(|data| (Part::Key, data));
-        let value = record.value.filter(|_| decode).map(|data| (Part::Value, data));
-        let parts = || key.into_iter().chain(value);
-        let results: Option<Vec<_>> =
-            parts().map(|(part, it)| self.decode(topic, part, it)).collect();
-        let Some(results) = results else {
-            let schemas = parts()
-                .filter_map(|(part, it)| Some((part.subject(topic), framing::split(it).ok()?.0)));
-            self.stop = Some(Stop::Lookup { partition, offset, schemas: schemas.collect() });
-            return Ok(ControlFlow::Break(()));
-        };
-        if let Some(reason) = results.iter().find_map(|it| it.as_ref().err()) {
-            let reason = format!("partition {partition}, offset {offset}: {reason}");
+        if !self.printer.filter.matches_headers(record) {
+            return Ok(ControlFlow::Continue(()));
+        }
+        let (mut decoded, mut failure) = (Vec::new(), None);
+        for part in PARTS {
+            match self.decode(topic, part, record) {
+                Ok(Outcome::Unchanged) => {}
+                Ok(Outcome::Decoded(it)) => decoded.push((part, it)),
+                Ok(Outcome::Unknown) => {
+                    self.stop = Some(Stop::Lookup(self.schemas(topic, record)));
+                    return Ok(ControlFlow::Break(()));
+                }
+                Err(reason) => failure = failure.or(Some((part.name(), reason))),
+            }
+        }
+        if let Some((part, reason)) = failure {
+            let (on_error, offset) = (self.arguments.on_error, record.offset);
+            let reason = format!(
+                "partition {partition}, offset {offset}: cannot decode the {part} in {topic}: \
+                 {reason}"
+            );
             if on_error == OnError::Fail {
                 self.stop = Some(Stop::Failed(reason));
                 return Ok(ControlFlow::Break(()));
@@ -154,12 +232,22 @@ impl Sink for Decoder {
                 return Ok(ControlFlow::Continue(()));
             }
         }
-        self.printer.print(topic, partition, record, results.into_iter().flatten().collect())
+        self.printer.print(topic, partition, record, &decoded)
     }
 
     async fn flush(&mut self) -> Result<()> {
-        self.printer.flush().await
+        Ok(io::Write::flush(&mut self.printer.out)?)
     }
+}
+
+fn content<'a>(record: &Record<'a>, part: Part) -> Option<&'a [u8]> {
+    if part == Part::Key { record.key } else { record.value }
+}
+
+/// The last schema id header of a key or value.
+fn header<'a>(record: &Record<'a>, part: Part) -> Option<&'a [u8]> {
+    let name = if part == Part::Key { framing::KEY_HEADER } else { framing::VALUE_HEADER };
+    record.headers().filter(|it| it.key == name.as_bytes()).last()?.value
 }
 
 #[cfg(test)]
@@ -168,28 +256,48 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::consume::filter::Filter;
     use crate::consume::printer::RecordFormat;
     use crate::registry::mock::Mock;
 
     const EXACT: &str = r#"{"z":1.10,"a":123456789012345678901234567890}"#;
 
     async fn printed(on_error: OnError, id: i32) -> Result<String> {
+        let flags = DecodeArguments { on_error, ..DecodeArguments::default() };
+        print(flags, false, None, &framing::frame(id, EXACT.as_bytes())).await
+    }
+
+    async fn print(
+        flags: DecodeArguments,
+        is_terminal: bool,
+        header: Option<&[u8]>,
+        value: &[u8],
+    ) -> Result<String> {
+        let decimal = r#"{"type":"bytes","logicalType":"decimal","precision":18,"scale":2}"#;
         let (client, _) = Mock::start(json!({
+            "GET /schemas/guids/01010101-0101-0101-0101-010101010101": {"schema": "\"int\""},
+            "GET /schemas/ids/4": {"schema": decimal},
             "GET /schemas/ids/1": {"schema": "{}", "schemaType": "JSON"},
             "GET /schemas/ids/2": {"error_code": 40403},
         }));
         let file = tempfile::NamedTempFile::new().unwrap();
         let (out, form) = (Box::new(file.reopen().unwrap()), RecordFormat::Json);
-        let printer = Printer { out, is_terminal: false, form, grep: None, remaining: None };
-        let arguments = DecodeArguments { decode: true, decode_key: true, on_error };
-        let mut decoder = Decoder::new(arguments, client, printer);
+        let printer =
+            Printer { out, is_terminal, form, filter: Filter::default(), remaining: None };
+        let arguments = DecodeArguments { decode: true, decode_key: true, ..flags };
+        let mut decoder = Decoder::new(&arguments, Some(client), printer)?;
         let mut batch = BatchBuilder::new(BatchOptions::default());
-        batch.append_with_headers(0, None, Some(&framing::frame(id, EXACT.as_bytes())), &[]);
+        batch.append_with_headers(
+            0,
+            None,
+            Some(value),
+            &[(framing::VALUE_HEADER.as_bytes(), header)],
+        );
         let batch = Batches::new(batch.build().to_bytes()).next().unwrap().unwrap();
         let bytes = batch.decompress(1 << 10).unwrap();
         let record = batch.records(&bytes).next().unwrap().unwrap();
         while decoder.on_record("t", 4, Codec::None, &record)?.is_break() {
-            assert_eq!(decoder.resume().await?, Some((4, 0)));
+            decoder.resume().await?;
         }
         Ok(std::fs::read_to_string(file)?)
     }
@@ -198,6 +306,28 @@ mod tests {
     async fn embeds_exact_json() {
         let line = printed(OnError::Fail, 1).await.unwrap();
         assert!(line.ends_with(&format!("\"value\":{EXACT},\"valueSchemaId\":1}}\n")), "{line}");
+    }
+
+    #[tokio::test]
+    async fn resolves_guid_in_header() {
+        let line = print(DecodeArguments::default(), false, Some(&[1; 17]), &[14]).await.unwrap();
+        assert!(line.contains(r#""value":7,"valueSchemaId":"01010101-"#), "{line}");
+    }
+
+    #[tokio::test]
+    async fn shows_decimals_on_terminals_and_on_request() {
+        let (raw, readable) = (r#""value":"19\u002e99""#, r#""value":2114127281.21"#);
+        for (logical_types, is_terminal, expected) in [
+            (None, false, raw),
+            (None, true, readable),
+            (Some(Form::Raw), true, raw),
+            (Some(Form::Readable), false, readable),
+        ] {
+            let flags = DecodeArguments { logical_types, ..DecodeArguments::default() };
+            let value = framing::frame(4, b"\n19.99");
+            let line = print(flags, is_terminal, None, &value).await.unwrap();
+            assert!(line.contains(expected), "{line}");
+        }
     }
 
     #[tokio::test]

@@ -3,14 +3,14 @@
 use std::io::{self, Write};
 use std::ops::ControlFlow;
 
-use barnabas_client::cluster::Sink;
-use barnabas_records::{Codec, Record};
+use barnabas_records::Record;
 use barnabas_schema::Json;
+use barnabas_schema::framing::SchemaId;
 use serde_json::Value;
 
+use super::filter::Filter;
 use super::template::Template;
 use crate::envelope;
-use crate::error::{Error, Result};
 use crate::registry::Part;
 use crate::text::printable_json;
 use crate::yaml;
@@ -29,35 +29,52 @@ pub(super) struct Printer {
     pub out: Box<dyn Write>,
     pub is_terminal: bool,
     pub form: RecordFormat,
-    /// Text that the key or value must contain.
-    pub grep: Option<String>,
+    pub filter: Filter,
     /// Number of records still to print; `None` is unlimited.
     pub remaining: Option<u64>,
 }
 
 /// A decoded key or value.
-pub(super) struct Decoded {
-    pub part: Part,
-    pub id: i32,
-    pub json: Json,
+pub(super) enum Decoded {
+    Registered(SchemaId, barnabas_schema::Decoded),
+    Local(Json),
+}
+
+impl Decoded {
+    fn json(&self) -> &Json {
+        match self {
+            Self::Registered(_, decoded) => &decoded.value,
+            Self::Local(json) => json,
+        }
+    }
+
+    /// Escapes decimal bytes that `produce` would take for a quoted number.
+    fn escape(&self, text: String) -> String {
+        match self {
+            Self::Registered(_, decoded) => decoded.escape(text),
+            Self::Local(_) => text,
+        }
+    }
 }
 
 impl Printer {
-    /// Prints a record if it matches the filter. Breaks at the record limit.
+    /// Prints a record if it matches `--grep`. Breaks at the record limit.
     pub(super) fn print(
         &mut self,
         topic: &str,
         partition: i32,
         record: &Record<'_>,
-        decoded: Vec<Decoded>,
+        decoded: &[(Part, Decoded)],
     ) -> io::Result<ControlFlow<()>> {
-        let text = |part| decoded.iter().find(|it| it.part == part).map(|it| it.json.to_string());
+        let text = |part: Part| {
+            let (_, found) = decoded.iter().find(|it| it.0 == part)?;
+            Some(found.escape(found.json().to_string()))
+        };
         let (key, value) = (text(Part::Key), text(Part::Value));
         let record = &mut record.clone();
         record.key = key.as_deref().map(str::as_bytes).or(record.key);
         record.value = value.as_deref().map(str::as_bytes).or(record.value);
-        let is_match = self.grep.as_ref().is_none_or(|text| contains(record, text));
-        if !is_match {
+        if !self.filter.matches_text(record) {
             return Ok(ControlFlow::Continue(()));
         }
         match &self.form {
@@ -66,7 +83,8 @@ impl Printer {
                 let json = if decoded.is_empty() {
                     json.to_string()
                 } else {
-                    embed(json, decoded).to_string()
+                    let text = embed(json, decoded).to_string();
+                    decoded.iter().fold(text, |text, (_, it)| it.escape(text))
                 };
                 writeln!(self.out, "{}", printable_json(&json))?;
             }
@@ -89,37 +107,20 @@ impl Printer {
     }
 }
 
-impl Sink for Printer {
-    type Error = Error;
-
-    fn on_record(
-        &mut self,
-        topic: &str,
-        partition: i32,
-        _: Codec,
-        record: &Record<'_>,
-    ) -> io::Result<ControlFlow<()>> {
-        self.print(topic, partition, record, Vec::new())
-    }
-
-    async fn flush(&mut self) -> Result<()> {
-        Ok(self.out.flush()?)
-    }
-}
-
 /// Puts decoded parts into an envelope as JSON values rather than strings.
-fn embed(envelope: Value, decoded: Vec<Decoded>) -> Json {
+fn embed(envelope: Value, decoded: &[(Part, Decoded)]) -> Json {
     let mut envelope = Json::from(envelope);
     if let Json::Object(members) = &mut envelope {
-        for Decoded { part, id, json } in decoded {
-            members.insert(part.name().to_owned(), json);
-            members.insert(format!("{}SchemaId", part.name()), id.into());
+        for (part, decoded) in decoded {
+            members.insert(part.name().to_owned(), decoded.json().clone());
+            if let Decoded::Registered(id, _) = decoded {
+                let id = match id {
+                    SchemaId::Id(id) => Json::from(*id),
+                    SchemaId::Guid(_) => Json::from(Value::String(id.to_string())),
+                };
+                members.insert(format!("{}SchemaId", part.name()), id);
+            }
         }
     }
     envelope
-}
-
-fn contains(record: &Record<'_>, text: &str) -> bool {
-    let mut parts = [record.key, record.value].into_iter().flatten();
-    parts.any(|part| String::from_utf8_lossy(part).contains(text))
 }

@@ -34,7 +34,7 @@ struct Search {
 struct Searches(BTreeMap<i32, Search>);
 
 /// Returns the start offset of the last `count` records in each partition.
-pub(super) async fn locate_last(
+pub(crate) async fn locate_last(
     cluster: &Cluster,
     metadata: &Metadata,
     (topic, partitions): (&str, &[Partition]),
