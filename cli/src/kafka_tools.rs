@@ -5,6 +5,7 @@ mod cluster_info;
 mod configs;
 mod consumer;
 mod groups;
+mod overrides;
 mod producer;
 mod session;
 mod topics;

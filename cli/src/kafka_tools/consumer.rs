@@ -1,5 +1,7 @@
 //! `kafka-console-consumer.sh`.
 
+mod formatter;
+
 use std::io::{self, IsTerminal, Write};
 use std::ops::ControlFlow;
 use std::rc::Rc;
@@ -11,14 +13,21 @@ use clap::Args;
 use tokio::sync::Notify;
 use tokio::time::timeout;
 
+use self::formatter::Formatter;
+use super::overrides;
 use super::session::{Connection, auto_create};
 use crate::assignment;
-use crate::cluster::Isolation;
+use crate::cluster::{Cluster, Isolation, Resource, ResourceKind};
+use crate::consume::{self, Group, Output, Selection};
 use crate::error::{Error, Result};
 use crate::output::Report;
-use crate::position::{Position, locate};
+use crate::position::Position;
 use crate::properties::Properties;
-use crate::text::printable_bytes;
+
+const FORMATTERS: [&str; 2] = [
+    "org.apache.kafka.tools.consumer.DefaultMessageFormatter",
+    "kafka.tools.DefaultMessageFormatter",
+];
 
 #[derive(Debug, Args)]
 pub(super) struct Consumer {
@@ -27,6 +36,29 @@ pub(super) struct Consumer {
     /// Topic to consume from.
     #[arg(long)]
     topic: String,
+    /// Join this consumer group and commit offsets.
+    #[arg(long, conflicts_with_all = ["partition", "offset"])]
+    group: Option<String>,
+    /// Consume only this partition.
+    #[arg(long)]
+    partition: Option<i32>,
+    /// Start of --partition: an offset, earliest or latest.
+    #[arg(long, requires = "partition", conflicts_with = "from_beginning")]
+    #[arg(value_parser = Position::parse)]
+    offset: Option<Position>,
+    /// Set a client config (repeatable). Tuning settings are ignored.
+    #[arg(long, visible_alias = "command-property", value_name = "NAME=VALUE")]
+    #[arg(value_parser = assignment::parse)]
+    consumer_property: Vec<(String, String)>,
+    /// Only the default formatter is available.
+    #[arg(long = "formatter", value_name = "CLASS", value_parser = FORMATTERS)]
+    _formatter: Option<String>,
+    /// Kafka's String, Short, Integer or Long deserializer for keys.
+    #[arg(long, value_name = "CLASS")]
+    key_deserializer: Option<String>,
+    /// Like --key-deserializer, for values.
+    #[arg(long, value_name = "CLASS")]
+    value_deserializer: Option<String>,
     /// Start at the earliest record instead of the end.
     #[arg(long)]
     from_beginning: bool,
@@ -39,21 +71,16 @@ pub(super) struct Consumer {
     /// Whether to include records of open and aborted transactions, as is the default.
     #[arg(long, value_parser = ["read_uncommitted", "read_committed"])]
     isolation_level: Option<String>,
-    /// Set print.partition, print.offset, print.key, print.value or key.separator (repeatable).
+    /// Set print.timestamp, print.partition, print.offset, print.headers, print.key, print.value,
+    /// key.separator, line.separator, headers.separator, null.literal, key.deserializer or
+    /// value.deserializer (repeatable).
     #[arg(long, visible_alias = "formatter-property", value_name = "NAME=VALUE")]
     #[arg(value_parser = assignment::parse)]
     property: Vec<(String, String)>,
 }
 
-/// Prints records in the format of Apache Kafka's `DefaultMessageFormatter`.
-#[derive(Default)]
 struct Printer {
-    has_partition: bool,
-    has_offset: bool,
-    has_key: bool,
-    has_value: bool,
-    separator: String,
-    is_terminal: bool,
+    formatter: Formatter,
     remaining: Option<u64>,
     /// Notified for each record.
     activity: Rc<Notify>,
@@ -61,37 +88,36 @@ struct Printer {
 
 impl Consumer {
     pub(super) async fn run(&self) -> Result<Report> {
-        let mut printer = self.printer()?;
-        let (cluster, configs) = self.connection.client_with_configs().await?;
+        let mut formatter = self.formatter()?;
+        let (cluster, configs) =
+            overrides::client(&self.connection, &self.consumer_property).await?;
+        let group = self.group(&configs)?;
         let (position, isolation) = self.selection(&configs)?;
         let cluster = self.connection.await_broker(cluster).await?;
         auto_create(&cluster, &self.topic).await?;
-        let metadata = cluster.metadata(Some(std::slice::from_ref(&self.topic))).await?;
-        let partitions = metadata.partitions(&self.topic)?;
-        let ranges = locate(&cluster, &metadata, &partitions, position, isolation).await?;
-        let mut fetcher = cluster.fetcher(&self.topic, metadata, isolation);
-        for ((_, index), range) in ranges {
-            fetcher.add(index, range.start, None);
-        }
+        formatter.is_append_time = formatter.has_timestamp && self.is_append_time(&cluster).await;
+        let selection = Selection {
+            topics: std::slice::from_ref(&self.topic),
+            partitions: self.partition.as_slice(),
+            from: self.offset.unwrap_or(position),
+            until: None,
+            isolation,
+            transaction_wait: Duration::ZERO,
+        };
+        let mut printer =
+            Printer { formatter, remaining: self.max_messages, activity: Rc::default() };
         let activity = Rc::clone(&printer.activity);
         let idle_timeout = self.timeout_ms.map_or(Duration::MAX, Duration::from_millis);
         let idle = async { while timeout(idle_timeout, activity.notified()).await.is_ok() {} };
-        tokio::select! {
-            biased;
-            outcome = fetcher.run(&mut printer) => outcome?,
-            () = idle => {}
-        }
+        Box::pin(consume::read(&cluster, selection, group, &mut printer, idle)).await?;
         Ok(Report::default())
     }
 
     /// Applies the client configs that select records. Options take precedence.
     fn selection(&self, configs: &Properties) -> Result<(Position, Isolation)> {
         let unsupported = |name: &str, value: &str| {
-            Error::Usage(format!("{name}={value} is not supported: remove it from the config file"))
+            Error::Usage(format!("{name}={value} is not supported: remove it from the configs"))
         };
-        if let Some(group) = configs.get("group.id") {
-            return Err(unsupported("group.id", group));
-        }
         let reset = self.from_beginning.then_some("earliest");
         let position = match reset.or_else(|| configs.get("auto.offset.reset")) {
             Some("earliest") => Position::Start,
@@ -105,26 +131,43 @@ impl Consumer {
         }
     }
 
-    fn printer(&self) -> Result<Printer> {
-        let mut printer = Printer {
-            has_value: true,
-            separator: "\t".to_owned(),
-            is_terminal: io::stdout().is_terminal(),
-            remaining: self.max_messages,
-            ..Printer::default()
-        };
-        for (name, value) in &self.property {
-            let is_true = value.eq_ignore_ascii_case("true");
-            match name.as_str() {
-                "print.partition" => printer.has_partition = is_true,
-                "print.offset" => printer.has_offset = is_true,
-                "print.key" => printer.has_key = is_true,
-                "print.value" => printer.has_value = is_true,
-                "key.separator" => printer.separator.clone_from(value),
-                _ => return Err(Error::Usage(format!("{name} is not supported: see --help"))),
-            }
+    fn group<'a>(&'a self, configs: &'a Properties) -> Result<Option<Group<'a>>> {
+        let configured = configs.get("group.id");
+        let Some(name) = self.group.as_deref().or(configured) else { return Ok(None) };
+        if self.partition.is_some() || configured.is_some_and(|other| other != name) {
+            let text = "group.id conflicts with --group or --partition: remove one of them";
+            return Err(Error::Usage(text.to_owned()));
         }
-        Ok(printer)
+        let commits =
+            configs.get("enable.auto.commit").is_none_or(|it| it.eq_ignore_ascii_case("true"));
+        Ok(Some(Group { name, commits }))
+    }
+
+    fn formatter(&self) -> Result<Formatter> {
+        let mut formatter = Formatter::new(io::stdout().is_terminal());
+        let options = [
+            ("key.deserializer", &self.key_deserializer),
+            ("value.deserializer", &self.value_deserializer),
+        ];
+        let options = options.into_iter().filter_map(|(name, class)| Some((name, class.as_ref()?)));
+        for (name, value) in self.property.iter().map(|it| (it.0.as_str(), &it.1)).chain(options) {
+            formatter.set(name, value)?;
+        }
+        Ok(formatter)
+    }
+
+    /// Assumes the default if the topic's configs are not readable.
+    async fn is_append_time(&self, cluster: &Cluster) -> bool {
+        let topic = Resource { kind: ResourceKind::Topic, name: self.topic.clone() };
+        let configs = cluster.configs(&topic).await.unwrap_or_default();
+        let found = configs.iter().find(|it| it.name == "message.timestamp.type");
+        found.is_some_and(|it| it.value.as_deref() == Some("LogAppendTime"))
+    }
+}
+
+impl Output for Printer {
+    fn is_full(&self) -> bool {
+        self.remaining == Some(0)
     }
 }
 
@@ -138,24 +181,10 @@ impl Sink for Printer {
         _: Codec,
         record: &Record<'_>,
     ) -> io::Result<ControlFlow<()>> {
-        let bytes = |field: Option<&[u8]>| {
-            let field = field.unwrap_or(b"null");
-            if self.is_terminal { printable_bytes(field).into_bytes() } else { field.to_vec() }
-        };
-        let fields = [
-            self.has_partition.then(|| format!("Partition:{partition}").into_bytes()),
-            self.has_offset.then(|| format!("Offset:{}", record.offset).into_bytes()),
-            self.has_key.then(|| bytes(record.key)),
-            self.has_value.then(|| bytes(record.value)),
-        ];
-        let fields: Vec<Vec<u8>> = fields.into_iter().flatten().collect();
-        let mut line = fields.join(self.separator.as_bytes());
-        line.push(b'\n');
-        io::stdout().write_all(&line)?;
+        io::stdout().write_all(&self.formatter.line(partition, record)?)?;
         self.activity.notify_one();
         self.remaining = self.remaining.map(|remaining| remaining.saturating_sub(1));
-        let is_done = self.remaining == Some(0);
-        Ok(if is_done { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
+        Ok(if self.is_full() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
     }
 
     async fn flush(&mut self) -> Result<()> {

@@ -2,10 +2,15 @@
 
 use clap::Args;
 
+use super::overrides;
 use super::session::{Connection, auto_create, delegate, on_success};
 use crate::assignment;
 use crate::error::{Error, Result};
 use crate::output::Report;
+
+/// Prefixes of the client configs that would change what is stored.
+const UNSUPPORTED: [&str; 4] =
+    ["partitioner.class", "partitioner.ignore.keys", "interceptor.", "transactional."];
 
 #[derive(Debug, Args)]
 pub(super) struct Producer {
@@ -18,6 +23,24 @@ pub(super) struct Producer {
     #[arg(long, visible_alias = "reader-property", value_name = "NAME=VALUE")]
     #[arg(value_parser = assignment::parse)]
     property: Vec<(String, String)>,
+    /// Set a client config (repeatable). Tuning settings are ignored.
+    #[arg(long, visible_alias = "command-property", value_name = "NAME=VALUE")]
+    #[arg(value_parser = assignment::parse)]
+    producer_property: Vec<(String, String)>,
+    /// Compression codec: none, gzip (if no value is given), snappy, lz4 or zstd.
+    #[arg(long, value_name = "CODEC", num_args = 0..=1, default_missing_value = "gzip")]
+    compression_codec: Option<String>,
+    /// Ignored: all in-sync replicas acknowledge each record.
+    #[arg(long = "request-required-acks", value_name = "ACKS", allow_negative_numbers = true)]
+    #[arg(value_parser = ["0", "1", "-1", "all"])]
+    _acks: Option<String>,
+    /// Ignored: records are sent as they are read.
+    #[arg(long = "sync")]
+    _sync: bool,
+    /// Ignored.
+    #[arg(long = "batch-size", value_name = "NUMBER")]
+    #[arg(visible_aliases = ["timeout", "request-timeout-ms", "message-send-max-retries"])]
+    _tuning: Vec<u64>,
 }
 
 impl Producer {
@@ -32,10 +55,18 @@ impl Producer {
         }
         // Apache Kafka does not interpret escapes in the separator.
         let option = format!("--key-separator={}", separator.replace('\\', r"\x5c"));
-        let option = has_keys.then_some(option);
-        let cluster = self.connection.connect().await?;
+        let mut options = Vec::from_iter(has_keys.then_some(option));
+        let mut names = self.producer_property.iter().map(|(name, _)| name);
+        if let Some(name) = names.find(|name| UNSUPPORTED.iter().any(|it| name.starts_with(*it))) {
+            return Err(Error::Usage(format!("{name} is not supported: remove it")));
+        }
+        let (cluster, configs) =
+            overrides::client(&self.connection, &self.producer_property).await?;
+        let codec = self.compression_codec.as_deref().or_else(|| configs.get("compression.type"));
+        options.extend(codec.map(|codec| format!("--compression={codec}")));
+        let cluster = self.connection.await_broker(cluster).await?;
         auto_create(&cluster, &self.topic).await?;
-        let report = delegate(&cluster, &["produce"], option.as_slice(), &[self.topic]).await?;
+        let report = delegate(&cluster, &["produce"], &options, &[self.topic]).await?;
         on_success(report, String::new())
     }
 }
