@@ -3,6 +3,7 @@
 mod authentication;
 pub(crate) mod backups;
 mod client_config;
+mod consume;
 mod copy;
 mod doc_examples;
 mod dry_runs;
