@@ -12,6 +12,7 @@ use crate::connect::{ConnectConfig, config_schema};
 use crate::connector::{ConnectRef, ConnectorStatus, Lag, TargetState};
 use crate::scalar::scalars;
 
+pub mod configs;
 mod filter;
 mod source;
 
