@@ -8,8 +8,8 @@ pub const READY: &str = "Ready";
 pub const RECONCILING: &str = "Reconciling";
 /// Present, and `True`, when reconciliation cannot proceed without user action.
 pub const STALLED: &str = "Stalled";
-/// Present, and `True`, while a resource's effective grant may differ from what was intended. Does
-/// not affect `Ready` or health checks.
+/// Present, and `True`, while a resource works, but may not do what was intended. Does not
+/// affect `Ready` or health checks.
 pub const WARNING: &str = "Warning";
 /// The reason of `Ready` before the operator has seen a resource.
 pub const NOT_RECONCILED: &str = "NotReconciled";

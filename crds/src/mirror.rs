@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use kube::{CustomResource, KubeSchema};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -14,10 +14,15 @@ use crate::scalar::scalars;
 
 pub mod configs;
 mod filter;
+mod gap;
 mod source;
 
 pub use filter::NameFilter;
+pub use gap::{ACCEPT_GAPS, MirrorGap};
 pub use source::{MirrorSource, SecretKey, SourceAuthentication, SourceMechanism, SourceTls};
+
+/// Annotation with the comma-separated reasons of warnings that the user accepts.
+pub const ACCEPT: &str = "kafka.barnabas.dev/accept";
 
 const TOPIC_PATTERN: &str = r"^[a-zA-Z0-9._*-]+$";
 const GROUP_PATTERN: &str = r"^[^\x00-\x1f]+$";
@@ -183,8 +188,8 @@ pub struct KafkaMirrorStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
 
-    /// The mirror's conditions. `Ready` is always present; `Reconciling` and `Stalled` only while
-    /// true.
+    /// The mirror's conditions. `Ready` is always present; `Reconciling`, `Stalled` and `Warning`
+    /// only while true.
     #[serde(default)]
     #[schemars(schema_with = "condition::conditions")]
     pub conditions: Vec<Condition>,
@@ -197,6 +202,31 @@ pub struct KafkaMirrorStatus {
     /// The cluster ID of the source. If it changes, the mirror stops until its spec is edited.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source_cluster_id: Option<String>,
+
+    /// The bootstrap servers with which the operator last measured the source.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub source_address: Option<String>,
+
+    /// The IDs of up to 1,000 source topics for which the mirror has offsets, by name. If one
+    /// changes, the mirror stops.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub source_topic_ids: BTreeMap<String, String>,
+
+    /// Up to 1,000 partitions in which the source deleted records before they were copied.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub gaps: Vec<MirrorGap>,
+
+    /// A summary of the topics of which the target may keep less than the source.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub shorter_retention: Option<String>,
+
+    /// A summary of the topics that have more partitions in the target than in the source.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub more_partitions: Option<String>,
+
+    /// Since when the operator has failed to measure the source or to compare the topics.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unchecked_since: Option<Time>,
 
     /// The number of source topics that the spec selects.
     #[serde(default, skip_serializing_if = "Option::is_none")]
