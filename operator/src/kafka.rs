@@ -6,6 +6,7 @@ mod admin;
 mod cluster;
 mod config;
 mod controllers;
+mod copies;
 mod cordon;
 mod default_quotas;
 mod defaults;
@@ -28,10 +29,13 @@ pub(crate) use admin::{
     Admin, ConfigChange, Configs, Metadata, NewTopic, ResultsByName, TopicState,
 };
 pub(crate) use cluster::{Broker, Quorum};
+#[cfg(test)]
+pub(crate) use copies::Copies;
+pub(crate) use copies::{Differences, MirrorTarget};
 pub(crate) use default_quotas::{DefaultQuotaChange, DefaultQuotas, InheritedQuotas};
 pub(crate) use defaults::HOLD_LISTENERS;
 pub(crate) use error::{ApiError, Error};
-pub(crate) use lag::{LagClient, Positions, SourceLag};
+pub(crate) use lag::{LagClient, Positions, SourceLag, TRACKED_MAX};
 pub(crate) use metadata_version::FeatureLevels;
 pub(crate) use partition::Partition;
 pub(crate) use reassignment::{ALL_REPLICAS, Assignment, Reassignments, THROTTLED_REPLICAS};

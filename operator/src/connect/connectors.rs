@@ -5,6 +5,7 @@
 //! as background `jobs`, because a plugin's validation can take minutes.
 
 mod desired;
+mod findings;
 mod guard;
 mod jobs;
 mod lag;

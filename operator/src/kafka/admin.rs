@@ -34,7 +34,7 @@ const OPERATION_TIMEOUT: Duration = Duration::from_secs(15);
 /// `ConfigResource.Type` of a topic.
 pub(super) const TOPIC: i8 = 2;
 /// `ConfigSource.DYNAMIC_TOPIC_CONFIG`: set on the topic itself.
-const SET_ON_TOPIC: i8 = 1;
+pub(super) const SET_ON_TOPIC: i8 = 1;
 
 /// A result for each resource, by name.
 pub(crate) type ResultsByName<T> = BTreeMap<String, Result<T, ApiError>>;

@@ -1,7 +1,9 @@
 //! Measures lag. Unlike admin requests, these go to partition leaders and group coordinators.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::sync::Arc;
+use std::time::Duration;
 
 use barnabas_client::cluster::{
     AbortedFilter, Client, ClientConfig, ClientError, ConnectionMode, EARLIEST, Isolation, LATEST,
@@ -13,8 +15,10 @@ use barnabas_security::sasl::SaslCredentials;
 use barnabas_wire::Records;
 use barnabas_wire::api::fetch::{FetchPartition, FetchTopic, PartitionData};
 use barnabas_wire::api::{FetchRequest, OffsetFetchRequest};
+use tokio::time::timeout;
 
 use super::config::{client_config, split_address};
+use super::copies::{Copies, MirrorTarget, PartitionCounts};
 use super::restricted::{ServiceDialer, SourceDialer};
 use super::transport::ClusterDialer;
 use super::{Tls, Transport};
@@ -27,6 +31,11 @@ const FETCH_VERSIONS: (i16, i16) = (4, 12);
 const NEAR_END: i64 = 8;
 const MARKERS_BYTES_MAX: i32 = 1 << 10;
 const CLUSTER_ID_BYTES_MAX: usize = 64;
+const TOPIC_BYTES_MAX: usize = 249;
+/// Maximum number of topic IDs, and of gaps, per mirror.
+pub(crate) const TRACKED_MAX: usize = 1000;
+/// Shorter than a measurement's timeout, so that a slow target does not hide the lag.
+const TARGET_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The next offset to read in each partition.
 pub(crate) type Positions = BTreeMap<Partition, i64>;
@@ -39,8 +48,14 @@ pub(crate) struct SourceLag {
     pub partitions: usize,
     /// A partition whose log ends before the reader's position.
     pub overrun: Option<Partition>,
-    /// Only set by [`LagClient::lag_where`].
+    /// The offsets that were deleted before the reader reached them.
+    pub gaps: BTreeMap<Partition, Range<i64>>,
+    /// Like the following fields, only set by [`LagClient::lag_where`].
     pub cluster_id: Option<String>,
+    /// The topics with a position. One that is deleted or not selected has no ID.
+    pub topic_ids: BTreeMap<String, Option<String>>,
+    /// `None` if the topics were not compared.
+    pub copies: Option<Copies>,
 }
 
 /// A client for one round of measurements.
@@ -100,30 +115,38 @@ impl LagClient {
         positions: &Positions,
     ) -> Result<SourceLag, ClientError> {
         let metadata = self.0.metadata(Some(&Vec::from_iter(topics))).await?;
-        self.measure(&metadata, |_| true, positions).await
+        self.measure(&metadata, positions).await
     }
 
-    /// The lag of a reader of all topics that `selects` accepts.
+    /// The lag of a mirror of all topics that `selects` accepts. Also reconciles its target topics,
+    /// unless the source has another cluster ID than `known_id`.
     pub(crate) async fn lag_where(
         &self,
         selects: impl Fn(&str) -> bool,
         positions: &Positions,
+        (target, known_id): (&MirrorTarget, Option<String>),
     ) -> Result<SourceLag, ClientError> {
-        let metadata = self.0.metadata(None).await?;
+        let mut metadata = self.0.metadata(None).await?;
+        metadata.topics.retain(|name, _| name.len() <= TOPIC_BYTES_MAX && selects(name));
         let broker = metadata.brokers.values().next().ok_or(ClientError::NoBrokers)?;
         let cluster_id = self.0.send(broker, metadata_request(Some(&[]))).await?.cluster_id;
         let cluster_id = cluster_id.filter(|id| id.len() <= CLUSTER_ID_BYTES_MAX);
-        Ok(SourceLag { cluster_id, ..self.measure(&metadata, selects, positions).await? })
+        let mut lag = self.measure(&metadata, positions).await?;
+        if known_id.is_none() || known_id == cluster_id {
+            let counts = partition_counts(&metadata);
+            let copies = timeout(TARGET_TIMEOUT, Box::pin(target.reconcile(&self.0, &counts)));
+            lag.copies = copies.await.ok().and_then(Result::ok);
+        }
+        Ok(SourceLag { cluster_id, topic_ids: topic_ids(&metadata, positions), ..lag })
     }
 
     async fn measure(
         &self,
         metadata: &Metadata,
-        selects: impl Fn(&str) -> bool,
         positions: &Positions,
     ) -> Result<SourceLag, ClientError> {
-        let selected = metadata.topics.keys().filter(|name| selects(name));
-        let topics: Vec<_> = selected.filter_map(|name| metadata.partitions(name).ok()).collect();
+        let topics: Vec<_> =
+            metadata.topics.keys().filter_map(|name| metadata.partitions(name).ok()).collect();
         let at = |time: i64| topics.iter().flatten().map(|it| (it.clone(), time)).collect();
         let (earliest, latest): (Positions, Positions) = (at(EARLIEST), at(LATEST));
         let starts = self.0.offsets(metadata, &earliest, Isolation::Committed).await?;
@@ -138,7 +161,8 @@ impl LagClient {
         }
         self.skip_markers(metadata, &mut positions, &ends).await?;
         let (records, partitions) = (total_lag(&starts, &ends, &positions), ends.len());
-        Ok(SourceLag { records, topics: topics.len(), partitions, overrun, cluster_id: None })
+        let (topics, gaps) = (topics.len(), gaps(&positions, &starts));
+        Ok(SourceLag { records, topics, partitions, overrun, gaps, ..SourceLag::default() })
     }
 
     /// Advances positions near the end past transaction markers and aborted batches. Readers commit
@@ -201,6 +225,35 @@ fn first_visible(data: PartitionData, mut next: i64) -> i64 {
     next
 }
 
+fn partition_counts(metadata: &Metadata) -> PartitionCounts {
+    let described = metadata.topics.iter().filter(|(_, it)| !it.partitions.is_empty());
+    described.map(|(name, topic)| (name.clone(), topic.partitions.len())).collect()
+}
+
+fn topic_ids(metadata: &Metadata, positions: &Positions) -> BTreeMap<String, Option<String>> {
+    let names: BTreeSet<&String> = positions.keys().map(|(topic, _)| topic).collect();
+    let entry = |name: &String| {
+        let id = metadata.topics.get(name).map(|it| it.topic_id).filter(|id| !id.is_zero());
+        (name.clone(), id.map(|id| id.to_string()))
+    };
+    names
+        .into_iter()
+        .filter(|it| it.len() <= TOPIC_BYTES_MAX)
+        .take(TRACKED_MAX)
+        .map(entry)
+        .collect()
+}
+
+/// A single offset is no gap: a reader of a transactional topic rests before the last marker.
+fn gaps(positions: &Positions, starts: &Positions) -> BTreeMap<Partition, Range<i64>> {
+    let found = positions.iter().filter_map(|(partition, next)| {
+        let start = *starts.get(partition)?;
+        let is_gap = start.saturating_sub(*next) > 1 && partition.0.len() <= TOPIC_BYTES_MAX;
+        is_gap.then(|| (partition.clone(), *next..start))
+    });
+    found.take(TRACKED_MAX).collect()
+}
+
 fn first_overrun(positions: &Positions, ends: &Positions) -> Option<Partition> {
     let mut all = ends.iter().filter(|(_, end)| **end >= 0);
     all.find(|(partition, end)| positions.get(*partition) > Some(*end)).map(|it| it.0.clone())
@@ -231,6 +284,9 @@ mod tests {
         assert_eq!(total_lag(&starts, &ends, &offsets(&[9, 3, 6])), 1 + 10 + 1000);
         assert_eq!(first_overrun(&offsets(&[10, 3, 6]), &ends), Some(("t".to_owned(), 2)));
         assert_eq!(first_overrun(&offsets(&[10, 60]), &ends), None);
+        let lost = BTreeMap::from([(("t".to_owned(), 1), 3..50)]);
+        assert_eq!(gaps(&offsets(&[9, 3, 6]), &starts), lost);
+        assert!(gaps(&offsets(&[0, 49]), &starts).is_empty());
     }
 
     #[test]

@@ -46,6 +46,8 @@ pub(super) struct Desired {
     pub auto_restart: bool,
     /// The message while the running connector has no tasks. `None` if that is normal.
     pub without_tasks: Option<&'static str>,
+    /// The health to report if the connector itself is ready.
+    pub unready: Option<Health>,
 }
 
 /// Why a config cannot be applied.
@@ -88,6 +90,7 @@ impl Desired {
             state: TargetState::Running,
             auto_restart: true,
             without_tasks: None,
+            unready: None,
         }
     }
 

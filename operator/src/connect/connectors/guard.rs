@@ -1,20 +1,29 @@
-//! Stops a mirror whose offsets do not belong to its source. No I/O.
+//! Stops a mirror whose offsets do not belong to its source, and delays a start until they are
+//! checked. No I/O.
 //!
 //! MirrorMaker seeks to its stored offsets in whatever cluster it reaches, and would skip records
 //! without an error. A stopped mirror is not measured, so it stays stopped until its spec changes.
 
-use barnabas_crds::KafkaMirrorStatus;
+use barnabas_connect_client::State;
 use barnabas_crds::condition::STALLED;
+use barnabas_crds::connector::TargetState;
+use barnabas_crds::{KafkaMirror, KafkaMirrorStatus};
+use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 
+use super::desired::Desired;
+use super::findings::{UNCHECKED_MAX, UNREACHABLE, UNREACHABLE_MESSAGE, accepts, unchecked_for};
 use crate::condition::Health;
-use crate::connect::runtime::Runtime;
+use crate::connect::runtime::{AccessScope, Runtime};
 use crate::kafka::SourceLag;
 use crate::key::ClusterKey;
 
 const IS_TARGET: &str = "SourceIsTarget";
 const CHANGED: &str = "SourceChanged";
 const OUT_OF_RANGE: &str = "OffsetsOutOfRange";
+const RECREATED: &str = "TopicRecreated";
+/// How long a start waits for a source that was never measured, or for the target's topics.
+const START_DELAY_MAX: SignedDuration = SignedDuration::from_mins(1);
 
 /// The health of a mirror that must be stopped.
 pub(super) fn check(
@@ -42,17 +51,70 @@ pub(super) fn check(
         );
         return Some(Health::stalled(CHANGED, message));
     }
-    let (topic, partition) = sample.overrun.as_ref()?;
+    let (reason, cause) = if let Some((topic, partition)) = &sample.overrun {
+        let cause = "ends before the mirror's offset, so it was recreated or truncated";
+        (OUT_OF_RANGE, format!("{topic}-{partition} {cause}"))
+    } else {
+        let (topic, _) = status.source_topic_ids.iter().find(|(topic, known)| {
+            sample.topic_ids.get(*topic).and_then(Option::as_ref).is_some_and(|id| id != *known)
+        })?;
+        (RECREATED, format!("{topic} has a new topic ID, so it was recreated"))
+    };
     let message = format!(
-        "{topic}-{partition} ends before the mirror's offset, so it was recreated or truncated, \
-         and records would be skipped: set state: stopped, remove this topic's offsets with \
-         barnabas connector reset-offsets --file, and set state: running"
+        "{cause}, and records would be skipped: set state: stopped, remove this topic's offsets \
+         with barnabas connector reset-offsets --file, and set state: running"
     );
-    Some(Health::stalled(OUT_OF_RANGE, message))
+    Some(Health::stalled(reason, message))
+}
+
+/// Whether the source may be measured while the mirror has no tasks. A tenant's workers must first
+/// show that they can reach the address too. The cluster's owner can run any worker image, so its
+/// tasks prove nothing.
+pub(super) fn may_measure_early(
+    mirror: &KafkaMirror,
+    status: &KafkaMirrorStatus,
+    scope: &AccessScope,
+) -> bool {
+    scope.allows(|_| was_measured(mirror, status))
+}
+
+/// Keeps a connector from starting before the source is measured, because its first commit would
+/// hide a gap. Also reports a source that no longer responds. `live` is the connector's state.
+pub(super) fn await_measurement(
+    (desired, live): (&mut Desired, Option<State>),
+    (mirror, status): (&KafkaMirror, &KafkaMirrorStatus),
+    sample: Option<&SourceLag>,
+    scope: &AccessScope,
+    now: Timestamp,
+) {
+    if desired.state != TargetState::Running || sample.is_some_and(|it| it.copies.is_some()) {
+        return;
+    }
+    let is_current = status.observed_generation == mirror.metadata.generation;
+    let waited = if is_current { unchecked_for(status, now) } else { SignedDuration::ZERO };
+    let is_lost = sample.is_none() && was_measured(mirror, status) && !accepts(mirror, UNREACHABLE);
+    let idle = match live {
+        None | Some(State::Stopped) => Some(TargetState::Stopped),
+        Some(State::Paused) => Some(TargetState::Paused),
+        Some(_) => None,
+    };
+    let waits = may_measure_early(mirror, status, scope) && (is_lost || waited < START_DELAY_MAX);
+    if let Some(state) = idle.filter(|_| waits) {
+        let message = "checking the source and the target's topics before the start";
+        desired.state = state;
+        desired.unready = Some(Health::reconciling("CheckingSource", message));
+    }
+    if is_lost && status.lag.is_none() && waited >= UNCHECKED_MAX {
+        desired.unready = Some(Health::stalled(UNREACHABLE, UNREACHABLE_MESSAGE));
+    }
+}
+
+fn was_measured(mirror: &KafkaMirror, status: &KafkaMirrorStatus) -> bool {
+    status.source_address.as_ref() == Some(&mirror.spec.source.bootstrap_servers)
 }
 
 /// Rejects a source address that names the target, before any record is copied. [`check`] finds
-/// other addresses of the target only once the mirror runs.
+/// other addresses of the target only once it is measured.
 pub(super) fn check_address(servers: &str, runtime: &Runtime) -> Result<(), Health> {
     let ClusterKey { namespace, cluster } = &runtime.cluster;
     let is_local = runtime.connect.metadata.namespace.as_ref() == Some(namespace);
@@ -77,14 +139,12 @@ pub(super) fn check_address(servers: &str, runtime: &Runtime) -> Result<(), Heal
 
 /// The condition with which [`check`] has stopped a mirror.
 pub(super) fn hold(conditions: &[Condition]) -> Option<&Condition> {
-    let reasons = [IS_TARGET, CHANGED, OUT_OF_RANGE];
+    let reasons = [IS_TARGET, CHANGED, OUT_OF_RANGE, RECREATED];
     conditions.iter().find(|it| it.type_ == STALLED && reasons.contains(&it.reason.as_str()))
 }
 
 #[cfg(test)]
 mod tests {
-    use jiff::Timestamp;
-
     use super::*;
 
     #[test]

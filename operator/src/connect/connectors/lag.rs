@@ -20,7 +20,7 @@ use super::references::Form;
 use super::values::Values;
 use crate::connect::runtime::Runtime;
 use crate::java::unescape_jaas;
-use crate::kafka::{LagClient, Positions, SourceLag, Tls};
+use crate::kafka::{LagClient, MirrorTarget, Positions, SourceLag, Tls};
 use crate::pki::Identity;
 
 const INTERVAL: SignedDuration = SignedDuration::from_secs(14);
@@ -42,6 +42,11 @@ pub(super) struct LagSampler {
 }
 
 impl LagSampler {
+    /// A connector's last measurement, if it succeeded.
+    pub(super) fn last(&self, connector: &str) -> Option<&SourceLag> {
+        self.samples.get(connector)?.as_ref()
+    }
+
     /// Drops a connector's measurement, including one in progress.
     pub(super) fn forget(&mut self, connector: String) {
         self.samples.remove(&connector);
@@ -63,8 +68,8 @@ impl LagSampler {
         }
     }
 
-    /// Starts the next round if it is due.
-    pub(super) fn start(&mut self, now: Timestamp, samples: impl FnOnce() -> Vec<Sample>) {
+    /// Starts the next round if it is due. `samples` can read the last measurements.
+    pub(super) fn start(&mut self, now: Timestamp, samples: impl FnOnce(&Self) -> Vec<Sample>) {
         if !self.round.is_empty()
             || self.started_at.is_some_and(|at| now.duration_since(at) < INTERVAL)
         {
@@ -72,7 +77,7 @@ impl LagSampler {
         }
         self.started_at = Some(now);
         self.outdated.clear();
-        let bounded: Vec<_> = samples().into_iter().map(with_timeout).collect();
+        let bounded: Vec<_> = samples(self).into_iter().map(with_timeout).collect();
         self.round.spawn(stream::iter(bounded).buffer_unordered(CONCURRENCY).collect());
     }
 }
@@ -113,6 +118,7 @@ pub(super) fn of_sink(
 /// resource what the operator can reach.
 pub(super) fn of_mirror(
     mirror: &KafkaMirror,
+    (target, known_id): (MirrorTarget, Option<String>),
     worker: &ConnectClient,
     values: &Values,
     runtime: &Runtime,
@@ -124,7 +130,9 @@ pub(super) fn of_mirror(
     let sample = async move {
         let offsets = worker.offsets_as::<MirrorOffset>(&connector).await.ok()?;
         let positions: Positions = offsets.into_iter().filter_map(MirrorOffset::position).collect();
-        source.lag_where(|topic| filter.selects(topic), &positions).await.ok()
+        Box::pin(source.lag_where(|topic| filter.selects(topic), &positions, (&target, known_id)))
+            .await
+            .ok()
     };
     Some((name, sample.boxed()))
 }
@@ -197,7 +205,7 @@ mod tests {
         let mut measure = async |round: i32, forgotten: Option<&str>| {
             let sample = |name: &str| (name.to_owned(), std::future::ready(None).boxed());
             sampler
-                .start(Timestamp::UNIX_EPOCH + INTERVAL * round, || ["a", "b"].map(sample).into());
+                .start(Timestamp::UNIX_EPOCH + INTERVAL * round, |_| ["a", "b"].map(sample).into());
             if let Some(name) = forgotten {
                 sampler.forget(name.to_owned());
                 assert_eq!(sampler.samples.len(), 1);

@@ -2,21 +2,29 @@
 
 use barnabas_connect_client::Config;
 use barnabas_crds::KafkaMirror;
-use barnabas_crds::connect::ConnectConfig;
+use barnabas_crds::connect::{ConnectConfig, config_text};
+use barnabas_crds::connector::TargetState;
+use barnabas_crds::mirror::configs::PORTABLE;
 use barnabas_crds::mirror::{MirrorSource, NameFilter, SourceAuthentication, SourceMechanism};
 use kube::ResourceExt;
 
 use super::desired::{Desired, Problem, Template, find_class, user_config};
 use super::guard::check_address;
+use crate::connect::patterns::matches_any;
 use crate::connect::registry::is_registry;
 use crate::connect::runtime::{Runtime, mirror_alias_prefix};
 use crate::connect::topics::InternalTopic;
 use crate::java::escape_jaas;
+use crate::kafka::{Admin, MirrorTarget, SourceLag};
 use crate::tenant::PrefixScope;
 
 const SOURCE_CLASS: &str = "org.apache.kafka.connect.mirror.MirrorSourceConnector";
 const CHECKPOINT_CLASS: &str = "org.apache.kafka.connect.mirror.MirrorCheckpointConnector";
 const BYTES: &str = "org.apache.kafka.connect.converters.ByteArrayConverter";
+const EXCLUDE: &str = "config.properties.exclude";
+/// With any of these in `sourceConfig`, the user has chosen how topics are created.
+const CREATION: [&str; 4] =
+    [EXCLUDE, "config.property.filter.class", "use.defaults.from", "forwarding.admin.class"];
 const TASKS: i32 = 4;
 const WITHOUT_TASKS: &str = "MirrorMaker has found no topic to copy: check spec.topics, and the \
     source's address, credentials and ACLs. The workers' log shows connection errors";
@@ -30,7 +38,7 @@ const DEFAULTS: [(&str, &str); 5] = [
     ("consumer.isolation.level", "read_committed"),
     ("heartbeats.replication.enabled", "false"),
 ];
-const SOURCE_DEFAULTS: [(&str, &str); 9] = [
+const SOURCE_DEFAULTS: [(&str, &str); 8] = [
     ("replication.factor", "-1"),
     ("offset-syncs.topic.replication.factor", "-1"),
     ("refresh.topics.interval.seconds", "30"),
@@ -39,12 +47,6 @@ const SOURCE_DEFAULTS: [(&str, &str); 9] = [
     ("sync.topic.configs.enabled", "false"),
     // KafkaUsers define the target's ACLs.
     ("sync.topic.acls.enabled", "false"),
-    // The configs that depend on the source cluster, or would reject or restamp old records.
-    (
-        "config.properties.exclude",
-        ".*throttled.replicas,message.timestamp.(type|difference.*|before.*),min.insync.replicas,\
-         unclean.leader.*,remote.*,local.retention.*,confluent.*,redpanda.*,barnabas.*",
-    ),
     // By default, a missing target partition blocks a task forever while it reports RUNNING.
     ("producer.override.max.block.ms", "60000"),
     ("producer.override.max.request.size", "16777216"),
@@ -66,7 +68,10 @@ pub(super) fn connectors(mirror: &KafkaMirror, runtime: &Runtime) -> Vec<Desired
     let mut source =
         Desired { without_tasks: Some(WITHOUT_TASKS), ..desired(mirror.source_connector()) };
     let class = (SOURCE_CLASS, settings.tasks.unwrap_or(TASKS));
-    let configs = (pairs(&SOURCE_DEFAULTS), &settings.source_config);
+    let mut defaults = pairs(&SOURCE_DEFAULTS);
+    // Excludes all other configs: a single one that the target rejects fails the topic's creation.
+    defaults.insert(EXCLUDE.to_owned(), format!(r"(?!({})\z).*", PORTABLE.map(regex).join("|")));
+    let configs = (defaults, &settings.source_config);
     source.config = template(mirror, &source, class, configs, runtime);
     let groups = spec.group_filter(&runtime.storage);
     if groups.include.is_empty() {
@@ -93,6 +98,36 @@ pub(super) fn internal_topics(mirror: &KafkaMirror, runtime: &Runtime) -> [Inter
         topic("syncs", format!("{syncs}{alias}.internal")),
         topic("checkpoints", format!("{alias}.checkpoints.internal")),
     ]
+}
+
+/// The target of a mirror. The operator creates only topics that the workers could create too.
+pub(super) fn target(
+    mirror: &KafkaMirror,
+    runtime: &Runtime,
+    admin: Admin,
+    previous: Option<&SourceLag>,
+) -> MirrorTarget {
+    let config = mirror.spec.mirror_maker.clone().unwrap_or_default().source_config;
+    let replicas = config.get("replication.factor").and_then(config_text);
+    let (filter, scope) = (mirror.spec.topic_filter(&runtime.storage), runtime.scope.clone());
+    let access = runtime.connect.spec.access.as_ref().map(|it| it.topics.clone());
+    let creates = mirror.spec.state == TargetState::Running
+        && !CREATION.into_iter().any(|name| config.contains_key(name))
+        && scope.allows(|it| it.tenant.spec.connect.is_some() && !it.has_rules_for_topics());
+    MirrorTarget {
+        admin,
+        filter,
+        // MirrorMaker renames heartbeat topics.
+        may_compare: Box::new(move |name: &str| {
+            !name.ends_with("heartbeats") && scope.allows(|grant| grant.allows_topic(name))
+        }),
+        may_create: Box::new(move |name: &str| {
+            creates && access.as_ref().is_none_or(|topics| matches_any(topics, name))
+        }),
+        reference_topic: runtime.storage.status_topic.clone(),
+        replicas: replicas.and_then(|text| text.trim().parse().ok()).unwrap_or(-1),
+        existing_before: previous.and_then(|it| Some(it.copies.as_ref()?.existing.clone())),
+    }
 }
 
 fn alias(mirror: &KafkaMirror, runtime: &Runtime) -> String {

@@ -142,13 +142,12 @@ impl<'a> Connectors<'a> {
         self.sampler.collect();
         self.guard(&mut mirrors, runtime);
         Box::pin(self.ensure_topics(&mut mirrors, runtime, now)).await;
-        let all =
-            || connectors.iter().flat_map(|it| &it.1).chain(mirrors.iter().flat_map(|it| &it.1));
 
         let session =
             &mut *Self::load(&mut self.session, context, &self.names, runtime, now).await?;
-        let wanted = all().flat_map(Desired::references).collect();
+        let wanted = all_desired(&connectors, &mirrors).flat_map(Desired::references).collect();
         session.sync.read(client, (&wanted, runtime), now).await;
+        drop(wanted);
         session.sync.write(client, now).await?;
         let listing = worker.connectors().await.map_err(|error| {
             (*has_lost_worker, self.worker_index) = (true, self.worker_index.wrapping_add(1));
@@ -159,12 +158,17 @@ impl<'a> Connectors<'a> {
         if session.jobs.configs().any(|config| !session.sync.is_visible(config)) {
             session.sync.probe(client, &runtime.workers, now).await;
         }
-        let (view, names) = ((&listing, runtime), all().map(|it| it.name.as_str()).collect());
+        let view = (&listing, runtime);
+        let names = all_desired(&connectors, &mirrors).map(|it| it.name.as_str()).collect();
         session.begin(&names, view, now);
-        self.sampler
-            .start(now, || samples(context, (&connectors, &mirrors), session, worker, view));
+        drop(names);
+        self.sampler.start(now, |sampler| {
+            let pass = Pass { context, view, sampler, now };
+            pass.samples((&connectors, &mirrors), &self.mirrors, session, worker)
+        });
 
         let pass = Pass { context, view, sampler: &self.sampler, now };
+        pass.await_measurements(&mut mirrors, &self.mirrors);
         pass.run(session, &connectors, &mut self.connectors).await;
         pass.run(session, &mirrors, &mut self.mirrors).await;
         let Session { jobs, sync, .. } = &mut *session;
@@ -207,8 +211,7 @@ impl<'a> Connectors<'a> {
             if status.0.observed_generation != status.1 {
                 self.sampler.forget(mirror.source_connector());
             }
-            let sample =
-                self.sampler.samples.get(&mirror.source_connector()).and_then(Option::as_ref);
+            let sample = self.sampler.last(&mirror.source_connector());
             let Some(health) = guard::check(status, sample, runtime.cluster_id.as_deref()) else {
                 continue;
             };
@@ -258,6 +261,8 @@ impl<'a> Connectors<'a> {
         }
         for mirror in &members.mirrors {
             let (status, generation) = (self.mirrors.of(mirror), mirror.metadata.generation);
+            // A measurement from before the outage may belong to an earlier spec.
+            self.sampler.forget(mirror.source_connector());
             // Another reason would release a mirror that the guard has stopped.
             let held = guard::check((&status, generation), None, None);
             let health = held.as_ref().unwrap_or(health);
@@ -277,6 +282,61 @@ struct Pass<'a> {
 }
 
 impl Pass<'_> {
+    /// A mirror is measured while it has tasks for the requested source, which shows that the
+    /// workers can reach it too, or if [`guard::may_measure_early`] allows it.
+    fn samples(
+        &self,
+        (connectors, mirrors): (&Requests<KafkaConnector>, &Requests<KafkaMirror>),
+        statuses: &Statuses<KafkaMirror>,
+        session: &Session,
+        worker: &ConnectClient,
+    ) -> Vec<Sample> {
+        let ((listing, runtime), connections) = (self.view, &self.context.connections);
+        let client = Arc::new(connections.lag(&runtime.cluster));
+        let names: BTreeSet<&String> =
+            connectors.iter().flat_map(|it| &it.1).map(|it| &it.name).collect();
+        let live = listing.iter().filter(|(name, _)| names.contains(name));
+        let sinks = live.filter_map(|(name, live)| lag::of_sink((name, live), &client, runtime));
+        let of_mirrors = mirrors.iter().map(|(mirror, desired)| {
+            let (name, status) = (mirror.source_connector(), statuses.of(mirror));
+            let is_early = guard::may_measure_early(mirror, &status, &runtime.scope)
+                && desired
+                    .first()
+                    .is_some_and(|it| it.config.is_ok() && it.state != TargetState::Stopped);
+            let is_measured = listing.get(&name).is_some_and(|live| {
+                let servers = live.config.get("source.cluster.bootstrap.servers");
+                (is_early || !live.tasks.is_empty())
+                    && servers == Some(&mirror.spec.source.bootstrap_servers)
+            });
+            let sample = is_measured.then(|| {
+                let admin = connections.admin(&runtime.cluster);
+                let target = mirror::target(mirror, runtime, admin, self.sampler.last(&name));
+                let target = (target, status.source_cluster_id);
+                lag::of_mirror(mirror, target, worker, &session.sync.values, runtime)
+            });
+            sample.flatten().unwrap_or_else(|| (name, Box::pin(std::future::ready(None))))
+        });
+        sinks.chain(of_mirrors).collect()
+    }
+
+    fn await_measurements(
+        &self,
+        mirrors: &mut Requests<KafkaMirror>,
+        statuses: &Statuses<KafkaMirror>,
+    ) {
+        let (listing, runtime) = self.view;
+        for (mirror, connectors) in mirrors {
+            let mirror: &KafkaMirror = mirror;
+            let (status, sample) =
+                (statuses.of(mirror), self.sampler.last(&mirror.source_connector()));
+            for desired in connectors {
+                let live = listing.get(&desired.name).map(|it| it.status.state);
+                let (connector, scope) = ((desired, live), &runtime.scope);
+                guard::await_measurement(connector, (mirror, &status), sample, scope, self.now);
+            }
+        }
+    }
+
     async fn run<K: Member>(
         &self,
         session: &mut Session,
@@ -322,31 +382,11 @@ fn requests<K: Resource>(
     all
 }
 
-/// A mirror is measured only while it has tasks for the requested source, which shows that the
-/// workers can reach it too.
-fn samples(
-    context: &Context,
-    (connectors, mirrors): (&Requests<KafkaConnector>, &Requests<KafkaMirror>),
-    session: &Session,
-    worker: &ConnectClient,
-    (listing, runtime): (&Listing, &Runtime),
-) -> Vec<Sample> {
-    let client = Arc::new(context.connections.lag(&runtime.cluster));
-    let names: BTreeSet<&String> =
-        connectors.iter().flat_map(|it| &it.1).map(|it| &it.name).collect();
-    let live = listing.iter().filter(|(name, _)| names.contains(name));
-    let sinks = live.filter_map(|(name, live)| lag::of_sink((name, live), &client, runtime));
-    let of_mirrors = mirrors.iter().map(|(mirror, _)| {
-        let name = mirror.source_connector();
-        let has_tasks = listing.get(&name).is_some_and(|live| {
-            let servers = live.config.get("source.cluster.bootstrap.servers");
-            !live.tasks.is_empty() && servers == Some(&mirror.spec.source.bootstrap_servers)
-        });
-        let sample =
-            has_tasks.then(|| lag::of_mirror(mirror, worker, &session.sync.values, runtime));
-        sample.flatten().unwrap_or_else(|| (name, Box::pin(std::future::ready(None))))
-    });
-    sinks.chain(of_mirrors).collect()
+fn all_desired<'r>(
+    connectors: &'r Requests<KafkaConnector>,
+    mirrors: &'r Requests<KafkaMirror>,
+) -> impl Iterator<Item = &'r Desired> {
+    connectors.iter().flat_map(|it| &it.1).chain(mirrors.iter().flat_map(|it| &it.1))
 }
 
 fn waiting(connect: &str, cause: &str) -> Health {

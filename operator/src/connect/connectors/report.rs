@@ -3,22 +3,23 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
 
-use barnabas_crds::connector::{ConnectorStatus, Lag};
+use barnabas_crds::connector::{ConnectorStatus, Lag, TargetState};
 use barnabas_crds::mirror::MirrorMakerStatus;
 use barnabas_crds::{KafkaConnector, KafkaConnectorStatus, KafkaMirror, KafkaMirrorStatus};
 use jiff::Timestamp;
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use kube::core::NamespaceResourceScope;
 use kube::{Api, Resource, ResourceExt};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::{guard, status};
+use super::{findings, guard, status};
 use crate::condition::Health;
 use crate::connect::context::Context;
 use crate::event::error_text;
 use crate::k8s::patch;
 use crate::kafka::SourceLag;
+use crate::tenant::warn;
 
 /// The outcome of a round for one connector.
 #[derive(Clone, Debug)]
@@ -182,21 +183,32 @@ impl Member for KafkaMirror {
             lag.map(|it| (count(it.topics), count(it.partitions))).unzip()
         };
         let (topics, partitions) = sample.map_or((before.topics, before.partitions), sizes);
-        // The offsets belong to the first accepted source for good.
-        let accepted = sample.flatten().filter(|_| guard::hold(&new.conditions).is_none());
-        let source_cluster_id =
-            before.source_cluster_id.clone().or_else(|| accepted?.cluster_id.clone());
+        let is_held = guard::hold(&new.conditions).is_some();
         let lag = new.lag(before.lag.as_ref());
         let mut connectors = new.connectors.into_iter();
         let source = connectors.next().unwrap_or_default();
-        KafkaMirrorStatus {
+        let is_observed = source.state.is_some();
+        let mut status = KafkaMirrorStatus {
             observed_generation: self.metadata.generation,
             conditions: new.conditions,
             lag,
-            source_cluster_id,
             topics,
             partitions,
             mirror_maker: Some(MirrorMakerStatus { source, checkpoint: connectors.next() }),
+            ..before.clone()
+        };
+        let is_edited = before.observed_generation != self.metadata.generation;
+        if is_held || is_edited || self.spec.state == TargetState::Stopped {
+            status.unchecked_since = None;
+        } else if is_observed && sample.is_some() {
+            // A complete measurement clears this again.
+            status.unchecked_since.get_or_insert(Time(new.now));
         }
+        if let Some(sample) = sample.flatten().filter(|_| !is_held) {
+            findings::record(self, &mut status, sample, new.now);
+        }
+        let warnings = findings::warnings(self, &status, new.now);
+        warn(&mut status.conditions, &warnings, &before.conditions, new.now);
+        status
     }
 }

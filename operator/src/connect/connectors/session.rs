@@ -125,6 +125,7 @@ impl Session {
         let observed = || live.map(|live| status::health(desired, live, redactor.as_ref()));
         let health =
             problem.map(|it| it.health).or(pending).or_else(observed).unwrap_or_else(applying);
+        let health = desired.unready.clone().filter(|_| health.ready.0).unwrap_or(health);
         Some(Report { status, health })
     }
 

@@ -1,10 +1,13 @@
 use barnabas_crds::KafkaMirror;
+use barnabas_crds::mirror::{ACCEPT, ACCEPT_GAPS};
 use serde_json::{Value, json};
 
 use super::worker::Fault;
 use super::world::World;
-use crate::connect::testing::resource;
-use crate::kafka::SourceLag;
+use crate::connect::connectors::mirror::target;
+use crate::connect::runtime::AccessScope;
+use crate::connect::testing::{connect, grant, resource};
+use crate::kafka::{Admin, Copies, Differences, SourceLag, Transport};
 
 /// Creates the KafkaMirror `old`, or replaces its spec. The operator does not dial its source.
 fn apply(world: &World, changes: &Value) {
@@ -21,7 +24,10 @@ fn apply(world: &World, changes: &Value) {
 
 /// A world whose mirror has started, which it must not do before its topics exist.
 async fn started() -> World {
-    let mut world = World::new();
+    started_in(World::new()).await
+}
+
+async fn started_in(mut world: World) -> World {
     world.set_password("db-source", "a\"b\\");
     apply(&world, &json!({}));
     world.run(20).await;
@@ -37,7 +43,33 @@ async fn started() -> World {
 
 /// Measures a source with this cluster ID, and returns [`outcome`].
 async fn measure(world: &mut World, id: &str) -> Value {
-    let sample = SourceLag { cluster_id: Some(id.to_owned()), ..SourceLag::default() };
+    report(world, sample(id)).await
+}
+
+fn sample(id: &str) -> SourceLag {
+    let copies = Some(Copies::default());
+    SourceLag { cluster_id: Some(id.to_owned()), copies, ..SourceLag::default() }
+}
+
+fn stored(world: &World) -> Value {
+    world.api.get("kafkamirrors", ("shop", "old")).unwrap()
+}
+
+async fn annotate(world: &mut World, name: &str, value: &str) {
+    let mut mirror = stored(world);
+    mirror["metadata"]["annotations"] = json!({name: value});
+    world.api.put("kafkamirrors", ("shop", "old"), mirror);
+    world.run(20).await;
+}
+
+async fn stop_and_resume(world: &mut World) {
+    for state in ["stopped", "running"] {
+        apply(world, &json!({"state": state}));
+        world.run(20).await;
+    }
+}
+
+async fn report(world: &mut World, sample: SourceLag) -> Value {
     world.operator.set_sample("old_source", sample);
     world.run(30).await;
     outcome(world)
@@ -94,6 +126,102 @@ async fn stops_for_wrong_source_and_remembers_only_first_accepted_one() {
     assert_eq!(measure(&mut world, "second").await, stopped);
     edit(&mut world).await;
     assert_eq!(measure(&mut world, "first").await, json!(["Running", "RUNNING", "first"]));
+}
+
+#[tokio::test(start_paused = true)]
+async fn starts_late_and_warns_if_source_was_never_measured() {
+    let mut world = World::new();
+    world.scope = AccessScope::Owner;
+    let mut world = started_in(world).await;
+    assert_eq!(outcome(&world), json!(["CheckingSource", "STOPPED", null]));
+    world.run(150).await;
+    assert_eq!(outcome(&world), json!(["SourceUnreachable", "RUNNING", null]));
+    assert_eq!(stored(&world)["status"]["conditions"][0]["status"], "True");
+}
+
+#[tokio::test(start_paused = true)]
+async fn stalls_without_stopping_when_source_is_lost() {
+    let mut world = started().await;
+    measure(&mut world, "a").await;
+    world.run(150).await;
+    world.restart_operator();
+    world.run(20).await;
+    assert_eq!(outcome(&world), json!(["SourceUnreachable", "RUNNING", "a"]));
+    assert_eq!(stored(&world)["status"]["conditions"][0]["status"], "False");
+    assert_eq!(measure(&mut world, "a").await[0], "Running");
+
+    stop_and_resume(&mut world).await;
+    world.run(150).await;
+    assert_eq!(outcome(&world), json!(["SourceUnreachable", "STOPPED", "a"]));
+    annotate(&mut world, ACCEPT, "SourceUnreachable").await;
+    assert_eq!(outcome(&world), json!(["Running", "RUNNING", "a"]));
+}
+
+#[tokio::test(start_paused = true)]
+async fn resumes_recreated_topic_only_without_its_offsets() {
+    let with_id = |id: Option<&str>| {
+        let topic_ids = [("shop.t".to_owned(), id.map(str::to_owned))].into();
+        SourceLag { topic_ids, ..sample("a") }
+    };
+    let mut world = started().await;
+    report(&mut world, with_id(Some("1"))).await;
+    report(&mut world, with_id(None)).await;
+    stop_and_resume(&mut world).await;
+    assert_eq!(outcome(&world), json!(["CheckingSource", "STOPPED", "a"]));
+    let found = report(&mut world, with_id(Some("2"))).await;
+    assert_eq!(found, json!(["TopicRecreated", "STOPPED", "a"]));
+    stop_and_resume(&mut world).await;
+    measure(&mut world, "a").await;
+    assert_eq!(report(&mut world, with_id(Some("2"))).await, json!(["Running", "RUNNING", "a"]));
+}
+
+#[tokio::test(start_paused = true)]
+async fn warns_of_gap_until_it_is_accepted() {
+    let gap =
+        |end: i64| SourceLag { gaps: [(("shop.t".to_owned(), 0), 10..end)].into(), ..sample("a") };
+    let mut world = started().await;
+    report(&mut world, gap(50)).await;
+    world.restart_operator();
+    assert_eq!(measure(&mut world, "a").await, json!(["RecordsLost", "RUNNING", "a"]));
+    let message = stored(&world)["status"]["conditions"][1]["message"].take();
+    let (_, time) = message.as_str().unwrap().rsplit_once('=').unwrap();
+    annotate(&mut world, ACCEPT_GAPS, time).await;
+    assert_eq!(report(&mut world, gap(50)).await[0], "Running");
+    assert_eq!(report(&mut world, gap(60)).await[0], "RecordsLost");
+}
+
+#[tokio::test(start_paused = true)]
+async fn warns_of_differing_topics_and_keeps_running() {
+    let one = || Differences { count: 1, first: Some("shop.t".to_owned()) };
+    let copies = Copies { shorter_retention: one(), more_partitions: one(), ..Copies::default() };
+    let mut world = started().await;
+    let found = report(&mut world, SourceLag { copies: Some(copies), ..sample("a") }).await;
+    assert_eq!(found, json!(["ShorterRetention", "RUNNING", "a"]));
+    annotate(&mut world, ACCEPT, "ShorterRetention").await;
+    assert_eq!(outcome(&world)[0], "MorePartitions");
+    assert_eq!(measure(&mut world, "a").await[0], "Running");
+}
+
+#[tokio::test(start_paused = true)]
+async fn creates_only_topics_that_workers_could_create() {
+    let world = World::new();
+    apply(&world, &json!({"topics": ["*"]}));
+    let mirror: KafkaMirror = serde_json::from_value(stored(&world)).unwrap();
+    let access = json!({"access": {"topics": ["shop.a"], "groups": []}});
+    for (tenant, spec, name, expected) in [
+        (json!({}), json!({}), "shop.t", (true, true)),
+        (json!({}), json!({}), "bank.t", (false, false)),
+        (json!({"limits": {"topics": 9}}), json!({}), "shop.t", (true, false)),
+        (json!({"connect": null}), json!({}), "shop.t", (true, false)),
+        (json!({}), access, "shop.t", (true, false)),
+    ] {
+        let mut runtime = world.runtime();
+        runtime.scope = AccessScope::Tenant(grant(&tenant));
+        runtime.connect = connect(&spec).into();
+        let target = target(&mirror, &runtime, Admin::new("", Transport::default()), None);
+        let compares = (target.may_compare)(name);
+        assert_eq!((compares, compares && (target.may_create)(name)), expected, "{tenant} {spec}");
+    }
 }
 
 #[tokio::test(start_paused = true)]

@@ -32,6 +32,7 @@ pub(super) struct World {
     pub worker: Arc<FakeWorker>,
     /// `spec.secrets` of the KafkaConnect. The grant allows `db*`.
     pub secrets: Value,
+    pub scope: AccessScope,
     pub has_kubelet: bool,
     pub has_workers: bool,
     pub now: Timestamp,
@@ -54,6 +55,7 @@ impl World {
             api,
             worker: Arc::default(),
             secrets: json!(["db*"]),
+            scope: AccessScope::Tenant(grant(&json!({}))),
             has_kubelet: true,
             has_workers: true,
             now: Timestamp::from_second(1_800_000_000).unwrap(),
@@ -131,7 +133,7 @@ impl World {
             .collect()
     }
 
-    fn runtime(&self) -> Runtime {
+    pub(super) fn runtime(&self) -> Runtime {
         let classes = [
             ("a.FileSourceConnector", "source"),
             ("a.FileSinkConnector", "sink"),
@@ -154,7 +156,7 @@ impl World {
             connect: Arc::new(connect(&json!({"secrets": self.secrets}))),
             cluster: ClusterKey { namespace: "kafka".to_owned(), cluster: "events".to_owned() },
             cluster_id: Some("target".to_owned()),
-            scope: AccessScope::Tenant(grant(&json!({}))),
+            scope: self.scope.clone(),
             storage: storage(),
             client: client.map(|(name, value)| (name.to_owned(), value.to_owned())).into(),
             workers: Vec::from_iter(self.has_workers.then(|| Worker {

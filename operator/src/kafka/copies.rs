@@ -1,0 +1,235 @@
+//! Creates a mirror's target topics, and compares them with their sources.
+//!
+//! MirrorMaker ignores the static defaults of the source's brokers. If it fails to create a topic,
+//! its producer creates one without any configs.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use barnabas_client::cluster::Client;
+use barnabas_crds::mirror::NameFilter;
+use barnabas_crds::mirror::configs::{RETENTION, TopicConfigs, needed, portable, shortfalls};
+use barnabas_wire::api::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
+
+use super::admin::{Admin, ConfigChange, NewTopic, SET_ON_TOPIC, TOPIC};
+use super::error::Error;
+
+const TOPICS_PER_REQUEST: usize = 200;
+const VALUE_BYTES_MAX: usize = 64;
+
+/// Selects topics by name.
+type TopicTest = Box<dyn Fn(&str) -> bool + Send + Sync>;
+/// Partition counts by topic.
+pub(super) type PartitionCounts = BTreeMap<String, usize>;
+
+/// The target of a mirror. `admin` is a super user, so the tests must enforce the grant.
+pub(crate) struct MirrorTarget {
+    pub admin: Admin,
+    pub filter: NameFilter,
+    pub may_compare: TopicTest,
+    pub may_create: TopicTest,
+    /// Any topic, whose inherited configs show the cluster's defaults.
+    pub reference_topic: String,
+    /// The replication factor, or -1 for the cluster default.
+    pub replicas: i16,
+    /// [`Copies::existing`] of the previous measurement.
+    pub existing_before: Option<Arc<BTreeSet<String>>>,
+}
+
+/// The target's topics, compared with the source's.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Copies {
+    /// The selected topics of the target, including those that the source lacks.
+    pub existing: Arc<BTreeSet<String>>,
+    pub shorter_retention: Differences,
+    pub more_partitions: Differences,
+}
+
+/// The number of topics that differ in one respect, and a description of the first.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Differences {
+    pub count: usize,
+    pub first: Option<String>,
+}
+
+/// The configs of a topic. Empty if they cannot be read.
+#[derive(Default)]
+struct Described {
+    effective: TopicConfigs,
+    overrides: TopicConfigs,
+}
+
+impl MirrorTarget {
+    /// Creates the missing topics, and compares the others.
+    pub(super) async fn reconcile(
+        &self,
+        source: &Client,
+        counts: &PartitionCounts,
+    ) -> Result<Copies, Error> {
+        let mut topics = self.admin.topics().await?;
+        topics.retain(|name, _| self.filter.selects(name));
+        let existing = Arc::new(topics.keys().cloned().collect::<BTreeSet<String>>());
+        let mut copies = Copies { existing, ..Copies::default() };
+        let (mut missing, mut appeared, mut present) = (Vec::new(), Vec::new(), Vec::new());
+        for (name, count) in counts.iter().filter(|(name, _)| (self.may_compare)(name)) {
+            let may_create = (self.may_create)(name);
+            let Some(topic) = topics.get(name) else {
+                missing.extend(may_create.then(|| name.clone()));
+                continue;
+            };
+            let own = topic.as_ref().map_or(0, |it| it.partitions.len());
+            if own > *count {
+                copies.more_partitions.add(name, &format!("source {count}, target {own}"));
+            }
+            if may_create && self.existing_before.as_ref().is_some_and(|it| !it.contains(name)) {
+                appeared.push(name.clone());
+            } else {
+                present.push(name.clone());
+            }
+        }
+        for names in appeared.chunks(TOPICS_PER_REQUEST) {
+            Box::pin(self.complete(source, names)).await?;
+        }
+        for names in missing.chunks(TOPICS_PER_REQUEST) {
+            Box::pin(self.create(source, names, counts)).await?;
+        }
+        for names in present.chunks(TOPICS_PER_REQUEST) {
+            let keys = Some(RETENTION.map(str::to_owned).to_vec());
+            let given = describe(source, names, keys.as_deref()).await?;
+            let own = describe(&self.admin.client, names, keys.as_deref()).await?;
+            for ((name, given), own) in names.iter().zip(given).zip(own) {
+                let found = shortfalls(&given.effective, &own.effective);
+                if !found.is_empty() {
+                    copies.shorter_retention.add(name, &found.join("; "));
+                }
+            }
+        }
+        Ok(copies)
+    }
+
+    /// A topic that is rejected, or whose configs are unknown, is left to MirrorMaker and compared
+    /// once it exists.
+    async fn create(
+        &self,
+        source: &Client,
+        names: &[String],
+        counts: &PartitionCounts,
+    ) -> Result<(), Error> {
+        let reference = std::slice::from_ref(&self.reference_topic);
+        let reference = describe(&self.admin.client, reference, None).await?.pop();
+        let Described { effective: mut defaults, overrides } = reference.unwrap_or_default();
+        defaults.retain(|name, _| !overrides.contains_key(name));
+        let described = describe(source, names, None).await?;
+        let mut topics = Vec::new();
+        for (name, given) in names.iter().zip(described) {
+            let count = counts.get(name).and_then(|it| i32::try_from(*it).ok());
+            let Some(partitions) = count.filter(|_| !given.effective.is_empty()) else { continue };
+            topics.push(NewTopic {
+                name: name.clone(),
+                partitions,
+                replicas: self.replicas,
+                configs: given.for_copy(&defaults),
+                assignment: Vec::new(),
+            });
+        }
+        if !topics.is_empty() {
+            self.admin.create_topics(&topics).await?;
+        }
+        Ok(())
+    }
+
+    /// Adds the needed configs to topics that MirrorMaker has just created.
+    async fn complete(&self, source: &Client, names: &[String]) -> Result<(), Error> {
+        let given = describe(source, names, None).await?;
+        let own = describe(&self.admin.client, names, None).await?;
+        let mut changes = BTreeMap::new();
+        for ((name, given), own) in names.iter().zip(given).zip(own) {
+            let change = own.additions(&given);
+            if !change.is_empty() {
+                changes.insert(name.clone(), change);
+            }
+        }
+        if !changes.is_empty() {
+            self.admin.alter_configs(&changes).await?;
+        }
+        Ok(())
+    }
+}
+
+impl Differences {
+    fn add(&mut self, topic: &str, values: &str) {
+        self.count += 1;
+        self.first.get_or_insert_with(|| format!("{topic:.249} ({values})"));
+    }
+}
+
+impl Described {
+    /// The overrides of a copy in a cluster with these defaults.
+    fn for_copy(&self, defaults: &TopicConfigs) -> TopicConfigs {
+        let mut configs = needed(&self.effective, defaults);
+        for (name, value) in &self.overrides {
+            configs.extend(portable(name, value).map(|value| (name.clone(), value)));
+        }
+        configs
+    }
+
+    /// The configs that this copy of `source` lacks. Its own overrides stay.
+    fn additions(&self, source: &Self) -> ConfigChange {
+        let mut configs = needed(&source.effective, &self.effective);
+        configs.retain(|it, _| self.effective.contains_key(it) && !self.overrides.contains_key(it));
+        configs.into_iter().map(|(name, value)| (name, Some(value))).collect()
+    }
+}
+
+/// Returns the configs in the order of `names`: those in `keys`, or else all.
+async fn describe(
+    client: &Client,
+    names: &[String],
+    keys: Option<&[String]>,
+) -> Result<Vec<Described>, Error> {
+    let mut request = DescribeConfigsRequest::default();
+    request.resources.extend(names.iter().map(|name| DescribeConfigsResource {
+        resource_type: TOPIC,
+        resource_name: name.clone(),
+        configuration_keys: keys.map(<[String]>::to_vec),
+    }));
+    let response = Box::pin(client.admin(request)).await?;
+    let mut all: BTreeMap<String, Described> = BTreeMap::new();
+    for result in response.results.into_iter().filter(|it| it.error_code.is_none()) {
+        let topic = all.entry(result.resource_name).or_default();
+        for config in result.configs {
+            let Some(value) = config.value.filter(|it| it.len() <= VALUE_BYTES_MAX) else {
+                continue;
+            };
+            if config.config_source == SET_ON_TOPIC {
+                topic.overrides.insert(config.name.clone(), value.clone());
+            }
+            topic.effective.insert(config.name, value);
+        }
+    }
+    Ok(names.iter().map(|name| all.remove(name).unwrap_or_default()).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn configs(text: &str) -> TopicConfigs {
+        let pairs = text.split_whitespace().filter_map(|it| it.split_once('='));
+        pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
+    }
+
+    fn topic(inherited: &str, own: &str) -> Described {
+        Described { effective: configs(&format!("{inherited} {own}")), overrides: configs(own) }
+    }
+
+    #[test]
+    fn copies_inherited_configs_and_keeps_overrides_of_target() {
+        let source = topic("retention.ms=-1", "segment.ms=5 message.format.version=3.0-IV1");
+        let created = source.for_copy(&configs("retention.ms=9"));
+        assert_eq!(created, configs("retention.ms=-1 segment.ms=5"));
+        assert!(topic("retention.ms=9", "").additions(&source).keys().eq(["retention.ms"]));
+        assert!(topic("", "retention.ms=9").additions(&source).is_empty());
+        assert!(Described::default().additions(&source).is_empty());
+    }
+}
