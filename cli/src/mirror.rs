@@ -4,7 +4,6 @@ mod comparison;
 mod outcome;
 mod partition;
 mod progress;
-mod retention;
 mod survey;
 mod verify;
 
@@ -12,6 +11,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use barnabas_crds::connect::ConnectStorage;
+use barnabas_crds::mirror::MirrorGap;
 use barnabas_crds::{KafkaConnectSpec, KafkaMirrorSpec};
 use clap::{Args, Subcommand};
 use jiff::SignedDuration;
@@ -34,7 +34,8 @@ pub(crate) enum MirrorCommand {
     ///
     /// Reads every committed record from both clusters, and changes nothing. Exits with 3 unless
     /// all records that the source had at the start are copied, the target keeps them as long as
-    /// the source, and no group would skip a record.
+    /// the source and in as many partitions, no group would skip a record, and the KafkaMirror
+    /// reports no lost records.
     Verify(Verify),
 }
 
@@ -51,6 +52,9 @@ pub(crate) struct Verify {
     /// Accept topics whose retention or cleanup policy keeps less in the target, or is unknown.
     #[arg(long)]
     allow_shorter_retention: bool,
+    /// Accept topics with more partitions in the target. Safe only if their records have no keys.
+    #[arg(long)]
+    allow_more_partitions: bool,
     /// Profile of the source cluster (default: the KafkaMirror's address and Secrets).
     #[arg(long, value_name = "NAME", conflicts_with = "source_properties")]
     source_profile: Option<String>,
@@ -101,8 +105,28 @@ pub(crate) async fn run(
     let tolerance = Tolerance {
         duplicates: verify.allow_duplicates,
         shorter_retention: verify.allow_shorter_retention,
+        more_partitions: verify.allow_more_partitions,
     };
-    Ok(Box::pin(verification.run()).await?.report(tolerance))
+    let mut report = Box::pin(verification.run()).await?.report(tolerance);
+    add_gaps(&mut report, &Box::pin(namespace.get(KAFKA_MIRROR, &verify.name)).await?)?;
+    Ok(report)
+}
+
+/// Records that neither cluster has any longer are known only to the operator.
+fn add_gaps(report: &mut Report, mirror: &DynamicObject) -> Result<()> {
+    let status = &mirror.data["status"];
+    let gaps: Option<Vec<MirrorGap>> =
+        serde_json::from_value(status["gaps"].clone()).map_err(|error| {
+            Error::Failed(format!("cannot read status.gaps: {error}: upgrade this CLI"))
+        })?;
+    let lost = MirrorGap::warning(&gaps.unwrap_or_default(), mirror.annotations());
+    report.failures.extend(lost.map(Error::Unhealthy));
+    if status["lag"].is_null() || status["sourceAddress"].is_null() {
+        let text = "the operator is not checking this mirror, so it is unknown whether the source \
+                    deleted records before they were copied";
+        report.warnings.push(text.to_owned());
+    }
+    Ok(())
 }
 
 /// Names the cluster that failed. The usual advice is replaced, because its flags do not apply.

@@ -1,6 +1,6 @@
 //! Turns the counts of a verification into results and a report. No I/O.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::json;
 
@@ -9,6 +9,7 @@ use crate::cluster::Partition;
 use crate::error::Error;
 use crate::output::{Report, Table};
 use crate::position::OffsetRange;
+use crate::undo::Undo;
 
 const VERIFIED: &str = "verified";
 
@@ -17,12 +18,14 @@ const VERIFIED: &str = "verified";
 enum Problem {
     TopicAbsent,
     FewerPartitions,
+    MorePartitions,
     AppendTime,
     ShorterRetention,
     Missing,
     Extra,
     Duplicates,
     Unchecked,
+    OpenTransaction,
     Pending,
     Ahead,
     OutOfRange,
@@ -34,12 +37,15 @@ enum Problem {
 pub(super) struct Tolerance {
     pub duplicates: bool,
     pub shorter_retention: bool,
+    pub more_partitions: bool,
 }
 
 #[derive(Default)]
 pub(super) struct Outcome {
     pub topics: Vec<TopicOutcome>,
     pub partitions: Vec<PartitionOutcome>,
+    /// The source partitions in which an open transaction hides records.
+    pub open: BTreeSet<Partition>,
     pub warnings: Vec<String>,
 }
 
@@ -79,8 +85,11 @@ impl Outcome {
             let is_shorter = !topic.shorter_retention.is_empty();
             let retention =
                 (is_shorter && !tolerance.shorter_retention).then_some(Problem::ShorterRetention);
-            let result = problems.result(topic.problem().into_iter().chain(retention));
             let [source, target] = topic.partitions;
+            let surplus =
+                (target > source && !tolerance.more_partitions).then_some(Problem::MorePartitions);
+            let result =
+                problems.result([topic.problem(), retention, surplus].into_iter().flatten());
             let configs = is_shorter.then(|| topic.shorter_retention.join("; "));
             topics.push([
                 json!(topic.name),
@@ -96,6 +105,7 @@ impl Outcome {
             .with_table("partitions", partitions)
             .with_table("groups", groups);
         report.warnings = self.warnings;
+        report.warnings.extend(self.partitions.iter().flat_map(PartitionOutcome::resets));
         report.failures.extend(problems.0.into_iter().map(|(problem, count)| {
             let (_, subject, advice) = problem.texts();
             Error::Unhealthy(format!("{subject}: {count}: {advice}"))
@@ -116,12 +126,14 @@ impl Outcome {
             "trimmed",
             "unchecked",
         ]);
-        for PartitionOutcome { partition: (topic, index), tally, .. } in &self.partitions {
+        for PartitionOutcome { partition, tally, .. } in &self.partitions {
+            let (topic, index) = partition;
             let found = [
                 (Problem::Missing, tally.missing),
                 (Problem::Extra, tally.extra),
                 (Problem::Duplicates, if allows_duplicates { 0 } else { tally.duplicates }),
                 (Problem::Unchecked, tally.unchecked),
+                (Problem::OpenTransaction, self.open.contains(partition).into()),
                 (Problem::Pending, tally.pending),
             ];
             let found = found.into_iter().filter(|(_, count)| *count > 0).map(|it| it.0);
@@ -183,15 +195,34 @@ impl TopicOutcome {
 }
 
 impl PartitionOutcome {
+    /// An empty partition needs an offset too. Without one, `auto.offset.reset=latest` skips what
+    /// producers write before the group starts.
     fn group_problem(&self, group: &GroupPosition) -> Option<Problem> {
-        let (source, target) = (self.logs[SOURCE], self.logs[TARGET]);
-        let has_records = source.start < source.end;
+        let target = self.logs[TARGET];
         match group.target_offset {
-            None => has_records.then_some(Problem::OffsetAbsent),
+            None => Some(Problem::OffsetAbsent),
             Some(offset) if offset > target.end => Some(Problem::OutOfRange),
             Some(_) if group.skipped() > 0 => Some(Problem::Ahead),
-            Some(offset) => (has_records && offset < target.start).then_some(Problem::OutOfRange),
+            Some(offset) => (offset < target.start).then_some(Problem::OutOfRange),
         }
+    }
+
+    /// The commands for the offsets of an empty source partition, which are never translated.
+    fn resets(&self) -> Vec<String> {
+        let ((topic, index), source) = (&self.partition, self.logs[SOURCE]);
+        let unusable = self
+            .groups
+            .iter()
+            .filter(|it| source.start >= source.end && self.group_problem(it).is_some());
+        let advice = |group: &GroupPosition| {
+            let command = Undo::new("group reset")
+                .option("topic", format!("{topic}:{index}"))
+                .option("to", self.logs[TARGET].end)
+                .argument(&group.name)
+                .render(&["barnabas".to_owned()]);
+            format!("{topic}-{index} has no offset to translate. Run on the target: {command}")
+        };
+        unusable.map(advice).collect()
     }
 }
 
@@ -214,6 +245,17 @@ impl Problem {
         match self {
             Self::TopicAbsent => ("absent", "topics that the target lacks or hides", WAIT),
             Self::FewerPartitions => ("too-few-partitions", "topics that lack partitions", WAIT),
+            Self::MorePartitions => (
+                "too-many-partitions",
+                "topics whose keys would change partitions",
+                "copy them again with equal partition counts, or use --allow-more-partitions if \
+                 they have no keys",
+            ),
+            Self::OpenTransaction => (
+                "open-transaction",
+                "partitions in which an open transaction hides records",
+                "use --wait, or end the transaction in the source",
+            ),
             Self::AppendTime => (
                 "append-time",
                 "topics that replace timestamps, and were not compared",
@@ -306,16 +348,19 @@ mod tests {
     }
 
     #[test]
-    fn requires_enough_partitions_and_original_timestamps() {
+    fn requires_equal_partitions_and_original_timestamps() {
         let topics =
-            [(0, false), (1, false), (2, true), (3, false)].map(|(target, appends)| TopicOutcome {
-                partitions: [2, target],
-                has_append_time: appends,
-                ..TopicOutcome::default()
+            [(0, false), (1, false), (2, true), (2, false), (3, false)].map(|(target, appends)| {
+                TopicOutcome {
+                    partitions: [2, target],
+                    has_append_time: appends,
+                    ..TopicOutcome::default()
+                }
             });
         let outcome = Outcome { topics: topics.into(), ..Outcome::default() };
-        let expected = "absent too-few-partitions append-time verified".to_owned();
-        assert_eq!(results(outcome, false, "topics"), (expected, vec![3; 3]));
+        let expected =
+            "absent too-few-partitions append-time verified too-many-partitions".to_owned();
+        assert_eq!(results(outcome, false, "topics"), (expected, vec![3; 4]));
     }
 
     #[test]
@@ -329,7 +374,7 @@ mod tests {
                 TopicOutcome { partitions: [1, 1], shorter_retention, ..TopicOutcome::default() };
             let outcome = Outcome { topics: vec![topic], ..Outcome::default() };
             let report =
-                outcome.report(Tolerance { duplicates: true, shorter_retention: is_allowed });
+                outcome.report(Tolerance { shorter_retention: is_allowed, ..Tolerance::default() });
             let json: Value = serde_json::from_str(&report.render(Format::Json)).unwrap();
             assert_eq!(json["topics"][0]["result"], result);
             assert_eq!(json["topics"][0]["shorterRetention"], config);
@@ -338,13 +383,24 @@ mod tests {
     }
 
     #[test]
-    fn requires_usable_group_offsets_unless_source_is_empty() {
+    fn requires_usable_group_offsets_even_if_source_is_empty() {
         let shown = |source_end| {
             let offsets = [None, Some(1), Some(2), Some(9), Some(10)];
             let partitions = vec![partition(Tally::default(), source_end, &offsets)];
             results(Outcome { partitions, ..Outcome::default() }, false, "groups").0
         };
         assert_eq!(shown(5), "absent out-of-range verified verified out-of-range");
-        assert_eq!(shown(0), "verified verified verified verified out-of-range");
+        assert_eq!(shown(0), shown(5));
+        let resets = |end| partition(Tally::default(), end, &[None, Some(9)]).resets();
+        assert_eq!((resets(0).len(), resets(5).len()), (1, 0));
+        assert!(resets(0)[0].contains("--to=9"));
+    }
+
+    #[test]
+    fn open_transaction_fails() {
+        let partitions = vec![partition(Tally::default(), 5, &[])];
+        let open = [("t".to_owned(), 0)].into();
+        let outcome = Outcome { partitions, open, ..Outcome::default() };
+        assert_eq!(results(outcome, true, "partitions"), ("open-transaction".to_owned(), vec![3]));
     }
 }

@@ -1,11 +1,12 @@
 //! Reads the topics and group offsets of both clusters.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use barnabas_crds::mirror::NameFilter;
 use barnabas_wire::ErrorCode;
 use futures::{StreamExt, TryStreamExt, stream};
+use tokio::time::{Instant, sleep};
 
 use super::comparison::{GroupPosition, SOURCE, TARGET};
 use super::on_side;
@@ -17,10 +18,13 @@ use crate::position::{OffsetRange, Position, locate};
 pub(super) const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// Groups that are queried concurrently.
 const GROUP_QUERIES: usize = 8;
+/// The least time that transactions get to end, so that their producers can keep running.
+const TRANSACTION_GRACE: Duration = Duration::from_secs(5);
 
 /// The selected part of the source when the command started.
 pub(super) struct Selection {
     pub metadata: Metadata,
+    /// The ranges end at the high watermarks.
     pub logs: BTreeMap<Partition, OffsetRange>,
     groups: Vec<String>,
 }
@@ -45,17 +49,47 @@ impl Selection {
     ) -> Result<Self> {
         let mut metadata = source.metadata(None).await?;
         metadata.topics.retain(|name, topic| !topic.is_internal && topics.selects(name));
+        // A listing omits topics that ACLs hide. A request by name shows the denial.
+        let mut named = topics.include.clone();
+        named.retain(|it| !it.contains('*') && topics.selects(it));
+        for (name, topic) in Box::pin(source.metadata(Some(&named))).await?.topics {
+            if topic.error_code == ErrorCode::TOPIC_AUTHORIZATION_FAILED {
+                return Err(Error::Failed(format!("topic {name} needs the ACL Describe")));
+            }
+        }
         let mut partitions = Vec::new();
         for topic in metadata.topics.keys() {
             partitions.extend(metadata.partitions(topic)?);
         }
-        let logs = locate(source, &metadata, &partitions, Position::Start, Isolation::Committed);
+        let logs = locate(source, &metadata, &partitions, Position::Start, Isolation::Uncommitted);
         let logs = Box::pin(logs).await?;
         let mut names = Vec::new();
         if !groups.include.is_empty() {
             names.extend(list_all(source).await?.into_keys().filter(|name| groups.selects(name)));
         }
         Ok(Self { metadata, logs, groups: names })
+    }
+
+    /// Waits for the transactions that were open at the start, which hide all later records.
+    /// Returns the partitions in which one is still open.
+    pub(super) async fn await_transactions(
+        &self,
+        source: &Cluster,
+        deadline: Instant,
+    ) -> Result<BTreeSet<Partition>> {
+        let deadline = deadline.max(Instant::now() + TRANSACTION_GRACE);
+        let mut open: Vec<Partition> = self.logs.keys().cloned().collect();
+        loop {
+            let stable =
+                locate(source, &self.metadata, &open, Position::Start, Isolation::Committed);
+            let stable = Box::pin(stable).await?;
+            let end = |log: &OffsetRange| log.end;
+            open.retain(|it| stable.get(it).map(end) < self.logs.get(it).map(end));
+            if open.is_empty() || Instant::now() >= deadline {
+                return Ok(open.into_iter().collect());
+            }
+            sleep(POLL_INTERVAL).await;
+        }
     }
 
     pub(super) async fn survey(&self, clusters: [&Cluster; 2]) -> Result<Survey> {

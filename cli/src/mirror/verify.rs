@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use barnabas_crds::mirror::NameFilter;
+use barnabas_crds::mirror::configs::{TopicConfigs, shortfalls};
 use futures::{StreamExt, TryStreamExt, stream};
 use tokio::time::{Instant, sleep};
 
@@ -10,7 +11,6 @@ use super::comparison::{SOURCE, TARGET};
 use super::outcome::{Outcome, TopicOutcome};
 use super::partition::{PartitionCheck, TopicSide};
 use super::progress::Progress;
-use super::retention::{TopicConfigs, shortfalls};
 use super::survey::{POLL_INTERVAL, Selection, Survey, on};
 use crate::cluster::{Cluster, Metadata, Resource, ResourceKind};
 use crate::error::{Error, Result};
@@ -45,7 +45,8 @@ impl Verification<'_> {
             }
             sleep(POLL_INTERVAL).await;
         };
-        let mut outcome = Outcome::default();
+        let open = Box::pin(selection.await_transactions(self.clusters[SOURCE], deadline)).await;
+        let mut outcome = Outcome { open: open.map_err(on(SOURCE))?, ..Outcome::default() };
         for name in selection.metadata.topics.keys() {
             let Some(sides) = Box::pin(self.topic(name, &selection, &survey, &mut outcome)).await
             else {
@@ -82,7 +83,7 @@ impl Verification<'_> {
             let (source, given) = self.side(SOURCE, name, &selection.metadata, outcome).await;
             let (target, copied) = self.side(TARGET, name, &survey.metadata, outcome).await;
             topic.has_append_time = has(&copied, "message.timestamp.type", "LogAppendTime");
-            topic.shorter_retention = shortfalls(&[given, copied]);
+            topic.shorter_retention = shortfalls(&given, &copied);
             sides = (!topic.has_append_time).then_some([source, target]);
         }
         outcome.topics.push(topic);
