@@ -63,7 +63,7 @@ const ADVICE: &[(&str, &str)] = &[
 ];
 /// Hints for KafkaConnect, KafkaConnector and KafkaMirrorMaker2, which precede [`ADVICE`].
 const CONNECT_ADVICE: &[(&str, &str)] = &[
-    ("spec.version", "left out: the operator chooses the worker image, unless you set `image`"),
+    ("spec.version", "left out: the operator chooses the image. `image` needs Kafka 4.2 or later"),
     ("spec.image", "left out: workers run Apache Kafka's image. List additions in `plugins`"),
     ("jvmOptions", "left out: the heap is 70 % of the memory. List other options in `jvmOptions`"),
     ("jmxOptions", WORKER_METRICS),

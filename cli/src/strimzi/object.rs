@@ -177,7 +177,7 @@ fn line(path: &str, value: &Value, text: &str) -> String {
 }
 
 /// Formats `/spec/listeners/0/tls` as `spec.listeners[0].tls`.
-fn dotted_path(pointer: &str) -> String {
+pub(super) fn dotted_path(pointer: &str) -> String {
     let mut dotted_path = String::new();
     for part in pointer.split('/').skip(1) {
         if part.parse::<usize>().is_ok() {

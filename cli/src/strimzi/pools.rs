@@ -4,7 +4,7 @@ use barnabas_crds::quantity::{Quantity, bytes};
 use serde_json::{Value, json};
 
 use super::names::shorten;
-use super::object::{Object, put};
+use super::object::{Object, dotted_path, put};
 use super::{metadata, selectors};
 
 /// Maximum length of a pool name, alone and combined with the cluster name.
@@ -90,7 +90,12 @@ fn node_pool(
     name: &str,
     common: &Value,
 ) -> Result<Option<Value>, String> {
-    let replicas = object.take_clamped_int(&format!("{at}/replicas"), 0, 1000).as_i64();
+    let path = format!("{at}/replicas");
+    if object.has(&path) && !object.peek(&path).is_number() {
+        let (field, kind, name) = (dotted_path(&path), &object.kind, &object.name);
+        return Err(format!("{field} of {kind} {name} must be an integer, without quotes"));
+    }
+    let replicas = object.take_clamped_int(&path, 0, 1000).as_i64();
     let Some(replicas) = replicas else { return Ok(None) };
     if replicas == 0 {
         object.note_resource("left out: it has no nodes");

@@ -219,6 +219,8 @@ fn rejects_cluster_without_valid_pools() {
     let two = CLUSTER.replacen("replicas: 3", "replicas: 2", 1);
     let notes = imported(&[two.as_str()]).notes.lines().join("\n");
     assert!(notes.contains("not all of its 2 controllers will vote"), "{notes}");
+    let quoted = CLUSTER.replacen("replicas: 3", "replicas: '3'", 1);
+    assert!(failures(&imported(&[quoted.as_str()])).contains("spec.replicas of KafkaNodePool"));
     let none = CLUSTER.replacen("replicas: 3", "replicas: 0", 1);
     let converted = imported(&[none.as_str()]);
     assert!(converted.resources.is_empty());

@@ -44,6 +44,12 @@ pub(super) fn spec(
     }
     if is_sink(&class, &given) {
         given.entry(GROUP).or_insert_with(|| json!(format!("connect-{}", connector.name)));
+        connector.note_resource(
+            "a mirror gives records new offsets. If this sink stores offsets outside Kafka or \
+             names objects by offset, as the Snowflake, Iceberg and S3 sinks do, it can skip \
+             records or overwrite objects: let it catch up, then give it a new destination or \
+             reset that state",
+        );
     }
     let mut converter = ValueConverter::new(providers, &connector.name, secrets);
     put(&mut spec, "config", config(connector, CONFIG, given, &mut converter));

@@ -44,6 +44,20 @@ pub(super) fn convert(connect: &mut Object, spec: &mut Value) {
     }
     if !converted.is_empty() {
         spec["plugins"] = json!(converted);
+        note_version(connect);
+    }
+}
+
+/// Warns of plugins that may use APIs that Kafka 4 has removed.
+fn note_version(connect: &mut Object) {
+    let version = connect.peek("/spec/version").to_string();
+    let major = version.trim_matches('"').split('.').next().and_then(|it| it.parse::<u32>().ok());
+    if major.is_none_or(|major| major < 4) {
+        connect.note_resource(
+            "its plugins may be built for Kafka 3, but the workers run Kafka 4. The schema history \
+             of Debezium 2.7 and 3.0, for example, fails there: upgrade to plugins that support \
+             Kafka 4 before you stop Strimzi's workers",
+        );
     }
 }
 

@@ -66,6 +66,16 @@ fn converts_mirrors_of_both_versions() {
 }
 
 #[test]
+fn notes_sinks_and_plugins_for_kafka_3() {
+    for (version, is_old) in [(json!("3.9.0"), true), (Value::Null, true), (json!("4.0.0"), false)]
+    {
+        let (_, notes) = changed(CONNECT, |all| all[1]["spec"]["version"] = version);
+        assert_eq!(notes.contains("may be built for Kafka 3"), is_old, "{notes}");
+        assert_has(&notes, &["a mirror gives records new offsets"]);
+    }
+}
+
+#[test]
 fn prefers_storage_fields_to_configs() {
     let (resources, _) = changed(CONNECT, |all| all[1]["spec"]["groupId"] = json!("newer"));
     assert_eq!(resources[0]["spec"]["storage"]["groupId"], "newer");
