@@ -263,6 +263,11 @@ const CONNECT: &[Scenario] = &[
     Scenario { name: "debezium", isolation: Isolation::ALONE, run: connect::debezium::run },
     Scenario { name: "connector-errors", isolation: Isolation::ALONE, run: connect::errors::run },
     Scenario { name: "mirror", isolation: Isolation::ALONE, run: connect::mirror::run },
+    Scenario {
+        name: "mirror-faults",
+        isolation: Isolation::ALONE,
+        run: connect::mirror_faults::run,
+    },
 ];
 
 /// Scenarios with the engines of Argo CD and Flux. They run in the `gitops` stage, or when named.

@@ -36,6 +36,11 @@ impl System {
     ///
     /// Fails if Apache Kafka cannot be fetched.
     pub fn broker(&self, dir: &Path) -> Result<Command> {
+        self.broker_from(dir, None)
+    }
+
+    /// Like [`Self::broker`]. `libs` has the jars of another release of Apache Kafka.
+    pub(crate) fn broker_from(&self, dir: &Path, libs: Option<&Path>) -> Result<Command> {
         let mut command = match self {
             Self::Barnabas(binary) => {
                 let mut command = Command::new(binary);
@@ -43,7 +48,7 @@ impl System {
                 command
             }
             Self::Apache => {
-                let mut command = java()?;
+                let mut command = java_from(libs)?;
                 command.args(["-Xms1g", "-Xmx1g", "-XX:+UseG1GC"]);
                 command.arg(format!("-Dkafka.logs.dir={}", dir.display()));
                 command.arg("kafka.Kafka");
@@ -61,7 +66,12 @@ impl System {
 ///
 /// Fails if it cannot be fetched.
 pub fn java() -> Result<Command> {
+    java_from(None)
+}
+
+pub(crate) fn java_from(libs: Option<&Path>) -> Result<Command> {
+    let libs = libs.map_or_else(clients::kafka_libs, |libs| Ok(libs.to_owned()))?;
     let mut java = Command::new("java");
-    java.arg("-cp").arg(format!("{}/*", clients::kafka_libs()?.display()));
+    java.arg("-cp").arg(format!("{}/*", libs.display()));
     Ok(java)
 }

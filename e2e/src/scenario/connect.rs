@@ -10,4 +10,5 @@ mod lifecycle;
 mod load;
 mod manifests;
 pub(super) mod mirror;
+pub(super) mod mirror_faults;
 mod workers;

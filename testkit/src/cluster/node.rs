@@ -14,7 +14,7 @@ use super::{ClusterOptions, Controllers, FIRST_CONTROLLER, directory_id};
 use crate::cgroup::Cgroup;
 use crate::error::{Context, Failure, Result};
 use crate::system::{self, System};
-use crate::{ports, process};
+use crate::{clients, ports, process};
 
 /// Shutdown timeout after SIGTERM.
 const STOP_TIMEOUT: Duration = Duration::from_secs(60);
@@ -38,6 +38,8 @@ pub struct Node {
     is_suspended: bool,
     cgroup: Option<Cgroup>,
     jvm_options: Option<String>,
+    /// The jars of another release of Apache Kafka.
+    libs: Option<PathBuf>,
 }
 
 /// Writes each node's directory and configuration without starting it.
@@ -77,6 +79,7 @@ pub(super) fn plan(plan: &ClusterOptions<'_>, dir: &Path) -> Result<Vec<Node>> {
                 is_suspended: false,
                 cgroup: None,
                 jvm_options: None,
+                libs: None,
             };
             node.configure(plan, ports, &servers.join(","))?;
             Ok(node)
@@ -90,7 +93,7 @@ pub(super) fn format(nodes: &mut [Node]) -> Result<()> {
         .iter()
         .filter(|node| !node.system.is_barnabas())
         .map(|node| {
-            let mut format = system::java()?;
+            let mut format = system::java_from(node.libs.as_deref())?;
             format.args(["-XX:TieredStopAtLevel=1", "kafka.tools.StorageTool", "format"]);
             format.args(["-t", node.cluster_id, "-c"]).arg(node.properties());
             if node.controller.is_some() {
@@ -151,6 +154,16 @@ impl Node {
         self.cluster_id = id;
     }
 
+    /// Makes a node of Apache Kafka run release 3.9, before it is formatted.
+    ///
+    /// # Errors
+    ///
+    /// Fails if Maven cannot fetch it.
+    pub fn use_kafka_3(&mut self) -> Result<()> {
+        self.libs = Some(clients::kafka_libs_of("e2e/clients/kafka-3/pom.xml")?);
+        Ok(())
+    }
+
     /// Runs another release from the next start.
     pub fn set_system(&mut self, system: System) {
         self.system = system;
@@ -177,7 +190,7 @@ impl Node {
     ///
     /// Fails if it cannot be started.
     pub fn start(&mut self) -> Result<()> {
-        let mut command = self.system.broker(&self.dir)?;
+        let mut command = self.system.broker_from(&self.dir, self.libs.as_deref())?;
         if self.system.is_barnabas() {
             command.args(["--cluster-id", self.cluster_id]).env("BARNABAS_LOG", LOG);
             if self.controller.is_some() {

@@ -1,4 +1,4 @@
-//! Apache Kafka on the host, in place of the Strimzi cluster of `examples/strimzi-migration`.
+//! Apache Kafka 3.9 on the host, in place of the Strimzi cluster of `examples/strimzi-migration`.
 
 use std::fs;
 use std::net::Ipv4Addr;
@@ -18,6 +18,8 @@ use tempfile::TempDir;
 use super::manifests::example;
 use super::workers::TIMEOUT;
 
+/// The source's address in the example.
+pub(super) const STRIMZI_ADDRESS: &str = "shop-kafka-bootstrap.strimzi.svc:9093";
 const USER: &str = "mirror";
 /// Has characters that need escaping in a JAAS configuration.
 const PASSWORD: &str = r#"source "pass\word";"#;
@@ -37,7 +39,7 @@ pub(super) struct Apache {
 
 impl Apache {
     /// Starts the broker with its TLS listener on `ip`, and the user of `source-user.yaml`.
-    pub(super) fn start_on(ip: Ipv4Addr) -> Result<Self> {
+    pub(super) fn start_on(ip: Ipv4Addr, configs: &[(&str, &str)]) -> Result<Self> {
         let [port] = ports::free()?;
         let (address, dir) = (format!("{ip}:{port}"), tempfile::tempdir()?);
         Ca::create(dir.path())?.issue(&Subject {
@@ -64,13 +66,16 @@ impl Apache {
             ("super.users", "User:ANONYMOUS"),
             ("offsets.topic.num.partitions", "1"),
         ];
+        let properties = [properties.as_slice(), configs].concat();
         let options = ClusterOptions {
             system: &System::Apache,
             brokers: 1,
             controllers: Controllers::Combined,
             properties: &properties,
         };
-        let cluster = Cluster::start_with(&options, |node| {
+        let cluster = Cluster::launch(&options, &std::env::temp_dir(), |node| {
+            node.use_kafka_3()?;
+            node.set_jvm_options("-Xms256m -Xmx512m -XX:TieredStopAtLevel=1".to_owned());
             let (plain, controller) =
                 node.address().zip(node.controller()).context("no address")?;
             let listeners = format!("PLAINTEXT://{plain},SECURE://{address}");
@@ -79,6 +84,7 @@ impl Apache {
                 format!("advertised.listeners={listeners}"),
             ])
         })?;
+        cluster.await_brokers(1, TIMEOUT).map_err(|error| cluster.with_log_tails(&error))?;
         create_user(&mut cluster.connect(0)?).map_err(|error| cluster.with_log_tails(&error))?;
         Ok(Self { cluster, address, certificates: dir })
     }

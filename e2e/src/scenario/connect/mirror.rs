@@ -10,7 +10,7 @@ use barnabas_testkit::kafka::{self, Connection};
 use barnabas_testkit::{artifacts, ensure, process};
 use serde_json::{Value, json};
 
-use super::apache::Apache;
+use super::apache::{Apache, STRIMZI_ADDRESS};
 use super::load::under_load;
 use super::manifests::{example_path, example_with};
 use super::workers::{TIMEOUT, Workers};
@@ -32,7 +32,7 @@ pub(in crate::scenario) fn run(fixture: &Fixture<'_>) -> Result<()> {
     let mut import = Command::new(artifacts::cli()?);
     import.args(["import-strimzi", "-f"]).arg(example_path("strimzi-migration/strimzi.yaml"));
     fixture.apply(&process::output(&mut import)?)?;
-    let source = Apache::start_on(fixture.local_cluster.slot().host())?;
+    let source = Apache::start_on(fixture.local_cluster.slot().host(), &[])?;
     apply_secret(fixture, "strimzi", &source.credentials()?)?;
     fixture.await_ready(&format!("kafkatopic/{TOPIC}"))?;
     let (workers, app) = (Workers::new(fixture, "migration"), User::load(fixture, "app")?);
@@ -90,8 +90,11 @@ fn migrate(workers: &Workers<'_>, source: &Apache, app: &User<'_>) -> Result<()>
 /// Starts, pauses and resumes the mirror. Returns the records that the group read from the source.
 fn copy(workers: &Workers<'_>, source: &Apache, app: &User<'_>) -> Result<BTreeSet<usize>> {
     let (fixture, started_at) = (workers.fixture, Instant::now());
-    let strimzi = "shop-kafka-bootstrap.strimzi.svc:9093";
-    fixture.apply(&example_with("strimzi-migration/mirror.yaml", strimzi, &source.address)?)?;
+    fixture.apply(&example_with(
+        "strimzi-migration/mirror.yaml",
+        STRIMZI_ADDRESS,
+        &source.address,
+    )?)?;
     workers.await_rolled_out()?;
     workers.await_running(MIRROR)?;
     fixture.log(&format!("mirror apply to Ready: {:.0?}", started_at.elapsed()));
