@@ -1,5 +1,6 @@
 //! `barnabas group`.
 
+mod describe;
 mod find;
 mod members;
 mod offsets;
@@ -14,10 +15,10 @@ use barnabas_wire::api::{DeleteGroupsRequest, ListGroupsRequest};
 use clap::{Args, Subcommand};
 use futures::FutureExt;
 use futures::future::try_join_all;
-use jiff::Timestamp;
 use serde_json::json;
 
-use self::members::{Group, GroupMember};
+use self::describe::{describe, list};
+use self::members::Group;
 use crate::changes::Changes;
 use crate::cluster::{Cluster, Isolation, LATEST, Partition, retry};
 use crate::error::{Error, Rejection, Result};
@@ -111,92 +112,6 @@ async fn coordinated_by(cluster: &Cluster, broker: &PeerAddress) -> Result<Vec<L
     .await
 }
 
-async fn list(cluster: &Cluster) -> Result<Report> {
-    let mut table = Table::new(&["name", "state", "type", "protocol"]);
-    for (name, (_, group)) in list_all(cluster).await? {
-        let (state, kind) = (json!(group.group_state), json!(group.group_type));
-        table.push([json!(name), state, kind, json!(group.protocol_type)]);
-    }
-    Ok(Report::from_table("groups", table))
-}
-
-async fn describe(cluster: &Cluster, names: &[String]) -> Result<Report> {
-    let mut groups = Table::new(&["group", "state", "members", "lag", "lagSeconds", "type"]);
-    let mut offsets = Table::new(&[
-        "group",
-        "topic",
-        "partition",
-        "committed",
-        "end",
-        "lag",
-        "lagSeconds",
-        "client",
-        "host",
-        "member",
-    ]);
-    let mut share_members = Table::new(&["group", "member", "client", "host", "partitions"]);
-    let mut slow = BTreeSet::new();
-    for name in names {
-        let coordinator = cluster.coordinator(name).await?;
-        let group = cluster.group(&coordinator, name).await?;
-        let committed = cluster.consumed_offsets(&coordinator, name, group.kind).await?;
-        let shared = group.share_members.iter().flat_map(|(_, partitions)| partitions);
-        let partitions: BTreeSet<&Partition> =
-            committed.keys().chain(group.owners.keys()).chain(shared).collect();
-        let ends = end_offsets(cluster, &partitions).await?;
-        let unread =
-            committed.iter().filter(|(it, offset)| ends.get(*it).is_some_and(|end| end > *offset));
-        let unread = unread.map(|(partition, offset)| (partition.clone(), *offset)).collect();
-        let now_ms = Timestamp::now().as_millisecond();
-        let ages = cluster.ages(unread, &mut slow, now_ms).await;
-        let (mut total, mut all_ages) = (0, Vec::new());
-        for partition in partitions {
-            let (offset, end) = (committed.get(partition).copied(), ends.get(partition).copied());
-            let lag = offset.zip(end).map(|(offset, end)| end.saturating_sub(offset).max(0));
-            total += lag.unwrap_or_default();
-            let age = if lag == Some(0) { lag } else { ages.get(partition).copied() };
-            all_ages.extend(offset.map(|_| age));
-            let owner = group.owners.get(partition);
-            offsets.push([
-                json!(name),
-                json!(partition.0),
-                json!(partition.1),
-                json!(offset),
-                json!(end),
-                json!(lag),
-                json!(age),
-                json!(owner.map(|owner| &owner.client)),
-                json!(owner.map(|owner| &owner.host)),
-                json!(owner.map(|owner| &owner.member)),
-            ]);
-        }
-        for (GroupMember { client, host, member }, partitions) in &group.share_members {
-            let partitions = partitions.iter().map(|(topic, index)| format!("{topic}-{index}"));
-            let partitions: Vec<String> = partitions.collect();
-            share_members.push([
-                json!(name),
-                json!(member),
-                json!(client),
-                json!(host),
-                json!(partitions),
-            ]);
-        }
-        let (state, members) = (json!(group.state), json!(group.members));
-        let (lag, age) = (json!(total), json!(oldest(&all_ages)));
-        groups.push([json!(name), state, members, lag, age, json!(group.kind)]);
-    }
-    Ok(Report::from_table("groups", groups)
-        .with_table("offsets", offsets)
-        .with_table("shareMembers", share_members))
-}
-
-/// Returns the maximum lag in seconds over a group's committed partitions. Zero is reported only if
-/// every partition's lag is known.
-fn oldest(ages: &[Option<i64>]) -> Option<i64> {
-    let oldest = ages.iter().copied().max().flatten();
-    oldest.filter(|age| *age > 0 || !ages.contains(&None))
-}
-
 /// Returns the end offsets of the partitions that exist and have a leader.
 pub(crate) async fn end_offsets(
     cluster: &Cluster,
@@ -285,17 +200,4 @@ async fn delete_one(cluster: &Cluster, name: &str, dry_run: bool) -> Result<()> 
         Ok(())
     })
     .await
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn lag_is_zero_only_if_known_for_all_partitions() {
-        assert_eq!(oldest(&[Some(0), Some(7), None]), Some(7));
-        assert_eq!(oldest(&[Some(0), Some(0)]), Some(0));
-        assert_eq!(oldest(&[Some(0), None]), None);
-        assert_eq!(oldest(&[]), None);
-    }
 }

@@ -1,0 +1,111 @@
+//! `barnabas group list` and `barnabas group describe`.
+
+use std::collections::BTreeSet;
+
+use jiff::Timestamp;
+use serde_json::json;
+
+use super::members::GroupMember;
+use super::{end_offsets, list_all};
+use crate::cluster::{Cluster, Partition};
+use crate::error::Result;
+use crate::output::{Report, Table};
+
+pub(super) async fn list(cluster: &Cluster) -> Result<Report> {
+    let mut table = Table::new(&["name", "state", "type", "protocol"]);
+    for (name, (_, group)) in list_all(cluster).await? {
+        let (state, kind) = (json!(group.group_state), json!(group.group_type));
+        table.push([json!(name), state, kind, json!(group.protocol_type)]);
+    }
+    Ok(Report::from_table("groups", table))
+}
+
+pub(super) async fn describe(cluster: &Cluster, names: &[String]) -> Result<Report> {
+    let mut groups = Table::new(&["group", "state", "members", "lag", "lagSeconds", "type"]);
+    let mut offsets = Table::new(&[
+        "group",
+        "topic",
+        "partition",
+        "committed",
+        "end",
+        "lag",
+        "lagSeconds",
+        "client",
+        "host",
+        "member",
+    ]);
+    let mut share_members = Table::new(&["group", "member", "client", "host", "partitions"]);
+    let mut slow = BTreeSet::new();
+    for name in names {
+        let coordinator = cluster.coordinator(name).await?;
+        let group = cluster.group(&coordinator, name).await?;
+        let committed = cluster.consumed_offsets(&coordinator, name, group.kind).await?;
+        let shared = group.share_members.iter().flat_map(|(_, partitions)| partitions);
+        let partitions: BTreeSet<&Partition> =
+            committed.keys().chain(group.owners.keys()).chain(shared).collect();
+        let ends = end_offsets(cluster, &partitions).await?;
+        let unread =
+            committed.iter().filter(|(it, offset)| ends.get(*it).is_some_and(|end| end > *offset));
+        let unread = unread.map(|(partition, offset)| (partition.clone(), *offset)).collect();
+        let now_ms = Timestamp::now().as_millisecond();
+        let ages = cluster.ages(unread, &mut slow, now_ms).await;
+        let (mut total, mut all_ages) = (0, Vec::new());
+        for partition in partitions {
+            let (offset, end) = (committed.get(partition).copied(), ends.get(partition).copied());
+            let lag = offset.zip(end).map(|(offset, end)| end.saturating_sub(offset).max(0));
+            total += lag.unwrap_or_default();
+            let age = if lag == Some(0) { lag } else { ages.get(partition).copied() };
+            all_ages.extend(offset.map(|_| age));
+            let owner = group.owners.get(partition);
+            offsets.push([
+                json!(name),
+                json!(partition.0),
+                json!(partition.1),
+                json!(offset),
+                json!(end),
+                json!(lag),
+                json!(age),
+                json!(owner.map(|owner| &owner.client)),
+                json!(owner.map(|owner| &owner.host)),
+                json!(owner.map(|owner| &owner.member)),
+            ]);
+        }
+        for (GroupMember { client, host, member }, partitions) in &group.share_members {
+            let partitions = partitions.iter().map(|(topic, index)| format!("{topic}-{index}"));
+            let partitions: Vec<String> = partitions.collect();
+            share_members.push([
+                json!(name),
+                json!(member),
+                json!(client),
+                json!(host),
+                json!(partitions),
+            ]);
+        }
+        let (state, members) = (json!(group.state), json!(group.members));
+        let (lag, age) = (json!(total), json!(oldest(&all_ages)));
+        groups.push([json!(name), state, members, lag, age, json!(group.kind)]);
+    }
+    Ok(Report::from_table("groups", groups)
+        .with_table("offsets", offsets)
+        .with_table("shareMembers", share_members))
+}
+
+/// Returns the maximum lag in seconds over a group's committed partitions. Zero is reported only if
+/// every partition's lag is known.
+fn oldest(ages: &[Option<i64>]) -> Option<i64> {
+    let oldest = ages.iter().copied().max().flatten();
+    oldest.filter(|age| *age > 0 || !ages.contains(&None))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn lag_is_zero_only_if_known_for_all_partitions() {
+        assert_eq!(oldest(&[Some(0), Some(7), None]), Some(7));
+        assert_eq!(oldest(&[Some(0), Some(0)]), Some(0));
+        assert_eq!(oldest(&[Some(0), None]), None);
+        assert_eq!(oldest(&[]), None);
+    }
+}
