@@ -4,6 +4,7 @@ use serde_json::json;
 
 use crate::error::Result;
 use crate::output::{Report, Table};
+use crate::undo::Undo;
 
 /// Collects successes and failures into a [`Report`].
 pub(crate) struct Changes {
@@ -29,6 +30,22 @@ impl Changes {
             }
             Err(error) => self.report.failures.push(error),
         }
+    }
+
+    /// Records a resource that needed no change.
+    pub(crate) fn skip(&mut self, name: &str, reason: &str) {
+        self.table.push([json!(name), json!(reason)]);
+    }
+
+    /// Adds a command that reverts a change, unless this is a dry run.
+    pub(crate) fn undo(&mut self, undo: Undo) {
+        if !self.is_dry_run {
+            self.report.undo.push(undo);
+        }
+    }
+
+    pub(crate) fn note(&mut self, text: String) {
+        self.report.warnings.push(text);
     }
 
     pub(crate) fn report(self) -> Report {

@@ -6,9 +6,11 @@ use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 
 use crate::changes::Changes;
-use crate::cluster::{Cluster, ConfigChange, Resource, ResourceKind};
+use crate::cluster::{Cluster, ConfigChange, Resource, ResourceKind, retry};
 use crate::error::{Error, Result};
 use crate::output::{Report, Table};
+use crate::text::printable;
+use crate::undo::Undo;
 use crate::{assignment, feature};
 
 /// `ConfigSource.DEFAULT_CONFIG`.
@@ -67,13 +69,66 @@ pub(crate) async fn run(cluster: &Cluster, command: &ConfigCommand) -> Result<Re
                 return Err(Error::Usage("nothing to change: add --set or --unset".to_owned()));
             }
             let resource = resource.resource();
-            cluster.change_configs(&resource, &change, *dry_run).await?;
             let mut changes = Changes::new("changed", *dry_run);
+            alter(cluster, &resource, &change, *dry_run, &mut changes).await?;
             changes.record(&resource.to_string(), Ok(()));
             let mut report = changes.report();
             report.warnings.extend(dead_letter_warning(cluster, &change).await);
             Ok(report)
         }
+    }
+}
+
+/// Alters configs, and adds their previous values and the undo command to `changes`.
+pub(crate) async fn alter(
+    cluster: &Cluster,
+    resource: &Resource,
+    change: &ConfigChange,
+    dry_run: bool,
+    changes: &mut Changes,
+) -> Result<()> {
+    let before = cluster.configs(resource).await;
+    retry(|| cluster.change_configs(resource, change, dry_run)).await?;
+    match before {
+        Ok(before) => record_previous(resource, change, &before, changes),
+        Err(error) => changes.note(format!("the previous values are unknown: {error}")),
+    }
+    Ok(())
+}
+
+fn record_previous(
+    resource: &Resource,
+    change: &ConfigChange,
+    before: &[DescribeConfigsResourceResult],
+    changes: &mut Changes,
+) {
+    let (command, own_source) = match resource.kind {
+        ResourceKind::Topic => ("config alter topic", "topic"),
+        ResourceKind::Group => ("config alter group", "group"),
+        ResourceKind::Broker if resource.name == "default" => {
+            ("config alter broker", "all brokers")
+        }
+        ResourceKind::Broker => ("config alter broker", "broker"),
+    };
+    let mut options = Vec::new();
+    for name in change.set.iter().map(|(name, _)| name).chain(&change.unset) {
+        let own = before.iter().find(|it| it.name == *name && source(it) == own_source);
+        let previous = match own.map(|it| it.value.as_deref().filter(|_| !it.is_sensitive)) {
+            Some(Some(value)) => {
+                options.push(("set", format!("{name}={value}")));
+                value
+            }
+            Some(None) => "hidden, so its change cannot be undone",
+            None => {
+                options.push(("unset", name.clone()));
+                "not set"
+            }
+        };
+        changes.note(printable(&format!("{resource}: {name} was {previous}")));
+    }
+    if !options.is_empty() {
+        let undo = Undo::new(command).argument(&resource.name);
+        changes.undo(options.into_iter().fold(undo, |undo, (name, it)| undo.option(name, it)));
     }
 }
 
@@ -113,5 +168,29 @@ fn source(config: &DescribeConfigsResourceResult) -> &'static str {
         DEFAULT => "default",
         8 => "group",
         _ => "other",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn undo_restores_overrides_but_not_inherited_values_or_secrets() {
+        let config = |(name, config_source): (&str, i8)| DescribeConfigsResourceResult {
+            name: name.to_owned(),
+            value: Some(format!("old-{name}")),
+            config_source,
+            is_sensitive: name == "secret",
+            ..DescribeConfigsResourceResult::default()
+        };
+        let before = [("own", 2), ("inherited", 3), ("secret", 2)].map(config);
+        let unset = before.iter().map(|it| it.name.clone()).collect();
+        let broker = Resource { kind: ResourceKind::Broker, name: "1".to_owned() };
+        let mut changes = Changes::new("changed", false);
+        record_previous(&broker, &ConfigChange { set: Vec::new(), unset }, &before, &mut changes);
+        let notes = changes.report().with_undo_note(&[]).warnings.concat();
+        assert!(notes.ends_with("alter broker --set=own=old-own --unset=inherited 1"), "{notes}");
+        assert!(!notes.contains("old-secret"), "{notes}");
     }
 }

@@ -15,6 +15,7 @@ use crate::kubernetes::{KubernetesArguments, ResolvedConnection};
 use crate::manifest::ManifestCluster;
 use crate::properties::Properties;
 use crate::registry::{Endpoint, URL};
+use crate::text::print_note;
 
 /// The default address of a development broker.
 const LOCAL: &str = "127.0.0.1:9092";
@@ -110,7 +111,7 @@ impl ConnectionArguments {
             return Box::pin(effective.kubernetes.resolve()).await;
         }
         let properties = effective.client_properties()?;
-        let bootstrap = effective.brokers(&properties);
+        let bootstrap = effective.brokers(&properties)?;
         Ok(ResolvedConnection { dialer: Arc::new(TcpDialer), properties, bootstrap })
     }
 
@@ -159,15 +160,47 @@ impl ConnectionArguments {
             let hint = format!("run `barnabas user password {user}` to generate a new password");
             return Err(Error::NotFound(format!("{text} {user}: {hint}")));
         }
-        let brokers = effective.brokers(&properties).join(",");
+        let brokers = effective.brokers(&properties)?.join(",");
         Ok(properties.with("bootstrap.servers", brokers))
     }
 
-    fn brokers(&self, properties: &Properties) -> Vec<String> {
-        match &self.bootstrap[..] {
-            [] => properties.bootstrap().unwrap_or_else(|| vec![LOCAL.to_owned()]),
-            given => given.to_vec(),
+    fn brokers(&self, properties: &Properties) -> Result<Vec<String>> {
+        if !self.bootstrap.is_empty() {
+            return Ok(self.bootstrap.clone());
         }
+        if let Some(brokers) = properties.bootstrap() {
+            return Ok(brokers);
+        }
+        // `barnabas forward` may have put any cluster at the local address.
+        if let Some(path) = &self.properties {
+            print_note(&format!("{} has no bootstrap.servers: using {LOCAL}", path.display()));
+        } else if let Some(name) = self.profile.as_deref().filter(|name| *name != DEFAULT) {
+            return Err(Error::Usage(format!(
+                "profile {name} has no bootstrap.servers: add it, or use --bootstrap"
+            )));
+        }
+        Ok(vec![LOCAL.to_owned()])
+    }
+
+    /// Returns the program and the flags that select the same cluster again.
+    pub(crate) fn invocation(&self) -> Vec<String> {
+        let mut words = Vec::from_iter(is_plugin().then(|| "kubectl".to_owned()));
+        words.push("barnabas".to_owned());
+        // Commands that need the Kubernetes API ignore the variables that select brokers.
+        let kubernetes = self.kubernetes.resolved_flags();
+        let Self { bootstrap, properties, profile, registry, .. } = self.effective();
+        let mut flags = kubernetes.unwrap_or_else(|| {
+            let file = properties.map(|path| std::path::absolute(&path).unwrap_or(path));
+            vec![
+                ("bootstrap", (!bootstrap.is_empty()).then(|| bootstrap.join(","))),
+                ("profile", profile.filter(|_| file.is_none())),
+                ("properties", file.map(|path| path.display().to_string())),
+            ]
+        });
+        // Registry commands reject a URL with credentials, and other commands do not need it.
+        flags.push(("registry", registry.filter(|url| !url.contains(['@', '?']))));
+        words.extend(flags.into_iter().filter_map(|(name, it)| Some(format!("--{name}={}", it?))));
+        words
     }
 
     /// Returns the KafkaCluster that generated manifests refer to. It need not exist yet.
@@ -333,6 +366,21 @@ mod tests {
         let resolved = option.or_env(variable);
         assert_eq!(resolved.registry, None);
         assert_eq!((resolved.bootstrap, resolved.profile), (vec!["c:3".to_owned()], None));
+    }
+
+    #[test]
+    fn named_profile_needs_address() {
+        let mut flags = ConnectionArguments::from_profile_or_file(Some("staging".into()), None);
+        assert_eq!(flags.brokers(&Properties::default()).unwrap_err().exit_code(), 2);
+        flags.bootstrap = vec!["a:1".to_owned()];
+        assert_eq!(flags.brokers(&Properties::default()).unwrap(), ["a:1"]);
+    }
+
+    #[test]
+    fn invocation_keeps_cluster_and_omits_credentials() {
+        let flags = ConnectionArguments::from_profile_or_file(Some("staging".into()), None);
+        let flags = flags.with_registry(Some("http://a:secret@b".to_owned()));
+        assert_eq!(flags.invocation(), ["barnabas", "--profile=staging"]);
     }
 
     #[test]

@@ -15,6 +15,7 @@ use crate::changes::Changes;
 use crate::conditions::conditions;
 use crate::connection::ConnectionArguments;
 use crate::error::{Error, Result};
+use crate::input;
 use crate::kubernetes::{ApiKind, KAFKA_CONNECTOR, KAFKA_MIRROR, Namespace};
 use crate::output::Report;
 
@@ -90,7 +91,8 @@ pub(crate) async fn run(
         ConnectorCommand::Offsets(_) => offsets::list(&worker().await?, &connector).await,
         ConnectorCommand::Restart(flags) => restart(&worker().await?, &connector, flags).await,
         ConnectorCommand::ResetOffsets(reset) => {
-            let given = reset.file.as_deref().map(offsets::read_file).transpose()?;
+            let given =
+                reset.file.as_deref().map(|it| input::read(it, offsets::parse)).transpose()?;
             connector.ensure_stopped()?;
             offsets::reset(&worker().await?, &connector, given, reset.dry_run).await
         }

@@ -26,7 +26,7 @@ pub(crate) use resource::{Node, condition, items, nodes};
 
 use std::io::{self, IsTerminal};
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use barnabas_runtime::network::{Dialer, TcpDialer};
 use base64::Engine;
@@ -34,6 +34,7 @@ use base64::engine::general_purpose::STANDARD;
 use clap::Args;
 use kube::ResourceExt;
 use kube::api::DynamicObject;
+use kube::config::Kubeconfig;
 use serde_json::Value;
 use tokio::sync::OnceCell;
 
@@ -54,6 +55,8 @@ const PROPERTIES: &str = "client.properties";
 const NAMES_MAX: usize = 20;
 /// Shared per process: each new client would rerun the kubeconfig's credential plugin.
 static SERVER: OnceCell<Server> = OnceCell::const_new();
+/// The kubeconfig's current context when [`SERVER`] was resolved.
+static CURRENT_CONTEXT: OnceLock<Option<String>> = OnceLock::new();
 
 /// Kubernetes connection flags.
 #[derive(Clone, Debug, Default, Args)]
@@ -94,6 +97,24 @@ impl KubernetesArguments {
     pub(crate) fn is_any_set(&self) -> bool {
         let all = [&self.cluster, &self.namespace, &self.context, &self.kafka_user];
         all.into_iter().any(Option::is_some) || self.kubeconfig.is_some()
+    }
+
+    /// Returns the flags with the context and namespace that were used, so that they outlast a
+    /// context switch. `None` if the command does not involve Kubernetes.
+    pub(crate) fn resolved_flags(&self) -> Option<Vec<(&'static str, Option<String>)>> {
+        let namespace = SERVER.get().map(|it| it.client.default_namespace().to_owned());
+        if namespace.is_none() && !self.is_any_set() {
+            return None;
+        }
+        let context = CURRENT_CONTEXT.get().cloned().flatten().filter(|it| !it.is_empty());
+        let file = self.kubeconfig.clone().map(|path| std::path::absolute(&path).unwrap_or(path));
+        Some(vec![
+            ("kubeconfig", file.map(|path| path.display().to_string())),
+            ("context", self.context.clone().or(context)),
+            ("namespace", self.namespace.clone().or(namespace)),
+            ("cluster", self.cluster.clone()),
+            ("user", self.kafka_user.clone()),
+        ])
     }
 
     /// Whether `--cluster` or `--user` is set.
@@ -271,6 +292,10 @@ impl KubernetesArguments {
     }
 
     async fn server(&self) -> Result<&'static Server> {
+        CURRENT_CONTEXT.get_or_init(|| {
+            let file = self.kubeconfig.as_ref();
+            file.map_or_else(Kubeconfig::read, Kubeconfig::read_from).ok()?.current_context
+        });
         let find = || Server::find(self.kubeconfig.as_deref(), self.context.clone());
         SERVER.get_or_try_init(find).await
     }

@@ -17,6 +17,7 @@
 //! * `strimzi`: converts Strimzi resources;
 //! * `kafka_tools`: stands in for Apache Kafka's tools in the drop-in image;
 //! * `reassignment`: runs replica moves and their throttles;
+//! * `undo`: the commands that revert a change;
 //! * `forward`: a local proxy for other clients;
 //! * one module per command, which sends requests and builds a report;
 //! * `output`, `text`, `yaml`: table, JSON and YAML output. Names and records are untrusted and are
@@ -42,6 +43,7 @@ mod error;
 mod feature;
 mod forward;
 mod group;
+mod input;
 mod interrupt;
 mod kafka_tools;
 mod kubernetes;
@@ -69,6 +71,7 @@ mod tips;
 mod top;
 mod topic;
 mod ui;
+mod undo;
 mod user;
 mod watch;
 mod why;
@@ -79,8 +82,8 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::{CommandFactory, Parser};
-use futures::FutureExt;
 use futures::future::LocalBoxFuture;
+use futures::{FutureExt, TryFutureExt};
 use serde_json::json;
 
 use arguments::{Arguments, Command};
@@ -100,7 +103,10 @@ pub fn main() -> ExitCode {
         return run(kafka_tools::run(&words).boxed_local(), Format::Table).into();
     }
     let code = match Arguments::try_parse_from(&words) {
-        Ok(arguments) => run(execute(&arguments).boxed_local(), arguments.output),
+        Ok(arguments) => {
+            let finish = |report: Report| report.with_undo_note(&arguments.connection.invocation());
+            run(execute(&arguments).map_ok(finish).boxed_local(), arguments.output)
+        }
         Err(error) => {
             match tips::for_unknown_option(&error) {
                 Some(message) => text::print_error(&message),

@@ -14,6 +14,7 @@ use crate::error::{Error, Result};
 use crate::kubernetes::{CLAIM, KAFKA_CLUSTER, Namespace, Node, POD, condition, items, nodes};
 use crate::output::{Report, Table};
 use crate::text::print_note;
+use crate::undo::Undo;
 
 /// Pod annotation that requests a restart.
 const RESTART: &str = "kafka.barnabas.dev/restart";
@@ -133,7 +134,11 @@ pub(crate) async fn drain(connection: &ConnectionArguments, drain: Drain) -> Res
             (_, true) => "drained; `barnabas uncordon` lets it have replicas again",
             _ => "gives its replicas to other brokers; `barnabas why` says how far it is",
         };
-    Ok(report([broker], result))
+    let mut report = report([broker], result);
+    if !flags.dry_run && !is_leaving {
+        report.undo.push(Undo::new("uncordon").argument(broker));
+    }
+    Ok(report)
 }
 
 /// Also accepts a removed broker, whose annotation would otherwise apply when the ID is reused.

@@ -8,6 +8,7 @@ use serde_json::{Map, Value};
 
 use crate::error::Error;
 use crate::text::{printable, printable_json};
+use crate::undo::Undo;
 use crate::yaml;
 
 /// The output format.
@@ -40,8 +41,10 @@ pub(crate) struct Report {
     text: Option<String>,
     /// Errors to print after any partial results.
     pub failures: Vec<Error>,
-    /// Reasons for omitted tables. These do not affect the exit code.
+    /// Notes for stderr, such as reasons for omitted tables. These do not affect the exit code.
     pub warnings: Vec<String>,
+    /// The commands that revert the applied changes, in order.
+    pub undo: Vec<Undo>,
 }
 
 impl Table {
@@ -143,6 +146,16 @@ impl Report {
         match tables {
             Ok(tables) => self.tables.extend(names.into_iter().zip(tables)),
             Err(warning) => self.warnings.push(warning),
+        }
+        self
+    }
+
+    /// Turns the undo commands into a note. `invocation` is the program with its connection flags.
+    #[must_use]
+    pub(crate) fn with_undo_note(mut self, invocation: &[String]) -> Self {
+        let lines: Vec<String> = self.undo.drain(..).map(|it| it.render(invocation)).collect();
+        if !lines.is_empty() {
+            self.warnings.push(format!("to undo, run:\n  {}", lines.join("\n  ")));
         }
         self
     }

@@ -11,6 +11,7 @@ use crate::changes::Changes;
 use crate::cluster::Cluster;
 use crate::error::{Error, Rejection, Result};
 use crate::output::{Report, Table};
+use crate::undo::Undo;
 use crate::{assignment, rate};
 
 const TYPES: [&str; 3] = ["user", "client-id", "ip"];
@@ -115,15 +116,30 @@ async fn alter(
 ) -> Result<Report> {
     let entity = entity(&target.entity)?;
     let name = name(&entity);
+    let mut changes = Changes::new(done, target.dry_run);
+    match describe(cluster).await {
+        Ok(all) => ops.iter().for_each(|op| {
+            let before = all.get(&entity).and_then(|quotas| quotas.get(&op.key));
+            changes.undo(restore(&entity, &op.key, before.copied()));
+        }),
+        Err(error) => changes.note(format!("the previous quotas are unknown: {error}")),
+    }
     let data = |(entity_type, entity_name)| EntityData { entity_type, entity_name };
     let entries = vec![EntryData { entity: entity.into_iter().map(data).collect(), ops }];
     let request = AlterClientQuotasRequest { entries, validate_only: target.dry_run };
     for entry in cluster.admin(request).await?.entries {
         Rejection::check(&name, entry.error_code, entry.error_message)?;
     }
-    let mut changes = Changes::new(done, target.dry_run);
     changes.record(&name, Ok(()));
     Ok(changes.report())
+}
+
+fn restore(entity: &Entity, key: &str, before: Option<f64>) -> Undo {
+    let undo = match before {
+        Some(value) => Undo::new("quota set").option("quota", format!("{key}={value}")),
+        None => Undo::new("quota delete").option("quota", key),
+    };
+    arguments(entity).into_iter().fold(undo, Undo::argument)
 }
 
 fn entity(components: &[Component]) -> Result<Entity> {
@@ -135,13 +151,17 @@ fn entity(components: &[Component]) -> Result<Entity> {
     Ok(entity)
 }
 
-/// Formats an entity as the arguments that select it.
 fn name(entity: &Entity) -> String {
+    arguments(entity).join(" ")
+}
+
+/// Formats an entity as the arguments that select it.
+fn arguments(entity: &Entity) -> Vec<String> {
     let components = entity.iter().rev().map(|(kind, name)| match name {
         Some(name) => format!("{kind}:{name}"),
         None => format!("default-{kind}"),
     });
-    components.collect::<Vec<_>>().join(" ")
+    components.collect()
 }
 
 fn component(text: &str) -> std::result::Result<Component, &'static str> {

@@ -1,20 +1,16 @@
 //! `barnabas connector offsets` and `reset-offsets`.
 
 use std::collections::BTreeMap;
-use std::fs::File;
-use std::io::{self, Read};
-use std::path::Path;
 
 use barnabas_connect_client::{ConnectClient, ConnectorOffset};
 use serde_json::{Value, json};
 
 use super::rest::call;
 use super::summary::ManagedConnector;
-use crate::error::{Error, Result};
+use crate::error::Result;
 use crate::output::{Report, Table};
-use crate::text::decode_document;
+use crate::undo::Undo;
 
-const FILE_BYTES_MAX: usize = 16 << 20;
 const FORM: &str = "expected an array of objects with `partition` and `offset`, as printed by \
      `barnabas connector offsets --output json`";
 
@@ -47,34 +43,23 @@ pub(super) async fn reset(
         current.iter().map(|it| (json!(it.partition).to_string(), &it.offset)).collect();
     let removal = |it: &ConnectorOffset| ConnectorOffset { offset: None, ..it.clone() };
     let mut table = Table::new(&["partition", "previous", "offset", "result"]);
+    let mut originals = Vec::new();
     for it in given.unwrap_or_else(|| current.iter().map(removal).collect()) {
         let would = if is_dry_run { "would be " } else { "" };
         let result = format!("{would}{}", if it.offset.is_some() { "set" } else { "removed" });
         let partition = json!(it.partition);
         let before = json!(previous.get(&partition.to_string()));
+        originals.push(json!({"partition": partition, "offset": before}));
         table.push([partition, before, json!(it.offset), json!(result)]);
     }
     let is_empty = table.is_empty();
     let mut report = Report::from_table("offsets", table);
     report.warnings.extend(is_empty.then(|| format!("connector {name} had no offsets")));
+    if !is_dry_run && !is_empty {
+        let undo = Undo::new("connector reset-offsets").argument(name).option("file", "-");
+        report.undo.push(undo.input(&Value::Array(originals).to_string()));
+    }
     Ok(report)
-}
-
-pub(super) fn read_file(path: &Path) -> Result<Vec<ConnectorOffset>> {
-    let (mut bytes, limit) = (Vec::new(), FILE_BYTES_MAX as u64 + 1);
-    let read = if path == Path::new("-") {
-        io::stdin().take(limit).read_to_end(&mut bytes)
-    } else {
-        File::open(path).and_then(|file| file.take(limit).read_to_end(&mut bytes))
-    };
-    let parsed = match read {
-        Ok(size) if size > FILE_BYTES_MAX => {
-            Err(format!("exceeds {} MiB: split it", FILE_BYTES_MAX >> 20))
-        }
-        Ok(_) => decode_document(&bytes).and_then(|text| parse(&text)),
-        Err(error) => Err(error.to_string()),
-    };
-    parsed.map_err(|cause| Error::Usage(format!("{}: {cause}", path.display())))
 }
 
 /// Also accepts the REST API's form. Both fields are required, so that a typo removes no offset.
