@@ -4,6 +4,8 @@ mod describe;
 mod find;
 mod members;
 mod offsets;
+mod reset;
+mod selection;
 mod share;
 mod streams;
 
@@ -12,18 +14,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use barnabas_client::PeerAddress;
 use barnabas_wire::api::list_groups::ListedGroup;
 use barnabas_wire::api::{DeleteGroupsRequest, ListGroupsRequest};
-use clap::{Args, Subcommand};
+use clap::Subcommand;
 use futures::FutureExt;
 use futures::future::try_join_all;
-use serde_json::json;
 
 use self::describe::{describe, list};
 use self::members::Group;
+use self::reset::{DeleteOffsets, Reset};
+pub(crate) use self::selection::TopicPartitions;
 use crate::changes::Changes;
 use crate::cluster::{Cluster, Isolation, LATEST, Partition, retry};
 use crate::error::{Error, Rejection, Result};
-use crate::output::{Format, Report, Table};
-use crate::position::{Position, locate};
+use crate::output::{Format, Report};
+use crate::undo::Undo;
 use crate::watch::Watch;
 
 #[derive(Debug, Subcommand)]
@@ -44,6 +47,8 @@ pub(crate) enum GroupCommand {
     /// Reset the offsets of an empty group.
     #[command(visible_alias = "seek")]
     Reset(Reset),
+    /// Delete a group's offsets for topics that it no longer consumes.
+    DeleteOffsets(DeleteOffsets),
     /// Delete empty groups and their offsets.
     Delete {
         /// Groups to delete.
@@ -53,23 +58,6 @@ pub(crate) enum GroupCommand {
         #[arg(long)]
         dry_run: bool,
     },
-}
-
-#[derive(Debug, Args)]
-pub(crate) struct Reset {
-    /// Group to reset.
-    group: String,
-    /// New position: start, end, an offset, -10 (last 10 records of each partition), or a time such
-    /// as @-5m or @2026-12-31T23:59:59Z.
-    #[arg(long, value_name = "POSITION", value_parser = Position::parse)]
-    #[arg(allow_hyphen_values = true)]
-    to: Position,
-    /// Topic to reset (repeatable). Defaults to all topics with committed offsets.
-    #[arg(long = "topic", value_name = "TOPIC")]
-    topics: Vec<String>,
-    /// Print the current and new offsets without committing.
-    #[arg(long)]
-    dry_run: bool,
 }
 
 pub(crate) async fn run(
@@ -82,7 +70,8 @@ pub(crate) async fn run(
         GroupCommand::Describe { groups, watch } => {
             watch.repeat(output, &|| describe(cluster, groups).boxed_local()).await
         }
-        GroupCommand::Reset(reset) => reset_offsets(cluster, reset).await,
+        GroupCommand::Reset(reset) => Box::pin(reset.run(cluster)).await,
+        GroupCommand::DeleteOffsets(delete) => Box::pin(delete.run(cluster)).await,
         GroupCommand::Delete { groups, dry_run } => delete(cluster, groups, *dry_run).await,
     }
 }
@@ -129,46 +118,6 @@ fn topics<'a>(partitions: impl Iterator<Item = &'a Partition>) -> Vec<String> {
     names.into_iter().cloned().collect()
 }
 
-async fn reset_offsets(cluster: &Cluster, reset: &Reset) -> Result<Report> {
-    let name = &reset.group;
-    let coordinator = cluster.coordinator(name).await?;
-    match cluster.group(&coordinator, name).await {
-        Ok(group) if group.kind == share::KIND => {
-            let text =
-                format!("{name} is a share group: use `kafka-share-groups.sh --reset-offsets`");
-            return Err(Error::Failed(text));
-        }
-        Ok(group) => ensure_empty(name, &group)?,
-        // Offsets can be committed before the group exists.
-        Err(error) if error.exit_code() == 3 && !reset.topics.is_empty() => {}
-        Err(error) => return Err(error),
-    }
-    let committed = cluster.committed(&coordinator, name).await?;
-    let names =
-        if reset.topics.is_empty() { topics(committed.keys()) } else { reset.topics.clone() };
-    if names.is_empty() {
-        let text = format!("{name} has no committed offsets: specify --topic");
-        return Err(Error::NotFound(text));
-    }
-    let metadata = cluster.metadata(Some(&names)).await?;
-    let mut partitions = Vec::new();
-    for name in &names {
-        partitions.extend(metadata.partitions(name)?);
-    }
-    let ranges = locate(cluster, &metadata, &partitions, reset.to, Isolation::Uncommitted).await?;
-    let targets: BTreeMap<Partition, i64> =
-        ranges.into_iter().map(|(partition, range)| (partition, range.start)).collect();
-    if !reset.dry_run {
-        cluster.commit(&coordinator, name, &targets).await?;
-    }
-    let mut table = Table::new(&["topic", "partition", "before", "after"]);
-    for (partition, after) in &targets {
-        let before = json!(committed.get(partition));
-        table.push([json!(partition.0), json!(partition.1), before, json!(after)]);
-    }
-    Ok(Report::from_table("offsets", table))
-}
-
 /// Fails if the group has members, which would keep consuming from their own positions.
 fn ensure_empty(name: &str, group: &Group) -> Result<()> {
     let text = match group.members {
@@ -182,9 +131,23 @@ fn ensure_empty(name: &str, group: &Group) -> Result<()> {
 async fn delete(cluster: &Cluster, names: &[String], dry_run: bool) -> Result<Report> {
     let mut changes = Changes::new("deleted", dry_run);
     for name in names {
-        changes.record(name, delete_one(cluster, name, dry_run).await);
+        let undo = Box::pin(undo_deletion(cluster, name)).await;
+        let deleted = delete_one(cluster, name, dry_run).await;
+        match undo {
+            Ok(Some(undo)) if deleted.is_ok() => changes.undo(undo),
+            Err(error) if deleted.is_ok() => {
+                changes.note(format!("the offsets of {name} cannot be restored: {error}"));
+            }
+            _ => {}
+        }
+        changes.record(name, deleted);
     }
     Ok(changes.report())
+}
+
+async fn undo_deletion(cluster: &Cluster, name: &str) -> Result<Option<Undo>> {
+    let offsets = cluster.committed(&cluster.coordinator(name).await?, name).await?;
+    Ok(reset::restore(name, &offsets))
 }
 
 async fn delete_one(cluster: &Cluster, name: &str, dry_run: bool) -> Result<()> {

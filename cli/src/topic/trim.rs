@@ -20,7 +20,7 @@ pub(crate) struct Trim {
     topic: String,
     /// New start position: end (delete all records), an offset, -10 (keep the last 10 records of
     /// each partition), or a time such as @-5m or @2026-12-31T23:59:59Z.
-    #[arg(long, value_name = "POSITION", value_parser = Position::parse)]
+    #[arg(long, value_name = "POSITION", value_parser = Position::parse_strict)]
     #[arg(allow_hyphen_values = true)]
     to: Position,
     /// Partition to trim (repeatable; default: all).
