@@ -1,8 +1,9 @@
 //! `barnabas partition`.
 
 use std::collections::BTreeSet;
+use std::path::PathBuf;
 
-use barnabas_balancer::{Move, Partition, Plan, Reason};
+use barnabas_balancer::{Move, Partition, Plan, Reason, Scope};
 use barnabas_client::cluster::ClientError;
 use clap::{Args, Subcommand};
 use futures::FutureExt;
@@ -11,8 +12,11 @@ use serde_json::json;
 use crate::changes::Changes;
 use crate::cluster::{Cluster, Resource, ResourceKind};
 use crate::error::{Error, Result};
+use crate::input;
 use crate::output::{Format, Report, Table};
-use crate::reassignment::{self, MoveOptions, Outcomes, Snapshot, ensure_idle, label, ongoing};
+use crate::reassignment::{
+    self, Assignment, MoveOptions, Outcomes, Snapshot, ensure_idle, label, ongoing,
+};
 use crate::text::print_note;
 use crate::watch::Watch;
 
@@ -28,6 +32,9 @@ pub(crate) enum PartitionCommand {
         /// Show only partitions with an out-of-sync replica.
         #[arg(long)]
         under_replicated: bool,
+        /// Print the replicas in the format of kafka-reassign-partitions.sh.
+        #[arg(long)]
+        reassignment_json: bool,
     },
     /// Move partitions to the given brokers and wait for completion.
     ///
@@ -78,15 +85,19 @@ pub(crate) struct Selection {
 #[derive(Debug, Args)]
 pub(crate) struct MovePartitions {
     /// Topic name.
-    #[arg(value_name = "TOPIC")]
-    topic: String,
+    #[arg(value_name = "TOPIC", required_unless_present = "file")]
+    topic: Option<String>,
     /// Partitions to move, separated by commas.
-    #[arg(short, long, required = true, value_name = "INDEXES", value_delimiter = ',')]
+    #[arg(short, long, value_name = "INDEXES", value_delimiter = ',')]
+    #[arg(required_unless_present = "file")]
     partition: Vec<i32>,
     /// Broker IDs of all replicas, separated by commas, with the preferred leader first.
-    #[arg(long, required = true, value_name = "IDS", value_delimiter = ',')]
+    #[arg(long, required_unless_present = "file", value_name = "IDS", value_delimiter = ',')]
     to: Vec<i32>,
-    /// Allow `--to` to have more or fewer replicas than the partitions have now.
+    /// Read the moves from a JSON file of kafka-reassign-partitions.sh; - reads stdin.
+    #[arg(short, long, value_name = "FILE", conflicts_with_all = ["topic", "partition", "to"])]
+    file: Option<PathBuf>,
+    /// Allow more or fewer replicas than the partitions have now.
     #[arg(long)]
     change_replication_factor: bool,
     #[command(flatten)]
@@ -99,8 +110,9 @@ pub(crate) async fn run(
     format: Format,
 ) -> Result<Report> {
     match command {
-        PartitionCommand::List { selection, broker, under_replicated } => {
-            list(&Snapshot::take(cluster).await?, selection, *broker, *under_replicated)
+        PartitionCommand::List { selection, broker, under_replicated, reassignment_json } => {
+            let snapshot = Snapshot::take(cluster).await?;
+            list(&snapshot, selection, *broker, *under_replicated, *reassignment_json)
         }
         PartitionCommand::Move(command) => command.run(cluster).await,
         PartitionCommand::Moves(watch) => {
@@ -137,34 +149,42 @@ impl Selection {
 
 impl MovePartitions {
     async fn run(&self, cluster: &Cluster) -> Result<Report> {
+        let targets = self.targets()?;
+        ensure_idle(cluster).await?;
+        let snapshot = Snapshot::take(cluster).await?;
+        let mut moves = Vec::new();
+        for ((topic, partition), to) in targets {
+            snapshot.metadata.topic(&topic)?;
+            let found = snapshot.partition(&topic, partition);
+            let it = found.ok_or(ClientError::UnknownPartition { topic, partition })?;
+            if it.replicas != to {
+                moves.push(self.plan(&snapshot, it, to)?);
+            }
+        }
+        execute(cluster, &snapshot, &Plan { moves }, self.options).await
+    }
+
+    fn targets(&self) -> Result<Assignment> {
+        if let Some(path) = &self.file {
+            return input::read(path, reassignment::from_json);
+        }
         if self.to.iter().collect::<BTreeSet<_>>().len() < self.to.len() {
             return Err(Error::Usage("--to lists a broker twice".to_owned()));
         }
-        ensure_idle(cluster).await?;
-        let snapshot = Snapshot::take(cluster).await?;
-        let selection =
-            Selection { topic: Some(self.topic.clone()), partition: self.partition.clone() };
-        let changed = selection.find(&snapshot)?.into_iter().filter(|it| it.replicas != self.to);
-        let plan =
-            Plan { moves: changed.map(|it| self.plan(&snapshot, it)).collect::<Result<_>>()? };
-        if plan.moves.is_empty() {
-            print_note("nothing to move");
-        } else if plan.moves.iter().any(|it| it.to.len() < it.from.len()) {
-            self.check_min_isr(cluster).await?;
-        }
-        reassignment::execute(cluster, &snapshot, &plan, Some("requested"), self.options).await
+        let topic = self.topic.clone().unwrap_or_default();
+        Ok(self.partition.iter().map(|index| ((topic.clone(), *index), self.to.clone())).collect())
     }
 
-    fn plan(&self, snapshot: &Snapshot, it: &Partition) -> Result<Move> {
-        if it.replicas.len() != self.to.len() && !self.change_replication_factor {
+    fn plan(&self, snapshot: &Snapshot, it: &Partition, to: Vec<i32>) -> Result<Move> {
+        if it.replicas.len() != to.len() && !self.change_replication_factor {
             return Err(Error::Usage(format!(
-                "{} has replication factor {}: list as many brokers in --to, or add \
+                "{} has replication factor {}: list as many brokers, or add \
                  --change-replication-factor",
                 label(&it.topic, it.index),
                 it.replicas.len()
             )));
         }
-        for id in self.to.iter().filter(|id| !it.replicas.contains(id)) {
+        for id in to.iter().filter(|id| !it.replicas.contains(id)) {
             if snapshot.model.brokers.iter().any(|broker| broker.id == *id && broker.is_cordoned) {
                 return Err(Error::Failed(format!(
                     "broker {id} is cordoned and takes no new replicas: choose another broker, or \
@@ -177,24 +197,60 @@ impl MovePartitions {
             topic: it.topic.clone(),
             index: it.index,
             from: it.replicas.clone(),
-            to: self.to.clone(),
+            to,
             leader: it.leader,
             size_bytes: it.copy_bytes(),
             reason: Reason::Placement,
         })
     }
+}
 
-    async fn check_min_isr(&self, cluster: &Cluster) -> Result<()> {
-        let topic = Resource { kind: ResourceKind::Topic, name: self.topic.clone() };
-        let configs = cluster.configs(&topic).await?;
-        let config = configs.into_iter().find(|it| it.name == "min.insync.replicas");
-        match config.and_then(|it| it.value?.parse::<usize>().ok()) {
-            Some(minimum) if minimum > self.to.len() => Err(Error::Failed(format!(
-                "{topic} has min.insync.replicas={minimum}: keep that many replicas, or lower it \
-                 with `barnabas topic alter`"
-            ))),
-            _ => Ok(()),
-        }
+/// Adds or removes replicas, spreading each partition over as many racks as possible.
+pub(crate) async fn set_replication_factor(
+    cluster: &Cluster,
+    topic: &str,
+    factor: usize,
+    options: MoveOptions,
+) -> Result<Report> {
+    ensure_idle(cluster).await?;
+    let snapshot = Snapshot::take(cluster).await?;
+    snapshot.metadata.topic(topic)?;
+    let mut model = snapshot.model.clone();
+    for it in model.partitions.iter_mut().filter(|it| it.topic == topic) {
+        it.replication_factor = Some(factor);
+    }
+    let plan = barnabas_balancer::plan(&model, Scope::Required)
+        .map_err(|error| Error::Failed(format!("cannot change the replication factor: {error}")))?;
+    Ok(with_size_warning(execute(cluster, &snapshot, &plan, options).await?, &snapshot))
+}
+
+async fn execute(
+    cluster: &Cluster,
+    snapshot: &Snapshot,
+    plan: &Plan,
+    options: MoveOptions,
+) -> Result<Report> {
+    if plan.moves.is_empty() {
+        print_note("nothing to move");
+    }
+    let shrinking = plan.moves.iter().filter(|it| it.to.len() < it.from.len());
+    let factors: BTreeSet<_> = shrinking.map(|it| (&it.topic, it.to.len())).collect();
+    for (topic, factor) in factors {
+        check_min_isr(cluster, topic, factor).await?;
+    }
+    Box::pin(reassignment::execute(cluster, snapshot, plan, Some("requested"), options)).await
+}
+
+async fn check_min_isr(cluster: &Cluster, topic: &str, factor: usize) -> Result<()> {
+    let topic = Resource { kind: ResourceKind::Topic, name: topic.to_owned() };
+    let configs = cluster.configs(&topic).await?;
+    let config = configs.into_iter().find(|it| it.name == "min.insync.replicas");
+    match config.and_then(|it| it.value?.parse::<usize>().ok()) {
+        Some(minimum) if minimum > factor => Err(Error::Failed(format!(
+            "{topic} has min.insync.replicas={minimum}: keep that many replicas, or lower it \
+             with `barnabas topic alter`"
+        ))),
+        _ => Ok(()),
     }
 }
 
@@ -203,11 +259,16 @@ fn list(
     selection: &Selection,
     broker: Option<i32>,
     only_lagging: bool,
+    as_assignment: bool,
 ) -> Result<Report> {
     broker.map(|id| snapshot.check_broker(id)).transpose()?;
     let mut partitions = selection.find(snapshot)?;
     partitions.retain(|it| broker.is_none_or(|id| it.replicas.contains(&id)));
     partitions.retain(|it| !only_lagging || it.isr.len() < it.replicas.len());
+    if as_assignment {
+        let all = partitions.iter().map(|it| ((it.topic.clone(), it.index), it.replicas.clone()));
+        return Ok(Report::default().with_text(reassignment::to_json(&all.collect())));
+    }
     let mut table = Table::new(&["topic", "partition", "leader", "replicas", "isr", "bytes"]);
     for it in partitions {
         let sizes =
@@ -256,7 +317,18 @@ async fn cancel(cluster: &Cluster, selection: &Selection, dry_run: bool) -> Resu
     let (ongoing, snapshot) = (ongoing(cluster).await?, Snapshot::take(cluster).await?);
     let selected = selection.find(&snapshot)?.into_iter().map(|it| (it.topic.clone(), it.index));
     let outcomes = reassignment::cancel(cluster, &ongoing, selected.collect(), dry_run).await?;
-    Ok(report(Changes::new("cancelled", dry_run), outcomes, "no reassignment to cancel"))
+    let cancelled: BTreeSet<_> =
+        outcomes.iter().filter(|it| it.1.is_ok()).map(|it| &it.0).collect();
+    let mut targets = Assignment::new();
+    for (key, it) in ongoing.iter().filter(|(key, _)| cancelled.contains(&label(&key.0, key.1))) {
+        let kept = it.replicas.iter().copied().filter(|id| !it.removing_replicas.contains(id));
+        targets.insert(key.clone(), kept.collect());
+    }
+    let mut changes = Changes::new("cancelled", dry_run);
+    if let Some(undo) = reassignment::restore(&targets) {
+        changes.undo(undo);
+    }
+    Ok(report(changes, outcomes, "no reassignment to cancel"))
 }
 
 async fn elect(
@@ -316,8 +388,13 @@ mod tests {
         let command = MovePartitions::from_arg_matches(&matches).unwrap();
         let mut snapshot = Snapshot::default();
         snapshot.model.brokers.push(Broker { id: 4, is_cordoned: true, ..Broker::default() });
-        let plan =
-            |replicas| command.plan(&snapshot, &Partition { replicas, ..Partition::default() });
+        let plan = |replicas| {
+            command.plan(
+                &snapshot,
+                &Partition { replicas, ..Partition::default() },
+                command.to.clone(),
+            )
+        };
         assert_eq!(plan(vec![0, 4]).unwrap().to, [4, 0]);
         let error = plan(vec![0, 1]).unwrap_err().to_string();
         assert!(error.contains("broker 4 is cordoned"), "{error}");

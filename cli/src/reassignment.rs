@@ -1,6 +1,7 @@
 //! Observes and runs partition reassignments, for `barnabas rebalance` and `barnabas partition`.
 
 mod cancellation;
+mod file;
 mod progress;
 mod requests;
 mod runner;
@@ -8,6 +9,7 @@ mod snapshot;
 mod throttles;
 
 pub(crate) use cancellation::cancel;
+pub(crate) use file::{Assignment, from_json, restore, to_json};
 pub(crate) use requests::{Outcomes, elect, label, ongoing};
 pub(crate) use runner::{MoveOptions, ensure_idle, execute};
 pub(crate) use snapshot::Snapshot;

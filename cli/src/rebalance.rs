@@ -51,6 +51,9 @@ pub(crate) async fn run(cluster: &Cluster, command: &Rebalance) -> Result<Report
     let mut after = before.clone();
     after.apply(&plan.moves);
     let mut report = execute(cluster, &snapshot, &plan, None, command.options).await?;
+    if command.options.reassignment_json {
+        return Ok(report);
+    }
     if scope == Scope::Required && !command.options.dry_run && report.failures.is_empty() {
         let now = Snapshot::take(cluster).await;
         report.failures.extend(now.and_then(|now| command.check_drained(&now.model, &plan)).err());

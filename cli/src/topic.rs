@@ -7,6 +7,7 @@ mod trim;
 
 use std::collections::BTreeMap;
 
+use barnabas_wire::ErrorCode;
 use barnabas_wire::api::create_partitions::CreatePartitionsTopic;
 use barnabas_wire::api::create_topics::{CreatableTopic, CreatableTopicConfig};
 use barnabas_wire::api::metadata::MetadataResponseTopic;
@@ -17,7 +18,6 @@ use serde_json::json;
 use self::copy::CopyTopic;
 use self::restore::Restore;
 use self::trim::Trim;
-use crate::assignment;
 use crate::changes::Changes;
 use crate::cluster::{
     Cluster, ConfigChange, EARLIEST, Isolation, LATEST, Metadata, OPERATION_TIMEOUT_MS, Partition,
@@ -25,6 +25,9 @@ use crate::cluster::{
 };
 use crate::error::{Error, Rejection, Result};
 use crate::output::{Report, Table};
+use crate::partition::set_replication_factor;
+use crate::reassignment::MoveOptions;
+use crate::{assignment, config, rate};
 
 /// `ConfigSource.DYNAMIC_TOPIC_CONFIG`: set on the topic itself.
 const SET_ON_TOPIC: i8 = 1;
@@ -57,7 +60,7 @@ pub(crate) enum TopicCommand {
         #[arg(long)]
         dry_run: bool,
     },
-    /// Add partitions to a topic or change its configs.
+    /// Add partitions to a topic, or change its configs or replication factor.
     Alter(Alter),
     /// Delete the oldest records of a topic.
     Trim(Trim),
@@ -89,6 +92,9 @@ pub(crate) struct Create {
     /// Set a config, e.g. retention.ms=3600000 (repeatable).
     #[arg(long, value_name = "NAME=VALUE", value_parser = assignment::parse)]
     set: Vec<(String, String)>,
+    /// Succeed if a topic exists, whatever its partitions and configs are.
+    #[arg(long)]
+    if_not_exists: bool,
     /// Validate the request without creating the topics.
     #[arg(long)]
     dry_run: bool,
@@ -101,7 +107,15 @@ impl Create {
     /// Arguments for a single topic. A negative partition count selects the broker's default.
     pub(crate) fn single_topic(topic: String, partitions: i32) -> Self {
         let (topics, set) = (vec![topic], Vec::new());
-        Self { topics, partitions, replicas: -1, set, dry_run: false, yaml: false }
+        Self {
+            topics,
+            partitions,
+            replicas: -1,
+            set,
+            if_not_exists: false,
+            dry_run: false,
+            yaml: false,
+        }
     }
 }
 
@@ -112,6 +126,15 @@ pub(crate) struct Alter {
     /// New total number of partitions. Cannot be decreased.
     #[arg(short, long)]
     partitions: Option<i32>,
+    /// New replication factor. Spreads the replicas over racks, and waits for the moves.
+    #[arg(short, long, alias = "replication-factor")]
+    #[arg(value_parser = clap::value_parser!(u16).range(1..))]
+    #[arg(conflicts_with_all = ["partitions", "set", "unset"])]
+    replicas: Option<u16>,
+    /// Upper limit of the throttle for --replicas, in bytes per second per broker, such as `50Mi`.
+    #[arg(long, value_name = "RATE", value_parser = rate::parse)]
+    #[arg(conflicts_with_all = ["partitions", "set", "unset"])]
+    throttle: Option<f64>,
     /// Set a config, e.g. retention.ms=3600000 (repeatable).
     #[arg(long, value_name = "NAME=VALUE", value_parser = assignment::parse)]
     set: Vec<(String, String)>,
@@ -246,6 +269,10 @@ async fn create_topics(cluster: &Cluster, create: &Create) -> Result<Report> {
     let mut changes = Changes::new("created", create.dry_run);
     let mut new = Vec::new();
     for topic in cluster.admin(request).await?.topics {
+        if create.if_not_exists && topic.error_code == ErrorCode::TOPIC_ALREADY_EXISTS {
+            changes.skip(&topic.name, "already exists");
+            continue;
+        }
         let created = Rejection::check(&topic.name, topic.error_code, topic.error_message);
         changes.record(&topic.name, created.map_err(Error::from));
         if topic.error_code.is_none() && !create.dry_run {
@@ -274,6 +301,9 @@ async fn delete(
         )));
     }
     let mut changes = Changes::new("deleted", dry_run);
+    if names.iter().any(|name| metadata.topic(name).is_ok()) {
+        changes.note("only a backup can undo this: see `barnabas topic restore --help`".to_owned());
+    }
     if dry_run {
         for name in names {
             changes.record(name, metadata.topic(name).map(|_| ()).map_err(Error::from));
@@ -296,23 +326,36 @@ async fn delete(
 
 /// Validates all changes before applying any.
 async fn alter_topic(cluster: &Cluster, alter: &Alter) -> Result<Report> {
+    if let Some(factor) = alter.replicas {
+        let options = MoveOptions {
+            dry_run: alter.dry_run,
+            throttle: alter.throttle,
+            ..MoveOptions::default()
+        };
+        return Box::pin(set_replication_factor(cluster, &alter.topic, factor.into(), options))
+            .await;
+    }
     let topic = Resource { kind: ResourceKind::Topic, name: alter.topic.clone() };
     let change = ConfigChange { set: alter.set.clone(), unset: alter.unset.clone() };
     if change.is_empty() && alter.partitions.is_none() {
-        let text = "nothing to change: set --partitions, --set or --unset";
+        let text = "nothing to change: set --partitions, --replicas, --set or --unset";
         return Err(Error::Usage(text.to_owned()));
     }
-    let passes: &[bool] = if alter.dry_run { &[true] } else { &[true, false] };
-    for validate_only in passes {
-        if !change.is_empty() {
-            cluster.change_configs(&topic, &change, *validate_only).await?;
-        }
-        if let Some(count) = alter.partitions {
-            add_partitions(cluster, &alter.topic, count, *validate_only).await?;
-        }
+    if let Some(count) = alter.partitions {
+        add_partitions(cluster, &alter.topic, count, true).await?;
     }
     let mut changes = Changes::new("changed", alter.dry_run);
-    changes.record(&alter.topic, Ok(()));
+    if !change.is_empty() {
+        config::alter(cluster, &topic, &change, alter.dry_run, &mut changes).await?;
+    }
+    let mut outcome = Ok(());
+    if let Some(count) = alter.partitions {
+        changes.note("adding partitions cannot be undone".to_owned());
+        if !alter.dry_run {
+            outcome = add_partitions(cluster, &alter.topic, count, false).await;
+        }
+    }
+    changes.record(&alter.topic, outcome);
     Ok(changes.report())
 }
 

@@ -10,6 +10,7 @@ use serde_json::json;
 use tokio::time::{Instant, sleep};
 
 use super::cancellation::cancel;
+use super::file::{restore, to_json};
 use super::progress::Progress;
 use super::requests::{Ongoing, elect, label, ongoing, reassign};
 use super::snapshot::Snapshot;
@@ -28,17 +29,20 @@ const METADATA_LAG: Duration = Duration::from_secs(10);
 const LEFTOVERS: &str = "reassignments or throttles may remain: check `barnabas partition moves`, \
     then run `barnabas partition unthrottle`";
 
-#[derive(Clone, Copy, Debug, Args)]
+#[derive(Clone, Copy, Debug, Default, Args)]
 pub(crate) struct MoveOptions {
     /// Show the moves without running them.
     #[arg(long)]
     pub dry_run: bool,
     /// Upper limit of the adaptive throttle, in bytes per second per broker, such as `50Mi`.
     #[arg(long, value_name = "RATE", value_parser = rate::parse)]
-    throttle: Option<f64>,
+    pub throttle: Option<f64>,
     /// Cancel the unfinished moves and fail after this many seconds.
     #[arg(long, value_name = "SECONDS", value_parser = clap::value_parser!(u64).range(1..))]
-    timeout: Option<u64>,
+    pub timeout: Option<u64>,
+    /// With --dry-run, print the moves in the format of kafka-reassign-partitions.sh.
+    #[arg(long, requires = "dry_run")]
+    pub reassignment_json: bool,
 }
 
 /// Fails if any partition is being reassigned: a broker's throttle cannot serve two controllers.
@@ -59,6 +63,10 @@ pub(crate) async fn execute(
     reason: Option<&str>,
     options: MoveOptions,
 ) -> Result<Report> {
+    if options.reassignment_json {
+        let targets = plan.moves.iter().map(|it| (key(it), it.to.clone())).collect();
+        return Ok(Report::default().with_text(to_json(&targets)));
+    }
     let (mut results, mut failures) = (BTreeMap::new(), Vec::new());
     if !options.dry_run && !plan.moves.is_empty() {
         let mut runner = Runner::new(cluster, snapshot, plan, options).await?;
@@ -92,6 +100,10 @@ pub(crate) async fn execute(
     }
     let mut report = Report::from_table("moves", table);
     report.failures = failures;
+    let is_changed =
+        |it: &&Move| matches!(results.get(&name(it)).copied(), Some("moved" | "unfinished"));
+    let originals = plan.moves.iter().filter(is_changed).map(|it| (key(it), it.from.clone()));
+    report.undo.extend(restore(&originals.collect()));
     Ok(report)
 }
 

@@ -53,6 +53,7 @@ mod tests {
             partitions: 3,
             replicas: -1,
             set: vec![("retention.ms".to_owned(), "60000".to_owned())],
+            if_not_exists: false,
             dry_run: false,
             yaml: true,
         };
