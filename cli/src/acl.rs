@@ -1,27 +1,23 @@
 //! `barnabas acl`.
 
-mod pattern;
+mod binding;
+pub(crate) mod pattern;
+
+pub(crate) use self::binding::{Acl, Filter};
 
 use barnabas_crds::cluster::{METADATA_VERSION, MetadataVersion};
 use barnabas_security::acl::{Host, is_range};
-use barnabas_wire::api::create_acls::AclCreation;
-use barnabas_wire::api::delete_acls::DeleteAclsFilter;
-use barnabas_wire::api::{CreateAclsRequest, DeleteAclsRequest, DescribeAclsRequest};
-use clap::{Args, Subcommand};
+use barnabas_wire::api::CreateAclsRequest;
+use clap::{ArgGroup, Args, Subcommand};
 use serde_json::json;
 
-use self::pattern::{ANY, OPERATIONS, Pattern, name_of};
+use self::pattern::{MATCH, OPERATIONS, Pattern, name_of};
 use crate::changes::Changes;
 use crate::cluster::Cluster;
 use crate::error::{Error, Rejection, Result};
 use crate::feature;
 use crate::output::{Report, Table};
-
-/// `AclPermissionType`.
-const DENY: i8 = 2;
-const ALLOW: i8 = 3;
-/// `PatternType.MATCH`: selects every pattern that matches a name.
-const MATCH: i8 = 2;
+use crate::text::printable;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum AclCommand {
@@ -41,11 +37,8 @@ pub(crate) enum AclCommand {
         #[arg(long)]
         deny: bool,
     },
-    /// Delete ACLs.
-    Delete {
-        #[command(flatten)]
-        rule: AclArguments,
-    },
+    /// Delete ACLs by name, or with --all by filter.
+    Delete(Delete),
 }
 
 #[derive(Debug, Args)]
@@ -56,6 +49,9 @@ pub(crate) struct AclArguments {
     /// user:NAME or cluster. Use topic:orders-* to match a prefix and topic:* to match all topics.
     #[arg(long, value_name = "RESOURCE", value_parser = Pattern::parse, required = true)]
     on: Pattern,
+    /// Take a trailing * in --on as part of the name, not as a prefix.
+    #[arg(long)]
+    literal: bool,
     /// Comma-separated operations: all, read, write, create, delete, alter, describe, etc.
     #[arg(long, value_name = "OPERATION", value_parser = pattern::operation)]
     #[arg(value_delimiter = ',', required = true)]
@@ -68,13 +64,73 @@ pub(crate) struct AclArguments {
     dry_run: bool,
 }
 
+#[derive(Debug, Args)]
+#[command(group(ArgGroup::new("scope").required(true).multiple(true)))]
+pub(crate) struct Delete {
+    /// Principal, e.g. alice or User:alice.
+    #[arg(group = "scope", required_unless_present = "all")]
+    principal: Option<String>,
+    /// Resource pattern, exactly as `acl list` prints it.
+    #[arg(long, value_name = "RESOURCE", value_parser = Pattern::parse)]
+    #[arg(group = "scope", required_unless_present = "all")]
+    on: Option<Pattern>,
+    /// Take a trailing * in --on as part of the name, not as a prefix.
+    #[arg(long)]
+    literal: bool,
+    /// Comma-separated operations: all, read, write, create, delete, alter, describe, etc.
+    #[arg(long, value_name = "OPERATION", value_parser = pattern::operation)]
+    #[arg(value_delimiter = ',', required_unless_present = "all")]
+    operation: Vec<i8>,
+    /// Client IP address or CIDR range of the ACL (default: *, or any with --all).
+    #[arg(long, value_name = "ADDRESS")]
+    host: Option<String>,
+    /// Delete only ACLs with this permission (default: both).
+    #[arg(long, value_parser = ["allow", "deny"])]
+    permission: Option<String>,
+    /// Let omitted arguments match any value. Requires a principal or --on.
+    #[arg(long)]
+    all: bool,
+    /// Print the changes without applying them.
+    #[arg(long)]
+    dry_run: bool,
+}
+
 pub(crate) async fn run(cluster: &Cluster, command: &AclCommand) -> Result<Report> {
     match command {
-        AclCommand::List { principal, on } => {
-            list(cluster, principal.as_deref(), on.as_ref()).await
+        AclCommand::List { principal: user, on } => {
+            let on = on.clone().map(|on| Pattern { pattern_type: MATCH, ..on });
+            let principal = user.as_deref().map(principal);
+            Ok(list(&Filter { principal, on, ..Filter::default() }.find(cluster).await?))
         }
-        AclCommand::Create { rule, deny } => create(cluster, rule, *deny).await,
-        AclCommand::Delete { rule } => delete(cluster, rule).await,
+        AclCommand::Create { rule, deny } => {
+            let acl = |operation: &i8| Acl {
+                principal: principal(&rule.principal),
+                on: rule.on.literal_if(rule.literal),
+                operation: *operation,
+                host: rule.host.clone(),
+                is_deny: *deny,
+            };
+            let acls: Vec<Acl> = rule.operation.iter().map(acl).collect();
+            let done = if *deny { "forbidden" } else { "allowed" };
+            create(cluster, &acls, done, rule.dry_run).await
+        }
+        AclCommand::Delete(it) => Ok(delete(cluster, &it.filters(), !it.all, it.dry_run).await),
+    }
+}
+
+impl Delete {
+    fn filters(&self) -> Vec<Filter> {
+        let filter = |operation: Option<i8>| Filter {
+            principal: self.principal.as_deref().map(principal),
+            on: self.on.as_ref().map(|on| on.literal_if(self.literal)),
+            operation,
+            host: self.host.clone().or_else(|| (!self.all).then(|| "*".to_owned())),
+            is_deny: self.permission.as_deref().map(|it| it == "deny"),
+        };
+        if self.operation.is_empty() {
+            return vec![filter(None)];
+        }
+        self.operation.iter().copied().map(Some).map(filter).collect()
     }
 }
 
@@ -83,68 +139,50 @@ fn principal(text: &str) -> String {
     if text.contains(':') { text.to_owned() } else { format!("User:{text}") }
 }
 
-async fn list(cluster: &Cluster, user: Option<&str>, on: Option<&Pattern>) -> Result<Report> {
-    let request = DescribeAclsRequest {
-        resource_type_filter: on.map_or(ANY, |on| on.resource_type),
-        resource_name_filter: on.map(|on| on.name.clone()),
-        pattern_type_filter: on.map_or(ANY, |_| MATCH),
-        principal_filter: user.map(principal),
-        host_filter: None,
-        operation: ANY,
-        permission_type: ANY,
-    };
-    let response = cluster.admin(request).await?;
-    Rejection::check("ACLs", response.error_code, response.error_message)?;
+pub(crate) fn list(acls: &[Acl]) -> Report {
     let mut table = Table::new(&["principal", "permission", "operation", "resource", "host"]);
-    for resource in response.resources {
-        let (kind, pattern_type) = (resource.resource_type, resource.pattern_type);
-        let on = Pattern { resource_type: kind, name: resource.resource_name, pattern_type };
-        for acl in resource.acls {
-            table.push([
-                json!(acl.principal),
-                json!(if acl.permission_type == DENY { "deny" } else { "allow" }),
-                json!(name_of(&OPERATIONS, acl.operation)),
-                json!(on.to_string()),
-                json!(acl.host),
-            ]);
-        }
+    for acl in acls {
+        table.push([
+            json!(acl.principal),
+            json!(acl.permission()),
+            json!(name_of(&OPERATIONS, acl.operation)),
+            json!(acl.on.to_string()),
+            json!(acl.host),
+        ]);
     }
-    Ok(Report::from_table("acls", table))
+    Report::from_table("acls", table)
 }
 
-/// Formats the name of an ACL for the result table.
-fn title(rule: &AclArguments, operation: i8) -> String {
-    let (user, operation_name) = (principal(&rule.principal), name_of(&OPERATIONS, operation));
-    format!("{user} {operation_name} {}", rule.on)
-}
-
-async fn create(cluster: &Cluster, rule: &AclArguments, deny: bool) -> Result<Report> {
-    check_host(cluster, &rule.host).await?;
-    let mut changes = Changes::new(if deny { "forbidden" } else { "allowed" }, rule.dry_run);
-    let creation = |operation: &i8| AclCreation {
-        resource_type: rule.on.resource_type,
-        resource_name: rule.on.name.clone(),
-        resource_pattern_type: rule.on.pattern_type,
-        principal: principal(&rule.principal),
-        host: rule.host.clone(),
-        operation: *operation,
-        permission_type: if deny { DENY } else { ALLOW },
-    };
-    let creations: Vec<AclCreation> = rule.operation.iter().map(creation).collect();
-    if rule.dry_run {
-        for operation in &rule.operation {
+pub(crate) async fn create(
+    cluster: &Cluster,
+    acls: &[Acl],
+    done: &'static str,
+    dry_run: bool,
+) -> Result<Report> {
+    let mut changes = Changes::new(done, dry_run);
+    let mut new = Vec::new();
+    for acl in acls {
+        check_host(cluster, &acl.host).await?;
+        let existing = acl.filter().find(cluster).await;
+        if dry_run {
             // CreateAcls has no validate-only mode. DescribeAcls at least detects a missing
             // authorizer.
-            let listed = hosts(cluster, rule, *operation).await;
-            changes.record(&title(rule, *operation), listed.map(drop));
+            changes.record(&acl.to_string(), existing.map(drop));
+        } else if existing.is_ok_and(|found| found.is_empty()) {
+            new.push(acl);
         }
+    }
+    if dry_run {
         return Ok(changes.report());
     }
+    let creations = acls.iter().map(Acl::creation).collect();
     let response = cluster.admin(CreateAclsRequest { creations }).await?;
-    for (operation, result) in rule.operation.iter().zip(response.results) {
-        let title = title(rule, *operation);
-        let created = Rejection::check(&title, result.error_code, result.error_message);
-        changes.record(&title, created.map_err(Error::from));
+    for (acl, result) in acls.iter().zip(response.results) {
+        let created = Rejection::check(acl, result.error_code, result.error_message);
+        if created.is_ok() && new.contains(&acl) {
+            changes.undo(acl.undo_creation());
+        }
+        changes.record(&acl.to_string(), created.map_err(Error::from));
     }
     Ok(changes.report())
 }
@@ -171,71 +209,87 @@ async fn supports_ranges(cluster: &Cluster) -> Result<bool> {
     Ok(version.is_some_and(MetadataVersion::supports_cidr_acls))
 }
 
-async fn delete(cluster: &Cluster, rule: &AclArguments) -> Result<Report> {
-    let mut changes = Changes::new("deleted", rule.dry_run);
-    for operation in &rule.operation {
-        let title = title(rule, *operation);
-        let is_found = if rule.dry_run {
-            hosts(cluster, rule, *operation).await.map(|all| all.contains(&rule.host))
-        } else {
-            delete_one(cluster, rule, *operation).await.map(|count| count > 0)
-        };
-        let deleted = match is_found {
-            Ok(false) => {
-                let others = hosts(cluster, rule, *operation).await.unwrap_or_default();
-                Err(not_found(&title, &rule.host, &others))
+/// Deletes the matching ACLs. If `is_exact`, each filter names an ACL that must exist.
+pub(crate) async fn delete(
+    cluster: &Cluster,
+    filters: &[Filter],
+    is_exact: bool,
+    dry_run: bool,
+) -> Report {
+    let mut changes = Changes::new("deleted", dry_run);
+    let mut outcomes = Vec::new();
+    for filter in filters {
+        match filter.delete(cluster, dry_run).await {
+            Ok(found) if found.is_empty() && is_exact => {
+                outcomes.push(Err(not_found(cluster, filter).await));
             }
-            outcome => outcome.map(drop),
-        };
-        changes.record(&title, deleted);
+            Ok(found) => outcomes.extend(found),
+            Err(error) => outcomes.push(Err(error)),
+        }
     }
-    Ok(changes.report())
+    if outcomes.is_empty() {
+        changes.note("no ACL matches: see `barnabas acl list`".to_owned());
+    }
+    // Restore denials first, so that a partial undo grants nothing new.
+    outcomes.sort_by_key(|it| !it.as_ref().is_ok_and(|acl| acl.is_deny));
+    for outcome in outcomes {
+        match outcome {
+            Ok(acl) => record_deletion(&acl, is_exact, &mut changes),
+            Err(error) => changes.record("ACLs", Err(error)),
+        }
+    }
+    changes.report()
 }
 
-/// `others` are the hosts for which the ACL exists, and so remains in effect.
-fn not_found(title: &str, host: &str, others: &[String]) -> Error {
-    Error::NotFound(match others.iter().find(|other| *other != host) {
+fn record_deletion(acl: &Acl, is_exact: bool, changes: &mut Changes) {
+    let details = printable(&format!("{acl} ({}, host {})", acl.permission(), acl.host));
+    if acl.is_deny {
+        changes.note(format!("{details}: deleting a denial can grant access"));
+    }
+    if Host::parse(&acl.host).is_some() {
+        changes.undo(acl.undo_deletion());
+    } else {
+        changes.note(format!("{details}: the host never matched, so there is nothing to undo"));
+    }
+    changes.record(&if is_exact { acl.to_string() } else { details }, Ok(()));
+}
+
+/// Names another host for which the ACL exists, and so remains in effect.
+async fn not_found(cluster: &Cluster, filter: &Filter) -> Error {
+    let host = filter.host.as_deref().unwrap_or_default();
+    let others = Filter { host: None, ..filter.clone() }.find(cluster).await.unwrap_or_default();
+    Error::NotFound(match others.iter().find(|other| other.host != host) {
         Some(other) => format!(
-            "{title}: ACL not found for host {host}, but it exists with --host {other}: run \
-             `barnabas acl list` to see all hosts"
+            "{other}: ACL not found for host {host}, but it exists with --host {}: run \
+             `barnabas acl list` to see all hosts",
+            other.host
         ),
-        None => format!("{title}: ACL not found"),
+        None => format!(
+            "{} {} {}: ACL not found",
+            filter.principal.as_deref().unwrap_or_default(),
+            name_of(&OPERATIONS, filter.operation.unwrap_or_default()),
+            filter.on.as_ref().map(Pattern::to_string).unwrap_or_default()
+        ),
     })
 }
 
-/// Returns the hosts of the ACLs that match `rule` in all other fields.
-async fn hosts(cluster: &Cluster, rule: &AclArguments, operation: i8) -> Result<Vec<String>> {
-    let request = DescribeAclsRequest {
-        resource_type_filter: rule.on.resource_type,
-        resource_name_filter: Some(rule.on.name.clone()),
-        pattern_type_filter: rule.on.pattern_type,
-        principal_filter: Some(principal(&rule.principal)),
-        host_filter: None,
-        operation,
-        permission_type: ANY,
-    };
-    let response = cluster.admin(request).await?;
-    Rejection::check("ACLs", response.error_code, response.error_message)?;
-    Ok(response.resources.into_iter().flat_map(|it| it.acls).map(|acl| acl.host).collect())
-}
+#[cfg(test)]
+mod tests {
+    use clap::{Command, FromArgMatches};
 
-async fn delete_one(cluster: &Cluster, rule: &AclArguments, operation: i8) -> Result<usize> {
-    let filter = DeleteAclsFilter {
-        resource_type_filter: rule.on.resource_type,
-        resource_name_filter: Some(rule.on.name.clone()),
-        pattern_type_filter: rule.on.pattern_type,
-        principal_filter: Some(principal(&rule.principal)),
-        host_filter: Some(rule.host.clone()),
-        operation,
-        permission_type: ANY,
-    };
-    let mut deleted = 0;
-    for result in cluster.admin(DeleteAclsRequest { filters: vec![filter] }).await?.filter_results {
-        Rejection::check("ACLs", result.error_code, result.error_message)?;
-        for acl in result.matching_acls {
-            Rejection::check("ACL", acl.error_code, acl.error_message)?;
-            deleted += 1;
+    use super::*;
+
+    #[test]
+    fn deletion_by_filter_needs_all_and_scope() {
+        let hosts = |line: &str| {
+            let command = Delete::augment_args(Command::new("delete").no_binary_name(true));
+            let matches = command.try_get_matches_from(line.split(' ')).ok()?;
+            Some(Delete::from_arg_matches(&matches).ok()?.filters().remove(0).host)
+        };
+        for line in ["a", "a --on cluster", "--on cluster --operation read", "--all"] {
+            assert_eq!(hosts(line), None, "{line}");
         }
+        assert_eq!(hosts("a --on cluster --operation read"), Some(Some("*".to_owned())));
+        assert_eq!((hosts("a --all"), hosts("--all --on cluster")), (Some(None), Some(None)));
     }
-    Ok(deleted)
 }

@@ -14,6 +14,7 @@ use barnabas_wire::api::{AlterUserScramCredentialsRequest, DescribeUserScramCred
 use clap::{Args, Subcommand, ValueEnum};
 use serde_json::json;
 
+use crate::acl::Filter;
 use crate::changes::Changes;
 use crate::cluster::Cluster;
 use crate::connection::ConnectionArguments;
@@ -23,6 +24,7 @@ use crate::output::{Report, Table};
 use crate::properties::{Properties, from_password};
 use crate::settings::{Client, settings};
 use crate::text::print_note;
+use crate::undo::quote;
 
 /// Printed when client settings are derived from a listener without SASL.
 const NO_SASL: &str = "connected to a listener without SASL: replace the address in these \
@@ -104,7 +106,7 @@ impl From<Scram> for ScramMechanism {
 pub(crate) async fn run(connection: &ConnectionArguments, command: &UserCommand) -> Result<Report> {
     let cluster = async || connection.cluster().await;
     match command {
-        UserCommand::List => list(&cluster().await?).await,
+        UserCommand::List => list(&cluster().await?, None).await,
         UserCommand::Config { user, client } => {
             let configs = connection.settings(user.as_deref()).await?;
             let text = settings(*client, &configs)?;
@@ -138,6 +140,9 @@ pub(crate) async fn run(connection: &ConnectionArguments, command: &UserCommand)
             let mut changes = Changes::new("deleted", *dry_run);
             for user in users {
                 changes.record(user, delete(&cluster, user, *dry_run).await);
+                if let Some(note) = remaining_acls(&cluster, user).await {
+                    changes.note(note);
+                }
             }
             Ok(changes.report())
         }
@@ -154,15 +159,25 @@ impl Password {
     }
 }
 
+/// ACLs outlive a user, and would apply to a new user of that name.
+async fn remaining_acls(cluster: &Cluster, user: &str) -> Option<String> {
+    let filter = Filter { principal: Some(format!("User:{user}")), ..Filter::default() };
+    let principal = quote(&filter.find(cluster).await.ok()?.first()?.principal);
+    Some(format!(
+        "the user's ACLs remain: delete them with `barnabas acl delete {principal} --all`"
+    ))
+}
+
 fn not_found(user: &str) -> Error {
     Error::NotFound(format!("user {user} not found: use `barnabas user list` to list users"))
 }
 
-async fn list(cluster: &Cluster) -> Result<Report> {
+/// Lists all users, or `only` one.
+pub(crate) async fn list(cluster: &Cluster, only: Option<&str>) -> Result<Report> {
     let response = cluster.admin(DescribeUserScramCredentialsRequest { users: None }).await?;
     Rejection::check("failed to list users", response.error_code, response.error_message)?;
     let mut table = Table::new(&["name", "mechanisms"]);
-    for user in response.results {
+    for user in response.results.iter().filter(|it| only.is_none_or(|name| name == it.user)) {
         let mechanisms = user.credential_infos.iter();
         let mechanisms = mechanisms.filter_map(|info| ScramMechanism::from_id(info.mechanism));
         let mechanisms: Vec<&str> = mechanisms.map(ScramMechanism::name).collect();
@@ -211,9 +226,7 @@ async fn set_password(
     let configs = connection.with_login(login)?;
     let text =
         if arguments.password_stdin { None } else { Some(settings(arguments.client, &configs)?) };
-    let upsertions = vec![credential(user, mechanism, &password)];
-    let deletions = Vec::new();
-    alter(cluster, user, AlterUserScramCredentialsRequest { deletions, upsertions }).await?;
+    set_credential(cluster, user, mechanism, &password, ITERATIONS_MIN).await?;
     let mut report = if let Some(text) = text {
         if !connection.protocol()?.has_sasl() {
             print_note(NO_SASL);
@@ -244,7 +257,7 @@ fn other_credentials(
 }
 
 /// Deletes one credential.
-async fn delete_credential(cluster: &Cluster, user: &str, mechanism: i8) -> Result<()> {
+pub(crate) async fn delete_credential(cluster: &Cluster, user: &str, mechanism: i8) -> Result<()> {
     let deletions = vec![ScramCredentialDeletion { name: user.to_owned(), mechanism }];
     let upsertions = Vec::new();
     alter(cluster, user, AlterUserScramCredentialsRequest { deletions, upsertions }).await
@@ -262,22 +275,26 @@ async fn alter(
     Ok(())
 }
 
-/// Salts and hashes a password. The plaintext is never sent to the brokers.
-fn credential(
+/// Stores a salted and hashed password. The plaintext is never sent to the brokers.
+pub(crate) async fn set_credential(
+    cluster: &Cluster,
     user: &str,
     mechanism: ScramMechanism,
     password: &Secret,
-) -> ScramCredentialUpsertion {
+    iterations: u32,
+) -> Result<()> {
     let salt = random_text(&machine::random::<[u8; 26]>()).into_bytes();
-    let iterations = NonZeroU32::new(ITERATIONS_MIN).unwrap_or(NonZeroU32::MIN);
-    let salted = mechanism.salted_password(password.reveal(), &salt, iterations);
-    ScramCredentialUpsertion {
+    let rounds = NonZeroU32::new(iterations).unwrap_or(NonZeroU32::MIN);
+    let salted = mechanism.salted_password(password.reveal(), &salt, rounds);
+    let upsertions = vec![ScramCredentialUpsertion {
         name: user.to_owned(),
         mechanism: mechanism.id(),
-        iterations: i32::try_from(ITERATIONS_MIN).unwrap_or(i32::MAX),
+        iterations: i32::try_from(iterations).unwrap_or(i32::MAX),
         salt: SecretBytes(salt.into()),
         salted_password: SecretBytes(salted.into()),
-    }
+    }];
+    let deletions = Vec::new();
+    alter(cluster, user, AlterUserScramCredentialsRequest { deletions, upsertions }).await
 }
 
 /// Reads a password from the first line of `input`.

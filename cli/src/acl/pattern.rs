@@ -3,10 +3,11 @@
 use std::fmt::{self, Display, Formatter};
 
 /// The filter wildcard.
-pub(super) const ANY: i8 = 1;
-/// `PatternType`.
-const LITERAL: i8 = 3;
-const PREFIXED: i8 = 4;
+pub(crate) const ANY: i8 = 1;
+/// `PatternType`. `MATCH` selects every pattern that matches a name.
+pub(crate) const MATCH: i8 = 2;
+pub(crate) const LITERAL: i8 = 3;
+pub(crate) const PREFIXED: i8 = 4;
 /// `ResourceType.CLUSTER`.
 const CLUSTER: i8 = 4;
 const CLUSTER_NAME: &str = "kafka-cluster";
@@ -65,6 +66,15 @@ impl Pattern {
         }
         Ok(Self { resource_type, name: name.to_owned(), pattern_type })
     }
+
+    /// Takes a trailing `*` as part of the name if `is_literal` is set.
+    pub(crate) fn literal_if(&self, is_literal: bool) -> Self {
+        if is_literal && self.pattern_type == PREFIXED {
+            let name = format!("{}*", self.name);
+            return Self { resource_type: self.resource_type, name, pattern_type: LITERAL };
+        }
+        self.clone()
+    }
 }
 
 impl Display for Pattern {
@@ -79,12 +89,14 @@ impl Display for Pattern {
 }
 
 /// Parses an operation name into its protocol code.
-pub(super) fn operation(name: &str) -> Result<i8, String> {
+pub(crate) fn operation(name: &str) -> Result<i8, String> {
     code_of(&OPERATIONS, name)
 }
 
 fn code_of(table: &[(&str, i8)], name: &str) -> Result<i8, String> {
-    let found = table.iter().find(|(entry, _)| entry.eq_ignore_ascii_case(name));
+    // Kafka's tools spell describe-configs as DescribeConfigs or DESCRIBE_CONFIGS.
+    let name = name.replace(['-', '_'], "");
+    let found = table.iter().find(|(entry, _)| entry.replace('-', "").eq_ignore_ascii_case(&name));
     found.map(|(_, code)| *code).ok_or_else(|| {
         let names: Vec<&str> = table.iter().map(|(name, _)| *name).collect();
         format!("expected one of {}", names.join(", "))
