@@ -1,10 +1,13 @@
 //! A subset of Apache Kafka's tools, for the health checks and init containers of the drop-in
 //! image. The binary acts as a tool when it is invoked by that tool's name.
 
+mod acls;
+mod clients;
 mod cluster_info;
 mod configs;
 mod consumer;
 mod groups;
+mod offsets;
 mod producer;
 mod session;
 mod topics;
@@ -24,24 +27,30 @@ const SUBSET: &str = "This image implements a subset of Apache Kafka's tools, an
 #[derive(Debug, Parser)]
 #[command(multicall = true)]
 enum Tool {
+    /// List, add or remove ACLs.
+    #[command(name = "kafka-acls")]
+    Acls(acls::Acls),
     /// Print the API versions that each broker supports.
     #[command(name = "kafka-broker-api-versions")]
     ApiVersions(session::Connection),
     /// Print the cluster ID.
     #[command(name = "kafka-cluster", subcommand)]
     Cluster(cluster_info::ClusterCommand),
-    /// Describe or alter the configs of a topic, broker or group.
+    /// Describe or alter the configs, quotas or SCRAM credentials of a resource.
     #[command(name = "kafka-configs")]
     Configs(configs::Configs),
-    /// Print the records of a topic, without joining a group.
+    /// Print the records of a topic.
     #[command(name = "kafka-console-consumer")]
     Consumer(consumer::Consumer),
     /// Produce records from stdin, one per line.
     #[command(name = "kafka-console-producer")]
     Producer(producer::Producer),
-    /// List, describe or delete groups.
+    /// List, describe or delete groups, or change their offsets.
     #[command(name = "kafka-consumer-groups")]
     Groups(groups::Groups),
+    /// Print the offsets of partitions.
+    #[command(name = "kafka-get-offsets")]
+    Offsets(offsets::GetOffsets),
     /// Describe the metadata quorum.
     #[command(name = "kafka-metadata-quorum")]
     Quorum(cluster_info::Quorum),
@@ -58,17 +67,23 @@ pub(crate) fn is_invoked(words: &[OsString]) -> bool {
 
 /// Runs the tool that the first word names.
 pub(crate) async fn run(words: &[OsString]) -> Result<Report> {
+    if words.iter().any(|word| word == "--version") {
+        let version = concat!(env!("CARGO_PKG_VERSION"), " (Barnabas)\n");
+        return Ok(Report::default().with_text(version.to_owned()));
+    }
     let tool = match Tool::try_parse_from(words) {
         Ok(tool) => tool,
         Err(error) => return help_or_error(&error),
     };
     match tool {
+        Tool::Acls(acls) => Box::pin(acls.run()).await,
         Tool::ApiVersions(connection) => cluster_info::api_versions(&connection).await,
         Tool::Cluster(command) => command.run().await,
-        Tool::Configs(configs) => configs.run().await,
+        Tool::Configs(configs) => Box::pin(configs.run()).await,
         Tool::Consumer(consumer) => Box::pin(consumer.run()).await,
         Tool::Producer(producer) => producer.run().await,
-        Tool::Groups(groups) => groups.run().await,
+        Tool::Groups(groups) => Box::pin(groups.run()).await,
+        Tool::Offsets(offsets) => Box::pin(offsets.run()).await,
         Tool::Quorum(quorum) => quorum.run().await,
         Tool::Topics(topics) => Box::pin(topics.run()).await,
     }
@@ -113,16 +128,22 @@ mod tests {
     #[tokio::test]
     async fn rejects_unsupported_usage_before_connecting() {
         for (line, expected) in [
-            ("kafka-acls.sh --list", "kafka-acls is not supported"),
+            ("kafka-log-dirs.sh --describe", "kafka-log-dirs is not supported"),
+            ("kafka-acls.sh --remove --topic a", "--force"),
+            ("kafka-acls.sh --remove --force", "specify --topic"),
+            ("kafka-acls.sh --remove --force --topic a --operation Read", "--allow-principal"),
+            ("kafka-consumer-groups.sh --reset-offsets --group g --to-latest", "--all-topics"),
+            ("kafka-consumer-groups.sh --delete --group g --topic a", "cannot be used with"),
+            ("kafka-consumer-groups.sh --delete --group g --dry-run", "cannot be used with"),
             ("kafka-topics.sh --list --zookeeper z:1", "--zookeeper is not supported"),
             ("kafka-topics.sh --delete --topic a.*", "regular expressions"),
             ("kafka-topics.sh --delete", "--topic"),
             ("kafka-topics.sh --list --create --topic a", "cannot be used with"),
             ("kafka-topics.sh --alter --topic a --partitions 2 --config a=b", "--config"),
-            ("kafka-console-consumer.sh --topic a --group g", "--group is not supported"),
             ("kafka-console-consumer.sh --topic a --property print.epoch=true", "print.epoch"),
             ("kafka-console-producer.sh --topic a --property parse.headers=true", "parse.headers"),
-            ("kafka-configs.sh --describe --entity-type users --entity-name a", "users"),
+            ("kafka-configs.sh --alter --user a --add-config SCRAM-SHA-256=b", "password=TEXT"),
+            ("kafka-configs.sh --alter --entity-type users --add-config a=1", "--entity-name"),
         ] {
             let words = words(&format!("{line} --bootstrap-server no-port"));
             let error = Box::pin(run(&words)).await.unwrap_err();

@@ -2,13 +2,14 @@
 
 use clap::{ArgGroup, Args};
 
+use super::clients::Entity;
 use super::session::{Connection, delegate};
 use crate::error::{Error, Result};
 use crate::output::Report;
 
 #[derive(Debug, Args)]
 #[command(group(ArgGroup::new("action").required(true)))]
-#[command(group(ArgGroup::new("entity").required(true)))]
+#[command(group(ArgGroup::new("entity")))]
 #[command(group(ArgGroup::new("change").multiple(true).conflicts_with("describe")))]
 pub(super) struct Configs {
     #[command(flatten)]
@@ -17,20 +18,24 @@ pub(super) struct Configs {
     #[arg(long, group = "action")]
     describe: bool,
     /// Alter dynamic configs.
-    #[arg(long, group = "action", requires = "change")]
+    #[arg(long, group = "action", requires_all = ["change", "entity"])]
     alter: bool,
     /// Resource type.
-    #[arg(long, value_parser = ["topics", "brokers", "groups"], required_unless_present = "topic")]
+    #[arg(long, value_parser = ["topics", "brokers", "groups", "users", "clients", "ips"])]
+    #[arg(required_unless_present_any = ["topic", "user"])]
     entity_type: Option<String>,
-    /// Topic name, broker ID or group name.
+    /// Resource name, or broker ID.
     #[arg(long, group = "entity")]
     entity_name: Option<String>,
-    /// Select the defaults of all brokers.
+    /// Select the defaults of all brokers, users, clients or IPs.
     #[arg(long, group = "entity")]
     entity_default: bool,
     /// Short for --entity-type topics --entity-name TOPIC.
     #[arg(long, group = "entity", conflicts_with = "entity_type")]
     topic: Option<String>,
+    /// Short for --entity-type users --entity-name USER.
+    #[arg(long, group = "entity", conflicts_with = "entity_type")]
+    user: Option<String>,
     /// Configs to set, such as `a=1,b=[x,y]`.
     #[arg(long, group = "change", value_name = "CONFIGS")]
     add_config: Option<String>,
@@ -44,17 +49,35 @@ pub(super) struct Configs {
 
 impl Configs {
     pub(super) async fn run(self) -> Result<Report> {
-        let kind = self.entity_type.as_deref().map_or("topic", |it| it.trim_end_matches('s'));
-        if self.entity_default && kind != "broker" {
-            return Err(Error::Usage("--entity-default requires --entity-type brokers".to_owned()));
-        }
-        let name = self.entity_name.or(self.topic).unwrap_or_else(|| "default".to_owned());
+        let kind = match self.entity_type.as_deref() {
+            Some("clients") => "client-id",
+            Some(plural) => plural.trim_end_matches('s'),
+            None if self.user.is_some() => "user",
+            None => "topic",
+        };
+        let name = self.entity_name.or(self.topic).or(self.user);
         let added = self.add_config.as_deref().map(split_configs).unwrap_or_default();
+        let deleted: Vec<_> = self.delete_config.iter().map(|it| it.trim().to_owned()).collect();
+        if matches!(kind, "user" | "client-id" | "ip") {
+            let entity = Entity { kind, name: name.as_deref() };
+            let is_all = name.is_none() && !self.entity_default;
+            return if self.describe {
+                entity.describe(&self.connection, is_all).await
+            } else {
+                entity.alter(&self.connection, &added, &deleted).await
+            };
+        }
+        let name = match name {
+            Some(name) => name,
+            None if self.entity_default && kind == "broker" => "default".to_owned(),
+            None => return Err(Error::Usage(format!("specify a {kind} with --entity-name"))),
+        };
         let mut options: Vec<String> = added.iter().map(|it| format!("--set={it}")).collect();
-        options.extend(self.delete_config.iter().map(|name| format!("--unset={}", name.trim())));
+        options.extend(deleted.iter().map(|name| format!("--unset={name}")));
         options.extend(self.all.then(|| "--all".to_owned()));
         let command = ["config", if self.describe { "describe" } else { "alter" }, kind];
-        delegate(&self.connection.connect().await?, &command, &options, &[name]).await
+        let cluster = self.connection.connect().await?;
+        self.connection.finish(delegate(&cluster, &command, &options, &[name]).await?)
     }
 }
 

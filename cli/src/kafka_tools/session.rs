@@ -10,11 +10,12 @@ use tokio::time::{Instant, sleep};
 use crate::advice::Cause;
 use crate::arguments::{Arguments, Command};
 use crate::cluster::Cluster;
+use crate::connection::ConnectionArguments;
 use crate::error::{Error, Result};
 use crate::output::{Format, Report};
 use crate::properties::Properties;
 use crate::text::print_note;
-use crate::{config, group, produce, topic};
+use crate::{config, group, produce, quota, topic};
 
 /// The Java admin client's `default.api.timeout.ms`.
 const BROKER_TIMEOUT: Duration = Duration::from_secs(60);
@@ -38,9 +39,18 @@ impl Connection {
 
     /// Also returns the client's properties. The file may be a pipe, so it is read only once.
     pub(super) async fn client_with_configs(&self) -> Result<(Cluster, Properties)> {
+        Box::pin(self.arguments()?.cluster_with_configs()).await
+    }
+
+    /// Adds the note on how to undo a change with the CLI.
+    pub(super) fn finish(&self, report: Report) -> Result<Report> {
+        Ok(report.with_undo_note(&self.arguments()?.invocation()))
+    }
+
+    fn arguments(&self) -> Result<ConnectionArguments> {
         let mut options = vec![format!("--bootstrap={}", self.bootstrap_server)];
         options.extend(self.command_config.iter().map(|file| format!("--properties={file}")));
-        Box::pin(parse(&["status"], &options, &[])?.connection.cluster_with_configs()).await
+        Ok(parse(&["status"], &options, &[])?.connection)
     }
 
     /// Creates a client and waits for a broker.
@@ -77,6 +87,7 @@ pub(super) async fn delegate(
         Command::Topic(command) => Box::pin(topic::run(cluster, &command)).await,
         Command::Config(command) => Box::pin(config::run(cluster, &command)).await,
         Command::Group(command) => Box::pin(group::run(cluster, &command, Format::Table)).await,
+        Command::Quota(command) => Box::pin(quota::run(cluster, &command)).await,
         Command::Produce(command) => Box::pin(produce::run(cluster, None, &command)).await,
         _ => Err(Error::Usage(format!("{} is not supported", command.join(" ")))),
     }

@@ -2,7 +2,7 @@
 
 use barnabas_client::cluster::retry;
 use barnabas_wire::ErrorCode;
-use barnabas_wire::api::metadata::MetadataResponseTopic;
+use barnabas_wire::api::metadata::{MetadataResponsePartition, MetadataResponseTopic};
 use clap::{ArgGroup, Args};
 
 use super::session::{Connection, delegate, on_success};
@@ -14,10 +14,12 @@ use crate::text::printable;
 
 /// `ConfigSource.DEFAULT_CONFIG`.
 const DEFAULT_CONFIG: i8 = 5;
+const NOT_DESCRIBE: [&str; 4] = ["list", "create", "alter", "delete"];
 const NOT_CREATE: [&str; 4] = ["list", "describe", "alter", "delete"];
 
 #[derive(Debug, Args)]
 #[command(group(ArgGroup::new("action").required(true)))]
+#[command(group(ArgGroup::new("filter").multiple(true).conflicts_with_all(NOT_DESCRIBE)))]
 pub(super) struct Topics {
     #[command(flatten)]
     connection: Connection,
@@ -58,6 +60,18 @@ pub(super) struct Topics {
     /// Omit internal topics.
     #[arg(long)]
     exclude_internal: bool,
+    /// Describe only partitions with an out-of-sync replica.
+    #[arg(long, group = "filter")]
+    under_replicated_partitions: bool,
+    /// Describe only partitions without a leader.
+    #[arg(long, group = "filter")]
+    unavailable_partitions: bool,
+    /// Describe only partitions with fewer in-sync replicas than min.insync.replicas.
+    #[arg(long, group = "filter")]
+    under_min_isr_partitions: bool,
+    /// Describe only partitions with exactly min.insync.replicas in-sync replicas.
+    #[arg(long, group = "filter")]
+    at_min_isr_partitions: bool,
 }
 
 impl Topics {
@@ -81,7 +95,7 @@ impl Topics {
         let topics = metadata.topics.iter();
         for (name, topic) in topics.filter(|(_, it)| !(it.is_internal && self.exclude_internal)) {
             text += &if self.describe {
-                description(&cluster, name, topic).await?
+                description(self, &cluster, name, topic).await?
             } else {
                 printable(name) + "\n"
             };
@@ -104,6 +118,22 @@ impl Topics {
         }
     }
 
+    fn has_filter(&self) -> bool {
+        self.under_replicated_partitions
+            || self.unavailable_partitions
+            || self.under_min_isr_partitions
+            || self.at_min_isr_partitions
+    }
+
+    fn shows(&self, partition: &MetadataResponsePartition, min_isr: usize) -> bool {
+        let (in_sync, is_offline) = (partition.isr_nodes.len(), partition.leader_id < 0);
+        !self.has_filter()
+            || (self.under_replicated_partitions && in_sync < partition.replica_nodes.len())
+            || (self.unavailable_partitions && is_offline)
+            || (self.under_min_isr_partitions && (is_offline || in_sync < min_isr))
+            || (self.at_min_isr_partitions && in_sync == min_isr)
+    }
+
     fn options(&self) -> Vec<String> {
         let configs = self.config.iter().map(|(name, value)| format!("--set={name}={value}"));
         configs
@@ -117,7 +147,7 @@ fn has_code(error: &Error, code: ErrorCode) -> bool {
     matches!(error, Error::Rejected(rejection) if rejection.code == code)
 }
 
-fn topic_name(text: &str) -> std::result::Result<String, &'static str> {
+pub(super) fn topic_name(text: &str) -> std::result::Result<String, &'static str> {
     let is_name = text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._-".contains(&byte));
     is_name
         .then(|| text.to_owned())
@@ -125,13 +155,17 @@ fn topic_name(text: &str) -> std::result::Result<String, &'static str> {
 }
 
 async fn description(
+    tool: &Topics,
     cluster: &Cluster,
     name: &str,
     topic: &MetadataResponseTopic,
 ) -> Result<String> {
     let resource = Resource { kind: ResourceKind::Topic, name: name.to_owned() };
-    let configs = cluster.configs(&resource).await?.into_iter();
+    let configs = cluster.configs(&resource).await?;
+    let min_isr = configs.iter().find(|it| it.name == "min.insync.replicas");
+    let min_isr = min_isr.and_then(|it| it.value.as_ref()?.parse::<usize>().ok()).unwrap_or(1);
     let configs: Vec<String> = configs
+        .into_iter()
         .filter(|config| config.config_source != DEFAULT_CONFIG)
         .map(|config| format!("{}={}", config.name, config.value.unwrap_or_default()))
         .collect();
@@ -143,8 +177,11 @@ async fn description(
         topic.partitions.first().map_or(0, |first| first.replica_nodes.len()),
         printable(&configs.join(",")),
     );
+    if tool.has_filter() {
+        text.clear();
+    }
     let list = |ids: &[i32]| ids.iter().map(i32::to_string).collect::<Vec<_>>().join(",");
-    for partition in &topic.partitions {
+    for partition in topic.partitions.iter().filter(|it| tool.shows(it, min_isr)) {
         let leader = partition.leader_id;
         text += &format!(
             "\tTopic: {name}\tPartition: {}\tLeader: {}\tReplicas: {}\tIsr: {}\n",

@@ -1,0 +1,129 @@
+//! The SCRAM credentials and quotas of `kafka-configs.sh`. Errors never repeat a config's value.
+
+use barnabas_security::sasl::{ITERATIONS_MAX, ITERATIONS_MIN, Mechanism, ScramMechanism, Secret};
+
+use super::session::{Connection, delegate};
+use crate::changes::Changes;
+use crate::error::{Error, Result};
+use crate::output::{Format, Report};
+use crate::{rate, user};
+
+/// A user, client ID or IP address. Without a name, the default of its kind.
+pub(super) struct Entity<'a> {
+    pub kind: &'a str,
+    pub name: Option<&'a str>,
+}
+
+impl Entity<'_> {
+    /// With `is_all`, lists the quotas of all entities.
+    pub(super) async fn describe(&self, connection: &Connection, is_all: bool) -> Result<Report> {
+        let cluster = connection.connect().await?;
+        let filter = Vec::from_iter((!is_all).then(|| self.argument()));
+        let mut text =
+            delegate(&cluster, &["quota", "list"], &[], &filter).await?.render(Format::Table);
+        if self.kind == "user" && (is_all || self.name.is_some()) {
+            text += &user::list(&cluster, self.name).await?.render(Format::Table);
+        }
+        Ok(Report::default().with_text(text))
+    }
+
+    pub(super) async fn alter(
+        &self,
+        connection: &Connection,
+        added: &[String],
+        deleted: &[String],
+    ) -> Result<Report> {
+        if added.iter().chain(deleted).any(|it| it.starts_with("SCRAM-")) {
+            return self.alter_credentials(connection, added, deleted).await;
+        }
+        if !added.iter().all(|it| it.split_once('=').is_some_and(|it| rate::parse(it.1).is_ok())) {
+            return Err(invalid());
+        }
+        let (action, quotas) = match (added, deleted) {
+            (quotas, []) => ("set", quotas),
+            ([], quotas) => ("delete", quotas),
+            _ => return Err(Error::Usage("add and delete quotas in separate calls".to_owned())),
+        };
+        let options: Vec<String> = quotas.iter().map(|it| format!("--quota={it}")).collect();
+        let cluster = connection.connect().await?;
+        connection
+            .finish(delegate(&cluster, &["quota", action], &options, &[self.argument()]).await?)
+    }
+
+    async fn alter_credentials(
+        &self,
+        connection: &Connection,
+        added: &[String],
+        deleted: &[String],
+    ) -> Result<Report> {
+        let name = self.name.filter(|_| self.kind == "user");
+        let added: Option<Vec<_>> = added.iter().map(|it| credential(it)).collect();
+        let deleted: Option<Vec<_>> = deleted.iter().map(|it| mechanism(it)).collect();
+        let (Some(name), Some(added), Some(deleted)) = (name, added, deleted) else {
+            return Err(invalid());
+        };
+        if added.iter().any(|it| deleted.contains(&it.0)) {
+            return Err(Error::Usage("a mechanism is both added and deleted: choose one".into()));
+        }
+        let cluster = connection.connect().await?;
+        let mut changes = Changes::new("changed", false);
+        for (scram, password, iterations) in added {
+            // Stop on failure, so that no credential is deleted without its replacement.
+            user::set_credential(&cluster, name, scram, &password, iterations).await?;
+            changes.record(&format!("{name} {}", scram.name()), Ok(()));
+        }
+        for scram in deleted {
+            let outcome = user::delete_credential(&cluster, name, scram.id()).await;
+            changes.record(&format!("{name} {}", scram.name()), outcome);
+        }
+        Ok(changes.report())
+    }
+
+    fn argument(&self) -> String {
+        let kind = self.kind;
+        self.name.map_or_else(|| format!("default-{kind}"), |name| format!("{kind}:{name}"))
+    }
+}
+
+fn invalid() -> Error {
+    Error::Usage(format!(
+        "expected either quotas as NAME=NUMBER, or credentials of a named user as \
+         SCRAM-SHA-512=[iterations=N,password=TEXT], with {ITERATIONS_MIN} to {ITERATIONS_MAX} \
+         iterations"
+    ))
+}
+
+fn mechanism(name: &str) -> Option<ScramMechanism> {
+    let Mechanism::Scram(scram) = Mechanism::from_name(name)? else { return None };
+    Some(scram)
+}
+
+/// Parses `MECHANISM=iterations=N,password=TEXT`. The iterations are optional.
+fn credential(config: &str) -> Option<(ScramMechanism, Secret, u32)> {
+    let (name, value) = config.split_once('=')?;
+    let (iterations, rest) =
+        match value.strip_prefix("iterations=").and_then(|it| it.split_once(',')) {
+            Some((count, rest)) => (count.parse::<u32>().ok()?, rest),
+            None => (ITERATIONS_MIN, value),
+        };
+    let password = rest.strip_prefix("password=").filter(|it| !it.is_empty())?;
+    let scram = mechanism(name)?;
+    (ITERATIONS_MIN..=ITERATIONS_MAX)
+        .contains(&iterations)
+        .then(|| (scram, Secret::new(password), iterations))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn parses_credentials() {
+        let (_, password, count) =
+            credential("SCRAM-SHA-256=iterations=8192,password=a,=").unwrap();
+        assert!(password.is("a,=") && count == 8192);
+        for value in ["a", "password=", "iterations=1,password=a"] {
+            assert!(credential(&format!("SCRAM-SHA-512={value}")).is_none(), "{value}");
+        }
+    }
+}
