@@ -142,7 +142,7 @@ pub(crate) async fn remove_all(cluster: &Cluster, dry_run: bool) -> Result<Repor
 /// Also waits briefly for the broker to apply the change. Otherwise the next command could mistake
 /// these rates for another tool's.
 async fn remove_rates(cluster: &Cluster, broker: &Resource, names: &[String]) -> Result<()> {
-    write(cluster, broker, &ConfigChange { set: Vec::new(), unset: names.to_vec() }).await?;
+    write(cluster, broker, &ConfigChange { set: Vec::new(), unset: names.to_vec() }, false).await?;
     for _ in 0..100 {
         let found = read(cluster, broker, RATES, BROKER).await.unwrap_or_default();
         if !names.iter().any(|name| found.contains_key(name)) {
@@ -170,7 +170,7 @@ async fn write_lists(
                 None => {}
             }
         }
-        if change.is_empty() { Ok(()) } else { write(cluster, &topic(name), &change).await }
+        if change.is_empty() { Ok(()) } else { write(cluster, &topic(name), &change, false).await }
     };
     match update.await {
         Err(Error::Rejected(rejection)) if rejection.is_not_found() => Ok(()),
@@ -197,8 +197,13 @@ async fn read(
     Ok(configs.into_iter().map(|it| (it.name, it.value.unwrap_or_default())).collect())
 }
 
-async fn write(cluster: &Cluster, resource: &Resource, change: &ConfigChange) -> Result<()> {
-    retry(|| cluster.change_configs(resource, change, false)).await
+async fn write(
+    cluster: &Cluster,
+    resource: &Resource,
+    change: &ConfigChange,
+    dry_run: bool,
+) -> Result<()> {
+    retry(|| cluster.change_configs(resource, change, dry_run)).await
 }
 
 fn broker(name: &dyn ToString) -> Resource {
