@@ -4,6 +4,7 @@
 mod bitnami;
 mod existing_data;
 mod format_arguments;
+mod zookeeper;
 
 #[cfg(test)]
 mod tests;
@@ -122,6 +123,27 @@ impl Container {
     /// Reads the variables, and the files that are mounted below `root`. Voters on the command
     /// line take precedence over those in variables.
     pub(crate) fn new(
+        variables: &Variables,
+        command_line: &VoterArguments,
+        root: &Path,
+    ) -> Result<Self, StartError> {
+        let container = Self::read(variables, command_line, root);
+        let advice = zookeeper::advice(variables).filter(|_| {
+            let mounted = settings(&Variables::new(), root);
+            mounted.is_ok_and(|it| !it.values().contains_key("process.roles"))
+        });
+        match (container, advice) {
+            (Err(_), Some(advice)) => Err(StartError::ZooKeeperMode(advice)),
+            // Without any effective config, the default node starts, as in earlier releases.
+            (Ok(container), Some(advice)) => {
+                tracing::warn!("starting the default node: {advice}");
+                Ok(container)
+            }
+            (container, None) => container,
+        }
+    }
+
+    fn read(
         variables: &Variables,
         command_line: &VoterArguments,
         root: &Path,

@@ -25,6 +25,8 @@ use crate::scram::AddScramError;
 pub enum StartError {
     #[error(transparent)]
     Settings(#[from] SettingsError),
+    #[error("{0}")]
+    ZooKeeperMode(String),
     #[error(transparent)]
     Tls(#[from] ListenerError),
     #[error(transparent)]

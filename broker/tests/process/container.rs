@@ -6,7 +6,25 @@ use std::process::{Command, Stdio};
 use tempfile::TempDir;
 
 use crate::dev::DevBroker;
-use crate::{CLUSTER, broker};
+use crate::{CLUSTER, broker, ports};
+
+/// ZooKeeper setups as in tutorials for the images of Confluent, wurstmeister and Bitnami, and one
+/// broker of three with ACLs. `$A` and `$B` stand for addresses.
+const TUTORIALS: [&str; 4] = [
+    "KAFKA_BROKER_ID=1 KAFKA_ZOOKEEPER_CONNECT=zookeeper:2181 \
+     KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://$A,PLAINTEXT_HOST://$B \
+     KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=PLAINTEXT:PLAINTEXT,PLAINTEXT_HOST:PLAINTEXT \
+     KAFKA_METRIC_REPORTERS=io.confluent.metrics.reporter.ConfluentMetricsReporter \
+     KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR=1",
+    "KAFKA_ZOOKEEPER_CONNECT=zookeeper:2181 KAFKA_INTER_BROKER_LISTENER_NAME=INSIDE \
+     KAFKA_LISTENERS=INSIDE://$A,OUTSIDE://$B KAFKA_ADVERTISED_LISTENERS=INSIDE://$A,OUTSIDE://$B \
+     KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=INSIDE:PLAINTEXT,OUTSIDE:PLAINTEXT",
+    "KAFKA_BROKER_ID=1 KAFKA_CFG_ZOOKEEPER_CONNECT=zookeeper:2181 ALLOW_PLAINTEXT_LISTENER=yes \
+     KAFKA_CFG_LISTENERS=PLAINTEXT://$A KAFKA_CFG_ADVERTISED_LISTENERS=PLAINTEXT://$A",
+    "KAFKA_BROKER_ID=3 KAFKA_ZOOKEEPER_CONNECT=zookeeper:2181 KAFKA_DEFAULT_REPLICATION_FACTOR=3 \
+     KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://$A \
+     KAFKA_AUTHORIZER_CLASS_NAME=kafka.security.authorizer.AclAuthorizer",
+];
 
 fn container(variables: &[(&str, &str)]) -> Command {
     let mut command = broker(&["container", "--log-format", "text"]);
@@ -28,7 +46,7 @@ fn accepts_padded_base64_cluster_id() {
 fn assert_runs_with_cluster_id(cluster: &str, stored: &str) {
     let dir = TempDir::new().expect("temp dir should be created");
     let data = dir.path().join("data");
-    let child = container(&[
+    assert_serves(&[
         ("CLUSTER_ID", cluster),
         ("KAFKA_NODE_ID", "7"),
         ("KAFKA_PROCESS_ROLES", "broker,controller"),
@@ -37,20 +55,42 @@ fn assert_runs_with_cluster_id(cluster: &str, stored: &str) {
         ("KAFKA_CONTROLLER_QUORUM_VOTERS", "7@127.0.0.1:0"),
         ("KAFKA_LOG_DIRS", &data.display().to_string()),
         ("KAFKA_HEAP_OPTS", "-Xmx1g"),
-    ])
-    .stderr(Stdio::piped())
-    .spawn()
-    .expect("broker should start");
-    let mut node =
-        DevBroker { child, kafka: ([0; 4], 0).into(), http: ([0; 4], 0).into(), page: None };
-    let stderr = node.child.stderr.take().expect("output should be piped");
-    let mut lines = BufReader::new(stderr).lines().map_while(Result::ok);
-    assert!(lines.any(|line| line.contains("serving")));
-    assert_eq!(node.terminate(), Some(0));
+    ]);
     let meta =
         std::fs::read_to_string(data.join("meta.properties")).expect("file should be written");
     assert!(meta.contains(&format!("cluster.id={stored}\n")), "{meta}");
     assert!(meta.contains("node.id=7"), "{meta}");
+}
+
+fn assert_serves(variables: &[(&str, &str)]) {
+    let child = container(variables).stderr(Stdio::piped()).spawn().expect("broker should start");
+    let mut node =
+        DevBroker { child, kafka: ([0; 4], 0).into(), http: ([0; 4], 0).into(), page: None };
+    let stderr = node.child.stderr.take().expect("output should be piped");
+    let mut lines = BufReader::new(stderr).lines().map_while(Result::ok);
+    assert!(lines.any(|line| line.contains("serving")), "{variables:?}");
+    assert_eq!(node.terminate(), Some(0));
+}
+
+#[test]
+fn printed_variables_replace_zookeeper() {
+    for tutorial in TUTORIALS {
+        let dir = TempDir::new().expect("temp dir should be created");
+        let data = dir.path().join("data").display().to_string();
+        let [a, b, controller] = [(); 3].map(|()| ports::reserved_address().to_string());
+        let text = tutorial.replace("$A", &a).replace("$B", &b);
+        let mut variables: Vec<_> = text.split(' ').filter_map(|it| it.split_once('=')).collect();
+        variables.push(("KAFKA_LOG_DIRS", data.as_str()));
+        let output = container(&variables).output().expect("broker should start");
+        assert_eq!(output.status.code(), Some(1));
+        // Listen only on reserved loopback addresses.
+        let advice = String::from_utf8_lossy(&output.stderr).replace("0.0.0.0", "127.0.0.1");
+        let advice = advice.replace("127.0.0.1:29093", &controller);
+        let printed = advice.lines().filter_map(|line| line.strip_prefix("  ")?.split_once(": "));
+        variables.retain(|(name, _)| !name.ends_with("ZOOKEEPER_CONNECT"));
+        variables.extend(printed.map(|(name, value)| (name, value.trim_matches('"'))));
+        assert_serves(&variables);
+    }
 }
 
 #[test]
