@@ -23,8 +23,8 @@ install -m 755 "$scripts/run.sh" etc/kafka/docker/run
 install -m 755 "$scripts"/kafka-*.sh opt/kafka/bin
 # The CLI implements the first two lines of tools. For the others, it prints an alternative.
 for tool in broker-api-versions cluster configs console-consumer console-producer \
-  consumer-groups metadata-quorum topics \
-  acls consumer-perf-test delete-records dump-log features get-offsets leader-election log-dirs \
+  acls consumer-groups get-offsets metadata-quorum topics \
+  consumer-perf-test delete-records dump-log features leader-election log-dirs \
   producer-perf-test reassign-partitions run-class share-groups transactions; do
   ln -s /usr/local/bin/barnabas "opt/kafka/bin/kafka-$tool.sh"
 done

@@ -52,10 +52,17 @@ prints 1 consume_with auto.offset.reset=earliest
 rejects 'group.id=readers is not supported' consume_with group.id=readers
 rejects 'isolation.level=none is not supported' consume_with isolation.level=none
 
-podman exec kafka barnabas group reset readers --topic auto --to start
+tool consumer-groups --reset-offsets --group readers --topic auto:0 --to-earliest --execute
 prints readers tool consumer-groups --list
-prints '*readers*auto*' tool consumer-groups --describe --group readers
+prints '*readers*auto*' tool consumer-groups --describe --all-groups
 tool consumer-groups --delete --group readers
 prints '' tool consumer-groups --list
 prints auto tool topics --list --exclude-internal
-rejects 'kafka-acls is not supported' tool acls --list
+prints auto:0:2 tool get-offsets --topic auto
+prints '' tool topics --describe --under-replicated-partitions
+prints '*(Barnabas)' tool topics --version
+tool configs --alter --entity-type users --entity-name alice \
+  --add-config 'SCRAM-SHA-256=[iterations=8192,password=a],SCRAM-SHA-512=[password=a]'
+prints '*alice*SCRAM-SHA-512*' tool configs --describe --entity-type users
+rejects SECURITY_DISABLED tool acls --list
+rejects 'kafka-log-dirs is not supported' tool log-dirs --describe

@@ -15,6 +15,7 @@ mod reassignments;
 mod report;
 mod schemas;
 mod shares;
+mod undo;
 
 use std::net::TcpStream;
 use std::path::Path;
@@ -72,6 +73,9 @@ const CHECKS: &[(&str, Check)] = &[
     ("partition move, rebalance", reassignments::rebalance),
     ("partition move, interrupted", reassignments::interruptions),
     ("partition move, with other throttles", reassignments::foreign_throttles),
+    ("undo, of offsets", undo::offsets),
+    ("undo, of ACLs", undo::acls),
+    ("undo, of replicas, configs and quotas", undo::settings),
 ];
 const STANDALONE_CHECKS: &[(&str, StandaloneCheck)] = &[
     ("local broker quickstart", doc_examples::run_quickstart),
