@@ -8,6 +8,7 @@ mod configs;
 mod consumer;
 mod groups;
 mod offsets;
+mod overrides;
 mod producer;
 mod session;
 mod topics;

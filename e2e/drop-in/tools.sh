@@ -49,7 +49,7 @@ consume_with() {
     --consumer.config /opt/kafka/config/client
 }
 prints 1 consume_with auto.offset.reset=earliest
-rejects 'group.id=readers is not supported' consume_with group.id=readers
+prints 1 consume_with $'group.id=readers\nauto.offset.reset=earliest'
 rejects 'isolation.level=none is not supported' consume_with isolation.level=none
 
 tool consumer-groups --reset-offsets --group readers --topic auto:0 --to-earliest --execute

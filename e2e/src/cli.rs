@@ -76,6 +76,7 @@ const CHECKS: &[(&str, Check)] = &[
     ("undo, of offsets", undo::offsets),
     ("undo, of ACLs", undo::acls),
     ("undo, of replicas, configs and quotas", undo::settings),
+    ("consume, console tools", consume::check),
 ];
 const STANDALONE_CHECKS: &[(&str, StandaloneCheck)] = &[
     ("local broker quickstart", doc_examples::run_quickstart),

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Deserialize;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::requests::label;
 use crate::cluster::Partition;
@@ -52,8 +52,10 @@ pub(crate) fn from_json(text: &str) -> Result<Assignment, String> {
 }
 
 pub(crate) fn to_json(assignment: &Assignment) -> String {
-    let entry = |((topic, index), replicas): (&Partition, &Vec<i32>)| json!({"topic": topic, "partition": index, "replicas": replicas});
-    let partitions: Vec<Value> = assignment.iter().map(entry).collect();
+    let mut partitions = Vec::new();
+    for ((topic, index), replicas) in assignment {
+        partitions.push(json!({"topic": topic, "partition": index, "replicas": replicas}));
+    }
     printable_json(&format!("{}\n", json!({"version": 1, "partitions": partitions})))
 }
 
