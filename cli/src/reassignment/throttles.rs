@@ -11,6 +11,7 @@ use tokio::time::sleep;
 
 use crate::changes::Changes;
 use crate::cluster::{Cluster, ConfigChange, Resource, ResourceKind, retry};
+use crate::config;
 use crate::error::{Error, Result};
 use crate::output::Report;
 use crate::text::print_note;
@@ -129,7 +130,7 @@ pub(crate) async fn remove_all(cluster: &Cluster, dry_run: bool) -> Result<Repor
             Ok(found) if found.is_empty() => continue,
             Ok(found) => {
                 let change = ConfigChange { set: Vec::new(), unset: found.into_keys().collect() };
-                write(cluster, &resource, &change, dry_run).await
+                config::alter(cluster, &resource, &change, dry_run, &mut changes).await
             }
             Err(error) => Err(error),
         };
