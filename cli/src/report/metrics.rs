@@ -4,9 +4,11 @@
 use std::io;
 use std::time::Duration;
 
+use barnabas_http::exchange::{Connection, error_chain};
 use barnabas_runtime::network::PeerStream;
+use bytes::Bytes;
+use hyper::{Request, StatusCode};
 use kube::api::DynamicObject;
-use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::time::timeout;
 
 use super::resources::metrics_port;
@@ -15,7 +17,7 @@ use crate::kubernetes::Namespace;
 use crate::text::printable_bytes;
 
 /// Size and time limits of a scrape.
-const BYTES_MAX: u64 = 8 << 20;
+const BYTES_MAX: usize = 8 << 20;
 const SCRAPE_TIMEOUT: Duration = Duration::from_secs(10);
 /// A Prometheus comment that marks truncated output.
 const TRUNCATED: &str = "# Output truncated.\n";
@@ -35,29 +37,25 @@ pub(super) async fn read(
     found.map_err(|error| Error::Failed(format!("failed to scrape metrics: {error}")))
 }
 
-async fn scrape(mut stream: Box<dyn PeerStream>) -> io::Result<String> {
-    // HTTP/1.0 avoids chunked encoding.
-    stream.write_all(b"GET /metrics HTTP/1.0\r\n\r\n").await?;
-    let mut response = BufReader::new(stream.take(BYTES_MAX));
-    let mut head = String::new();
-    while !head.ends_with("\r\n\r\n") {
-        if response.read_line(&mut head).await? == 0 {
-            return Err(io::ErrorKind::UnexpectedEof.into());
-        }
+async fn scrape(stream: Box<dyn PeerStream>) -> io::Result<String> {
+    let failure = |error: hyper::Error| io::Error::other(error_chain(&error));
+    let request = Request::get("/metrics").header("host", "localhost");
+    let request = request.body(Bytes::new()).map_err(io::Error::other)?;
+    let mut connection = Connection::open(stream).await.map_err(failure)?;
+    let (head, mut body) = connection.send(request, BYTES_MAX).await.map_err(failure)?.into_parts();
+    if head.status != StatusCode::OK {
+        let message = format!("unexpected response: {:?} {}", head.version, head.status);
+        return Err(io::Error::other(message));
     }
-    let mut fields = head.lines().filter_map(|line| line.split_once(':'));
-    let length = fields.find(|(name, _)| name.eq_ignore_ascii_case("content-length"));
-    let length = length.and_then(|(_, value)| value.trim().parse().ok());
-    let Some(length) = length.filter(|_| head.split(' ').nth(1) == Some("200")) else {
-        let status = head.lines().next().unwrap_or_default();
-        return Err(io::Error::other(format!("unexpected response: {status}")));
-    };
-    // Rely on Content-Length: port-forwards report EOF late or never.
-    let mut rest = response.take(length);
     let mut bytes = Vec::new();
-    rest.read_to_end(&mut bytes).await?;
+    let is_truncated = loop {
+        match body.chunk().await {
+            Ok(Some(chunk)) => bytes.extend_from_slice(&chunk),
+            end => break end.is_err(),
+        }
+    };
     let mut text = printable_bytes(&bytes);
-    if rest.limit() > 0 {
+    if is_truncated {
         // Drop the partial line, whose value would be wrong.
         text.truncate(text.rfind('\n').map_or(0, |end| end + 1));
         text.push_str(TRUNCATED);
@@ -67,7 +65,7 @@ async fn scrape(mut stream: Box<dyn PeerStream>) -> io::Result<String> {
 
 #[cfg(test)]
 mod tests {
-    use tokio::io::duplex;
+    use tokio::io::{AsyncReadExt, AsyncWriteExt, duplex};
 
     use super::*;
 

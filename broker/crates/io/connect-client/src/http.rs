@@ -1,19 +1,14 @@
 //! HTTP/1.1 with one connection per request. No tasks are spawned.
 
 use std::error::Error;
-use std::iter;
-use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use barnabas_runtime::network::Dialer;
+use barnabas_http::exchange::{Body, BodyError, Connection, error_chain};
+use barnabas_runtime::network::{Dialer, PeerStream};
 use bytes::Bytes;
 use futures::future::BoxFuture;
-use http_body_util::{BodyExt, Full};
-use hyper::body::Incoming;
-use hyper::client::conn::http1::Builder;
 use hyper::header::{ACCEPT, CONTENT_TYPE, HOST, USER_AGENT};
-use hyper_util::rt::TokioIo;
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
@@ -28,7 +23,6 @@ static OTHERS: Semaphore = Semaphore::const_new(16 << 20);
 const RECEIVE_TIMEOUT: Duration = Duration::from_secs(10);
 /// This much of each response is outside the budget, so that large ones cannot starve the others.
 const UNCOUNTED_MAX: usize = 64 << 10;
-const HEAD_BYTES_MAX: usize = 64 << 10;
 const JSON: &str = "application/json";
 
 /// Sends requests to one worker. Redirects are not followed.
@@ -54,43 +48,31 @@ impl Transport for HttpTransport {
                 .header(ACCEPT, JSON)
                 .header(CONTENT_TYPE, JSON)
                 .header(USER_AGENT, concat!("barnabas/", env!("CARGO_PKG_VERSION")))
-                .body(Full::new(request.body))
+                .body(request.body)
                 .map_err(|error| failure(&error))?;
             let stream = self.dialer.dial(address, *port).await.map_err(|error| failure(&error))?;
-            let opened =
-                Builder::new().max_buf_size(HEAD_BYTES_MAX).handshake(TokioIo::new(stream));
-            let (mut sender, connection) = opened.await.map_err(|error| failure(&error))?;
-            let mut exchange = pin!(async {
-                let response = sender.send_request(request).await;
-                let (head, body) = response.map_err(|error| failure(&error))?.into_parts();
-                let body = timeout(RECEIVE_TIMEOUT, receive(body, bytes_max, pool)).await;
-                let body = body.map_err(|_| ConnectError::Timeout(RECEIVE_TIMEOUT))??;
-                Ok(Response { status: head.status, body })
-            });
-            tokio::select! {
-                biased;
-                response = &mut exchange => return response,
-                _ = connection => {}
-            }
-            // Data received before the connection closed can still be read.
-            exchange.await
+            let mut connection = Connection::open(stream).await.map_err(|error| failure(&error))?;
+            let response = connection.send(request, bytes_max).await;
+            let (head, body) = response.map_err(|error| failure(&error))?.into_parts();
+            let body = timeout(RECEIVE_TIMEOUT, receive(body, bytes_max, pool)).await;
+            let body = body.map_err(|_| ConnectError::Timeout(RECEIVE_TIMEOUT))??;
+            Ok(Response { status: head.status, body })
         })
     }
 }
 
 async fn receive(
-    mut body: Incoming,
+    mut body: Body<'_, Box<dyn PeerStream>>,
     bytes_max: usize,
     pool: &Semaphore,
 ) -> Result<Bytes, ConnectError> {
     let (mut received, mut permits) = (Vec::new(), Vec::new());
-    while let Some(frame) = body.frame().await {
-        let Ok(data) = frame.map_err(|error| failure(&error))?.into_data() else { continue };
-        let length = received.len() + data.len();
-        if length > bytes_max {
-            return Err(ConnectError::Response(format!("it exceeds {} KiB", bytes_max >> 10)));
-        }
-        if length > UNCOUNTED_MAX {
+    let convert = |error: BodyError| match error {
+        BodyError::Size => ConnectError::Response(format!("it exceeds {} KiB", bytes_max >> 10)),
+        BodyError::Connection(error) => failure(&error),
+    };
+    while let Some(data) = body.chunk().await.map_err(convert)? {
+        if received.len() + data.len() > UNCOUNTED_MAX {
             // Waiting could deadlock with other partly received responses.
             let permit =
                 u32::try_from(data.len()).ok().and_then(|it| pool.try_acquire_many(it).ok());
@@ -103,6 +85,5 @@ async fn receive(
 }
 
 fn failure(error: &dyn Error) -> ConnectError {
-    let causes = iter::successors(Some(error), |&error| error.source());
-    ConnectError::Connection(causes.map(ToString::to_string).collect::<Vec<_>>().join(": "))
+    ConnectError::Connection(error_chain(error))
 }

@@ -2,21 +2,16 @@
 
 use std::fmt;
 use std::net::IpAddr;
-use std::pin::pin;
 
-use http_body_util::{BodyExt, Full, LengthLimitError, Limited};
 use hyper::body::Bytes;
-use hyper::client::conn::http1;
 use hyper::header::{
     ACCEPT, AUTHORIZATION, CONTENT_TYPE, HOST, HeaderValue, InvalidHeaderValue, LOCATION,
     USER_AGENT,
 };
 use hyper::{Method, Request, StatusCode, Uri};
-use hyper_util::rt::TokioIo;
 use tokio::io::{AsyncRead, AsyncWrite};
 
-/// Maximum size of the response head, in bytes.
-const HEAD_BYTES_MAX: usize = 64 << 10;
+use crate::exchange::{BodyError, Connection};
 
 /// An HTTP or HTTPS URL.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -195,7 +190,7 @@ pub async fn get<S>(
 where
     S: AsyncRead + AsyncWrite + Send + Unpin,
 {
-    let request = build_request(Method::GET, url, Full::new(Bytes::new()));
+    let request = build_request(Method::GET, url, Bytes::new());
     let mut request = request.map_err(|error| GetError::Connection(error.to_string()))?;
     if let Some(token) = token {
         request.headers_mut().insert(AUTHORIZATION, sensitive_header(&format!("Bearer {token}"))?);
@@ -219,7 +214,7 @@ pub async fn submit<S>(
 where
     S: AsyncRead + AsyncWrite + Send + Unpin,
 {
-    let request = build_request(Method::POST, url, Full::new(Bytes::from(form)));
+    let request = build_request(Method::POST, url, Bytes::from(form));
     let mut request = request.map_err(|error| GetError::Connection(error.to_string()))?;
     let headers = request.headers_mut();
     headers.insert(ACCEPT, HeaderValue::from_static("application/json"));
@@ -239,41 +234,30 @@ fn sensitive_header(value: &str) -> Result<HeaderValue, GetError> {
 async fn receive<S>(
     stream: S,
     url: &Url,
-    request: Request<Full<Bytes>>,
+    request: Request<Bytes>,
     max_bytes: usize,
 ) -> Result<Bytes, GetError>
 where
     S: AsyncRead + AsyncWrite + Send + Unpin,
 {
-    let mut builder = http1::Builder::new();
-    builder.max_buf_size(HEAD_BYTES_MAX);
-    let (mut sender, connection) = builder.handshake(TokioIo::new(stream)).await?;
-    let mut exchange = pin!(async move {
-        let is_get = request.method() == Method::GET;
-        let response = sender.send_request(request).await?;
-        let status = response.status();
-        if status != StatusCode::OK {
-            // 303 forbids repeating a POST at the new location.
-            let is_redirect = matches!(status.as_u16(), 301 | 302 | 307 | 308)
-                || (is_get && status == StatusCode::SEE_OTHER);
-            let location = response.headers().get(LOCATION).filter(|_| is_redirect);
-            return Err(match location.and_then(|location| url.join(location.to_str().ok()?)) {
-                Some(to) => GetError::Redirect(Box::new(to)),
-                None => GetError::Status(status),
-            });
-        }
-        match Limited::new(response.into_body(), max_bytes).collect().await {
-            Ok(body) => Ok(body.to_bytes()),
-            Err(error) if error.is::<LengthLimitError>() => Err(GetError::Size(max_bytes)),
-            Err(error) => Err(GetError::Connection(error.to_string())),
-        }
-    });
-    tokio::select! {
-        biased;
-        document = &mut exchange => document,
-        // Data received before the connection closed must still be read.
-        _ = connection => exchange.await,
+    let mut connection = Connection::open(stream).await?;
+    let is_get = request.method() == Method::GET;
+    let response = connection.send(request, max_bytes).await?;
+    let status = response.status();
+    if status != StatusCode::OK {
+        // 303 forbids repeating a POST at the new location.
+        let is_redirect = matches!(status.as_u16(), 301 | 302 | 307 | 308)
+            || (is_get && status == StatusCode::SEE_OTHER);
+        let location = response.headers().get(LOCATION).filter(|_| is_redirect);
+        return Err(match location.and_then(|location| url.join(location.to_str().ok()?)) {
+            Some(to) => GetError::Redirect(Box::new(to)),
+            None => GetError::Status(status),
+        });
     }
+    response.into_body().bytes().await.map_err(|error| match error {
+        BodyError::Size => GetError::Size(max_bytes),
+        BodyError::Connection(error) => error.into(),
+    })
 }
 
 /// Posts `document` over an open connection. The caller applies the timeout.
@@ -290,22 +274,11 @@ pub async fn post<S>(
 where
     S: AsyncRead + AsyncWrite + Send + Unpin,
 {
-    let request = build_request(Method::POST, url, Full::new(document));
+    let request = build_request(Method::POST, url, document);
     let mut request = request.map_err(|error| PostError::Connection(error.to_string()))?;
     request.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static(content_type));
-    let mut builder = http1::Builder::new();
-    builder.max_buf_size(HEAD_BYTES_MAX);
-    let (mut sender, connection) = builder.handshake(TokioIo::new(stream)).await?;
-    let mut exchange = pin!(async move {
-        let status = sender.send_request(request).await?.status();
-        if status.is_success() { Ok(()) } else { Err(PostError::Status(status)) }
-    });
-    tokio::select! {
-        biased;
-        result = &mut exchange => result,
-        // Data received before the connection closed must still be read.
-        _ = connection => exchange.await,
-    }
+    let status = Connection::open(stream).await?.send(request, 0).await?.status();
+    if status.is_success() { Ok(()) } else { Err(PostError::Status(status)) }
 }
 
 /// Builds a request with the common headers.

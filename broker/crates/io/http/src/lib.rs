@@ -4,6 +4,7 @@
 //! [`client`] sends small requests to other servers, and [`proxy`] opens tunnels to them.
 
 pub mod client;
+pub mod exchange;
 pub mod proxy;
 
 use std::collections::VecDeque;

@@ -1,20 +1,16 @@
 //! HTTP/1.1 with connection reuse. No tasks are spawned: a request drives its own connection.
 
 use std::error::Error;
-use std::pin::pin;
+use std::fmt;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
-use std::{fmt, iter};
 
+use barnabas_http::exchange::{BodyError, Connection, error_chain};
 use barnabas_runtime::Unpoisoned;
 use barnabas_runtime::network::{Dialer, PeerStream};
 use bytes::Bytes;
-use futures::FutureExt;
 use futures::future::BoxFuture;
-use http_body_util::{BodyExt, Full, LengthLimitError, Limited};
-use hyper::client::conn::http1::{Builder, Connection, SendRequest};
 use hyper::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE, HOST, RETRY_AFTER, USER_AGENT};
-use hyper_util::rt::TokioIo;
 use tokio::time::Instant;
 
 use crate::credentials::Credentials;
@@ -25,7 +21,6 @@ use crate::url::RegistryUrl;
 
 /// Maximum size of a response body.
 pub(crate) const BODY_BYTES_MAX: usize = 32 << 20;
-const HEAD_BYTES_MAX: usize = 64 << 10;
 const IDLE_MAX: usize = 16;
 /// Shorter than the keep-alive timeouts of common servers and load balancers.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(4);
@@ -38,10 +33,7 @@ pub struct HttpTransport {
     idle: Mutex<Vec<(Instant, Link)>>,
 }
 
-struct Link {
-    sender: SendRequest<Full<Bytes>>,
-    connection: Connection<TokioIo<Box<dyn PeerStream>>, Full<Bytes>>,
-}
+type Link = Connection<Box<dyn PeerStream>>;
 
 impl HttpTransport {
     /// Connects with `dialer`. For an `https` URL, `with_tls` wraps it, usually in a `TlsDialer`
@@ -60,7 +52,7 @@ impl HttpTransport {
         Ok(Self { url, dialer, credentials, idle: Mutex::default() })
     }
 
-    async fn encode(&self, request: Request) -> Result<hyper::Request<Full<Bytes>>, RegistryError> {
+    async fn encode(&self, request: Request) -> Result<hyper::Request<Bytes>, RegistryError> {
         let Request { method, path, query, body } = request;
         let separator = if query.is_empty() { "" } else { "?" };
         let mut builder = hyper::Request::builder()
@@ -75,20 +67,20 @@ impl HttpTransport {
         if let Some(value) = self.credentials.header().await? {
             builder = builder.header(AUTHORIZATION, value);
         }
-        builder.body(Full::new(body)).map_err(|_| RegistryError::Invalid("the URL is too long"))
+        builder.body(body).map_err(|_| RegistryError::Invalid("the URL is too long"))
     }
 
     async fn connect(&self) -> Result<Link, RegistryError> {
-        while let Some((since, mut link)) = self.take_idle() {
-            if since.elapsed() < IDLE_TIMEOUT && (&mut link.connection).now_or_never().is_none() {
+        while let Some((since, link)) = self.take_idle() {
+            if since.elapsed() < IDLE_TIMEOUT
+                && let Some(link) = link.reuse()
+            {
                 return Ok(link);
             }
         }
         let stream = self.dialer.dial(&self.url.host, self.url.port).await;
-        let stream = TokioIo::new(stream.map_err(|error| self.failure(&error))?);
-        let opened = Builder::new().max_buf_size(HEAD_BYTES_MAX).handshake(stream).await;
-        let (sender, connection) = opened.map_err(|error| self.failure(&error))?;
-        Ok(Link { sender, connection })
+        let stream = stream.map_err(|error| self.failure(&error))?;
+        Connection::open(stream).await.map_err(|error| self.failure(&error))
     }
 
     fn take_idle(&self) -> Option<(Instant, Link)> {
@@ -97,11 +89,10 @@ impl HttpTransport {
 
     async fn exchange(
         &self,
-        sender: &mut SendRequest<Full<Bytes>>,
-        request: hyper::Request<Full<Bytes>>,
+        link: &mut Link,
+        request: hyper::Request<Bytes>,
     ) -> Result<Response, RegistryError> {
-        sender.ready().await.map_err(|error| self.failure(&error))?;
-        let response = sender.send_request(request).await.map_err(|error| {
+        let response = link.send(request, BODY_BYTES_MAX).await.map_err(|error| {
             if error.is_parse() && !self.url.is_encrypted {
                 let message = "the server does not speak plain HTTP: check the port, or use https";
                 return RegistryError::Response(message.to_owned());
@@ -109,21 +100,19 @@ impl HttpTransport {
             self.failure(&error)
         })?;
         let (head, body) = response.into_parts();
-        let body = Limited::new(body, BODY_BYTES_MAX).collect().await.map_err(|error| {
-            if error.is::<LengthLimitError>() {
-                return RegistryError::Response(format!("it exceeds {} MiB", BODY_BYTES_MAX >> 20));
+        let body = body.bytes().await.map_err(|error| match error {
+            BodyError::Size => {
+                RegistryError::Response(format!("it exceeds {} MiB", BODY_BYTES_MAX >> 20))
             }
-            self.failure(&*error)
+            BodyError::Connection(error) => self.failure(&error),
         })?;
         let seconds = head.headers.get(RETRY_AFTER).and_then(|it| it.to_str().ok()?.parse().ok());
         let retry_after = seconds.map(Duration::from_secs);
-        Ok(Response { status: head.status, retry_after, body: body.to_bytes() })
+        Ok(Response { status: head.status, retry_after, body })
     }
 
     fn failure(&self, error: &dyn Error) -> RegistryError {
-        let causes = iter::successors(Some(error), |&error| error.source());
-        let causes: Vec<String> = causes.map(ToString::to_string).collect();
-        RegistryError::Connection(format!("{}: {}", self.url, causes.join(": ")))
+        RegistryError::Connection(format!("{}: {}", self.url, error_chain(error)))
     }
 }
 
@@ -131,22 +120,11 @@ impl Transport for HttpTransport {
     fn send(&self, request: Request) -> BoxFuture<'_, Result<Response, RegistryError>> {
         Box::pin(async move {
             let request = self.encode(request).await?;
-            let Link { mut sender, mut connection } = self.connect().await?;
-            let response = {
-                let mut exchange = pin!(self.exchange(&mut sender, request));
-                tokio::select! {
-                    biased;
-                    response = &mut exchange => response?,
-                    _ = &mut connection => {
-                        // Fails a request that was never sent. Received data can still be read.
-                        drop(connection);
-                        return exchange.await;
-                    }
-                }
-            };
+            let mut link = self.connect().await?;
+            let response = self.exchange(&mut link, request).await?;
             let mut idle = self.idle.lock().unpoisoned();
             if idle.len() < IDLE_MAX {
-                idle.push((Instant::now(), Link { sender, connection }));
+                idle.push((Instant::now(), link));
             }
             Ok(response)
         })
