@@ -9,6 +9,7 @@ mod mirror;
 pub(crate) mod mock;
 mod namespace;
 mod pods;
+mod proxy;
 mod registry;
 mod resource;
 mod secret;

@@ -1,12 +1,11 @@
 //! Loads the kubeconfig and creates the Kubernetes client.
 
-use std::net::IpAddr;
 use std::path::Path;
 
 use kube::config::{KubeConfigOptions, Kubeconfig};
 use kube::{Client, Config};
 
-use super::api_error;
+use super::{api_error, proxy};
 use crate::error::{Error, Result};
 
 /// The environment variable that holds the API server address in every pod.
@@ -32,21 +31,15 @@ impl Server {
         let host = config.cluster_url.host().unwrap_or_default().trim_matches(['[', ']']);
         let host = host.to_ascii_lowercase();
         let no_proxy = variable("NO_PROXY").or_else(|| variable("no_proxy")).unwrap_or_default();
-        let port = config.cluster_url.port_u16().unwrap_or(443);
-        // Do not print the proxy URL: it may contain a password.
-        if config.proxy_url.take().is_some() && !bypasses_proxy(&host, port, &no_proxy) {
-            return Err(Error::Failed(format!(
-                "a proxy is set in HTTPS_PROXY or the kubeconfig, but proxies are not supported: \
-                 add {host} to NO_PROXY if it is directly reachable"
-            )));
-        }
-        let client = Client::try_from(config);
+        let is_in_cluster = is_in_cluster(&host, variable(SERVICE_HOST_ENV).as_deref());
+        let is_direct = is_in_cluster || proxy::is_bypassed(&config.cluster_url, &no_proxy);
+        let client = match config.proxy_url.take() {
+            Some(url) if !is_direct => proxy::client(&config, &url),
+            _ => Client::try_from(config),
+        };
         let client =
             client.map_err(|error| api_error("failed to create the Kubernetes client", &error))?;
-        Ok(Self {
-            client,
-            is_in_cluster: is_in_cluster(&host, variable(SERVICE_HOST_ENV).as_deref()),
-        })
+        Ok(Self { client, is_in_cluster })
     }
 }
 
@@ -69,34 +62,6 @@ fn is_in_cluster(host: &str, service_host: Option<&str>) -> bool {
         .is_some_and(|service_host| host == service_host || host.starts_with(IN_CLUSTER_HOST))
 }
 
-/// Matches `NO_PROXY` like kubectl: `*`, domains with their subdomains, IP addresses and CIDRs.
-fn bypasses_proxy(host: &str, port: u16, no_proxy: &str) -> bool {
-    let address = host.parse::<IpAddr>().ok();
-    let covers = |entry: &str| {
-        if let Some((network, bits)) = entry.split_once('/') {
-            return address.is_some_and(|address| is_in_cidr(address, network, bits) == Some(true));
-        }
-        let name = entry.strip_suffix(&format!(":{port}")).filter(|_| entry != host);
-        let name = name.unwrap_or(entry).trim_matches(['[', ']']);
-        let domain = name.trim_start_matches("*.").trim_start_matches('.');
-        let is_subdomain = address.is_none() && host.ends_with(&format!(".{domain}"));
-        entry == "*" || name == host || is_subdomain
-    };
-    let no_proxy = no_proxy.to_ascii_lowercase();
-    let is_local = host == "localhost" || address.is_some_and(|address| address.is_loopback());
-    is_local || no_proxy.split(',').map(str::trim).filter(|it| !it.is_empty()).any(covers)
-}
-
-/// Whether `address` is in a CIDR. Returns `None` if the CIDR is invalid or of another IP family.
-fn is_in_cidr(address: IpAddr, network: &str, bits: &str) -> Option<bool> {
-    let common_bits = match (address, network.parse().ok()?) {
-        (IpAddr::V4(it), IpAddr::V4(network)) => (it.to_bits() ^ network.to_bits()).leading_zeros(),
-        (IpAddr::V6(it), IpAddr::V6(network)) => (it.to_bits() ^ network.to_bits()).leading_zeros(),
-        _ => return None,
-    };
-    Some(common_bits >= bits.parse().ok()?)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -111,36 +76,6 @@ mod tests {
         assert!(
             !is_in_cluster("other.example.com", service_host) && !is_in_cluster("10.96.0.1", None)
         );
-    }
-
-    #[test]
-    fn loopback_and_no_proxy_hosts_bypass_the_proxy() {
-        let direct = [
-            ("127.0.0.1", ""),
-            ("::1", ""),
-            ("localhost", ""),
-            ("api.example.com", "*"),
-            ("api.example.com", "a.org, Example.com"),
-            ("api.example.com", ".example.com"),
-            ("api.example.com", "*.example.com:6443"),
-            ("192.168.49.2", "192.168.49.2"),
-            ("192.168.49.2", "fd00::/8,192.168.0.0/16"),
-            ("fd00::1", "fd00::/8"),
-            ("fd00::1", "[fd00::1]:6443"),
-        ];
-        for (host, no_proxy) in direct {
-            assert!(bypasses_proxy(host, 6443, no_proxy), "{host} with {no_proxy}");
-        }
-        let by_proxy = [
-            ("api.example.com", ""),
-            ("api.example.com", "ample.com,,"),
-            ("api.example.com", "example.com:443"),
-            ("example.com", ".example.com"),
-            ("192.168.49.2", "49.2,192.168.0.0/24,192.168.0.0/x"),
-        ];
-        for (host, no_proxy) in by_proxy {
-            assert!(!bypasses_proxy(host, 6443, no_proxy), "{host} with {no_proxy}");
-        }
     }
 
     #[tokio::test]
