@@ -139,6 +139,21 @@ fn alters_validates_and_describes_configs() {
 }
 
 #[test]
+fn warns_about_unsupported_request_by_default() {
+    let dir = TempDir::new().expect("temp dir should be created");
+    let log = dir.path().join("log");
+    let file = std::fs::File::create(&log).expect("path should be writable");
+    let mut dev = DevBroker::start_logging(&dir.path().join("data"), &[], file.into());
+    let Client(mut stream) = Client::new(&dev);
+    let create_topics_v1 = [0, 0, 0, 10, 0, 19, 0, 1, 0, 0, 0, 7, 0, 0];
+    stream.write_all(&create_topics_v1).expect("request should be sent");
+    assert!(stream.read_exact(&mut [0]).is_err(), "the connection should be closed");
+    assert_eq!(dev.terminate(), Some(0));
+    let log = std::fs::read_to_string(log).expect("log should be readable");
+    assert!(log.contains("CreateTopics version 1"), "{log}");
+}
+
+#[test]
 fn alters_log_levels_at_runtime() {
     let dir = TempDir::new().expect("temp dir should be created");
     let log = dir.path().join("log");

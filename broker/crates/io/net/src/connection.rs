@@ -84,7 +84,11 @@ pub async fn serve(
         | CloseReason::FatalRequest
         | CloseReason::Frame(_)
         | CloseReason::Request(_) => {
-            tracing::info!(%peer, reason = %end, "connection closed");
+            if let Some(left_out) = connections.admit_warning(peer.ip()) {
+                tracing::warn!(%peer, reason = %end, left_out, "connection closed");
+            } else {
+                tracing::info!(%peer, reason = %end, "connection closed");
+            }
         }
     }
     // Drop the session last: its requests may still need its resources.

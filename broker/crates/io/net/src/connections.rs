@@ -1,12 +1,20 @@
 //! State shared by all connections of a node.
 
-use std::sync::Arc;
+use std::net::IpAddr;
+use std::sync::{Arc, Mutex};
+
+use barnabas_runtime::Unpoisoned;
+use tokio::time::Instant;
 
 use crate::handshake_budget::HandshakeBudget;
 use crate::sockets::Sockets;
 use crate::{
-    Admission, ConnectionLimits, ConnectionRateLimiter, Limits, ListenerRole, RequestMemory,
+    Admission, ConnectionLimits, ConnectionRateLimiter, Limits, ListenerRole, LogRateLimiter,
+    RequestMemory,
 };
+
+/// Dropped connections that are logged per address and window.
+const WARNINGS_MAX: u32 = 5;
 
 /// A node's connection limits and their current usage.
 #[derive(Debug)]
@@ -28,6 +36,8 @@ pub struct Connections {
     client_handshakes: HandshakeBudget,
     /// CPU time for the handshakes of other nodes.
     internal_handshakes: HandshakeBudget,
+    warnings: Mutex<LogRateLimiter>,
+    created: Instant,
 }
 
 impl Connections {
@@ -44,12 +54,20 @@ impl Connections {
             sockets: Arc::default(),
             client_handshakes: HandshakeBudget::default(),
             internal_handshakes: HandshakeBudget::default(),
+            warnings: Mutex::new(LogRateLimiter::new(WARNINGS_MAX)),
+            created: Instant::now(),
         }
     }
 
     /// Closes the connections of broker listeners, including those that wait for a disk.
     pub fn disconnect_clients(&self) {
         self.sockets.close_all(ListenerRole::Broker);
+    }
+
+    /// Rate-limits warnings about dropped connections. See [`LogRateLimiter::admit`].
+    pub(super) fn admit_warning(&self, address: IpAddr) -> Option<u64> {
+        let now_ms = i64::try_from(self.created.elapsed().as_millis()).unwrap_or_default();
+        self.warnings.lock().unpoisoned().admit(&address, now_ms)
     }
 
     /// CPU time for the handshake of a connection.

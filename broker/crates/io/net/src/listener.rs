@@ -151,7 +151,10 @@ impl Listening {
                         }
                     }
                     if let Err(rejection) = self.admit(connections, &handler, (stream, peer)) {
-                        self.log_rejection(peer, rejection).await;
+                        self.log_rejection(connections, peer, rejection);
+                        if rejection == ConnectionRejection::Files {
+                            tokio::time::sleep(ACCEPT_PAUSE).await;
+                        }
                     }
                 }
                 Err(error) => {
@@ -175,7 +178,7 @@ impl Listening {
         wait: Duration,
     ) {
         let listener = &self.config.name;
-        tracing::debug!(%listener, %peer, ?wait, "per-IP connection rate exceeded");
+        self.log_rejection(connections, peer, ConnectionRejection::Rate);
         if let Ok(permit) = connections.admission.enter(listener, self.client(peer)) {
             machine::spawn(async move {
                 tokio::time::sleep(wait).await;
@@ -184,14 +187,18 @@ impl Listening {
         }
     }
 
-    async fn log_rejection(&self, peer: SocketAddr, rejection: ConnectionRejection) {
+    fn log_rejection(
+        &self,
+        connections: &Connections,
+        peer: SocketAddr,
+        rejection: ConnectionRejection,
+    ) {
         let listener = &self.config.name;
-        if rejection != ConnectionRejection::Files {
-            return tracing::info!(%listener, %peer, %rejection, "connection rejected");
+        if let Some(left_out) = connections.admit_warning(peer.ip()) {
+            tracing::warn!(%listener, %peer, %rejection, left_out, "connection rejected");
+        } else {
+            tracing::info!(%listener, %peer, %rejection, "connection rejected");
         }
-        // Warn, because this limit does not appear in any cluster config.
-        tracing::warn!(%listener, %peer, %rejection, "connection rejected");
-        tokio::time::sleep(ACCEPT_PAUSE).await;
     }
 
     fn admit<F: Future<Output = ()> + Send + 'static>(

@@ -1,16 +1,14 @@
 //! The audit log: failed authentications, denied operations and changes.
 
-mod rate_limit;
 mod request;
 
 use std::fmt::Display;
 use std::sync::Mutex;
 
-use barnabas_net::ConnectionContext;
+use barnabas_net::{ConnectionContext, LogRateLimiter};
 use barnabas_runtime::Unpoisoned;
 
 use crate::access::{Operation, Requester, Resource};
-use rate_limit::LogRateLimiter;
 
 pub(crate) use request::{describe, errors};
 

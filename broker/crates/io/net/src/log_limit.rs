@@ -1,4 +1,4 @@
-//! Per-client rate limiting of audit entries.
+//! Per-client rate limiting of log lines.
 
 use std::collections::HashMap;
 use std::hash::{BuildHasher, Hash, RandomState};
@@ -11,7 +11,7 @@ const CLIENTS_MAX: usize = 10_000;
 
 /// Counts log lines per client.
 #[derive(Debug)]
-pub(super) struct LogRateLimiter {
+pub struct LogRateLimiter {
     lines_max: u32,
     /// Names can be long, so the map holds hashes. The random key prevents chosen collisions.
     hasher: RandomState,
@@ -29,7 +29,9 @@ struct Counter {
 }
 
 impl LogRateLimiter {
-    pub(super) fn new(lines_max: u32) -> Self {
+    /// Admits `lines_max` lines per client in ten seconds.
+    #[must_use]
+    pub fn new(lines_max: u32) -> Self {
         Self {
             lines_max,
             hasher: RandomState::new(),
@@ -40,7 +42,7 @@ impl LogRateLimiter {
     }
 
     /// Returns the number of lines suppressed since the last one, or `None` to suppress this one.
-    pub(super) fn admit(&mut self, client: &impl Hash, now_ms: i64) -> Option<u64> {
+    pub fn admit(&mut self, client: &impl Hash, now_ms: i64) -> Option<u64> {
         let (key, lines_max) = (self.hasher.hash_one(client), self.lines_max);
         let counter = self.counter(key, now_ms);
         if counter.ends_ms <= now_ms {
