@@ -163,6 +163,10 @@ impl Group {
         }
     }
 
+    pub(crate) fn topic_names(&self) -> impl Iterator<Item = &str> {
+        self.subscribed_topics.iter().flatten().map(String::as_str)
+    }
+
     pub(crate) fn offset_expiry(&self) -> Expiry {
         if self.protocol_type.is_none() {
             return Expiry::SinceCommit;

@@ -114,6 +114,10 @@ impl Group {
         self.topics.contains(topic)
     }
 
+    pub(crate) fn topic_names(&self) -> impl Iterator<Item = &str> {
+        self.topics.names()
+    }
+
     /// Applies the changes of an operation.
     pub(crate) fn execute(&mut self, changes: GroupUpdate, context: GroupContext<'_>) {
         self.topics_version = changes.topics_version.or(self.topics_version);

@@ -213,6 +213,17 @@ impl Group {
         }
     }
 
+    /// Up to `max` topics for which the members are expected to commit offsets.
+    pub(crate) fn consumed_topics(&self, max: usize) -> Vec<String> {
+        let max = if self.members_len() == 0 { 0 } else { max };
+        match self {
+            Self::Classic(group) => group.topic_names().take(max).map(str::to_owned).collect(),
+            Self::Consumer(group) => group.topic_names().take(max).map(str::to_owned).collect(),
+            Self::Streams(group) => group.topic_names().take(max).map(str::to_owned).collect(),
+            Self::Share(_) => Vec::new(),
+        }
+    }
+
     pub(crate) fn offset_expiry(&self) -> Expiry {
         match self {
             Self::Classic(group) => group.offset_expiry(),

@@ -118,6 +118,11 @@ impl Group {
         !self.is_empty() && self.subtopology_of(topic).is_some()
     }
 
+    pub(crate) fn topic_names(&self) -> impl Iterator<Item = &str> {
+        let subtopologies = self.topology.iter().flat_map(|topology| &topology.subtopologies);
+        subtopologies.flat_map(|it| &it.source_topics).map(String::as_str)
+    }
+
     /// Applies the changes of an operation.
     pub(crate) fn execute(&mut self, changes: GroupUpdate) {
         for record in changes.records {

@@ -6,6 +6,7 @@ mod text;
 
 pub use meter::{HighWatermarks, LagMeter};
 
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex};
 
@@ -23,6 +24,9 @@ pub struct GroupLag {
     pub members: usize,
     /// The topics in which the group has offsets.
     pub topics: Vec<TopicLag>,
+    /// For each subscribed topic, the number of partitions that were written to but have no
+    /// committed offset; absent if it is not known.
+    pub uncommitted: BTreeMap<String, Option<usize>>,
     /// Whether the group's offsets were not collected because there are too many groups.
     pub is_omitted: bool,
 }

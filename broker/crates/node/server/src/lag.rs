@@ -2,6 +2,7 @@
 //! each leader for end offsets, regardless of the number of groups. Only share group offsets are
 //! read from other brokers.
 
+mod markers;
 mod shares;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -22,8 +23,7 @@ use tokio::task::yield_now;
 
 use crate::node::Node;
 
-/// Time between measurements. Each waits up to twice [`RESPONSE_TIMEOUT`], so reported values are
-/// at most 18 s old.
+/// Time between measurements. Each waits up to three times [`RESPONSE_TIMEOUT`].
 const INTERVAL: Duration = Duration::from_secs(9);
 /// Timeout for requests to other brokers.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(3);
@@ -57,6 +57,12 @@ pub async fn measure(node: &Arc<Node>, meter: &mut LagMeter) {
     let ends = ends(node, &groups).await;
     let now_ms = node.clock.monotonic_ms();
     meter.record(&ends, now_ms);
+    let mut probes = BTreeMap::new();
+    for chunk in groups.chunks(GROUPS_PER_YIELD) {
+        probes.extend(meter.probes(chunk));
+        yield_now().await;
+    }
+    markers::probe(node, probes, meter).await;
     for chunk in groups.chunks_mut(GROUPS_PER_YIELD) {
         meter.measure(chunk, &ends, now_ms);
         yield_now().await;
@@ -95,7 +101,7 @@ async fn collect_groups(node: &Arc<Node>, groups_max: usize) -> Vec<GroupLag> {
 
 /// Builds a group's entry. Share group offsets are taken from `shares`.
 fn group(progress: GroupProgress, shares: &mut BTreeMap<String, Vec<TopicLag>>) -> GroupLag {
-    let GroupProgress { group, members, is_share, topics } = progress;
+    let GroupProgress { group, members, is_share, topics, subscribed } = progress;
     if is_share {
         let topics = shares.remove(&group);
         let is_left_out = topics.is_none();
@@ -103,6 +109,7 @@ fn group(progress: GroupProgress, shares: &mut BTreeMap<String, Vec<TopicLag>>) 
             group,
             members,
             topics: topics.unwrap_or_default(),
+            uncommitted: BTreeMap::new(),
             is_omitted: is_left_out,
         };
     }
@@ -112,7 +119,8 @@ fn group(progress: GroupProgress, shares: &mut BTreeMap<String, Vec<TopicLag>>) 
             offsets.map(|(partition, offset)| PartitionLag { partition, offset, lag: None });
         TopicLag { topic, partitions: partitions.collect(), age_ms: None }
     });
-    GroupLag { group, members, topics: topics.collect(), is_omitted: false }
+    let uncommitted = subscribed.into_iter().map(|topic| (topic, None)).collect();
+    GroupLag { group, members, topics: topics.collect(), uncommitted, is_omitted: false }
 }
 
 /// The high watermarks of all consumed partitions whose leaders respond.
@@ -120,7 +128,14 @@ async fn ends(node: &Arc<Node>, groups: &[GroupLag]) -> HighWatermarks {
     let image = node.cluster.image.load_full();
     let mut ends = HighWatermarks::default();
     let mut remote_by_leader: BTreeMap<i32, Vec<Partition>> = BTreeMap::new();
-    for (topic, partitions) in consumed_partitions(groups).await {
+    let mut consumed = consumed_partitions(groups).await;
+    let subscribed: BTreeSet<&String> =
+        groups.iter().flat_map(|it| it.uncommitted.keys()).collect();
+    for name in subscribed {
+        let Some(topic) = image.topics.by_name(name) else { continue };
+        consumed.entry(name.as_str()).or_default().extend(topic.partitions.keys().copied());
+    }
+    for (topic, partitions) in consumed {
         let Some(topic) = image.topics.by_name(topic) else { continue };
         for number in partitions {
             let leader = topic.partition(number).map_or(-1, |partition| partition.leader);
@@ -166,12 +181,7 @@ async fn list_end_offsets(
     leader: i32,
     partitions: &[Partition],
 ) -> Vec<(Partition, i64)> {
-    let broker = image.cluster.broker(leader);
-    let Some(endpoint) = broker.and_then(|broker| node.replicas.replication.endpoint(broker))
-    else {
-        return Vec::new();
-    };
-    let to = PeerAddress { id: leader, host: endpoint.host.clone(), port: endpoint.port };
+    let Some(to) = address(node, image, leader) else { return Vec::new() };
     let mut ends = Vec::with_capacity(partitions.len());
     for query in partitions.chunks(PARTITIONS_PER_REQUEST) {
         match node.cluster.peers.call(&to, request(query), RESPONSE_TIMEOUT).await {
@@ -183,6 +193,11 @@ async fn list_end_offsets(
         }
     }
     ends
+}
+
+fn address(node: &Node, image: &Image, id: i32) -> Option<PeerAddress> {
+    let endpoint = node.replicas.replication.endpoint(image.cluster.broker(id)?)?;
+    Some(PeerAddress { id, host: endpoint.host.clone(), port: endpoint.port })
 }
 
 fn request(partitions: &[Partition]) -> ListOffsetsRequest {

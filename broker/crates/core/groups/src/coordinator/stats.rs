@@ -7,6 +7,9 @@ use super::Coordinator;
 use crate::assignment::Partitions;
 use crate::events::Events;
 
+/// Maximum subscribed topics reported per group.
+const SUBSCRIBED_MAX: usize = 100;
+
 /// Group and offset counts.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct GroupStats {
@@ -29,6 +32,8 @@ pub struct GroupProgress {
     pub is_share: bool,
     /// The next offset to read, by topic and partition.
     pub topics: Vec<(String, Vec<(i32, i64)>)>,
+    /// Topics that the members subscribe to. Empty for a share group.
+    pub subscribed: Vec<String>,
 }
 
 impl Coordinator {
@@ -57,6 +62,7 @@ impl Coordinator {
                 members: group.members_len(),
                 is_share: group.as_share().is_some(),
                 topics: topics.collect(),
+                subscribed: group.consumed_topics(SUBSCRIBED_MAX),
             }
         });
         groups.collect()

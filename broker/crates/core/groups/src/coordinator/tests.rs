@@ -38,7 +38,13 @@ fn groups_offsets_and_rebalances_are_counted() {
     let events = Events { classic_rebalances: 1, offset_commits: 1, ..Events::default() };
     assert_eq!((stats.offsets, stats.events), (1, events));
     let topics = vec![("t".to_owned(), vec![(0, 5)])];
-    let progress = GroupProgress { group: GROUP.to_owned(), members: 2, is_share: false, topics };
+    let progress = GroupProgress {
+        group: GROUP.to_owned(),
+        members: 2,
+        is_share: false,
+        topics,
+        subscribed: vec!["t".to_owned()],
+    };
     assert_eq!(fixture.coordinator.progress(None, 10), [progress]);
     assert!(fixture.coordinator.progress(None, 0).is_empty());
     assert!(fixture.coordinator.progress(Some(GROUP), 10).is_empty());

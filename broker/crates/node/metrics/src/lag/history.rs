@@ -1,5 +1,10 @@
 //! A history of a partition's end offset, used to estimate record ages without reading records.
 
+use std::collections::BTreeMap;
+
+/// The largest lag that is checked for consisting of transaction markers only.
+const MARKERS_MAX: usize = 32;
+
 /// Samples kept per partition. Older samples are sparser, so ages are accurate to about 20%, from
 /// minutes to days.
 const SAMPLES_MAX: usize = 24;
@@ -12,39 +17,70 @@ struct Sample {
     end: i64,
 }
 
-/// End offset samples, oldest first. Never empty.
 #[derive(Debug)]
-pub(super) struct History(Vec<Sample>);
+pub(super) struct History {
+    /// End offset samples, oldest first. Never empty.
+    samples: Vec<Sample>,
+    /// Whether there is a record at an offset, for the highest offsets that were probed.
+    has_record: BTreeMap<i64, bool>,
+}
 
 impl History {
     pub(super) fn new(now_ms: i64, end: i64) -> Self {
-        Self(vec![Sample { from_ms: now_ms, until_ms: now_ms, end }])
+        let samples = vec![Sample { from_ms: now_ms, until_ms: now_ms, end }];
+        Self { samples, has_record: BTreeMap::new() }
+    }
+
+    /// The offset to probe for a group at `offset`. Only the end of an idle partition is probed.
+    pub(super) fn next_probe(&self, offset: i64) -> Option<i64> {
+        let last = self.samples.last().filter(|last| last.until_ms > last.from_ms)?;
+        let next = self.skip_markers(offset);
+        let is_near_end = next < last.end && last.end - offset <= MARKERS_MAX as i64;
+        (is_near_end && !self.has_record.contains_key(&next)).then_some(next)
+    }
+
+    /// Notes that `markers` offsets from `offset` hold no record. With 0, `offset` holds one.
+    pub(super) fn record_probe(&mut self, offset: i64, markers: usize) {
+        let offsets = (offset..).take(markers.clamp(1, MARKERS_MAX));
+        self.has_record.extend(offsets.map(|offset| (offset, markers == 0)));
+        while self.has_record.len() > MARKERS_MAX {
+            self.has_record.pop_first();
+        }
+    }
+
+    fn skip_markers(&self, mut offset: i64) -> i64 {
+        while self.has_record.get(&offset) == Some(&false) {
+            offset += 1;
+        }
+        offset
     }
 
     /// Records the current end offset.
     pub(super) fn record(&mut self, now_ms: i64, end: i64) {
         // Drop higher samples after a truncation or topic recreation.
-        self.0.retain(|sample| sample.end <= end);
-        match self.0.last_mut() {
+        self.samples.retain(|sample| sample.end <= end);
+        self.has_record.retain(|offset, _| *offset < end);
+        match self.samples.last_mut() {
             Some(last) if last.end == end => last.until_ms = now_ms,
-            _ => self.0.push(Sample { from_ms: now_ms, until_ms: now_ms, end }),
+            _ => self.samples.push(Sample { from_ms: now_ms, until_ms: now_ms, end }),
         }
-        if self.0.len() > SAMPLES_MAX {
+        if self.samples.len() > SAMPLES_MAX {
             self.downsample(now_ms);
         }
     }
 
     /// The time of the latest sample.
     pub(super) fn sampled_ms(&self) -> i64 {
-        self.0.last().map_or(i64::MIN, |last| last.until_ms)
+        self.samples.last().map_or(i64::MIN, |last| last.until_ms)
     }
 
     /// Estimates the age of the record at `offset`. The result is a lower bound for records older
     /// than the first sample, and 0 for offsets not yet written.
     pub(super) fn age_ms(&self, offset: i64, now_ms: i64) -> i64 {
-        let later = self.0.partition_point(|sample| sample.end <= offset);
-        let Some(after) = self.0.get(later) else { return 0 };
-        let before = later.checked_sub(1).and_then(|before| self.0.get(before));
+        let offset = self.skip_markers(offset);
+        let later = self.samples.partition_point(|sample| sample.end <= offset);
+        let Some(after) = self.samples.get(later) else { return 0 };
+        let before = later.checked_sub(1).and_then(|before| self.samples.get(before));
         let appended_ms = before.map_or(after.from_ms, |before| {
             let part = (offset - before.end) as f64 / (after.end - before.end) as f64;
             before.until_ms + ((after.from_ms - before.until_ms) as f64 * part) as i64
@@ -55,14 +91,14 @@ impl History {
     /// Drops the sample whose neighbours are closest relative to its age. Keeps the first and last.
     fn downsample(&mut self, now_ms: i64) {
         let gap = |index: &usize| {
-            let (before, after) = (self.0[index - 1], self.0[index + 1]);
-            let age_ms = (now_ms - self.0[*index].until_ms).max(1);
+            let (before, after) = (self.samples[index - 1], self.samples[index + 1]);
+            let age_ms = (now_ms - self.samples[*index].until_ms).max(1);
             (after.from_ms - before.until_ms) as f64 / age_ms as f64
         };
-        let inner = 1..self.0.len() - 1;
+        let inner = 1..self.samples.len() - 1;
         let densest = inner.min_by(|a, b| gap(a).total_cmp(&gap(b)));
         if let Some(densest) = densest {
-            self.0.remove(densest);
+            self.samples.remove(densest);
         }
     }
 }
@@ -94,7 +130,7 @@ mod tests {
             ends.push(ends.last().unwrap() + records);
             history.record(step * step_ms, *ends.last().unwrap());
         }
-        assert!(history.0.len() <= SAMPLES_MAX);
+        assert!(history.samples.len() <= SAMPLES_MAX);
         for ago in [10, 100, 1_000, 10_000] {
             let offset = ends[usize::try_from(steps - ago).unwrap()];
             let age_ms = history.age_ms(offset, steps * step_ms);
@@ -109,7 +145,21 @@ mod tests {
         history.record(10, 200);
         history.record(20, 50);
         history.record(30, 60);
-        assert_eq!((history.0.len(), history.age_ms(50, 40)), (2, 20));
+        assert_eq!((history.samples.len(), history.age_ms(50, 40)), (2, 20));
         assert_eq!(history.sampled_ms(), 30);
+    }
+
+    #[test]
+    fn markers_have_no_age() {
+        let mut history = History::new(0, 2);
+        assert_eq!(history.next_probe(1), None, "not known to be idle");
+        history.record(10, 2);
+        assert_eq!([0, 1, 2].map(|it| history.next_probe(it)), [Some(0), Some(1), None]);
+        history.record_probe(0, 0);
+        history.record_probe(1, 1);
+        assert_eq!([0, 1].map(|it| history.next_probe(it)), [None, None]);
+        assert_eq!([0, 1].map(|it| history.age_ms(it, 10)), [10, 0]);
+        history.record(20, 3);
+        assert_eq!(history.age_ms(1, 20), 10, "the age of the record after the marker");
     }
 }

@@ -1,6 +1,6 @@
 //! Computes lag from committed offsets and high watermarks.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::GroupLag;
@@ -43,9 +43,36 @@ impl LagMeter {
         }
     }
 
+    /// The offsets, by topic and partition, at which `groups` may be waiting at transaction
+    /// markers instead of records.
+    #[must_use]
+    pub fn probes(&self, groups: &[GroupLag]) -> BTreeMap<(Arc<str>, i32), i64> {
+        let mut probes = BTreeMap::new();
+        for topic in groups.iter().flat_map(|group| &group.topics) {
+            let Some((name, histories)) = self.histories.get_key_value(topic.topic.as_str()) else {
+                continue;
+            };
+            probes.extend(topic.partitions.iter().filter_map(|it| {
+                let offset = histories.get(&it.partition)?.next_probe(it.offset)?;
+                Some(((Arc::clone(name), it.partition), offset))
+            }));
+        }
+        probes
+    }
+
+    /// Records the result of a probe: the number of offsets from `offset` that hold no record.
+    pub fn record_probe(&mut self, topic: &str, partition: i32, offset: i64, markers: usize) {
+        if let Some(history) = self.histories.get_mut(topic).and_then(|it| it.get_mut(&partition)) {
+            history.record_probe(offset, markers);
+        }
+    }
+
     /// Fills in the lag of `groups`. Call [`Self::record`] first, with high watermarks read after
     /// the offsets so that a caught-up group does not appear ahead.
     pub fn measure(&self, groups: &mut [GroupLag], ends: &HighWatermarks, now_ms: i64) {
+        for group in &mut *groups {
+            count_uncommitted(group, ends);
+        }
         for topic in groups.iter_mut().flat_map(|group| &mut group.topics) {
             let Some(ends) = ends.get(topic.topic.as_str()) else { continue };
             let histories = self.histories.get(topic.topic.as_str());
@@ -63,6 +90,17 @@ impl LagMeter {
             let oldest = ages.iter().copied().max().flatten();
             topic.age_ms = oldest.filter(|age_ms| *age_ms > 0 || !ages.contains(&None));
         }
+    }
+}
+
+fn count_uncommitted(group: &mut GroupLag, ends: &HighWatermarks) {
+    for (name, count) in &mut group.uncommitted {
+        let topics = group.topics.iter().filter(|it| it.topic == *name);
+        let committed: BTreeSet<i32> =
+            topics.flat_map(|it| &it.partitions).map(|it| it.partition).collect();
+        *count = ends.get(name.as_str()).map(|ends| {
+            ends.iter().filter(|(index, end)| **end > 0 && !committed.contains(*index)).count()
+        });
     }
 }
 
@@ -120,5 +158,13 @@ mod tests {
         assert_eq!(meter.histories.len(), 1);
         meter.record(&HighWatermarks::default(), HISTORY_TTL_MS + 1);
         assert!(meter.histories.is_empty());
+    }
+
+    #[test]
+    fn counts_written_partitions_without_commit() {
+        let uncommitted = ["t", "unknown"].map(|name| (name.to_owned(), None)).into();
+        let mut groups = [GroupLag { uncommitted, ..group(&[5]) }];
+        LagMeter::default().measure(&mut groups, &ends(&[5, 5_000, 0]), 0);
+        assert!(groups[0].uncommitted.values().eq(&[Some(1), None]));
     }
 }

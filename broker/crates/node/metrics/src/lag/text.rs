@@ -32,6 +32,16 @@ pub(super) fn write(text: &mut String, groups: &[GroupLag]) {
     by_topic(text, &summed, "lag_seconds", "Age of the oldest unread record in seconds.", |it| {
         it.age_ms.map(|ms| ms / 1_000)
     });
+    let name = "uncommitted_partitions";
+    write_header(text, name, "Subscribed partitions with records but no committed offset.");
+    for group in &summed {
+        let id = escaped(&group.group);
+        for (topic, count) in &group.uncommitted {
+            let Some(count) = count else { continue };
+            let topic = escaped(topic);
+            line(text, name, format_args!("consumergroup=\"{id}\",topic=\"{topic}\""), count);
+        }
+    }
     write_header(text, "members", "Members of a group.");
     for group in &summed {
         let name = escaped(&group.group);
@@ -66,7 +76,10 @@ fn fitting<'a>(
 
 fn sums_bytes(group: &GroupLag) -> usize {
     let series = SERIES_BYTES + escaped(&group.group).len();
-    series + group.topics.iter().map(|it| 3 * (series + it.topic.len())).sum::<usize>()
+    let uncommitted: usize = group.uncommitted.keys().map(|topic| series + topic.len()).sum();
+    series
+        + uncommitted
+        + group.topics.iter().map(|it| 3 * (series + it.topic.len())).sum::<usize>()
 }
 
 fn partitions_bytes(group: &GroupLag) -> usize {
@@ -152,7 +165,7 @@ mod tests {
             age_ms: Some(61_500),
         };
         let (group, topics) = (name.to_owned(), vec![topic]);
-        GroupLag { group, members: 2, topics, is_omitted: false }
+        GroupLag { group, members: 2, topics, ..GroupLag::default() }
     }
 
     fn text(groups: &[GroupLag]) -> String {
