@@ -175,11 +175,21 @@ groups:
       and changes(max by (namespace, kafka_barnabas_dev_cluster, consumergroup, topic) (kafka_consumergroup_current_offset_sum)[15m:1m]) == 0
       and on (namespace, kafka_barnabas_dev_cluster, consumergroup)
         max by (namespace, kafka_barnabas_dev_cluster, consumergroup) (kafka_consumergroup_members) > 0
+      unless max by (namespace, kafka_barnabas_dev_cluster, consumergroup, topic) (kafka_consumergroup_lag_seconds) == 0
     for: 15m
     labels: {severity: warning}
     annotations:
       summary: 'Group {{ $labels.consumergroup }} has members but is not committing offsets for {{ $labels.topic }}'
       runbook_url: docs/alerts.md#kafkaconsumerstuck
+  - alert: KafkaConsumerLagUnknown
+    expr: |
+      max by (namespace, kafka_barnabas_dev_cluster, consumergroup, topic) (kafka_consumergroup_uncommitted_partitions) > 0
+      unless max by (namespace, kafka_barnabas_dev_cluster, consumergroup, topic) (kafka_consumergroup_current_offset_sum) > 0
+    for: 30m
+    labels: {severity: warning}
+    annotations:
+      summary: 'Group {{ $labels.consumergroup }} subscribes to {{ $labels.topic }} but has never committed an offset'
+      runbook_url: docs/alerts.md#kafkaconsumerlagunknown
   - alert: KafkaDeadLettersBlocked
     expr: sum by (namespace, kafka_barnabas_dev_cluster, group) (rate(kafka_server_sharegroupmetrics_deadletterqueuefailedproducerequests_total[2m])) > 0
     for: 10m
@@ -237,6 +247,13 @@ groups:
     annotations:
       summary: '{{ $labels.kind }} {{ $labels.name }} is {{ $value | humanize }} records behind, and the lag is growing'
       runbook_url: docs/alerts.md#kafkaconnectorlaggrows
+  - alert: KafkaMirrorAtRisk
+    expr: barnabas_resource_condition{kind="KafkaMirror", type="Warning"} == 1
+    for: 3m
+    labels: {severity: warning}
+    annotations:
+      summary: 'KafkaMirror {{ $labels.name }} may not have a complete copy of its source'
+      runbook_url: docs/alerts.md#kafkamirroratrisk
 - name: kafka-operator
   rules:
   - alert: KafkaResourceStalled

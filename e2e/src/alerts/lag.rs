@@ -9,6 +9,8 @@ use barnabas_testkit::ensure;
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::kafka::{self, Connection};
 use barnabas_testkit::prometheus::{self, Prometheus, ScrapeTarget};
+use barnabas_wire::api::join_group::{JoinGroupRequest, JoinGroupRequestProtocol};
+use bytes::Bytes;
 
 const TOPIC: &str = "orders";
 const GROUP: &str = "billing";
@@ -30,12 +32,30 @@ pub(super) fn run(binary: &Path) -> Result<()> {
     client.create_topic(TOPIC, 1, &[])?;
     client.commit(GROUP, TOPIC, 0, 0)?;
     let offset = client.produce(TOPIC, 0, kafka::batch(kafka::now_ms(), [b"unread".as_slice()]))?;
+    join_without_commit(&mut client)?;
     prometheus.until_raised(ALERT)?;
+    prometheus.until_raised("KafkaConsumerLagUnknown")?;
 
     client.commit(GROUP, TOPIC, 0, offset + 1)?;
     // The alert is also absent while the broker is unresponsive.
     prometheus.until_present(&format!("{AGE} == 0"))?;
     prometheus.until_resolved(ALERT)
+}
+
+fn join_without_commit(client: &mut Connection) -> Result<()> {
+    // Version 0 of a subscription to the topic, without user data.
+    let metadata = Bytes::from_static(b"\x00\x00\x00\x00\x00\x01\x00\x06orders\xff\xff\xff\xff");
+    let request = JoinGroupRequest {
+        group_id: "stuck".to_owned(),
+        session_timeout_ms: 600_000,
+        rebalance_timeout_ms: 600_000,
+        protocol_type: "consumer".to_owned(),
+        protocols: vec![JoinGroupRequestProtocol { name: "range".to_owned(), metadata }],
+        ..JoinGroupRequest::default()
+    };
+    let response = client.request(&request, 3)?;
+    ensure!(response.error_code.is_none(), "failed to join: {response:?}");
+    Ok(())
 }
 
 /// Returns the chart's alerts with [`TIMES`] applied.

@@ -5,6 +5,7 @@ tests:
 # Everything is wrong at once, and a rolling update does not go on.
 - interval: 1m
   input_series:
+  - {series: 'barnabas_resource_condition{kind="KafkaMirror", namespace="shop", name="old", type="Warning"}', values: '1x400'}
   - {series: 'barnabas_operator_leader', values: '1x400'}
   - {series: 'kafka_controller_kafkacontroller_offlinepartitionscount{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a"}', values: '3x400'}
   - {series: 'kafka_server_replicamanager_underminisrpartitioncount{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a"}', values: '1x400'}
@@ -29,6 +30,7 @@ tests:
   - {series: 'kafka_consumergroup_lag_seconds{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a", consumergroup="g", topic="t"}', values: '0+60x400'}
   - {series: 'kafka_consumergroup_lag_sum{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a", consumergroup="g", topic="t"}', values: '0+60x400'}
   - {series: 'kafka_consumergroup_current_offset_sum{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a", consumergroup="g", topic="t"}', values: '7x400'}
+  - {series: 'kafka_consumergroup_uncommitted_partitions{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a", consumergroup="new", topic="t"}', values: '1x400'}
   - {series: 'kafka_consumergroup_members{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a", consumergroup="g"}', values: '1x400'}
   - {series: 'kafka_server_sharegroupmetrics_deadletterqueuefailedproducerequests_total{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a", group="g"}', values: '0+12x400'}
   - {series: 'kafka_server_transaction_coordinator_metrics_transaction_timeout_count{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a"}', values: '0+1x400'}
@@ -66,6 +68,7 @@ tests:
     - {labels: '{alertname="KafkaConnectorFailed"}', value: 1}
     - {labels: '{alertname="KafkaConnectorLagGrows"}', value: 1}
     - {labels: '{alertname="KafkaConsumerLagGrows"}', value: 1}
+    - {labels: '{alertname="KafkaConsumerLagUnknown"}', value: 1}
     - {labels: '{alertname="KafkaConsumerStuck"}', value: 1}
     - {labels: '{alertname="KafkaDeadLettersBlocked"}', value: 1}
     - {labels: '{alertname="KafkaDiskFillsUp"}', value: 1}
@@ -73,6 +76,7 @@ tests:
     - {labels: '{alertname="KafkaHandlersBusy"}', value: 1}
     - {labels: '{alertname="KafkaLogDirOffline"}', value: 1}
     - {labels: '{alertname="KafkaMetadataBehind"}', value: 1}
+    - {labels: '{alertname="KafkaMirrorAtRisk"}', value: 1}
     - {labels: '{alertname="KafkaNoActiveController"}', value: 1}
     - {labels: '{alertname="KafkaNodeDown"}', value: 1}
     - {labels: '{alertname="KafkaNodeRestarts"}', value: 1}

@@ -31,6 +31,7 @@ tests:
   - {series: 'kafka_consumergroup_lag_seconds{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a", consumergroup="g", topic="t"}', values: '0+60x60 0x199'}
   - {series: 'kafka_consumergroup_lag_sum{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a", consumergroup="g", topic="t"}', values: '0+60x60 0x199'}
   - {series: 'kafka_consumergroup_current_offset_sum{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a", consumergroup="g", topic="t"}', values: '7x60 3607x199'}
+  - {series: 'kafka_consumergroup_uncommitted_partitions{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a", consumergroup="new", topic="t"}', values: '1x60 0x199'}
   - {series: 'kafka_consumergroup_members{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a", consumergroup="g"}', values: '1x260'}
   - {series: 'kafka_server_sharegroupmetrics_deadletterqueuefailedproducerequests_total{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a", group="g"}', values: '0+12x60 720x199'}
   - {series: 'kafka_server_transaction_coordinator_metrics_transaction_timeout_count{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a"}', values: '0+1x60 60x199'}
@@ -58,7 +59,7 @@ tests:
   - {series: 'barnabas_connector_tasks{kind="KafkaMirror", namespace="shop", name="old", state="running"}', values: '4x260'}
   promql_expr_test:
   # All but the one that says that no operator acts.
-  - {expr: 'count(count by (alertname) (ALERTS{alertstate="firing"}))', eval_time: 60m, exp_samples: [{labels: '{}', value: 30}]}
+  - {expr: 'count(count by (alertname) (ALERTS{alertstate="firing"}))', eval_time: 60m, exp_samples: [{labels: '{}', value: 31}]}
   - {expr: ALERTS, eval_time: 200m, exp_samples: []}
 # An operator acts again.
 - interval: 1m

@@ -43,6 +43,11 @@ tests:
   - {series: 'kafka_consumergroup_lag_sum{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="b", consumergroup="g", topic="t"}', values: '_x10 5x109'}
   - {series: 'kafka_consumergroup_current_offset_sum{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="b", consumergroup="g", topic="t"}', values: '_x10 7 7 7+60x107'}
   - {series: 'kafka_consumergroup_members{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="b", consumergroup="g"}', values: '_x10 3x109'}
+  # A group that is behind by a commit marker only.
+  - {series: 'kafka_consumergroup_lag_sum{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a", consumergroup="idle", topic="t"}', values: '1x120'}
+  - {series: 'kafka_consumergroup_lag_seconds{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a", consumergroup="idle", topic="t"}', values: '0x120'}
+  - {series: 'kafka_consumergroup_current_offset_sum{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a", consumergroup="idle", topic="t"}', values: '1x120'}
+  - {series: 'kafka_consumergroup_members{namespace="kafka", kafka_barnabas_dev_cluster="events", pod="a", consumergroup="idle"}', values: '1x120'}
   # A large KafkaConnect is rolled too, and a new one waits for its user.
   - {series: 'barnabas_connect_workers{namespace="shop", name="cdc", state="ready"}', values: '59x120'}
   - {series: 'barnabas_connect_workers{namespace="shop", name="cdc", state="updated"}', values: '0+1x59 0+1x60'}
