@@ -2,6 +2,8 @@
 
 mod ages;
 mod configs;
+pub(crate) mod health;
+pub(crate) mod lag;
 
 use std::ops::Deref;
 use std::sync::Arc;

@@ -85,13 +85,15 @@ fn default_name(seconds: i64) -> PathBuf {
 async fn collect_kafka(connection: &ConnectionArguments, archive: &mut Archive) -> Result<()> {
     let cluster = connection.cluster().await?;
     let metadata = cluster.metadata(None).await?;
-    let json = |result: Result<Report>| {
+    let mut problems = Vec::new();
+    let mut json = |result: Result<Report>| {
         result.map(|report| {
             report.warnings.iter().for_each(|warning| print_note(warning));
+            problems.extend(report.failures.iter().map(ToString::to_string));
             report.render(Format::Json)
         })
     };
-    let brokers = json(status::kafka_status(&cluster, 0).await);
+    let brokers = json(status::kafka_status(&cluster, std::time::Duration::ZERO).await);
     archive.add("kafka/brokers.json", "brokers with what they lead", brokers);
     let topics: Vec<String> = metadata.topics.into_keys().collect();
     let topics = json(topic::describe(&cluster, &topics).await);
@@ -102,6 +104,10 @@ async fn collect_kafka(connection: &ConnectionArguments, archive: &mut Archive) 
         let configs = json(config::describe(&cluster, &broker, false).await);
         let description = "configs that are set, without values that are sensitive";
         archive.add(&format!("kafka/broker-{id}.json"), description, configs);
+    }
+    if !problems.is_empty() {
+        let text = printable_bytes(problems.join("\n").as_bytes());
+        archive.add("kafka/problems.txt", "failed health checks", Ok(text + "\n"));
     }
     Ok(())
 }

@@ -14,7 +14,6 @@ use serde_json::json;
 use tokio::time::{Instant, sleep, timeout};
 
 use self::disks::{FreeSpace, disks};
-use self::quorum::quorum;
 use crate::cluster::{Cluster, Metadata};
 use crate::connection::ConnectionArguments;
 use crate::error::{Error, Result};
@@ -58,36 +57,44 @@ pub(crate) async fn run(
 }
 
 async fn collect(cluster: &Cluster, connection: &ConnectionArguments, wait: u32) -> Result<Report> {
-    let report = kafka_status(cluster, wait).await?;
-    match connection.in_kubernetes() {
-        Some(kubernetes) => {
-            let report = resource::add_to(report, kubernetes).await;
-            Ok(connect::add_to(report, kubernetes).await)
-        }
-        None => Ok(report),
-    }
-}
-
-/// Builds the status from the Kafka protocol, waiting up to `wait` seconds for a healthy cluster.
-pub(crate) async fn kafka_status(cluster: &Cluster, wait: u32) -> Result<Report> {
     let deadline = Instant::now() + Duration::from_secs(wait.into());
     loop {
-        let result = cluster.metadata(None).await;
-        let failures = |metadata| report(metadata, &[]).failures;
-        let is_healthy = result.as_ref().is_ok_and(|metadata| failures(metadata).is_empty());
-        if is_healthy || Instant::now() >= deadline {
-            let metadata = result?;
-            let behind = Box::pin(top::most_lagging_groups(cluster, GROUPS_MAX));
-            let (disks, quorum, groups) = tokio::join!(
-                disks(cluster, &metadata),
-                quorum(cluster),
-                query_or_warn("consumer lag", behind),
-            );
-            let report = report(&metadata, &disks).with_table("quorum", quorum);
-            return Ok(report.with_tables_or_warning(["groups"], groups.map(|groups| [groups])));
+        let left = deadline.saturating_duration_since(Instant::now());
+        let report = Box::pin(kafka_status(cluster, left)).await?;
+        let Some(kubernetes) = connection.in_kubernetes() else { return Ok(report) };
+        let report = resource::add_to(report, kubernetes).await;
+        if report.failures.is_empty() || Instant::now() >= deadline {
+            return Ok(connect::add_to(report, kubernetes).await);
         }
         sleep(POLL_INTERVAL).await;
     }
+}
+
+/// Builds the status from the Kafka protocol, waiting up to `wait` for a healthy cluster.
+pub(crate) async fn kafka_status(cluster: &Cluster, wait: Duration) -> Result<Report> {
+    let deadline = Instant::now() + wait;
+    let (metadata, health) = loop {
+        match cluster.metadata(None).await {
+            Ok(metadata) => {
+                let health = cluster.health(&metadata, false).await;
+                let is_healthy =
+                    health.problems().is_empty() && report(&metadata, &[]).failures.is_empty();
+                if is_healthy || Instant::now() >= deadline {
+                    break (metadata, health);
+                }
+            }
+            Err(error) if Instant::now() >= deadline => return Err(error.into()),
+            Err(_) => {}
+        }
+        sleep(POLL_INTERVAL).await;
+    };
+    let behind = Box::pin(top::most_lagging_groups(cluster, GROUPS_MAX));
+    let (disks, groups) =
+        tokio::join!(disks(cluster, &metadata), query_or_warn("consumer lag", behind));
+    let mut report = report(&metadata, &disks);
+    report.failures.extend(health.problems().into_iter().map(Error::Unhealthy));
+    let report = quorum::add_to(report, health.quorum);
+    Ok(report.with_tables_or_warning(["groups"], groups.map(|groups| [groups])))
 }
 
 /// Runs an optional query with a timeout, and converts a failure to a warning.

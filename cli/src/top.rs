@@ -15,6 +15,7 @@ use serde_json::json;
 use tokio::time::{Instant, sleep};
 
 use self::tenants::Tenants;
+use crate::cluster::lag::{partition_lag, total_lag};
 use crate::cluster::{Cluster, Partition};
 use crate::connection::ConnectionArguments;
 use crate::error::{Error, Result};
@@ -111,7 +112,9 @@ pub(crate) async fn most_lagging_groups(cluster: &Cluster, max: usize) -> Result
     let committed = committed(cluster, &listed).await?;
     let ends = ends_of(cluster, &committed).await?;
     let lags = listed.into_iter().filter_map(|(name, (_, group))| {
-        Some((name, group.group_state.as_str(), lag(committed.get(name)?, &ends)))
+        let lags = partition_lags(committed.get(name), &ends);
+        let is_shown = !lags.is_empty() || is_consuming(group);
+        is_shown.then_some((name, group.group_state.as_str(), total_lag(&lags)))
     });
     Ok(highest_lag(lags.collect(), max))
 }
@@ -123,22 +126,37 @@ async fn groups(cluster: &Cluster, sampling: Sampling) -> Result<Report> {
         sampling.sample_twice(async || committed(cluster, &listed).await).await?;
     let ends = ends_of(cluster, &after).await?;
     let mut table = Table::new(&["name", "state", "lag", "perSecond"]);
+    let mut incomplete = 0_usize;
     for (name, (_, group)) in &all_groups {
-        let Some((before, after)) = before.get(name.as_str()).zip(after.get(name.as_str())) else {
-            continue;
-        };
-        let read: i64 = after.iter().map(|(at, offset)| progress(before, at, *offset)).sum();
-        let (lag, read) = (json!(lag(after, &ends)), json!(per_second(read, time)));
-        table.push([json!(name), json!(group.group_state), lag, read]);
+        let (before, after) = (before.get(name.as_str()), after.get(name.as_str()));
+        let rate = before.zip(after).map(|(before, after)| {
+            per_second(after.iter().map(|(at, offset)| progress(before, at, *offset)).sum(), time)
+        });
+        let lags = partition_lags(after, &ends);
+        incomplete += usize::from(lags.contains(&None) || (lags.is_empty() && is_consuming(group)));
+        table.push([json!(name), json!(group.group_state), json!(total_lag(&lags)), json!(rate)]);
     }
     table.keep_largest("lag", sampling.max);
-    Ok(Report::from_table("groups", table))
+    let mut report = cluster.groups_report(table).await?;
+    if incomplete > 0 {
+        report.warnings.push(format!(
+            "groups whose lag is unknown in some partitions: {incomplete}; see `barnabas group \
+             describe`"
+        ));
+    }
+    Ok(report)
 }
 
-/// Builds a table of the `max` groups with the highest nonzero lag.
-fn highest_lag(lags: Vec<(&str, &str, i64)>, max: usize) -> Table {
+/// Whether the group should have offsets. Groups such as Kafka Connect's only coordinate workers.
+fn is_consuming(group: &ListedGroup) -> bool {
+    group.group_state != "Empty"
+        && ["consumer", "share", "streams"].contains(&group.protocol_type.as_str())
+}
+
+/// Builds a table of the `max` groups with the highest nonzero lag. Unknown lag comes last.
+fn highest_lag(lags: Vec<(&str, &str, Option<i64>)>, max: usize) -> Table {
     let mut table = Table::new(&["group", "state", "lag"]);
-    for (name, state, lag) in lags.into_iter().filter(|(_, _, lag)| *lag > 0) {
+    for (name, state, lag) in lags.into_iter().filter(|(_, _, lag)| *lag != Some(0)) {
         table.push([json!(name), json!(state), json!(lag)]);
     }
     table.keep_largest("lag", max);
@@ -186,10 +204,10 @@ fn progress(before: &Offsets, partition: &Partition, offset: i64) -> i64 {
     offset.saturating_sub(before).max(0)
 }
 
-/// Sums the lag of the partitions whose end offset is known.
-fn lag(committed: &Offsets, ends: &Offsets) -> i64 {
-    let left = committed.iter().filter_map(|(partition, at)| Some(ends.get(partition)? - at));
-    left.map(|left| left.max(0)).sum()
+/// The lag of each partition with a committed offset.
+fn partition_lags(committed: Option<&Offsets>, ends: &Offsets) -> Vec<Option<i64>> {
+    let committed = committed.into_iter().flatten();
+    committed.map(|(at, offset)| partition_lag(Some(*offset), ends.get(at).copied())).collect()
 }
 
 #[cfg(test)]
@@ -224,13 +242,14 @@ mod tests {
     #[test]
     fn omits_groups_without_lag() {
         let lags = [("a", 0), ("b", 2), ("c", 9), ("d", 5)];
-        let lags = lags.map(|(name, lag)| (name, "Stable", lag)).into();
+        let lags = lags.map(|(name, lag)| (name, "Stable", Some(lag))).into();
         let shown = Report::from_table("groups", highest_lag(lags, 2)).render(Format::Name);
         assert_eq!(shown, "c\nd\n");
     }
 
     #[test]
-    fn lag_ignores_unknown_end_offsets() {
-        assert_eq!(lag(&offsets(&[(0, 4), (1, 9), (2, 1)]), &offsets(&[(0, 10), (1, 8)])), 6);
+    fn lag_is_unknown_without_end_offset() {
+        let (committed, ends) = (offsets(&[(0, 4), (1, 9), (2, 1)]), offsets(&[(0, 10), (1, 8)]));
+        assert_eq!(partition_lags(Some(&committed), &ends), [Some(6), Some(0), None]);
     }
 }

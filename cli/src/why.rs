@@ -11,6 +11,7 @@ use serde_json::{Value, json};
 use crate::cluster::Metadata;
 use crate::conditions::conditions;
 use crate::connection::ConnectionArguments;
+use crate::connector::summary::{OUTDATED, is_outdated};
 use crate::error::{Error, Result};
 use crate::kubernetes::{
     ApiKind, KAFKA_CLUSTER, KAFKA_CONNECT, KAFKA_CONNECTOR, KAFKA_MIRROR, KAFKA_SCHEMA,
@@ -115,12 +116,12 @@ fn summarize(title: &str, object: &DynamicObject, now: Timestamp) -> (String, bo
     let text = |it: &Value, field: &str| printable(it[field].as_str().unwrap_or_default());
     let mut lines = Vec::new();
     let ready = condition("Ready");
-    let is_ready = ready.is_some_and(|ready| ready["status"] == "True");
+    let is_ready = ready.is_some_and(|ready| ready["status"] == "True") && !is_outdated(object);
     lines.push(match ready {
         None => format!("{title} has not been reconciled: is an operator watching this namespace?"),
         Some(ready) => {
             let readiness = match ready["status"].as_str() {
-                Some("True") => "is ready",
+                Some("True") if is_ready => "is ready",
                 Some("False") => "is not ready",
                 _ => "has unknown readiness",
             };
@@ -140,9 +141,8 @@ fn summarize(title: &str, object: &DynamicObject, now: Timestamp) -> (String, bo
     if object.metadata.deletion_timestamp.is_some() {
         lines.push("The resource is being deleted.".to_owned());
     }
-    let observed = status["observedGeneration"].as_i64();
-    if observed.is_some() && observed < object.metadata.generation {
-        lines.push("The operator has not observed the latest spec yet.".to_owned());
+    if is_outdated(object) {
+        lines.push(OUTDATED.to_owned());
     }
     lines.extend(certificate(status, now));
     (lines.join("\n") + "\n", is_ready)

@@ -8,6 +8,8 @@ use crate::error::{Error, Result};
 use crate::kubernetes::{ApiKind, KAFKA_MIRROR, condition, items};
 use crate::output::Table;
 
+pub(crate) const OUTDATED: &str = "The operator has not observed the latest spec yet.";
+
 /// A connector that a resource declares.
 #[derive(Debug)]
 pub(crate) struct ManagedConnector<'a> {
@@ -86,8 +88,17 @@ impl<'a> ManagedConnector<'a> {
 pub(crate) fn readiness(resource: &DynamicObject) -> [Value; 3] {
     let find = |kind| condition(&resource.data, kind);
     let ready = find("Ready").unwrap_or(&Value::Null);
+    if ready["status"] == "True" && is_outdated(resource) {
+        return ["Unknown", "SpecNotObserved", OUTDATED].map(Value::from);
+    }
     let first = find("Stalled").or_else(|| find("Reconciling")).unwrap_or(ready);
     [&ready["status"], &first["reason"], &first["message"]].map(Value::clone)
+}
+
+/// Whether the status describes an earlier spec.
+pub(crate) fn is_outdated(resource: &DynamicObject) -> bool {
+    let observed = resource.data["status"]["observedGeneration"].as_i64();
+    observed.is_some() && observed < resource.metadata.generation
 }
 
 pub(crate) fn overview(connectors: &[ManagedConnector<'_>]) -> Table {

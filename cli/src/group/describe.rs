@@ -7,9 +7,23 @@ use serde_json::json;
 
 use super::members::GroupMember;
 use super::{end_offsets, list_all};
+use crate::cluster::lag::{partition_lag, total_lag};
 use crate::cluster::{Cluster, Partition};
 use crate::error::Result;
 use crate::output::{Report, Table};
+
+const OFFSET_COLUMNS: &[&str] = &[
+    "group",
+    "topic",
+    "partition",
+    "committed",
+    "end",
+    "lag",
+    "lagSeconds",
+    "client",
+    "host",
+    "member",
+];
 
 pub(super) async fn list(cluster: &Cluster) -> Result<Report> {
     let mut table = Table::new(&["name", "state", "type", "protocol"]);
@@ -17,25 +31,14 @@ pub(super) async fn list(cluster: &Cluster) -> Result<Report> {
         let (state, kind) = (json!(group.group_state), json!(group.group_type));
         table.push([json!(name), state, kind, json!(group.protocol_type)]);
     }
-    Ok(Report::from_table("groups", table))
+    cluster.groups_report(table).await
 }
 
 pub(super) async fn describe(cluster: &Cluster, names: &[String]) -> Result<Report> {
     let mut groups = Table::new(&["group", "state", "members", "lag", "lagSeconds", "type"]);
-    let mut offsets = Table::new(&[
-        "group",
-        "topic",
-        "partition",
-        "committed",
-        "end",
-        "lag",
-        "lagSeconds",
-        "client",
-        "host",
-        "member",
-    ]);
+    let mut offsets = Table::new(OFFSET_COLUMNS);
     let mut share_members = Table::new(&["group", "member", "client", "host", "partitions"]);
-    let mut slow = BTreeSet::new();
+    let (mut slow, mut report) = (BTreeSet::new(), Report::default());
     for name in names {
         let coordinator = cluster.coordinator(name).await?;
         let group = cluster.group(&coordinator, name).await?;
@@ -49,13 +52,13 @@ pub(super) async fn describe(cluster: &Cluster, names: &[String]) -> Result<Repo
         let unread = unread.map(|(partition, offset)| (partition.clone(), *offset)).collect();
         let now_ms = Timestamp::now().as_millisecond();
         let ages = cluster.ages(unread, &mut slow, now_ms).await;
-        let (mut total, mut all_ages) = (0, Vec::new());
+        let (mut lags, mut all_ages) = (Vec::new(), Vec::new());
         for partition in partitions {
             let (offset, end) = (committed.get(partition).copied(), ends.get(partition).copied());
-            let lag = offset.zip(end).map(|(offset, end)| end.saturating_sub(offset).max(0));
-            total += lag.unwrap_or_default();
+            let lag = partition_lag(offset, end);
+            lags.push(lag);
             let age = if lag == Some(0) { lag } else { ages.get(partition).copied() };
-            all_ages.extend(offset.map(|_| age));
+            all_ages.push(age);
             let owner = group.owners.get(partition);
             offsets.push([
                 json!(name),
@@ -81,16 +84,28 @@ pub(super) async fn describe(cluster: &Cluster, names: &[String]) -> Result<Repo
                 json!(partitions),
             ]);
         }
+        report.warnings.extend(unknown_lag(name, &lags));
         let (state, members) = (json!(group.state), json!(group.members));
-        let (lag, age) = (json!(total), json!(oldest(&all_ages)));
+        let (lag, age) = (json!(total_lag(&lags)), json!(oldest(&all_ages)));
         groups.push([json!(name), state, members, lag, age, json!(group.kind)]);
     }
-    Ok(Report::from_table("groups", groups)
+    Ok(report
+        .with_table("groups", groups)
         .with_table("offsets", offsets)
         .with_table("shareMembers", share_members))
 }
 
-/// Returns the maximum lag in seconds over a group's committed partitions. Zero is reported only if
+fn unknown_lag(group: &str, lags: &[Option<i64>]) -> Option<String> {
+    let (unknown, all) = (lags.iter().filter(|lag| lag.is_none()).count(), lags.len());
+    (unknown > 0).then(|| {
+        format!(
+            "{group}: the lag is unknown in {unknown} of {all} partitions, which have no committed \
+             offset or no leader"
+        )
+    })
+}
+
+/// Returns the maximum lag in seconds over a group's partitions. Zero is reported only if
 /// every partition's lag is known.
 fn oldest(ages: &[Option<i64>]) -> Option<i64> {
     let oldest = ages.iter().copied().max().flatten();

@@ -52,7 +52,7 @@ impl Cluster {
         Ok(offsets.collect())
     }
 
-    /// Returns the start offset and lag of each initialized share partition, skipping errors.
+    /// Returns the start offset and lag of each initialized share partition.
     async fn share_offsets(
         &self,
         coordinator: &PeerAddress,
@@ -67,13 +67,19 @@ impl Cluster {
             for group in response.groups {
                 Rejection::check(name, group.error_code, group.error_message)?;
                 for topic in group.topics {
-                    let initialized = topic.partitions.iter();
-                    let initialized =
-                        initialized.filter(|it| it.error_code.is_none() && it.start_offset >= 0);
-                    share_offsets.extend(initialized.map(|it| {
+                    for it in topic.partitions {
                         let partition = (topic.topic_name.clone(), it.partition_index);
-                        (partition, (it.start_offset, it.lag))
-                    }));
+                        let resource = format!("{}-{}", partition.0, partition.1);
+                        match Rejection::check(resource, it.error_code, None) {
+                            Ok(()) if it.start_offset >= 0 => {
+                                share_offsets.insert(partition, (it.start_offset, it.lag));
+                            }
+                            Err(rejection) if !rejection.is_not_found() => {
+                                return Err(rejection.into());
+                            }
+                            _ => {}
+                        }
+                    }
                 }
             }
             Ok(share_offsets)

@@ -7,7 +7,7 @@ use super::query_or_warn;
 use crate::connector::summary::readiness;
 use crate::error::Result;
 use crate::kubernetes::{
-    ConnectResources, KAFKA_CONNECT, KAFKA_CONNECTOR, KAFKA_MIRROR, KubernetesArguments,
+    ConnectResources, KAFKA_CONNECT, KAFKA_CONNECTOR, KAFKA_MIRROR, KubernetesArguments, condition,
 };
 use crate::output::{Report, Table};
 
@@ -46,6 +46,11 @@ fn with_counts(mut report: Report, found: &ConnectResources) -> Report {
             table.push([json!(kind.name), json!(total), json!(ready.len()), names]);
         }
     }
+    let warnings = found.of_kind(KAFKA_MIRROR).filter_map(|mirror| {
+        let warning = condition(&mirror.data, "Warning").filter(|it| it["status"] == "True")?;
+        Some(format!("KafkaMirror {}: {}", mirror.name_any(), warning["message"].as_str()?))
+    });
+    report.warnings.extend(warnings.take(NAMES_MAX));
     report.warnings.extend(found.gaps.iter().map(|gap| gap.1.clone()));
     report.with_table("connect", table)
 }

@@ -1,26 +1,22 @@
 //! KRaft quorum status.
 
-use barnabas_wire::api::describe_quorum::{
-    RequestPartitionData, RequestTopicData, ResponsePartitionData,
-};
-use barnabas_wire::api::{DescribeQuorumRequest, DescribeQuorumResponse};
+use barnabas_wire::api::DescribeQuorumResponse;
+use barnabas_wire::api::describe_quorum::ResponsePartitionData;
 use serde_json::json;
-use tokio::time::timeout;
 
-use super::DETAILS_TIMEOUT;
-use crate::cluster::Cluster;
-use crate::output::Table;
+use crate::cluster::health::Quorum;
+use crate::output::{Report, Table};
 
-/// The metadata log is partition 0 of this topic.
-const TOPIC: &str = "__cluster_metadata";
-
-/// Lists the voters. The table is empty on failure, e.g. with ZooKeeper or without permission.
-pub(super) async fn quorum(cluster: &Cluster) -> Table {
-    let partitions = vec![RequestPartitionData { partition_index: 0 }];
-    let topics = vec![RequestTopicData { topic_name: TOPIC.to_owned(), partitions }];
-    let request = cluster.admin(DescribeQuorumRequest { topics });
-    let response = timeout(DETAILS_TIMEOUT, request).await.ok().and_then(Result::ok);
-    voters(&response.unwrap_or_default())
+/// Adds the table of voters, which is empty unless the active controller responded.
+pub(super) fn add_to(mut report: Report, quorum: Quorum) -> Report {
+    if let Quorum::Unchecked(cause) = &quorum {
+        report.warnings.push(format!("the quorum was not checked: {cause}"));
+    }
+    let response = match quorum {
+        Quorum::Active(response) => response,
+        Quorum::Missing(_) | Quorum::Unchecked(_) => DescribeQuorumResponse::default(),
+    };
+    report.with_table("quorum", voters(&response))
 }
 
 /// Shows each voter's role and lag in records.
@@ -46,7 +42,7 @@ mod tests {
     use serde_json::Value;
 
     use super::*;
-    use crate::output::{Format, Report};
+    use crate::output::Format;
 
     #[test]
     fn voter_lag_is_relative_to_leader() {

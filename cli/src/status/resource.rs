@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::query_or_warn;
 use crate::connector::summary;
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::kubernetes::{KAFKA_CLUSTER, KubernetesArguments, items};
 use crate::output::{Report, Table};
 use crate::why::{days_left, recent_events};
@@ -15,18 +15,28 @@ use crate::why::{days_left, recent_events};
 /// Maximum number of Warning Events shown.
 const WARNINGS_MAX: usize = 3;
 
-/// Adds the KafkaCluster's tables to `report`.
-pub(super) async fn add_to(report: Report, kubernetes: &KubernetesArguments) -> Report {
-    let tables = query_or_warn("the KafkaCluster status", Box::pin(collect(kubernetes)));
-    report.with_tables_or_warning(["cluster", "backups", "certificates", "warnings"], tables.await)
+/// Adds the KafkaCluster's tables to `report`, and a failure unless the KafkaCluster is ready.
+pub(super) async fn add_to(mut report: Report, kubernetes: &KubernetesArguments) -> Report {
+    let found = query_or_warn("the KafkaCluster status", Box::pin(collect(kubernetes))).await;
+    let tables = found.map(|(cluster, events)| {
+        report.failures.extend(failure(&cluster));
+        let status = &cluster.data["status"];
+        let certificates = certificates(status, Timestamp::now());
+        [readiness(&cluster), backups(status), certificates, warnings(events)]
+    });
+    report.with_tables_or_warning(["cluster", "backups", "certificates", "warnings"], tables)
 }
 
-async fn collect(kubernetes: &KubernetesArguments) -> Result<[Table; 4]> {
+async fn collect(kubernetes: &KubernetesArguments) -> Result<(DynamicObject, Vec<Value>)> {
     let namespace = kubernetes.namespace().await?;
     let cluster = kubernetes.cluster_in(&namespace).await?;
     let events = namespace.events(KAFKA_CLUSTER, &cluster.name_any()).await;
-    let certificates = certificates(&cluster.data["status"], Timestamp::now());
-    Ok([readiness(&cluster), backups(&cluster.data["status"]), certificates, warnings(events)])
+    Ok((cluster, events))
+}
+
+fn failure(cluster: &DynamicObject) -> Option<Error> {
+    let text = format!("KafkaCluster {} is not ready: see `barnabas why`", cluster.name_any());
+    (summary::readiness(cluster)[0] != "True").then_some(Error::Unhealthy(text))
 }
 
 /// Shows readiness and the most important condition: `Stalled`, then `Reconciling`, then `Ready`.
@@ -146,5 +156,16 @@ mod tests {
         assert_eq!(report.render(Format::Name), "complete\npartial\n");
         assert!(report.render(Format::Table).contains("orders-2"));
         assert!(backups(&json!({})).is_empty());
+    }
+
+    #[test]
+    fn fails_unless_current_spec_is_ready() {
+        for (ready, observed, fails) in [("True", 2, false), ("True", 1, true), ("False", 2, true)]
+        {
+            let conditions = json!([{"type": "Ready", "status": ready}]);
+            let status = json!({"observedGeneration": observed, "conditions": conditions});
+            let cluster = json!({"metadata": {"generation": 2}, "status": status});
+            assert_eq!(failure(&serde_json::from_value(cluster).unwrap()).is_some(), fails);
+        }
     }
 }

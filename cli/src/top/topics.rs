@@ -9,8 +9,13 @@ use serde_json::json;
 use super::{Sampling, per_second, progress};
 use crate::cluster::{Cluster, Isolation, LATEST, Metadata, Partition};
 use crate::error::Result;
-use crate::output::{Report, Table};
+use crate::output::{Format, Report, Table};
 use crate::topic::online_partitions;
+
+const KEYS: &[&str] = &["name", "partitions", "records", "perSecond", "bytes", "bytesPerSecond"];
+/// As a heading, `RECORDS` would be mistaken for the topic's total. Scripts rely on that key.
+const HEADINGS: &[&str] =
+    &["name", "partitions", "newRecords", "perSecond", "bytes", "bytesPerSecond"];
 
 type PartitionValues = BTreeMap<Partition, i64>;
 
@@ -20,13 +25,25 @@ struct Sample {
     ends: PartitionValues,
     /// Leader replica sizes, where reported.
     bytes: PartitionValues,
+    /// The number of partitions without a leader.
+    offline: usize,
 }
 
 pub(super) async fn run(cluster: &Cluster, sampling: Sampling) -> Result<Report> {
     let (before, after, time) = sampling.sample_twice(async || sample(cluster).await).await?;
-    let mut table = growth(&before, &after, time);
-    table.keep_largest("records", sampling.max);
-    Ok(Report::from_table("topics", table))
+    let table = |columns: &'static [&'static str]| {
+        let mut table = growth(columns, &before, &after, time);
+        table.keep_largest(columns[2], sampling.max);
+        Report::from_table("topics", table)
+    };
+    let mut report = table(KEYS).with_text(table(HEADINGS).render(Format::Table));
+    let offline = before.offline.max(after.offline);
+    if offline > 0 {
+        report.warnings.push(format!("partitions without a leader are not counted: {offline}"));
+    } else if after.ends.is_empty() {
+        report.warnings.push("no topics, or ACLs hide them".to_owned());
+    }
+    Ok(report)
 }
 
 async fn sample(cluster: &Cluster) -> Result<Sample> {
@@ -35,7 +52,9 @@ async fn sample(cluster: &Cluster) -> Result<Sample> {
     let ends = cluster.offsets(&metadata, &requested, Isolation::Uncommitted).await?;
     let request = DescribeLogDirsRequest { topics: None };
     let bytes = bytes(&metadata, cluster.describe_log_dirs(&metadata, &request).await);
-    Ok(Sample { ends, bytes })
+    let partitions: usize = metadata.topics.values().map(|topic| topic.partitions.len()).sum();
+    let offline = partitions.saturating_sub(ends.len());
+    Ok(Sample { ends, bytes, offline })
 }
 
 /// Returns the leader replica sizes, ignoring future replicas of log directory moves.
@@ -55,8 +74,12 @@ fn bytes(metadata: &Metadata, responses: Vec<(i32, DescribeLogDirsResponse)>) ->
 }
 
 /// A row for each topic.
-fn growth(before: &Sample, after: &Sample, time: Duration) -> Table {
-    let columns = &["name", "partitions", "records", "perSecond", "bytes", "bytesPerSecond"];
+fn growth(
+    columns: &'static [&'static str],
+    before: &Sample,
+    after: &Sample,
+    time: Duration,
+) -> Table {
     let mut table = Table::new(columns);
     // The map is sorted, so a topic's partitions are adjacent.
     let ends: Vec<(&Partition, &i64)> = after.ends.iter().collect();
@@ -93,7 +116,6 @@ mod tests {
     use serde_json::Value;
 
     use super::*;
-    use crate::output::Format;
 
     fn numbers(all: &[(&str, i32, i64)]) -> PartitionValues {
         all.iter().map(|(topic, index, number)| (((*topic).to_owned(), *index), *number)).collect()
@@ -137,12 +159,14 @@ mod tests {
         let before = Sample {
             ends: numbers(&[("a", 0, 10), ("a", 1, 0), ("b", 0, 5)]),
             bytes: numbers(&[("a", 0, 1000), ("a", 1, 300)]),
+            offline: 0,
         };
         let after = Sample {
             ends: numbers(&[("a", 0, 30), ("a", 1, 2), ("b", 0, 5)]),
             bytes: numbers(&[("a", 0, 3000), ("a", 1, 200)]),
+            offline: 0,
         };
-        let table = growth(&before, &after, Duration::from_secs(2));
+        let table = growth(KEYS, &before, &after, Duration::from_secs(2));
         let shown = Report::from_table("topics", table).render(Format::Json);
         let expected = json!([
             {
