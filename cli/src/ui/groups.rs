@@ -10,6 +10,7 @@ use futures::future::join_all;
 use tokio::time::Instant;
 
 use super::query::{TIMEOUT, denial, is_denied, timed};
+use crate::cluster::health::ensure_coordinators;
 use crate::cluster::{Cluster, Metadata};
 use crate::error::{Rejection, Result};
 
@@ -26,7 +27,8 @@ pub(super) struct Groups {
 /// Queries the coordinators independently, so that a failed broker hides only its own groups.
 pub(super) async fn list(cluster: &Cluster, metadata: &Metadata) -> Groups {
     let queries = metadata.brokers.values().map(|broker| coordinated_by(cluster, broker));
-    let mut all = Groups::default();
+    let gap = ensure_coordinators(metadata).err().map(|error| error.to_string());
+    let mut all = Groups { gap, ..Groups::default() };
     for result in join_all(queries).await {
         match result {
             Ok(groups) => {

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use barnabas_registry_client::{RegistryClient, StatusCode, SubjectVersion, Version};
 use barnabas_schema::Schema;
+use barnabas_schema::framing::SchemaId;
 use barnabas_ui::{
     Query, SchemaSource, SourceError, SubjectDetail, SubjectSummary, VersionSummary,
 };
@@ -57,7 +58,7 @@ impl SchemaSource for RemoteSchemas {
         })
     }
 
-    fn schema<'a>(&'a self, subject: &'a str, id: i32) -> Query<'a, Arc<Schema>> {
+    fn schema<'a>(&'a self, subject: &'a str, id: SchemaId) -> Query<'a, Arc<Schema>> {
         Box::pin(async move {
             let mut cache = self.0.as_ref().map_err(Clone::clone)?.1.lock().await;
             cache.trim();

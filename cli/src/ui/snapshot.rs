@@ -5,10 +5,9 @@ use std::time::Duration;
 
 use barnabas_client::cluster::metadata_request;
 use barnabas_ui::snapshot::{Broker, Partition, Section, Snapshot, Topic};
-use barnabas_wire::api::describe_quorum::{RequestPartitionData, RequestTopicData};
 use barnabas_wire::api::{
-    DescribeLogDirsRequest, DescribeLogDirsResponse, DescribeQuorumRequest,
-    ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse, MetadataResponse,
+    DescribeLogDirsRequest, DescribeLogDirsResponse, ListPartitionReassignmentsRequest,
+    ListPartitionReassignmentsResponse, MetadataResponse,
 };
 use futures::future::join_all;
 use tokio::sync::Mutex;
@@ -16,8 +15,9 @@ use tokio::time::Instant;
 
 use super::groups;
 use super::query::{denial, is_denied, timed};
+use crate::cluster::health::{Health, Quorum};
 use crate::cluster::{Cluster, EARLIEST, Isolation, LATEST, Metadata, OPERATION_TIMEOUT_MS};
-use crate::error::{Rejection, Result};
+use crate::error::{Error, Rejection, Result};
 use crate::rebalance::PROBE_TOPIC;
 use crate::topic::online_partitions;
 
@@ -33,7 +33,6 @@ pub(super) struct Sampler {
 struct ClusterDetails {
     moves: Result<ListPartitionReassignmentsResponse>,
     log_dirs: Vec<(i32, DescribeLogDirsResponse)>,
-    controller: Option<i32>,
 }
 
 impl Sampler {
@@ -45,16 +44,19 @@ impl Sampler {
         let response = Box::pin(self.cluster.admin(metadata_request(None))).await?;
         let mut snapshot = from_metadata(&response);
         let metadata = Metadata::from(response);
+        let was_denied =
+            self.denied_at.lock().await.is_some_and(|at| at.elapsed() < DENIAL_BACKOFF);
+        let health = self.cluster.health(&metadata, was_denied).await;
+        add_health(&mut snapshot, &health);
         let (offsets, details, groups) = tokio::join!(
             self.add_offsets(&metadata, &mut snapshot),
-            self.details(&metadata),
+            self.details(&metadata, &health.quorum),
             groups::list(&self.cluster, &metadata),
         );
         snapshot.groups = groups.by_name;
         snapshot.gaps.extend(groups.gap.map(|cause| (Section::Groups, cause)));
         snapshot.gaps.extend(offsets.err().map(|error| (Section::Offsets, error.to_string())));
         if let Some(details) = details {
-            snapshot.controller = details.controller;
             add_sizes(&mut snapshot, &details.log_dirs);
             match details.moves {
                 Ok(moves) => add_moves(&mut snapshot, moves),
@@ -94,33 +96,28 @@ impl Sampler {
     }
 
     /// Returns `None` if ACLs deny the requests.
-    async fn details(&self, metadata: &Metadata) -> Option<ClusterDetails> {
+    async fn details(&self, metadata: &Metadata, quorum: &Quorum) -> Option<ClusterDetails> {
         let mut denied_at = self.denied_at.lock().await;
         if denied_at.is_some_and(|at| at.elapsed() < DENIAL_BACKOFF) {
             return None;
         }
         let request = DescribeLogDirsRequest { topics: None };
         let log_dirs = self.cluster.describe_log_dirs(metadata, &request);
-        let (moves, log_dirs, controller) = tokio::join!(self.moves(), log_dirs, self.controller());
+        let (moves, log_dirs) = tokio::join!(self.moves(quorum), log_dirs);
         *denied_at = moves.as_ref().is_err_and(is_denied).then(Instant::now);
-        denied_at.is_none().then_some(ClusterDetails { moves, log_dirs, controller })
+        denied_at.is_none().then_some(ClusterDetails { moves, log_dirs })
     }
 
-    async fn moves(&self) -> Result<ListPartitionReassignmentsResponse> {
+    async fn moves(&self, quorum: &Quorum) -> Result<ListPartitionReassignmentsResponse> {
+        // The request would block its connection, and fail the next probe of that broker.
+        if matches!(quorum, Quorum::Missing(_)) {
+            return Err(Error::Unhealthy("There is no active controller.".to_owned()));
+        }
         let request =
             ListPartitionReassignmentsRequest { timeout_ms: OPERATION_TIMEOUT_MS, topics: None };
         let response = timed(self.cluster.admin(request)).await?;
         Rejection::check("cluster", response.error_code, response.error_message.clone())?;
         Ok(response)
-    }
-
-    /// With KRaft, the controller in a Metadata response is an arbitrary broker.
-    async fn controller(&self) -> Option<i32> {
-        let partitions = vec![RequestPartitionData { partition_index: 0 }];
-        let topics = vec![RequestTopicData { topic_name: "__cluster_metadata".into(), partitions }];
-        let response = timed(self.cluster.admin(DescribeQuorumRequest { topics })).await.ok()?;
-        let partition = response.topics.first()?.partitions.first()?;
-        partition.error_code.is_none().then_some(partition.leader_id)
     }
 }
 
@@ -150,6 +147,24 @@ fn from_metadata(response: &MetadataResponse) -> Snapshot {
         snapshot.topics.insert(name.clone(), topic);
     }
     snapshot
+}
+
+fn add_health(snapshot: &mut Snapshot, health: &Health) {
+    snapshot.problems = health.problems();
+    for id in health.unreachable.keys() {
+        snapshot.brokers.entry(*id).or_default().address = None;
+    }
+    match &health.quorum {
+        // With KRaft, the controller in a Metadata response is an arbitrary broker.
+        Quorum::Active(response) => {
+            let partition = response.topics.first().and_then(|it| it.partitions.first());
+            snapshot.controller = partition.map(|it| it.leader_id);
+        }
+        Quorum::Unchecked(cause) => {
+            snapshot.gaps.insert(Section::Quorum, (*cause).to_owned());
+        }
+        Quorum::Missing(_) => {}
+    }
 }
 
 fn add_sizes(snapshot: &mut Snapshot, responses: &[(i32, DescribeLogDirsResponse)]) {

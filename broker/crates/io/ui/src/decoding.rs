@@ -1,10 +1,12 @@
-//! Decodes the displayed keys and values that start with a schema id.
+//! Decodes the displayed keys and values that have a schema id.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::time::Duration;
 
 use barnabas_runtime::machine;
+use barnabas_schema::LogicalTypes;
+use barnabas_schema::framing::SchemaId;
 use tokio::time::{Instant, timeout_at};
 
 use crate::excerpt::Excerpt;
@@ -33,12 +35,16 @@ pub(crate) async fn decode(newest: &mut NewestRecords, topic: &str, source: &dyn
             (_, None) => Err("Too large: use barnabas consume --decode.".to_owned()),
             (Some(Ok(schema)), Some(payload)) if Instant::now() < deadline => {
                 part.format = Some(schema.format());
-                machine::wait_for_disk(|| schema.decode(&payload).map(|json| json.to_string()))
+                let decode = || schema.decode_as(&payload, LogicalTypes::Readable);
+                machine::wait_for_disk(|| decode().map(|it| it.value.to_string()))
                     .map_err(|error| error.to_string())
             }
             _ => Err(TIMED_OUT.to_owned()),
         };
-        part.schema_id = Some(id);
+        part.schema_id = Some(match id {
+            SchemaId::Id(number) => number.into(),
+            SchemaId::Guid(_) => id.to_string().into(),
+        });
         match decoded {
             Ok(json) => part.excerpt = Excerpt::new(json.as_bytes(), VALUE_MAX),
             Err(message) => part.error = Some(message),
@@ -59,7 +65,9 @@ mod tests {
     use crate::schemas::{SubjectDetail, SubjectSummary};
     use crate::source::Query;
 
-    /// Has schema 1, and never responds for schema 3.
+    const DECIMAL: &str = r#"{"type":"bytes","logicalType":"decimal","precision":6,"scale":2}"#;
+
+    /// Has schemas 1 and 4, and never responds for schema 3.
     struct OneSchema;
 
     impl SchemaSource for OneSchema {
@@ -71,12 +79,17 @@ mod tests {
             unreachable!("decoding only looks up ids")
         }
 
-        fn schema<'a>(&'a self, _: &'a str, id: i32) -> Query<'a, Arc<Schema>> {
+        fn schema<'a>(&'a self, _: &'a str, id: SchemaId) -> Query<'a, Arc<Schema>> {
             let text = "syntax = \"proto3\"; message A { int32 n = 1; }";
             Box::pin(async move {
                 match id {
-                    1 => Ok(Arc::new(Schema::parse(Format::Protobuf, text, &[]).unwrap())),
-                    3 => std::future::pending().await,
+                    SchemaId::Id(1) => {
+                        Ok(Arc::new(Schema::parse(Format::Protobuf, text, &[]).unwrap()))
+                    }
+                    SchemaId::Id(4) => {
+                        Ok(Arc::new(Schema::parse(Format::Avro, DECIMAL, &[]).unwrap()))
+                    }
+                    SchemaId::Id(3) => std::future::pending().await,
                     _ => Err(SourceError::not_found("Schema")),
                 }
             })
@@ -97,6 +110,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn decodes_only_data_with_schema_id() {
         assert_eq!(shown(&frame(1, b"\0\x08\x07")).await["text"], r#"{"n":7}"#);
+        assert_eq!(shown(&frame(4, b"\x04\x07\xcf")).await["text"], "19.99");
         assert_eq!(shown(b"plain").await, json!({"text": "plain", "is_hex": false, "left_out": 0}));
         assert!(shown(&7_i64.to_be_bytes()).await["schema_id"].is_null());
     }

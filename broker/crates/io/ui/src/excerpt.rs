@@ -4,9 +4,6 @@ use std::fmt::Write;
 
 use serde::Serialize;
 
-/// Maximum bytes of binary data to display.
-const HEX_MAX: usize = 64;
-
 /// A displayable prefix of a byte string.
 #[derive(Debug, PartialEq, Eq, Serialize)]
 pub(super) struct Excerpt {
@@ -30,12 +27,13 @@ impl Excerpt {
             }
             Err(_) => None,
         };
-        match text {
+        // Binary integers are often valid UTF-8, but text has no NUL.
+        match text.filter(|text| !text.contains('\0')) {
             Some(text) => {
                 let left_out = bytes.len() - text.len();
                 Self { text: text.to_owned(), is_hex: false, left_out }
             }
-            None => Self::hex(bytes, max.min(HEX_MAX)),
+            None => Self::hex(bytes, max),
         }
     }
 
@@ -72,6 +70,7 @@ mod tests {
         // The input itself ends in an incomplete character.
         assert_eq!(excerpt(&[b'a', 0xc3], 9), ("61c3".to_owned(), true, 0));
         let (text, is_hex, left_out) = excerpt(&[0xff; 100], 99);
-        assert_eq!((text.len(), is_hex, left_out), (2 * HEX_MAX, true, 100 - HEX_MAX));
+        assert_eq!((text.len(), is_hex, left_out), (198, true, 1));
+        assert_eq!(excerpt(&42_i64.to_be_bytes(), 9), ("000000000000002a".to_owned(), true, 0));
     }
 }

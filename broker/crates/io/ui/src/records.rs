@@ -1,17 +1,19 @@
 //! Selects and truncates the newest records of a topic.
 
 use barnabas_records::Record;
-use barnabas_schema::{Format, framing};
+use barnabas_schema::Format;
+use barnabas_schema::framing::{self, KEY_HEADER, SchemaId, VALUE_HEADER};
 use serde::Serialize;
+use serde_json::Value;
 
 use crate::excerpt::Excerpt;
 
 /// Maximum number of records to display.
 pub const RECORDS_MAX: usize = 50;
 /// Maximum displayed bytes of a value.
-pub(crate) const VALUE_MAX: usize = 1_000;
+pub(crate) const VALUE_MAX: usize = 64 << 10;
 /// Maximum displayed bytes of a key, header name or header value.
-const KEY_MAX: usize = 200;
+const KEY_MAX: usize = 1_000;
 /// Maximum displayed headers per record.
 const HEADERS_MAX: usize = 10;
 /// Maximum bytes of a key or value to decode.
@@ -43,9 +45,9 @@ pub(crate) struct Part {
     pub excerpt: Excerpt,
     /// The schema id and, unless it is too large, the payload to decode.
     #[serde(skip)]
-    pub framed: Option<(i32, Option<Vec<u8>>)>,
+    pub framed: Option<(SchemaId, Option<Vec<u8>>)>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub schema_id: Option<i32>,
+    pub schema_id: Option<Value>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub format: Option<Format>,
     /// Why decoding failed.
@@ -54,10 +56,13 @@ pub(crate) struct Part {
 }
 
 impl Part {
-    fn new(bytes: &[u8], max: usize) -> Self {
+    fn new(record: &Record<'_>, id_header: &str, bytes: &[u8], max: usize) -> Self {
+        let header = record.headers().filter(|it| it.key == id_header.as_bytes()).last();
+        let framed = framing::locate(header.and_then(|it| it.value), bytes).ok();
         // A small big-endian integer would pass for schema 0.
-        let framed = framing::split(bytes).ok().filter(|(id, _)| *id > 0);
-        let framed = framed.map(|(id, it)| (id, (it.len() <= PAYLOAD_MAX).then(|| it.to_vec())));
+        let framed = framed.filter(|(id, _)| !matches!(id, SchemaId::Id(..=0)));
+        let framed =
+            framed.map(|(id, it)| (id, (it.len() <= PAYLOAD_MAX).then(|| it.into_owned())));
         Self {
             excerpt: Excerpt::new(bytes, max),
             framed,
@@ -96,8 +101,8 @@ fn record_view(partition: i32, record: &Record<'_>) -> RecordView {
         partition,
         offset: record.offset,
         timestamp_ms: record.timestamp,
-        key: record.key.map(|bytes| Part::new(bytes, KEY_MAX)),
-        value: record.value.map(|bytes| Part::new(bytes, VALUE_MAX)),
+        key: record.key.map(|bytes| Part::new(record, KEY_HEADER, bytes, KEY_MAX)),
+        value: record.value.map(|bytes| Part::new(record, VALUE_HEADER, bytes, VALUE_MAX)),
         headers: some.collect(),
         headers_left_out: headers.count(),
     }

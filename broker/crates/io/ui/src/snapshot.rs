@@ -26,6 +26,8 @@ pub struct Snapshot {
     pub groups: BTreeMap<String, Group>,
     /// The KafkaCluster's `status`, if connected through Kubernetes.
     pub status: Option<Value>,
+    /// Failed probes of brokers and the controller. If any, the metadata may be out of date.
+    pub problems: Vec<String>,
     /// The sections that are missing or incomplete, each with its cause.
     pub gaps: BTreeMap<Section, String>,
 }
@@ -44,6 +46,8 @@ pub enum Section {
     Moves,
     /// The KafkaCluster's status.
     Status,
+    /// The probe of the active controller.
+    Quorum,
 }
 
 /// A broker.

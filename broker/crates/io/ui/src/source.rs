@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use barnabas_schema::Schema;
+use barnabas_schema::framing::SchemaId;
 use futures::future::BoxFuture;
 use serde::Serialize;
 
@@ -49,7 +50,7 @@ pub trait SchemaSource: Send + Sync {
     fn subject<'a>(&'a self, name: &'a str, version: Option<i32>) -> Query<'a, SubjectDetail>;
 
     /// Finds a record's schema. `subject` may select the context of the id.
-    fn schema<'a>(&'a self, subject: &'a str, id: i32) -> Query<'a, Arc<Schema>>;
+    fn schema<'a>(&'a self, subject: &'a str, id: SchemaId) -> Query<'a, Arc<Schema>>;
 }
 
 /// A failed query, with a message for the user.

@@ -22,6 +22,7 @@ pub(crate) struct ClusterSummary<'a> {
     moves: Vec<MoveRow<'a>>,
     /// Covers all topics, even if their list is truncated.
     health: Health,
+    problems: &'a [String],
     is_truncated: bool,
     status: Option<&'a Value>,
     gaps: &'a BTreeMap<Section, String>,
@@ -32,6 +33,9 @@ struct Health {
     partitions: usize,
     offline: usize,
     under_replicated: usize,
+    /// Whether a probe failed, so that the counts may be too low.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    is_stale: bool,
 }
 
 #[derive(Serialize)]
@@ -116,7 +120,8 @@ pub(crate) fn cluster(window: &Window) -> ClusterSummary<'_> {
         topics: topics.iter().take(ROWS_MAX).map(|(name, it)| topic(window, name, it)).collect(),
         groups: groups.iter().take(ROWS_MAX).map(|(name, it)| group(window, name, it)).collect(),
         moves: moves.by_ref().take(ROWS_MAX).collect(),
-        health: health(snapshot.partitions().map(|(_, _, partition)| partition)),
+        health: health(snapshot, snapshot.partitions().map(|(_, _, partition)| partition)),
+        problems: &snapshot.problems,
         is_truncated: topics.len().max(groups.len()) > ROWS_MAX || moves.next().is_some(),
         status: snapshot.status.as_ref(),
         gaps: &snapshot.gaps,
@@ -152,8 +157,8 @@ pub(crate) fn offsets<'a>(
     Ok(rows.collect())
 }
 
-fn health<'a>(partitions: impl Iterator<Item = &'a Partition>) -> Health {
-    let mut health = Health::default();
+fn health<'a>(snapshot: &Snapshot, partitions: impl Iterator<Item = &'a Partition>) -> Health {
+    let mut health = Health { is_stale: !snapshot.problems.is_empty(), ..Health::default() };
     for it in partitions {
         health.partitions += 1;
         health.offline += usize::from(it.leader.is_none());
@@ -197,7 +202,7 @@ fn topic<'a>(window: &Window, name: &'a str, topic: &Topic) -> TopicRow<'a> {
     TopicRow {
         name,
         is_internal: topic.is_internal,
-        health: health(partitions.values()),
+        health: health(&window.current, partitions.values()),
         replication_factor: partitions.values().map(Partition::replication_factor).min(),
         records: total(partitions.values().map(Partition::records)),
         bytes: total(partitions.values().map(Partition::bytes)),

@@ -6,7 +6,10 @@ const SCHEMA_TYPES = new Map([["AVRO", "Avro"], ["PROTOBUF", "Protobuf"], ["JSON
 const INTEGER = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });
 const COMPACT = new Intl.NumberFormat("en", { notation: "compact", maximumFractionDigits: 1 });
 const CLOCK = new Intl.DateTimeFormat("en", { timeStyle: "medium", hourCycle: "h23" });
-const DATE = new Intl.DateTimeFormat("en", { dateStyle: "medium" });
+const DATE_TIME = new Intl.DateTimeFormat("en", {
+  year: "numeric", month: "short", day: "numeric", hour: "2-digit", minute: "2-digit",
+  second: "2-digit", fractionalSecondDigits: 3, hourCycle: "h23", timeZoneName: "short",
+});
 
 /** @typedef {(value: Measure | undefined) => string} Format */
 
@@ -36,7 +39,7 @@ export const clock = known(CLOCK.format);
 /** Producers choose timestamps, so a value may be outside the range of `Date`. */
 export const dateTime = known((ms) => {
   if (ms === -1) return UNKNOWN;
-  return Number.isNaN(new Date(ms).getTime()) ? `${ms} ms` : `${DATE.format(ms)} ${clock(ms)}`;
+  return Number.isNaN(new Date(ms).getTime()) ? `${ms} ms` : DATE_TIME.format(ms);
 });
 
 /** @param {number} number @param {string} noun */

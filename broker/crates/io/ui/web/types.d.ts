@@ -2,11 +2,11 @@
 
 /** `null` means unknown, and is never displayed as zero. */
 type Measure = number | null;
-type Section = "offsets" | "sizes" | "groups" | "moves" | "status";
+type Section = "offsets" | "sizes" | "groups" | "moves" | "status" | "quorum";
 type Tone = "accent" | "teal" | "orange" | "good" | "warning" | "bad" | "neutral";
 type Content = Node | string | false | null | undefined | Content[];
 
-interface Health { partitions: number; offline: number; under_replicated: number }
+interface Health { partitions: number; offline: number; under_replicated: number; is_stale?: true }
 
 interface Cluster {
   name: string;
@@ -16,6 +16,7 @@ interface Cluster {
   groups: Group[];
   moves: Move[];
   health: Health;
+  problems: string[];
   is_truncated: boolean;
   status: ClusterStatus | null;
   gaps: Partial<Record<Section, string>>;
@@ -121,7 +122,7 @@ interface Excerpt {
   text: string;
   is_hex: boolean;
   left_out: number;
-  schema_id?: number;
+  schema_id?: number | string;
   format?: string;
   error?: string;
 }

@@ -25,7 +25,11 @@ const GAP_TITLES = {
   groups: "Consumer group data is incomplete.",
   moves: "Replica moves are unavailable.",
   status: "The KafkaCluster status is unavailable.",
+  quorum: "The quorum was not checked:",
 };
+
+/** Control characters other than white space, and characters that reorder text. */
+const INVISIBLE = /(?![\t\n\r])[\p{Cc}\p{Bidi_Control}]/gu;
 
 /** @param {keyof typeof ICONS} name */
 export const icon = (name) => el("svg.icon", el("path", null, { d: ICONS[name] }), {
@@ -36,8 +40,9 @@ export const icon = (name) => el("svg.icon", el("path", null, { d: ICONS[name] }
 /** @param {string[]} segments */
 export const href = (...segments) => `#/${segments.map(encodeURIComponent).join("/")}`;
 
-/** Isolates a client's text, so that it cannot reverse its neighbors. @param {string} value */
-export const text = (value) => el("bdi", value);
+/** Escapes and isolates a client's text, so that it cannot reorder any. @param {string} value */
+export const text = (value) =>
+  el("bdi", value.replace(INVISIBLE, (it) => `\\u{${it.charCodeAt(0).toString(16)}}`));
 
 /** @param {"topics" | "groups" | "schemas"} kind @param {string} name */
 export const link = (kind, name) => el("a", text(name || "(empty)"), { href: href(kind, name) });
@@ -79,8 +84,9 @@ export function bar(fraction, tone) {
 }
 
 /** @param {Health} health */
-export function healthBadge({ offline, under_replicated }) {
+export function healthBadge({ offline, under_replicated, is_stale }) {
   if (offline) return badge("bad", count(offline, "offline partition"));
+  if (is_stale && !under_replicated) return badge("neutral", "Unknown");
   if (!under_replicated) return badge("good", "Healthy");
   return badge("warning", count(under_replicated, "under-replicated partition"));
 }

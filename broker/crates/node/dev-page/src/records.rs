@@ -32,11 +32,18 @@ pub(super) fn newest(node: &dyn PageSource, topic: &TopicImage) -> NewestRecords
 /// Adds the newest records of a partition; `None` if some may be missing.
 fn add(replica: &Replica, budget: &mut usize, newest: &mut NewestRecords) -> Option<()> {
     let (start, end) = (replica.log.local_start_offset(), replica.high_watermark());
-    let batches = LOOKBACKS
-        .iter()
-        .find_map(|lookback| batches(replica, (end - lookback).max(start), end, budget))?;
+    let (mut from, mut found) = LOOKBACKS.iter().find_map(|lookback| {
+        let from = (end - lookback).max(start);
+        Some((from, batches(replica, from, end, budget)?))
+    })?;
+    // Compaction and transaction markers leave offsets without records.
+    while from > start && end - from >= LOOKBACKS[0] && record_count(&found) < RECORDS_MAX {
+        let earlier = end.saturating_sub((end - from).saturating_mul(2)).max(start);
+        let Some(more) = batches(replica, earlier, end, budget) else { break };
+        (from, found) = (earlier, more);
+    }
     let (mut remaining, mut is_complete) = (RECORDS_MAX, true);
-    for batch in batches.iter().rev().filter(|batch| !batch.header.is_control()) {
+    for batch in found.iter().rev().filter(|batch| !batch.header.is_control()) {
         let limit = BATCH_MAX.min(*budget);
         let decompressed = batch.decompress(limit);
         *budget = budget.saturating_sub(decompressed.as_ref().map_or(limit, Bytes::len));
@@ -54,7 +61,12 @@ fn add(replica: &Replica, budget: &mut usize, newest: &mut NewestRecords) -> Opt
         }
     }
     // The page shows local records only.
-    (is_complete && (remaining == 0 || !replica.log.has_remote())).then_some(())
+    (is_complete && (remaining == 0 || (from == start && !replica.log.has_remote()))).then_some(())
+}
+
+fn record_count(batches: &[RecordBatch]) -> usize {
+    let data = batches.iter().filter(|batch| !batch.header.is_control());
+    data.map(|batch| usize::try_from(batch.header.records_count).unwrap_or(0)).sum()
 }
 
 /// The batches between two offsets; `None` if they are too large, or cannot be read.

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use barnabas_registry_api::{Entry, SchemaRegistry, Version};
 use barnabas_schema::Schema;
+use barnabas_schema::framing::SchemaId;
 use barnabas_ui::{
     Query, SchemaSource, SourceError, SubjectDetail, SubjectSummary, VersionSummary,
 };
@@ -39,9 +40,12 @@ impl SchemaSource for LocalSchemas {
         })
     }
 
-    fn schema<'a>(&'a self, _: &'a str, id: i32) -> Query<'a, Arc<Schema>> {
+    fn schema<'a>(&'a self, subject: &'a str, id: SchemaId) -> Query<'a, Arc<Schema>> {
         Box::pin(async move {
-            self.0.schema(id).await.map_err(|error| SourceError::Unavailable(error.message))
+            self.0
+                .schema(subject, id)
+                .await
+                .map_err(|error| SourceError::Unavailable(error.message))
         })
     }
 }

@@ -120,3 +120,13 @@ async fn commit_rate_is_steady_between_commits() {
         assert!((90.0..110.0).contains(&rate), "{rate}");
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn failed_probe_marks_health_as_stale() {
+    let frozen = Snapshot { problems: vec!["no active controller".into()], ..cluster(0, 10) };
+    let shown = poll(2, &[frozen]).await;
+    assert_eq!(shown["problems"], json!(["no active controller"]));
+    for path in ["/health/is_stale", "/topics/0/is_stale"] {
+        assert_eq!(shown.pointer(path), Some(&json!(true)), "{path}");
+    }
+}

@@ -5,7 +5,7 @@ import { el } from "../dom.js";
 import { byteRate, bytes, compact, count, integer, sum } from "../format.js";
 import { series, totals } from "../history.js";
 import { table } from "../table.js";
-import { card, gaps, heading, healthBadge, href, stats } from "../widgets.js";
+import { badge, card, gaps, heading, healthBadge, href, notice, stats, text } from "../widgets.js";
 import { racks } from "./brokers.js";
 import { GROUP_COLUMNS } from "./groups.js";
 import { activity } from "./operations.js";
@@ -23,8 +23,9 @@ export function overview(cluster) {
   const unknown = groups.filter((group) => group.lag === null).length;
   const coverage = count(groups.length, "group") + (unknown ? `, ${integer(unknown)} unknown` : "");
   return [
-    heading("Overview", healthBadge(cluster.health)),
-    gaps(cluster, "offsets", "sizes", "groups"),
+    heading("Overview", verdict(cluster)),
+    cluster.problems.map((problem) => notice("bad", "Health check failed:", text(problem))),
+    gaps(cluster, "quorum", "offsets", "sizes", "groups"),
     activity(cluster),
     stats([
       ["Brokers", `${online} / ${brokers.length}`, offline ? `${offline} offline` : "All online"],
@@ -45,6 +46,14 @@ export function overview(cluster) {
     racks(cluster),
     el("div.columns", [busiestTopics(topics), laggingGroups(groups)]),
   ];
+}
+
+/** @param {Cluster} cluster */
+function verdict(cluster) {
+  const { health, problems } = cluster;
+  if (problems.length) return badge("bad", "Unhealthy");
+  const isUnknown = cluster.gaps.quorum && !health.offline && !health.under_replicated;
+  return isUnknown ? badge("neutral", "Partly checked") : healthBadge(health);
 }
 
 /** @param {Topic[]} topics */

@@ -2,7 +2,7 @@
 
 import { detail } from "../api.js";
 import { chart } from "../chart.js";
-import { el } from "../dom.js";
+import { el, redraw } from "../dom.js";
 import { byteRate, bytes, compact, count, dateTime, integer, schemaType } from "../format.js";
 import { series } from "../history.js";
 import { table } from "../table.js";
@@ -20,6 +20,11 @@ const TABS = [
   { id: "schemas", label: "Schemas", render: (name, cluster) => subjectTable(cluster, name) },
   { id: "configs", label: "Configuration", render: configsTab },
 ];
+
+/** Characters of a key, value or header that are shown until the user expands them. */
+const PREVIEW = { text: 1000, hex: 128 };
+
+let isExpanded = false;
 
 /** @param {Cluster} cluster @param {string} name @param {string} [tabId] */
 export function topicView(cluster, name, tabId) {
@@ -75,19 +80,45 @@ const recordTable = ({ records, is_partial }) => [
     { title: "Partition", value: (it) => it.partition, format: String },
     { title: "Offset", value: (it) => it.offset, format: String },
   ], {
-    filterBy: (it) => [it.key, it.value, ...it.headers.flat()].map((part) => part?.text).join(" "),
-    controls: el("small.muted", `Latest ${count(records.length, "record")}`),
+    filterBy: (it) => parts(it).map((part) => part?.text).join(" "),
+    controls: [
+      records.flatMap(parts).some((it) => it && it.text.length > previewLength(it)) && expander(),
+      el("small.muted", `Latest ${count(records.length, "record")}`),
+    ],
   }),
+  records.some((it) => it.headers_left_out || parts(it).some((part) => part?.left_out)) && notice(
+    "neutral",
+    "Some records are truncated.",
+    "The filter does not search the rest. Use barnabas consume to read them in full.",
+  ),
 ];
+
+/** @param {KafkaRecord} record */
+const parts = (record) => [record.key, record.value, ...record.headers.flat()];
+
+/** @param {Excerpt} part */
+const previewLength = (part) => part.is_hex ? PREVIEW.hex : PREVIEW.text;
+
+function expander() {
+  const oninput = () => {
+    isExpanded = !isExpanded;
+    redraw();
+  };
+  const checkbox = el("input", null, { type: "checkbox", checked: isExpanded, oninput });
+  return el("label", [checkbox, "Expand long values"]);
+}
 
 /** @param {Excerpt | null} part */
 function excerpt(part) {
   if (!part) return el("em.muted", "null");
+  const shown = isExpanded ? part.text : part.text.slice(0, previewLength(part));
+  const rest = part.text.slice(shown.length);
+  const hidden = part.left_out + new TextEncoder().encode(rest).length / (part.is_hex ? 2 : 1);
   return [
     !part.error && part.format && chip("accent", `${schemaType(part.format)} #${part.schema_id}`),
     part.is_hex && chip("neutral", "hex"),
-    el("code", text(part.text)),
-    part.left_out > 0 && el("span.muted", ` … ${bytes(part.left_out)} more`),
+    el("code", text(shown)),
+    hidden > 0 && el("span.muted", ` … ${bytes(hidden)} more`),
     part.error && el("div.muted", [`Cannot decode with ID ${part.schema_id}: `, text(part.error)]),
   ];
 }

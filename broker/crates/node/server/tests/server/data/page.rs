@@ -56,7 +56,8 @@ async fn limits_record_count_and_size() {
     }
     let newest = page.json(RECORDS).await;
     assert_eq!(offsets(&newest), [62]);
-    assert_eq!(newest["records"][0]["value"]["left_out"], 999_000);
+    assert_eq!(newest["records"][0]["value"]["left_out"], 1_000_000 - 65_536);
+    assert_eq!(newest["is_partial"], true);
     // Small on disk, but exceeds the page's decompression limit.
     produce(&server, Codec::Gzip, &[&vec![0; 20 << 20]]).await;
     let newest = page.json(RECORDS).await;
