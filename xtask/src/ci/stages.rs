@@ -119,6 +119,7 @@ pub(super) const ALL: &[Stage] = &[
     stage("librdkafka", "Test suite of librdkafka", librdkafka_suite),
     stage("rdkafka", "Test suite of the rdkafka crate", rdkafka_suite),
     stage("cli", "The CLI against Barnabas and Apache Kafka", command_line),
+    stage("cli-verdicts", "Health, lag, copy and verify commands under faults", cli_verdicts),
     stage("dev-page", "The web UI in a browser", dev_page),
     stage("authorization", "ACL matrix, compared with Apache Kafka", access_control),
     stage("manifests", "Hardening of the Kubernetes manifests", manifests),
@@ -359,6 +360,10 @@ fn leader_kill() -> Result<Tally> {
 
 fn command_line() -> Result<Tally> {
     Ok(cli::run(&artifacts::cli()?, &artifacts::broker()?, &[]))
+}
+
+fn cli_verdicts() -> Result<Tally> {
+    Ok(barnabas_e2e::cli_verdicts::run(&artifacts::cli()?, &artifacts::broker()?))
 }
 
 fn hostile_input() -> Result<Tally> {
