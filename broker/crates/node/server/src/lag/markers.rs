@@ -1,16 +1,18 @@
 //! Finds transaction markers at committed offsets. Many clients commit the offset after the last
 //! record, so a group that has read everything stays behind the marker that follows it.
+//! Aborted records count as markers, because `read_committed` consumers never receive them.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use barnabas_client::cluster::{AbortedFilter, Isolation};
 use barnabas_metadata::Image;
 use barnabas_metrics::LagMeter;
 use barnabas_partitions::{PartitionKey, ReadKind, ReadParams, Replica};
 use barnabas_records::Batches;
 use barnabas_runtime::machine;
 use barnabas_wire::api::fetch::{
-    FetchPartition, FetchRequest, FetchResponse, FetchTopic, PartitionData,
+    AbortedTransaction, FetchPartition, FetchRequest, FetchResponse, FetchTopic, PartitionData,
 };
 use barnabas_wire::{ErrorCode, Records, VersionRange};
 use bytes::Bytes;
@@ -18,11 +20,12 @@ use futures::future::join_all;
 use tokio::task::yield_now;
 use tokio::time::timeout;
 
-use super::{PARTITIONS_PER_REQUEST, Partition, RESPONSE_TIMEOUT, address};
+use super::{Partition, RESPONSE_TIMEOUT, address};
 use crate::node::Node;
 
-/// Bytes to read per partition. A batch that does not fit is not a marker.
-const READ_MAX: u16 = 1_024;
+/// Bytes to read per partition. A batch that does not fit counts as unread.
+const READ_MAX: u16 = 16 << 10;
+const PARTITIONS_PER_REQUEST: usize = 200;
 /// Later versions identify topics by ID.
 const VERSIONS: VersionRange = VersionRange { min: 4, max: 12 };
 
@@ -55,7 +58,9 @@ pub(super) async fn probe(node: &Node, offsets: Offsets, meter: &mut LagMeter) {
         let name: Arc<str> = Arc::from(topic.topic);
         for data in topic.partitions {
             let offset = offsets.get(&(Arc::clone(&name), data.partition_index));
-            if let Some((offset, markers)) = offset.zip(fetched_markers(&data)) {
+            if let Some(offset) = offset
+                && let Some(markers) = fetched_markers(&data, *offset)
+            {
                 meter.record_probe(&name, data.partition_index, *offset, markers);
             }
         }
@@ -71,13 +76,19 @@ fn read_local(replica: &Replica, offset: i64) -> Option<usize> {
         offset,
         max_bytes: READ_MAX.into(),
         min_one: false,
-        kind: ReadKind::Uncommitted,
+        kind: ReadKind::Committed,
         leader_only: true,
         current_leader_epoch: -1,
         last_fetched_epoch: -1,
     });
-    let Some(range) = read.ok()?.range else { return Some(0) };
-    range.read().ok().map(leading_markers)
+    // An open transaction may still be aborted.
+    let read = read.ok().filter(|it| offset < it.last_stable_offset)?;
+    let Some(range) = read.range else { return Some(0) };
+    let aborted = read.aborted.into_iter().flatten().map(|it| AbortedTransaction {
+        producer_id: it.producer_id,
+        first_offset: it.first_offset,
+    });
+    Some(leading_markers(range.read().ok()?, aborted.collect(), offset))
 }
 
 async fn fetch(
@@ -107,14 +118,22 @@ fn request(offsets: &[(Partition, i64)]) -> FetchRequest {
             ..FetchTopic::default()
         }
     });
-    FetchRequest { max_bytes: i32::MAX, topics: topics.collect(), ..FetchRequest::default() }
+    FetchRequest {
+        max_bytes: i32::MAX,
+        isolation_level: Isolation::Committed.code(),
+        topics: topics.collect(),
+        ..FetchRequest::default()
+    }
 }
 
-fn fetched_markers(data: &PartitionData) -> Option<usize> {
+fn fetched_markers(data: &PartitionData, offset: i64) -> Option<usize> {
     match data.error_code {
         // A denied read counts as a record, because every retry would enter the audit log.
-        ErrorCode::NONE | ErrorCode::TOPIC_AUTHORIZATION_FAILED => {
-            Some(data.records.as_ref().and_then(Records::bytes).cloned().map_or(0, leading_markers))
+        ErrorCode::TOPIC_AUTHORIZATION_FAILED => Some(0),
+        ErrorCode::NONE if offset < data.last_stable_offset => {
+            let bytes = data.records.as_ref().and_then(Records::bytes).cloned().unwrap_or_default();
+            let aborted = data.aborted_transactions.clone().unwrap_or_default();
+            Some(leading_markers(bytes, aborted, offset))
         }
         // A deleted offset holds no record.
         ErrorCode::OFFSET_OUT_OF_RANGE => Some(1),
@@ -122,27 +141,41 @@ fn fetched_markers(data: &PartitionData) -> Option<usize> {
     }
 }
 
-fn leading_markers(bytes: Bytes) -> usize {
-    Batches::new(bytes).map_while(Result::ok).take_while(|it| it.header.is_control()).count()
+fn leading_markers(bytes: Bytes, aborted: Vec<AbortedTransaction>, offset: i64) -> usize {
+    let mut filter = AbortedFilter::new(aborted);
+    let batches = Batches::new(bytes).map_while(Result::ok);
+    let last = batches.take_while(|it| filter.hides(&it.header)).last();
+    last.and_then(|it| usize::try_from(it.header.next_offset() - offset).ok()).unwrap_or(0)
 }
 
 #[cfg(test)]
 mod tests {
-    use barnabas_records::{BatchBuilder, BatchOptions};
+    use barnabas_records::{BatchBuilder, BatchOptions, ProducerFields};
 
     use super::*;
 
     #[test]
-    fn counts_markers_before_first_record() {
-        let batches = [true, true, false, true].map(|control| {
-            let mut batch = BatchBuilder::new(BatchOptions { control, ..BatchOptions::default() });
+    fn counts_markers_and_aborted_records_before_first_record() {
+        let batches = [5, 6, 7, 8, 9].map(|base_offset: i64| {
+            let mut batch = BatchBuilder::new(BatchOptions {
+                base_offset,
+                producer: ProducerFields { id: 1, epoch: 0, base_sequence: 0 },
+                transactional: true,
+                control: base_offset % 2 != 0,
+                ..BatchOptions::default()
+            });
             batch.append(0, None, Some(b"value"));
             batch.build().to_bytes().to_vec()
         });
         let records = Some(Records::Inline(batches.concat().into()));
-        let mut data = PartitionData { records, ..PartitionData::default() };
-        assert_eq!(fetched_markers(&data), Some(2));
+        let mut data =
+            PartitionData { records, last_stable_offset: 10, ..PartitionData::default() };
+        assert_eq!(fetched_markers(&data, 5), Some(1));
+        data.aborted_transactions =
+            Some(vec![AbortedTransaction { producer_id: 1, first_offset: 6 }]);
+        assert_eq!(fetched_markers(&data, 5), Some(3));
+        assert_eq!(fetched_markers(&data, 10), None, "an open transaction");
         data.error_code = ErrorCode::NOT_LEADER_OR_FOLLOWER;
-        assert_eq!(fetched_markers(&data), None);
+        assert_eq!(fetched_markers(&data, 5), None);
     }
 }
