@@ -101,6 +101,8 @@ pub struct Group {
     pub members: Option<usize>,
     /// The committed offsets.
     pub offsets: Option<Offsets>,
+    /// The topics that the members read, with or without committed offsets.
+    pub subscribed: Vec<String>,
 }
 
 impl Snapshot {

@@ -218,14 +218,33 @@ fn group<'a>(window: &Window, name: &'a str, group: &'a Group) -> GroupRow<'a> {
         let lag = topics.entry(topic).or_insert(Some(0));
         *lag = total([*lag, window.current.lag(topic, *index, *committed)]);
     }
+    for topic in &group.subscribed {
+        topics.entry(topic).or_insert(Some(0));
+    }
+    let mut lag = total(topics.values().copied()).filter(|_| !topics.is_empty());
+    // Zero is reported only if every partition that was written to has a committed offset.
+    for (topic, topic_lag) in &mut topics {
+        if *topic_lag == Some(0) && !is_committed(&window.current, group, topic) {
+            *topic_lag = None;
+            lag = lag.filter(|it| *it > 0);
+        }
+    }
     GroupRow {
         name,
         state: &group.state,
         members: group.members,
-        lag: total(topics.values().copied()).filter(|_| !topics.is_empty()),
+        lag,
         topics: topics.into_iter().collect(),
         commit_rate: total_rate(offsets().map(|(at, _)| window.commit_rate(name, at))),
     }
+}
+
+fn is_committed(snapshot: &Snapshot, group: &Group, name: &str) -> bool {
+    let (Some(topic), Some(offsets)) = (snapshot.topics.get(name), &group.offsets) else {
+        return false;
+    };
+    let mut written = topic.partitions.iter().filter(|(_, it)| it.end != Some(0));
+    written.all(|(index, _)| offsets.contains_key(&(name.to_owned(), *index)))
 }
 
 fn move_row<'a>((topic, index, partition): (&'a str, i32, &'a Partition)) -> Option<MoveRow<'a>> {

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use barnabas_metrics::{GroupLag, PartitionLag};
+use barnabas_metrics::{GroupLag, TopicLag};
 use serde::Serialize;
 
 use crate::source::PageSource;
@@ -27,7 +27,7 @@ struct LagRow {
     members: usize,
     /// Absent if the group has no offsets.
     topic: Option<String>,
-    /// Total lag of all partitions. `None` if an end offset is unknown.
+    /// Total lag of all partitions. `None` if it is unknown.
     lag: Option<i64>,
 }
 
@@ -41,11 +41,15 @@ pub(super) async fn list(node: &Arc<dyn PageSource>) -> Groups {
 }
 
 fn rows(measured: &GroupLag) -> Vec<LagRow> {
-    let GroupLag { group, members, topics, .. } = measured;
+    let GroupLag { group, members, topics, uncommitted, .. } = measured;
     let row = |topic, lag| LagRow { group: group.clone(), members: *members, topic, lag };
     if topics.is_empty() {
         return vec![row(None, None)];
     }
-    let lag = |partitions: &[PartitionLag]| partitions.iter().map(|it| it.lag).sum::<Option<i64>>();
-    topics.iter().map(|it| row(Some(it.topic.clone()), lag(&it.partitions))).collect()
+    let lag = |topic: &TopicLag| {
+        let is_committed = uncommitted.get(&topic.topic).is_none_or(|count| *count == Some(0));
+        let sum: Option<i64> = topic.partitions.iter().map(|it| it.lag).sum();
+        sum.filter(|sum| *sum > 0 || is_committed)
+    };
+    topics.iter().map(|it| row(Some(it.topic.clone()), lag(it))).collect()
 }

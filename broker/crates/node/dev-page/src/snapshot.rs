@@ -64,5 +64,6 @@ fn group(lag: &GroupLag) -> Group {
         state: if lag.members == 0 { "Empty" } else { "Active" }.to_owned(),
         members: Some(lag.members),
         offsets: (!lag.is_omitted).then(|| offsets.collect()),
+        subscribed: lag.uncommitted.keys().cloned().collect(),
     }
 }

@@ -122,6 +122,17 @@ async fn commit_rate_is_steady_between_commits() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn partly_committed_group_has_unknown_lag() {
+    for (topic, end, lag) in [("t", 0, Some(0)), ("t", 9, None), ("u", 9, None)] {
+        let mut snapshot = cluster(0, 0);
+        let partition = Partition { end: Some(end), ..Partition::default() };
+        snapshot.topics.entry(topic.into()).or_default().partitions.insert(1, partition);
+        snapshot.groups.get_mut("g").unwrap().subscribed.push(topic.into());
+        assert_eq!(poll(2, &[snapshot]).await["groups"][0]["lag"].as_i64(), lag, "{topic}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn failed_probe_marks_health_as_stale() {
     let frozen = Snapshot { problems: vec!["no active controller".into()], ..cluster(0, 10) };
     let shown = poll(2, &[frozen]).await;
