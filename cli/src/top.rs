@@ -3,7 +3,7 @@
 mod tenants;
 mod topics;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use barnabas_client::PeerAddress;
@@ -15,7 +15,7 @@ use serde_json::json;
 use tokio::time::{Instant, sleep};
 
 use self::tenants::Tenants;
-use crate::cluster::lag::{partition_lag, total_lag};
+use crate::cluster::lag::{is_consuming, partition_lags, total_lag};
 use crate::cluster::{Cluster, Partition};
 use crate::connection::ConnectionArguments;
 use crate::error::{Error, Result};
@@ -110,9 +110,8 @@ pub(crate) async fn most_lagging_groups(cluster: &Cluster, max: usize) -> Result
     }
     let listed = as_pairs(&all_groups);
     let committed = committed(cluster, &listed).await?;
-    let ends = ends_of(cluster, &committed).await?;
-    let lags = listed.into_iter().filter_map(|(name, (_, group))| {
-        let lags = partition_lags(committed.get(name), &ends);
+    let all = Box::pin(group_lags(cluster, &listed, &committed)).await?;
+    let lags = listed.into_iter().zip(all).filter_map(|((name, (_, group)), lags)| {
         let is_shown = !lags.is_empty() || is_consuming(group);
         is_shown.then_some((name, group.group_state.as_str(), total_lag(&lags)))
     });
@@ -124,15 +123,14 @@ async fn groups(cluster: &Cluster, sampling: Sampling) -> Result<Report> {
     let listed = as_pairs(&all_groups);
     let (before, after, time) =
         sampling.sample_twice(async || committed(cluster, &listed).await).await?;
-    let ends = ends_of(cluster, &after).await?;
+    let all = Box::pin(group_lags(cluster, &listed, &after)).await?;
     let mut table = Table::new(&["name", "state", "lag", "perSecond"]);
     let mut incomplete = 0_usize;
-    for (name, (_, group)) in &all_groups {
+    for ((name, (_, group)), lags) in all_groups.iter().zip(all) {
         let (before, after) = (before.get(name.as_str()), after.get(name.as_str()));
         let rate = before.zip(after).map(|(before, after)| {
             per_second(after.iter().map(|(at, offset)| progress(before, at, *offset)).sum(), time)
         });
-        let lags = partition_lags(after, &ends);
         incomplete += usize::from(lags.contains(&None) || (lags.is_empty() && is_consuming(group)));
         table.push([json!(name), json!(group.group_state), json!(total_lag(&lags)), json!(rate)]);
     }
@@ -145,12 +143,6 @@ async fn groups(cluster: &Cluster, sampling: Sampling) -> Result<Report> {
         ));
     }
     Ok(report)
-}
-
-/// Whether the group should have offsets. Groups such as Kafka Connect's only coordinate workers.
-fn is_consuming(group: &ListedGroup) -> bool {
-    group.group_state != "Empty"
-        && ["consumer", "share", "streams"].contains(&group.protocol_type.as_str())
 }
 
 /// Builds a table of the `max` groups with the highest nonzero lag. Unknown lag comes last.
@@ -167,10 +159,23 @@ fn as_pairs(all_groups: &BTreeMap<String, Listed>) -> Vec<(&str, &Listed)> {
     all_groups.iter().map(|(name, listed)| (name.as_str(), listed)).collect()
 }
 
-/// Returns the end offsets of all partitions with committed offsets.
-async fn ends_of(cluster: &Cluster, committed: &BTreeMap<&str, Offsets>) -> Result<Offsets> {
-    let partitions: BTreeSet<&Partition> = committed.values().flat_map(BTreeMap::keys).collect();
-    group::end_offsets(cluster, &partitions).await
+/// Returns the partition lags of each group, in the order of `groups`.
+async fn group_lags(
+    cluster: &Cluster,
+    groups: &[(&str, &Listed)],
+    committed: &BTreeMap<&str, Offsets>,
+) -> Result<Vec<Vec<Option<i64>>>> {
+    let mut assigned: Vec<Vec<String>> = Vec::new();
+    for chunk in groups.chunks(MAX_CONCURRENCY) {
+        let queries = chunk.iter().map(|(_, it)| cluster.assigned_topics(&it.0, &it.1));
+        assigned.extend(try_join_all(queries).await?);
+    }
+    let topics = committed.values().flat_map(BTreeMap::keys).map(|it| &it.0);
+    let ends = cluster.topic_ends(topics.chain(assigned.iter().flatten()).collect()).await?;
+    let lags = groups.iter().zip(&assigned).map(|((name, _), topics)| {
+        committed.get(*name).map_or_else(Vec::new, |it| partition_lags(it, topics, &ends))
+    });
+    Ok(lags.collect())
 }
 
 /// Returns the committed offsets of each group that the user may describe.
@@ -202,12 +207,6 @@ async fn group_offsets(cluster: &Cluster, listed: &Listed, name: &str) -> Result
 fn progress(before: &Offsets, partition: &Partition, offset: i64) -> i64 {
     let before = before.get(partition).copied().unwrap_or(offset);
     offset.saturating_sub(before).max(0)
-}
-
-/// The lag of each partition with a committed offset.
-fn partition_lags(committed: Option<&Offsets>, ends: &Offsets) -> Vec<Option<i64>> {
-    let committed = committed.into_iter().flatten();
-    committed.map(|(at, offset)| partition_lag(Some(*offset), ends.get(at).copied())).collect()
 }
 
 #[cfg(test)]
@@ -245,11 +244,5 @@ mod tests {
         let lags = lags.map(|(name, lag)| (name, "Stable", Some(lag))).into();
         let shown = Report::from_table("groups", highest_lag(lags, 2)).render(Format::Name);
         assert_eq!(shown, "c\nd\n");
-    }
-
-    #[test]
-    fn lag_is_unknown_without_end_offset() {
-        let (committed, ends) = (offsets(&[(0, 4), (1, 9), (2, 1)]), offsets(&[(0, 10), (1, 8)]));
-        assert_eq!(partition_lags(Some(&committed), &ends), [Some(6), Some(0), None]);
     }
 }

@@ -1,5 +1,78 @@
 //! Consumer lag in records. `None` means unknown.
 
+use std::collections::{BTreeMap, BTreeSet};
+
+use barnabas_client::PeerAddress;
+use barnabas_wire::api::list_groups::ListedGroup;
+
+use super::{Cluster, Isolation, LATEST, Partition};
+use crate::error::{Error, Result};
+
+/// End offsets, which are `None` without a leader.
+pub(crate) type TopicEnds = BTreeMap<Partition, Option<i64>>;
+
+impl Cluster {
+    /// Returns the end offsets of all partitions of `topics`.
+    pub(crate) async fn topic_ends(&self, topics: BTreeSet<&String>) -> Result<TopicEnds> {
+        let topics: Vec<String> = topics.into_iter().cloned().collect();
+        let metadata = self.metadata(Some(&topics)).await?;
+        let mut ends = TopicEnds::new();
+        for (name, topic) in &metadata.topics {
+            ends.extend(
+                topic.partitions.iter().map(|it| ((name.clone(), it.partition_index), None)),
+            );
+        }
+        let online = ends.keys().filter(|it| metadata.leader(&it.0, it.1).is_ok());
+        let requested = online.map(|it| (it.clone(), LATEST)).collect();
+        let found = self.offsets(&metadata, &requested, Isolation::Uncommitted).await?;
+        ends.extend(found.into_iter().map(|(partition, end)| (partition, Some(end))));
+        Ok(ends)
+    }
+
+    /// Returns the topics that are assigned to a group's members, unless ACLs hide them.
+    pub(crate) async fn assigned_topics(
+        &self,
+        coordinator: &PeerAddress,
+        listed: &ListedGroup,
+    ) -> Result<Vec<String>> {
+        if !is_consuming(listed) {
+            return Ok(Vec::new());
+        }
+        let group = match Box::pin(self.group(coordinator, &listed.group_id)).await {
+            Err(Error::Rejected(it)) if it.is_unauthorized() || it.is_not_found() => {
+                return Ok(Vec::new());
+            }
+            found => found?,
+        };
+        let shared = group.share_members.into_iter().flat_map(|(_, partitions)| partitions);
+        let topics: BTreeSet<String> =
+            group.owners.into_keys().chain(shared).map(|it| it.0).collect();
+        Ok(topics.into_iter().collect())
+    }
+}
+
+/// Whether the group should have offsets. Groups such as Kafka Connect's only coordinate workers.
+pub(crate) fn is_consuming(group: &ListedGroup) -> bool {
+    group.group_state != "Empty"
+        && ["consumer", "share", "streams"].contains(&group.protocol_type.as_str())
+}
+
+/// The lag in every partition of the topics that a group has committed to or is `assigned`.
+pub(crate) fn partition_lags(
+    committed: &BTreeMap<Partition, i64>,
+    assigned: &[String],
+    ends: &TopicEnds,
+) -> Vec<Option<i64>> {
+    let topics: BTreeSet<&String> = committed.keys().map(|it| &it.0).chain(assigned).collect();
+    let mut partitions: BTreeSet<&Partition> = committed.keys().collect();
+    for topic in topics {
+        let (first, last): (Partition, Partition) = ((topic.clone(), 0), (topic.clone(), i32::MAX));
+        partitions.extend(ends.range(first..=last).map(|(partition, _)| partition));
+    }
+    let lag = |it: &Partition| partition_lag(committed.get(it).copied(), *ends.get(it)?);
+    partitions.into_iter().map(lag).collect()
+}
+
 /// The lag in one partition. Without a commit, it is known only if nothing was ever written.
 pub(crate) fn partition_lag(committed: Option<i64>, end: Option<i64>) -> Option<i64> {
     match end? {
@@ -17,6 +90,16 @@ pub(crate) fn total_lag(lags: &[Option<i64>]) -> Option<i64> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn covers_partitions_without_commit_or_leader() {
+        let ends = [("t", 0, Some(4)), ("t", 1, Some(9)), ("t", 2, None), ("u", 0, Some(1))];
+        let ends =
+            TopicEnds::from(ends.map(|(topic, index, end)| ((topic.to_owned(), index), end)));
+        let committed = BTreeMap::from([0, 2].map(|index| (("t".to_owned(), index), 5)));
+        assert_eq!(partition_lags(&committed, &[], &ends), [Some(0), None, None]);
+        assert_eq!(partition_lags(&committed, &["u".to_owned()], &ends).len(), 4);
+    }
 
     #[test]
     fn unknown_lag_is_not_zero() {

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use jiff::Timestamp;
 use serde_json::json;
 
+use super::list_all;
 use super::members::GroupMember;
-use super::{end_offsets, list_all};
 use crate::cluster::lag::{partition_lag, total_lag};
 use crate::cluster::{Cluster, Partition};
 use crate::error::Result;
@@ -46,15 +46,18 @@ pub(super) async fn describe(cluster: &Cluster, names: &[String]) -> Result<Repo
         let shared = group.share_members.iter().flat_map(|(_, partitions)| partitions);
         let partitions: BTreeSet<&Partition> =
             committed.keys().chain(group.owners.keys()).chain(shared).collect();
-        let ends = end_offsets(cluster, &partitions).await?;
-        let unread =
-            committed.iter().filter(|(it, offset)| ends.get(*it).is_some_and(|end| end > *offset));
+        let ends = cluster.topic_ends(partitions.iter().map(|it| &it.0).collect()).await?;
+        let end_of = |partition: &Partition| ends.get(partition).copied().flatten();
+        let unread = committed.iter().filter(|(it, offset)| end_of(it) > Some(**offset));
         let unread = unread.map(|(partition, offset)| (partition.clone(), *offset)).collect();
         let now_ms = Timestamp::now().as_millisecond();
         let ages = cluster.ages(unread, &mut slow, now_ms).await;
-        let (mut lags, mut all_ages) = (Vec::new(), Vec::new());
+        // The other partitions of the group's topics have no row, but count in the totals.
+        let others = ends.iter().filter(|(it, _)| !partitions.contains(*it));
+        let mut lags: Vec<_> = others.map(|(_, end)| partition_lag(None, *end)).collect();
+        let mut all_ages = lags.clone();
         for partition in partitions {
-            let (offset, end) = (committed.get(partition).copied(), ends.get(partition).copied());
+            let (offset, end) = (committed.get(partition).copied(), end_of(partition));
             let lag = partition_lag(offset, end);
             lags.push(lag);
             let age = if lag == Some(0) { lag } else { ages.get(partition).copied() };

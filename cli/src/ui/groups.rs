@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 
 use barnabas_client::PeerAddress;
 use barnabas_ui::Member;
-use barnabas_ui::snapshot::{Group, MEASURED_GROUPS_MAX};
+use barnabas_ui::snapshot::{Group, MEASURED_GROUPS_MAX, Offsets};
 use barnabas_wire::api::ListGroupsRequest;
+use barnabas_wire::api::list_groups::ListedGroup;
 use futures::future::join_all;
 use tokio::time::Instant;
 
@@ -53,9 +54,7 @@ async fn coordinated_by(cluster: &Cluster, broker: &PeerAddress) -> Result<Group
         if started.elapsed() > TIMEOUT {
             break;
         }
-        let queries = chunk
-            .iter()
-            .map(|it| timed(cluster.consumed_offsets(broker, &it.group_id, &it.group_type)));
+        let queries = chunk.iter().map(|it| timed(progress(cluster, broker, it)));
         results.extend(join_all(queries).await);
     }
     let gap = match results.iter().find_map(|result| result.as_ref().err()) {
@@ -66,10 +65,21 @@ async fn coordinated_by(cluster: &Cluster, broker: &PeerAddress) -> Result<Group
     };
     let mut results = results.into_iter();
     let groups = listed.into_iter().map(|it| {
-        let offsets = results.next().and_then(Result::ok);
-        (it.group_id, Group { state: it.group_state, members: None, offsets })
+        let (offsets, subscribed) = results.next().and_then(Result::ok).unzip();
+        let subscribed = subscribed.unwrap_or_default();
+        (it.group_id, Group { state: it.group_state, members: None, offsets, subscribed })
     });
     Ok(Groups { by_name: groups.collect(), gap })
+}
+
+/// Returns a group's offsets and assigned topics.
+async fn progress(
+    cluster: &Cluster,
+    broker: &PeerAddress,
+    group: &ListedGroup,
+) -> Result<(Offsets, Vec<String>)> {
+    let offsets = cluster.consumed_offsets(broker, &group.group_id, &group.group_type).await?;
+    Ok((offsets, cluster.assigned_topics(broker, group).await?))
 }
 
 pub(super) async fn members(cluster: &Cluster, name: &str) -> Result<Vec<Member>> {
