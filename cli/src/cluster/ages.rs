@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use barnabas_client::PeerAddress;
+use barnabas_client::cluster::AbortedFilter;
 use barnabas_records::Batches;
 use barnabas_wire::api::FetchRequest;
 use barnabas_wire::api::fetch::{FetchPartition, FetchTopic, PartitionData};
@@ -95,15 +96,16 @@ impl Cluster {
     ) -> (PartitionValues, Option<i32>) {
         let deadline = Instant::now() + LOOKUP_TIMEOUT;
         let mut ages = PartitionValues::new();
-        let mut has_advanced = true;
-        while has_advanced && !unread.is_empty() {
+        let mut isolation = Isolation::Committed;
+        while !unread.is_empty() {
             // The per-request timeout keeps a slow request from blocking later requests.
             let left = deadline.duration_since(Instant::now());
-            let response = self.send_with_timeout(&leader, VERSIONS, request(&unread), left);
+            let response =
+                self.send_with_timeout(&leader, VERSIONS, request(&unread, isolation), left);
             let Ok(Ok(response)) = tokio::time::timeout_at(deadline, response).await else {
                 return (ages, Some(leader.id));
             };
-            has_advanced = false;
+            let mut has_advanced = false;
             for topic in response.responses {
                 for data in topic.partitions {
                     let partition = (topic.topic.clone(), data.partition_index);
@@ -117,12 +119,18 @@ impl Cluster {
                     };
                 }
             }
+            match (has_advanced, isolation) {
+                (true, _) => {}
+                // The remaining offsets may be behind an open transaction.
+                (false, Isolation::Committed) => isolation = Isolation::Uncommitted,
+                (false, Isolation::Uncommitted) => break,
+            }
         }
         (ages, None)
     }
 }
 
-fn request(unread: &PartitionValues) -> FetchRequest {
+fn request(unread: &PartitionValues, isolation: Isolation) -> FetchRequest {
     let mut topics: BTreeMap<&str, Vec<FetchPartition>> = BTreeMap::new();
     for ((topic, partition), from) in unread.iter().take(PARTITIONS_PER_REQUEST) {
         topics.entry(topic).or_default().push(FetchPartition {
@@ -138,10 +146,10 @@ fn request(unread: &PartitionValues) -> FetchRequest {
         ..FetchTopic::default()
     };
     FetchRequest {
-        max_wait_ms: WAIT_MS,
+        max_wait_ms: if isolation == Isolation::Committed { 0 } else { WAIT_MS },
         min_bytes: 1,
         max_bytes: RESPONSE_MAX,
-        isolation_level: Isolation::Uncommitted.code(),
+        isolation_level: isolation.code(),
         topics: topics.into_iter().map(topic).collect(),
         ..FetchRequest::default()
     }
@@ -154,10 +162,11 @@ fn first_record(data: &PartitionData, from: i64, now_ms: i64) -> Option<FirstRec
         return None;
     }
     let mut next = from;
+    let mut aborted = AbortedFilter::new(data.aborted_transactions.clone().unwrap_or_default());
     let batches = data.records.as_ref().and_then(Records::bytes).cloned();
     for batch in Batches::new(batches.unwrap_or_default()) {
         let batch = batch.ok()?;
-        if !batch.header.is_control() {
+        if !aborted.hides(&batch.header) {
             batch.verify().ok()?;
             let records = batch.decompress(BATCH_MAX).ok()?;
             for record in batch.records(&records) {
@@ -179,10 +188,10 @@ mod tests {
     use std::io;
     use std::sync::Arc;
 
-    use barnabas_records::{BatchBuilder, BatchOptions, Codec};
+    use barnabas_records::{BatchBuilder, BatchOptions, Codec, ProducerFields};
     use barnabas_runtime::network::{Dialer, PeerStream};
     use barnabas_wire::api::api_versions::ApiVersion;
-    use barnabas_wire::api::fetch::FetchableTopicResponse;
+    use barnabas_wire::api::fetch::{AbortedTransaction, FetchableTopicResponse};
     use barnabas_wire::api::list_offsets::{
         ListOffsetsPartitionResponse, ListOffsetsTopicResponse,
     };
@@ -226,6 +235,16 @@ mod tests {
     fn future_timestamp_has_age_zero() {
         let data = partition_data(BatchOptions::default(), &[NOW_MS + 5_000]);
         assert_eq!(first_record(&data, START, NOW_MS), Some(FirstRecord::Age(0)));
+    }
+
+    #[test]
+    fn skips_aborted_records() {
+        let producer = ProducerFields { id: 1, epoch: 0, base_sequence: 0 };
+        let options = BatchOptions { producer, transactional: true, ..BatchOptions::default() };
+        let mut data = partition_data(options, &[10_000]);
+        data.aborted_transactions =
+            Some(vec![AbortedTransaction { producer_id: 1, first_offset: START }]);
+        assert_eq!(first_record(&data, START, NOW_MS), Some(FirstRecord::From(START + 1)));
     }
 
     #[test]
