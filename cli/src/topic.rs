@@ -204,7 +204,11 @@ pub(crate) async fn describe(cluster: &Cluster, names: &[String]) -> Result<Repo
         let topic = Resource { kind: ResourceKind::Topic, name: name.clone() };
         let all = match cluster.configs(&topic).await {
             // Read access does not imply the DescribeConfigs permission.
-            Err(Error::Rejected(rejection)) if rejection.is_unauthorized() => Vec::new(),
+            Err(Error::Rejected(rejection)) if rejection.is_unauthorized() => {
+                let note = format!("{name}: configs are unknown: the user lacks DescribeConfigs");
+                crate::text::print_note(&note);
+                Vec::new()
+            }
             found => found?,
         };
         for config in all.into_iter().filter(|config| config.config_source == SET_ON_TOPIC) {

@@ -107,7 +107,7 @@ const TABLE: &[(&str, [Expected; 5])] = &[
     ),
     (
         "mirror verify m --kubeconfig kube --source-properties source --target-properties target",
-        [Shows("verified"), UNREACHABLE, NO_LEADER, Fails("ACLs"), Fails("transaction")],
+        [Shows("verified"), UNREACHABLE, NO_LEADER, Fails("ACL"), Fails("transaction")],
     ),
     // Only the bucket is read, and the claim ends at the backup's recovery point.
     ("backup verify BUCKET", [Shows("recovery point"); 5]),

@@ -84,7 +84,8 @@ impl Cluster {
         let unreachable: BTreeMap<i32, String> = probes.into_iter().flatten().collect();
         let reachable = metadata.brokers.values().find(|it| !unreachable.contains_key(&it.id));
         let quorum = match reachable {
-            None => Quorum::Missing("no broker can forward the request".to_owned()),
+            None if unreachable.is_empty() => Quorum::Missing("no broker is active".to_owned()),
+            None => Quorum::Unchecked("no advertised broker is reachable"),
             Some(_) if is_denied => Quorum::DENIED,
             Some(broker) => Quorum::from_result(Box::pin(self.probe_quorum(broker)).await),
         };
