@@ -32,11 +32,13 @@ pub(super) async fn compare(
 ) -> Result<Vec<Finding>> {
     let scopes: BTreeSet<&str> =
         source.keys().flat_map(|(it, _)| ["", context(it), it.as_str()]).collect();
+    let mode = read(to, "").await.map_err(failed("destination"))?.1;
+    let may_follow = mode.as_deref() == Some("READONLY");
     let steps = scopes.into_iter().map(|scope| async move {
         let (old, old_mode) = read(from, scope).await.map_err(failed("source"))?;
         let (new, new_mode) = read(to, scope).await.map_err(failed("destination"))?;
         let mut findings = compare_configs(scope, &old, &new);
-        findings.extend(compare_modes(scope, old_mode.as_deref(), new_mode.as_deref()));
+        findings.extend(compare_modes(scope, old_mode.as_deref(), new_mode.as_deref(), may_follow));
         Ok((scope, findings))
     });
     // A context sorts before its subjects, which need not repeat what they inherit from it.
@@ -89,12 +91,17 @@ fn compare_configs(scope: &str, old: &Value, new: &Value) -> Vec<Finding> {
     findings
 }
 
-fn compare_modes(scope: &str, old: Option<&str>, new: Option<&str>) -> Option<Finding> {
+fn compare_modes(
+    scope: &str,
+    old: Option<&str>,
+    new: Option<&str>,
+    may_follow: bool,
+) -> Option<Finding> {
     match (old.unwrap_or("READWRITE"), new.unwrap_or("READWRITE")) {
         ("FORWARD", _) => Some(Kind::Mode.unsupported(scope, "the mode FORWARD")),
         (old, new) if old == new => None,
         // Until the takeover, the destination reports every stored mode as READONLY.
-        (_, "READONLY") => {
+        (_, "READONLY") if may_follow => {
             let message = "the destination is READONLY: if it follows the source's topic, the \
                            source's mode applies after the takeover";
             Some(Kind::Mode.at(scope, message).with(Severity::Note))

@@ -58,6 +58,7 @@ async fn reports_each_difference_once() {
         (&tagged, &tagged, "tags"),
         (&json!({"GET /config": {"compatibilityLevel": "FULL"}}), &same, "config"),
         (&json!({"GET /mode/a": {"mode": "READONLY"}}), &same, "mode"),
+        (&same, &json!({"GET /mode/a": {"mode": "READONLY"}}), "mode"),
         (&json!({"GET /schemas/ids/7": {"maxId": 9}}), &same, "ids"),
         (&json!({"GET /exporters": ["x"]}), &same, "feature"),
     ] {
