@@ -11,7 +11,7 @@ use md5::{Digest, Md5};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
-use crate::contract::{Metadata, RuleSet};
+use crate::contract::{ENABLE_AT, Metadata, RuleSet};
 use crate::error::{Code, Error};
 
 pub(crate) const AVRO: &str = "AVRO";
@@ -78,28 +78,37 @@ impl Content {
         self.metadata.as_ref()?.properties.get(name).map(String::as_str)
     }
 
-    /// The GUID that Confluent Schema Registry gives this content.
+    /// The GUID in responses, which producers write into records. A migrated schema keeps
+    /// Confluent's. Any other has one that brokers still resolve after a rollback to 0.3.0.
     #[must_use]
     pub fn guid(&self) -> Guid {
         self.stored_guid.unwrap_or_else(|| {
-            let mut hash = self.schema_hash();
-            if let Some(metadata) = &self.metadata {
-                hash.update(PRESENT);
-                metadata.strings().for_each(|text| hash.update(text));
-            }
-            if let Some(rules) = &self.rule_set {
-                hash.update(PRESENT);
-                hash.update(rules.hashed_text());
-            }
-            Guid(hash.finalize().into())
+            if self.is_imported { self.confluent_guid(&ENABLE_AT) } else { self.legacy_guid() }
         })
     }
 
-    /// Every GUID that a record may carry for this content.
-    pub(crate) fn guids(&self) -> impl Iterator<Item = Guid> {
-        let differs =
-            self.stored_guid.is_some() || self.metadata.is_some() || self.rule_set.is_some();
-        std::iter::once(self.guid()).chain(differs.then(|| self.legacy_guid()))
+    /// Every GUID that a record may carry for this content, possibly repeated.
+    pub(crate) fn guids(&self) -> Vec<Guid> {
+        let mut guids = vec![self.legacy_guid()];
+        guids.extend(self.stored_guid);
+        if self.metadata.is_some() || self.rule_set.is_some() {
+            // A Confluent release hashes only the spelling that it knows.
+            guids.extend(ENABLE_AT.map(|field| self.confluent_guid(&[field])));
+        }
+        guids
+    }
+
+    fn confluent_guid(&self, enable_at: &[&str]) -> Guid {
+        let mut hash = self.schema_hash();
+        if let Some(metadata) = &self.metadata {
+            hash.update(PRESENT);
+            metadata.strings().for_each(|text| hash.update(text));
+        }
+        if let Some(rules) = &self.rule_set {
+            hash.update(PRESENT);
+            hash.update(rules.hashed_text(enable_at));
+        }
+        Guid(hash.finalize().into())
     }
 
     /// The GUID that release 0.3.0 returned. It depends only on the content.
@@ -200,6 +209,12 @@ impl Guid {
 impl From<[u8; 16]> for Guid {
     fn from(bytes: [u8; 16]) -> Self {
         Self(bytes)
+    }
+}
+
+impl From<Guid> for [u8; 16] {
+    fn from(guid: Guid) -> Self {
+        guid.0
     }
 }
 

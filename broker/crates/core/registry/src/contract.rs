@@ -9,6 +9,8 @@ use crate::error::{Code, Error};
 
 /// The property that pins a schema to its version.
 pub(crate) const VERSION_PROPERTY: &str = "confluent:version";
+/// Spellings of one rule set field. Confluent renamed it in 8.0.6, 8.1.4 and 8.2.2.
+pub(crate) const ENABLE_AT: [&str; 2] = ["enableAt", "enableOnlyAt"];
 const RULE_LISTS: [&str; 3] = ["migrationRules", "domainRules", "encodingRules"];
 const KINDS: [&str; 2] = ["TRANSFORM", "CONDITION"];
 const MODES: [&str; 6] = ["UPGRADE", "DOWNGRADE", "UPDOWN", "WRITE", "READ", "WRITEREAD"];
@@ -106,14 +108,15 @@ impl RuleSet {
         Ok(())
     }
 
-    /// Rejects values that clients cannot deserialize. Stored rules are exempt.
+    /// Rejects values that clients cannot deserialize. Stored and imported versions are exempt.
     pub(crate) fn check_new(&self) -> Result<(), Error> {
         self.validate()?;
-        let own = self.0.get_key_value("enableAt").into_iter();
+        let own = ENABLE_AT.into_iter().filter_map(|field| self.0.get_key_value(field));
         for (field, value) in own.chain(self.rules().filter_map(Value::as_object).flatten()) {
             if let Some(expected) = expectation(field, value) {
                 return Err(Code::InvalidRuleSet.with(format!(
-                    "Invalid rule set: {field} must be {expected}, not {:.100}",
+                    "Invalid rule set: {field} must be {expected}, not {:.100}. Send a corrected \
+                     rule set; a version also inherits the rules of the latest one and the config.",
                     value.to_string()
                 )));
             }
@@ -122,7 +125,7 @@ impl RuleSet {
     }
 
     /// The input of Confluent's `RuleSet.updateHash`, with its defaults for omitted fields.
-    pub(crate) fn hashed_text(&self) -> String {
+    pub(crate) fn hashed_text(&self, enable_at: &[&str]) -> String {
         let mut parts = Vec::new();
         for rule in self.rules() {
             let field = |name: &str| rule.get(name).filter(|it| !it.is_null()).map(text);
@@ -141,7 +144,7 @@ impl RuleSet {
                 parts.push("\u{1}".to_owned());
             }
         }
-        parts.extend(self.0.get("enableAt").and_then(Value::as_str).map(str::to_owned));
+        parts.extend(enable_at.iter().find_map(|it| self.0.get(*it)?.as_str()).map(str::to_owned));
         parts.concat()
     }
 
@@ -165,7 +168,7 @@ fn expectation(field: &str, value: &Value) -> Option<String> {
     let (is_valid, expected) = match field {
         "kind" => one_of(&KINDS),
         "mode" => one_of(&MODES),
-        "enableAt" => one_of(&ENVIRONMENTS),
+        "enableAt" | "enableOnlyAt" => one_of(&ENVIRONMENTS),
         "doc" | "type" | "expr" | "onSuccess" | "onFailure" => {
             (is_scalar(value), "a string".into())
         }

@@ -177,6 +177,16 @@ impl Image {
         })
     }
 
+    /// Whether a producer may use the id for the subject. Other contexts count only if the subject
+    /// does not exist in its own, because they bypass its compatibility checks and its mode.
+    #[must_use]
+    pub fn is_registered(&self, subject: &str, id: SchemaId) -> bool {
+        self.version_using(subject, id).is_some_and(|entry| {
+            let target = self.resolve_alias(subject);
+            *entry.subject == *target || self.versions(&target).as_slice().is_empty()
+        })
+    }
+
     /// The versions that `id` stands for in a record of `subject`, starting with
     /// [`Self::version_using`]. Without that one, a number belongs to the subject's own context.
     pub fn resolve<'a>(
@@ -190,12 +200,14 @@ impl Image {
             SchemaId::Id(id) => (self.by_id(context, id), None),
             SchemaId::Guid(guid) => (&[][..], Some(Guid::from(guid))),
         };
-        let by_guid = guid.into_iter().flat_map(move |guid| self.all_by_guid(guid));
+        let mut by_guid: Vec<_> = guid.into_iter().flat_map(|it| self.all_by_guid(it)).collect();
+        // A GUID covers only the names of references, whose targets differ between contexts.
+        by_guid.sort_by_key(|entry| subject::context(&entry.subject) != context);
         own.into_iter().chain(by_id).chain(by_guid)
     }
 
     /// Like [`Self::by_guid`], for all contexts.
-    pub fn all_by_guid(&self, guid: Guid) -> impl Iterator<Item = &Arc<Entry>> {
+    pub(crate) fn all_by_guid(&self, guid: Guid) -> impl Iterator<Item = &Arc<Entry>> {
         self.contexts().flat_map(move |context| self.by_guid(context, guid))
     }
 

@@ -143,7 +143,6 @@ impl<'a> Registration<'a> {
             return Ok(Plan::new(Arc::clone(existing)));
         }
         self.check_subject()?;
-        self.request.rule_set.as_ref().map_or(Ok(()), RuleSet::check_new)?;
         let entry = Arc::new(match self.request.imported_id() {
             Some(id) => self.imported_entry(id)?,
             None => self.new_entry(force)?,
@@ -243,6 +242,7 @@ impl<'a> Registration<'a> {
             return Err(Code::InvalidSchema.with(message));
         }
         let mut content = self.annotated(candidate.content.clone());
+        content.rule_set.as_ref().map_or(Ok(()), RuleSet::check_new)?;
         if requested != 0 || content.property(VERSION_PROPERTY).is_some() {
             let properties = &mut content.metadata.get_or_insert_default().properties;
             properties.insert(VERSION_PROPERTY.to_owned(), version.to_string());

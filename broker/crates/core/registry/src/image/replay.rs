@@ -177,7 +177,7 @@ impl Image {
         self.references.extend(reference_pairs(&entry));
         let entry = Arc::new(entry);
         let space = self.id_spaces.entry(context.to_owned()).or_default();
-        space.guids.extend(entry.content.guids().map(|guid| (guid, entry.id)));
+        space.guids.extend(entry.content.guids().into_iter().map(|guid| (guid, entry.id)));
         if entry.content.is_imported {
             space.imported.insert(entry.id);
         }

@@ -150,6 +150,7 @@ fn resolves_guids_of_confluent_and_of_release_0_3() {
     for (field, value, confluent, legacy) in [
         ("metadata", json!({ "properties": { "k": "v" } }), "1\u{1}kv", "1kv".to_owned()),
         ("ruleSet", rules.clone(), hashed, format!("1{rules}")),
+        ("ruleSet", json!({ "enableOnlyAt": "ALL" }), "1\u{1}ALL", "1\u{1}".to_owned()),
         ("md5", json!("1B2M2Y8AsgTpgAmY7PhCfg=="), "", "1".to_owned()),
     ] {
         let mut registry = Registry { takeover: true, ..Registry::default() };
@@ -160,4 +161,27 @@ fn resolves_guids_of_confluent_and_of_release_0_3() {
             assert_eq!(found.content.guid(), Guid::of(confluent));
         }
     }
+}
+
+#[test]
+fn native_guid_survives_rollback() {
+    let mut registry = Registry::default();
+    let metadata = json!({ "properties": { "k": "v" } });
+    registry.post("a", json!({ "schema": "\"int\"", "metadata": metadata })).unwrap();
+    let found = registry.image.all_by_guid(Guid::of("\"int\"\u{1}kv")).next().unwrap();
+    assert_eq!(found.content.guid(), Guid::of("\"int\"kv"));
+}
+
+#[test]
+fn malformed_rule_is_imported_but_not_inherited() {
+    let mut registry = Registry { takeover: true, ..Registry::default() };
+    let rules = json!({ "domainRules": [{ "name": "r", "kind": "CONDITON" }] });
+    let value = json!({ "id": 1, "schema": record("a"), "ruleSet": rules });
+    registry.foreign(&key("a"), &value).unwrap();
+    let mode = json!({ "keytype": "MODE", "subject": "b", "magic": 0 });
+    registry.foreign(&mode, &json!({ "mode": "IMPORT" })).unwrap();
+    assert_eq!(registry.post("b", value), Ok((1, 1)));
+    assert_eq!(registry.register("a", &record("a")), Ok((1, 1)));
+    assert_eq!(registry.register("a", &record("aB")), Err(Code::InvalidRuleSet));
+    assert_eq!(registry.post("a", json!({ "schema": record("aB"), "ruleSet": {} })), Ok((2, 2)));
 }

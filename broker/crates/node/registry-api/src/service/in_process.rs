@@ -38,7 +38,7 @@ impl SchemaRegistry {
     /// soft-deleted. After a miss, call [`Self::catch_up`] and ask again.
     #[must_use]
     pub fn has_id(&self, subject: &str, id: SchemaId) -> bool {
-        self.0.replay.image.load().version_using(subject, id).is_some()
+        self.0.replay.image.load().is_registered(subject, id)
     }
 
     /// Whether the id resolves in the local image, possibly to a schema of another subject.

@@ -139,3 +139,22 @@ async fn resolves_ids_of_records_in_context_of_their_subject() {
         assert_eq!(registry.has_id(subject, id), has_id, "{subject}");
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn keeps_contexts_apart_for_guids_and_producers() {
+    let cluster = Cluster::start();
+    let script = r#"
+        POST /subjects/a/versions {"schema":"\"int\""} => {"id":1}
+        POST /contexts/.c/subjects/b/versions {"schema":"\"int\""} => {"id":1}
+        POST /contexts/.c/subjects/a/versions {"schema":"\"string\""} => {"id":2}
+    "#;
+    cluster.expect(&Caller::broker(), script).await;
+    for (subject, contexts) in [("a", [".", ".c"]), ("b", [".c", "."]), (":.c:", [".c", "."])] {
+        let line =
+            format!("GET /schemas/guids/ef524ea1b91e73173d938ade36c1db32/ids?subject={subject}");
+        let expected = json!(contexts.map(|it| json!({"context": it, "id": 1})));
+        assert_eq!(cluster.send_as(&Caller::broker(), 1, &line).await, expected, "{subject}");
+    }
+    assert!(cluster.registry(1).has_id(":.c:a", SchemaId::Id(2)));
+    assert!(!cluster.registry(1).has_id("a", SchemaId::Id(2)));
+}

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use barnabas_http_api::{ApiResponse, Operation, Resource};
 use barnabas_registry::subject::{self, ANY_CONTEXT, DEFAULT_CONTEXT};
-use barnabas_registry::{Code, Entry, Error, Guid, Version};
+use barnabas_registry::{Code, Entry, Error, Version};
 use serde::Serialize;
 use serde_json::json;
 
@@ -78,13 +78,14 @@ impl View<'_> {
         {
             return Err(error.into());
         }
-        let guid = Guid::parse(self.selector()).into_iter();
-        let ids: BTreeSet<_> = guid
-            .flat_map(|guid| self.image.all_by_guid(guid))
+        let mut seen = BTreeSet::new();
+        let ids = self
+            .uses_of_guid()
+            .into_iter()
             .filter(|entry| self.access.may(READ, &entry.subject))
             .map(|entry| (subject::context(&entry.subject), entry.id))
-            .collect();
-        Ok(self.list(ids.into_iter().map(|(context, id)| json!({"context": context, "id": id}))))
+            .filter(|id| seen.insert(*id));
+        Ok(self.list(ids.map(|(context, id)| json!({"context": context, "id": id}))))
     }
 
     pub(super) fn referrers(&self) -> Outcome {

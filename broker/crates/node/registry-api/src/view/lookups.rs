@@ -30,9 +30,13 @@ impl<'a> View<'a> {
     }
 
     pub(super) fn by_guid(&self) -> Result<&'a Arc<Entry>, Error> {
-        let (image, text) = (self.image, self.selector());
-        let guid = Guid::parse(text).ok_or_else(|| Error::id_not_found(text))?;
-        self.access.any_readable(image.all_by_guid(guid), guid)
+        self.access.any_readable(self.uses_of_guid(), self.selector())
+    }
+
+    /// Starts with the context that the path or the `subject` parameter selects.
+    pub(super) fn uses_of_guid(&self) -> Vec<&'a Arc<Entry>> {
+        let Some(guid) = Guid::parse(self.selector()) else { return Vec::new() };
+        self.image.resolve(&self.hint(), SchemaId::Guid(guid.into())).collect()
     }
 
     pub(super) fn by_version(&self, deleted: bool) -> Result<&'a Arc<Entry>, Error> {
