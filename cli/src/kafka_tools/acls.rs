@@ -7,6 +7,7 @@ use crate::acl::pattern::{self, ANY, LITERAL, MATCH, PREFIXED, Pattern};
 use crate::acl::{self, Acl, Filter};
 use crate::error::Error;
 use crate::output::Report;
+use crate::text::print_note;
 
 #[derive(Debug, Args)]
 #[command(group(ArgGroup::new("action").required(true)))]
@@ -114,8 +115,10 @@ impl Acls {
                 all.push((kind, Pattern { pattern_type, ..on }));
             }
         }
-        if self.cluster.is_some() || self.idempotent {
+        if (self.cluster.is_some() && pattern_type == LITERAL) || self.idempotent {
             all.push(("cluster", Pattern::parse("cluster")?));
+        } else if self.cluster.is_some() {
+            print_note("as in Apache Kafka, --cluster is ignored unless the pattern is literal");
         }
         if all.is_empty() && !self.list {
             return Err("specify --topic, --group, --transactional-id or --cluster".to_owned());
@@ -182,13 +185,23 @@ mod tests {
 
     use super::*;
 
-    #[test]
-    fn expands_roles_and_keeps_names_literal() {
-        let line = "acls -b h --add --allow-principal U:a --consumer --topic t* --group g";
+    fn added(options: &str) -> Vec<Acl> {
+        let line = format!("acls -b h --add --allow-principal U:a {options}");
         let matches =
             Acls::augment_args(Command::new("acls")).try_get_matches_from(line.split(' '));
         let tool = Acls::from_arg_matches(&matches.unwrap()).unwrap();
-        let acls = tool.acls(&tool.resources().unwrap()).unwrap();
+        tool.acls(&tool.resources().unwrap()).unwrap()
+    }
+
+    #[test]
+    fn selects_cluster_only_with_literal_patterns() {
+        assert_eq!(added("--cluster --topic t").len(), 2);
+        assert_eq!(added("--cluster --topic t --resource-pattern-type prefixed").len(), 1);
+    }
+
+    #[test]
+    fn expands_roles_and_keeps_names_literal() {
+        let acls = added("--consumer --topic t* --group g");
         let names: Vec<String> = acls.iter().map(Acl::to_string).collect();
         assert_eq!(names, ["U:a read topic:t*", "U:a describe topic:t*", "U:a read group:g"]);
         assert!(acls.iter().all(|it| it.on.pattern_type == LITERAL && !it.is_deny));
