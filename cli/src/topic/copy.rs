@@ -21,6 +21,7 @@ use crate::error::{Error, Result};
 use crate::output::{Report, Table};
 use crate::position::{Position, await_ends, locate};
 use crate::produce::BATCH_BYTES;
+use crate::reassignment::Snapshot;
 use crate::text::{print_note, records};
 
 #[derive(Debug, Default, Args)]
@@ -32,7 +33,7 @@ pub(crate) struct CopyTopic {
     /// Append to a destination topic that already has records.
     #[arg(long)]
     append: bool,
-    /// Copy even if the existing destination topic keeps less than the source.
+    /// Copy even if the existing destination topic would delete copied records immediately.
     #[arg(long)]
     allow_shorter_retention: bool,
     /// Fail if an open transaction still hides records of the source after this time.
@@ -184,7 +185,8 @@ async fn destination_exists(
     Ok(true)
 }
 
-/// Returns the configs of an existing destination. Fails if they keep less than the source's.
+/// Returns the configs of an existing destination. Fails if they keep less than the source's and
+/// the copy already exceeds them.
 async fn check_retention(
     cluster: &Cluster,
     target: &Cluster,
@@ -201,14 +203,51 @@ async fn check_retention(
         return Ok(configs);
     }
     let found = shortfalls(&effective(&source), &effective(&configs));
-    if found.is_empty() || copy.allow_shorter_retention {
+    if found.is_empty() {
         return Ok(configs);
     }
-    Err(Error::Failed(format!(
-        "nothing was copied, because {to} keeps less than {from} ({})\nChange its configs with \
-         `barnabas topic alter`, or use --allow-shorter-retention.",
-        found.join("; ")
-    )))
+    let shortfall = format!("{to} keeps less than {from} ({})", found.join("; "));
+    if !copy.allow_shorter_retention
+        && let Some(limit) = Box::pin(exceeded_limit(cluster, from, &configs)).await?
+    {
+        return Err(Error::Failed(format!(
+            "nothing was copied: {shortfall}, and the records already exceed its {limit}\nRaise \
+             that with `barnabas topic alter`, or use --allow-shorter-retention."
+        )));
+    }
+    print_note(&format!("{shortfall}, so it may delete copied records"));
+    Ok(configs)
+}
+
+/// Names a retention limit in `configs` that the records of `from` are known to exceed.
+async fn exceeded_limit(
+    cluster: &Cluster,
+    from: &str,
+    configs: &[DescribeConfigsResourceResult],
+) -> Result<Option<&'static str>> {
+    if value(configs, "cleanup.policy").is_some_and(|it| !it.contains("delete")) {
+        return Ok(None);
+    }
+    let limit = |name: &str| value(configs, name)?.parse::<i64>().ok().filter(|it| *it >= 0);
+    if let Some(retention_ms) = limit("retention.ms")
+        && value(configs, "message.timestamp.type") != Some("LogAppendTime")
+    {
+        let metadata = cluster.metadata(Some(&[from.to_owned()])).await?;
+        let partitions = metadata.partitions(from)?;
+        let first =
+            |at: Position| locate(cluster, &metadata, &partitions, at, Isolation::Committed);
+        // After compaction, the first record need not be at the log start offset.
+        let oldest = first(Position::Time(0)).await?;
+        let kept = first(Position::Last(retention_ms)).await?;
+        if oldest.values().zip(kept.values()).any(|(oldest, kept)| oldest.start < kept.start) {
+            return Ok(Some("retention.ms"));
+        }
+    }
+    let Some(bytes) = limit("retention.bytes") else { return Ok(None) };
+    // Brokers delete a segment only if the rest of the log still reaches the limit.
+    let bytes = bytes.saturating_add(limit("segment.bytes").unwrap_or_default()).unsigned_abs();
+    let all = Box::pin(Snapshot::take(cluster)).await?.model.partitions;
+    Ok(all.iter().any(|it| it.topic == from && it.size_bytes >= bytes).then_some("retention.bytes"))
 }
 
 /// Empty if denied: Read and Write do not imply the DescribeConfigs permission.

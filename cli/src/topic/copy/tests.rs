@@ -23,13 +23,14 @@ use super::*;
 use crate::cluster::EARLIEST;
 
 /// Name, partition count and end offset of each topic.
-const TOPICS: [(&str, i32, i64); 6] = [
+const TOPICS: [(&str, i32, i64); 7] = [
     ("orders", 1, 4),
     ("empty", 1, 0),
     ("used", 1, 9),
     ("wide", 2, 0),
     ("open", 1, 4),
     ("short", 1, 0),
+    ("long", 1, 0),
 ];
 
 /// A mock broker that serves [`TOPICS`] and records produced batches.
@@ -137,7 +138,7 @@ fn offsets(request: ListOffsetsRequest) -> ListOffsetsResponse {
         let end = if topic.name == "open" && is_committed { 1 } else { end };
         let partitions = topic.partitions.iter().map(|it| ListOffsetsPartitionResponse {
             partition_index: it.partition_index,
-            offset: if it.timestamp == EARLIEST { 0 } else { end },
+            offset: if matches!(it.timestamp, EARLIEST | 0) { 0 } else { end },
             ..ListOffsetsPartitionResponse::default()
         });
         ListOffsetsTopicResponse { partitions: partitions.collect(), name: topic.name }
@@ -145,9 +146,13 @@ fn offsets(request: ListOffsetsRequest) -> ListOffsetsResponse {
     ListOffsetsResponse { topics: topics.collect(), ..ListOffsetsResponse::default() }
 }
 
-/// Inherited configs. Only the topic `short` expires records.
+/// Inherited configs. The records exceed only the retention of `short`.
 fn configs(topic: &str) -> DescribeConfigsResponse {
-    let ms = if topic == "short" { "9" } else { "-1" };
+    let ms = match topic {
+        "short" => "9",
+        "long" => "900000000000000",
+        _ => "-1",
+    };
     let configs = [("cleanup.policy", "delete"), ("retention.ms", ms), ("retention.bytes", "-1")];
     let configs = configs.map(|(name, value)| DescribeConfigsResourceResult {
         name: name.to_owned(),
@@ -226,6 +231,13 @@ async fn rejects_copies_that_would_lack_records() {
         assert!(error.contains(expected), "{error}");
     }
     assert!(broker.sent.lock().unpoisoned().is_empty());
+}
+
+#[tokio::test]
+async fn accepts_shorter_retention_that_keeps_all_records() {
+    let broker = Broker::default();
+    broker.copy("orders", "long", false).await.unwrap();
+    assert_eq!(broker.sent.lock().unpoisoned().len(), 1);
 }
 
 #[test]
