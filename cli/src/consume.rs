@@ -29,6 +29,7 @@ use crate::cluster::{Cluster, Isolation};
 use crate::error::{Error, Result};
 use crate::output::{Format, Report};
 use crate::position::Position;
+use crate::text::print_note;
 
 #[derive(Debug, Args)]
 pub(crate) struct Consume {
@@ -54,7 +55,7 @@ pub(crate) struct Consume {
     /// Exit at the current end of the topic instead of waiting for new records.
     #[arg(short, long)]
     exit: bool,
-    /// Stop each partition before this offset or past time, e.g. @-1h. Implies --exit.
+    /// Stop each partition before this offset or time, e.g. @-1h. Implies --exit.
     #[arg(long, value_name = "POSITION", value_parser = Position::parse_strict)]
     #[arg(allow_hyphen_values = true)]
     until: Option<Position>,
@@ -82,8 +83,7 @@ pub(crate) async fn run(
     output: Format,
 ) -> Result<Report> {
     if matches!(consume.until, Some(Position::Time(ms)) if ms > Timestamp::now().as_millisecond()) {
-        let text = "--until is in the future: use --exit to stop at the current end";
-        return Err(Error::Usage(text.to_owned()));
+        print_note("--until is in the future: records that arrive from now on are not printed");
     }
     let selection = Selection {
         topics: &consume.topics,

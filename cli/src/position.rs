@@ -54,11 +54,6 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 impl Position {
     pub(crate) fn parse(text: &str) -> std::result::Result<Self, String> {
-        if text.trim_start_matches(['@', '-']).starts_with('+') {
-            return Err("a plus sign is ambiguous: omit it for an absolute position, or move a \
-                        group forward with `group reset --shift`"
-                .to_owned());
-        }
         let parsed = match text {
             "start" | "beginning" | "earliest" => Some(Self::Start),
             "end" | "latest" => Some(Self::End),
@@ -79,9 +74,14 @@ impl Position {
         }
     }
 
-    /// Also rejects a number that is unlikely to be a time in ms. For commands in which a misread
-    /// position loses records.
+    /// Also rejects a plus sign, and a number that is unlikely to be a time in ms. For commands in
+    /// which a misread position loses records.
     pub(crate) fn parse_strict(text: &str) -> std::result::Result<Self, String> {
+        if text.trim_start_matches(['@', '-']).starts_with('+') {
+            return Err("a plus sign is ambiguous: omit it for an absolute position, or move a \
+                        group forward with `group reset --shift`"
+                .to_owned());
+        }
         match Self::parse(text)? {
             Self::Time(ms) if ms != 0 && !PLAUSIBLE_MS.contains(&ms) && !text.contains('-') => {
                 Err("as milliseconds, this is not between the years 2001 and 2286: write a date \
@@ -229,8 +229,9 @@ mod tests {
     #[test]
     fn rejects_ambiguous_numbers() {
         for text in ["+1", "-0", "-00", "@+5", "@-+5m"] {
-            assert!(Position::parse(text).is_err(), "{text}");
+            assert!(Position::parse_strict(text).is_err(), "{text}");
         }
+        assert_eq!(Position::parse("+1"), Ok(Position::Offset(1)));
         for text in ["@2026", "@20261230", "@202612301413", "@20261230141317", "@1766188800000000"]
         {
             assert!(

@@ -33,6 +33,7 @@ fn selects(cli: &Cli<'_>, dir: &Path) -> Result<()> {
     cli.run_with_input("produce west", "c\n\x08\x07\n")?;
     prints(cli, "east west --until 1", "a c")?;
     prints(cli, "east west --until @1970-01-02", "a")?;
+    prints(cli, "east -o +1 --until @9000-01-01", "b")?;
     prints(cli, "east west -e -H trace", "a b")?;
     prints(cli, "east west -e -H trace=2", "b")?;
     let file = dir.join("count.proto");
