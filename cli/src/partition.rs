@@ -100,6 +100,9 @@ pub(crate) struct MovePartitions {
     /// Allow more or fewer replicas than the partitions have now.
     #[arg(long)]
     change_replication_factor: bool,
+    /// Allow fewer replicas than min.insync.replicas, which weakens acks=all.
+    #[arg(long, requires = "change_replication_factor")]
+    ignore_min_isr: bool,
     #[command(flatten)]
     options: MoveOptions,
 }
@@ -161,7 +164,7 @@ impl MovePartitions {
                 moves.push(self.plan(&snapshot, it, to)?);
             }
         }
-        execute(cluster, &snapshot, &Plan { moves }, self.options).await
+        execute(cluster, &snapshot, &Plan { moves }, self.options, self.ignore_min_isr).await
     }
 
     fn targets(&self) -> Result<Assignment> {
@@ -221,7 +224,7 @@ pub(crate) async fn set_replication_factor(
     }
     let plan = barnabas_balancer::plan(&model, Scope::Required)
         .map_err(|error| Error::Failed(format!("cannot change the replication factor: {error}")))?;
-    Ok(with_size_warning(execute(cluster, &snapshot, &plan, options).await?, &snapshot))
+    Ok(with_size_warning(execute(cluster, &snapshot, &plan, options, false).await?, &snapshot))
 }
 
 async fn execute(
@@ -229,11 +232,12 @@ async fn execute(
     snapshot: &Snapshot,
     plan: &Plan,
     options: MoveOptions,
+    ignores_min_isr: bool,
 ) -> Result<Report> {
     if plan.moves.is_empty() {
         print_note("nothing to move");
     }
-    let shrinking = plan.moves.iter().filter(|it| it.to.len() < it.from.len());
+    let shrinking = plan.moves.iter().filter(|it| !ignores_min_isr && it.to.len() < it.from.len());
     let factors: BTreeSet<_> = shrinking.map(|it| (&it.topic, it.to.len())).collect();
     for (topic, factor) in factors {
         check_min_isr(cluster, topic, factor).await?;

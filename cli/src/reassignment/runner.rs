@@ -103,7 +103,10 @@ pub(crate) async fn execute(
     let is_changed =
         |it: &&Move| matches!(results.get(&name(it)).copied(), Some("moved" | "unfinished"));
     let originals = plan.moves.iter().filter(is_changed).map(|it| (key(it), it.from.clone()));
-    report.undo.extend(restore(&originals.collect()));
+    let undo = restore(&originals.collect());
+    // The original replication factor may be below min.insync.replicas.
+    let has_grown = plan.moves.iter().any(|it| it.to.len() > it.from.len());
+    report.undo.extend(undo.map(|it| if has_grown { it.flag("ignore-min-isr") } else { it }));
     Ok(report)
 }
 

@@ -67,6 +67,7 @@ pub(super) fn acls(cli: &Cli<'_>) -> Result<()> {
 
 pub(super) fn settings(cli: &Cli<'_>) -> Result<()> {
     cli.run("topic create undone --partitions 2 --replicas 2 --set retention.ms=3600000")?;
+    cli.run("topic alter undone --set min.insync.replicas=3")?;
     cli.run("quota set user:erin --quota request_percentage=12.5")?;
     expect(cli, "quota list user:erin", "value", &json!([12.5]))?;
     for (line, query) in [
