@@ -142,7 +142,7 @@ mod tests {
             ("kafka-topics.sh --list --create --topic a", "cannot be used with"),
             ("kafka-topics.sh --alter --topic a --partitions 2 --config a=b", "--config"),
             ("kafka-console-consumer.sh --topic a --property print.epoch=true", "print.epoch"),
-            ("kafka-console-producer.sh --topic a --property parse.headers=true", "parse.headers"),
+            ("kafka-console-producer.sh --topic a --property null.marker=x", "null.marker"),
             ("kafka-configs.sh --alter --user a --add-config SCRAM-SHA-256=b", "password=TEXT"),
             ("kafka-configs.sh --alter --entity-type users --add-config a=1", "--entity-name"),
         ] {

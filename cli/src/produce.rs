@@ -52,6 +52,9 @@ pub(crate) struct Produce {
     #[arg(short = 'K', long, value_name = "TEXT", conflicts_with = "key")]
     #[arg(value_parser = Separator::parse)]
     key_separator: Option<Separator>,
+    /// For `parse.headers`, in order: the text after the headers, between them, and after a name.
+    #[arg(long, hide = true, value_parser = Separator::parse)]
+    header_separator: Vec<Separator>,
     /// Header to add to every record (repeatable).
     #[arg(short = 'H', long = "header", value_name = "NAME=VALUE")]
     #[arg(value_parser = assignment::parse)]
@@ -103,6 +106,7 @@ impl Produce {
             key: self.key.clone().map(String::into_bytes),
             separator: self.key_separator.clone(),
             headers: self.headers.iter().map(header).collect(),
+            header_separators: self.header_separator.clone(),
             is_json: self.json,
             keeps_cr: self.keep_cr,
             keeps_timestamps: self.keep_timestamps,

@@ -55,6 +55,7 @@ rejects 'isolation.level=none is not supported' consume_with isolation.level=non
 tool consumer-groups --reset-offsets --group readers --topic auto:0 --to-earliest --execute
 prints readers tool consumer-groups --list
 prints '*readers*auto*' tool consumer-groups --describe --all-groups
+tool consumer-groups --describe --group readers --members
 tool consumer-groups --delete --group readers
 prints '' tool consumer-groups --list
 prints auto tool topics --list --exclude-internal

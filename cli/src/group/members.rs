@@ -20,6 +20,8 @@ pub(crate) struct Group {
     pub kind: &'static str,
     pub state: String,
     pub members: usize,
+    /// All members, including idle ones. Empty for a share group.
+    pub consumers: Vec<GroupMember>,
     /// The member assigned to each partition.
     pub owners: BTreeMap<Partition, GroupMember>,
     /// Share group members and their assignments, which may overlap.
@@ -83,6 +85,7 @@ fn from_consumer_group(group: consumer::DescribedGroup) -> Group {
             host: member.client_host,
             member: member.member_id,
         };
+        description.consumers.push(owner.clone());
         for topic in member.assignment.topic_partitions {
             let partitions = topic.partitions.into_iter();
             let partitions = partitions.map(|index| (topic.topic_name.clone(), index));
@@ -102,6 +105,7 @@ fn from_classic_group(group: classic::DescribedGroup) -> Group {
             host: member.client_host,
             member: member.member_id,
         };
+        description.consumers.push(owner.clone());
         let assigned = if are_consumers { assigned(member.member_assignment) } else { Vec::new() };
         description.owners.extend(assigned.into_iter().map(|partition| (partition, owner.clone())));
     }
@@ -155,6 +159,7 @@ mod tests {
         };
         let description = from_classic_group(group.clone());
         assert_eq!((description.state.as_str(), description.members), ("Stable", 2));
+        assert_eq!(description.consumers.len(), 2);
         let read: Vec<&Partition> = description.owners.keys().collect();
         assert_eq!(read, [&("t".to_owned(), 0), &("t".to_owned(), 2)]);
         let other = classic::DescribedGroup { protocol_type: "connect".to_owned(), ..group };

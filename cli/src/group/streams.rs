@@ -49,6 +49,7 @@ fn from_streams_group(group: DescribedGroup) -> Group {
             host: member.client_host,
             member: member.member_id,
         };
+        description.consumers.push(owner.clone());
         for task in member.assignment.active_tasks {
             for topic in read.get(&task.subtopology_id).into_iter().flatten() {
                 let partitions = task.partitions.iter().map(|index| (topic.clone(), *index));

@@ -2,6 +2,7 @@
 
 mod formatter;
 
+use std::collections::BTreeSet;
 use std::io::{self, IsTerminal, Write};
 use std::ops::ControlFlow;
 use std::rc::Rc;
@@ -10,6 +11,7 @@ use std::time::Duration;
 use barnabas_client::cluster::Sink;
 use barnabas_records::{Codec, Record};
 use clap::Args;
+use regex::Regex;
 use tokio::sync::Notify;
 use tokio::time::timeout;
 
@@ -23,6 +25,7 @@ use crate::error::{Error, Result};
 use crate::output::Report;
 use crate::position::Position;
 use crate::properties::Properties;
+use crate::text::print_note;
 
 const FORMATTERS: [&str; 2] = [
     "org.apache.kafka.tools.consumer.DefaultMessageFormatter",
@@ -34,8 +37,12 @@ pub(super) struct Consumer {
     #[command(flatten)]
     connection: Connection,
     /// Topic to consume from.
-    #[arg(long)]
-    topic: String,
+    #[arg(long, required_unless_present = "include")]
+    topic: Option<String>,
+    /// Consume the existing topics whose whole name matches this regular expression.
+    #[arg(long, alias = "whitelist", value_name = "REGEX", value_parser = whole_name)]
+    #[arg(conflicts_with_all = ["topic", "partition", "offset"])]
+    include: Option<Regex>,
     /// Join this consumer group and commit offsets.
     #[arg(long, conflicts_with_all = ["partition", "offset"])]
     group: Option<String>,
@@ -81,6 +88,7 @@ pub(super) struct Consumer {
 
 struct Printer {
     formatter: Formatter,
+    append_time_topics: BTreeSet<String>,
     remaining: Option<u64>,
     /// Notified for each record.
     activity: Rc<Notify>,
@@ -88,24 +96,33 @@ struct Printer {
 
 impl Consumer {
     pub(super) async fn run(&self) -> Result<Report> {
-        let mut formatter = self.formatter()?;
+        let formatter = self.formatter()?;
         let (cluster, configs) =
             overrides::client(&self.connection, &self.consumer_property).await?;
         let group = self.group(&configs)?;
         let (position, isolation) = self.selection(&configs)?;
         let cluster = self.connection.await_broker(cluster).await?;
-        auto_create(&cluster, &self.topic).await?;
-        formatter.is_append_time = formatter.has_timestamp && self.is_append_time(&cluster).await;
+        let topics = self.topics(&cluster).await?;
+        let mut append_time_topics = BTreeSet::new();
+        for topic in &topics {
+            if formatter.has_timestamp && is_append_time(&cluster, topic).await {
+                append_time_topics.insert(topic.clone());
+            }
+        }
         let selection = Selection {
-            topics: std::slice::from_ref(&self.topic),
+            topics: &topics,
             partitions: self.partition.as_slice(),
             from: self.offset.unwrap_or(position),
             until: None,
             isolation,
             transaction_wait: Duration::ZERO,
         };
-        let mut printer =
-            Printer { formatter, remaining: self.max_messages, activity: Rc::default() };
+        let mut printer = Printer {
+            formatter,
+            append_time_topics,
+            remaining: self.max_messages,
+            activity: Rc::default(),
+        };
         let activity = Rc::clone(&printer.activity);
         let idle_timeout = self.timeout_ms.map_or(Duration::MAX, Duration::from_millis);
         let idle = async { while timeout(idle_timeout, activity.notified()).await.is_ok() {} };
@@ -156,13 +173,33 @@ impl Consumer {
         Ok(formatter)
     }
 
-    /// Assumes the default if the topic's configs are not readable.
-    async fn is_append_time(&self, cluster: &Cluster) -> bool {
-        let topic = Resource { kind: ResourceKind::Topic, name: self.topic.clone() };
-        let configs = cluster.configs(&topic).await.unwrap_or_default();
-        let found = configs.iter().find(|it| it.name == "message.timestamp.type");
-        found.is_some_and(|it| it.value.as_deref() == Some("LogAppendTime"))
+    async fn topics(&self, cluster: &Cluster) -> Result<Vec<String>> {
+        let Some(pattern) = &self.include else {
+            let topic = self.topic.clone().unwrap_or_default();
+            auto_create(cluster, &topic).await?;
+            return Ok(vec![topic]);
+        };
+        let mut topics = cluster.metadata(None).await?.topics;
+        topics.retain(|name, topic| !topic.is_internal && pattern.is_match(name));
+        if topics.is_empty() {
+            let text = "no topic matches --include: see `kafka-topics.sh --list`";
+            return Err(Error::NotFound(text.to_owned()));
+        }
+        print_note("--include does not read topics that are created from now on");
+        Ok(topics.into_keys().collect())
     }
+}
+
+fn whole_name(pattern: &str) -> std::result::Result<Regex, regex::Error> {
+    Regex::new(&format!("^(?:{pattern})$"))
+}
+
+/// Assumes the default if the topic's configs are not readable.
+async fn is_append_time(cluster: &Cluster, topic: &str) -> bool {
+    let topic = Resource { kind: ResourceKind::Topic, name: topic.to_owned() };
+    let configs = cluster.configs(&topic).await.unwrap_or_default();
+    let found = configs.iter().find(|it| it.name == "message.timestamp.type");
+    found.is_some_and(|it| it.value.as_deref() == Some("LogAppendTime"))
 }
 
 impl Output for Printer {
@@ -176,11 +213,12 @@ impl Sink for Printer {
 
     fn on_record(
         &mut self,
-        _: &str,
+        topic: &str,
         partition: i32,
         _: Codec,
         record: &Record<'_>,
     ) -> io::Result<ControlFlow<()>> {
+        self.formatter.is_append_time = self.append_time_topics.contains(topic);
         io::stdout().write_all(&self.formatter.line(partition, record)?)?;
         self.activity.notify_one();
         self.remaining = self.remaining.map(|remaining| remaining.saturating_sub(1));

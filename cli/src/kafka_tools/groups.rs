@@ -2,11 +2,13 @@
 
 use clap::{ArgAction, ArgGroup, Args};
 use jiff::{Span, SpanRelativeTo, Timestamp};
+use serde_json::json;
 
 use super::session::{Connection, delegate, on_success};
+use crate::cluster::Cluster;
 use crate::error::{Error, Result};
 use crate::group::list_all;
-use crate::output::{Format, Report};
+use crate::output::{Format, Report, Table};
 
 const NOT_RESET: [&str; 4] = ["list", "describe", "delete", "delete_offsets"];
 
@@ -41,6 +43,9 @@ pub(super) struct Groups {
     #[arg(long, aliases = ["offsets", "verbose"], action = ArgAction::Count)]
     #[arg(conflicts_with_all = ["delete", "reset_offsets", "delete_offsets"])]
     state: u8,
+    /// With --describe, list the members and their partitions.
+    #[arg(long, conflicts_with_all = ["list", "delete", "reset_offsets", "delete_offsets"])]
+    members: bool,
     /// Topic, optionally with partitions, as in orders:0,1 (repeatable).
     #[arg(long, conflicts_with_all = ["list", "describe", "delete", "all_topics"])]
     topic: Vec<String>,
@@ -96,6 +101,9 @@ impl Groups {
             }
             names.extend(all.into_keys());
         }
+        if self.members {
+            return Box::pin(members(&cluster, &names)).await;
+        }
         let mut report = delegate(&cluster, &["group", action], &options, &names).await?;
         if self.list && self.state == 0 {
             let names = report.render(Format::Name);
@@ -139,6 +147,31 @@ impl Groups {
         options.extend(flags.into_iter().filter(|it| it.0).map(|it| it.1.to_owned()));
         Ok(("reset", options))
     }
+}
+
+async fn members(cluster: &Cluster, names: &[String]) -> Result<Report> {
+    let mut table = Table::new(&["group", "member", "host", "client", "partitions"]);
+    for name in names {
+        let group = cluster.group(&cluster.coordinator(name).await?, name).await?;
+        let mut all = group.share_members;
+        for member in group.consumers {
+            let owned = group.owners.iter().filter(|it| *it.1 == member);
+            let owned: Vec<_> = owned.map(|it| it.0.clone()).collect();
+            all.push((member, owned));
+        }
+        for (it, owned) in all {
+            let owned: Vec<_> =
+                owned.iter().map(|(topic, index)| format!("{topic}-{index}")).collect();
+            table.push([
+                json!(name),
+                json!(it.member),
+                json!(it.host),
+                json!(it.client),
+                json!(owned),
+            ]);
+        }
+    }
+    Ok(Report::from_table("members", table))
 }
 
 fn offset(text: &str) -> std::result::Result<String, &'static str> {

@@ -19,7 +19,8 @@ pub(super) struct Producer {
     /// Topic to produce to.
     #[arg(long)]
     topic: String,
-    /// Set parse.key or key.separator (repeatable).
+    /// Set parse.key, key.separator, parse.headers, headers.delimiter, headers.key.separator or a
+    /// literal headers.separator (repeatable).
     #[arg(long, visible_alias = "reader-property", value_name = "NAME=VALUE")]
     #[arg(value_parser = assignment::parse)]
     property: Vec<(String, String)>,
@@ -46,16 +47,28 @@ pub(super) struct Producer {
 impl Producer {
     pub(super) async fn run(self) -> Result<Report> {
         let (mut has_keys, mut separator) = (false, "\t");
+        let (mut has_headers, mut header_separators) = (false, ["\t", ",", ":"]);
         for (name, value) in &self.property {
             match name.as_str() {
                 "parse.key" => has_keys = value.eq_ignore_ascii_case("true"),
                 "key.separator" => separator = value,
+                "parse.headers" => has_headers = value.eq_ignore_ascii_case("true"),
+                "headers.delimiter" => header_separators[0] = value.as_str(),
+                // Apache Kafka reads this one as a regular expression.
+                "headers.separator" if !value.contains(|it: char| r"\.[{()*+?^$|".contains(it)) => {
+                    header_separators[1] = value.as_str();
+                }
+                "headers.key.separator" => header_separators[2] = value.as_str(),
                 _ => return Err(Error::Usage(format!("{name} is not supported: see --help"))),
             }
         }
-        // Apache Kafka does not interpret escapes in the separator.
-        let option = format!("--key-separator={}", separator.replace('\\', r"\x5c"));
-        let mut options = Vec::from_iter(has_keys.then_some(option));
+        // Apache Kafka does not interpret escapes in separators.
+        let option =
+            |of: &str, text: &str| format!("--{of}-separator={}", text.replace('\\', r"\x5c"));
+        let mut options = Vec::from_iter(has_keys.then(|| option("key", separator)));
+        if has_headers {
+            options.extend(header_separators.map(|text| option("header", text)));
+        }
         let mut names = self.producer_property.iter().map(|(name, _)| name);
         if let Some(name) = names.find(|name| UNSUPPORTED.iter().any(|it| name.starts_with(*it))) {
             return Err(Error::Usage(format!("{name} is not supported: remove it")));

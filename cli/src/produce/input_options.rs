@@ -28,6 +28,8 @@ pub(super) struct InputOptions {
     pub key: Option<Vec<u8>>,
     pub separator: Option<Separator>,
     pub headers: Vec<(Vec<u8>, Option<Vec<u8>>)>,
+    /// Empty, or the text after a line's headers, between them, and after a name.
+    pub header_separators: Vec<Separator>,
     pub is_json: bool,
     pub keeps_cr: bool,
     pub keeps_timestamps: bool,
@@ -96,6 +98,19 @@ impl InputOptions {
         if self.is_json {
             return if is_blank { Ok(None) } else { self.json_entry(line, note).map(Some) };
         }
+        let mut headers = Vec::new();
+        if let [end, between, after_name] = &self.header_separators[..] {
+            if is_blank {
+                return Ok(None);
+            }
+            let (list, rest) = end.split(line).ok_or("no headers: add the headers.delimiter")?;
+            line = rest;
+            for header in between.split_all(list) {
+                let pair = after_name.split(header);
+                let (name, value) = pair.ok_or("invalid header: add the headers.key.separator")?;
+                headers.push((name.to_vec(), Some(value.to_vec())));
+            }
+        }
         let (key, value) = match self.separator.as_ref().map(|separator| separator.split(line)) {
             None if is_blank && is_encoded => return Ok(None),
             None => (self.key.clone(), line),
@@ -124,7 +139,9 @@ impl InputOptions {
         } else if value.ends_with(b" ") || value.ends_with(b"\t") {
             note(TRAILING_BLANKS);
         }
-        Ok(Some(Entry { key, ..self.record(value.to_vec()) }))
+        let mut entry = Entry { key, ..self.record(value.to_vec()) };
+        entry.headers.extend(headers);
+        Ok(Some(entry))
     }
 
     /// A record with this value, and the key and headers of the options.

@@ -31,6 +31,17 @@ impl Separator {
         Ok(Self(bytes))
     }
 
+    /// The parts between all occurrences.
+    pub(super) fn split_all<'a>(&self, mut line: &'a [u8]) -> Vec<&'a [u8]> {
+        let mut parts = Vec::new();
+        while let Some((part, rest)) = self.split(line) {
+            parts.push(part);
+            line = rest;
+        }
+        parts.push(line);
+        parts
+    }
+
     /// The parts before and after the first occurrence.
     pub(super) fn split<'a>(&self, line: &'a [u8]) -> Option<(&'a [u8], &'a [u8])> {
         let at = line.windows(self.0.len()).position(|window| window == self.0.as_slice())?;

@@ -85,14 +85,20 @@ fn console_tools(cli: &Cli<'_>) -> Result<()> {
     let tool = |name: &str, options: &str| {
         let mut command = Command::new(cli.program);
         command.arg0(format!("kafka-console-{name}.sh")).args(options.split(' '));
-        command.args(["--bootstrap-server", &cli.bootstrap, "--topic", "jobs"]);
+        command.args(["--bootstrap-server", &cli.bootstrap]);
+        if !options.contains("--include") {
+            command.args(["--topic", "jobs"]);
+        }
         command
     };
     let options = "--request-required-acks -1 --producer-property compression.type=lz4";
     process::output_with_input(&mut tool("producer", options), b"d\n")?;
+    let options = "--property parse.headers=true --property parse.key=true";
+    process::output_with_input(&mut tool("producer", options), b"a:1,b:2:3\tk\te\n")?;
     for (options, expected) in [
         ("--group workers --consumer-property enable.auto.commit=false", "d\n"),
         ("--group workers --property print.headers=true", "NO_HEADERS\td\n"),
+        ("--group workers --include jo.s|eas --property print.headers=true", "a:1,b:2:3\te\n"),
         ("--partition 0 --offset 1", "b\n"),
     ] {
         let options = format!("{options} --max-messages 1 --timeout-ms 60000");
