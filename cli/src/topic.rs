@@ -27,6 +27,7 @@ use crate::error::{Error, Rejection, Result};
 use crate::output::{Report, Table};
 use crate::partition::set_replication_factor;
 use crate::reassignment::MoveOptions;
+use crate::text::print_note;
 use crate::{assignment, config, rate};
 
 /// `ConfigSource.DYNAMIC_TOPIC_CONFIG`: set on the topic itself.
@@ -204,7 +205,10 @@ pub(crate) async fn describe(cluster: &Cluster, names: &[String]) -> Result<Repo
         let topic = Resource { kind: ResourceKind::Topic, name: name.clone() };
         let all = match cluster.configs(&topic).await {
             // Read access does not imply the DescribeConfigs permission.
-            Err(Error::Rejected(rejection)) if rejection.is_unauthorized() => Vec::new(),
+            Err(Error::Rejected(rejection)) if rejection.is_unauthorized() => {
+                print_note(&format!("{name}: configs are unknown: the user lacks DescribeConfigs"));
+                Vec::new()
+            }
             found => found?,
         };
         for config in all.into_iter().filter(|config| config.config_source == SET_ON_TOPIC) {
