@@ -47,6 +47,14 @@ impl<'a> Fields<'a> {
         self.0.get(name).filter(|value| !value.is_null())
     }
 
+    /// Copies members into a small object. An array or object becomes an empty array.
+    pub(super) fn copy_scalars(self, names: &[&str]) -> Json {
+        Json::object(names.iter().filter_map(|name| match self.get(name)? {
+            Json::Array(_) | Json::Object(_) => Some((*name, Json::Array(Vec::new()))),
+            scalar => Some((*name, scalar.clone())),
+        }))
+    }
+
     /// Converts a member. `expected` describes what `convert` accepts.
     pub(super) fn read<T>(
         self,

@@ -59,12 +59,17 @@ pub(crate) async fn produce(
     let mut writer = Writer::open(ctx, topic).await?;
     let json = fields::parse(&ctx.request.body)?;
     let body = Fields::new(&json, BODY)?;
-    let records = body.array("records")?;
-    if records.is_empty() {
+    if body.array("records")?.is_empty() {
         return Err(invalid("'records' must contain at least one record"));
     }
-    let keys = encoder(ctx, topic, body, format, Part::Key).await?;
-    let values = encoder(ctx, topic, body, format, Part::Value).await?;
+    let named = body.copy_scalars(&BODY[1..]);
+    let encoders = Box::pin(async {
+        let body = Fields::new(&named, BODY)?;
+        let keys = encoder(ctx, topic, body, format, Part::Key).await?;
+        encoder(ctx, topic, body, format, Part::Value).await.map(|values| (keys, values))
+    });
+    let ((keys, values), json) = writer.wait_for(encoders, json, fields::parse).await?;
+    let records = Fields::new(&json, BODY)?.array("records")?;
     // One record can hold most of the body, and resolving a schema may have ended the permit.
     ctx.cpu.admit(ctx.request.body.len()).await;
     for (number, json) in records.iter().enumerate() {
@@ -90,22 +95,14 @@ async fn encoder(
     format: Embedded,
     part: Part,
 ) -> Result<Encoder> {
-    let name = part.name();
-    let id = body.integer(&format!("{name}_schema_id"))?;
-    let text = body.text(&format!("{name}_schema"))?;
     let mut schema = None;
     if let Embedded::Schema(format) = format {
+        let id = body.integer(&format!("{}_schema_id", part.name()))?;
+        let text = body.text(&format!("{}_schema", part.name()))?;
         if let Some(source) = id.map(Source::Id).or(text.map(|text| Source::Text(format, text))) {
             let selector = Selector { part, subject: Subject::Topic, source, format: Some(format) };
             schema = Some(Box::pin(selector.resolve_any_strategy(ctx, topic)).await?);
         }
-    } else if id.is_some_and(|id| id > 0) || text.is_some_and(|text| !text.is_empty()) {
-        // Clients with fixed structs send 0 and "" for absent fields.
-        return Err(invalid(format!(
-            "{} stores no schema. Remove '{name}_schema' and '{name}_schema_id', or use the \
-             Content-Type for avro, protobuf or jsonschema.",
-            format.media_type()
-        )));
     }
     Ok(Encoder { part, format, schema })
 }

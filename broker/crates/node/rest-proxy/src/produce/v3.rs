@@ -33,7 +33,10 @@ type Parts = Vec<(Encoder, usize)>;
 pub(crate) async fn stream(ctx: Context<'_>, cluster: &str, topic: &str) -> Result<ApiResponse> {
     let mut writer = open(ctx, cluster, topic).await?;
     let records = documents(&ctx.request.body)?;
-    let parts = convert(ctx, topic, &mut writer, &records, RECORD).await?;
+    let named = named_schemas(&writer, &records);
+    let converter = Box::pin(Converter::new(ctx, topic, &named));
+    let (converter, records) = writer.wait_for(converter, records, documents).await?;
+    let parts = convert(converter, &mut writer, &records, RECORD).await?;
     drop(records);
     let mut body = String::new();
     for (result, parts) in writer.finish().await?.into_iter().zip(parts) {
@@ -57,7 +60,11 @@ pub(crate) async fn batch(ctx: Context<'_>, cluster: &str, topic: &str) -> Resul
         );
         return Err(ApiError::new(INVALID_BATCH, message));
     }
-    let parts = convert(ctx, topic, &mut writer, entries, ENTRY).await?;
+    let named = named_schemas(&writer, entries);
+    let converter = Box::pin(Converter::new(ctx, topic, &named));
+    let (converter, body) = writer.wait_for(converter, body, fields::parse).await?;
+    let entries = Fields::new(&body, &["entries"])?.array("entries")?;
+    let parts = convert(converter, &mut writer, entries, ENTRY).await?;
     drop(body);
     let (mut successes, mut failures) = (Vec::new(), Vec::new());
     for ((result, parts), id) in writer.finish().await?.into_iter().zip(parts).zip(ids) {
@@ -111,15 +118,39 @@ fn documents(body: &[u8]) -> Result<Vec<Json>> {
     Ok(documents)
 }
 
+/// Copies the distinct schema selections of a leased body, which can then be resolved without it.
+fn named_schemas(writer: &Writer<'_>, records: &[Json]) -> Vec<(Part, Json)> {
+    let (mut seen, mut named) = (BTreeSet::new(), Vec::new());
+    if !writer.has_lease() {
+        return named;
+    }
+    let names = [&DATA[..1], SCHEMA_FIELDS].concat();
+    for record in records {
+        for part in [Part::Key, Part::Value] {
+            if let Some(Ok(fields)) = record.get(part.name()).map(|it| Fields::new(it, DATA)) {
+                let format = match format_of(fields) {
+                    Ok(None) => None,
+                    Ok(Some(Embedded::Schema(format))) => Some(format),
+                    _ => continue,
+                };
+                if seen.len() < SCHEMAS_MAX
+                    && selector(fields, part, format).is_ok_and(|it| seen.insert(it))
+                {
+                    named.push((part, fields.copy_scalars(&names)));
+                }
+            }
+        }
+    }
+    named
+}
+
 /// Adds each record, or the reason why it is invalid, to `writer`.
-async fn convert(
-    ctx: Context<'_>,
-    topic: &str,
+async fn convert<'a>(
+    mut converter: Converter<'a>,
     writer: &mut Writer<'_>,
-    records: &[Json],
+    records: &'a [Json],
     known: &[&str],
 ) -> Result<Vec<Parts>> {
-    let mut converter = Converter { ctx, topic, schemas: BTreeMap::new() };
     let mut all = vec![Parts::new(); records.len()];
     for (json, parts) in records.iter().zip(&mut all) {
         let record = converter.record(json, known, parts).await.map_err(|error| {
@@ -159,6 +190,15 @@ struct Converter<'a> {
 }
 
 impl<'a> Converter<'a> {
+    async fn new(ctx: Context<'a>, topic: &'a str, named: &'a [(Part, Json)]) -> Result<Self> {
+        let mut converter = Self { ctx, topic, schemas: BTreeMap::new() };
+        for (part, json) in named {
+            // A failure is cached, and reported with each of its records.
+            let _ = converter.encoder(Fields::new(json, DATA)?, *part).await;
+        }
+        Ok(converter)
+    }
+
     async fn record(
         &mut self,
         json: &'a Json,
@@ -192,9 +232,7 @@ impl<'a> Converter<'a> {
     }
 
     async fn encoder(&mut self, fields: Fields<'a>, part: Part) -> Result<Encoder> {
-        let format =
-            fields.read("type", Embedded::NAMES, |it| Embedded::from_name(it.as_str()?))?;
-        let selector = match format {
+        let selector = match format_of(fields)? {
             None => selector(fields, part, None)?,
             Some(Embedded::Schema(format)) => selector(fields, part, Some(format))?,
             Some(format) => {
@@ -218,6 +256,10 @@ impl<'a> Converter<'a> {
         };
         Ok(Encoder { part, format: Embedded::Schema(schema.schema.format()), schema: Some(schema) })
     }
+}
+
+fn format_of(fields: Fields<'_>) -> Result<Option<Embedded>> {
+    fields.read("type", Embedded::NAMES, |it| Embedded::from_name(it.as_str()?))
 }
 
 fn selector(fields: Fields<'_>, part: Part, format: Option<Format>) -> Result<Selector<'_>> {

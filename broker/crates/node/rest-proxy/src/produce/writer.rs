@@ -13,8 +13,9 @@ use barnabas_wire::ErrorCode;
 use barnabas_wire::api::MetadataRequest;
 use barnabas_wire::api::metadata::MetadataResponsePartition;
 use bytes::Bytes;
+use futures::future::BoxFuture;
 use futures::{FutureExt, StreamExt, stream};
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout};
 
 use super::fields::Header;
 use crate::context::Context;
@@ -31,6 +32,8 @@ const RECORD_OVERHEAD_BYTES: usize = 256;
 pub(crate) const BODY_COPIES: usize = 3;
 /// The parsed body, and what a schema's encoder builds from it.
 const TREE_COPIES: usize = 2;
+/// How long a request keeps its lease while it waits for schemas.
+const LEASE_IDLE_MAX: Duration = Duration::from_millis(100);
 /// Below the default `max.message.bytes`. A larger record is sent alone.
 const BATCH_BYTES: usize = 512 << 10;
 const PARTITIONS_IN_FLIGHT: usize = 32;
@@ -76,6 +79,7 @@ pub(super) struct Writer<'a> {
     deadline: Instant,
     /// The body and, without a lease, its tree.
     input_bytes: usize,
+    tree_bytes: usize,
     /// Covers the parsed body.
     lease: Option<Lease>,
 }
@@ -114,8 +118,34 @@ impl<'a> Writer<'a> {
             now_ms,
             deadline,
             input_bytes,
+            tree_bytes,
             lease,
         })
+    }
+
+    pub(super) fn has_lease(&self) -> bool {
+        self.lease.is_some()
+    }
+
+    /// Waits for `schemas`. Kafka producers need the leased memory too, so a slow registry makes
+    /// the request drop `tree` and parse the body again afterwards.
+    pub(super) async fn wait_for<T, S>(
+        &mut self,
+        mut schemas: BoxFuture<'_, Result<S>>,
+        tree: T,
+        parse: fn(&[u8]) -> Result<T>,
+    ) -> Result<(S, T)> {
+        if !self.has_lease() {
+            return Ok((schemas.await?, tree));
+        }
+        if let Ok(schemas) = timeout(LEASE_IDLE_MAX, &mut schemas).await {
+            return Ok((schemas?, tree));
+        }
+        drop((tree, self.lease.take()));
+        let schemas = schemas.await?;
+        self.lease = self.ctx.admit_tree(self.tree_bytes).await?;
+        self.deadline = Instant::now() + SEND_TIMEOUT;
+        Ok((schemas, parse(&self.ctx.request.body)?))
     }
 
     /// Adds a record, or the error to report in its place.
