@@ -67,13 +67,24 @@ fn resolves_ids_by_context_header_and_record_name(http: &Http) {
     let id = produce("Refund", decimal, json!(19.99));
     let by_id = |sum: f64| json!({"value_schema_id": id, "records": [{"value": {"sum": sum}}]});
     http.post("/topics/refunds", &by_id(199.99)).assert_error(42203);
-    http.format("json").post("/topics/refunds", &by_id(0.65)).assert_error(422);
     http.post("/topics/refunds", &by_id(0.65)).ok();
     for (offset, sum) in [json!(7), json!(1), json!("\u{7}Ï"), json!("A")].into_iter().enumerate()
     {
         let path = format!("/topics/refunds/partitions/0/records?timeout=20000&offset={offset}");
         assert_eq!(http.get(&path).ok()[0]["value"]["sum"], sum);
     }
+    // Now two contexts have the subject and id. The body is large enough for a lease.
+    let text = json!("x".repeat(300_000));
+    assert_eq!(produce(":.toys:refunds-value", json!("string"), text.clone()), 1);
+    produce(":.toys:refunds-value", json!("string"), json!(""));
+    let path = "/topics/refunds/partitions/0/records?timeout=20000";
+    let read = |offset: i64| http.get(&format!("{path}&offset={offset}"));
+    assert_eq!(read(0).ok()[0]["value"]["sum"], 7);
+    assert_eq!(read(4).ok()[0]["value"]["sum"], text);
+    // An empty string is encoded like the number 0.
+    read(5).assert_error(42207);
+    // As in Confluent's proxy, formats without a schema ignore the schema fields.
+    http.format("json").post("/topics/refunds", &by_id(0.65)).ok();
 }
 
 fn v3_reports_each_record(http: &Http) {

@@ -22,6 +22,8 @@ use crate::format::Embedded;
 const RECORD_BYTES_MAX: usize = 12 << 20;
 const HEADERS_MAX: usize = 10_000;
 const CACHED_SCHEMAS_MAX: usize = 16;
+/// How many other contexts' schemas are tried for one key or value.
+const ALTERNATIVES_MAX: usize = 8;
 
 pub(super) struct Decoder<'a> {
     ctx: Context<'a>,
@@ -29,11 +31,13 @@ pub(super) struct Decoder<'a> {
     /// Schemas that the caller was authorized to read during this request, by subject and id. A
     /// long poll does not keep them alive once the registry's cache has evicted them.
     schemas: BTreeMap<(String, SchemaId), Weak<Schema>>,
+    /// The results of [`Self::alternatives`].
+    alternatives: BTreeMap<(String, i32), Vec<String>>,
 }
 
 impl<'a> Decoder<'a> {
     pub(super) fn new(ctx: Context<'a>, options: ReadOptions) -> Self {
-        Self { ctx, options, schemas: BTreeMap::new() }
+        Self { ctx, options, schemas: BTreeMap::new(), alternatives: BTreeMap::new() }
     }
 
     pub(super) async fn record(&mut self, from: &Partition, record: &Record<'_>) -> Result<String> {
@@ -54,14 +58,18 @@ impl<'a> Decoder<'a> {
 
     /// Plain text keys are common beside JSON or Avro values, so they are returned as strings.
     async fn key(&mut self, topic: &str, record: &Record<'_>) -> Result<String> {
-        self.data(topic, record, RecordPart::Key).await.or_else(|error| {
-            let has_header = matches!(self.options.format, Embedded::Schema(_))
-                && last_header(record, framing::KEY_HEADER).is_some();
-            let may_be_text = error.error_code == SERIALIZATION_FAILED && !has_header;
-            let unframed = record.key.filter(|key| may_be_text && framing::split(key).is_err());
-            let text = unframed.and_then(|key| str::from_utf8(key).ok());
-            text.map(|text| Json::from(text).to_string()).ok_or(error)
-        })
+        let error = match self.data(topic, record, RecordPart::Key).await {
+            Err(error) if error.error_code == SERIALIZATION_FAILED && error != ambiguous() => error,
+            result => return result,
+        };
+        let header = last_header(record, framing::KEY_HEADER).map(framing::split_header);
+        if let (Embedded::Schema(_), Some(Ok((id, _)))) = (self.options.format, header) {
+            // Only its schema can show that a header does not belong to the key.
+            self.schema(&format!("{topic}-key"), id).await?;
+        }
+        let unframed = record.key.filter(|key| framing::split(key).is_err());
+        let text = unframed.and_then(|key| str::from_utf8(key).ok());
+        text.map(|text| Json::from(text).to_string()).ok_or(error)
     }
 
     /// Returns JSON text, so that no tree outlives its lease.
@@ -83,32 +91,68 @@ impl<'a> Decoder<'a> {
                 to_text(&json.map_err(|error| undecodable(format!("not JSON: {error}")))?)
             }
             Embedded::Schema(_) => {
-                let (subject, header) =
-                    ([topic, part.name()].join("-"), last_header(record, header));
-                // A stream processor may have copied the header from its input.
-                let has_both = header.is_some() && framing::split(data).is_ok();
-                match self.decode(&subject, header, data).await {
-                    Err(error) if has_both && !error.status().is_server_error() => {
-                        self.decode(&subject, None, data).await
-                    }
-                    result => result,
-                }
+                let subject = [topic, part.name()].join("-");
+                self.decode(&subject, last_header(record, header), data).await
             }
         }
     }
 
+    /// Tries every schema that the record may refer to. Those that fit must agree.
     async fn decode(
         &mut self,
         subject: &str,
         header: Option<&[u8]>,
         data: &[u8],
     ) -> Result<String> {
-        let (id, payload) = framing::locate(header, data).map_err(undecodable)?;
+        let (registry, mut found) = (self.ctx.registry()?, None);
+        // A stream processor may have copied the header from its input, so the prefix counts too.
+        for header in header.map(Some).into_iter().chain([None]) {
+            let Ok((id, payload)) = framing::locate(header, data) else { continue };
+            // Data without a prefix can start with zeros.
+            if matches!(found, Some(Ok(_))) && !registry.has_id(subject, id) {
+                break;
+            }
+            found = Some(agree(found, self.decode_with(subject, id, &payload).await)?);
+            for other in self.alternatives(subject, id)? {
+                // A schema that the caller may not read could be the right one.
+                self.schema(&other, id).await?;
+                found = Some(agree(found, self.decode_with(&other, id, &payload).await)?);
+            }
+        }
+        found.unwrap_or_else(|| Err(undecodable(framing::FramingError)))
+    }
+
+    /// The subject's names in further contexts, where `id` may stand for a different schema.
+    fn alternatives(&mut self, subject: &str, id: SchemaId) -> Result<Vec<String>> {
+        let SchemaId::Id(id) = id else { return Ok(Vec::new()) };
+        let key = (subject.to_owned(), id);
+        if let Some(names) = self.alternatives.get(&key) {
+            return Ok(names.clone());
+        }
+        let image = self.ctx.registry()?.image();
+        let target = image.resolve_alias(subject);
+        let mut entries =
+            image.search_path(&target).filter_map(|it| image.version_with_id(&it, id));
+        let first = entries.next().map(|it| &it.content);
+        // Equal references resolve within each context.
+        let others =
+            entries.filter(|it| Some(&it.content) != first || !it.content.references.is_empty());
+        let names: Vec<_> = others.map(|it| String::from(&*it.subject)).collect();
+        if names.len() > ALTERNATIVES_MAX {
+            return Err(ambiguous());
+        }
+        if self.alternatives.len() < CACHED_SCHEMAS_MAX {
+            self.alternatives.insert(key, names.clone());
+        }
+        Ok(names)
+    }
+
+    async fn decode_with(&mut self, subject: &str, id: SchemaId, payload: &[u8]) -> Result<String> {
         let schema = self.schema(subject, id).await?;
         // A schema can make even a small record expensive to measure.
         self.ctx.cpu.admit(UNKNOWN_BYTES).await;
-        let _lease = self.ctx.admit_tree(schema.decoding_bytes(&payload)).await?;
-        to_text(&schema.decode(&payload).map_err(undecodable)?)
+        let _lease = self.ctx.admit_tree(schema.decoding_bytes(payload)).await?;
+        to_text(&schema.decode(payload).map_err(undecodable)?)
     }
 
     async fn schema(&mut self, subject: &str, id: SchemaId) -> Result<Arc<Schema>> {
@@ -132,6 +176,22 @@ pub(super) fn unreadable(cause: impl Display) -> ApiError {
 
 fn undecodable(cause: impl Display) -> ApiError {
     ApiError::new(SERIALIZATION_FAILED, format!("{cause}. Skip it, or use the binary format."))
+}
+
+fn ambiguous() -> ApiError {
+    undecodable(
+        "the schema is ambiguous: several contexts have this subject and id, or the header \
+         contradicts the prefix",
+    )
+}
+
+/// Combines two attempts to decode the same data. No further attempt can fix the outer error.
+fn agree(earlier: Option<Result<String>>, next: Result<String>) -> Result<Result<String>> {
+    match (earlier, next) {
+        (_, Err(error)) if error.status().is_server_error() => Err(error),
+        (Some(Ok(earlier)), Ok(next)) if earlier != next => Err(ambiguous()),
+        (Some(result), Err(_)) | (_, result) => Ok(result),
+    }
 }
 
 fn to_text(json: &Json) -> Result<String> {
