@@ -27,6 +27,7 @@ use crate::error::{Error, Rejection, Result};
 use crate::output::{Report, Table};
 use crate::partition::set_replication_factor;
 use crate::reassignment::MoveOptions;
+use crate::text::print_note;
 use crate::{assignment, config, rate};
 
 /// `ConfigSource.DYNAMIC_TOPIC_CONFIG`: set on the topic itself.
@@ -205,8 +206,7 @@ pub(crate) async fn describe(cluster: &Cluster, names: &[String]) -> Result<Repo
         let all = match cluster.configs(&topic).await {
             // Read access does not imply the DescribeConfigs permission.
             Err(Error::Rejected(rejection)) if rejection.is_unauthorized() => {
-                let note = format!("{name}: configs are unknown: the user lacks DescribeConfigs");
-                crate::text::print_note(&note);
+                print_note(&format!("{name}: configs are unknown: the user lacks DescribeConfigs"));
                 Vec::new()
             }
             found => found?,
