@@ -3,6 +3,7 @@
 mod binary;
 mod decode;
 mod encode;
+mod logical;
 mod model;
 mod name;
 mod normalize;
@@ -14,11 +15,13 @@ mod strict;
 mod tests;
 mod validate;
 
-use self::model::Model;
+use self::model::{Kind, Model};
 use self::validate::Validator;
 use crate::compatibility::{Incompatibility, Policy};
+use crate::decoded::{Decoded, LogicalTypes};
 use crate::error::{DataError, SchemaError};
 use crate::format::Dependency;
+use crate::memory;
 use crate::parsed::ParsedSchema;
 use crate::tree::Json;
 
@@ -26,12 +29,19 @@ pub(crate) struct AvroSchema {
     model: Model,
     validator: Validator,
     canonical: String,
+    /// The text of the defaults of one record, at most.
+    default_bytes: usize,
 }
 
 impl AvroSchema {
     pub(crate) fn parse(text: &str, dependencies: &[Dependency]) -> Result<Self, SchemaError> {
         let model = parse::parse(text, dependencies)?;
-        Ok(Self { canonical: print::canonical(&model)?, validator: Validator::new(&model), model })
+        Ok(Self {
+            canonical: print::canonical(&model)?,
+            validator: Validator::new(&model),
+            default_bytes: model.default_bytes(),
+            model,
+        })
     }
 }
 
@@ -58,6 +68,11 @@ impl ParsedSchema for AvroSchema {
         self.model[self.model.root].named.as_ref().map(|named| named.name.full())
     }
 
+    fn top_level_fields(&self) -> Vec<String> {
+        let Kind::Record(fields) = &self.model[self.model.root].kind else { return Vec::new() };
+        fields.keys().cloned().collect()
+    }
+
     fn incompatibilities(
         &self,
         writer: &Self,
@@ -76,10 +91,39 @@ impl ParsedSchema for AvroSchema {
     }
 
     fn encode(&self, value: &Json, _: Option<&str>) -> Result<Vec<u8>, DataError> {
-        encode::encode(&self.model, value)
+        encode::encode(&self.model, value, None)
+    }
+
+    fn encode_typed(
+        &self,
+        value: &Json,
+        _: Option<&str>,
+        source: &[u8],
+    ) -> Result<Vec<u8>, DataError> {
+        encode::encode(&self.model, value, Some(source))
     }
 
     fn decode(&self, payload: &[u8]) -> Result<Json, DataError> {
-        decode::decode(&self.model, payload)
+        Ok(self.decode_as(payload, LogicalTypes::Raw)?.value)
+    }
+
+    fn decode_as(&self, payload: &[u8], form: LogicalTypes) -> Result<Decoded, DataError> {
+        decode::decode(&self.model, payload, form)
+    }
+
+    fn parsed_bytes(&self) -> usize {
+        self.model.retained_bytes()
+            + self.validator.retained_bytes()
+            + memory::block(self.canonical.capacity())
+    }
+
+    fn encoding_bytes(&self, value: &Json) -> usize {
+        // A growing vector has up to twice the capacity that it needs.
+        2 * encode::estimate(value, self.default_bytes)
+    }
+
+    fn decoding_bytes(&self, payload: &[u8]) -> usize {
+        // The measure omits spare capacity and hash tables.
+        3 * decode::measure(&self.model, payload)
     }
 }

@@ -3,6 +3,8 @@
 use std::fmt::Display;
 
 const EXCERPT_CHARS_MAX: usize = 100;
+pub(crate) const QUOTED_DECIMAL: &str =
+    "a quoted decimal would be read as bytes, which are another number: remove the quotes";
 
 /// Why a schema cannot be parsed or compared.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -33,6 +35,11 @@ impl DataError {
     /// An error with an empty path.
     pub fn new(message: impl Into<String>) -> Self {
         Self { path: String::new(), message: message.into() }
+    }
+
+    /// Whether `Schema::encode_typed` rejected a decimal such as `"19.99"`.
+    pub fn is_quoted_decimal(&self) -> bool {
+        self.message == QUOTED_DECIMAL
     }
 
     /// Converts the error of a library, which may quote a whole value.

@@ -1,8 +1,37 @@
 //! Confluent's wire format: a zero byte, the schema id as a big-endian int32, then the payload.
+//! Newer serializers can put the id, or a GUID, in a record header instead.
 
+use std::borrow::Cow;
+use std::fmt;
+
+/// The record header that identifies the schema of the key.
+pub const KEY_HEADER: &str = "__key_schema_id";
+/// The record header that identifies the schema of the value.
+pub const VALUE_HEADER: &str = "__value_schema_id";
 /// The length of the magic byte and the schema id.
 pub const PREFIX_BYTES: usize = 5;
 const MAGIC: u8 = 0;
+const GUID_MAGIC: u8 = 1;
+
+/// How a record identifies its schema.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum SchemaId {
+    /// Unique within a context.
+    Id(i32),
+    /// A hash of the schema, the same in all contexts.
+    Guid([u8; 16]),
+}
+
+impl fmt::Display for SchemaId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Id(id) => write!(f, "{id}"),
+            Self::Guid(bytes) => bytes.iter().enumerate().try_for_each(|(index, byte)| {
+                write!(f, "{}{byte:02x}", if matches!(index, 4 | 6 | 8 | 10) { "-" } else { "" })
+            }),
+        }
+    }
+}
 
 /// The data does not start with a magic byte and a schema id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -18,6 +47,27 @@ pub fn split(data: &[u8]) -> Result<(i32, &[u8]), FramingError> {
     }
 }
 
+/// Splits the value of a schema id header into the id and Protobuf's message indexes.
+pub fn split_header(header: &[u8]) -> Result<(SchemaId, &[u8]), FramingError> {
+    match header.split_first_chunk::<17>() {
+        Some(([GUID_MAGIC, guid @ ..], indexes)) => Ok((SchemaId::Guid(*guid), indexes)),
+        _ => split(header).map(|(id, indexes)| (SchemaId::Id(id), indexes)),
+    }
+}
+
+/// The schema and payload of a key or value. `header` is the record's last [`KEY_HEADER`] or
+/// [`VALUE_HEADER`]. As in Confluent's deserializers, data with a header has no prefix.
+pub fn locate<'a>(
+    header: Option<&[u8]>,
+    data: &'a [u8],
+) -> Result<(SchemaId, Cow<'a, [u8]>), FramingError> {
+    match header.map(split_header).transpose()? {
+        Some((id, [])) => Ok((id, data.into())),
+        Some((id, indexes)) => Ok((id, [indexes, data].concat().into())),
+        None => split(data).map(|(id, payload)| (SchemaId::Id(id), payload.into())),
+    }
+}
+
 /// Prefixes `payload` with the magic byte and `id`.
 pub fn frame(id: i32, payload: &[u8]) -> Vec<u8> {
     [&[MAGIC][..], &id.to_be_bytes(), payload].concat()
@@ -26,6 +76,17 @@ pub fn frame(id: i32, payload: &[u8]) -> Vec<u8> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn prefers_header_to_prefix() {
+        let (data, header) = (frame(7, b"x"), Vec::from_iter(1..=18));
+        assert_eq!(locate(None, &data), Ok((SchemaId::Id(7), b"x".into())));
+        assert_eq!(locate(Some(&frame(8, b"")), &data), Ok((SchemaId::Id(8), data[..].into())));
+        let (id, payload) = locate(Some(&header), b"x").unwrap();
+        assert_eq!(id.to_string(), "02030405-0607-0809-0a0b-0c0d0e0f1011");
+        assert_eq!(*payload, *b"\x12x");
+        assert_eq!(locate(Some(&header[..16]), &data), Err(FramingError));
+    }
 
     #[test]
     fn round_trips_id_and_payload() {

@@ -16,10 +16,11 @@ mod validation;
 use std::sync::OnceLock;
 
 use self::graph::Graph;
-use self::validation::Validator;
+use self::validation::Rules;
 use crate::compatibility::{Incompatibility, Policy};
 use crate::error::{DataError, SchemaError, excerpt};
 use crate::format::Dependency;
+use crate::memory;
 use crate::parsed::ParsedSchema;
 use crate::tree::{FloatStyle, Json};
 
@@ -27,11 +28,15 @@ pub(crate) struct JsonSchema {
     canonical: String,
     title: Option<String>,
     graph: Graph,
+    has_unique_items: bool,
     /// Compiled on first use: most schemas never validate a record in the broker.
-    validator: OnceLock<Result<Validator, SchemaError>>,
+    rules: OnceLock<Result<Rules, SchemaError>>,
 }
 
 impl JsonSchema {
+    /// All patterns, and the syntax tree and states of one more.
+    pub(crate) const COMPILING_BYTES: usize = validation::PATTERNS_BYTES_MAX + (3 << 20);
+
     pub(crate) fn parse(text: &str, dependencies: &[Dependency]) -> Result<Self, SchemaError> {
         let root = Json::parse(text).map_err(|error| SchemaError::Invalid(error.to_string()))?;
         let mut documents = Vec::new();
@@ -41,12 +46,18 @@ impl JsonSchema {
             })?;
             documents.push((name.as_str(), document));
         }
+        let graph = load::load(&root, &documents)?;
         Ok(Self {
             canonical: root.to_jackson(FloatStyle::BigDecimal),
             title: root.get("title").and_then(Json::as_str).map(str::to_owned),
-            graph: load::load(&root, &documents)?,
-            validator: OnceLock::new(),
+            has_unique_items: graph.nodes.iter().any(|node| node.is_set("uniqueItems")),
+            graph,
+            rules: OnceLock::new(),
         })
+    }
+
+    fn rules(&self) -> &Result<Rules, SchemaError> {
+        self.rules.get_or_init(|| Rules::compile(&self.graph))
     }
 }
 
@@ -77,8 +88,42 @@ impl ParsedSchema for JsonSchema {
         compatibility::check(&self.graph, &writer.graph, policy)
     }
 
+    fn top_level_fields(&self) -> Vec<String> {
+        let root = &self.graph[self.graph.resolve(graph::ROOT)];
+        root.members("properties").map(|it| it.0.to_owned()).collect()
+    }
+
     fn is_compiled(&self) -> bool {
-        self.validator.get().is_some()
+        self.rules.get().is_some()
+    }
+
+    fn compile(&self) {
+        self.rules();
+    }
+
+    fn parsed_bytes(&self) -> usize {
+        memory::block(self.canonical.capacity())
+            + self.title.as_deref().map_or(0, memory::text)
+            + self.graph.retained_bytes()
+    }
+
+    fn compiled_bytes(&self) -> usize {
+        self.rules.get().into_iter().flatten().map(|it| it.retained_bytes).sum()
+    }
+
+    fn validation_bytes(&self, payload: &[u8]) -> usize {
+        let tree = validation::tree_bytes(payload);
+        // The matcher's buffers are smaller than the patterns.
+        tree * (1 + usize::from(self.has_unique_items)) + self.compiled_bytes()
+    }
+
+    fn encoding_bytes(&self, value: &Json) -> usize {
+        let payload = value.to_string();
+        payload.capacity() + self.validation_bytes(payload.as_bytes())
+    }
+
+    fn decoding_bytes(&self, payload: &[u8]) -> usize {
+        validation::check_decoded_size(payload).map_or(0, |()| Json::parsing_bytes(payload))
     }
 
     fn validate(&self, payload: &[u8]) -> Result<(), DataError> {
@@ -87,8 +132,8 @@ impl ParsedSchema for JsonSchema {
     }
 
     fn validate_within(&self, payload: &[u8], steps: &mut usize) -> Result<(), DataError> {
-        match self.validator.get_or_init(|| Validator::compile(&self.graph)) {
-            Ok(validator) => validator.validate(&self.graph, payload, steps),
+        match self.rules() {
+            Ok(rules) => validation::validate(&self.graph, rules, payload, steps),
             Err(error) => Err(DataError::new(format!("the schema cannot validate: {error}"))),
         }
     }

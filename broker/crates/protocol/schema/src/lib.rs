@@ -5,17 +5,20 @@
 
 mod avro;
 mod compatibility;
+mod decoded;
 mod error;
 mod format;
 pub mod framing;
 mod json;
 pub mod limits;
+mod memory;
 mod parsed;
 mod protobuf;
 mod schema;
 mod tree;
 
 pub use compatibility::{Incompatibility, Policy};
+pub use decoded::{Decoded, LogicalTypes};
 pub use error::{DataError, SchemaError};
 pub use format::{Dependency, Format};
 pub use schema::Schema;

@@ -30,6 +30,10 @@ impl Default for Budget {
 }
 
 impl Budget {
+    pub(crate) fn left(&self) -> usize {
+        self.0
+    }
+
     pub(crate) fn spend(&mut self, steps: usize) -> Result<(), SchemaError> {
         self.0 = self.0.checked_sub(steps).ok_or_else(|| {
             SchemaError::TooComplex(format!(

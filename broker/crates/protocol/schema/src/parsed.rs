@@ -1,8 +1,10 @@
 //! The interface that each format implements.
 
 use std::any::Any;
+use std::collections::BTreeSet;
 
 use crate::compatibility::{Incompatibility, Policy};
+use crate::decoded::{Decoded, LogicalTypes};
 use crate::error::{DataError, SchemaError};
 use crate::tree::Json;
 
@@ -29,6 +31,12 @@ pub(crate) trait ParsedSchema: Any + Send + Sync {
         self.record_name().map(str::to_owned)
     }
 
+    fn top_level_fields(&self) -> Vec<String>;
+
+    fn has_inline_tags(&self) -> bool {
+        self.canonical().contains(r#""confluent:tags""#)
+    }
+
     fn incompatibilities(&self, writer: &Self, policy: Policy) -> Comparison
     where
         Self: Sized;
@@ -36,6 +44,24 @@ pub(crate) trait ParsedSchema: Any + Send + Sync {
     fn is_compiled(&self) -> bool {
         true
     }
+
+    fn compile(&self) {}
+
+    /// The heap memory after parsing.
+    fn parsed_bytes(&self) -> usize;
+
+    /// The memory that compilation has added.
+    fn compiled_bytes(&self) -> usize {
+        0
+    }
+
+    fn validation_bytes(&self, _payload: &[u8]) -> usize {
+        0
+    }
+
+    fn encoding_bytes(&self, value: &Json) -> usize;
+
+    fn decoding_bytes(&self, payload: &[u8]) -> usize;
 
     fn validate(&self, payload: &[u8]) -> Result<(), DataError>;
 
@@ -47,6 +73,23 @@ pub(crate) trait ParsedSchema: Any + Send + Sync {
     fn encode(&self, value: &Json, message: Option<&str>) -> Result<Vec<u8>, DataError>;
 
     fn decode(&self, payload: &[u8]) -> Result<Json, DataError>;
+
+    fn encode_typed(
+        &self,
+        value: &Json,
+        message: Option<&str>,
+        _source: &[u8],
+    ) -> Result<Vec<u8>, DataError> {
+        self.encode(value, message)
+    }
+
+    fn decode_as(&self, payload: &[u8], _form: LogicalTypes) -> Result<Decoded, DataError> {
+        Ok(Decoded { value: self.decode(payload)?, ambiguous: BTreeSet::new() })
+    }
+
+    fn decode_message(&self, data: &[u8], _message: Option<&str>) -> Result<Json, DataError> {
+        self.decode(data)
+    }
 }
 
 /// Makes [`ParsedSchema::incompatibilities`] available on trait objects.

@@ -8,6 +8,7 @@ mod decode;
 mod encode;
 mod from_descriptor;
 mod link;
+mod names;
 mod normalize;
 mod options;
 mod parser;
@@ -22,6 +23,7 @@ mod well_known;
 
 use std::collections::BTreeMap;
 
+use prost_reflect::prost::Message;
 use prost_reflect::{FileDescriptor, MessageDescriptor};
 
 use self::tree::{File, qualify};
@@ -43,6 +45,8 @@ pub(crate) struct ProtobufSchema {
     records: FileDescriptor,
     record_name: Option<String>,
     layouts: Layouts,
+    /// Statements and option values, including those of references.
+    elements: usize,
 }
 
 impl ProtobufSchema {
@@ -80,6 +84,7 @@ impl ProtobufSchema {
             tree,
             linked,
             records,
+            elements,
         })
     }
 
@@ -134,6 +139,17 @@ impl ParsedSchema for ProtobufSchema {
         Some(layout.descriptor.full_name().to_owned())
     }
 
+    fn top_level_fields(&self) -> Vec<String> {
+        let fields =
+            self.records.file_descriptor_proto().message_type.iter().flat_map(|it| &it.field);
+        fields.map(|it| names::declared(it.name()).to_owned()).collect()
+    }
+
+    fn has_inline_tags(&self) -> bool {
+        let has = |text| self.canonical.contains(text);
+        has("_meta)") && (has("tags:") || has(").tags"))
+    }
+
     fn incompatibilities(
         &self,
         writer: &Self,
@@ -152,6 +168,42 @@ impl ParsedSchema for ProtobufSchema {
 
     fn decode(&self, payload: &[u8]) -> Result<Json, DataError> {
         decode::decode(&self.layouts, payload)
+    }
+
+    fn decode_message(&self, data: &[u8], message: Option<&str>) -> Result<Json, DataError> {
+        self.decode(&[&encode::message_indexes(&self.message(message)?), data].concat())
+    }
+
+    /// prost-reflect does not report its memory. The weights come from heap profiles.
+    fn parsed_bytes(&self) -> usize {
+        let pool = self.linked.parent_pool();
+        // Each member holds copies of its full name.
+        let scope =
+            |name: &str, members: usize, each: usize| (members + 2) * (each + 3 * name.len());
+        let messages = pool
+            .all_messages()
+            .map(|it| scope(it.full_name(), it.fields().len() + it.oneofs().len(), 1400));
+        let enums = pool.all_enums().map(|it| scope(it.full_name(), it.values().len(), 600));
+        let services = pool.services().map(|it| scope(it.full_name(), it.methods().len(), 1000));
+        let extensions = pool.all_extensions().map(|it| scope(it.full_name(), 0, 800));
+        // Each file has the set of all files that it sees.
+        let file_bytes = 4096 + 12 * pool.files().len();
+        let files = pool.file_descriptor_protos().map(|it| file_bytes + 6 * it.encoded_len());
+        let linked: usize =
+            messages.chain(enums).chain(services).chain(extensions).chain(files).sum();
+        linked + 256 * self.elements + 3 * self.canonical.len()
+    }
+
+    /// Encoding copies the value to a `serde_json` tree, and that to a message.
+    fn encoding_bytes(&self, value: &Json) -> usize {
+        // Each value in a `Struct` becomes a message of its own.
+        let copies = if self.layouts.by_name("google.protobuf.Struct").is_some() { 16 } else { 4 };
+        1024 + copies * value.retained_bytes()
+    }
+
+    /// The JSON tree is up to twice as large as the message, and both exist at once.
+    fn decoding_bytes(&self, payload: &[u8]) -> usize {
+        3 * self.layouts.decoded_bytes(payload)
     }
 }
 

@@ -4,6 +4,7 @@ use std::fmt;
 
 use crate::avro::AvroSchema;
 use crate::compatibility::{Incompatibility, Policy};
+use crate::decoded::{Decoded, LogicalTypes};
 use crate::error::{DataError, SchemaError};
 use crate::format::{Dependency, Format};
 use crate::json::JsonSchema;
@@ -21,6 +22,7 @@ use crate::tree::Json;
 pub struct Schema {
     format: Format,
     parsed: Box<dyn AnySchema>,
+    parsed_bytes: usize,
 }
 
 impl Schema {
@@ -38,7 +40,49 @@ impl Schema {
             Format::Protobuf => Box::new(ProtobufSchema::parse(text, dependencies)?),
             Format::Json => Box::new(JsonSchema::parse(text, dependencies)?),
         };
-        Ok(Self { format, parsed })
+        let parsed_bytes = size_of::<Self>() + size_of_val(&*parsed) + parsed.parsed_bytes();
+        Ok(Self { format, parsed, parsed_bytes })
+    }
+
+    /// Estimates the peak memory of parsing and compiling a schema, from the length of its text
+    /// and that of its references.
+    pub fn parsing_bytes(format: Format, text_bytes: usize) -> usize {
+        let (fixed, per_byte) = match format {
+            Format::Avro => (16 << 10, 64),
+            // Imports of well-known files add no text.
+            Format::Protobuf => (2 << 20, 256),
+            Format::Json => (JsonSchema::COMPILING_BYTES, 128),
+        };
+        text_bytes.saturating_mul(per_byte).saturating_add(fixed)
+    }
+
+    /// Estimates the memory that the schema holds. Only [compilation](Self::compile) changes it.
+    pub fn retained_bytes(&self) -> usize {
+        self.parsed_bytes + self.parsed.compiled_bytes()
+    }
+
+    /// Estimates the peak memory of [`Self::validate`].
+    pub fn validation_bytes(&self, payload: &[u8]) -> usize {
+        self.parsed.validation_bytes(payload)
+    }
+
+    /// Estimates the peak memory of [`Self::encode`], without `value` itself.
+    pub fn encoding_bytes(&self, value: &Json) -> usize {
+        self.parsed.encoding_bytes(value)
+    }
+
+    /// Estimates the peak memory of [`Self::decode`], to which its time is proportional.
+    pub fn decoding_bytes(&self, payload: &[u8]) -> usize {
+        self.parsed.decoding_bytes(payload)
+    }
+
+    /// Whether the canonical texts are equal, for Avro up to the order of properties.
+    pub fn is_equivalent(&self, other: &Self) -> bool {
+        let (own, others) = (self.canonical(), other.canonical());
+        let is_reordered = || Json::parse(own).is_ok_and(|it| Json::parse(others) == Ok(it));
+        self.format == other.format
+            && own.len() == others.len()
+            && (own == others || self.format == Format::Avro && is_reordered())
     }
 
     /// Applies the stricter rules for newly registered schemas, such as valid Avro defaults.
@@ -79,6 +123,16 @@ impl Schema {
         self.parsed.record_name_of(payload)
     }
 
+    /// The field names of the Avro record, the JSON object or all top-level Protobuf messages.
+    pub fn top_level_fields(&self) -> Vec<String> {
+        self.parsed.top_level_fields()
+    }
+
+    /// Whether the text may tag a record or field, for the rules of a data contract.
+    pub fn has_inline_tags(&self) -> bool {
+        self.parsed.has_inline_tags()
+    }
+
     /// The reasons why this schema cannot read records written with `writer`. Empty if it can.
     pub fn incompatibilities(
         &self,
@@ -103,6 +157,11 @@ impl Schema {
         self.parsed.is_compiled()
     }
 
+    /// Compiles the schema unless it [is compiled](Self::is_compiled). Validation reports errors.
+    pub fn compile(&self) {
+        self.parsed.compile();
+    }
+
     /// Checks that `payload` is exactly one value of this schema.
     pub fn validate(&self, payload: &[u8]) -> Result<(), DataError> {
         self.parsed.validate(payload)
@@ -124,6 +183,27 @@ impl Schema {
     /// Decodes `payload` into the format's JSON encoding.
     pub fn decode(&self, payload: &[u8]) -> Result<Json, DataError> {
         self.parsed.decode(payload)
+    }
+
+    /// Like [`Self::encode`], for input that a person may have typed. Rejects a quoted Avro decimal
+    /// such as `"19.99"`, unless `source`, the JSON text that contains `value`, escapes its point.
+    pub fn encode_typed(
+        &self,
+        value: &Json,
+        message: Option<&str>,
+        source: &[u8],
+    ) -> Result<Vec<u8>, DataError> {
+        self.parsed.encode_typed(value, message, source)
+    }
+
+    /// Like [`Self::decode`], with Avro's logical types in the given `form`.
+    pub fn decode_as(&self, payload: &[u8], form: LogicalTypes) -> Result<Decoded, DataError> {
+        self.parsed.decode_as(payload, form)
+    }
+
+    /// Like [`Self::decode`], for a Protobuf `message` without message indexes.
+    pub fn decode_message(&self, data: &[u8], message: Option<&str>) -> Result<Json, DataError> {
+        self.parsed.decode_message(data, message)
     }
 }
 

@@ -115,7 +115,7 @@ pub(super) fn check_depth(depth: usize) -> Result<()> {
 
 /// Bytes produced while converting a record. Field names and defaults can far exceed the input.
 #[derive(Default)]
-pub(super) struct OutputSize(usize);
+pub(super) struct OutputSize(pub(super) usize);
 
 impl OutputSize {
     /// Once the limit is exceeded, all further calls fail.

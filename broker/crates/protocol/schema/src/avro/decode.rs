@@ -1,37 +1,59 @@
 //! Converts a payload to Avro's JSON encoding.
 
+use std::collections::BTreeSet;
+
 use super::binary::{OutputSize, Reader, Result, check_depth};
+use super::logical::{DecimalType, TemporalType};
 use super::model::{Kind, Model, TypeId};
+use crate::decoded::{Decoded, LogicalTypes, is_quoted_decimal};
 use crate::tree::{Json, Object};
 
-pub(super) fn decode(model: &Model, payload: &[u8]) -> Result<Json> {
-    let mut decoder = Decoder { model, size: OutputSize::default() };
-    if model.is_raw_bytes() {
-        return decoder.latin1(payload);
-    }
-    let mut reader = Reader(payload);
-    let value = decoder.value(model.root, &mut reader, 0)?;
-    reader.finish().map(|()| value)
+pub(super) fn decode(model: &Model, payload: &[u8], form: LogicalTypes) -> Result<Decoded> {
+    let mut decoder = Decoder::new(model, Some(form));
+    Ok(Decoded { value: decoder.root(payload)?, ambiguous: decoder.ambiguous })
+}
+
+/// The size of the values that decoding builds before it ends or fails.
+pub(super) fn measure(model: &Model, payload: &[u8]) -> usize {
+    let mut decoder = Decoder::new(model, None);
+    _ = decoder.root(payload);
+    decoder.size.0
 }
 
 struct Decoder<'a> {
     model: &'a Model,
     size: OutputSize,
+    /// `None` only measures: arrays and strings stay empty, and objects drop their members.
+    form: Option<LogicalTypes>,
+    ambiguous: BTreeSet<String>,
 }
 
-impl Decoder<'_> {
+impl<'a> Decoder<'a> {
+    fn new(model: &'a Model, form: Option<LogicalTypes>) -> Self {
+        Self { model, size: OutputSize::default(), form, ambiguous: BTreeSet::new() }
+    }
+
+    fn root(&mut self, payload: &[u8]) -> Result<Json> {
+        if self.model.is_raw_bytes() {
+            return self.bytes(self.model.root, payload);
+        }
+        let mut reader = Reader(payload);
+        let value = self.value(self.model.root, &mut reader, 0)?;
+        reader.finish().map(|()| value)
+    }
+
     fn value(&mut self, id: TypeId, reader: &mut Reader<'_>, depth: usize) -> Result<Json> {
         check_depth(depth)?;
         self.size.add(size_of::<Json>())?;
         match &self.model.types[id].kind {
             Kind::Null => Ok(Json::Null),
             Kind::Boolean => reader.boolean().map(Json::from),
-            Kind::Int => reader.int().map(Json::from),
-            Kind::Long => reader.long().map(Json::from),
+            Kind::Int => reader.int().map(|it| self.integer(id, it)),
+            Kind::Long => reader.long().map(|it| self.integer(id, it)),
             Kind::Float => reader.array().map(|bytes| f32::from_le_bytes(bytes).into()),
             Kind::Double => reader.array().map(|bytes| f64::from_le_bytes(bytes).into()),
-            Kind::Bytes => self.latin1(reader.bytes()?),
-            Kind::Fixed(size) => self.latin1(reader.fixed(*size)?),
+            Kind::Bytes => self.bytes(id, reader.bytes()?),
+            Kind::Fixed(size) => self.bytes(id, reader.fixed(*size)?),
             Kind::String => self.text(reader.string()?).map(Json::from),
             Kind::Enum { symbols, .. } => {
                 self.text(&symbols[reader.index(symbols.len())?]).map(Json::from)
@@ -44,7 +66,7 @@ impl Decoder<'_> {
                 for (name, field) in fields {
                     let value = self.value(field.type_id, reader, depth + 1);
                     let value = value.map_err(|error| error.within(name))?;
-                    members.insert(self.text(name)?, value);
+                    self.insert(&mut members, name, value)?;
                 }
                 members.shrink_to_fit();
                 Ok(Json::Object(members))
@@ -62,7 +84,11 @@ impl Decoder<'_> {
     fn array(&mut self, id: TypeId, reader: &mut Reader<'_>, depth: usize) -> Result<Json> {
         let mut items = Vec::new();
         reader.blocks(|reader, count| {
-            (0..count).try_for_each(|_| self.value(id, reader, depth).map(|item| items.push(item)))
+            for _ in 0..count {
+                let item = self.value(id, reader, depth)?;
+                items.extend(self.form.map(|_| item));
+            }
+            Ok(())
         })?;
         items.shrink_to_fit();
         Ok(Json::Array(items))
@@ -72,19 +98,45 @@ impl Decoder<'_> {
         let mut members = Object::new();
         reader.blocks(|reader, count| {
             for _ in 0..count {
-                members.insert(self.text(reader.string()?)?, self.value(id, reader, depth)?);
+                let (key, value) = (reader.string()?, self.value(id, reader, depth)?);
+                self.insert(&mut members, key, value)?;
             }
             Ok(())
         })?;
         Ok(Json::Object(members))
     }
 
-    fn text(&mut self, text: &str) -> Result<String> {
-        self.size.add(size_of::<String>() + text.len()).map(|()| text.to_owned())
+    fn insert(&mut self, members: &mut Object, key: &str, value: Json) -> Result<()> {
+        let key = self.text(key)?;
+        if self.form.is_some() {
+            members.insert(key, value);
+        }
+        Ok(())
     }
 
-    fn latin1(&mut self, bytes: &[u8]) -> Result<Json> {
+    fn text(&mut self, text: &str) -> Result<String> {
+        self.size.add(size_of::<String>() + text.len())?;
+        Ok(self.form.map_or("", |_| text).to_owned())
+    }
+
+    fn integer(&self, id: TypeId, value: i64) -> Json {
+        let readable = self.form.filter(|it| *it == LogicalTypes::Readable);
+        let text = readable.and_then(|_| TemporalType::of(&self.model[id])?.decode(value));
+        text.map_or_else(|| value.into(), Json::from)
+    }
+
+    fn bytes(&mut self, id: TypeId, bytes: &[u8]) -> Result<Json> {
         self.size.add(2 * bytes.len())?;
-        Ok(Json::String(bytes.iter().copied().map(char::from).collect()))
+        let Some(form) = self.form else { return Ok("".into()) };
+        let text: String = bytes.iter().copied().map(char::from).collect();
+        if let Some(decimal) = DecimalType::of(&self.model[id]) {
+            if form == LogicalTypes::Readable
+                && let Some(number) = decimal.decode(bytes)
+            {
+                return self.size.add(decimal.scale).map(|()| number);
+            }
+            self.ambiguous.extend(is_quoted_decimal(&text).then(|| text.clone()));
+        }
+        Ok(Json::String(text))
     }
 }

@@ -1,25 +1,53 @@
 //! Converts Avro's JSON encoding to a payload.
 //!
 //! Plain JSON also works: fields with defaults may be omitted, and a union value needs no
-//! `{"type": value}` tag if it matches only one branch.
+//! `{"type": value}` tag if it matches only one branch. Decimals may be numbers, and dates and
+//! times may be ISO 8601 text.
 
+use std::collections::BTreeSet;
 use std::str::FromStr;
 
-use super::binary::{OutputSize, Result, check_depth, put_long};
+use super::binary::{OutputSize, Reader, Result, check_depth, put_long};
+use super::logical::{DecimalType, TemporalType};
 use super::model::{Fields, Kind, Model, TypeId};
-use crate::error::{DataError, excerpt};
+use crate::decoded::{escaped_decimals, is_quoted_decimal};
+use crate::error::{DataError, QUOTED_DECIMAL, excerpt};
+use crate::limits::DECODED_BYTES_MAX;
 use crate::tree::{Json, Number, Object};
 
 /// Charged per value, to also bound values that produce no output and failed union branches.
 const VALUE_COST_BYTES: usize = 32;
 
-pub(super) fn encode(model: &Model, value: &Json) -> Result<Vec<u8>> {
-    if let (true, Json::String(text)) = (model.is_raw_bytes(), value) {
-        return latin1(text);
+/// With the `source` text of `value`, quoted decimals are rejected.
+pub(super) fn encode(model: &Model, value: &Json, source: Option<&[u8]>) -> Result<Vec<u8>> {
+    let (out, size) = Default::default();
+    let mut encoder = Encoder {
+        model,
+        out,
+        size,
+        is_in_default: false,
+        has_readable: false,
+        source,
+        escaped: None,
+    };
+    encoder.value(model.root, value, 0)?;
+    if model.is_raw_bytes() {
+        return Reader(&encoder.out).bytes().map(Vec::from);
     }
-    let mut encoder =
-        Encoder { model, out: Vec::new(), size: OutputSize::default(), is_in_default: false };
-    encoder.value(model.root, value, 0).map(|()| encoder.out)
+    Ok(encoder.out)
+}
+
+/// The approximate size of the payload, if each object omits `default_bytes`.
+pub(super) fn estimate(value: &Json, default_bytes: usize) -> usize {
+    let nested = |value| estimate(value, default_bytes);
+    let content = match value {
+        Json::Array(items) => items.iter().map(nested).sum(),
+        Json::Object(members) => {
+            default_bytes + members.iter().map(|(key, it)| key.len() + nested(it)).sum::<usize>()
+        }
+        scalar => scalar.retained_bytes(),
+    };
+    DECODED_BYTES_MAX.min(size_of::<u64>() + content)
 }
 
 struct Encoder<'a> {
@@ -28,6 +56,11 @@ struct Encoder<'a> {
     size: OutputSize,
     /// In a default, unions have no tags and use the first branch that matches.
     is_in_default: bool,
+    /// Whether the current union branch contains the readable form of a logical type.
+    has_readable: bool,
+    source: Option<&'a [u8]>,
+    /// The strings with an escaped point in `source`, collected on first use.
+    escaped: Option<BTreeSet<String>>,
 }
 
 impl Encoder<'_> {
@@ -47,9 +80,61 @@ impl Encoder<'_> {
                     this.value(*id, value, depth + 1)
                 })
             }
-            (kind, _) if kind.has_json_type_of(value) => self.scalar(kind, value),
-            _ => Err(self.unexpected(&[id], value)),
+            (kind, _) if kind.has_json_type_of(value) => {
+                self.check_decimal_bytes(id, value)?;
+                self.scalar(kind, value)
+            }
+            _ => self.readable(id, value),
         }
+    }
+
+    /// Encodes the readable form of a logical type.
+    fn readable(&mut self, id: TypeId, value: &Json) -> Result<()> {
+        let schema = &self.model.types[id];
+        self.has_readable = true;
+        match (value, DecimalType::of(schema), TemporalType::of(schema)) {
+            (Json::Number(number), Some(decimal), _) => {
+                self.size.add(number.as_str().len())?;
+                let bytes = decimal.encode(number.as_str())?;
+                // Also bounds the quadratic time of the conversion.
+                self.size.add(bytes.len() + bytes.len().pow(2) / 16)?;
+                if let Kind::Fixed(size) = schema.kind {
+                    self.size.add(size)?;
+                    let sign = if bytes[0] < 0x80 { 0 } else { 0xff };
+                    self.out.extend(std::iter::repeat_n(sign, size.saturating_sub(bytes.len())));
+                    self.out.extend(bytes);
+                } else {
+                    self.bytes(&bytes);
+                }
+            }
+            (Json::String(text), _, Some(temporal)) => {
+                self.size.add(text.len())?;
+                put_long(&mut self.out, temporal.encode(text)?);
+            }
+            _ => return Err(self.unexpected(&[id], value)),
+        }
+        Ok(())
+    }
+
+    fn is_readable(&self, id: TypeId, value: &Json) -> bool {
+        match value {
+            Json::Number(_) => DecimalType::of(&self.model[id]).is_some(),
+            Json::String(_) => TemporalType::of(&self.model[id]).is_some(),
+            _ => false,
+        }
+    }
+
+    /// Defaults are exempt: the user did not write them.
+    fn check_decimal_bytes(&mut self, id: TypeId, value: &Json) -> Result<()> {
+        let decimal = DecimalType::of(&self.model[id]).filter(|_| !self.is_in_default);
+        let Some((decimal, text)) = decimal.zip(value.as_str()) else { return Ok(()) };
+        self.size.add(text.len())?;
+        if let Some(source) = self.source.filter(|_| is_quoted_decimal(text))
+            && !self.escaped.get_or_insert_with(|| escaped_decimals(source)).contains(text)
+        {
+            return Err(DataError::new(QUOTED_DECIMAL));
+        }
+        decimal.check_precision(&latin1(text)?)
     }
 
     /// `value` has the JSON type of `kind`.
@@ -125,30 +210,46 @@ impl Encoder<'_> {
 
     fn union(&mut self, branches: &[TypeId], value: &Json, depth: usize) -> Result<()> {
         self.size.add(branches.len())?;
-        let mut first_error = None;
+        let (mut first_error, had_readable) = (None, self.has_readable);
         if let Some((index, inner)) = self.tagged(branches, value) {
             let Err(error) = self.branch(branches, index, inner, depth) else { return Ok(()) };
             self.size.add(error.path.len() + error.message.len())?;
             first_error = Some(error);
         }
-        let mut matched = None;
+        // A branch that takes the value in Avro's own encoding wins over readable forms.
+        let (origin, mut matched, mut tie) = (self.out.len(), None, None);
         for (index, id) in branches.iter().enumerate() {
-            if !self.model[*id].kind.has_json_type_of(value) {
+            if !self.model[*id].kind.has_json_type_of(value) && !self.is_readable(*id, value) {
                 continue;
             }
-            match (self.branch(branches, index, value, depth), matched) {
-                (Ok(()), _) if self.is_in_default => return Ok(()),
-                (Ok(()), None) => matched = Some(*id),
-                (Ok(()), Some(first)) => return Err(self.ambiguous(first, *id)),
+            let start = self.out.len();
+            self.has_readable = false;
+            let result = self.branch(branches, index, value, depth);
+            let is_raw = !self.has_readable;
+            match (result, matched) {
+                (Ok(()), Some((first, was_raw))) if is_raw == was_raw => tie = Some((first, *id)),
+                (Ok(()), Some((_, true))) => self.out.truncate(start),
+                (Ok(()), _) => {
+                    self.out.drain(origin..start);
+                    (matched, tie) = (Some((*id, is_raw)), None);
+                    if self.is_in_default && is_raw {
+                        break;
+                    }
+                }
                 (Err(error), _) => {
                     self.size.add(error.path.len() + error.message.len())?;
                     first_error.get_or_insert(error);
                 }
             }
         }
-        matched
-            .map(drop)
-            .ok_or_else(|| first_error.unwrap_or_else(|| self.unexpected(branches, value)))
+        match (tie, matched) {
+            (Some((first, second)), _) => Err(self.ambiguous(first, second)),
+            (_, Some((_, is_raw))) => {
+                self.has_readable = had_readable || !is_raw;
+                Ok(())
+            }
+            _ => Err(first_error.unwrap_or_else(|| self.unexpected(branches, value))),
+        }
     }
 
     /// The branch index and content of a `{"type": value}` object.

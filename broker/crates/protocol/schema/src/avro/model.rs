@@ -5,6 +5,7 @@ use std::ops::Index;
 use indexmap::{IndexMap, IndexSet};
 
 use super::name::Name;
+use crate::memory;
 use crate::tree::{Json, Object};
 
 /// An index into [`Model::types`].
@@ -74,6 +75,19 @@ pub(super) struct Field {
 }
 
 impl Model {
+    pub(super) fn retained_bytes(&self) -> usize {
+        memory::list(&self.types, Type::retained_bytes) + memory::list(&self.referenced, |_| 0)
+    }
+
+    /// The most text that the defaults of one record have.
+    pub(super) fn default_bytes(&self) -> usize {
+        let of_type = |schema: &Type| {
+            let Kind::Record(fields) = &schema.kind else { return 0 };
+            fields.values().filter_map(|it| Some(it.default.as_ref()?.to_string().len())).sum()
+        };
+        self.types.iter().map(of_type).max().unwrap_or(0)
+    }
+
     /// Confluent's serializers write a top-level `bytes` value without its length.
     pub(super) fn is_raw_bytes(&self) -> bool {
         matches!(self[self.root].kind, Kind::Bytes)
@@ -92,6 +106,36 @@ impl Type {
     /// The full name of a named type, otherwise the kind. Identifies a union branch.
     pub(super) fn label(&self) -> &str {
         self.named.as_ref().map_or(self.kind.name(), |named| named.name.full())
+    }
+
+    pub(super) fn logical_type(&self) -> Option<&str> {
+        self.properties.get("logicalType")?.as_str()
+    }
+
+    fn retained_bytes(&self) -> usize {
+        let optional = |text: &Option<String>| text.as_deref().map_or(0, memory::text);
+        let named = self.named.as_ref().map_or(0, |named| {
+            let names = named.aliases.iter().chain([&named.name]);
+            memory::block(size_of::<Named>())
+                + optional(&named.doc)
+                + memory::table::<()>(named.aliases.capacity())
+                + names.map(|it| 2 * memory::text(it.full())).sum::<usize>()
+        });
+        let content = match &self.kind {
+            Kind::Union(branches) => memory::list(branches, |_| 0),
+            Kind::Record(fields) => memory::map(fields, |field| {
+                optional(&field.doc)
+                    + field.default.as_ref().map_or(0, Json::retained_bytes)
+                    + memory::list(&field.aliases, |it| memory::text(it))
+                    + memory::object(&field.properties)
+            }),
+            Kind::Enum { symbols, default } => {
+                memory::table::<()>(symbols.capacity())
+                    + symbols.iter().chain(default).map(|it| memory::text(it)).sum::<usize>()
+            }
+            _ => 0,
+        };
+        named + content + memory::object(&self.properties)
     }
 }
 

@@ -1,5 +1,6 @@
 //! Confluent's normalization: sorted properties and aliases, and defaults in their field's type.
 
+use super::logical::{DecimalType, TemporalType};
 use super::model::{Kind, Model, Type, TypeId};
 use crate::error::SchemaError;
 use crate::limits::Budget;
@@ -39,33 +40,17 @@ fn sort(properties: &mut Object, leading: &[&str]) {
 
 /// The attributes of a valid logical type, which precede all other properties.
 fn logical_type_keys(schema: &Type) -> &'static [&'static str] {
-    let name = schema.properties.get("logicalType").and_then(Json::as_str).unwrap_or("");
-    let unit = name.strip_prefix("local-").unwrap_or(name).strip_prefix("timestamp-");
-    match (name, &schema.kind) {
-        ("decimal", Kind::Bytes) => decimal_keys(&schema.properties, i32::MAX.into()),
-        ("decimal", Kind::Fixed(size)) => {
-            let digits = std::f64::consts::LOG10_2 * (8.0 * *size as f64 - 1.0);
-            decimal_keys(&schema.properties, digits as i64)
-        }
-        (_, Kind::Long) if matches!(unit, Some("millis" | "micros" | "nanos")) => &["logicalType"],
+    let is_other = matches!(
+        (schema.logical_type().unwrap_or(""), &schema.kind),
         ("big-decimal", Kind::Bytes)
-        | ("date" | "time-millis", Kind::Int)
-        | ("duration", Kind::Fixed(12))
-        | ("time-micros", Kind::Long)
-        | ("uuid", Kind::String | Kind::Fixed(16)) => &["logicalType"],
-        _ => &[],
-    }
-}
-
-fn decimal_keys(properties: &Object, precision_max: i64) -> &'static [&'static str] {
-    let precision = properties.get("precision").and_then(Json::as_i64);
-    let precision = precision.filter(|it| (1..=precision_max).contains(it));
-    match (precision, properties.get("scale").map_or(Some(0), Json::as_i64)) {
-        (Some(_), Some(0)) => &["logicalType", "precision"],
-        (Some(precision), Some(scale @ 1..)) if scale <= precision => {
-            &["logicalType", "precision", "scale"]
-        }
-        _ => &[],
+            | ("duration", Kind::Fixed(12))
+            | ("uuid", Kind::String | Kind::Fixed(16))
+    );
+    match DecimalType::of(schema).map(|it| it.scale) {
+        Some(0) => &["logicalType", "precision"],
+        Some(_) => &["logicalType", "precision", "scale"],
+        None if is_other || TemporalType::of(schema).is_some() => &["logicalType"],
+        None => &[],
     }
 }
 

@@ -1,5 +1,6 @@
 //! Schemas and values in these tests use `'` for `"`.
 
+mod logical;
 mod records;
 mod schemas;
 

@@ -6,6 +6,7 @@
 use super::binary::{Reader, Result, check_depth};
 use super::model::{Kind, Model, TypeId};
 use crate::error::DataError;
+use crate::memory;
 
 /// Items per array that occupy no bytes. Consumers still allocate memory for each.
 const EMPTY_ITEMS_MAX: u64 = 1_000_000;
@@ -29,6 +30,10 @@ impl Validator {
             validator.lay_out(model, id);
         }
         validator
+    }
+
+    pub(super) fn retained_bytes(&self) -> usize {
+        memory::list(&self.0, |it| memory::list(&it.fields, |_| 0))
     }
 
     /// Visits records in post-order, without recursion. A record that contains itself is not empty.

@@ -9,6 +9,7 @@ use std::ops::Index;
 use indexmap::IndexMap;
 
 use crate::error::SchemaError;
+use crate::memory;
 use crate::tree::{Json, Number};
 
 pub(super) type NodeId = usize;
@@ -88,6 +89,18 @@ impl Graph {
         id
     }
 
+    pub(super) fn retained_bytes(&self) -> usize {
+        memory::list(&self.nodes, |node| {
+            memory::list(&node.types, |_| 0)
+                + memory::list(&node.assertions, |it| it.1.retained_bytes())
+                + memory::list(&node.applicators, |it| match &it.1 {
+                    Children::One(_) => 0,
+                    Children::List(ids) => memory::list(ids, |_| 0),
+                    Children::Map(ids) => memory::map(ids, |_| 0),
+                })
+        })
+    }
+
     pub(super) fn check_resolved(&self) -> Result<(), SchemaError> {
         self.unresolved.clone().map_or(Ok(()), Err)
     }
@@ -151,7 +164,7 @@ impl Node {
         self.applicators.iter().filter(|it| KEYWORDS.contains(&it.0)).flat_map(|it| it.1.ids())
     }
 
-    fn map(&self, keyword: &str) -> Option<&IndexMap<String, NodeId>> {
+    pub(super) fn map(&self, keyword: &str) -> Option<&IndexMap<String, NodeId>> {
         if let Children::Map(members) = self.children(keyword)? { Some(members) } else { None }
     }
 }

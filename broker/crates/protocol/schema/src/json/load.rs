@@ -80,6 +80,7 @@ pub(super) fn load(root: &Json, others: &[(&str, Json)]) -> Result<Graph, Schema
         loader.graph.nodes.push(std::mem::take(&mut loader.node));
     }
     let Loader { mut graph, repeated, .. } = loader;
+    graph.nodes.shrink_to_fit();
     for id in repeated {
         graph.nodes[id].is_repeated = true;
     }

@@ -1,43 +1,29 @@
-//! ECMA-262 patterns on the `regex` crate, with bounds on memory and matching time.
+//! ECMA-262 patterns, with bounds on memory and matching time.
 
-use regex::{Regex, RegexBuilder};
-use regex_syntax::hir::{Hir, HirKind};
+mod automaton;
 
+pub(super) use self::automaton::{Pattern, Scratch};
 use crate::error::SchemaError;
 use crate::limits::Budget;
 
 const PATTERN_BYTES_MAX: usize = 4096;
 const NESTING_MAX: u32 = 50;
-/// The crate does not report the size of a regex, so it is compiled under increasing limits.
-const SIZE_LIMITS: [usize; 5] = [8 << 10, 32 << 10, 128 << 10, 512 << 10, 2 << 20];
-const COMPILED_BYTES_PER_STEP: usize = 16;
+/// Unicode properties such as `\p{L}`. The parser expands each to as much as 8 KiB.
+const PROPERTIES_MAX: usize = 128;
+const STEPS_PER_PROPERTY: usize = 64;
 
-pub(super) struct Pattern {
-    pub(super) regex: Regex,
-    /// Characters and classes after expanding repetitions. Each may be tried for every input byte.
-    positions: usize,
-}
-
-impl Pattern {
-    /// `None` if the pattern is too large or has unsupported syntax, such as lookaround.
-    pub(super) fn compile(source: &str, budget: &mut Budget) -> Result<Option<Self>, SchemaError> {
-        let Some(text) = translate(source) else { return Ok(None) };
-        budget.spend(text.len())?;
-        let mut parser = regex_syntax::ParserBuilder::new().nest_limit(NESTING_MAX).build();
-        let Ok(syntax) = parser.parse(&text) else { return Ok(None) };
-        for limit in SIZE_LIMITS {
-            budget.spend(limit / COMPILED_BYTES_PER_STEP)?;
-            if let Ok(regex) = RegexBuilder::new(&text).size_limit(limit).build() {
-                return Ok(Some(Self { regex, positions: positions(&syntax) }));
-            }
-        }
-        Ok(None)
-    }
-
-    /// The steps of matching `text` in the worst case.
-    pub(super) fn cost(&self, text: &str) -> usize {
-        1 + self.positions.saturating_mul(text.len()) / 64
-    }
+/// `None` if the pattern is too large or has unsupported syntax, such as lookaround.
+pub(super) fn compile(source: &str, budget: &mut Budget) -> Result<Option<Pattern>, SchemaError> {
+    let properties = source.matches(r"\p").count() + source.matches(r"\P").count();
+    let Some(text) = translate(source).filter(|_| properties <= PROPERTIES_MAX) else {
+        return Ok(None);
+    };
+    budget.spend(text.len() + properties * STEPS_PER_PROPERTY)?;
+    let mut parser = regex_syntax::ParserBuilder::new().nest_limit(NESTING_MAX).build();
+    let Ok(syntax) = parser.parse(&text) else { return Ok(None) };
+    let (pattern, expressions) = Pattern::build(&syntax);
+    budget.spend((expressions + pattern.as_ref().map_or(0, Pattern::retained_bytes)) / 8)?;
+    Ok(pattern)
 }
 
 fn translate(source: &str) -> Option<String> {
@@ -64,7 +50,7 @@ fn translate(source: &str) -> Option<String> {
                 literal @ ('a' | '<' | '>') => text.push(literal),
                 other => text.extend(['\\', other]),
             },
-            // Set operators in the `regex` crate.
+            // Set operators in `regex-syntax`.
             '[' | '&' | '~' if is_in_class => text.extend(['\\', character]),
             '-' if is_in_class && rest.as_str().starts_with('-') => return None,
             // A class such as `\d` cannot end a range.
@@ -91,12 +77,41 @@ fn is_special_group(content: &str) -> bool {
     content.strip_prefix('?').is_some_and(|it| !it.starts_with([':', '<', 'P']))
 }
 
-fn positions(syntax: &Hir) -> usize {
-    match syntax.kind() {
-        HirKind::Literal(literal) => literal.0.len(),
-        HirKind::Repetition(it) => {
-            positions(&it.sub).saturating_mul(it.max.unwrap_or(it.min).max(1) as usize)
+#[cfg(test)]
+mod tests {
+    use rand::prelude::*;
+
+    use super::*;
+
+    fn expression(random: &mut StdRng, depth: usize) -> String {
+        const ATOMS: [&str; 12] =
+            ["a", "ab", "é", ".", "[^a]", r"[b-é]", r"\s", "^", "$", r"\b", r"\B", ""];
+        const COUNTS: [&str; 8] = ["*", "+", "?", "{2}", "{0,2}", "{2,}", "{1,3}?", "{0}"];
+        if depth == 0 {
+            return (*ATOMS.choose(random).unwrap()).to_owned();
         }
-        other => other.subs().iter().map(positions).fold(0, usize::saturating_add).max(1),
+        let (first, second) = (expression(random, depth - 1), expression(random, depth - 1));
+        match random.random_range(0..3) {
+            0 => first + &second,
+            1 => format!("({first}|{second})"),
+            _ => format!("({first}){}", COUNTS.choose(random).unwrap()),
+        }
+    }
+
+    #[test]
+    fn agrees_with_regex_crate() {
+        let (random, scratch) = (&mut StdRng::seed_from_u64(1), &mut Scratch::default());
+        for round in 0..600 {
+            let source = expression(random, 1 + round % 3);
+            let source = if round % 2 == 0 { format!("^{source}$") } else { source };
+            let pattern = compile(&source, &mut Budget::default()).unwrap().unwrap();
+            let regex = regex::Regex::new(&translate(&source).unwrap()).unwrap();
+            for length in (0..6).cycle().take(40) {
+                let letters = ['a', 'b', 'é', '日', ' ', '\n'];
+                let text: String = (0..length).map(|_| letters.choose(random).unwrap()).collect();
+                let (found, _) = pattern.search(&text, scratch, usize::MAX);
+                assert_eq!(found, regex.is_match(&text), "{source} {text:?}");
+            }
+        }
     }
 }

@@ -1,97 +1,52 @@
-//! Validates records with `boon`.
-//!
-//! `boon` limits neither its time nor its stack, so it never receives a user's schema. [`lower`]
-//! generates a flat, self-contained schema from the graph, and [`cost`] bounds the work for each
-//! record in advance.
+//! Validates records against the graph, counting the work and stopping at the first violation.
 
-mod cost;
+mod assertion;
+mod evaluate;
 mod explain;
 mod formats;
-mod lower;
+mod rules;
+mod value;
 
-use boon::{CompileError, Compiler, Draft, SchemaIndex, Schemas, SchemeUrlLoader};
-use serde_json::Value;
-
-use self::cost::CostModel;
+pub(super) use self::rules::{PATTERNS_BYTES_MAX, Rules};
+use self::value::Value;
 use super::graph::Graph;
-use crate::error::{DataError, SchemaError, excerpt};
+use crate::error::DataError;
 use crate::limits::DECODED_BYTES_MAX;
+use crate::memory;
 
-const URI: &str = "mem:/schema";
+const STEPS_MIN: usize = 10_000;
+const STEPS_MAX: usize = 4_000_000;
+const STEPS_PER_RECORD_BYTE: usize = 64;
+const OBJECT_BYTES: usize = 320;
 
-pub(super) struct Validator {
-    schemas: Schemas,
-    /// Reports all errors with their locations.
-    detailed: SchemaIndex,
-    /// Only reports whether a record is valid, which needs less memory.
-    summary: SchemaIndex,
-    costs: CostModel,
+/// Fails if the work is out of proportion to the sizes of schema and record, or exceeds `budget`.
+/// Subtracts the work from `budget` in either case.
+pub(super) fn validate(
+    graph: &Graph,
+    rules: &Rules,
+    payload: &[u8],
+    budget: &mut usize,
+) -> Result<(), DataError> {
+    check_decoded_size(payload)?;
+    let record: Value<'_> = serde_json::from_slice(payload)
+        .map_err(|error| DataError::new(format!("invalid JSON: {error}")))?;
+    let limit = STEPS_MIN + 2 * rules.steps + STEPS_PER_RECORD_BYTE * payload.len();
+    let limit = limit.min(STEPS_MAX).min(*budget);
+    let (result, steps_left) = evaluate::evaluate(graph, rules, &record, limit);
+    *budget -= limit - steps_left;
+    result.map_err(|failure| failure.explain(limit))
 }
 
-impl Validator {
-    pub(super) fn compile(graph: &Graph) -> Result<Self, SchemaError> {
-        graph.check_resolved()?;
-        let costs = CostModel::new(graph)?;
-        let lowered = lower::lower(graph, &costs)?;
-        let invalid = |error: CompileError| SchemaError::Invalid(excerpt(&error.to_string()));
-        let mut compiler = Compiler::new();
-        // The default loader reads files. This one supports no scheme.
-        compiler.use_loader(Box::new(SchemeUrlLoader::new()));
-        compiler.set_default_draft(Draft::V2020_12);
-        formats::register(&mut compiler);
-        compiler.add_resource(URI, lowered.document).map_err(invalid)?;
-        let mut schemas = Schemas::new();
-        let mut compile = |name: &str| {
-            compiler.compile(&format!("{URI}#/$defs/{name}"), &mut schemas).map_err(invalid)
-        };
-        // One call takes quadratic time in the number of subschemas that are new to it.
-        for id in lowered.definitions.iter().rev() {
-            compile(&id.to_string())?;
-        }
-        let (detailed, summary) = (compile(&lowered.root.to_string())?, compile(lower::SUMMARY)?);
-        Ok(Self { schemas, detailed, summary, costs })
-    }
-
-    pub(super) fn validate(
-        &self,
-        graph: &Graph,
-        payload: &[u8],
-        steps: &mut usize,
-    ) -> Result<(), DataError> {
-        check_decoded_size(payload)?;
-        let record: Value = serde_json::from_slice(payload)
-            .map_err(|error| DataError::new(format!("invalid JSON: {error}")))?;
-        if self.costs.estimate(graph, &record, payload.len(), steps)?.allows_details() {
-            let result = self.schemas.validate(&record, self.detailed);
-            return result.map_err(|error| explain::explain(graph, &error, steps));
-        }
-        self.schemas.validate(&record, self.summary).map_err(|_| {
-            DataError::new("the record violates the schema, and is too large to locate the field")
-        })
-    }
+/// Estimates the peak memory of parsing the record for validation.
+pub(super) fn tree_bytes(payload: &[u8]) -> usize {
+    let bytes = || 2 * payload.len() + memory::weigh_punctuation(payload, [16, 32, 64, 64]);
+    check_decoded_size(payload).map_or(0, |()| bytes())
 }
 
-/// Estimates the memory of the parsed record from its punctuation.
+/// Validation shares this limit with decoding, so that every valid record can be read.
 pub(super) fn check_decoded_size(payload: &[u8]) -> Result<(), DataError> {
-    const OBJECT_BYTES: usize = 640;
-    const ARRAY_BYTES: usize = 256;
-    const VALUE_BYTES: usize = 80;
-    if payload.len() < DECODED_BYTES_MAX / OBJECT_BYTES {
-        return Ok(());
-    }
-    let (mut size, mut is_in_string) = (payload.len(), false);
-    let mut bytes = payload.iter();
-    while let Some(byte) = bytes.next() {
-        match (byte, is_in_string) {
-            (b'"', _) => is_in_string = !is_in_string,
-            (b'\\', true) => _ = bytes.next(),
-            (b'{', false) => size += OBJECT_BYTES,
-            (b'[', false) => size += ARRAY_BYTES,
-            (b',', false) => size += VALUE_BYTES,
-            _ => {}
-        }
-    }
-    if size > DECODED_BYTES_MAX {
+    let bytes = || payload.len() + memory::weigh_punctuation(payload, [OBJECT_BYTES, 256, 80, 0]);
+    if payload.len() >= DECODED_BYTES_MAX / OBJECT_BYTES && bytes() > DECODED_BYTES_MAX {
         let limit = DECODED_BYTES_MAX >> 20;
         return Err(DataError::new(format!("the decoded record exceeds {limit} MiB: split it")));
     }

@@ -6,6 +6,7 @@ use prost_reflect::{
     Cardinality, FieldDescriptor, FileDescriptor, Kind, MessageDescriptor, OneofDescriptor, Syntax,
 };
 
+use super::names::declared;
 use crate::compatibility::Incompatibility;
 use crate::error::SchemaError;
 use crate::limits::{Budget, INCOMPATIBILITIES_MAX};
@@ -65,10 +66,10 @@ impl Check {
     fn fields(&mut self, reader: &MessageDescriptor, writer: &MessageDescriptor) {
         for field in reader.fields() {
             match writer.get_field(field.number()) {
-                Some(written) => self.field(field.full_name(), &field, &written),
+                Some(written) => self.field(declared(field.full_name()), &field, &written),
                 None if field.is_required() => self.report(
                     "REQUIRED_FIELD_ADDED",
-                    field.full_name(),
+                    declared(field.full_name()),
                     "the reader requires a field that the writer lacks",
                     "add only optional fields, and keep the required ones",
                 ),
@@ -79,7 +80,7 @@ impl Check {
             if reader.get_field(field.number()).is_none() {
                 self.report(
                     "REQUIRED_FIELD_REMOVED",
-                    field.full_name(),
+                    declared(field.full_name()),
                     "the writer requires a field that the reader lacks",
                     "keep the required fields, and add only optional ones",
                 );
@@ -149,7 +150,7 @@ impl Check {
             for field in removed {
                 self.report(
                     "ONEOF_FIELD_REMOVED",
-                    field.full_name(),
+                    declared(field.full_name()),
                     format!("the reader lacks this field of oneof {}", oneof.name()),
                     "declare the field in both schemas",
                 );

@@ -99,7 +99,7 @@ fn deserialize(descriptor: &MessageDescriptor, value: &Json) -> Result<DynamicMe
     })
 }
 
-fn message_indexes(descriptor: &MessageDescriptor) -> Vec<u8> {
+pub(super) fn message_indexes(descriptor: &MessageDescriptor) -> Vec<u8> {
     // A descriptor's path alternates between field numbers and indexes.
     let mut indexes: Vec<_> = descriptor.path().iter().skip(1).step_by(2).copied().collect();
     if indexes == [0] {

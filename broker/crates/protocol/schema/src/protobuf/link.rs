@@ -9,7 +9,7 @@ use prost_reflect::prost_types::{DescriptorProto, FileDescriptorProto};
 use prost_reflect::{DescriptorPool, FileDescriptor, Kind};
 
 use super::tree::{Field, File, Literal, Message, Setting, flag};
-use super::{printer, well_known};
+use super::{names, printer, well_known};
 use crate::error::excerpt;
 
 /// The file name of the schema itself.
@@ -126,7 +126,7 @@ fn compile(path: &str, mut tree: File, is_standalone: bool) -> Result<FileDescri
     let mut file: FileDescriptorProto =
         protox::file::File::from_source("", &source).map_err(|e| explain(&e, &source))?.into();
     file.name = Some(path.to_owned());
-    complete(&mut file.message_type, &tree.body, redefines_options);
+    complete(&mut file.message_type, &tree.body, redefines_options, is_proto3);
     Ok(file)
 }
 
@@ -165,11 +165,17 @@ fn explain(error: &protox::Error, source: &str) -> String {
 
 /// Moves generated map entries and groups after the declared messages, since message indexes
 /// count only the latter.
-fn complete(messages: &mut [DescriptorProto], scope: &Message, without_options: bool) {
+fn complete(
+    messages: &mut [DescriptorProto],
+    scope: &Message,
+    without_options: bool,
+    is_proto3: bool,
+) {
     let declared: BTreeMap<_, _> = scope.messages.iter().map(|m| (m.name.as_str(), m)).collect();
     messages.sort_by_key(|message| !declared.contains_key(message.name()));
     let generated = Message::default();
     for message in messages {
+        names::disambiguate(message, is_proto3);
         if without_options {
             message.options = None;
         }
@@ -179,7 +185,7 @@ fn complete(messages: &mut [DescriptorProto], scope: &Message, without_options: 
             options.packed = packed.map(|option| option.identifier_value() == "true");
         }
         let scope = declared.get(message.name()).copied().unwrap_or(&generated);
-        complete(&mut message.nested_type, scope, without_options);
+        complete(&mut message.nested_type, scope, without_options, is_proto3);
     }
 }
 

@@ -7,15 +7,16 @@ use base64::prelude::BASE64_STANDARD;
 use prost_reflect::prost::Message;
 use prost_reflect::{DynamicMessage, FileDescriptor, MessageDescriptor, ReflectMessage, Value};
 
-use super::printer;
-use super::tree::{File, Setting, qualify, text_format_name};
+use super::tree::{File, Literal, Setting, qualify, text_format_name};
 use super::well_known::descriptor_type;
+use super::{names, printer};
 
 /// Options by their type and the full name of their element.
 type DeclaredOptions = BTreeMap<(String, String), Vec<Setting>>;
 
 pub(super) fn serialize(mut tree: File, linked: &FileDescriptor) -> Option<String> {
     let mut file = linked.file_descriptor_proto().clone();
+    names::restore(&mut file.message_type);
     file.name = Some("default".to_owned());
     file.syntax.clone_from(&tree.syntax);
     file.dependency.clear();
@@ -47,8 +48,13 @@ fn restore_options(element: &mut DynamicMessage, name: &str, declared: &Declared
     let Some(kind) = field.kind().as_message().cloned() else { return };
     let settings = declared.get(&(kind.name().to_owned(), name.to_owned()));
     let settings = settings.map_or(&[][..], Vec::as_slice);
-    if !settings.iter().any(|setting| setting.name == "json_name") {
-        element.clear_field_by_name("json_name");
+    match settings.iter().find(|setting| setting.name == "json_name").map(|it| &it.value) {
+        // Linking replaces a JSON name that two fields share.
+        Some(Literal::Text(name)) => {
+            _ = element.try_set_field_by_name("json_name", Value::String(name.clone()));
+        }
+        Some(_) => {}
+        None => element.clear_field_by_name("json_name"),
     }
     if let Some(options) = interpret(settings, kind) {
         element.set_field(&field, Value::Message(options));

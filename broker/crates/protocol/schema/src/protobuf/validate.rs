@@ -7,9 +7,9 @@ use prost_reflect::prost_types::FieldDescriptorProto;
 use prost_reflect::prost_types::field_descriptor_proto::{Label, Type};
 use prost_reflect::{FileDescriptor, Kind, MessageDescriptor, Syntax};
 
-use super::scanner::NAME_BYTES_MAX;
+use super::names::declared;
 use crate::error::DataError;
-use crate::limits::DATA_DEPTH_MAX;
+use crate::limits::{DATA_DEPTH_MAX, DECODED_BYTES_MAX};
 
 /// The approximate memory of a decoded value, and of a message's field table.
 const VALUE_BYTES: usize = 64;
@@ -22,6 +22,8 @@ pub(super) struct Layouts {
     top_level: Vec<usize>,
     /// The highest number of fields in a oneof.
     pub(super) largest_oneof: usize,
+    /// Decoded bytes per byte inside an `Any`, at most. Zero if the schema has no `Any`.
+    any_expansion: usize,
 }
 
 pub(super) struct Layout {
@@ -54,10 +56,22 @@ impl Layouts {
         let positions = all().map(|message| message.full_name().to_owned()).zip(0..).collect();
         let oneofs = all().filter_map(|it| it.oneofs().map(|oneof| oneof.fields().len()).max());
         let largest_oneof = oneofs.max().unwrap_or(0);
-        let mut layouts =
-            Self { messages: Vec::new(), positions, top_level: Vec::new(), largest_oneof };
+        let mut layouts = Self {
+            messages: Vec::new(),
+            positions,
+            top_level: Vec::new(),
+            largest_oneof,
+            any_expansion: 0,
+        };
         layouts.top_level = file.messages().filter_map(|it| layouts.position(&it)).collect();
-        layouts.messages = all().map(|message| layouts.layout(message)).collect();
+        let symbols = BTreeMap::from_iter(file.parent_pool().all_enums().map(|it| {
+            (it.full_name().to_owned(), it.values().map(|it| it.name().len()).max().unwrap_or(0))
+        }));
+        layouts.messages = all().map(|message| layouts.layout(message, &symbols)).collect();
+        if layouts.by_name("google.protobuf.Any").is_some() {
+            layouts.any_expansion =
+                layouts.messages.iter().map(|it| it.empty_bytes / 2).max().unwrap_or(0);
+        }
         layouts
     }
 
@@ -89,6 +103,13 @@ impl Layouts {
     pub(super) fn validate(&self, payload: &[u8]) -> Result<(), DataError> {
         let (layout, data) = self.select(payload)?;
         self.check(layout, data, 0).map(drop)
+    }
+
+    /// The approximate memory of the decoded message; zero if decoding fails before it allocates.
+    pub(super) fn decoded_bytes(&self, payload: &[u8]) -> usize {
+        let bytes = self.select(payload).and_then(|(layout, data)| self.check(layout, data, 0));
+        let bytes = bytes.ok().filter(|it| *it <= DECODED_BYTES_MAX);
+        bytes.map_or(0, |it| DECODED_BYTES_MAX.min(it + payload.len() * self.any_expansion))
     }
 
     /// Checks a message at `depth`, and returns the approximate memory of its decoded form.
@@ -191,11 +212,12 @@ impl Layouts {
         children.collect()
     }
 
-    fn layout(&self, descriptor: MessageDescriptor) -> Layout {
+    /// `symbols` has the length of the longest constant of each enum.
+    fn layout(&self, descriptor: MessageDescriptor, symbols: &BTreeMap<String, usize>) -> Layout {
         let is_proto3 = descriptor.parent_file().syntax() == Syntax::Proto3;
         let describe = |field: &FieldDescriptorProto, kind: Kind, overhead: usize| FieldLayout {
             number: field.number().unsigned_abs(),
-            name: field.name().to_owned(),
+            name: declared(field.name()).to_owned(),
             label: field.label(),
             wire_type: match field.r#type() {
                 Type::Group => WireType::StartGroup,
@@ -203,7 +225,7 @@ impl Layouts {
             },
             message: kind.as_message().and_then(|message| self.position(message)),
             requires_utf8: is_proto3 && kind == Kind::String,
-            symbol_bytes: kind.as_enum().map_or(0, |_| NAME_BYTES_MAX),
+            symbol_bytes: kind.as_enum().map_or(0, |it| symbols[it.full_name()]),
             overhead_bytes: overhead + field.default_value().len(),
         };
         let mut fields = Vec::new();

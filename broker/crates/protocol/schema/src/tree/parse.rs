@@ -114,6 +114,7 @@ impl<'a> Parser<'a> {
             }
             members.insert(key, self.value(depth)?);
         }
+        members.shrink_to_fit();
         Ok(Json::Object(members))
     }
 

@@ -104,3 +104,11 @@ fn bounds_values_that_occupy_no_bytes() {
     assert_eq!(parse(&doubling).unwrap().validate(&[2 * 60]), Ok(()));
     assert!(encode(&doubling, "{'R60':{}}").unwrap_err().message.contains("expands"));
 }
+
+#[test]
+fn estimates_expansion_before_decoding() {
+    let schema = parse("{'type':'array','items':'null'}").unwrap();
+    let payload = [0x80, 0x80, 1, 0];
+    let actual = schema.decode(&payload).unwrap().retained_bytes();
+    assert!((actual..4 * actual).contains(&schema.decoding_bytes(&payload)));
+}

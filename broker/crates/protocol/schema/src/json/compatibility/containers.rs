@@ -7,7 +7,7 @@ use super::changes::*;
 use super::view::{Pair, Shape, View};
 use super::{Checked, Comparison};
 use crate::json::graph::Keyword;
-use crate::json::pattern::Pattern;
+use crate::json::pattern::{self, Scratch};
 
 /// The keywords for undeclared members in order of precedence, each with the changes when the
 /// reader forbids or restricts such members.
@@ -203,12 +203,13 @@ impl<'a> Comparison<'a> {
         for (source, id) in object.node().members("patternProperties") {
             let pattern = match self.patterns.entry(source) {
                 Entry::Occupied(entry) => entry.into_mut(),
-                Entry::Vacant(entry) => entry.insert(Pattern::compile(source, &mut self.budget)?),
+                Entry::Vacant(entry) => entry.insert(pattern::compile(source, &mut self.budget)?),
             };
-            self.budget
-                .spend(source.len() / 64 + pattern.as_ref().map_or(1, |it| it.cost(name)))?;
+            let (scratch, left) = (&mut Scratch::default(), self.budget.left());
+            let (found, steps) = pattern.as_ref().map(|it| it.search(name, scratch, left)).unzip();
+            self.budget.spend(source.len() / 64 + steps.unwrap_or(1))?;
             // An unsupported pattern might match.
-            if pattern.as_ref().is_none_or(|it| it.regex.is_match(name)) {
+            if found != Some(false) {
                 return Ok(Content::Restricted(object.at(id)));
             }
             // For Confluent, an object with patterns is not open.

@@ -95,33 +95,91 @@ fn bounds_exponential_and_quadratic_work() {
     let doubling = chain(60, |next| json!({"allOf": [next, next]}), &json!(true));
     assert!(error(&doubling, "1").contains("steps"));
     let recursive = parse(&json!({"items": {"$ref": "#"}, "contains": {"$ref": "#"}}));
-    assert!(error(&recursive, &("[".repeat(60) + &"]".repeat(60))).contains("steps"));
+    assert!(error(&recursive, &("[".repeat(60) + "1" + &"]".repeat(60))).contains("steps"));
     let pattern = parse(&json!({"pattern": "a[ab]{9000}c"}));
-    assert!(error(&pattern, &json!("ab".repeat(5000)).to_string()).contains("steps"));
+    let (record, mut steps) = (json!("ab".repeat(5000)).to_string(), 5000);
+    let failure = pattern.validate_within(record.as_bytes(), &mut steps).unwrap_err();
+    assert!(failure.message.contains("steps") && steps == 0);
     let nesting =
         |bits: u32| (0..12).map(move |bit| json!(vec![[(); 0]; (bits >> bit & 1) as usize]));
     let colliding: Value = (0..2000).map(|bits| Value::from_iter(nesting(bits))).collect();
-    assert!(error(&parse(&json!({"uniqueItems": true})), &colliding.to_string()).contains("steps"));
+    let unique = parse(&json!({"uniqueItems": true}));
+    assert_eq!(unique.validate_within(colliding.to_string().as_bytes(), &mut 20_000), Ok(()));
 }
 
 #[test]
 fn bounds_recursion() {
     let nested = |length| chain(length, |next| json!({"oneOf": [next]}), &json!({"type": "null"}));
-    assert_eq!(error(&nested(63), "1"), "expected null, found number");
-    assert!(error(&nested(64), "null").contains("nests more than"));
+    assert_eq!(error(&nested(255), "1"), "expected null, found number");
+    assert!(error(&nested(256), "null").contains("nests more than"));
     assert!(error(&parse(&json!({"anyOf": [{"$ref": "#"}]})), "1").contains("nests more than"));
     let list = parse(&json!({"type": "object", "properties": {"a": {"$ref": "#"}}}));
-    let record = r#"{"a":"#.repeat(63) + "1" + &"}".repeat(63);
+    let record = r#"{"a":"#.repeat(127) + "1" + &"}".repeat(127);
     assert!(error(&list, &record).ends_with("expected object, found number"));
 }
 
 #[test]
 fn bounds_memory() {
     let schema = parse(&json!({"items": {"type": "integer"}}));
-    let array = |item: &str, last: &str| format!("[{}{last}]", item.repeat(150_000));
+    let array = |item: &str, last: &str| format!("[{}{last}]", item.repeat(200_000));
     assert_eq!(schema.validate(array("1,", "1").as_bytes()), Ok(()));
-    assert!(error(&schema, &array("1,", "null")).contains("too large to locate"));
+    assert!(error(&schema, &array("1,", "null")).contains("expected integer"));
     assert!(error(&schema, &array(r#"{"":1},"#, "1")).contains("exceeds 64 MiB"));
-    let patterns = parse(&json!({"allOf": vec![json!({"pattern": "a{20000}"}); 10]}));
+    let patterns = (0..10).map(|it| json!({"pattern": format!("{it}{{60000}}")}));
+    let patterns = parse(&json!({"allOf": Value::from_iter(patterns)}));
     assert!(error(&patterns, "1").contains("too much memory"));
+}
+
+#[test]
+fn charges_only_actual_work() {
+    let operators = ["and", "or", "eq", "lt", "gt"].map(|name| {
+        let properties = json!({"op": {"const": name}, "args": {"items": {"$ref": "#"}}});
+        json!({"required": ["op"], "properties": properties})
+    });
+    let filter = (0..40).fold(json!({"op": "eq"}), |it, _| json!({"op": "gt", "args": [it]}));
+    let filter = filter.to_string();
+    check(&json!({"oneOf": operators}), &filter, &filter.replace("eq", "ne"));
+    let text = |length| json!("x".repeat(length)).to_string();
+    check(&json!({"pattern": "^[ -~]{0,5000}$"}), &text(5000), &text(5001));
+}
+
+#[test]
+fn limits_never_count_as_mismatches() {
+    for keyword in ["not", "if"] {
+        assert!(error(&parse(&json!({keyword: {"$ref": "#"}})), "1").contains("nests more than"));
+    }
+}
+
+#[test]
+fn unicode_patterns_stay_small() {
+    let schema = parse(&json!({"allOf": vec![json!({"pattern": r"^[\p{L} .'-]{1,255}$"}); 4]}));
+    let parsed = schema.retained_bytes();
+    assert_eq!(schema.validate(r#""Zoë 李""#.as_bytes()), Ok(()));
+    assert!(error(&schema, r#""R2""#).contains("pattern"));
+    assert!((8 << 10..20 << 10).contains(&(schema.retained_bytes() - parsed)));
+}
+
+#[test]
+fn evaluates_each_keyword() {
+    for (keywords, valid, invalid) in [
+        (r#""enum":[{"a":1,"b":[0]}]"#, r#"{"b":[-0.0],"a":1.0}"#, r#"{"a":1,"b":[false]}"#),
+        (r#""const":9007199254740993"#, "9007199254740993", "9007199254740992"),
+        (r#""uniqueItems":true"#, "[[[],1],[[1]]]", "[1,2,1.0]"),
+        (r#""properties":{"a":{"const":1}}"#, r#"{"a":2,"a":1}"#, r#"{"a":1,"\u0061":2}"#),
+        (r#""type":"integer""#, "1.0", "1.5"),
+        (r#""exclusiveMaximum":2"#, "[1,2,3]", "2"),
+        (r#""minLength":2"#, r#""ab""#, r#""é""#),
+        (r#""maxItems":1"#, "[1]", "[1,2]"),
+        (r#""minProperties":1"#, "[]", "{}"),
+        (r#""propertyNames":{"maxLength":1}"#, r#"{"a":1}"#, r#"{"ab":1}"#),
+        (r#""dependentSchemas":{"a":false}"#, r#"{"b":1}"#, r#"{"a":1}"#),
+        (r#""contains":{"const":1},"maxContains":1"#, "[1,2]", "[1,1]"),
+        (r#""contains":{"const":1},"unevaluatedItems":false"#, "[1,1]", "[1,2]"),
+        (r#""anyOf":[true,{"items":{"const":1}}],"unevaluatedItems":false"#, "[1]", "[1,2]"),
+        (r#""oneOf":[{"minimum":1},{"minimum":2}]"#, "1", "2"),
+        (r#""if":{"const":1},"else":{"not":{"minimum":0}}"#, "1", "2"),
+    ] {
+        let schema = format!(r#"{{"$schema":"{MODERN}",{keywords}}}"#);
+        check(&schema.parse().unwrap(), valid, invalid);
+    }
 }

@@ -1,11 +1,9 @@
-//! The values of `format` that are checked, and formats that replace a decimal `multipleOf`.
+//! The values of `format` that are checked. `boon` exposes its checks only through schemas.
 
-use std::error::Error;
+use std::sync::LazyLock;
 
-use boon::{Compiler, Format};
-use serde_json::Value;
-
-use crate::json::decimal::Decimal;
+use boon::{Compiler, SchemaIndex, Schemas};
+use serde_json::json;
 
 /// Formats that `boon` checks in linear time.
 pub(super) const CHECKED: [&str; 10] = [
@@ -21,29 +19,19 @@ pub(super) const CHECKED: [&str; 10] = [
     "uri-reference",
 ];
 
-/// A format is a function pointer, so it cannot take its divisor from the schema.
-macro_rules! decimal_formats {
-    ($($places:literal)*) => {
-        &[$(Format { name: concat!("multipleOf 1e-", $places), func: check_places::<$places> }),*]
-    };
-}
-const DECIMALS: &[Format] = decimal_formats!(1 2 3 4 5 6 7 8 9 10 11 12);
-
-pub(super) fn register(compiler: &mut Compiler) {
+static SCHEMAS: LazyLock<(Schemas, [Option<SchemaIndex>; CHECKED.len()])> = LazyLock::new(|| {
+    let (mut compiler, mut schemas) = (Compiler::new(), Schemas::new());
     compiler.enable_format_assertions();
-    for format in DECIMALS {
-        compiler.register_format(*format);
-    }
-}
+    let indexes = CHECKED.map(|name| {
+        let uri = format!("mem:/{name}");
+        compiler.add_resource(&uri, json!({"format": name})).ok()?;
+        compiler.compile(&uri, &mut schemas).ok()
+    });
+    (schemas, indexes)
+});
 
-/// The format of numbers with at most as many decimal places as `divisor`.
-pub(super) fn for_places_of(divisor: Decimal) -> Option<&'static str> {
-    Some(DECIMALS.get(usize::try_from(-divisor.exponent - 1).ok()?)?.name)
-}
-
-fn check_places<const PLACES: i32>(value: &Value) -> Result<(), Box<dyn Error>> {
-    match value.as_f64().and_then(Decimal::new) {
-        Some(number) if number.exponent < -PLACES => Err("too many decimal places".into()),
-        _ => Ok(()),
-    }
+/// Whether `text` has the format at `position` in [`CHECKED`].
+pub(super) fn matches(position: usize, text: &str) -> bool {
+    let (schemas, indexes) = &*SCHEMAS;
+    indexes[position].is_some_and(|index| schemas.validate(&text.into(), index).is_ok())
 }

@@ -147,3 +147,46 @@ fn encodes_maps_deterministically() {
     assert_eq!(schema.encode(&value, None).unwrap(), payload);
     assert_eq!(schema.decode(&payload), Ok(value));
 }
+
+#[test]
+fn accepts_similar_field_names() {
+    for (syntax, [first, second], output) in [
+        (3, ["_id", "id"], r#"{"Id":1,"id":2}"#),
+        (3, ["deleted", "__deleted"], r#"{"deleted":1,"Deleted":2}"#),
+        (3, ["username", "user_name"], r#"{"username":1,"userName":2}"#),
+        (2, ["user_id", "userId"], r#"{"user_id":1,"userId":2}"#),
+    ] {
+        let fields = format!("optional int32 {first} = 1; optional int32 {second} = 2;");
+        let schema = parse(&format!("syntax = 'proto{syntax}'; message M {{ {fields} }}"));
+        for input in [json(output), Json::object([(first, 1.into()), (second, 2.into())])] {
+            assert_eq!(schema.encode(&input, None), Ok(vec![0, 8, 1, 16, 2]));
+        }
+        assert_eq!(schema.decode_message(&[8, 1, 16, 2], Some("M")), Ok(json(output)));
+        assert_eq!(schema.top_level_fields(), [first, second]);
+        assert_eq!(schema.validate(&[0, 8]).unwrap_err().path, first);
+        assert_eq!(parse(&schema.formatted("serialized").unwrap()).canonical(), schema.canonical());
+    }
+}
+
+#[test]
+fn decodes_field_masks_empty_anys_and_long_enum_lists() {
+    let schema = proto3(
+        "import 'google/protobuf/field_mask.proto'; import 'google/protobuf/any.proto';
+         message M { google.protobuf.FieldMask m = 1; google.protobuf.Any a = 2; repeated E e = 3; }
+         enum E { A = 0; }",
+    );
+    let decoded = schema.decode(b"\0\x0a\x10\x0a\x0eaddress_line_1\x12\0");
+    assert_eq!(decoded, Ok(json(r#"{"m":"addressLine1","a":{},"e":[]}"#)));
+    let payload = [vec![0, 0x1a, 0x80, 0x80, 8], vec![0; 128 << 10]].concat();
+    assert!(schema.decode(&payload).unwrap().retained_bytes() < schema.decoding_bytes(&payload));
+}
+
+#[test]
+fn finds_inline_tags() {
+    for (option, expected) in
+        [(".tags = 'A'", true), ("= {tags: ['A']}", true), (".doc = ''", false)]
+    {
+        let text = format!("message M {{ bool tags = 1 [(confluent.field_meta){option}]; }}");
+        assert_eq!(proto3(&text).has_inline_tags(), expected, "{option}");
+    }
+}
