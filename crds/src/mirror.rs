@@ -216,7 +216,12 @@ pub struct KafkaMirrorStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub gaps: Vec<MirrorGap>,
 
-    /// A summary of the topics of which the target may keep less than the source.
+    /// A summary of the target topics that lack their source's cleanup policy or retention, or
+    /// whose configs are unknown.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub configs_not_copied: Option<String>,
+
+    /// A summary of the target topics that set a shorter retention than their source has.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub shorter_retention: Option<String>,
 

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 pub const RETENTION: [&str; 3] = [POLICY, LIMITS[0], LIMITS[1]];
 /// The overrides that can be copied unchanged. Others depend on the source cluster or its vendor,
 /// were removed or restricted in Kafka 4, or would reject or restamp old records.
-pub const PORTABLE: [&str; 22] = [
+pub const PORTABLE: [&str; 27] = [
     POLICY,
     "compression.gzip.level",
     "compression.lz4.level",
@@ -20,6 +20,8 @@ pub const PORTABLE: [&str; 22] = [
     "flush.messages",
     "flush.ms",
     "index.interval.bytes",
+    "key.schema.validation",
+    "key.subject.name.strategy",
     "max.compaction.lag.ms",
     "max.decompressed.message.bytes",
     "max.message.bytes",
@@ -28,9 +30,12 @@ pub const PORTABLE: [&str; 22] = [
     "min.compaction.lag.ms",
     "retention.bytes",
     "retention.ms",
+    "schema.validation.mode",
     "segment.index.bytes",
     "segment.jitter.ms",
     "segment.ms",
+    "value.schema.validation",
+    "value.subject.name.strategy",
 ];
 
 const POLICY: &str = "cleanup.policy";
@@ -112,6 +117,18 @@ pub fn shortfalls(source: &TopicConfigs, target: &TopicConfigs) -> Vec<String> {
     names.into_iter().map(describe).collect()
 }
 
+/// The latest timestamp of a record that retention can have deleted by `now_ms`.
+#[must_use]
+pub fn expiry_ms(configs: &TopicConfigs, now_ms: i64) -> i64 {
+    if configs.get(POLICY).is_some_and(|policy| !policy.contains("delete")) {
+        return i64::MIN;
+    }
+    match LIMITS.map(|name| limit(configs, name)) {
+        [Some(age_ms), Some(i64::MAX)] => now_ms.saturating_sub(age_ms),
+        _ => i64::MAX,
+    }
+}
+
 /// A negative value means no limit.
 fn limit(configs: &TopicConfigs, name: &str) -> Option<i64> {
     let value: i64 = configs.get(name)?.parse().ok()?;
@@ -158,6 +175,16 @@ mod tests {
         }
         assert_eq!(portable("segment.bytes", "100000").unwrap(), "1048576");
         assert_eq!(portable("segment.ms", "5").unwrap(), "5");
+        assert_eq!(portable("value.schema.validation", "id").unwrap(), "id");
+    }
+
+    #[test]
+    fn size_limit_expires_records_of_any_age() {
+        let expiry = |text: &str| expiry_ms(&parsed(text), 100);
+        assert_eq!(expiry("retention.ms=9 retention.bytes=-1"), 91);
+        assert_eq!(expiry("retention.ms=9 retention.bytes=5"), i64::MAX);
+        assert!(expiry("retention.ms=-1 retention.bytes=-1") < -1);
+        assert!(expiry("cleanup.policy=compact") < -1);
     }
 
     #[test]

@@ -16,6 +16,8 @@ use super::error::Error;
 
 const TOPICS_PER_REQUEST: usize = 200;
 const VALUE_BYTES_MAX: usize = 64;
+/// The `ConfigSource`s of the dynamic configs of one broker, and of all.
+const SET_ON_BROKERS: [i8; 2] = [2, 3];
 
 /// Selects topics by name.
 type TopicTest = Box<dyn Fn(&str) -> bool + Send + Sync>;
@@ -41,6 +43,8 @@ pub(crate) struct MirrorTarget {
 pub(crate) struct Copies {
     /// The selected topics of the target, including those that the source lacks.
     pub existing: Arc<BTreeSet<String>>,
+    pub configs_not_copied: Differences,
+    /// The topics that keep less only because of their own retention overrides.
     pub shorter_retention: Differences,
     pub more_partitions: Differences,
 }
@@ -57,6 +61,8 @@ pub(crate) struct Differences {
 struct Described {
     effective: TopicConfigs,
     overrides: TopicConfigs,
+    /// Dynamic broker configs, which MirrorMaker copies like overrides.
+    dynamic: TopicConfigs,
 }
 
 impl MirrorTarget {
@@ -98,10 +104,7 @@ impl MirrorTarget {
             let given = describe(source, names, keys.as_deref()).await?;
             let own = describe(&self.admin.client, names, keys.as_deref()).await?;
             for ((name, given), own) in names.iter().zip(given).zip(own) {
-                let found = shortfalls(&given.effective, &own.effective);
-                if !found.is_empty() {
-                    copies.shorter_retention.add(name, &found.join("; "));
-                }
+                copies.compare(name, &given, &own);
             }
         }
         Ok(copies)
@@ -117,7 +120,7 @@ impl MirrorTarget {
     ) -> Result<(), Error> {
         let reference = std::slice::from_ref(&self.reference_topic);
         let reference = describe(&self.admin.client, reference, None).await?.pop();
-        let Described { effective: mut defaults, overrides } = reference.unwrap_or_default();
+        let Described { effective: mut defaults, overrides, .. } = reference.unwrap_or_default();
         defaults.retain(|name, _| !overrides.contains_key(name));
         let described = describe(source, names, None).await?;
         let mut topics = Vec::new();
@@ -156,6 +159,21 @@ impl MirrorTarget {
     }
 }
 
+impl Copies {
+    fn compare(&mut self, topic: &str, source: &Described, target: &Described) {
+        let mut unlimited = target.effective.clone();
+        for name in target.overrides.keys().filter(|it| it.starts_with("retention.")) {
+            unlimited.insert(name.clone(), "-1".to_owned());
+        }
+        let found = shortfalls(&source.effective, &target.effective).join("; ");
+        if !shortfalls(&source.effective, &unlimited).is_empty() {
+            self.configs_not_copied.add(topic, &found);
+        } else if !found.is_empty() {
+            self.shorter_retention.add(topic, &found);
+        }
+    }
+}
+
 impl Differences {
     fn add(&mut self, topic: &str, values: &str) {
         self.count += 1;
@@ -167,7 +185,7 @@ impl Described {
     /// The overrides of a copy in a cluster with these defaults.
     fn for_copy(&self, defaults: &TopicConfigs) -> TopicConfigs {
         let mut configs = needed(&self.effective, defaults);
-        for (name, value) in &self.overrides {
+        for (name, value) in self.dynamic.iter().chain(&self.overrides) {
             configs.extend(portable(name, value).map(|value| (name.clone(), value)));
         }
         configs
@@ -176,6 +194,8 @@ impl Described {
     /// The configs that this copy of `source` lacks. Its own overrides stay.
     fn additions(&self, source: &Self) -> ConfigChange {
         let mut configs = needed(&source.effective, &self.effective);
+        // MirrorMaker's filter cannot tell a valid segment size from one that is too small.
+        configs.extend(source.for_copy(&self.effective).remove_entry("segment.bytes"));
         configs.retain(|it, _| self.effective.contains_key(it) && !self.overrides.contains_key(it));
         configs.into_iter().map(|(name, value)| (name, Some(value))).collect()
     }
@@ -203,6 +223,8 @@ async fn describe(
             };
             if config.config_source == SET_ON_TOPIC {
                 topic.overrides.insert(config.name.clone(), value.clone());
+            } else if SET_ON_BROKERS.contains(&config.config_source) {
+                topic.dynamic.insert(config.name.clone(), value.clone());
             }
             topic.effective.insert(config.name, value);
         }
@@ -220,7 +242,33 @@ mod tests {
     }
 
     fn topic(inherited: &str, own: &str) -> Described {
-        Described { effective: configs(&format!("{inherited} {own}")), overrides: configs(own) }
+        let effective = configs(&format!("{inherited} {own}"));
+        Described { effective, overrides: configs(own), ..Described::default() }
+    }
+
+    #[test]
+    fn tells_chosen_retention_from_missing_configs() {
+        let with =
+            |own: &str| topic("cleanup.policy=delete retention.ms=9 retention.bytes=-1", own);
+        for (source, target, expected) in [
+            (with(""), "", (0, 0)),
+            (with(""), "retention.bytes=5", (0, 1)),
+            (with("retention.ms=-1"), "retention.bytes=5", (1, 0)),
+            (with("cleanup.policy=compact"), "cleanup.policy=delete retention.ms=5", (1, 0)),
+            (Described::default(), "", (1, 0)),
+        ] {
+            let mut copies = Copies::default();
+            copies.compare("t", &source, &with(target));
+            let counts = (copies.configs_not_copied.count, copies.shorter_retention.count);
+            assert_eq!(counts, expected, "{target}");
+        }
+    }
+
+    #[test]
+    fn copies_dynamic_broker_configs_and_segment_size() {
+        let source = Described { dynamic: configs("segment.bytes=5"), ..Described::default() };
+        assert_eq!(source.for_copy(&configs("")), configs("segment.bytes=1048576"));
+        assert_eq!(topic("segment.bytes=9", "").additions(&source).len(), 1);
     }
 
     #[test]

@@ -88,7 +88,8 @@ fn start(workers: &Workers<'_>, source: &Apache) -> Result<()> {
     let manifest = example_with("strimzi-migration/mirror.yaml", "topics: [orders]", all)?;
     fixture.apply(&manifest.replace(STRIMZI_ADDRESS, &source.address))?;
     workers.await_rolled_out()?;
-    workers.await_running(MIRROR).map(drop)
+    // The KafkaTopic inherits a shorter retention than its source has.
+    workers.await_reason(MIRROR, "Stalled", "ConfigsNotCopied").map(drop)
 }
 
 fn configs(workers: &Workers<'_>, source: &Apache) -> Result<()> {
@@ -114,9 +115,9 @@ fn configs(workers: &Workers<'_>, source: &Apache) -> Result<()> {
 }
 
 fn differing_topic(workers: &Workers<'_>) -> Result<()> {
-    workers.await_reason(MIRROR, "Warning", "ShorterRetention")?;
     workers.patch("kafkatopic/differing", &json!({"config": {"retention.ms": -1}}))?;
     workers.await_reason(MIRROR, "Warning", "MorePartitions")?;
+    workers.await_running(MIRROR)?;
     let (report, _) = rejection(workers, &[])?;
     ensure!(row(&report, "topics", "differing")?["result"] == "too-many-partitions", "{report}");
     accept(workers, "kafka.barnabas.dev/accept=MorePartitions")
@@ -137,6 +138,8 @@ fn gaps(workers: &Workers<'_>, source: &Apache) -> Result<()> {
     let has_id = |it: &Value| it["status"]["sourceTopicIds"]["recreated"].is_string();
     workers.await_object(MIRROR, "has recorded the topic IDs", has_id)?;
     set_state(workers, "stopped", ("Ready", "Stopped"))?;
+    let is_idle = |it: &Value| it["status"]["mirrorMaker"]["source"]["tasks"][0].is_null();
+    workers.await_object(MIRROR, "has no tasks", is_idle)?;
     let (mut client, now) = (connect(source)?, kafka::now_ms());
     client.delete_topic("recreated")?;
     workers.until("the source topic is deleted", || {

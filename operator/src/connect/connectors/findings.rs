@@ -2,15 +2,18 @@
 //!
 //! Findings are kept in the status, so they outlast failed measurements and operator restarts.
 
+use barnabas_crds::connector::TargetState;
 use barnabas_crds::mirror::{ACCEPT, MirrorGap};
 use barnabas_crds::{KafkaMirror, KafkaMirrorStatus};
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::ResourceExt;
 
+use crate::condition::Health;
 use crate::kafka::{Differences, SourceLag, TRACKED_MAX};
 use crate::tenant::Warning;
 
+const NOT_COPIED: &str = "ConfigsNotCopied";
 pub(super) const UNREACHABLE: &str = "SourceUnreachable";
 /// Names no cause: see `lag::of_mirror`.
 pub(super) const UNREACHABLE_MESSAGE: &str = "the operator cannot measure the source, so the \
@@ -56,6 +59,7 @@ pub(super) fn record(
     }
     if let Some(copies) = &sample.copies {
         status.unchecked_since = None;
+        status.configs_not_copied = summary(&copies.configs_not_copied);
         status.shorter_retention = summary(&copies.shorter_retention);
         status.more_partitions = summary(&copies.more_partitions);
     }
@@ -69,12 +73,6 @@ pub(super) fn warnings(
 ) -> Vec<Warning> {
     let is_overdue = unchecked_for(status, now) >= UNCHECKED_MAX;
     let unchecked = "the operator cannot compare the topics of both sides: check the KafkaCluster";
-    let retention = status.shorter_retention.as_ref().map(|topics| {
-        format!(
-            "the target may keep less of {topics}: set these configs in the target. Unknown values \
-             need the ACL DescribeConfigs"
-        )
-    });
     let partitions = status.more_partitions.as_ref().map(|topics| {
         format!(
             "the target has more partitions of {topics}, so keys would change partitions after a \
@@ -86,13 +84,28 @@ pub(super) fn warnings(
     for (reason, message) in [
         (UNREACHABLE, (is_overdue && status.lag.is_none()).then(|| UNREACHABLE_MESSAGE.to_owned())),
         ("TopicsUnchecked", (is_overdue && status.lag.is_some()).then(|| unchecked.to_owned())),
-        ("ShorterRetention", retention),
+        (NOT_COPIED, status.configs_not_copied.as_deref().map(keeps_less)),
+        ("ShorterRetention", status.shorter_retention.as_deref().map(keeps_less)),
         ("MorePartitions", partitions),
     ] {
         let message = message.filter(|_| !accepts(mirror, reason));
         all.extend(message.map(|message| Warning { reason, message }));
     }
     all
+}
+
+/// The health of a running mirror whose target loses records that the user has not chosen to drop.
+pub(super) fn stall(
+    mirror: &KafkaMirror,
+    status: &KafkaMirrorStatus,
+    sample: Option<&SourceLag>,
+) -> Option<Health> {
+    let topics = match sample.and_then(|it| it.copies.as_ref()) {
+        Some(copies) => summary(&copies.configs_not_copied),
+        None => status.configs_not_copied.clone(),
+    }?;
+    let applies = mirror.spec.state == TargetState::Running && !accepts(mirror, NOT_COPIED);
+    applies.then(|| Health::stalled(NOT_COPIED, keeps_less(&topics)))
 }
 
 /// How long the measurements have been failing or incomplete.
@@ -103,6 +116,13 @@ pub(super) fn unchecked_for(status: &KafkaMirrorStatus, now: Timestamp) -> Signe
 /// Whether the annotation [`ACCEPT`] lists `reason`.
 pub(super) fn accepts(mirror: &KafkaMirror, reason: &str) -> bool {
     mirror.annotations().get(ACCEPT).is_some_and(|all| all.split(',').any(|it| it.trim() == reason))
+}
+
+fn keeps_less(topics: &str) -> String {
+    format!(
+        "the target may keep less of {topics}: set these configs in the target, and run barnabas \
+         mirror verify. Unknown values need the ACL DescribeConfigs"
+    )
 }
 
 fn summary(differences: &Differences) -> Option<String> {

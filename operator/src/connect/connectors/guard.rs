@@ -80,8 +80,9 @@ pub(super) fn may_measure_early(
 
 /// Keeps a connector from starting before the source is measured, because its first commit would
 /// hide a gap. Also reports a source that no longer responds. `live` is the connector's state.
+/// If its topic selection `is_outdated`, the new one waits too, so that its topics exist first.
 pub(super) fn await_measurement(
-    (desired, live): (&mut Desired, Option<State>),
+    (desired, live, is_outdated): (&mut Desired, Option<State>, bool),
     (mirror, status): (&KafkaMirror, &KafkaMirrorStatus),
     sample: Option<&SourceLag>,
     scope: &AccessScope,
@@ -99,10 +100,13 @@ pub(super) fn await_measurement(
         Some(_) => None,
     };
     let waits = may_measure_early(mirror, status, scope) && (is_lost || waited < START_DELAY_MAX);
+    let message = "checking the source and the target's topics before the start";
+    let checking = Health::reconciling("CheckingSource", message);
     if let Some(state) = idle.filter(|_| waits) {
-        let message = "checking the source and the target's topics before the start";
         desired.state = state;
-        desired.unready = Some(Health::reconciling("CheckingSource", message));
+        desired.unready = Some(checking);
+    } else if is_outdated && is_lost && waited < START_DELAY_MAX && desired.config.is_ok() {
+        desired.config = Err(checking.into());
     }
     if is_lost && status.lag.is_none() && waited >= UNCHECKED_MAX {
         desired.unready = Some(Health::stalled(UNREACHABLE, UNREACHABLE_MESSAGE));

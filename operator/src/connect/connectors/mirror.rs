@@ -130,6 +130,12 @@ pub(super) fn target(
     }
 }
 
+/// Whether a connector's config selects other topics than the spec.
+pub(super) fn has_other_topics(mirror: &KafkaMirror, live: &Config, runtime: &Runtime) -> bool {
+    let desired = filter_configs("topics", &mirror.spec.topic_filter(&runtime.storage));
+    desired.iter().any(|(name, value)| live.get(name) != Some(value))
+}
+
 fn alias(mirror: &KafkaMirror, runtime: &Runtime) -> String {
     mirror_alias_prefix(&runtime.storage) + &mirror.name_any()
 }

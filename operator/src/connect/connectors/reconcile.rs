@@ -17,7 +17,7 @@ use super::lag::{self, LagSampler, Sample};
 use super::report::{Member, Statuses};
 use super::session::{Listing, Session};
 use super::sync::ValueSync;
-use super::{guard, mirror};
+use super::{findings, guard, mirror};
 use crate::condition::Health;
 use crate::connect::context::{Context, Members};
 use crate::connect::owned::Parent;
@@ -330,8 +330,11 @@ impl Pass<'_> {
             let (status, sample) =
                 (statuses.of(mirror), self.sampler.last(&mirror.source_connector()));
             for desired in connectors {
-                let live = listing.get(&desired.name).map(|it| it.status.state);
-                let (connector, scope) = ((desired, live), &runtime.scope);
+                desired.unready = findings::stall(mirror, &status, sample);
+                let (live, scope) = (listing.get(&desired.name), &runtime.scope);
+                let is_outdated =
+                    live.is_some_and(|it| mirror::has_other_topics(mirror, &it.config, runtime));
+                let connector = (desired, live.map(|it| it.status.state), is_outdated);
                 guard::await_measurement(connector, (mirror, &status), sample, scope, self.now);
             }
         }

@@ -203,6 +203,30 @@ async fn warns_of_differing_topics_and_keeps_running() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn stalls_without_stopping_while_target_lacks_configs() {
+    let configs_not_copied = Differences { count: 1, first: Some("shop.t".to_owned()) };
+    let copies = Some(Copies { configs_not_copied, ..Copies::default() });
+    let mut world = started().await;
+    let found = report(&mut world, SourceLag { copies, ..sample("a") }).await;
+    assert_eq!(found, json!(["ConfigsNotCopied", "RUNNING", "a"]));
+    assert_eq!(stored(&world)["status"]["conditions"][0]["status"], "False");
+    annotate(&mut world, ACCEPT, "ConfigsNotCopied").await;
+    assert_eq!(outcome(&world)[0], "Running");
+}
+
+#[tokio::test(start_paused = true)]
+async fn delays_new_topic_selection_until_measured_or_timed_out() {
+    let mut world = started().await;
+    measure(&mut world, "a").await;
+    apply(&world, &json!({"topics": ["*"]}));
+    world.run(20).await;
+    assert_eq!(outcome(&world), json!(["CheckingSource", "RUNNING", "a"]));
+    assert_eq!(world.resolved("old_source", "topics"), r"shop\..*");
+    world.run(90).await;
+    assert_eq!(world.resolved("old_source", "topics"), ".*");
+}
+
+#[tokio::test(start_paused = true)]
 async fn creates_only_topics_that_workers_could_create() {
     let world = World::new();
     apply(&world, &json!({"topics": ["*"]}));
