@@ -101,6 +101,7 @@ pub(crate) async fn run(
         topics: mirror.topic_filter(&storage),
         groups: mirror.group_filter(&storage),
         wait: verify.wait.unwrap_or_default(),
+        allows_shorter_retention: verify.allow_shorter_retention,
     };
     let tolerance = Tolerance {
         duplicates: verify.allow_duplicates,

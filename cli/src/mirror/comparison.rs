@@ -36,6 +36,8 @@ pub(super) struct Entry {
 pub(super) struct Cleanup {
     /// The log start offset, which is an upper bound of the records that retention deleted.
     pub start: i64,
+    /// The latest timestamp of a record that retention can have deleted.
+    pub expiry_ms: i64,
     pub is_compacted: bool,
 }
 
@@ -221,7 +223,8 @@ impl Comparison {
             Alignment::Run(digest) => digest == entry.digest,
             Alignment::Complete => false,
         };
-        is_at_start && self.leading[side] < self.cleanup[1 - side].start.unsigned_abs()
+        let Cleanup { start, expiry_ms, .. } = self.cleanup[1 - side];
+        is_at_start && self.leading[side] < start.unsigned_abs() && entry.timestamp <= expiry_ms
     }
 
     /// Classifies the first record of a side as one that has no match.

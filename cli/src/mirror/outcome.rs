@@ -215,12 +215,14 @@ impl PartitionOutcome {
             .iter()
             .filter(|it| source.start >= source.end && self.group_problem(it).is_some());
         let advice = |group: &GroupPosition| {
+            // The target can still have records that expired unread in the source.
+            let OffsetRange { start, end } = self.logs[TARGET];
             let command = Undo::new("group reset")
                 .option("topic", format!("{topic}:{index}"))
-                .option("to", self.logs[TARGET].end)
+                .option("to", if group.source_offset < source.end { start } else { end })
                 .argument(&group.name)
                 .render(&["barnabas".to_owned()]);
-            format!("{topic}-{index} has no offset to translate. Run on the target: {command}")
+            format!("{topic}-{index} is empty. Before producers move, run on the target: {command}")
         };
         unusable.map(advice).collect()
     }
@@ -394,6 +396,9 @@ mod tests {
         let resets = |end| partition(Tally::default(), end, &[None, Some(9)]).resets();
         assert_eq!((resets(0).len(), resets(5).len()), (1, 0));
         assert!(resets(0)[0].contains("--to=9"));
+        let mut unread = partition(Tally::default(), 99, &[None]);
+        unread.logs[SOURCE].start = 99;
+        assert!(unread.resets()[0].contains("--to=2"));
     }
 
     #[test]

@@ -5,7 +5,9 @@ use std::io;
 use std::ops::ControlFlow;
 
 use barnabas_client::cluster::Sink;
+use barnabas_crds::mirror::configs::{TopicConfigs, expiry_ms};
 use barnabas_records::{Codec, Record};
+use jiff::Timestamp;
 use tokio::time::{Instant, sleep};
 
 use super::comparison::{Cleanup, Comparison, Entry, GroupPosition, Limits, SOURCE, TARGET};
@@ -19,12 +21,16 @@ use crate::position::{OffsetRange, Position, locate};
 const LIMITS: Limits = Limits { window: 200_000, keys: 1_000_000 };
 /// Maximum number of records per read.
 const CHUNK_RECORDS: usize = 50_000;
+/// How far the clocks of the brokers may be ahead.
+const CLOCK_SKEW_MS: i64 = 60_000;
 
 /// A topic in one cluster.
 pub(super) struct TopicSide<'a> {
     pub cluster: &'a Cluster,
     pub metadata: Metadata,
     pub is_compacted: bool,
+    /// The configs that must explain deleted records. If empty, any deletion is accepted.
+    pub retention: TopicConfigs,
 }
 
 /// A partition to compare.
@@ -49,8 +55,12 @@ impl PartitionCheck<'_> {
         let hasher = RandomState::new();
         let mut logs = self.logs().await?;
         let mut unread = logs;
-        let cleanup = [SOURCE, TARGET]
-            .map(|it| Cleanup { start: logs[it].start, is_compacted: self.sides[it].is_compacted });
+        let now_ms = Timestamp::now().as_millisecond() + CLOCK_SKEW_MS;
+        let cleanup = [SOURCE, TARGET].map(|it| Cleanup {
+            start: logs[it].start,
+            expiry_ms: expiry_ms(&self.sides[it].retention, now_ms),
+            is_compacted: self.sides[it].is_compacted,
+        });
         let mut comparison = Comparison::new(cleanup, self.goal, groups, LIMITS);
         loop {
             while let Some(side) = comparison.advance(unread.map(|it| it.start < it.end)) {

@@ -10,6 +10,7 @@ use tokio::time::{Instant, sleep};
 
 use super::comparison::{GroupPosition, SOURCE, TARGET};
 use super::on_side;
+use crate::cluster::health::ensure_coordinators;
 use crate::cluster::{Cluster, Isolation, Metadata, Partition};
 use crate::error::{Error, Result};
 use crate::group::list_all;
@@ -65,6 +66,8 @@ impl Selection {
         let logs = Box::pin(logs).await?;
         let mut names = Vec::new();
         if !groups.include.is_empty() {
+            // ListGroups omits the groups that have no coordinator.
+            ensure_coordinators(&Box::pin(source.metadata(None)).await?)?;
             names.extend(list_all(source).await?.into_keys().filter(|name| groups.selects(name)));
         }
         Ok(Self { metadata, logs, groups: names })

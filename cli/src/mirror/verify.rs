@@ -23,6 +23,7 @@ pub(super) struct Verification<'a> {
     pub topics: NameFilter,
     pub groups: NameFilter,
     pub wait: Duration,
+    pub allows_shorter_retention: bool,
 }
 
 impl Verification<'_> {
@@ -113,7 +114,10 @@ impl Verification<'_> {
         let metadata =
             Metadata { brokers: all.brokers.clone(), controller: None, topics: topics.collect() };
         let is_compacted = has(&configs, "cleanup.policy", "compact");
-        (TopicSide { cluster, metadata, is_compacted }, configs)
+        // Raising the target's retention does not bring back what it has deleted.
+        let is_strict = side == TARGET && !self.allows_shorter_retention;
+        let retention = if is_strict { configs.clone() } else { TopicConfigs::new() };
+        (TopicSide { cluster, metadata, is_compacted, retention }, configs)
     }
 }
 

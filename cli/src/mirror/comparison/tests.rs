@@ -6,11 +6,11 @@ use proptest::prelude::*;
 use super::*;
 
 const LIMITS: Limits = Limits { window: 8, keys: 100 };
-const INTACT: Cleanup = Cleanup { start: 0, is_compacted: false };
-const COMPACTED: Cleanup = Cleanup { start: 0, is_compacted: true };
+const INTACT: Cleanup = Cleanup { start: 0, expiry_ms: i64::MAX, is_compacted: false };
+const COMPACTED: Cleanup = Cleanup { is_compacted: true, ..INTACT };
 
 fn from(start: usize) -> Cleanup {
-    Cleanup { start: i64::try_from(start).unwrap(), is_compacted: false }
+    Cleanup { start: i64::try_from(start).unwrap(), ..INTACT }
 }
 
 /// A record's ID is also its timestamp. Its key is the last digit, and IDs from 900 are tombstones.
@@ -70,6 +70,12 @@ fn group(logs: [&[u64]; 2], cleanup: [Cleanup; 2], offsets: (i64, i64)) -> (u64,
     let groups = vec![GroupPosition::new("g".to_owned(), offsets.0, Some(offsets.1))];
     let (_, groups) = run(Comparison::new(cleanup, i64::MAX, groups, LIMITS), logs);
     (groups[0].skipped(), groups[0].repeated)
+}
+
+#[test]
+fn reports_deleted_records_that_retention_does_not_explain() {
+    let cleanup = [INTACT, Cleanup { expiry_ms: 1, ..from(2) }];
+    assert_eq!(shown(compare(&[1, 2, 3, 4], &[3, 4], cleanup)), "2 matched, 1 missing, 1 trimmed");
 }
 
 #[test]
