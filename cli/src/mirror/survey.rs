@@ -55,7 +55,7 @@ impl Selection {
         named.retain(|it| !it.contains('*') && topics.selects(it));
         for (name, topic) in Box::pin(source.metadata(Some(&named))).await?.topics {
             if topic.error_code == ErrorCode::TOPIC_AUTHORIZATION_FAILED {
-                return Err(Error::Failed(format!("topic {name} needs the ACL Describe")));
+                return Err(Error::Failed(format!("the ACLs hide topic {name}: allow Describe")));
             }
         }
         let mut partitions = Vec::new();
