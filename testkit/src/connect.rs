@@ -13,10 +13,12 @@ use crate::{cache, clients, process, progress, repository};
 pub const WORKER_IMAGE: &str = "docker.io/apache/kafka:4.3.1";
 /// The plugin image of `examples/postgres-cdc`.
 pub const DEBEZIUM_IMAGE: &str = "localhost/debezium-postgres:3.7.1";
+/// The plugin image of `examples/postgres-sink`.
+const JDBC_IMAGE: &str = "localhost/debezium-jdbc:3.6.0";
 
 const ARCHIVE: &str = "image.tar";
 
-/// Loads both images into every node. The first call on a host builds them.
+/// Loads the images into every node. The first call on a host builds them.
 ///
 /// # Errors
 ///
@@ -27,18 +29,19 @@ pub fn load_images(cluster: &LocalCluster) -> Result<()> {
         ("mvn", "maven"),
         ("busybox", "busybox-static"),
     ])?;
-    cluster.load_archive(&archive("worker", WORKER_IMAGE, assemble_worker)?)?;
-    cluster.load_archive(&archive("debezium", DEBEZIUM_IMAGE, assemble_debezium)?)
+    cluster.load_archive(&archive("testkit/connect/worker", WORKER_IMAGE, assemble_worker)?)?;
+    cluster.load_archive(&archive("examples/postgres-sink", JDBC_IMAGE, assemble_debezium)?)?;
+    cluster.load_archive(&archive("testkit/connect/debezium", DEBEZIUM_IMAGE, assemble_debezium)?)
 }
 
-/// Returns the cached archive of the image that `assemble` builds from `testkit/connect/SOURCES`.
+/// Returns the cached archive of the image that `assemble` builds from the directory `sources`.
 fn archive(
     sources: &str,
     image: &str,
     assemble: fn(&Path, &Path) -> Result<()>,
 ) -> Result<PathBuf> {
-    let name = format!("connect-{sources}");
-    let sources = repository().join("testkit/connect").join(sources);
+    let name = format!("connect-{}", sources.rsplit('/').next().unwrap_or(sources));
+    let sources = repository().join(sources);
     let mut inputs = image.as_bytes().to_vec();
     for file in files(&sources)? {
         inputs.extend(fs::read(file)?);
@@ -121,10 +124,14 @@ mod tests {
     #[test]
     fn example_uses_tested_debezium_version() {
         let (_, tag) = DEBEZIUM_IMAGE.split_once(':').unwrap();
+        let (_, jdbc) = JDBC_IMAGE.split_once(':').unwrap();
         for (path, expected) in [
             ("testkit/connect/debezium/pom.xml", format!("<version>{tag}.Final</version>")),
             ("examples/postgres-cdc/Dockerfile", format!("postgres-{tag}.Final-plugin.tar.gz")),
             ("examples/postgres-cdc/connect.yaml", format!("image: {DEBEZIUM_IMAGE}\n")),
+            ("examples/postgres-sink/connect.yaml", format!("image: {DEBEZIUM_IMAGE}\n")),
+            ("examples/postgres-sink/connect.yaml", format!("image: {JDBC_IMAGE}\n")),
+            ("examples/postgres-sink/pom.xml", format!("<version>{jdbc}.Final</version>")),
         ] {
             assert!(read(path).contains(&expected), "{path} lacks {expected}");
         }

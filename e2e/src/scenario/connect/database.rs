@@ -42,6 +42,13 @@ pub(super) fn set_password(fixture: &Fixture<'_>, server: &Postgres, password: &
     apply_secret(fixture, "postgres", &json!({"password": format!("{password}\n")}))
 }
 
+/// Creates the database of `examples/postgres-sink` and its Secret, both named `reports`.
+pub(super) fn create_reports(fixture: &Fixture<'_>, server: &Postgres) -> Result<()> {
+    server.query(DATABASE, &example("postgres-sink/database.sql")?)?;
+    server.query(DATABASE, &format!("ALTER ROLE reports PASSWORD '{PASSWORD}'"))?;
+    apply_secret(fixture, "reports", &json!({"password": PASSWORD}))
+}
+
 /// Inserts `count` rows in one transaction.
 pub(super) fn insert(server: &Postgres, count: usize) -> Result<()> {
     let sql = format!("INSERT INTO orders (item) SELECT 'book' FROM generate_series(1, {count})");

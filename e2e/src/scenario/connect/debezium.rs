@@ -1,5 +1,6 @@
 //! `examples/postgres-cdc` in a tenant's namespace. Every row arrives exactly once while a worker
 //! and a broker are killed, the database password is rotated and the workers are rolled.
+//! `examples/postgres-sink` then copies the topic to another database.
 
 use std::fs;
 use std::time::{Duration, Instant};
@@ -10,7 +11,7 @@ use barnabas_testkit::{ensure, process, repository};
 use k8s_openapi::api::core::v1::Pod;
 use serde_json::{Value, json};
 
-use super::database::{self, PASSWORD};
+use super::database::{self, DATABASE, PASSWORD};
 use super::isolation;
 use super::load::under_load;
 use super::manifests::{example, example_with, file_sink};
@@ -53,14 +54,20 @@ impl Pipeline<'_> {
         let (shop, started_at) = (self.workers.fixture, Instant::now());
         // The snapshot copies these rows.
         database::insert(self.postgres, 100)?;
-        let namespace = format!("namespace: {}", self.platform.namespace);
-        shop.apply(&example_with("postgres-cdc/connect.yaml", "namespace: kafka", &namespace)?)?;
+        self.apply_workers("postgres-cdc/connect.yaml")?;
         shop.apply(&example("postgres-cdc/connector.yaml")?)?;
         self.workers.await_rolled_out()?;
         self.workers.await_running(CONNECTOR)?;
         self.await_delivery(&format!("started in {:.0?}", started_at.elapsed()))?;
+        database::create_reports(shop, self.postgres)?;
+        self.platform.apply(&example("postgres-sink/tenant.yaml")?)?;
         self.workers.apply(&file_sink("archive", TOPIC, "/dev/null"))?;
         self.workers.await_running("kafkaconnector/archive").map(drop)
+    }
+
+    fn apply_workers(&self, file: &str) -> Result<()> {
+        let namespace = format!("namespace: {}", self.platform.namespace);
+        self.workers.fixture.apply(&example_with(file, "namespace: kafka", &namespace)?)
     }
 
     fn check(&self) -> Result<()> {
@@ -82,6 +89,7 @@ impl Pipeline<'_> {
             ("no password is disclosed", &no_leak),
             ("workers roll one at a time", &|| loaded(Self::roll)),
             ("every row arrives exactly once", &|| self.has_each_row_once()),
+            ("a sink copies the table", &|| self.copies_table()),
             ("another tenant's topic is denied", &|| {
                 isolation::denies_foreign_topic(self.platform, CLUSTER, workers, self.auditor)
             }),
@@ -145,12 +153,12 @@ impl Pipeline<'_> {
         Ok(())
     }
 
+    /// Rolls the workers by adding the sink's plugin.
     fn roll(&self) -> Result<()> {
         let (shop, started_at) = (self.workers.fixture, Instant::now());
         let selector = self.workers.names.selector();
         let watch = Watch::<Pod>::start(&shop.kubernetes, &shop.namespace, &selector)?;
-        let spec = json!({"config": {"plugin.discovery": "service_load"}});
-        self.workers.patch("kafkaconnect/cdc", &spec)?;
+        self.apply_workers("postgres-sink/connect.yaml")?;
         self.workers.await_rolled_out()?;
         PodHistory::from_events(&watch.finish()?).ensure_each_replaced(2, &(1..=1))?;
         self.await_delivery(&format!("rolled in {:.0?}", started_at.elapsed()))?;
@@ -171,6 +179,23 @@ impl Pipeline<'_> {
         self.workers.fixture.log(&summary);
         ensure!(records == rows, "{summary}");
         Ok(())
+    }
+
+    fn copies_table(&self) -> Result<()> {
+        let rows =
+            |name: &str| self.postgres.query(name, "SELECT id, item FROM orders ORDER BY id");
+        let are_equal = || -> Result<()> {
+            let (table, copy) = (rows(DATABASE)?, rows("reports")?);
+            let (expected, copied) = (table.lines().count(), copy.lines().count());
+            ensure!(table == copy, "the tables differ, with {expected} and {copied} rows");
+            Ok(())
+        };
+        self.workers.fixture.apply(&example("postgres-sink/connector.yaml")?)?;
+        self.workers.await_running("kafkaconnector/reports")?;
+        self.workers.until("the sink has copied all rows", are_equal)?;
+        self.postgres.query(DATABASE, "UPDATE orders SET item = 'pen' WHERE id = 1")?;
+        self.postgres.query(DATABASE, "DELETE FROM orders WHERE id = 2")?;
+        self.workers.until("the sink has applied an update and a delete", are_equal).map(drop)
     }
 
     /// Waits until both workers have joined and both tasks run. The statuses may be too old to

@@ -1,0 +1,2 @@
+CREATE ROLE reports LOGIN;
+CREATE DATABASE reports OWNER reports;
