@@ -43,6 +43,8 @@ const CLIENTS: &[Client] = &[
     Client { name: "kafkajs", prepare: clients::kafkajs, unsupported_auth: &[] },
     Client { name: "sarama", prepare: clients::sarama, unsupported_auth: &[] },
     Client { name: "segmentio", prepare: clients::segmentio, unsupported_auth: &[] },
+    Client { name: "franz-go", prepare: clients::franz_go, unsupported_auth: &[] },
+    Client { name: "kafka-python", prepare: clients::kafka_python, unsupported_auth: &[] },
     Client { name: "rdkafka", prepare: clients::rdkafka, unsupported_auth: &[] },
 ];
 

@@ -21,6 +21,7 @@ pub mod scenario;
 pub mod schema_failover;
 pub mod schemas;
 pub mod slow_disks;
+pub mod spring;
 pub mod standalone;
 pub mod suites;
 pub mod tiered_storage;

@@ -9,7 +9,7 @@ use std::process::Command;
 
 use crate::error::{Context, Result};
 use crate::test_cluster::packages;
-use crate::{cache, npm, pip, process, progress};
+use crate::{cache, ensure, npm, pip, process, progress};
 
 /// librdkafka needs OpenSSL for TLS and SCRAM.
 pub const OPENSSL: (&str, &str) = ("/usr/include/openssl/ssl.h", "libssl-dev");
@@ -99,7 +99,7 @@ pub fn tiered_storage_plugin() -> Result<PathBuf> {
     kafka_libs_of("e2e/clients/tiered-storage/pom.xml")
 }
 
-fn kafka_libs_of(pom: &str) -> Result<PathBuf> {
+pub(crate) fn kafka_libs_of(pom: &str) -> Result<PathBuf> {
     packages::ensure(&[("java", "openjdk-17-jdk-headless"), ("mvn", "maven")])?;
     let pom = crate::repository().join(pom);
     let content = fs::read(&pom).context(pom.display())?;
@@ -137,6 +137,30 @@ pub fn flink(sources: &Path, class: &str) -> Result<Command> {
         command.arg(format!("--add-opens=java.base/java.{package}=ALL-UNNAMED"));
     }
     command.arg("-cp").arg(format!("{0}/libs/*:{0}", dir.display())).arg(class);
+    Ok(command)
+}
+
+/// Builds a command that runs the application in `clients/spring`, for at most ten minutes.
+///
+/// # Errors
+///
+/// Fails if Maven cannot fetch the dependencies or javac warns.
+pub fn spring(sources: &Path) -> Result<Command> {
+    packages::ensure(&[("javac", "openjdk-17-jdk-headless"), ("mvn", "maven")])?;
+    let sources = sources.join("spring");
+    let content = contents(&sources, &["Orders.java", "pom.xml"])?;
+    let dir = cache::get_or_create("spring", &[&content], |dir| {
+        progress::step("build the Spring application", || {
+            fetch(&sources.join("pom.xml"), dir)?;
+            let mut javac = Command::new("javac");
+            javac.args(["-Xlint:all,-classfile,-path", "-Werror", "-proc:none", "-cp"]);
+            javac.arg(dir.join("*")).arg("-d").arg(dir).arg(sources.join("Orders.java"));
+            process::output(&mut javac).map(drop)
+        })
+    })?;
+    let mut command = Command::new("timeout");
+    command.args(["10m", "java", "-XX:TieredStopAtLevel=1", "-Xmx512m", "-cp"]);
+    command.arg(format!("{0}/*:{0}", dir.display())).arg("Orders");
     Ok(command)
 }
 
@@ -191,6 +215,11 @@ pub fn aiokafka(sources: &Path) -> Result<Command> {
     python(sources, "aio.py")
 }
 
+/// kafka-python: pure Python.
+pub fn kafka_python(sources: &Path) -> Result<Command> {
+    python(sources, "kafka_python.py")
+}
+
 /// A script in `python` below `sources`, with the Python clients on its path.
 ///
 /// # Errors
@@ -234,9 +263,15 @@ pub fn segmentio(sources: &Path) -> Result<Command> {
     go(sources, "segmentio")
 }
 
+/// twmb/franz-go, in Go.
+pub fn franz_go(sources: &Path) -> Result<Command> {
+    go(sources, "franz-go")
+}
+
 fn go(sources: &Path, client: &str) -> Result<Command> {
     let sources = sources.join("go");
     let names = [
+        "franz.go",
         "go.mod",
         "go.sum",
         "main.go",
@@ -251,12 +286,24 @@ fn go(sources: &Path, client: &str) -> Result<Command> {
         progress::step("build the Go clients", || {
             let mut build = Command::new("go");
             build.current_dir(&sources).args(["build", "-o"]).arg(dir.join("clients")).arg(".");
-            process::output(&mut build).map(|_| ())
+            process::output(&mut build)?;
+            lint_go(&sources, "franz.go")
         })
     })?;
     let mut command = Command::new(dir.join("clients"));
     command.arg(client);
     Ok(command)
+}
+
+/// Lints one file of a package whose other files predate the lints.
+fn lint_go(package: &Path, file: &str) -> Result<()> {
+    let diff = process::output(Command::new("gofmt").arg("-d").arg(package.join(file)))?;
+    ensure!(diff.is_empty(), "run gofmt:\n{diff}");
+    let vet = Command::new("go").current_dir(package).arg("vet").output()?;
+    let findings = String::from_utf8_lossy(&vet.stderr);
+    let are_elsewhere = findings.contains(".go:") && !findings.contains(file);
+    ensure!(vet.status.success() || are_elsewhere, "go vet failed:\n{findings}");
+    Ok(())
 }
 
 /// The rdkafka crate: Rust over librdkafka.

@@ -1,5 +1,5 @@
-// Sarama and segmentio/kafka-go against one broker.
-// Usage: clients sarama|segmentio BOOTSTRAP_SERVERS [SETTINGS_FILE...]
+// franz-go, Sarama and segmentio/kafka-go against one broker.
+// Usage: clients franz-go|sarama|segmentio BOOTSTRAP_SERVERS [SETTINGS_FILE...]
 package main
 
 import (
@@ -13,11 +13,14 @@ const patience = 120 * time.Second
 
 func main() {
 	if len(os.Args) < 3 {
-		fmt.Fprintln(os.Stderr, "usage: clients sarama|segmentio BOOTSTRAP_SERVERS [SETTINGS_FILE...]")
+		fmt.Fprintln(os.Stderr, "usage: clients CLIENT BOOTSTRAP_SERVERS [SETTINGS_FILE...]")
 		os.Exit(2)
 	}
 	steps := &steps{topic: fmt.Sprintf("%s-%x", os.Args[1], time.Now().UnixNano())}
 	switch os.Args[1] {
+	case "franz-go":
+		runFranz(steps, os.Args[2])
+		runSecured(steps, os.Args[3:], newSecuredFranz)
 	case "sarama":
 		runSarama(steps, os.Args[2])
 		runSecured(steps, os.Args[3:], newSecuredSarama)

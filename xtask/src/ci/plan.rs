@@ -67,7 +67,7 @@ pub(super) const SHARDS: &[Shard] = &[
             // Compiles everything first: the other stages would wait for cargo's lock.
             Phase::alone(&["external"]),
             Phase {
-                foreground: &["migration", "alerts", "dead-letters", "frameworks"],
+                foreground: &["migration", "alerts", "dead-letters", "frameworks", "more-clients"],
                 background: &[(&["clients", "cli", "dev-page", "manifests", "tools"], 0)],
             },
         ],

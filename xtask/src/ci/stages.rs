@@ -40,6 +40,8 @@ const UNCHECKED_SCRIPTS: &[&str] =
     &[".cargo/rustc.sh", ".cargo/times.sh", "e2e/clients/kcat/kcat.sh"];
 /// The Java client, and librdkafka through kcat and Python. None of them has to be compiled.
 const SMOKE_CLIENTS: &[&str] = &["java", "kcat", "confluent-kafka"];
+/// The clients of the matrix that run in `more-clients` instead of `clients`.
+const MORE_CLIENTS: &[&str] = &["franz-go", "kafka-python"];
 /// The Kubernetes scenarios of the gate, besides `make up`.
 const SMOKE_SCENARIOS: &[&str] =
     &["topic-lifecycle", "user-access", "manifest-validation", "broker-scaling", "rolling-restart"];
@@ -100,6 +102,7 @@ pub(super) const ALL: &[Stage] = &[
     stage("partitions", "Many partitions, few open files", many_partitions),
     stage("slow-disks", "Latency and fairness on a throttled disk", slow_disks),
     stage("clients", "Client matrix", client_matrix),
+    stage("more-clients", "franz-go, kafka-python and Spring", more_clients),
     stage("serializers", "Confluent's serializers", || with_broker(schemas::serializers)),
     stage("openapi", "Schemathesis on the HTTP APIs", || with_broker(schemas::schemathesis)),
     stage("schema-failover", "Registry leader kills", || with_broker(schema_failover::run)),
@@ -338,7 +341,15 @@ fn smoke_clients() -> Result<Tally> {
 }
 
 fn client_matrix() -> Result<Tally> {
-    client_matrix::run(&BrokerSource::Binary(&artifacts::broker()?), &[])
+    let names: Vec<&str> = client_matrix::names().filter(|it| !MORE_CLIENTS.contains(it)).collect();
+    client_matrix::run(&BrokerSource::Binary(&artifacts::broker()?), &names)
+}
+
+fn more_clients() -> Result<Tally> {
+    let broker = artifacts::broker()?;
+    let mut tally = client_matrix::run(&BrokerSource::Binary(&broker), MORE_CLIENTS)?;
+    tally.check("spring", || barnabas_e2e::spring::run(&broker));
+    Ok(tally)
 }
 
 fn librdkafka_suite() -> Result<Tally> {
@@ -502,7 +513,7 @@ mod tests {
         for name in SMOKE_SCENARIOS {
             assert!(scenarios.iter().any(|it| it == name), "{name}");
         }
-        for name in SMOKE_CLIENTS {
+        for name in SMOKE_CLIENTS.iter().chain(MORE_CLIENTS) {
             assert!(client_matrix::names().any(|it| it == *name), "{name}");
         }
     }
