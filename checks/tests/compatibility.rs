@@ -9,6 +9,7 @@ const LIBRDKAFKA: &str = "e2e/clients/librdkafka/Cargo.lock";
 const TESTCONTAINERS: &str = "e2e/clients/testcontainers/pom.xml";
 const GO: &str = "e2e/clients/go/go.mod";
 const SERIALIZERS_JS: &str = "e2e/clients/schemas/package.json";
+const SPRING: &str = "e2e/clients/spring/pom.xml";
 const PYTHON: &str = "e2e/clients/python/requirements.txt";
 
 /// Entries are `(row prefix, (file with the version, text before the version))`.
@@ -21,6 +22,10 @@ const VERSIONS: &[(&str, (&str, &str))] = &[
     ("KafkaJS", ("e2e/clients/node/package.json", "\"kafkajs\": \"")),
     ("sarama", (GO, "github.com/IBM/sarama v")),
     ("kafka-go of segmentio", (GO, "github.com/segmentio/kafka-go v")),
+    ("franz-go", (GO, "github.com/twmb/franz-go v")),
+    ("kafka-python", (PYTHON, "kafka-python==")),
+    ("Spring for Apache Kafka", (SPRING, "spring-kafka</artifactId>\n      <version>")),
+    ("Spring Cloud Stream", (SPRING, "registry-client</artifactId>\n      <version>")),
     ("Confluent's serializers for Python", ("e2e/clients/schemas/requirements.txt", "protobuf]==")),
     ("Confluent's serializers for Go", ("e2e/clients/schemas/go.mod", "confluent-kafka-go/v2 v")),
     ("Confluent's serializers for JavaScript", (SERIALIZERS_JS, "/schemaregistry\": \"")),
@@ -28,6 +33,8 @@ const VERSIONS: &[(&str, (&str, &str))] = &[
     ("Kafka Connect", PREVIOUS_POM),
     ("MirrorMaker 2", PREVIOUS_POM),
     ("Debezium", ("testkit/connect/debezium/pom.xml", "-postgres</artifactId>\n      <version>")),
+    ("JDBC sink", ("examples/postgres-sink/pom.xml", "-jdbc</artifactId>\n      <version>")),
+    ("Apache Kafka as the source", ("e2e/clients/kafka-3/pom.xml", "<kafka.version>")),
     ("Flink with its connector", ("e2e/clients/flink/pom.xml", "<connector.version>")),
     ("Spark Structured Streaming", ("examples/spark/pom.xml", "<spark.version>")),
     ("command line tools of Apache Kafka", POM),
