@@ -67,7 +67,14 @@ pub(super) const SHARDS: &[Shard] = &[
             // Compiles everything first: the other stages would wait for cargo's lock.
             Phase::alone(&["external"]),
             Phase {
-                foreground: &["migration", "alerts", "dead-letters", "cli-verdicts", "frameworks"],
+                foreground: &[
+                    "migration",
+                    "alerts",
+                    "dead-letters",
+                    "cli-verdicts",
+                    "frameworks",
+                    "more-clients",
+                ],
                 background: &[(&["clients", "cli", "dev-page", "manifests", "tools"], 0)],
             },
         ],
