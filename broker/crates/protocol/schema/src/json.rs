@@ -93,10 +93,6 @@ impl ParsedSchema for JsonSchema {
         root.members("properties").map(|it| it.0.to_owned()).collect()
     }
 
-    fn is_compiled(&self) -> bool {
-        self.rules.get().is_some()
-    }
-
     fn compile(&self) {
         self.rules();
     }
@@ -115,11 +111,6 @@ impl ParsedSchema for JsonSchema {
         let tree = validation::tree_bytes(payload);
         // The matcher's buffers are smaller than the patterns.
         tree * (1 + usize::from(self.has_unique_items)) + self.compiled_bytes()
-    }
-
-    fn encoding_bytes(&self, value: &Json) -> usize {
-        let payload = value.to_string();
-        payload.capacity() + self.validation_bytes(payload.as_bytes())
     }
 
     fn decoding_bytes(&self, payload: &[u8]) -> usize {

@@ -41,10 +41,6 @@ pub(crate) trait ParsedSchema: Any + Send + Sync {
     where
         Self: Sized;
 
-    fn is_compiled(&self) -> bool {
-        true
-    }
-
     fn compile(&self) {}
 
     /// The heap memory after parsing.
@@ -58,8 +54,6 @@ pub(crate) trait ParsedSchema: Any + Send + Sync {
     fn validation_bytes(&self, _payload: &[u8]) -> usize {
         0
     }
-
-    fn encoding_bytes(&self, value: &Json) -> usize;
 
     fn decoding_bytes(&self, payload: &[u8]) -> usize;
 

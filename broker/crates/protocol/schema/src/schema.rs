@@ -66,11 +66,6 @@ impl Schema {
         self.parsed.validation_bytes(payload)
     }
 
-    /// Estimates the peak memory of [`Self::encode`], without `value` itself.
-    pub fn encoding_bytes(&self, value: &Json) -> usize {
-        self.parsed.encoding_bytes(value)
-    }
-
     /// Estimates the peak memory of [`Self::decode`], to which its time is proportional.
     pub fn decoding_bytes(&self, payload: &[u8]) -> usize {
         self.parsed.decoding_bytes(payload)
@@ -152,12 +147,7 @@ impl Schema {
         Ok(found)
     }
 
-    /// False if the next validation or encoding must first compile the schema, which can be slow.
-    pub fn is_compiled(&self) -> bool {
-        self.parsed.is_compiled()
-    }
-
-    /// Compiles the schema unless it [is compiled](Self::is_compiled). Validation reports errors.
+    /// Compiles the schema now instead of on first use. Validation reports errors.
     pub fn compile(&self) {
         self.parsed.compile();
     }

@@ -79,15 +79,6 @@ impl Model {
         memory::list(&self.types, Type::retained_bytes) + memory::list(&self.referenced, |_| 0)
     }
 
-    /// The most text that the defaults of one record have.
-    pub(super) fn default_bytes(&self) -> usize {
-        let of_type = |schema: &Type| {
-            let Kind::Record(fields) = &schema.kind else { return 0 };
-            fields.values().filter_map(|it| Some(it.default.as_ref()?.to_string().len())).sum()
-        };
-        self.types.iter().map(of_type).max().unwrap_or(0)
-    }
-
     /// Confluent's serializers write a top-level `bytes` value without its length.
     pub(super) fn is_raw_bytes(&self) -> bool {
         matches!(self[self.root].kind, Kind::Bytes)
