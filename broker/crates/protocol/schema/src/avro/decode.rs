@@ -58,7 +58,7 @@ impl<'a> Decoder<'a> {
             Kind::Enum { symbols, .. } => {
                 self.text(&symbols[reader.index(symbols.len())?]).map(Json::from)
             }
-            Kind::Union(ids) => self.branch(ids[reader.index(ids.len())?], reader, depth),
+            Kind::Union(ids) => self.union(ids, reader, depth),
             Kind::Array(items) => self.array(*items, reader, depth + 1),
             Kind::Map(values) => self.map(*values, reader, depth + 1),
             Kind::Record(fields) => {
@@ -74,8 +74,18 @@ impl<'a> Decoder<'a> {
         }
     }
 
-    fn branch(&mut self, id: TypeId, reader: &mut Reader<'_>, depth: usize) -> Result<Json> {
-        Ok(match self.value(id, reader, depth)? {
+    fn union(&mut self, ids: &[TypeId], reader: &mut Reader<'_>, depth: usize) -> Result<Json> {
+        let (id, form) = (ids[reader.index(ids.len())?], self.form);
+        if form == Some(LogicalTypes::Readable) {
+            self.size.add(ids.len())?;
+            // Encoding would prefer the other branch to a readable form.
+            if self.model.is_tag_ambiguous(ids, id) {
+                self.form = Some(LogicalTypes::Raw);
+            }
+        }
+        let value = self.value(id, reader, depth)?;
+        self.form = form;
+        Ok(match value {
             Json::Null => Json::Null,
             value => Json::object([(self.text(self.model.types[id].label())?, value)]),
         })

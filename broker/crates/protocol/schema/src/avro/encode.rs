@@ -110,17 +110,16 @@ impl Encoder<'_> {
         }
     }
 
-    /// Defaults are exempt: the user did not write them.
+    /// Defaults and escaped output are exempt: the user did not write them.
     fn check_decimal_bytes(&mut self, id: TypeId, value: &Json) -> Result<()> {
         let decimal = DecimalType::of(&self.model[id]).filter(|_| !self.is_in_default);
         let Some((decimal, text)) = decimal.zip(value.as_str()) else { return Ok(()) };
         self.size.add(text.len())?;
-        if let Some(source) = self.source.filter(|_| is_quoted_decimal(text))
-            && !self.escaped.get_or_insert_with(|| escaped_decimals(source)).contains(text)
-        {
-            return Err(DataError::new(QUOTED_DECIMAL));
+        if let Some(source) = self.source.filter(|_| is_quoted_decimal(text)) {
+            let escaped = self.escaped.get_or_insert_with(|| escaped_decimals(source));
+            return escaped.get(text).map(drop).ok_or_else(|| DataError::new(QUOTED_DECIMAL));
         }
-        decimal.check_precision(&latin1(text)?)
+        latin1(text).map_or(Ok(()), |bytes| decimal.check_precision(&bytes))
     }
 
     /// `value` has the JSON type of `kind`.
@@ -197,13 +196,23 @@ impl Encoder<'_> {
     fn union(&mut self, branches: &[TypeId], value: &Json, depth: usize) -> Result<()> {
         self.size.add(branches.len())?;
         let (mut first_error, had_readable) = (None, self.has_readable);
+        let (origin, mut matched, mut tie) = (self.out.len(), None, None);
         if let Some((index, inner)) = self.tagged(branches, value) {
-            let Err(error) = self.branch(branches, index, inner, depth) else { return Ok(()) };
-            self.size.add(error.path.len() + error.message.len())?;
-            first_error = Some(error);
+            let id = branches[index];
+            self.has_readable = false;
+            if let Err(error) = self.branch(branches, index, inner, depth) {
+                // A rejected decimal must not become a map of strings.
+                self.check_decimal_bytes(id, inner)?;
+                self.size.add(error.path.len() + error.message.len())?;
+                first_error = Some(error);
+            } else if self.has_readable && self.model.is_tag_ambiguous(branches, id) {
+                matched = Some((id, false));
+            } else {
+                self.has_readable |= had_readable;
+                return Ok(());
+            }
         }
         // A branch that takes the value in Avro's own encoding wins over readable forms.
-        let (origin, mut matched, mut tie) = (self.out.len(), None, None);
         for (index, id) in branches.iter().enumerate() {
             if !self.model[*id].kind.has_json_type_of(value) && !self.is_readable(*id, value) {
                 continue;

@@ -79,6 +79,14 @@ impl Model {
         memory::list(&self.types, Type::retained_bytes) + memory::list(&self.referenced, |_| 0)
     }
 
+    /// Whether another of a union's `branches` could read the tag of `id` as a key or field name.
+    pub(super) fn is_tag_ambiguous(&self, branches: &[TypeId], id: TypeId) -> bool {
+        branches.iter().filter(|it| **it != id).any(|other| match &self[*other].kind {
+            Kind::Record(fields) => fields.contains_key(self[id].label()),
+            kind => matches!(kind, Kind::Map(_)),
+        })
+    }
+
     /// Confluent's serializers write a top-level `bytes` value without its length.
     pub(super) fn is_raw_bytes(&self) -> bool {
         matches!(self[self.root].kind, Kind::Bytes)

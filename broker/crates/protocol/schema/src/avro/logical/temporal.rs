@@ -72,7 +72,8 @@ impl TemporalType {
         // ISO 8601's basic format, such as 120000, could be a quoted number.
         text.get(1..)?.find(if is_time { ':' } else { '-' })?;
         let text = format!("{}{text}", if is_time { "1970-01-01T" } else { "" });
-        let pieces = Pieces::parse(&text).ok()?;
+        // Avro has no leap seconds, and the parser would read second 60 as 59.
+        let pieces = Pieces::parse(&text).ok().filter(|_| !text.contains(":60"))?;
         let (time, offset) = (pieces.time(), pieces.to_numeric_offset());
         let has_shape = time.is_none() == (self.shape == Shape::Date)
             && offset.is_some() == (self.shape == Shape::Instant)

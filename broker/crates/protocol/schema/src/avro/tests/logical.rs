@@ -81,3 +81,29 @@ fn equivalence_ignores_property_order() {
     assert!(schema.is_equivalent(&parse(&decimal(6)).unwrap()));
     assert!(!schema.is_equivalent(&parse(&decimal(7)).unwrap()));
 }
+
+#[test]
+fn reads_own_output_of_misread_decimals() {
+    let schema = parse(&decimal(6)).unwrap();
+    let output = schema.decode_as(b"19.99", Raw).unwrap().to_string();
+    assert_eq!(typed(&schema, &output).unwrap(), b"19.99");
+    assert!(schema.encode(&"19.99".into(), None).is_err());
+}
+
+#[test]
+fn tells_union_tags_from_map_keys() {
+    let union = |it| parse(&format!("[{},{{'type':'map','values':'{it}'}}]", decimal(6))).unwrap();
+    for text in ["{'bytes':'19.99'}", "{'bytes':'abc'}"] {
+        assert!(typed(&union("string"), text).is_err(), "{text}");
+    }
+    assert_eq!(typed(&union("int"), "{'bytes':1}").unwrap(), b"\x02\x02\x0abytes\x02\0");
+    assert_eq!(typed(&union("int"), "{'bytes':0.01}").unwrap(), [0, 2, 1]);
+    let output = union("double").decode_as(&[0, 2, 1], Readable).unwrap().to_string();
+    assert_eq!(typed(&union("double"), &output).unwrap(), [0, 2, 1]);
+}
+
+#[test]
+fn rejects_leap_seconds() {
+    let schema = parse("{'type':'int','logicalType':'time-millis'}").unwrap();
+    assert!(typed(&schema, "'12:00:60'").is_err());
+}
