@@ -2,7 +2,7 @@
 
 use barnabas_http_api::{ApiError, ApiResponse, header};
 
-/// The path below an instance at which another broker confirms or reverts a delivery.
+/// The path below an instance at which another broker reports on a delivery.
 pub(crate) const DELIVERY: &str = "delivery";
 const METHODS: [&str; 3] = ["GET", "POST", "DELETE"];
 
@@ -44,6 +44,8 @@ pub(crate) enum Action {
     ConfirmDelivery,
     /// Only between brokers.
     RevertDelivery,
+    /// Only between brokers.
+    CompleteDelivery,
 }
 
 impl<'a> Route<'a> {
@@ -98,6 +100,7 @@ impl Action {
             ("POST", ["positions", "beginning"]) => Self::SeekToBeginning,
             ("POST", ["positions", "end"]) => Self::SeekToEnd,
             ("POST", [DELIVERY]) if is_forwarded => Self::ConfirmDelivery,
+            ("PUT", [DELIVERY]) if is_forwarded => Self::CompleteDelivery,
             ("DELETE", [DELIVERY]) if is_forwarded => Self::RevertDelivery,
             _ => return None,
         })

@@ -29,6 +29,9 @@ pub(super) async fn handle(
         ctx.authorize_group(&id.group)?;
     }
     instance.touch();
+    if matches!(action, Action::Poll | Action::Delete | Action::Unsubscribe | Action::Assign) {
+        instance.wait_for_write().await;
+    }
     match action {
         Action::Poll => return poll(ctx, instance).await,
         Action::Commit => return commit(ctx, instance).await,
@@ -39,7 +42,8 @@ pub(super) async fn handle(
             return Ok(ApiResponse::json(V2, &json!({"topics": membership.topics()})));
         }
         Action::ConfirmDelivery => confirm(ctx, instance)?,
-        Action::RevertDelivery => instance.positions().revert(ctx.request.json()?),
+        Action::RevertDelivery => instance.finish_write(&ctx.request.json::<Receipt>()?, false),
+        Action::CompleteDelivery => instance.finish_write(&ctx.request.json::<Receipt>()?, true),
         Action::Delete => {
             instance.positions().acknowledge();
             instances.close(instance).await;
@@ -81,7 +85,14 @@ async fn poll(ctx: Context<'_>, instance: &Instance) -> Result<ApiResponse> {
 fn confirm(ctx: Context<'_>, instance: &Instance) -> Result<()> {
     let receipt: Receipt = ctx.request.json()?;
     let records = receipt.records as u64;
-    if !instance.positions().confirm(receipt) {
+    // A 0.3.0 broker does not report whether it wrote the response.
+    let reports: Option<bool> = ctx.request.parameters()?.parse("reports")?;
+    let is_current = if reports == Some(true) {
+        instance.start_write(receipt)
+    } else {
+        instance.positions().confirm(receipt)
+    };
+    if !is_current {
         return Err(ApiError::new(ILLEGAL_STATE, "The positions changed during the poll."));
     }
     ctx.services.metrics.consumed_records.inc_by(records);
@@ -128,7 +139,14 @@ async fn commit(ctx: Context<'_>, instance: &Instance) -> Result<ApiResponse> {
             check_readable(ctx, &partitions).await?;
             instance.membership(ctx).await?.commit(&offsets).await?;
         }
-        None => instance.membership(ctx).await?.commit_delivered().await?,
+        None => {
+            let is_settled = instance.wait_for_write().await;
+            instance.membership(ctx).await?.commit_delivered().await?;
+            if !is_settled {
+                let message = "The last poll is still being sent and was not committed. Retry.";
+                return Err(ApiError::unavailable(message));
+            }
+        }
     }
     // Confluent's proxy always responds with an empty list.
     Ok(ApiResponse::ok(V2, "[]"))

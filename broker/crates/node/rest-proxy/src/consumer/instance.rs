@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use barnabas_http_api::ApiError;
 use barnabas_runtime::{Unpoisoned, machine};
-use tokio::sync::{Mutex as AsyncMutex, MutexGuard as AsyncGuard};
-use tokio::time::Instant;
+use tokio::sync::{Mutex as AsyncMutex, MutexGuard as AsyncGuard, Notify};
+use tokio::time::{Instant, timeout};
 
 use super::membership::Membership;
 use super::positions::{Positions, Receipt};
@@ -15,6 +15,11 @@ use super::settings::Settings;
 use crate::context::Context;
 use crate::error::{INSTANCE_NOT_FOUND, Result};
 use crate::read::{Page, Reader};
+
+/// How long a request waits to learn whether the previous response was written.
+const WRITE_WAIT: Duration = Duration::from_secs(5);
+/// After this time, an unwritten response counts as cut off: its broker may have stopped.
+const WRITE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Each principal has its own namespace of instances.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -33,6 +38,9 @@ pub(super) struct Instance {
     membership: AsyncMutex<Membership>,
     used_at: Mutex<Instant>,
     is_closed: AtomicBool,
+    /// Locked after `positions`.
+    write_started_at: Mutex<Instant>,
+    write_finished: Notify,
 }
 
 impl Instance {
@@ -41,7 +49,44 @@ impl Instance {
         let (group, session) = (id.group.clone(), Arc::clone(ctx.session));
         let membership = Membership::new(group, settings, Arc::clone(&positions), session).into();
         let (used_at, is_closed) = (Instant::now().into(), false.into());
-        Self { id, settings, positions, membership, used_at, is_closed }
+        let (write_started_at, write_finished) = (Instant::now().into(), Notify::new());
+        Self {
+            id,
+            settings,
+            positions,
+            membership,
+            used_at,
+            is_closed,
+            write_started_at,
+            write_finished,
+        }
+    }
+
+    pub(super) fn start_write(&self, receipt: Receipt) -> bool {
+        let mut positions = self.positions();
+        let is_current = positions.start_write(receipt);
+        if is_current {
+            *self.write_started_at.lock().unpoisoned() = Instant::now();
+        }
+        is_current
+    }
+
+    pub(super) fn finish_write(&self, receipt: &Receipt, is_written: bool) {
+        self.positions().finish_write(receipt, is_written);
+        self.write_finished.notify_waiters();
+    }
+
+    /// Waits for the outcome of the last poll's response, which the client's next request can
+    /// overtake. Returns whether it is known.
+    pub(super) async fn wait_for_write(&self) -> bool {
+        let finished = self.write_finished.notified();
+        let Some(receipt) = self.positions().unwritten().cloned() else { return true };
+        let age = self.write_started_at.lock().unpoisoned().elapsed();
+        if age >= WRITE_TIMEOUT {
+            self.finish_write(&receipt, false);
+        }
+        let _ = timeout(WRITE_WAIT, finished).await;
+        self.positions().unwritten().is_none_or(|it| it.version != receipt.version)
     }
 
     pub(super) fn positions(&self) -> MutexGuard<'_, Positions> {

@@ -152,7 +152,7 @@ impl Membership {
     }
 
     pub(super) async fn commit_delivered(&mut self) -> Result<()> {
-        let offsets = self.positions().delivered();
+        let offsets = self.positions().written();
         self.commit(&without_metadata(offsets.clone())).await?;
         let mut positions = self.positions();
         if positions.delivered() == offsets {

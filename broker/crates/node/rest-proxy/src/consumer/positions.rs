@@ -35,12 +35,19 @@ pub(super) struct Positions {
     version: u64,
     /// Whether the client may still be processing its last records.
     is_processing: bool,
+    /// The confirmed poll whose response is not known to be written. Implies `is_processing`.
+    unwritten: Option<Receipt>,
 }
 
 impl Positions {
     /// A random `version` keeps a re-created instance from accepting its predecessor's receipts.
     pub(super) fn new(version: u32) -> Self {
-        Self { partitions: BTreeMap::new(), version: version.into(), is_processing: false }
+        Self {
+            partitions: BTreeMap::new(),
+            version: version.into(),
+            is_processing: false,
+            unwritten: None,
+        }
     }
 
     pub(super) fn version(&self) -> u64 {
@@ -63,6 +70,17 @@ impl Positions {
 
     pub(super) fn delivered(&self) -> Offsets {
         self.offsets(|_| true)
+    }
+
+    /// Like [`Self::delivered`], without the records of an unwritten response.
+    pub(super) fn written(&self) -> Offsets {
+        let mut offsets = self.delivered();
+        offsets.extend(self.unwritten.iter().flat_map(|receipt| self.before(receipt)));
+        offsets
+    }
+
+    pub(super) fn unwritten(&self) -> Option<&Receipt> {
+        self.unwritten.as_ref()
     }
 
     /// The positions that an automatic commit may store now.
@@ -98,7 +116,7 @@ impl Positions {
 
     /// Applies a poll, unless a seek, a rebalance or another poll came first.
     pub(super) fn confirm(&mut self, receipt: Receipt) -> bool {
-        let is_current = receipt.version == self.version;
+        let is_current = receipt.version == self.version && self.unwritten.is_none();
         if is_current {
             self.is_processing |= receipt.records > 0;
             for (partition, offset) in receipt.positions {
@@ -109,14 +127,21 @@ impl Positions {
         is_current
     }
 
-    /// Rewinds to the start of a poll whose response was cut off, also past later polls. A later
-    /// seek or reassignment of a partition takes precedence.
-    pub(super) fn revert(&mut self, receipt: Receipt) {
-        for (partition, start) in receipt.starts {
-            if let Some(position) = self.partitions.get_mut(&partition)
-                && (position.sought_at..=self.version).contains(&receipt.version)
-            {
-                position.next = position.next.map(|next| next.min(start));
+    /// Like [`Self::confirm`], but keeps the records from commits until [`Self::finish_write`].
+    pub(super) fn start_write(&mut self, receipt: Receipt) -> bool {
+        let is_current = self.confirm(receipt.clone());
+        if is_current && receipt.records > 0 {
+            self.unwritten = Some(receipt);
+        }
+        is_current
+    }
+
+    /// Rewinds to the start of a poll if its response was cut off, also past later polls.
+    pub(super) fn finish_write(&mut self, receipt: &Receipt, is_written: bool) {
+        self.unwritten.take_if(|it| it.version == receipt.version);
+        if !is_written {
+            for (partition, start) in self.before(receipt) {
+                self.partitions.entry(partition).and_modify(|it| it.next = Some(start));
                 self.version += 1;
             }
         }
@@ -129,9 +154,21 @@ impl Positions {
         !self.is_processing
     }
 
-    /// Records that the client has finished with everything that was delivered.
+    /// Records that the client has finished with everything that was delivered, which is
+    /// impossible while a response is unwritten.
     pub(super) fn acknowledge(&mut self) {
-        self.is_processing = false;
+        self.is_processing = self.unwritten.is_some();
+    }
+
+    /// The positions that undo a poll. A later seek or reassignment takes precedence.
+    fn before(&self, receipt: &Receipt) -> Offsets {
+        let starts = receipt.starts.iter().filter_map(|(partition, start)| {
+            let position = self.partitions.get(partition)?;
+            let next = position.next?.min(*start);
+            let applies = (position.sought_at..=self.version).contains(&receipt.version);
+            applies.then(|| (partition.clone(), next))
+        });
+        starts.collect()
     }
 
     fn offsets(&self, include: impl Fn(&Position) -> bool) -> Offsets {
@@ -201,6 +238,24 @@ mod tests {
     }
 
     #[test]
+    fn commits_nothing_of_unwritten_response() {
+        for (is_written, expected) in [(true, 5), (false, 0)] {
+            let mut positions = at_start();
+            let receipt = poll(&positions, 5);
+            assert!(positions.start_write(receipt.clone()));
+            positions.acknowledge();
+            assert!(positions.committable().is_empty());
+            assert!(!positions.prepare_revocation());
+            assert!(!positions.start_write(poll(&positions, 8)));
+            assert_eq!(positions.written(), [(partition(), 0)].into());
+            positions.finish_write(&receipt, is_written);
+            positions.acknowledge();
+            assert_eq!(positions.written(), [(partition(), expected)].into());
+            assert_eq!(positions.committable(), positions.written());
+        }
+    }
+
+    #[test]
     fn redelivers_cut_off_poll_unless_client_has_sought() {
         let changes: [fn(&mut Positions); 3] =
             [|_| {}, |it| assert!(it.confirm(poll(it, 8))), |it| it.seek([(partition(), 9)])];
@@ -210,7 +265,7 @@ mod tests {
             assert!(positions.confirm(receipt.clone()));
             change(&mut positions);
             let running = poll(&positions, 20);
-            positions.revert(receipt);
+            positions.finish_write(&receipt, false);
             positions.acknowledge();
             assert_eq!(positions.committable(), [(partition(), expected)].into());
             assert_eq!(positions.confirm(running), expected == 9);

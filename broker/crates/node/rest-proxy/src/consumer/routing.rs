@@ -20,6 +20,7 @@ use twox_hash::XxHash64;
 
 use super::instance::{Instance, InstanceId, not_found};
 use super::instances::{Instances, already_exists};
+use super::positions::Receipt;
 use super::settings::{NewInstance, Settings, check_name};
 use super::{actions, bodies};
 use crate::context::Context;
@@ -158,8 +159,11 @@ impl<'a> Router<'a> {
             return Ok(empty(response));
         }
         self.ctx.request.reserve(response.body.len())?;
-        let target =
-            format!("{}/{DELIVERY}?owner={}", self.path, encode_segment(&self.id.principal));
+        let target = format!(
+            "{}/{DELIVERY}?reports=true&owner={}",
+            self.path,
+            encode_segment(&self.id.principal)
+        );
         let request = ApiRequest::new(Method::POST, &target, receipt);
         // Sent as the broker, because the poll may have used up the caller's quota.
         let ctx = Context { caller: &Caller::broker(), ..self.ctx };
@@ -171,37 +175,36 @@ impl<'a> Router<'a> {
             Ok(result) if !result.status.is_success() => Ok(result),
             // Without a response, the positions may have moved. Prefer a duplicate to a loss.
             Ok(_) | Err(ForwardError::NoResponse(..)) => {
-                self.revert_if_cut_off(broker, ApiRequest { method: Method::DELETE, ..request });
+                self.report_write(broker, request);
                 Ok(response)
             }
             Err(error) => Err(unreachable(&error)),
         }
     }
 
-    /// Sends `request`, which holds the receipt, if the response cannot be written to the client.
-    fn revert_if_cut_off(&self, broker: i32, request: ApiRequest) {
+    /// Tells the instance whether the response reaches the socket. `request` holds the receipt.
+    fn report_write(&self, broker: i32, mut request: ApiRequest) {
         let mut transfer = self.ctx.request.transfer.clone();
         let local = self.instances.find(&self.id).filter(|_| self.is_local(broker));
         let (cluster, id) = (Arc::clone(&self.ctx.services.cluster), self.id.clone());
         machine::spawn(async move {
-            if !transfer.has_failed().await {
-                return;
-            }
-            let is_rewound = if let Some(instance) = local {
-                request.json().map(|receipt| instance.positions().revert(receipt)).is_ok()
+            let is_written = !transfer.has_failed().await;
+            request.method = if is_written { Method::PUT } else { Method::DELETE };
+            let is_reported = if let Some(instance) = local {
+                request.json::<Receipt>().map(|it| instance.finish_write(&it, is_written)).is_ok()
             } else {
                 let (api, caller) = (ApiKind::RestProxy, Caller::broker());
                 let result = cluster.forward(broker, api, &caller, request, SHORT_TIMEOUT).await;
                 result.is_ok_and(|response| response.status.is_success())
             };
-            if !is_rewound {
+            if !is_written && !is_reported {
                 let InstanceId { principal, group, name } = id;
                 tracing::warn!(
                     ?principal,
                     ?group,
                     ?name,
-                    "a REST poll was cut off, and its instance could not be rewound; seek to the \
-                     last processed offsets"
+                    "a REST poll was cut off, and its instance was not notified; if that is on a \
+                     0.3.0 broker, seek to the last processed offsets"
                 );
             }
         });
