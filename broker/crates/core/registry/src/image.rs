@@ -206,6 +206,23 @@ impl Image {
         own.into_iter().chain(by_id).chain(by_guid)
     }
 
+    /// The versions with this id that `TopicRecordNameStrategy` may have registered for the topic
+    /// of `subject`, in any context unless an alias selects one. The caller checks the record name.
+    #[must_use]
+    pub fn named_after_topic(&self, subject: &str, id: i32) -> Vec<&Arc<Entry>> {
+        if subject::context(&self.resolve_alias(subject)) != DEFAULT_CONTEXT {
+            return Vec::new();
+        }
+        let prefix = format!("{}-", subject::topic(subject));
+        let entries = self.contexts().flat_map(|context| self.by_id(context, id));
+        let named = entries.filter(|entry| {
+            let name = subject::split(&entry.subject).1.strip_prefix(prefix.as_str());
+            // A further hyphen indicates a topic with a longer name.
+            name.is_some_and(|it| !it.contains('-') && !matches!(it, "key" | "value"))
+        });
+        named.collect()
+    }
+
     /// Like [`Self::by_guid`], for all contexts.
     pub(crate) fn all_by_guid(&self, guid: Guid) -> impl Iterator<Item = &Arc<Entry>> {
         self.contexts().flat_map(move |context| self.by_guid(context, guid))

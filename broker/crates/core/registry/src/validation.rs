@@ -9,8 +9,8 @@ mod tests;
 
 pub use findings::{Findings, Reason};
 
-use std::collections::btree_map::{BTreeMap, Entry};
-use std::sync::Arc;
+use std::collections::BTreeMap;
+use std::sync::{Arc, Weak};
 
 use barnabas_metadata::config::{SchemaRule, SchemaValidation, SubjectStrategy};
 use barnabas_records::{Inspector, RecordPart};
@@ -18,6 +18,8 @@ use barnabas_schema::framing::{self, SchemaId};
 use barnabas_schema::{Format, Schema};
 
 use self::findings::Violation;
+use crate::image::Image;
+use crate::subject;
 
 /// The largest key or value whose payload is checked. Bounds the decompression buffer.
 const PAYLOAD_BYTES_MAX: usize = 8 << 20;
@@ -28,6 +30,8 @@ const BATCH_STEPS_MAX: usize = 16_000_000;
 const OUT_OF_STEPS: Violation = Violation::Limit(BATCH_STEPS_MAX, "steps per batch");
 const NAME_BYTES_PER_STEP: usize = 64;
 const PAYLOAD_BYTES_PER_STEP: usize = 4;
+/// For parsing a schema again that was evicted during the batch.
+const SCHEMA_BYTES_PER_STEP: usize = 16;
 /// What each byte of a request adds to its budget.
 const STEPS_PER_REQUEST_BYTE: usize = 16;
 /// Parsed schemas per batch.
@@ -37,6 +41,9 @@ const RECORD_NAME_BYTES: usize = 512;
 
 /// The registry as one producer sees it on this broker.
 pub trait SchemaSource {
+    /// The latest image.
+    fn image(&self) -> Arc<Image>;
+
     /// Whether `id` is registered under `subject`.
     fn has_id(&self, subject: &str, id: SchemaId) -> bool;
 
@@ -77,7 +84,9 @@ pub struct BatchCheck<'a> {
     source: &'a dyn SchemaSource,
     /// Indexed by [`RecordPart`].
     parts: [PartCheck; 2],
-    schemas: BTreeMap<(RecordPart, SchemaId), Arc<Schema>>,
+    /// By index in [`Self::scopes`]. Weak, so that a batch keeps no evicted schemas alive.
+    schemas: BTreeMap<(RecordPart, SchemaId, usize), Weak<Schema>>,
+    scopes: BTreeMap<(RecordPart, SchemaId), Arc<[String]>>,
     /// The parts of the current record that wait for its headers.
     undecided: Vec<Undecided>,
     memory_max: usize,
@@ -105,6 +114,8 @@ struct PartCheck {
     subject: String,
     /// An id that is registered under `subject`.
     registered_id: Option<SchemaId>,
+    /// The index of the scope that has `registered_id`.
+    scope: usize,
     /// Whether `registered_id` alone makes a record valid.
     is_id_sufficient: bool,
 }
@@ -118,7 +129,7 @@ impl PartCheck {
             _ => (RECORD_NAME_BYTES, false),
         };
         let subject = [topic, part.name()].join("-");
-        Self { rule, prefix_bytes, subject, registered_id: None, is_id_sufficient }
+        Self { rule, prefix_bytes, subject, registered_id: None, scope: 0, is_id_sufficient }
     }
 }
 
@@ -133,6 +144,7 @@ impl<'a> BatchCheck<'a> {
             source,
             parts,
             schemas: BTreeMap::new(),
+            scopes: BTreeMap::new(),
             undecided: Vec::new(),
             memory_max: usize::MAX,
             memory_needed: 0,
@@ -206,7 +218,9 @@ impl<'a> BatchCheck<'a> {
         if self.payload_bytes > BATCH_BYTES_MAX {
             return Err(Violation::Limit(BATCH_BYTES_MAX, "uncompressed bytes per batch"));
         }
-        let schema = self.schema(part, id, rule.strategy)?;
+        let (strategy, scope) = (rule.strategy, self.parts[part as usize].scope);
+        let schema = self.schema(part, id, strategy, scope)?;
+        let schema = schema.ok_or(Violation::UnknownId { id, strategy })?;
         // Only Protobuf's message indexes may follow the id in a header.
         if payload.len() > prefix.len() && schema.format() != Format::Protobuf {
             return Err(Violation::MissingId);
@@ -216,15 +230,13 @@ impl<'a> BatchCheck<'a> {
         if self.needed_memory().is_some() {
             return Ok(());
         }
-        let mut steps = self.steps_left;
-        let result = self.schema(part, id, rule.strategy)?.validate_within(payload, &mut steps);
-        self.steps_left = steps;
+        let result = schema.validate_within(payload, &mut self.steps_left);
         result.map_err(|error| {
             if self.is_out_of_steps() {
                 return OUT_OF_STEPS;
             }
             let is_visible = rule.strategy == SubjectStrategy::Topic
-                || self.source.may_read(&self.parts[part as usize].subject);
+                || self.source.may_read(subject::split(&self.parts[part as usize].subject).1);
             Violation::Payload { id, error, is_visible }
         })
     }
@@ -236,26 +248,64 @@ impl<'a> BatchCheck<'a> {
         id: SchemaId,
         payload: &[u8],
     ) -> Result<(), Violation> {
-        let unknown = || Violation::UnknownId { id, strategy };
-        if strategy != SubjectStrategy::Topic {
-            let mut subject =
-                self.schema(part, id, strategy)?.record_name_of(payload).ok_or_else(unknown)?;
-            // The title of a JSON Schema can be as long as the schema.
-            self.steps_left = self.steps_left.saturating_sub(subject.len() / NAME_BYTES_PER_STEP);
-            if strategy == SubjectStrategy::TopicRecord {
-                subject = [self.topic, &subject].join("-");
-            }
+        if strategy == SubjectStrategy::Topic {
             let state = &mut self.parts[part as usize];
-            if state.subject != subject {
-                (state.subject, state.registered_id) = (subject, None);
+            if state.registered_id != Some(id) && !self.source.has_id(&state.subject, id) {
+                return Err(Violation::UnknownId { id, strategy });
+            }
+            state.registered_id = Some(id);
+            return Ok(());
+        }
+        let scopes = self.scopes(part, id, strategy);
+        for (index, scope) in scopes.iter().enumerate() {
+            let schema = self.schema(part, id, strategy, index)?;
+            let Some(mut name) = schema.and_then(|it| it.record_name_of(payload)) else { continue };
+            // The title of a JSON Schema can be as long as the schema.
+            self.steps_left = self.steps_left.saturating_sub(name.len() / NAME_BYTES_PER_STEP);
+            if strategy == SubjectStrategy::TopicRecord {
+                name = [self.topic, &name].join("-");
+            }
+            let name = subject::qualify(subject::context(&scopes[0]), &name);
+            let state = &mut self.parts[part as usize];
+            if (&state.subject, state.registered_id, state.scope) == (&name, Some(id), index)
+                || is_registered_in(self.source, scope, &name, id)
+            {
+                (state.subject, state.registered_id, state.scope) = (name, Some(id), index);
+                return Ok(());
             }
         }
-        let state = &mut self.parts[part as usize];
-        if state.registered_id != Some(id) && !self.source.has_id(&state.subject, id) {
-            return Err(unknown());
+        Err(Violation::UnknownId { id, strategy })
+    }
+
+    /// Where to look up `id`, starting with the topic's own subject or context. Other contexts
+    /// count only if they have the id under a subject of the topic.
+    fn scopes(
+        &mut self,
+        part: RecordPart,
+        id: SchemaId,
+        strategy: SubjectStrategy,
+    ) -> Arc<[String]> {
+        if let Some(scopes) = self.scopes.get(&(part, id)) {
+            return Arc::clone(scopes);
         }
-        state.registered_id = Some(id);
-        Ok(())
+        let own = [self.topic, part.name()].join("-");
+        let scopes: Arc<[String]> = match id {
+            SchemaId::Id(number) if strategy != SubjectStrategy::Topic => {
+                let image = self.source.image();
+                let scope = |name: &str| subject::join(subject::context(name), "");
+                let mut scopes = vec![scope(&image.resolve_alias(&own))];
+                let named = image.named_after_topic(&own, number);
+                let entries = named.into_iter().chain(image.version_using(&own, id));
+                scopes.extend(entries.map(|entry| scope(&entry.subject)));
+                scopes.dedup();
+                scopes.into()
+            }
+            _ => Arc::from([own]),
+        };
+        if self.scopes.len() < SCHEMAS_MAX {
+            self.scopes.insert((part, id), Arc::clone(&scopes));
+        }
+        scopes
     }
 
     fn schema(
@@ -263,17 +313,35 @@ impl<'a> BatchCheck<'a> {
         part: RecordPart,
         id: SchemaId,
         strategy: SubjectStrategy,
-    ) -> Result<&Schema, Violation> {
-        let is_full = self.schemas.len() >= SCHEMAS_MAX;
-        match self.schemas.entry((part, id)) {
-            Entry::Occupied(entry) => Ok(entry.into_mut()),
-            Entry::Vacant(_) if is_full => Err(Violation::Limit(SCHEMAS_MAX, "schemas per batch")),
-            Entry::Vacant(entry) => {
-                let schema = self.source.schema(&[self.topic, part.name()].join("-"), id);
-                Ok(entry.insert(schema.ok_or(Violation::UnknownId { id, strategy })?))
+        scope: usize,
+    ) -> Result<Option<Arc<Schema>>, Violation> {
+        let key = (part, id, scope);
+        match self.schemas.get(&key).map(Weak::upgrade) {
+            Some(Some(schema)) => return Ok(Some(schema)),
+            None if self.schemas.len() >= SCHEMAS_MAX => {
+                return Err(Violation::Limit(SCHEMAS_MAX, "schemas per batch"));
             }
+            _ => {}
         }
+        let scopes = self.scopes(part, id, strategy);
+        let found = scopes.get(scope).and_then(|scope| self.source.schema(scope, id));
+        if let Some(schema) = &found
+            && self.schemas.insert(key, Arc::downgrade(schema)).is_some()
+        {
+            let steps = schema.retained_bytes() / SCHEMA_BYTES_PER_STEP;
+            self.steps_left = self.steps_left.saturating_sub(steps);
+        }
+        Ok(found)
     }
+}
+
+/// Whether the subject `name` has the schema that `id` stands for in `scope`.
+fn is_registered_in(source: &dyn SchemaSource, scope: &str, name: &str, id: SchemaId) -> bool {
+    source.has_id(name, id)
+        && source.image().version_using(name, id).is_none_or(|entry| {
+            matches!(id, SchemaId::Guid(_))
+                || subject::context(&entry.subject) == subject::context(scope)
+        })
 }
 
 impl Inspector for BatchCheck<'_> {

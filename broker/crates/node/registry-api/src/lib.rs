@@ -18,7 +18,7 @@ mod view;
 mod workers;
 
 pub use barnabas_registry::{
-    Code, Content, Entry, Error, Guid, Image, Level, Reference, SchemaId, TOPIC, Version,
+    Code, Content, Entry, Error, Guid, Image, Level, Reference, SchemaId, TOPIC, Version, subject,
 };
 pub use log::{Fetched, Leader, LogBound, LogError, SchemaLog};
 pub use service::{Registered, SchemaRegistry, Settings, Stats};

@@ -7,13 +7,14 @@ use std::time::Duration;
 use barnabas_client::ResponseBudget;
 use barnabas_http_api::{ApiError, ApiRequest, Caller, ClusterAccess, Operation, Resource};
 use barnabas_metrics::RestProxyMetrics;
-use barnabas_registry_api::SchemaRegistry;
+use barnabas_registry_api::{Entry, SchemaRegistry};
 use barnabas_runtime::Clock;
-use barnabas_runtime::cpu::{CpuPool, Lease, SMALL_TREE_BYTES};
+use barnabas_runtime::cpu::{CpuPool, Lease};
+use barnabas_schema::Schema;
 use tokio::sync::Semaphore;
 
 use crate::cpu::RequestCpu;
-use crate::error::{FORBIDDEN, Result, SERIALIZATION_FAILED, TOPIC_NOT_FOUND};
+use crate::error::{FORBIDDEN, Result, SERIALIZATION_FAILED, TOPIC_NOT_FOUND, from_registry};
 use crate::sessions::Session;
 
 /// Kafka's limit on the length of a topic name.
@@ -73,17 +74,14 @@ impl<'a> Context<'a> {
         })
     }
 
-    /// Waits for the memory and the CPU to build `bytes` of parsed JSON. A request may hold one
-    /// lease at a time.
+    /// Needs a CPU permit. See [`SchemaRegistry::parse_entry`].
+    pub(crate) fn schema(self, entry: &Entry) -> Result<Arc<Schema>> {
+        self.registry()?.parse_entry(entry).map_err(from_registry)
+    }
+
+    /// See [`RequestCpu::admit_tree`].
     pub(crate) async fn admit_tree(self, bytes: usize) -> Result<Option<Lease>> {
-        let mut lease = None;
-        if bytes > SMALL_TREE_BYTES {
-            let granted =
-                self.services.cpu.lease(self.caller.principal().name(), bytes as u64).await;
-            lease = Some(granted.map_err(|error| ApiError::unavailable(error.to_string()))?);
-        }
-        self.cpu.admit(bytes).await;
-        Ok(lease)
+        self.cpu.admit_tree(&self.services.cpu, self.caller.principal().name(), bytes).await
     }
 
     /// Whether a long poll should end early.

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use barnabas_http_api::ApiError;
 use barnabas_runtime::Unpoisoned;
-use barnabas_runtime::cpu::{CpuPool, Permit};
+use barnabas_runtime::cpu::{CpuPool, Lease, Permit, SMALL_TREE_BYTES};
 use futures::future::BoxFuture;
 use tokio::task::yield_now;
 use tokio::time::Instant;
@@ -98,6 +98,23 @@ impl RequestCpu {
         if !fits {
             yield_now().await;
         }
+    }
+
+    /// Waits for the memory and the CPU to build `bytes` of parsed JSON. A request may hold one
+    /// lease at a time.
+    pub(crate) async fn admit_tree(
+        &self,
+        pool: &CpuPool,
+        principal: &str,
+        bytes: usize,
+    ) -> Result<Option<Lease>> {
+        let mut lease = None;
+        if bytes > SMALL_TREE_BYTES {
+            let granted = pool.lease(principal, bytes as u64).await;
+            lease = Some(granted.map_err(|error| ApiError::unavailable(error.to_string()))?);
+        }
+        self.admit(bytes).await;
+        Ok(lease)
     }
 
     /// Runs a conversion that counts towards [`Self::check_limit`].

@@ -3,6 +3,7 @@
 mod encoder;
 mod fields;
 mod selector;
+mod tree;
 pub(crate) mod v2;
 pub(crate) mod v3;
 mod writer;

@@ -2,9 +2,11 @@ use barnabas_records::validation::validate_with;
 use barnabas_records::{BatchBuilder, BatchOptions, Codec, DecodeLimits, ValidationRules};
 use barnabas_schema::Format;
 use barnabas_schema::framing::frame;
+use serde_json::json;
 
 use super::findings::ERRORS_MAX;
 use super::*;
+use crate::{Provenance, StoredRecord};
 
 const ORDER: &str = r#"{"type":"record","name":"shop.Order","fields":[{"name":"n","type":"int"}]}"#;
 const MESSAGES: &str = "syntax = 'proto3'; package shop; message Order {} message Refund {}";
@@ -13,6 +15,10 @@ const MESSAGES: &str = "syntax = 'proto3'; package shop; message Order {} messag
 struct Subject(&'static str);
 
 impl SchemaSource for Subject {
+    fn image(&self) -> Arc<Image> {
+        Arc::default()
+    }
+
     fn has_id(&self, subject: &str, id: SchemaId) -> bool {
         subject == self.0 && self.schema(subject, id).is_some()
     }
@@ -30,6 +36,25 @@ impl SchemaSource for Subject {
 
     fn may_read(&self, subject: &str) -> bool {
         subject.starts_with("t-")
+    }
+}
+
+impl SchemaSource for Image {
+    fn image(&self) -> Arc<Image> {
+        Arc::new(self.clone())
+    }
+
+    fn has_id(&self, subject: &str, id: SchemaId) -> bool {
+        self.is_registered(subject, id)
+    }
+
+    fn schema(&self, subject: &str, id: SchemaId) -> Option<Arc<Schema>> {
+        let entry = self.resolve(subject, id).next()?;
+        Some(Arc::new(Schema::parse(Format::Avro, &entry.content.text, &[]).unwrap()))
+    }
+
+    fn may_read(&self, _: &str) -> bool {
+        true
     }
 }
 
@@ -197,4 +222,47 @@ fn reports_memory_of_largest_payload_instead_of_parsing() {
     let (needed, errors) = attempt(0);
     assert_eq!(errors, 0);
     assert_eq!(attempt(needed.unwrap()), (None, 3));
+}
+
+#[test]
+fn checks_payload_against_schema_of_record_subjects_context() {
+    // Record 0 fits the default context's schema 1, and record 1 the other context's.
+    let values = [frame(1, &[2]), frame(1, &[2, b'x'])];
+    for (own, other, alias, strategy, rejected) in [
+        ("u-value", ":.c:t-shop.Order", None, SubjectStrategy::TopicRecord, &[0][..]),
+        ("u-value", ":.c:shop.Order", None, SubjectStrategy::Record, &[0, 1]),
+        ("shop.Order", ":.c:shop.Order", None, SubjectStrategy::Record, &[1]),
+        ("shop.Order", ":.c:shop.Order", Some(":.c:t-value"), SubjectStrategy::Record, &[0]),
+    ] {
+        let schemas = [(own, "int"), (other, "string")].map(|(name, kind)| {
+            let key = json!({"keytype": "SCHEMA", "subject": name, "version": 1});
+            (key, json!({"id": 1, "schema": ORDER.replace("int", kind)}))
+        });
+        let key = json!({"keytype": "CONFIG", "subject": "t-value"});
+        let config = alias.map(|alias| (key, json!({"alias": alias})));
+        let mut image = Image::default();
+        for (offset, (key, value)) in (0..).zip(schemas.into_iter().chain(config)) {
+            let (key, value) = (key.to_string(), value.to_string());
+            let (key, value) = (key.as_bytes(), Some(value.as_bytes()));
+            let record = StoredRecord { offset, key, value, provenance: Provenance::Native };
+            image.apply(&record).unwrap();
+        }
+        let mut batch = BatchCheck::new("t", rules(true, strategy), &image);
+        for (index, value) in (0..).zip(&values) {
+            batch.inspect(index, RecordPart::Value, value, value.len());
+            batch.finish_headers(index);
+        }
+        assert_eq!(indexes(&batch.finish()), rejected, "{own} {other} {alias:?}");
+    }
+}
+
+#[test]
+fn releases_evicted_schema_and_charges_for_parsing_it_again() {
+    let strategy = SubjectStrategy::Topic;
+    let mut batch = BatchCheck::new("t", rules(true, strategy), &Subject("t-value"));
+    for is_charged in [false, true] {
+        let schema = batch.schema(RecordPart::Value, SchemaId::Id(1), strategy, 0).ok().flatten();
+        assert_eq!(schema.as_ref().map(Arc::strong_count), Some(1));
+        assert_eq!(batch.steps_left < BATCH_STEPS_MAX, is_charged);
+    }
 }

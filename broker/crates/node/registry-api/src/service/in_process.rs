@@ -26,6 +26,8 @@ pub struct Registered {
     pub version: i32,
     /// The parsed schema.
     pub schema: Arc<Schema>,
+    /// What a request keeps while it waits: see [`SchemaRegistry::parse_entry`].
+    pub entry: Arc<Entry>,
 }
 
 #[derive(Deserialize)]
@@ -64,6 +66,16 @@ impl SchemaRegistry {
         let image = self.image();
         let entry = image.resolve(subject, id).next().ok_or_else(|| Error::id_not_found(id));
         Ok(entry.and_then(|entry| self.0.cache.parse(&image, entry)).map_err(Failure::from)?)
+    }
+
+    /// Takes the schema from the cache, or parses it on this thread. Drop the result before
+    /// waiting, because no budget covers an evicted schema.
+    ///
+    /// # Errors
+    ///
+    /// 42201 if the schema is invalid.
+    pub fn parse_entry(&self, entry: &Entry) -> Result<Arc<Schema>, ApiError> {
+        Ok(self.0.cache.parse(&self.image(), entry).map_err(Failure::from)?)
     }
 
     /// Like [`Self::schema_as`], without ACLs.
@@ -180,6 +192,6 @@ impl SchemaRegistry {
                     .await?
             }
         };
-        Ok(Registered { id: entry.id, version: entry.version, schema })
+        Ok(Registered { id: entry.id, version: entry.version, schema, entry })
     }
 }

@@ -3,9 +3,11 @@
 use std::sync::Arc;
 
 use barnabas_http_api::ApiError;
-use barnabas_schema::{Json, Schema, framing};
+use barnabas_registry_api::Entry;
+use barnabas_schema::{Format, Json, framing};
 
 use super::fields::decode_base64;
+use crate::context::Context;
 use crate::cpu::UNKNOWN_BYTES;
 use crate::error::{CONVERSION_FAILED, KEY_SCHEMA_MISSING, Result, VALUE_SCHEMA_MISSING};
 use crate::format::Embedded;
@@ -31,7 +33,8 @@ pub(super) struct SubjectSchema {
     pub subject: String,
     pub id: i32,
     pub version: i32,
-    pub schema: Arc<Schema>,
+    pub format: Format,
+    pub entry: Arc<Entry>,
 }
 
 #[derive(Clone)]
@@ -48,7 +51,7 @@ impl Encoder {
     }
 
     /// Absent data stays null in every format.
-    pub(super) fn encode(&self, data: Option<&Json>) -> Result<Option<Vec<u8>>> {
+    pub(super) fn encode(&self, ctx: Context<'_>, data: Option<&Json>) -> Result<Option<Vec<u8>>> {
         let Some(data) = data else { return Ok(None) };
         let part = self.part.name();
         let expected = |what| ApiError::new(400, format!("the {part} must be {what}"));
@@ -56,8 +59,8 @@ impl Encoder {
             (Embedded::Binary, _) => decode_base64(data).ok_or_else(|| expected("base64"))?,
             (Embedded::Json, _) => data.to_string().into_bytes(),
             (Embedded::Text, _) => data.as_str().ok_or_else(|| expected("a string"))?.into(),
-            (Embedded::Schema(_), Some(SubjectSchema { id, schema, .. })) => {
-                let payload = schema.encode(data, None).map_err(|error| {
+            (Embedded::Schema(_), Some(SubjectSchema { id, entry, .. })) => {
+                let payload = ctx.schema(entry)?.encode(data, None).map_err(|error| {
                     let message = format!("the {part} does not match schema {id}: {error}");
                     ApiError::new(CONVERSION_FAILED, message)
                 })?;
@@ -71,4 +74,25 @@ impl Encoder {
             }
         }))
     }
+}
+
+/// The most memory that encoding one of `records` as Protobuf can take.
+pub(super) async fn protobuf_bytes(
+    ctx: Context<'_>,
+    mut schemas: Vec<&SubjectSchema>,
+    records: &[Json],
+) -> usize {
+    schemas.retain(|it| it.format == Format::Protobuf);
+    if schemas.is_empty() {
+        return 0;
+    }
+    ctx.cpu.admit(UNKNOWN_BYTES).await;
+    let Some(largest) = records.iter().max_by_key(|it| it.retained_bytes()) else { return 0 };
+    let mut bytes: usize = 0;
+    for schema in schemas {
+        ctx.cpu.admit(UNKNOWN_BYTES).await;
+        // Encoding reports the error.
+        bytes = bytes.max(ctx.schema(&schema.entry).map_or(0, |it| it.encoding_bytes(largest)));
+    }
+    bytes
 }

@@ -60,14 +60,14 @@ impl Selector<'_> {
                 registry.register_as(caller, &subject, format, text).await
             }
         };
-        let Registered { id, version, schema } = registered.map_err(from_registry)?;
+        let Registered { id, version, schema, entry } = registered.map_err(from_registry)?;
         if let Some(format) = self.format.filter(|format| *format != schema.format()) {
             let (actual, expected) = (schema.format().name(), format.name());
             let message =
                 format!("Schema {id} has type {actual}, but the request uses {expected}.");
             return Err(ApiError::new(INVALID_SCHEMA, message));
         }
-        Ok(SubjectSchema { subject, id, version, schema })
+        Ok(SubjectSchema { subject, id, version, format: schema.format(), entry })
     }
 
     /// Also looks for an id under the record name strategies, which a v2 request cannot select.

@@ -4,7 +4,7 @@ use barnabas_http_api::{ApiResponse, StatusCode};
 use barnabas_schema::Json;
 use serde::Serialize;
 
-use super::encoder::{Encoder, Part};
+use super::encoder::{Encoder, Part, protobuf_bytes};
 use super::fields::{self, Fields};
 use super::selector::{Selector, Source, Subject};
 use super::writer::{NewRecord, Stored, Writer};
@@ -68,13 +68,16 @@ pub(crate) async fn produce(
         let keys = encoder(ctx, topic, body, format, Part::Key).await?;
         encoder(ctx, topic, body, format, Part::Value).await.map(|values| (keys, values))
     });
-    let ((keys, values), json) = writer.wait_for(encoders, json, fields::parse).await?;
+    let ((keys, values), json) = writer.tree.wait_for(encoders, json, fields::parse).await?;
+    let schemas = keys.schema.iter().chain(&values.schema).collect();
+    let bytes = protobuf_bytes(ctx, schemas, Fields::new(&json, BODY)?.array("records")?).await;
+    let json = writer.tree.reserve_encoding(bytes, json, fields::parse).await?;
     let records = Fields::new(&json, BODY)?.array("records")?;
     // One record can hold most of the body, and resolving a schema may have ended the permit.
     ctx.cpu.admit(ctx.request.body.len()).await;
     for (number, json) in records.iter().enumerate() {
         ctx.cpu.admit(keys.schema_cost().max(values.schema_cost())).await;
-        let record = ctx.cpu.measure(|| record(json, partition, &keys, &values));
+        let record = ctx.cpu.measure(|| record(ctx, json, partition, &keys, &values));
         let record = record.map_err(|error| within(&format!("records[{number}]"), error))?;
         record.partition.map_or(Ok(()), |index| writer.check_partition(index))?;
         writer.push(Ok(record)).await?;
@@ -108,6 +111,7 @@ async fn encoder(
 }
 
 fn record(
+    ctx: Context<'_>,
     json: &Json,
     partition: Option<i32>,
     keys: &Encoder,
@@ -116,8 +120,8 @@ fn record(
     let fields = Fields::new(json, RECORD)?;
     Ok(NewRecord {
         partition: fields.integer("partition")?.or(partition),
-        key: keys.encode(fields.get("key"))?,
-        value: values.encode(fields.get("value"))?,
+        key: keys.encode(ctx, fields.get("key"))?,
+        value: values.encode(ctx, fields.get("value"))?,
         headers: fields.headers("key")?,
         timestamp_ms: fields.timestamp_ms()?,
     })

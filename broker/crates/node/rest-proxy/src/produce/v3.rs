@@ -7,7 +7,7 @@ use barnabas_schema::{Format, Json};
 use serde::de::IgnoredAny;
 use serde_json::{Value, json};
 
-use super::encoder::{Encoder, Part, SubjectSchema};
+use super::encoder::{Encoder, Part, SubjectSchema, protobuf_bytes};
 use super::fields::{self, Fields};
 use super::selector::{Selector, Source, Subject};
 use super::writer::{NewRecord, RECORDS_MAX, Stored, Writer};
@@ -35,7 +35,9 @@ pub(crate) async fn stream(ctx: Context<'_>, cluster: &str, topic: &str) -> Resu
     let records = documents(&ctx.request.body)?;
     let named = named_schemas(&writer, &records);
     let converter = Box::pin(Converter::new(ctx, topic, &named));
-    let (converter, records) = writer.wait_for(converter, records, documents).await?;
+    let (converter, records) = writer.tree.wait_for(converter, records, documents).await?;
+    let bytes = protobuf_bytes(ctx, converter.resolved(), &records).await;
+    let records = writer.tree.reserve_encoding(bytes, records, documents).await?;
     let parts = convert(converter, &mut writer, &records, RECORD).await?;
     drop(records);
     let mut body = String::new();
@@ -62,7 +64,10 @@ pub(crate) async fn batch(ctx: Context<'_>, cluster: &str, topic: &str) -> Resul
     }
     let named = named_schemas(&writer, entries);
     let converter = Box::pin(Converter::new(ctx, topic, &named));
-    let (converter, body) = writer.wait_for(converter, body, fields::parse).await?;
+    let (converter, body) = writer.tree.wait_for(converter, body, fields::parse).await?;
+    let entries = Fields::new(&body, &["entries"])?.array("entries")?;
+    let bytes = protobuf_bytes(ctx, converter.resolved(), entries).await;
+    let body = writer.tree.reserve_encoding(bytes, body, fields::parse).await?;
     let entries = Fields::new(&body, &["entries"])?.array("entries")?;
     let parts = convert(converter, &mut writer, entries, ENTRY).await?;
     drop(body);
@@ -121,7 +126,7 @@ fn documents(body: &[u8]) -> Result<Vec<Json>> {
 /// Copies the distinct schema selections of a leased body, which can then be resolved without it.
 fn named_schemas(writer: &Writer<'_>, records: &[Json]) -> Vec<(Part, Json)> {
     let (mut seen, mut named) = (BTreeSet::new(), Vec::new());
-    if !writer.has_lease() {
+    if !writer.tree.has_lease() {
         return named;
     }
     let names = [&DATA[..1], SCHEMA_FIELDS].concat();
@@ -199,6 +204,10 @@ impl<'a> Converter<'a> {
         Ok(converter)
     }
 
+    fn resolved(&self) -> Vec<&SubjectSchema> {
+        self.schemas.values().flatten().collect()
+    }
+
     async fn record(
         &mut self,
         json: &'a Json,
@@ -226,7 +235,7 @@ impl<'a> Converter<'a> {
         let fields = Fields::new(json, DATA).map_err(|error| within(part.name(), error))?;
         let encoder = self.encoder(fields, part).await.map_err(|it| within(part.name(), it))?;
         self.ctx.cpu.admit(encoder.schema_cost()).await;
-        let data = self.ctx.cpu.measure(|| encoder.encode(fields.get("data")))?;
+        let data = self.ctx.cpu.measure(|| encoder.encode(self.ctx, fields.get("data")))?;
         parts.push((encoder, data.as_ref().map_or(0, Vec::len)));
         Ok(data)
     }
@@ -254,7 +263,7 @@ impl<'a> Converter<'a> {
                 self.schemas.entry(selector).or_insert(resolved).clone()?
             }
         };
-        Ok(Encoder { part, format: Embedded::Schema(schema.schema.format()), schema: Some(schema) })
+        Ok(Encoder { part, format: Embedded::Schema(schema.format), schema: Some(schema) })
     }
 }
 

@@ -6,18 +6,16 @@ use std::time::Duration;
 use barnabas_client::cluster::{ClientError, Metadata, Partitioner, metadata_request, retry};
 use barnabas_http_api::{ApiError, Operation, Resource};
 use barnabas_records::{BatchBuilder, BatchOptions};
-use barnabas_runtime::cpu::Lease;
 use barnabas_runtime::machine;
-use barnabas_schema::Json;
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::MetadataRequest;
 use barnabas_wire::api::metadata::MetadataResponsePartition;
 use bytes::Bytes;
-use futures::future::BoxFuture;
 use futures::{FutureExt, StreamExt, stream};
-use tokio::time::{Instant, timeout};
+use tokio::time::Instant;
 
 use super::fields::Header;
+use super::tree::TreeMemory;
 use crate::context::Context;
 use crate::error::{KAFKA_RETRIABLE, Result, from_kafka, within};
 use crate::metadata::unknown_partition;
@@ -30,10 +28,6 @@ const EXPANSION_MAX: usize = 4;
 const RECORD_OVERHEAD_BYTES: usize = 256;
 /// Data is in memory as the body, as records and as batches.
 pub(crate) const BODY_COPIES: usize = 3;
-/// The parsed body, and what a schema's encoder builds from it.
-const TREE_COPIES: usize = 2;
-/// How long a request keeps its lease while it waits for schemas.
-const LEASE_IDLE_MAX: Duration = Duration::from_millis(100);
 /// Below the default `max.message.bytes`. A larger record is sent alone.
 const BATCH_BYTES: usize = 512 << 10;
 const PARTITIONS_IN_FLIGHT: usize = 32;
@@ -76,12 +70,9 @@ pub(super) struct Writer<'a> {
     /// The memory of `records` besides their `bytes`.
     overhead_bytes: usize,
     now_ms: i64,
-    deadline: Instant,
     /// The body and, without a lease, its tree.
     input_bytes: usize,
-    tree_bytes: usize,
-    /// Covers the parsed body.
-    lease: Option<Lease>,
+    pub tree: TreeMemory<'a>,
 }
 
 impl<'a> Writer<'a> {
@@ -100,13 +91,12 @@ impl<'a> Writer<'a> {
             found => found.map_err(from_kafka)?,
         };
         let body = &ctx.request.body;
-        ctx.cpu.admit(body.len()).await;
-        let tree_bytes = Json::parsing_bytes(body).saturating_mul(TREE_COPIES);
-        let lease = ctx.admit_tree(tree_bytes).await?;
+        let principal = ctx.caller.principal().name();
+        let tree = TreeMemory::admit(ctx.cpu, &ctx.services.cpu, principal, body).await?;
         // A small tree has no lease, but stays in memory while its schema is resolved.
-        let input_bytes = body.len() + if lease.is_some() { 0 } else { tree_bytes / TREE_COPIES };
+        let input_bytes = body.len() + if tree.has_lease() { 0 } else { tree.bytes };
         ctx.request.reserve(input_bytes.max(BODY_COPIES * body.len()))?;
-        let (now_ms, deadline) = (ctx.services.clock.wall_ms(), Instant::now() + SEND_TIMEOUT);
+        let now_ms = ctx.services.clock.wall_ms();
         let records = Vec::new();
         Ok(Self {
             ctx,
@@ -116,36 +106,9 @@ impl<'a> Writer<'a> {
             bytes: 0,
             overhead_bytes: 0,
             now_ms,
-            deadline,
             input_bytes,
-            tree_bytes,
-            lease,
+            tree,
         })
-    }
-
-    pub(super) fn has_lease(&self) -> bool {
-        self.lease.is_some()
-    }
-
-    /// Waits for `schemas`. Kafka producers need the leased memory too, so a slow registry makes
-    /// the request drop `tree` and parse the body again afterwards.
-    pub(super) async fn wait_for<T, S>(
-        &mut self,
-        mut schemas: BoxFuture<'_, Result<S>>,
-        tree: T,
-        parse: fn(&[u8]) -> Result<T>,
-    ) -> Result<(S, T)> {
-        if !self.has_lease() {
-            return Ok((schemas.await?, tree));
-        }
-        if let Ok(schemas) = timeout(LEASE_IDLE_MAX, &mut schemas).await {
-            return Ok((schemas?, tree));
-        }
-        drop((tree, self.lease.take()));
-        let schemas = schemas.await?;
-        self.lease = self.ctx.admit_tree(self.tree_bytes).await?;
-        self.deadline = Instant::now() + SEND_TIMEOUT;
-        Ok((schemas, parse(&self.ctx.request.body)?))
     }
 
     /// Adds a record, or the error to report in its place.
@@ -185,7 +148,7 @@ impl<'a> Writer<'a> {
     /// is many times larger than the records, and acknowledgements can take long.
     pub(super) async fn finish(mut self) -> Result<Vec<Result<Stored>>> {
         // Validating the batches may need the same memory.
-        drop(self.lease.take());
+        self.tree.release();
         let (ctx, topic) = (self.ctx, self.topic);
         if self.partitions.is_empty() && self.records.iter().any(Result::is_ok) {
             let is_pending = |error: &ClientError| error.is_not_found() || error.is_transient();
@@ -230,7 +193,7 @@ impl<'a> Writer<'a> {
         queue: Vec<(usize, NewRecord)>,
     ) -> Vec<(usize, Result<Stored>)> {
         let (mut results, mut max_count) = (Vec::new(), queue.len());
-        while results.len() < queue.len() && Instant::now() < self.deadline {
+        while results.len() < queue.len() && Instant::now() < self.tree.admitted_at + SEND_TIMEOUT {
             let (batch, records) = self.batch(&queue[results.len()..], max_count);
             let producer = &self.ctx.session.producer;
             match producer.produce_idempotent(self.topic, partition, &batch).await {

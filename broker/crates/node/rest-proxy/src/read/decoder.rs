@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
 
 use barnabas_client::cluster::Partition;
 use barnabas_http_api::{ApiError, check_json};
 use barnabas_records::{Record, RecordPart};
+use barnabas_registry_api::{Entry, subject};
+use barnabas_schema::Json;
 use barnabas_schema::framing::{self, SchemaId};
-use barnabas_schema::{Json, Schema};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
 
@@ -28,16 +29,23 @@ const ALTERNATIVES_MAX: usize = 8;
 pub(super) struct Decoder<'a> {
     ctx: Context<'a>,
     options: ReadOptions,
-    /// Schemas that the caller was authorized to read during this request, by subject and id. A
-    /// long poll does not keep them alive once the registry's cache has evicted them.
-    schemas: BTreeMap<(String, SchemaId), Weak<Schema>>,
+    /// Schemas that the caller was authorized to read during this request, by subject and id.
+    schemas: BTreeMap<(String, SchemaId), Arc<Entry>>,
+    /// The candidates of [`Self::record_subjects`].
+    named: BTreeMap<(String, i32), Vec<Arc<Entry>>>,
     /// The results of [`Self::alternatives`].
     alternatives: BTreeMap<(String, i32), Vec<String>>,
 }
 
 impl<'a> Decoder<'a> {
     pub(super) fn new(ctx: Context<'a>, options: ReadOptions) -> Self {
-        Self { ctx, options, schemas: BTreeMap::new(), alternatives: BTreeMap::new() }
+        Self {
+            ctx,
+            options,
+            schemas: BTreeMap::new(),
+            named: BTreeMap::new(),
+            alternatives: BTreeMap::new(),
+        }
     }
 
     pub(super) async fn record(&mut self, from: &Partition, record: &Record<'_>) -> Result<String> {
@@ -112,14 +120,68 @@ impl<'a> Decoder<'a> {
             if matches!(found, Some(Ok(_))) && !registry.has_id(subject, id) {
                 break;
             }
-            found = Some(agree(found, self.decode_with(subject, id, &payload).await)?);
-            for other in self.alternatives(subject, id)? {
+            let mut others = Box::pin(self.record_subjects(subject, id, &payload)).await?;
+            if others.is_empty() {
+                found = Some(agree(found, self.decode_with(subject, id, &payload).await)?);
+                others = self.alternatives(subject, id)?;
+            }
+            for other in others {
                 // A schema that the caller may not read could be the right one.
                 self.schema(&other, id).await?;
                 found = Some(agree(found, self.decode_with(&other, id, &payload).await)?);
             }
         }
         found.unwrap_or_else(|| Err(undecodable(framing::FramingError)))
+    }
+
+    /// The subjects of `TopicRecordNameStrategy` that have `id`, if `own` lacks it and they are
+    /// not only in the default context.
+    async fn record_subjects(
+        &mut self,
+        own: &str,
+        id: SchemaId,
+        payload: &[u8],
+    ) -> Result<Vec<String>> {
+        let SchemaId::Id(number) = id else { return Ok(Vec::new()) };
+        let key = (own.to_owned(), number);
+        let entries = if let Some(entries) = self.named.get(&key) {
+            entries.clone()
+        } else {
+            let mut entries = self.named_after_topic(own, number)?;
+            if entries.is_empty() {
+                // Refreshes the image. The caller repeats the lookup and reports its error.
+                let _ = self.schema(own, id).await;
+                entries = self.named_after_topic(own, number)?;
+            }
+            if self.named.len() < CACHED_SCHEMAS_MAX {
+                self.named.insert(key, entries.clone());
+            }
+            entries
+        };
+        let (topic, mut names) = (subject::topic(own), Vec::new());
+        for entry in entries {
+            self.ctx.cpu.admit(UNKNOWN_BYTES).await;
+            let name = self.ctx.schema(&entry).ok().and_then(|it| it.record_name_of(payload));
+            if name.is_some_and(|it| subject::split(&entry.subject).1 == format!("{topic}-{it}")) {
+                names.push(String::from(&*entry.subject));
+            }
+            if names.len() > ALTERNATIVES_MAX {
+                return Err(ambiguous());
+            }
+        }
+        Ok(names)
+    }
+
+    fn named_after_topic(&self, own: &str, id: i32) -> Result<Vec<Arc<Entry>>> {
+        let image = self.ctx.registry()?.image();
+        if image.version_using(own, SchemaId::Id(id)).is_some() {
+            return Ok(Vec::new());
+        }
+        let mut entries = image.named_after_topic(own, id);
+        if entries.iter().all(|it| subject::context(&it.subject) == subject::DEFAULT_CONTEXT) {
+            entries.clear();
+        }
+        Ok(entries.into_iter().cloned().collect())
     }
 
     /// The subject's names in further contexts, where `id` may stand for a different schema.
@@ -148,22 +210,24 @@ impl<'a> Decoder<'a> {
     }
 
     async fn decode_with(&mut self, subject: &str, id: SchemaId, payload: &[u8]) -> Result<String> {
-        let schema = self.schema(subject, id).await?;
+        let entry = self.schema(subject, id).await?;
         // A schema can make even a small record expensive to measure.
         self.ctx.cpu.admit(UNKNOWN_BYTES).await;
-        let _lease = self.ctx.admit_tree(schema.decoding_bytes(payload)).await?;
+        let bytes = self.ctx.schema(&entry)?.decoding_bytes(payload);
+        let _lease = self.ctx.admit_tree(bytes).await?;
+        let schema = self.ctx.schema(&entry)?;
         to_text(&schema.decode(payload).map_err(undecodable)?)
     }
 
-    async fn schema(&mut self, subject: &str, id: SchemaId) -> Result<Arc<Schema>> {
+    async fn schema(&mut self, subject: &str, id: SchemaId) -> Result<Arc<Entry>> {
         let key = (subject.to_owned(), id);
-        if let Some(schema) = self.schemas.get(&key).and_then(Weak::upgrade) {
+        if let Some(schema) = self.schemas.get(&key).cloned() {
             return Ok(schema);
         }
         let found = Box::pin(self.ctx.registry()?.schema_as(self.ctx.caller, subject, id)).await;
-        let schema = found.map_err(from_registry)?.schema;
+        let schema = found.map_err(from_registry)?.entry;
         if self.schemas.len() < CACHED_SCHEMAS_MAX {
-            self.schemas.insert(key, Arc::downgrade(&schema));
+            self.schemas.insert(key, Arc::clone(&schema));
         }
         Ok(schema)
     }

@@ -11,7 +11,9 @@ use barnabas_records::validation::validate_with;
 use barnabas_records::{
     BatchHeader, Codec, DecodeLimits, Levels, Validated, ValidationError, ValidationRules,
 };
+use barnabas_registry::Image;
 use barnabas_registry::validation::{BatchCheck, Findings, RequestBudget, SchemaSource};
+use barnabas_registry_api::SchemaRegistry;
 use barnabas_runtime::cpu::{SMALL_TREE_BYTES, THREAD_MEMORY_BYTES, Unavailable};
 use barnabas_schema::Schema;
 use barnabas_schema::framing::SchemaId;
@@ -192,6 +194,10 @@ struct LocalSchemas<'a> {
 }
 
 impl SchemaSource for LocalSchemas<'_> {
+    fn image(&self) -> Arc<Image> {
+        self.ctx.node().schema_registry().map(SchemaRegistry::image).unwrap_or_default()
+    }
+
     fn has_id(&self, subject: &str, id: SchemaId) -> bool {
         self.ctx.node().schema_registry().is_some_and(|registry| registry.has_id(subject, id))
     }
