@@ -29,12 +29,19 @@ pub(crate) struct AvroSchema {
     model: Model,
     validator: Validator,
     canonical: String,
+    /// The text of the defaults of one record, at most.
+    default_bytes: usize,
 }
 
 impl AvroSchema {
     pub(crate) fn parse(text: &str, dependencies: &[Dependency]) -> Result<Self, SchemaError> {
         let model = parse::parse(text, dependencies)?;
-        Ok(Self { canonical: print::canonical(&model)?, validator: Validator::new(&model), model })
+        Ok(Self {
+            canonical: print::canonical(&model)?,
+            validator: Validator::new(&model),
+            default_bytes: model.default_bytes(),
+            model,
+        })
     }
 }
 
@@ -108,6 +115,11 @@ impl ParsedSchema for AvroSchema {
         self.model.retained_bytes()
             + self.validator.retained_bytes()
             + memory::block(self.canonical.capacity())
+    }
+
+    fn encoding_bytes(&self, value: &Json) -> usize {
+        // A growing vector has up to twice the capacity that it needs.
+        2 * encode::estimate(value, self.default_bytes)
     }
 
     fn decoding_bytes(&self, payload: &[u8]) -> usize {

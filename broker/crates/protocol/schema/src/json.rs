@@ -113,6 +113,11 @@ impl ParsedSchema for JsonSchema {
         tree * (1 + usize::from(self.has_unique_items)) + self.compiled_bytes()
     }
 
+    fn encoding_bytes(&self, value: &Json) -> usize {
+        let payload = value.to_string();
+        payload.capacity() + self.validation_bytes(payload.as_bytes())
+    }
+
     fn decoding_bytes(&self, payload: &[u8]) -> usize {
         validation::check_decoded_size(payload).map_or(0, |()| Json::parsing_bytes(payload))
     }

@@ -55,6 +55,8 @@ pub(crate) trait ParsedSchema: Any + Send + Sync {
         0
     }
 
+    fn encoding_bytes(&self, value: &Json) -> usize;
+
     fn decoding_bytes(&self, payload: &[u8]) -> usize;
 
     fn validate(&self, payload: &[u8]) -> Result<(), DataError>;

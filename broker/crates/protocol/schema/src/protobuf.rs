@@ -194,6 +194,13 @@ impl ParsedSchema for ProtobufSchema {
         linked + 256 * self.elements + 3 * self.canonical.len()
     }
 
+    /// Encoding copies the value to a `serde_json` tree, and that to a message.
+    fn encoding_bytes(&self, value: &Json) -> usize {
+        // Each value in a `Struct` becomes a message of its own.
+        let copies = if self.layouts.by_name("google.protobuf.Struct").is_some() { 16 } else { 4 };
+        1024 + copies * value.retained_bytes()
+    }
+
     /// The JSON tree is up to twice as large as the message, and both exist at once.
     fn decoding_bytes(&self, payload: &[u8]) -> usize {
         3 * self.layouts.decoded_bytes(payload)

@@ -66,6 +66,11 @@ impl Schema {
         self.parsed.validation_bytes(payload)
     }
 
+    /// Estimates the peak memory of [`Self::encode`], without `value` itself.
+    pub fn encoding_bytes(&self, value: &Json) -> usize {
+        self.parsed.encoding_bytes(value)
+    }
+
     /// Estimates the peak memory of [`Self::decode`], to which its time is proportional.
     pub fn decoding_bytes(&self, payload: &[u8]) -> usize {
         self.parsed.decoding_bytes(payload)
@@ -147,7 +152,7 @@ impl Schema {
         Ok(found)
     }
 
-    /// Compiles the schema now instead of on first use. Validation reports errors.
+    /// Compiles the schema unless it [is compiled](Self::is_compiled). Validation reports errors.
     pub fn compile(&self) {
         self.parsed.compile();
     }

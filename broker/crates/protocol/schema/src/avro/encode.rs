@@ -12,6 +12,7 @@ use super::logical::{DecimalType, TemporalType};
 use super::model::{Fields, Kind, Model, TypeId};
 use crate::decoded::{escaped_decimals, is_quoted_decimal};
 use crate::error::{DataError, QUOTED_DECIMAL, excerpt};
+use crate::limits::DECODED_BYTES_MAX;
 use crate::tree::{Json, Number, Object};
 
 /// Charged per value, to also bound values that produce no output and failed union branches.
@@ -34,6 +35,19 @@ pub(super) fn encode(model: &Model, value: &Json, source: Option<&[u8]>) -> Resu
         return Reader(&encoder.out).bytes().map(Vec::from);
     }
     Ok(encoder.out)
+}
+
+/// The approximate size of the payload, if each object omits `default_bytes`.
+pub(super) fn estimate(value: &Json, default_bytes: usize) -> usize {
+    let nested = |value| estimate(value, default_bytes);
+    let content = match value {
+        Json::Array(items) => items.iter().map(nested).sum(),
+        Json::Object(members) => {
+            default_bytes + members.iter().map(|(key, it)| key.len() + nested(it)).sum::<usize>()
+        }
+        scalar => scalar.retained_bytes(),
+    };
+    DECODED_BYTES_MAX.min(size_of::<u64>() + content)
 }
 
 struct Encoder<'a> {
