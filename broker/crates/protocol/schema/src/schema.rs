@@ -152,7 +152,7 @@ impl Schema {
         Ok(found)
     }
 
-    /// Compiles the schema unless it [is compiled](Self::is_compiled). Validation reports errors.
+    /// Compiles the schema once. Validation reports errors.
     pub fn compile(&self) {
         self.parsed.compile();
     }

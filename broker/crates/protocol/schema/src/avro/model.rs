@@ -79,14 +79,14 @@ impl Model {
         memory::list(&self.types, Type::retained_bytes) + memory::list(&self.referenced, |_| 0)
     }
 
-<<<<<<< HEAD
     /// Whether another of a union's `branches` could read the tag of `id` as a key or field name.
     pub(super) fn is_tag_ambiguous(&self, branches: &[TypeId], id: TypeId) -> bool {
         branches.iter().filter(|it| **it != id).any(|other| match &self[*other].kind {
             Kind::Record(fields) => fields.contains_key(self[id].label()),
             kind => matches!(kind, Kind::Map(_)),
         })
-=======
+    }
+
     /// The most text that the defaults of one record have.
     pub(super) fn default_bytes(&self) -> usize {
         let of_type = |schema: &Type| {
@@ -94,7 +94,6 @@ impl Model {
             fields.values().filter_map(|it| Some(it.default.as_ref()?.to_string().len())).sum()
         };
         self.types.iter().map(of_type).max().unwrap_or(0)
->>>>>>> parent of 659c200d (schema: remove encoding_bytes and is_compiled)
     }
 
     /// Confluent's serializers write a top-level `bytes` value without its length.
