@@ -324,7 +324,7 @@ mod tests {
             (Some(Form::Readable), false, readable),
         ] {
             let flags = DecodeArguments { logical_types, ..DecodeArguments::default() };
-            let value = framing::frame(4, b"\n19.99");
+            let value = framing::frame(4, b"19.99");
             let line = print(flags, is_terminal, None, &value).await.unwrap();
             assert!(line.contains(expected), "{line}");
         }

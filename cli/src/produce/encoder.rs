@@ -31,7 +31,7 @@ pub(crate) struct EncodeArguments {
     /// Protobuf message of the keys (default: the first in the schema).
     #[arg(long, value_name = "NAME", requires = "encode_key")]
     key_message: Option<String>,
-    /// Read every string for an Avro decimal as its bytes, even one that looks like a number.
+    /// Read every string for an Avro decimal as its bytes, even "19.99" or beyond the precision.
     #[arg(long)]
     decimal_bytes: bool,
 }
@@ -107,14 +107,11 @@ impl Encoder {
             };
             format!("{part}: {}{hint}", error.to_string().replace(" at line 1, ", " at "))
         })?;
-        let payload = if self.decimal_bytes {
-            self.schema.encode(&json, self.message.as_deref())
-        } else {
-            self.schema.encode_typed(&json, self.message.as_deref(), text)
-        };
+        let source = (!self.decimal_bytes).then_some(text);
+        let payload = self.schema.encode_typed(&json, self.message.as_deref(), source);
         let payload = payload.map_err(|error| {
             let hint = match json.as_array() {
-                _ if error.is_quoted_decimal() => DECIMAL_HINT,
+                _ if error.is_decimal_bytes() => DECIMAL_HINT,
                 Some(_) if error.path.is_empty() => ARRAY_HINT,
                 _ => "",
             };
@@ -180,9 +177,9 @@ mod tests {
     #[test]
     fn rejects_quoted_decimals_unless_bytes_are_meant() {
         let schema = r#"{"type":"bytes","logicalType":"decimal","precision":18,"scale":2}"#;
-        assert_eq!(value(schema, false, "19.99"), Ok(Some(framing::frame(1, b"\x04\x07\xcf"))));
+        assert_eq!(value(schema, false, "19.99"), Ok(Some(framing::frame(1, b"\x07\xcf"))));
         assert!(value(schema, false, r#""19.99""#).unwrap_err().contains("--decimal-bytes"));
-        let bytes = framing::frame(1, b"\n19.99");
+        let bytes = framing::frame(1, b"19.99");
         assert_eq!(value(schema, true, r#"{"value":"19\u002e99"}"#), Ok(Some(bytes.clone())));
         let encoder = Encoder { decimal_bytes: true, ..encoder(schema) };
         assert_eq!(encoder.encode(br#""19.99""#), Ok(bytes));

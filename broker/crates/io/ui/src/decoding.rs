@@ -110,7 +110,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn decodes_only_data_with_schema_id() {
         assert_eq!(shown(&frame(1, b"\0\x08\x07")).await["text"], r#"{"n":7}"#);
-        assert_eq!(shown(&frame(4, b"\x04\x07\xcf")).await["text"], "19.99");
+        assert_eq!(shown(&frame(4, b"\x07\xcf")).await["text"], "19.99");
         assert_eq!(shown(b"plain").await, json!({"text": "plain", "is_hex": false, "left_out": 0}));
         assert!(shown(&7_i64.to_be_bytes()).await["schema_id"].is_null());
     }

@@ -91,16 +91,17 @@ impl ParsedSchema for AvroSchema {
     }
 
     fn encode(&self, value: &Json, _: Option<&str>) -> Result<Vec<u8>, DataError> {
-        encode::encode(&self.model, value, None)
+        encode::encode(&self.model, value, encode::DecimalBytes::WithinPrecision)
     }
 
     fn encode_typed(
         &self,
         value: &Json,
         _: Option<&str>,
-        source: &[u8],
+        source: Option<&[u8]>,
     ) -> Result<Vec<u8>, DataError> {
-        encode::encode(&self.model, value, Some(source))
+        let decimals = source.map_or(encode::DecimalBytes::Any, encode::DecimalBytes::Typed);
+        encode::encode(&self.model, value, decimals)
     }
 
     fn decode(&self, payload: &[u8]) -> Result<Json, DataError> {

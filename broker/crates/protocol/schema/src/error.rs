@@ -5,6 +5,7 @@ use std::fmt::Display;
 const EXCERPT_CHARS_MAX: usize = 100;
 pub(crate) const QUOTED_DECIMAL: &str =
     "a quoted decimal would be read as bytes, which are another number: remove the quotes";
+pub(crate) const LONG_DECIMAL: &str = "read as bytes, the string exceeds the decimal's precision";
 
 /// Why a schema cannot be parsed or compared.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -37,9 +38,9 @@ impl DataError {
         Self { path: String::new(), message: message.into() }
     }
 
-    /// Whether `Schema::encode_typed` rejected a decimal such as `"19.99"`.
-    pub fn is_quoted_decimal(&self) -> bool {
-        self.message == QUOTED_DECIMAL
+    /// Whether `Schema::encode_typed` rejected a string as the bytes of a decimal.
+    pub fn is_decimal_bytes(&self) -> bool {
+        self.message == QUOTED_DECIMAL || self.message.starts_with(LONG_DECIMAL)
     }
 
     /// Converts the error of a library, which may quote a whole value.

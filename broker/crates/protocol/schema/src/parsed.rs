@@ -74,7 +74,7 @@ pub(crate) trait ParsedSchema: Any + Send + Sync {
         &self,
         value: &Json,
         message: Option<&str>,
-        _source: &[u8],
+        _source: Option<&[u8]>,
     ) -> Result<Vec<u8>, DataError> {
         self.encode(value, message)
     }

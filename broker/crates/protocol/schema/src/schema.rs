@@ -182,11 +182,12 @@ impl Schema {
 
     /// Like [`Self::encode`], for input that a person may have typed. Rejects a quoted Avro decimal
     /// such as `"19.99"`, unless `source`, the JSON text that contains `value`, escapes its point.
+    /// Without `source`, every such string is taken as bytes, even beyond the precision.
     pub fn encode_typed(
         &self,
         value: &Json,
         message: Option<&str>,
-        source: &[u8],
+        source: Option<&[u8]>,
     ) -> Result<Vec<u8>, DataError> {
         self.parsed.encode_typed(value, message, source)
     }

@@ -18,8 +18,16 @@ use crate::tree::{Json, Number, Object};
 /// Charged per value, to also bound values that produce no output and failed union branches.
 const VALUE_COST_BYTES: usize = 32;
 
-/// With the `source` text of `value`, quoted decimals are rejected.
-pub(super) fn encode(model: &Model, value: &Json, source: Option<&[u8]>) -> Result<Vec<u8>> {
+/// Which strings are accepted as the bytes of a decimal.
+#[derive(Clone, Copy)]
+pub(super) enum DecimalBytes<'a> {
+    Any,
+    WithinPrecision,
+    /// Also rejects quoted decimals, unless this JSON text escapes their point.
+    Typed(&'a [u8]),
+}
+
+pub(super) fn encode(model: &Model, value: &Json, decimals: DecimalBytes<'_>) -> Result<Vec<u8>> {
     let (out, size) = Default::default();
     let mut encoder = Encoder {
         model,
@@ -27,7 +35,7 @@ pub(super) fn encode(model: &Model, value: &Json, source: Option<&[u8]>) -> Resu
         size,
         is_in_default: false,
         has_readable: false,
-        source,
+        decimals,
         escaped: None,
     };
     encoder.value(model.root, value, 0)?;
@@ -58,8 +66,8 @@ struct Encoder<'a> {
     is_in_default: bool,
     /// Whether the current union branch contains the readable form of a logical type.
     has_readable: bool,
-    source: Option<&'a [u8]>,
-    /// The strings with an escaped point in `source`, collected on first use.
+    decimals: DecimalBytes<'a>,
+    /// The strings with an escaped point in the typed text, collected on first use.
     escaped: Option<BTreeSet<String>>,
 }
 
@@ -129,11 +137,14 @@ impl Encoder<'_> {
         let decimal = DecimalType::of(&self.model[id]).filter(|_| !self.is_in_default);
         let Some((decimal, text)) = decimal.zip(value.as_str()) else { return Ok(()) };
         self.size.add(text.len())?;
-        if let Some(source) = self.source.filter(|_| is_quoted_decimal(text)) {
-            let escaped = self.escaped.get_or_insert_with(|| escaped_decimals(source));
-            return escaped.get(text).map(drop).ok_or_else(|| DataError::new(QUOTED_DECIMAL));
+        match self.decimals {
+            DecimalBytes::Any => Ok(()),
+            DecimalBytes::Typed(source) if is_quoted_decimal(text) => {
+                let escaped = self.escaped.get_or_insert_with(|| escaped_decimals(source));
+                escaped.get(text).map(drop).ok_or_else(|| DataError::new(QUOTED_DECIMAL))
+            }
+            _ => latin1(text).map_or(Ok(()), |bytes| decimal.check_precision(&bytes)),
         }
-        latin1(text).map_or(Ok(()), |bytes| decimal.check_precision(&bytes))
     }
 
     /// `value` has the JSON type of `kind`.

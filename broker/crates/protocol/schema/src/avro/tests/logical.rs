@@ -8,7 +8,7 @@ fn decimal(precision: usize) -> String {
 
 fn typed(schema: &Schema, text: &str) -> Result<Vec<u8>, DataError> {
     let text = quoted(text);
-    schema.encode_typed(&Json::parse(&text).unwrap(), None, text.as_bytes())
+    schema.encode_typed(&Json::parse(&text).unwrap(), None, Some(text.as_bytes()))
 }
 
 #[test]
@@ -34,7 +34,7 @@ fn converts_decimals_exactly() {
 #[test]
 fn rejects_quoted_decimals_but_reads_own_output() {
     let schema = parse(&format!("['null',{}]", decimal(20))).unwrap();
-    assert!(typed(&schema, "'19.99'").unwrap_err().is_quoted_decimal());
+    assert!(typed(&schema, "'19.99'").unwrap_err().is_decimal_bytes());
     let payload = schema.encode(&"19.99".into(), None).unwrap();
     for (form, text) in [(Raw, r"{'bytes':'19\u002e99'}"), (Readable, "{'bytes':2114127281.21}")] {
         assert_eq!(schema.decode_as(&payload, form).unwrap().to_string(), quoted(text));
@@ -88,6 +88,14 @@ fn reads_own_output_of_misread_decimals() {
     let output = schema.decode_as(b"19.99", Raw).unwrap().to_string();
     assert_eq!(typed(&schema, &output).unwrap(), b"19.99");
     assert!(schema.encode(&"19.99".into(), None).is_err());
+}
+
+#[test]
+fn copies_bytes_beyond_precision_on_request() {
+    let schema = parse(&decimal(6)).unwrap();
+    let value = schema.decode(b"abc").unwrap();
+    assert!(schema.encode(&value, None).unwrap_err().is_decimal_bytes());
+    assert_eq!(schema.encode_typed(&value, None, None).unwrap(), b"abc");
 }
 
 #[test]
