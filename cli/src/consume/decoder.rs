@@ -128,9 +128,10 @@ impl<'a> Decoder<'a> {
     fn schemas(&self, topic: &str, record: &Record<'_>) -> Vec<(String, SchemaId)> {
         let schema = |part: Part| {
             let data = content(record, part).filter(|_| self.arguments.uses_registry(part))?;
-            Some((part.subject(topic), framing::locate(header(record, part), data).ok()?.0))
+            let candidates = framing::candidates(header(record, part), data);
+            Some(candidates.iter().map(|(id, _)| (part.subject(topic), *id)).collect::<Vec<_>>())
         };
-        PARTS.into_iter().filter_map(schema).collect()
+        PARTS.into_iter().filter_map(schema).flatten().collect()
     }
 
     fn decode(
@@ -151,18 +152,23 @@ impl<'a> Decoder<'a> {
         let Some(cache) = self.cache.as_ref().filter(|_| flags.uses_registry(part)) else {
             return Ok(Outcome::Unchanged);
         };
-        let (id, payload) =
-            framing::locate(header(record, part), data).map_err(|_| "no schema ID")?;
-        let Some(schema) = cache.get(&part.subject(topic), id) else {
-            return Ok(Outcome::Unknown);
-        };
         let form = match (flags.logical_types, self.printer.is_terminal) {
             (Some(Form::Readable), _) | (None, true) => LogicalTypes::Readable,
             (Some(Form::Raw), _) | (None, false) => LogicalTypes::Raw,
         };
-        let decoded = schema.clone()?.decode_as(&payload, form);
-        let decoded = decoded.map_err(|error| format!("schema {id}: {error}"))?;
-        Ok(Outcome::Decoded(Decoded::Registered(id, decoded)))
+        let mut failure: Option<String> = None;
+        for (id, payload) in framing::candidates(header(record, part), data) {
+            let reason = match cache.get(&part.subject(topic), id) {
+                None => return Ok(Outcome::Unknown),
+                Some(Err(reason)) => reason.clone(),
+                Some(Ok(schema)) => match schema.decode_as(&payload, form) {
+                    Ok(decoded) => return Ok(Outcome::Decoded(Decoded::Registered(id, decoded))),
+                    Err(error) => format!("schema {id}: {error}"),
+                },
+            };
+            failure.get_or_insert(reason);
+        }
+        Err(failure.unwrap_or_else(|| "no schema ID".to_owned()))
     }
 }
 
@@ -312,6 +318,16 @@ mod tests {
     async fn resolves_guid_in_header() {
         let line = print(DecodeArguments::default(), false, Some(&[1; 17]), &[14]).await.unwrap();
         assert!(line.contains(r#""value":7,"valueSchemaId":"01010101-"#), "{line}");
+    }
+
+    #[tokio::test]
+    async fn uses_prefix_beside_stale_header() {
+        let value = framing::frame(1, b"7");
+        // Another schema, an unknown one, and a malformed header.
+        for header in [vec![1; 17], framing::frame(2, b""), vec![9]] {
+            let line = print(DecodeArguments::default(), false, Some(&header), &value).await;
+            assert!(line.unwrap().contains(r#""value":7,"valueSchemaId":1"#));
+        }
     }
 
     #[tokio::test]

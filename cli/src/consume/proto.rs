@@ -38,6 +38,7 @@ pub(super) fn decode(
     header: Option<&[u8]>,
     data: &[u8],
 ) -> std::result::Result<Json, String> {
+    let header = header.filter(|_| framing::split(data).is_err());
     let Ok((_, payload)) = framing::locate(header, data) else {
         return schema.decode_message(data, message).map_err(|error| error.to_string());
     };

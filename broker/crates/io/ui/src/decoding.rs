@@ -22,32 +22,39 @@ pub(crate) async fn decode(newest: &mut NewestRecords, topic: &str, source: &dyn
     let deadline = Instant::now() + TIMEOUT;
     let mut schemas = BTreeMap::new();
     for (suffix, part) in newest.parts() {
-        let Some((id, payload)) = part.framed.take() else { continue };
-        if let Entry::Vacant(slot) = schemas.entry((suffix, id))
-            && Instant::now() < deadline
-            && let Ok(found) =
-                timeout_at(deadline, source.schema(&format!("{topic}-{suffix}"), id)).await
-        {
-            slot.insert(found.map_err(SourceError::into_message));
-        }
-        let decoded = match (schemas.get(&(suffix, id)), payload) {
-            (Some(Err(message)), _) => Err(message.clone()),
-            (_, None) => Err("Too large: use barnabas consume --decode.".to_owned()),
-            (Some(Ok(schema)), Some(payload)) if Instant::now() < deadline => {
-                part.format = Some(schema.format());
-                let decode = || schema.decode_as(&payload, LogicalTypes::Readable);
-                machine::wait_for_disk(|| decode().map(|it| it.value.to_string()))
-                    .map_err(|error| error.to_string())
+        for (id, payload) in std::mem::take(&mut part.framed) {
+            if let Entry::Vacant(slot) = schemas.entry((suffix, id))
+                && Instant::now() < deadline
+                && let Ok(found) =
+                    timeout_at(deadline, source.schema(&format!("{topic}-{suffix}"), id)).await
+            {
+                slot.insert(found.map_err(SourceError::into_message));
             }
-            _ => Err(TIMED_OUT.to_owned()),
-        };
-        part.schema_id = Some(match id {
-            SchemaId::Id(number) => number.into(),
-            SchemaId::Guid(_) => id.to_string().into(),
-        });
-        match decoded {
-            Ok(json) => part.excerpt = Excerpt::new(json.as_bytes(), VALUE_MAX),
-            Err(message) => part.error = Some(message),
+            let decoded = match (schemas.get(&(suffix, id)), payload) {
+                (Some(Err(message)), _) => Err(message.clone()),
+                (_, None) => Err("Too large: use barnabas consume --decode.".to_owned()),
+                (Some(Ok(schema)), Some(payload)) if Instant::now() < deadline => {
+                    part.format = Some(schema.format());
+                    let decode = || schema.decode_as(&payload, LogicalTypes::Readable);
+                    machine::wait_for_disk(|| decode().map(|it| it.value.to_string()))
+                        .map_err(|error| error.to_string())
+                }
+                _ => Err(TIMED_OUT.to_owned()),
+            };
+            if decoded.is_err() && part.error.is_some() {
+                break;
+            }
+            part.schema_id = Some(match id {
+                SchemaId::Id(number) => number.into(),
+                SchemaId::Guid(_) => id.to_string().into(),
+            });
+            match decoded {
+                Ok(json) => {
+                    (part.excerpt, part.error) = (Excerpt::new(json.as_bytes(), VALUE_MAX), None);
+                    break;
+                }
+                Err(message) => part.error = Some(message),
+            }
         }
     }
 }
@@ -97,8 +104,17 @@ mod tests {
     }
 
     async fn shown(value: &[u8]) -> Value {
+        shown_with(None, value).await
+    }
+
+    async fn shown_with(header: Option<&[u8]>, value: &[u8]) -> Value {
         let mut batch = BatchBuilder::new(BatchOptions::default());
-        batch.append_with_headers(0, None, Some(value), &[]);
+        batch.append_with_headers(
+            0,
+            None,
+            Some(value),
+            &[(b"__value_schema_id".as_slice(), header)],
+        );
         let batch = Batches::new(batch.build().to_bytes()).next().unwrap().unwrap();
         let mut newest = NewestRecords::default();
         let bytes = batch.decompress(4 << 20).unwrap();
@@ -113,6 +129,12 @@ mod tests {
         assert_eq!(shown(&frame(4, b"\x07\xcf")).await["text"], "19.99");
         assert_eq!(shown(b"plain").await, json!({"text": "plain", "is_hex": false, "left_out": 0}));
         assert!(shown(&7_i64.to_be_bytes()).await["schema_id"].is_null());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn uses_prefix_beside_stale_header() {
+        let value = shown_with(Some(&[1; 17]), &frame(4, b"\x07\xcf")).await;
+        assert!(value["text"] == "19.99" && value["error"].is_null(), "{value}");
     }
 
     #[tokio::test(start_paused = true)]

@@ -43,9 +43,9 @@ struct RecordView {
 pub(crate) struct Part {
     #[serde(flatten)]
     pub excerpt: Excerpt,
-    /// The schema id and, unless it is too large, the payload to decode.
+    /// Each possible schema id and, unless it is too large, the payload to decode.
     #[serde(skip)]
-    pub framed: Option<(SchemaId, Option<Vec<u8>>)>,
+    pub framed: Vec<(SchemaId, Option<Vec<u8>>)>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub schema_id: Option<Value>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -58,14 +58,14 @@ pub(crate) struct Part {
 impl Part {
     fn new(record: &Record<'_>, id_header: &str, bytes: &[u8], max: usize) -> Self {
         let header = record.headers().filter(|it| it.key == id_header.as_bytes()).last();
-        let framed = framing::locate(header.and_then(|it| it.value), bytes).ok();
+        let framed = framing::candidates(header.and_then(|it| it.value), bytes).into_iter();
         // A small big-endian integer would pass for schema 0.
         let framed = framed.filter(|(id, _)| !matches!(id, SchemaId::Id(..=0)));
         let framed =
             framed.map(|(id, it)| (id, (it.len() <= PAYLOAD_MAX).then(|| it.into_owned())));
         Self {
             excerpt: Excerpt::new(bytes, max),
-            framed,
+            framed: framed.collect(),
             schema_id: None,
             format: None,
             error: None,

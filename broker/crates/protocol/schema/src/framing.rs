@@ -68,6 +68,14 @@ pub fn locate<'a>(
     }
 }
 
+/// The results of [`locate`] to try in turn. The prefix follows a header, because a stream
+/// processor may have copied the header from its input.
+pub fn candidates<'a>(header: Option<&[u8]>, data: &'a [u8]) -> Vec<(SchemaId, Cow<'a, [u8]>)> {
+    let prefix = header.and(split(data).ok()).filter(|(id, _)| *id > 0);
+    let prefix = prefix.map(|(id, payload)| (SchemaId::Id(id), Cow::Borrowed(payload)));
+    locate(header, data).into_iter().chain(prefix).collect()
+}
+
 /// Prefixes `payload` with the magic byte and `id`.
 pub fn frame(id: i32, payload: &[u8]) -> Vec<u8> {
     [&[MAGIC][..], &id.to_be_bytes(), payload].concat()
