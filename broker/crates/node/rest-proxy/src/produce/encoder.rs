@@ -1,5 +1,6 @@
 //! Converts the keys and values of a request to bytes.
 
+use std::slice;
 use std::sync::Arc;
 
 use barnabas_http_api::ApiError;
@@ -76,13 +77,14 @@ impl Encoder {
     }
 }
 
-/// The most memory that encoding one of `records` as Protobuf can take.
-pub(super) async fn protobuf_bytes(
+/// The most memory that encoding one of `records` can take. JSON Schema needs no more than
+/// the request's default reserve.
+pub(super) async fn encoding_bytes(
     ctx: Context<'_>,
     mut schemas: Vec<&SubjectSchema>,
     records: &[Json],
 ) -> usize {
-    schemas.retain(|it| it.format == Format::Protobuf);
+    schemas.retain(|it| it.format != Format::Json);
     if schemas.is_empty() {
         return 0;
     }
@@ -92,7 +94,11 @@ pub(super) async fn protobuf_bytes(
     for schema in schemas {
         ctx.cpu.admit(UNKNOWN_BYTES).await;
         // Encoding reports the error.
-        bytes = bytes.max(ctx.schema(&schema.entry).map_or(0, |it| it.encoding_bytes(largest)));
+        let Ok(parsed) = ctx.schema(&schema.entry) else { continue };
+        // Avro's defaults can make a smaller record the most expensive one.
+        let records =
+            if schema.format == Format::Avro { records } else { slice::from_ref(largest) };
+        bytes = records.iter().map(|it| parsed.encoding_bytes(it)).fold(bytes, usize::max);
     }
     bytes
 }

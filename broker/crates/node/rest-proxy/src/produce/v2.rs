@@ -4,7 +4,7 @@ use barnabas_http_api::{ApiResponse, StatusCode};
 use barnabas_schema::Json;
 use serde::Serialize;
 
-use super::encoder::{Encoder, Part, protobuf_bytes};
+use super::encoder::{Encoder, Part, encoding_bytes};
 use super::fields::{self, Fields};
 use super::selector::{Selector, Source, Subject};
 use super::writer::{NewRecord, Stored, Writer};
@@ -70,7 +70,7 @@ pub(crate) async fn produce(
     });
     let ((keys, values), json) = writer.tree.wait_for(encoders, json, fields::parse).await?;
     let schemas = keys.schema.iter().chain(&values.schema).collect();
-    let bytes = protobuf_bytes(ctx, schemas, Fields::new(&json, BODY)?.array("records")?).await;
+    let bytes = encoding_bytes(ctx, schemas, Fields::new(&json, BODY)?.array("records")?).await;
     let json = writer.tree.reserve_encoding(bytes, json, fields::parse).await?;
     let records = Fields::new(&json, BODY)?.array("records")?;
     // One record can hold most of the body, and resolving a schema may have ended the permit.

@@ -7,7 +7,7 @@ use barnabas_schema::{Format, Json};
 use serde::de::IgnoredAny;
 use serde_json::{Value, json};
 
-use super::encoder::{Encoder, Part, SubjectSchema, protobuf_bytes};
+use super::encoder::{Encoder, Part, SubjectSchema, encoding_bytes};
 use super::fields::{self, Fields};
 use super::selector::{Selector, Source, Subject};
 use super::writer::{NewRecord, RECORDS_MAX, Stored, Writer};
@@ -36,7 +36,7 @@ pub(crate) async fn stream(ctx: Context<'_>, cluster: &str, topic: &str) -> Resu
     let named = named_schemas(&writer, &records);
     let converter = Box::pin(Converter::new(ctx, topic, &named));
     let (converter, records) = writer.tree.wait_for(converter, records, documents).await?;
-    let bytes = protobuf_bytes(ctx, converter.resolved(), &records).await;
+    let bytes = encoding_bytes(ctx, converter.resolved(), &records).await;
     let records = writer.tree.reserve_encoding(bytes, records, documents).await?;
     let parts = convert(converter, &mut writer, &records, RECORD).await?;
     drop(records);
@@ -66,7 +66,7 @@ pub(crate) async fn batch(ctx: Context<'_>, cluster: &str, topic: &str) -> Resul
     let converter = Box::pin(Converter::new(ctx, topic, &named));
     let (converter, body) = writer.tree.wait_for(converter, body, fields::parse).await?;
     let entries = Fields::new(&body, &["entries"])?.array("entries")?;
-    let bytes = protobuf_bytes(ctx, converter.resolved(), entries).await;
+    let bytes = encoding_bytes(ctx, converter.resolved(), entries).await;
     let body = writer.tree.reserve_encoding(bytes, body, fields::parse).await?;
     let entries = Fields::new(&body, &["entries"])?.array("entries")?;
     let parts = convert(converter, &mut writer, entries, ENTRY).await?;
