@@ -51,11 +51,11 @@ export const schemaType = (name = UNKNOWN) => SCHEMA_TYPES.get(name) ?? name;
 export const words = (name) => name.replace(/(?<=[a-z])[A-Z]/g, (it) => ` ${it.toLowerCase()}`);
 
 /**
- * Sums the known values. The result is unknown if all values are.
+ * Sums the known values. The result is unknown instead of zero if any value is unknown.
  * @param {Measure[]} values
  * @returns {Measure}
  */
 export function sum(values) {
-  const numbers = values.filter((value) => value !== null);
-  return values.length && !numbers.length ? null : numbers.reduce((a, b) => a + b, 0);
+  const total = values.filter((value) => value !== null).reduce((a, b) => a + b, 0);
+  return total === 0 && values.includes(null) ? null : total;
 }

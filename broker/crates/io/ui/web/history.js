@@ -16,14 +16,15 @@ const times = [];
 let all = new Map();
 
 /** Totals of the cluster, without internal topics. @param {Cluster} cluster */
-export function totals({ topics, groups }) {
+export function totals({ topics, groups, gaps }) {
+  const unlisted = gaps.groups ? null : 0;
   const visible = topics.filter((topic) => !topic.is_internal);
   return {
     topics: visible,
     produced: sum(visible.map((topic) => topic.record_rate)),
     bytes: sum(visible.map((topic) => topic.byte_rate)),
-    consumed: sum(groups.map((group) => group.commit_rate)),
-    lag: sum(groups.map((group) => group.lag)),
+    consumed: sum([unlisted, ...groups.map((group) => group.commit_rate)]),
+    lag: sum([unlisted, ...groups.map((group) => group.lag)]),
   };
 }
 
