@@ -15,6 +15,7 @@ use barnabas_security::sasl::SaslCredentials;
 use barnabas_wire::Records;
 use barnabas_wire::api::fetch::{FetchPartition, FetchTopic, PartitionData};
 use barnabas_wire::api::{FetchRequest, OffsetFetchRequest};
+use futures::future::BoxFuture;
 use tokio::time::timeout;
 
 use super::config::{client_config, split_address};
@@ -56,6 +57,14 @@ pub(crate) struct SourceLag {
     pub topic_ids: BTreeMap<String, Option<String>>,
     /// `None` if the topics were not compared.
     pub copies: Option<Copies>,
+}
+
+impl SourceLag {
+    /// Keeps the gaps that a reader at the `later` positions has not passed.
+    fn confirm_gaps(&mut self, later: &Positions) {
+        let starts: Positions = self.gaps.iter().map(|(at, gap)| (at.clone(), gap.end)).collect();
+        self.gaps = gaps(later, &starts);
+    }
 }
 
 /// A client for one round of measurements.
@@ -119,11 +128,13 @@ impl LagClient {
     }
 
     /// The lag of a mirror of all topics that `selects` accepts. Also reconciles its target topics,
-    /// unless the source has another cluster ID than `known_id`.
+    /// unless the source has another cluster ID than `known_id`. A gap must also exist at the
+    /// `later` positions, since the mirror may have copied it after `positions` were read.
     pub(crate) async fn lag_where(
         &self,
         selects: impl Fn(&str) -> bool,
         positions: &Positions,
+        later: BoxFuture<'_, Option<Positions>>,
         (target, known_id): (&MirrorTarget, Option<String>),
     ) -> Result<SourceLag, ClientError> {
         let mut metadata = self.0.metadata(None).await?;
@@ -132,6 +143,11 @@ impl LagClient {
         let cluster_id = self.0.send(broker, metadata_request(Some(&[]))).await?.cluster_id;
         let cluster_id = cluster_id.filter(|id| id.len() <= CLUSTER_ID_BYTES_MAX);
         let mut lag = self.measure(&metadata, positions).await?;
+        if !lag.gaps.is_empty()
+            && let Some(later) = later.await
+        {
+            lag.confirm_gaps(&later);
+        }
         if known_id.is_none() || known_id == cluster_id {
             let counts = partition_counts(&metadata);
             let copies = timeout(TARGET_TIMEOUT, Box::pin(target.reconcile(&self.0, &counts)));
@@ -287,6 +303,11 @@ mod tests {
         let lost = BTreeMap::from([(("t".to_owned(), 1), 3..50)]);
         assert_eq!(gaps(&offsets(&[9, 3, 6]), &starts), lost);
         assert!(gaps(&offsets(&[0, 49]), &starts).is_empty());
+        for (later, count) in [(3, 1), (50, 0)] {
+            let mut lag = SourceLag { gaps: lost.clone(), ..SourceLag::default() };
+            lag.confirm_gaps(&offsets(&[9, later]));
+            assert_eq!(lag.gaps.len(), count);
+        }
     }
 
     #[test]

@@ -128,13 +128,18 @@ pub(super) fn of_mirror(
     let filter: NameFilter = mirror.spec.topic_filter(&runtime.storage);
     let connector = name.clone();
     let sample = async move {
-        let offsets = worker.offsets_as::<MirrorOffset>(&connector).await.ok()?;
-        let positions: Positions = offsets.into_iter().filter_map(MirrorOffset::position).collect();
-        Box::pin(source.lag_where(|topic| filter.selects(topic), &positions, (&target, known_id)))
+        let positions = mirror_positions(&worker, &connector).await?;
+        let (later, target) = (mirror_positions(&worker, &connector).boxed(), (&target, known_id));
+        Box::pin(source.lag_where(|topic| filter.selects(topic), &positions, later, target))
             .await
             .ok()
     };
     Some((name, sample.boxed()))
+}
+
+async fn mirror_positions(worker: &ConnectClient, connector: &str) -> Option<Positions> {
+    let offsets = worker.offsets_as::<MirrorOffset>(connector).await.ok()?;
+    Some(offsets.into_iter().filter_map(MirrorOffset::position).collect())
 }
 
 #[derive(Deserialize)]
