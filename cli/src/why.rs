@@ -103,7 +103,10 @@ fn report(
     }
     let first = Report::from_table("conditions", conditions(object));
     let mut report = details.into_iter().fold(first, add);
-    if !is_ready {
+    if is_ready {
+        let note = "this is the operator's last report: `barnabas status` probes the brokers";
+        report.warnings.push(note.to_owned());
+    } else {
         report.failures.push(Error::Unhealthy(format!("{title} is not ready")));
     }
     report.with_text(text)

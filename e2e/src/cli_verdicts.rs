@@ -37,6 +37,7 @@ const STATUS: [Expected; 5] = [
     UNCHECKED,
     HAS_QUORUM,
 ];
+const NO_PROBLEMS: Expected = Shows(r#""problems": []"#);
 const COPIED: &str = r#""versions": 1"#;
 const READY: &str = r#""ready": true"#;
 
@@ -109,6 +110,19 @@ const TABLE: &[(&str, [Expected; 5])] = &[
         "mirror verify m --kubeconfig kube --source-properties source --target-properties target",
         [Shows("verified"), UNREACHABLE, NO_LEADER, Fails("ACLs"), Fails("transaction")],
     ),
+    (
+        "ui",
+        [
+            NO_PROBLEMS,
+            Shows("no active controller"),
+            Shows(r#""lag": null"#),
+            Shows("ACLs may also hide"),
+            Shows(r#""lag": 2"#),
+        ],
+    ),
+    // These relay a status, which the mock keeps ready and unmeasured, like a stopped operator.
+    ("why kafkamirror/m --kubeconfig kube", [Shows("the operator's last report"); 5]),
+    ("connector describe m_source --kubeconfig kube", [Shows(r#""lag": null"#); 5]),
     // Only the bucket is read, and the claim ends at the backup's recovery point.
     ("backup verify BUCKET", [Shows("recovery point"); 5]),
 ];
@@ -131,7 +145,7 @@ pub fn run(program: &Path, broker: &Path) -> Tally {
     let columns = concurrently(&CONDITIONS, |condition| {
         let fixture = Fixture::start(program, broker, *condition)?;
         let cli = &fixture.cli;
-        Ok(concurrently(TABLE, |(line, _)| Ok(cli.command(line).output()?)))
+        Ok(concurrently(TABLE, |(line, _)| cli.output(line)))
     });
     let mut tally = Tally::default();
     for (index, (condition, column)) in CONDITIONS.iter().zip(columns).enumerate() {

@@ -13,7 +13,7 @@ mod certificate;
 mod certificate_renewal;
 mod chart_lifecycle;
 mod cli_restart_drain;
-mod cli_ui;
+pub(crate) mod cli_ui;
 mod cluster_recreation;
 mod connect;
 mod container_images;

@@ -4,7 +4,7 @@ use std::fs;
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpListener;
 use std::path::{Path, PathBuf, absolute};
-use std::process::Command;
+use std::process::{Command, ExitStatus, Output};
 use std::thread;
 use std::time::Duration;
 
@@ -16,6 +16,8 @@ use barnabas_testkit::system::System;
 use barnabas_testkit::{ensure, kafka, ports, process};
 use serde_json::json;
 use tempfile::TempDir;
+
+use crate::scenario::cli_ui;
 
 const TIMEOUT: Duration = Duration::from_secs(120);
 const BACKUP_KEY: &str = "3q2+7wAAAAC7u7u7zMzMzN3d3d3u7u7u/////wECAwQ=\n";
@@ -85,9 +87,24 @@ impl Fixture {
 }
 
 impl Cli {
-    pub(super) fn command(&self, line: &str) -> Command {
+    /// Runs a command. The output of `ui` is the data of its overview.
+    pub(super) fn output(&self, line: &str) -> Result<Output> {
+        if line != "ui" {
+            return Ok(self.command(line).output()?);
+        }
+        let (_ui, link) = cli_ui::start(self.program())?;
+        let stdout = cli_ui::fetch_cluster(&link)?.into_bytes();
+        Ok(Output { status: ExitStatus::default(), stdout, stderr: Vec::new() })
+    }
+
+    fn program(&self) -> Command {
         let mut command = Command::new(&self.program);
         command.current_dir(self.dir.path()).env_clear().env("BARNABAS_PROPERTIES", "source");
+        command
+    }
+
+    fn command(&self, line: &str) -> Command {
+        let mut command = self.program();
         command.args(line.split(' ').map(|word| word.replace("BUCKET", &self.bucket())));
         command.args(["--output", "json"]);
         command
@@ -202,6 +219,7 @@ fn serve_mirror(bootstrap: &str, kubeconfig: &Path) -> Result<()> {
             "source": {"bootstrapServers": bootstrap}, "topics": ["orders"], "groups": [],
         },
         "status": {
+            "conditions": [{"type": "Ready", "status": "True"}],
             "storage": {"groupId": "g", "configTopic": "c", "offsetTopic": "o", "statusTopic": "s"},
         },
     });

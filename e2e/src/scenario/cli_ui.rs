@@ -2,7 +2,7 @@
 
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpStream;
-use std::process::Stdio;
+use std::process::{Command, Stdio};
 
 use barnabas_testkit::cluster::until;
 use barnabas_testkit::ensure;
@@ -19,11 +19,7 @@ const POOLS: &str = "  - {name: main, roles: [controller, broker], storage: {siz
 pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     fixture.apply(&cluster_with_pools(CLUSTER, POOLS))?;
     fixture.await_reconciled(CLUSTER, READY_TIMEOUT)?;
-    let mut command = fixture.barnabas()?;
-    command.args(["ui", "--port", "0"]).stdin(Stdio::null()).stdout(Stdio::piped());
-    let mut ui = ChildGuard(command.spawn().context("barnabas ui")?);
-    let mut link = String::new();
-    BufReader::new(ui.0.stdout.take().context("no standard output")?).read_line(&mut link)?;
+    let (_ui, link) = start(fixture.barnabas()?)?;
 
     let shown = await_topic(fixture, &link, "before")?;
     let node = &shown["status"]["nodes"][0];
@@ -47,7 +43,16 @@ fn await_topic(fixture: &Fixture<'_>, link: &str, topic: &str) -> Result<Value> 
     Ok(shown)
 }
 
-fn fetch_cluster(link: &str) -> Result<String> {
+/// Starts the UI with `command`, the CLI, and returns its link.
+pub(crate) fn start(mut command: Command) -> Result<(ChildGuard, String)> {
+    command.args(["ui", "--port", "0"]).stdin(Stdio::null()).stdout(Stdio::piped());
+    let mut ui = ChildGuard(command.spawn().context("barnabas ui")?);
+    let mut link = String::new();
+    BufReader::new(ui.0.stdout.take().context("no standard output")?).read_line(&mut link)?;
+    Ok((ui, link))
+}
+
+pub(crate) fn fetch_cluster(link: &str) -> Result<String> {
     let link = link.trim().trim_start_matches("http://");
     let (address, token) = link.split_once("/#token=").context("barnabas ui printed no link")?;
     let mut stream = TcpStream::connect(address)?;
