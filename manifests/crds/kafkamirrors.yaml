@@ -252,7 +252,7 @@ spec:
             properties:
               conditions:
                 default: []
-                description: The mirror's conditions. `Ready` is always present; `Reconciling` and `Stalled` only while true.
+                description: The mirror's conditions. `Ready` is always present; `Reconciling`, `Stalled` and `Warning` only while true.
                 items:
                   properties:
                     lastTransitionTime:
@@ -297,6 +297,41 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              configsNotCopied:
+                description: A summary of the target topics that lack their source's cleanup policy or retention, or whose configs are unknown.
+                type: string
+              gaps:
+                description: Up to 1,000 partitions in which the source deleted records before they were copied.
+                items:
+                  description: Source offsets that were deleted before they were copied. Spans all gaps of a partition.
+                  properties:
+                    end:
+                      description: The offset after the last one that was not copied.
+                      format: int64
+                      type: integer
+                    partition:
+                      description: The index of the partition.
+                      format: int32
+                      type: integer
+                    start:
+                      description: The first offset that was not copied.
+                      format: int64
+                      type: integer
+                    time:
+                      description: When the gap was found, or last grew.
+                      format: date-time
+                      type: string
+                    topic:
+                      description: The name of the topic.
+                      type: string
+                  required:
+                  - end
+                  - partition
+                  - start
+                  - time
+                  - topic
+                  type: object
+                type: array
               lag:
                 description: The source records that are not copied yet. Absent while the operator cannot read the source.
                 properties:
@@ -474,6 +509,9 @@ spec:
                 required:
                 - source
                 type: object
+              morePartitions:
+                description: A summary of the topics that have more partitions in the target than in the source.
+                type: string
               observedGeneration:
                 description: The `metadata.generation` that this status reflects.
                 format: int64
@@ -482,13 +520,28 @@ spec:
                 description: The number of partitions of those topics.
                 format: int32
                 type: integer
+              shorterRetention:
+                description: A summary of the target topics that set a shorter retention than their source has.
+                type: string
+              sourceAddress:
+                description: The bootstrap servers with which the operator last measured the source.
+                type: string
               sourceClusterId:
                 description: The cluster ID of the source. If it changes, the mirror stops until its spec is edited.
                 type: string
+              sourceTopicIds:
+                additionalProperties:
+                  type: string
+                description: The IDs of up to 1,000 source topics for which the mirror has offsets, by name. If one changes, the mirror stops.
+                type: object
               topics:
                 description: The number of source topics that the spec selects.
                 format: int32
                 type: integer
+              uncheckedSince:
+                description: Since when the operator has failed to measure the source or to compare the topics.
+                format: date-time
+                type: string
             type: object
         required:
         - spec
