@@ -55,7 +55,7 @@ pub(super) async fn run(
     };
     let closed = tokio::select! {
         closed = Box::pin(member.close()) => closed.map_err(Error::from),
-        () = interrupts.next() => Err(interrupted()),
+        () = interrupts.another() => Err(interrupted()),
     };
     let Err(error) = closed else { return outcome };
     let text = format!("cannot commit, so {name} will get some records again: {error}");

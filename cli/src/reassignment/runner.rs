@@ -73,11 +73,7 @@ pub(crate) async fn execute(
         let (interrupts, mut ctrl_c) = (Interrupts::all()?, Interrupts::ctrl_c()?);
         let twice = async {
             ctrl_c.next().await;
-            // Wrappers such as `timeout` deliver one interrupt twice.
-            let first = Instant::now();
-            while first.elapsed() < POLL_INTERVAL {
-                ctrl_c.next().await;
-            }
+            ctrl_c.another().await;
         };
         failures = tokio::select! {
             failures = Box::pin(runner.run(interrupts, options.timeout)) => failures,
