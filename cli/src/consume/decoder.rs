@@ -115,6 +115,10 @@ impl<'a> Decoder<'a> {
     ) -> Result<Self> {
         let local = arguments.proto.as_deref().map(|it| proto::load(it, &arguments.proto_path));
         let (cache, local) = (client.map(SchemaCache::new), local.transpose()?);
+        if let Some(schema) = &local {
+            proto::check_message(schema, arguments.message.as_deref())?;
+            proto::check_message(schema, arguments.key_message.as_deref())?;
+        }
         Ok(Self { arguments, printer, cache, local, stop: None, undecodable: 0 })
     }
 

@@ -30,6 +30,17 @@ pub(super) fn load(file: &Path, roots: &[PathBuf]) -> Result<Schema> {
     })
 }
 
+/// Rejects an unknown message, for which `--on-error skip` would skip every record.
+pub(super) fn check_message(schema: &Schema, message: Option<&str>) -> Result<()> {
+    match schema.decode_message(&[], message) {
+        // Other errors concern the empty record, which may lack required fields.
+        Err(error) if error.message.starts_with("the schema has no message") => {
+            Err(Error::Usage(format!("{error}: check --proto, --message and --key-message")))
+        }
+        _ => Ok(()),
+    }
+}
+
 /// Decodes a plain message, or one from a registry serializer, which selects its own type. The two
 /// cannot be confused: no field starts with a zero byte.
 pub(super) fn decode(
@@ -62,6 +73,16 @@ mod tests {
     use std::fs;
 
     use super::*;
+
+    #[test]
+    fn rejects_only_unknown_messages() {
+        let text = r#"syntax = "proto2"; package shop; message Id { required int32 n = 1; }"#;
+        let schema = Schema::parse(Format::Protobuf, text, &[]).unwrap();
+        for message in [None, Some("Id"), Some("shop.Id")] {
+            check_message(&schema, message).unwrap();
+        }
+        assert_eq!(check_message(&schema, Some("ID")).unwrap_err().exit_code(), 2);
+    }
 
     #[test]
     fn decodes_plain_and_framed_messages_with_imports() {
