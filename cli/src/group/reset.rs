@@ -114,8 +114,11 @@ impl Reset {
         }
         match &mut selection[..] {
             [] => {
-                let name = self.to_group.as_ref().unwrap_or(&self.group);
-                let text = format!("{name} has no committed offsets: specify --topic and --to");
+                let (name, advice) = match &self.to_group {
+                    Some(other) => (other, "check --to-group with `barnabas group list`"),
+                    None => (&self.group, "specify --topic and --to"),
+                };
+                let text = format!("{name} has no committed offsets: {advice}");
                 return Err(Error::NotFound(text));
             }
             _ if self.partition.is_empty() => {}
@@ -265,6 +268,12 @@ mod tests {
             assert!(parse(line).is_none(), "{line}");
         }
         assert_eq!(parse("g --shift -2").unwrap().shift, Some(-2));
+    }
+
+    #[test]
+    fn empty_source_group_names_its_flag() {
+        let error = parse("g --to-group typo").unwrap().selection(&Offsets::new()).unwrap_err();
+        assert!(error.to_string().contains("check --to-group"));
     }
 
     #[test]

@@ -10,6 +10,8 @@ use crate::text::printable;
 
 pub(super) type Offsets = BTreeMap<Partition, i64>;
 
+const SEPARATORS: [char; 3] = [',', ';', '\t'];
+
 /// `TOPIC` or `TOPIC:0,1`.
 #[derive(Clone, Debug)]
 pub(crate) struct TopicPartitions {
@@ -65,18 +67,33 @@ pub(super) fn to_csv(offsets: &Offsets) -> String {
     text
 }
 
-/// Parses `[GROUP,]TOPIC,PARTITION,OFFSET` lines, and skips those of other groups.
+/// Parses `[GROUP,]TOPIC,PARTITION,OFFSET` lines, and skips those of other groups. Spreadsheets may
+/// separate the fields with semicolons or tabs.
 pub(super) fn from_csv(text: &str, group: &str) -> Result<Offsets, String> {
     let mut offsets = Offsets::new();
-    for (number, line) in (1_usize..).zip(text.lines()).filter(|(_, it)| !it.trim().is_empty()) {
-        // Only a group name can contain a comma.
-        let mut fields = line.rsplitn(4, ',').map(unquote);
+    let separator = SEPARATORS.into_iter().find(|it| text.contains(*it)).unwrap_or(',');
+    let is_blank = |line: &str| line.split(separator).all(|it| it.trim().is_empty());
+    let mut has_groups: Option<bool> = None;
+    for (number, line) in (1_usize..).zip(text.lines()).filter(|(_, it)| !is_blank(it)) {
+        // Only a group name can contain the separator.
+        let mut fields = line.rsplitn(4, separator).map(unquote);
         let offset = fields.next().and_then(|it| unsigned::<i64>(&it));
         let index = fields.next().and_then(|it| unsigned::<i32>(&it));
         let (Some(offset), Some(index), Some(topic)) = (offset, index, fields.next()) else {
-            return Err(format!("line {number}: expected TOPIC,PARTITION,OFFSET"));
+            let line = printable(line);
+            return Err(format!(
+                "line {number}: expected TOPIC,PARTITION,OFFSET, not `{line:.80}`"
+            ));
         };
-        let is_own = fields.next().is_none_or(|name| name == group);
+        let owner = fields.next();
+        // Otherwise `orders,0,1,000` would be skipped as a line of the group `orders`.
+        if *has_groups.get_or_insert(owner.is_some()) != owner.is_some() {
+            return Err(format!(
+                "line {number} differs from earlier lines in its number of fields: remove \
+                 thousands separators, and name a group on all lines or none"
+            ));
+        }
+        let is_own = owner.is_none_or(|name| name == group);
         if is_own && offsets.insert((topic, index), offset).is_some() {
             return Err(format!("line {number} repeats a partition: keep one offset for it"));
         }
@@ -106,6 +123,16 @@ mod tests {
     fn reads_both_kafka_formats() {
         for text in ["t,0,5\r\n\n\"t\", 1, 7", "\"a,b\",t,0,5\nother,t,0,9\n\"a,b\",t,1,7\n"] {
             assert_eq!(to_csv(&from_csv(text, "a,b").unwrap()), "t,0,5\nt,1,7\n");
+        }
+    }
+
+    #[test]
+    fn reads_spreadsheet_exports_without_dropping_lines() {
+        for text in ["t;0;5\n;;\n", "t\t0\t5", "t,\t0,5\n,,"] {
+            assert_eq!(to_csv(&from_csv(text, "g").unwrap()), "t,0,5\n");
+        }
+        for text in ["t,0,5\nt,1,1,000", "t,1,1,000\nt,0,5", "t;0;1,000", "t;0;1.000"] {
+            assert!(from_csv(text, "g").is_err(), "{text}");
         }
     }
 
