@@ -128,9 +128,7 @@ async fn groups(cluster: &Cluster, sampling: Sampling) -> Result<Report> {
     let mut incomplete = 0_usize;
     for ((name, (_, group)), lags) in all_groups.iter().zip(all) {
         let (before, after) = (before.get(name.as_str()), after.get(name.as_str()));
-        let rate = before.zip(after).map(|(before, after)| {
-            per_second(after.iter().map(|(at, offset)| progress(before, at, *offset)).sum(), time)
-        });
+        let rate = before.zip(after).and_then(|(before, after)| commit_rate(before, after, time));
         incomplete += usize::from(lags.contains(&None) || (lags.is_empty() && is_consuming(group)));
         table.push([json!(name), json!(group.group_state), json!(total_lag(&lags)), json!(rate)]);
     }
@@ -203,6 +201,12 @@ async fn group_offsets(cluster: &Cluster, listed: &Listed, name: &str) -> Result
     }
 }
 
+/// Unknown without offsets: ACLs may hide them, or the group may consume without committing.
+fn commit_rate(before: &Offsets, after: &Offsets, time: Duration) -> Option<i64> {
+    let count = after.iter().map(|(at, offset)| progress(before, at, *offset)).sum();
+    (!after.is_empty()).then(|| per_second(count, time))
+}
+
 /// Returns how far an offset advanced since `before`, or 0 without an earlier sample.
 fn progress(before: &Offsets, partition: &Partition, offset: i64) -> i64 {
     let before = before.get(partition).copied().unwrap_or(offset);
@@ -236,6 +240,12 @@ mod tests {
         let before = offsets(&[(0, 10)]);
         let progress = |index, offset| progress(&before, &("orders".to_owned(), index), offset);
         assert_eq!([progress(0, 15), progress(0, 3), progress(1, 7)], [5, 0, 0]);
+    }
+
+    #[test]
+    fn rate_is_unknown_without_offsets() {
+        let rate = |it: &Offsets| commit_rate(it, it, Duration::from_secs(1));
+        assert_eq!([rate(&offsets(&[])), rate(&offsets(&[(0, 1)]))], [None, Some(0)]);
     }
 
     #[test]
