@@ -57,7 +57,11 @@ pub(super) async fn read_both(
     to: &RegistryClient,
 ) -> Result<(Inventory, Inventory)> {
     let destination = read(to).await.map_err(failed("destination"))?;
-    let source = read(from).await.map_err(failed("source"))?;
+    let source = read(from).await.map_err(|error| {
+        // The hints of registry errors name the destination's flags.
+        let text = error.to_string().replace("use --properties", "use --from-properties");
+        Error::Failed(format!("source: {}", text.replace("(--registry ", "(--from ")))
+    })?;
     if source.is_empty() {
         let text = "the source has no subjects, or none that its ACLs let you list";
         return Err(Error::NotFound(text.to_owned()));

@@ -11,11 +11,12 @@ use clap::Args;
 use serde_json::{Value, json};
 
 use self::finding::{Finding, Kind, Severity};
-use super::inventory::{self, SourceRegistry};
+use super::inventory::{self, SourceRegistry, failed};
 use crate::error::{Error, Result};
 use crate::output::{Report, Table};
 use crate::text::printable;
 
+const IDENTITY: &str = "v1/metadata/id";
 /// A registry with Confluent's GUIDs responds with an empty list.
 const GUID_PROBE: &str = "schemas/guids/00000000-0000-0000-0000-000000000000/ids";
 /// Routes that list the uses of a feature that Barnabas lacks.
@@ -42,7 +43,7 @@ impl Preflight {
     }
 
     async fn compare(&self, from: &RegistryClient, to: &RegistryClient) -> Result<Report> {
-        require_barnabas(to).await?;
+        let identity = require_barnabas(to).await?;
         let (source, destination) = inventory::read_both(from, to).await?;
         let has_guids = !matches!(probe(from, GUID_PROBE).await, Ok(Value::Null));
         let comparison = versions::Comparison {
@@ -54,6 +55,12 @@ impl Preflight {
         };
         let mut findings = comparison.run().await?;
         findings.extend(settings::compare(from, to, &source).await?);
+        // Only a note: two contexts share an ID, as do clusters formatted from one template.
+        if probe(from, IDENTITY).await.is_ok_and(|it| it == identity) {
+            let message =
+                "both URLs have one cluster ID: check that the source is the old registry";
+            findings.push(Kind::Feature.at("", message).with(Severity::Note));
+        }
         for (route, name) in FEATURES {
             match probe(from, route).await {
                 Ok(list) if list.as_array().is_none_or(Vec::is_empty) => {}
@@ -73,15 +80,15 @@ impl Preflight {
     }
 }
 
-/// Without this check, a profile that still names the old registry would compare it with itself.
-async fn require_barnabas(to: &RegistryClient) -> Result<()> {
-    let identity = probe(to, "v1/metadata/id").await?;
+/// Returns the destination's identity. Rejects a profile that still names the old registry.
+async fn require_barnabas(to: &RegistryClient) -> Result<Value> {
+    let identity = probe(to, IDENTITY).await.map_err(failed("destination"))?;
     let clusters = &identity["scope"]["clusters"];
     if clusters["kafka-cluster"].is_string()
         && clusters["kafka-cluster"] == clusters["schema-registry-cluster"]
         && probe(to, GUID_PROBE).await?.is_array()
     {
-        return Ok(());
+        return Ok(identity);
     }
     let text = "the destination is not a Barnabas registry newer than 0.3.0: check --registry";
     Err(Error::Failed(text.to_owned()))

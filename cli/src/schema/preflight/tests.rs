@@ -7,8 +7,8 @@ fn version(id: i32, schema: &str) -> Value {
     json!({"GET /subjects/a/versions/1": body})
 }
 
-fn registry(changes: &Value) -> (RegistryClient, std::sync::Arc<Mock>) {
-    let clusters = json!({"kafka-cluster": "c", "schema-registry-cluster": "c"});
+fn registry(cluster: &str, changes: &Value) -> (RegistryClient, std::sync::Arc<Mock>) {
+    let clusters = json!({"kafka-cluster": cluster, "schema-registry-cluster": cluster});
     let mut responses = json!({
         "GET /v1/metadata/id": {"scope": {"clusters": clusters}},
         format!("GET /{GUID_PROBE}"): [],
@@ -26,7 +26,7 @@ fn registry(changes: &Value) -> (RegistryClient, std::sync::Arc<Mock>) {
 
 /// Returns the exit code, and the kinds of all findings but notes.
 async fn run(source: &Value, destination: &Value, accept: Vec<Kind>) -> (u8, String) {
-    let ((from, old), (to, new)) = (registry(source), registry(destination));
+    let ((from, old), (to, new)) = (registry("old", source), registry("new", destination));
     let preflight = Preflight { accept, ..Preflight::default() };
     let report = Box::pin(preflight.compare(&from, &to)).await.unwrap_or_else(Report::failed);
     for mock in [old, new] {
@@ -78,4 +78,19 @@ async fn fails_unless_everything_was_checked() {
     }
     let foreign = json!({"GET /v1/metadata/id": {}});
     assert_eq!(run(&foreign, &foreign, Vec::new()).await.0, 1);
+}
+
+#[tokio::test]
+async fn notes_comparison_with_itself() {
+    let (client, _) = registry("new", &json!({}));
+    let report = Box::pin(Preflight::default().compare(&client, &client)).await.unwrap();
+    assert!(report.render(Format::Json).contains("one cluster ID"));
+}
+
+#[tokio::test]
+async fn names_flag_for_source_credentials() {
+    let (from, _) = registry("old", &json!({"GET /subjects": {"error_code": 40101}}));
+    let (to, _) = registry("new", &json!({}));
+    let error = Box::pin(inventory::read_both(&from, &to)).await.unwrap_err().to_string();
+    assert!(error.contains("use --from-properties"), "{error}");
 }
