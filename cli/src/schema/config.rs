@@ -73,6 +73,8 @@ pub(super) fn add_undo(
     let level = others.remove(LEVEL);
     report.undo.push(restore("schema config", scope, level.as_ref().and_then(Value::as_str)));
     if !others.is_empty() && (is_replaced || level.is_none()) {
+        // Metadata and rules can hold secrets.
+        others.values_mut().filter(|it| it.is_object()).for_each(|it| *it = "(hidden)".into());
         let (path, body) = (path(scope).join("/"), Value::from(others));
         report
             .warnings
@@ -88,4 +90,22 @@ pub(super) fn restore(command: &'static str, scope: &str, previous: Option<&str>
         None => Undo::new(command).flag("unset"),
     };
     if scope.is_empty() { undo.flag("global") } else { undo.argument(scope) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn undo_hides_data_contracts() {
+        let previous = serde_json::json!({
+            "normalize": true,
+            "defaultMetadata": {"properties": {"token": "hunter2"}, "sensitive": ["token"]},
+        });
+        let mut report = Report::default();
+        add_undo(&mut report, "orders", previous.as_object(), true);
+        let note = report.warnings.concat();
+        assert!(note.contains(r#""normalize":true"#) && note.contains("defaultMetadata"), "{note}");
+        assert!(!note.contains("hunter2"), "{note}");
+    }
 }
