@@ -122,7 +122,7 @@ struct Writer {
     /// `partition.metadata` must be synced before the next append.
     has_unsynced_topic_id: bool,
     /// The offset of the [`roll_marker`].
-    contiguous_from: Option<i64>,
+    contiguous_from: i64,
 }
 
 #[derive(Debug)]

@@ -51,7 +51,8 @@ impl Log {
         let remote = remote_file::load(disk.as_ref(), &options.dir, scanned)?;
         let mut recovery = Recovery::new(&partition_dir, &options, found, remote.as_ref())?;
         let markers = scanned.entries.iter().filter_map(|entry| roll_marker::parse(&entry.name));
-        let contiguous_from = if options.is_never_compacted { Some(0) } else { markers.min() };
+        let marker = markers.min().unwrap_or(roll_marker::ABSENT);
+        let contiguous_from = if options.is_never_compacted { 0 } else { marker };
         recovery.contiguous_from = contiguous_from;
         let has_file = scanned.entries.iter().any(|entry| entry.name == epoch::EPOCH_FILE);
         if has_file {

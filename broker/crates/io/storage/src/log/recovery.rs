@@ -43,7 +43,7 @@ pub(super) struct Recovery<'a> {
     /// Segments whose index file is missing.
     pub(super) unindexed: BTreeSet<i64>,
     /// The offset above which a gap between segments cannot come from compaction.
-    pub(super) contiguous_from: Option<i64>,
+    pub(super) contiguous_from: i64,
     has_unsynced_gap: bool,
     /// Epochs from the checkpoint file; `None` if they must be rebuilt.
     pub(super) epochs: Option<EpochCache>,
@@ -91,7 +91,7 @@ impl<'a> Recovery<'a> {
             snapshots: found.snapshots,
             remote,
             unindexed: missing.map(|(base, _)| *base).collect(),
-            contiguous_from: None,
+            contiguous_from: super::roll_marker::ABSENT,
             has_unsynced_gap: false,
             epochs: None,
             epochs_dirty: false,
@@ -206,7 +206,7 @@ impl<'a> Recovery<'a> {
     /// it: the roll then synced its predecessor.
     fn is_detached(&self, segment: &Segment, end: i64) -> Result<bool, DiskError> {
         let base = segment.base();
-        if base <= end || self.contiguous_from.is_none_or(|from| base <= from) {
+        if base <= end || base <= self.contiguous_from {
             return Ok(base < end);
         }
         let first = Walk::new(segment.file()?.as_ref(), 0, segment.size()).next_valid()?;

@@ -7,6 +7,8 @@ use crate::disk::{DiskError, OpenMode, PartitionDir};
 
 const PREFIX: &str = "contiguous-from-";
 const SUFFIX: &str = ".deleted";
+/// The offset of a log without a marker.
+pub(super) const ABSENT: i64 = i64::MAX;
 
 /// The offset, if `name` is that of a marker.
 pub(super) fn parse(name: &str) -> Option<i64> {
@@ -17,15 +19,16 @@ pub(super) fn parse(name: &str) -> Option<i64> {
 /// directory changes become durable in order.
 pub(super) fn lower(
     partition_dir: &PartitionDir,
-    marker: &mut Option<i64>,
+    marker: &mut i64,
     base: i64,
 ) -> Result<(), DiskError> {
-    if marker.is_some_and(|from| from <= base) {
+    if *marker <= base {
         return Ok(());
     }
     let path = |offset: i64| partition_dir.path(&format!("{PREFIX}{offset}{SUFFIX}"));
     partition_dir.disk().open(&path(base), OpenMode::Truncate)?;
-    match marker.replace(base).map(|old| partition_dir.disk().remove_file(&path(old))) {
+    let old = std::mem::replace(marker, base);
+    match (old != ABSENT).then(|| partition_dir.disk().remove_file(&path(old))) {
         Some(Err(error)) if !error.is_not_found() => Err(error),
         _ => Ok(()),
     }
