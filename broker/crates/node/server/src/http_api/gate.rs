@@ -25,6 +25,10 @@ impl Api for GatedApi {
         self.api.openapi()
     }
 
+    fn body_copies(&self) -> usize {
+        self.api.body_copies()
+    }
+
     fn shut_down(&self) -> BoxFuture<'_, ()> {
         self.api.shut_down()
     }
