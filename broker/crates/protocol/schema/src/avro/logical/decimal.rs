@@ -124,7 +124,7 @@ fn negate(bytes: &mut [u8]) {
 }
 
 fn without_padding(mut bytes: &[u8]) -> &[u8] {
-    while let [0, ..0x80, ..] | [0xff, 0x80..=0xff, ..] = bytes {
+    while let [0, 0..=0x7f, ..] | [0xff, 0x80..=0xff, ..] = bytes {
         bytes = &bytes[1..];
     }
     bytes
