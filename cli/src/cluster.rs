@@ -169,6 +169,18 @@ mod tests {
     }
 
     #[tokio::test]
+    async fn bootstrap_address_stands_in_only_for_a_sole_broker() {
+        for (host, brokers, unreachable) in [("up", 1, 0), ("down", 1, 1), ("up", 2, 2)] {
+            let mut response = metadata_response(&[1]);
+            response.brokers.truncate(brokers);
+            let (cluster, metadata) = (cluster(&[host]), Metadata::from(response));
+            let mut health = Box::pin(cluster.health(&metadata, false)).await;
+            let note = Box::pin(cluster.recheck_sole_broker(&metadata, &mut health)).await;
+            assert_eq!((health.unreachable.len(), note.is_some()), (unreachable, unreachable == 0));
+        }
+    }
+
+    #[tokio::test]
     async fn finds_the_controller() {
         assert_eq!(cluster(&["up"]).controller().await.unwrap().host, "b2");
     }

@@ -73,14 +73,15 @@ async fn collect(cluster: &Cluster, connection: &ConnectionArguments, wait: u32)
 /// Builds the status from the Kafka protocol, waiting up to `wait` for a healthy cluster.
 pub(crate) async fn kafka_status(cluster: &Cluster, wait: Duration) -> Result<Report> {
     let deadline = Instant::now() + wait;
-    let (metadata, health) = loop {
+    let (metadata, health, note) = loop {
         match cluster.metadata(None).await {
             Ok(metadata) => {
-                let health = cluster.health(&metadata, false).await;
+                let mut health = cluster.health(&metadata, false).await;
+                let note = Box::pin(cluster.recheck_sole_broker(&metadata, &mut health)).await;
                 let is_healthy =
                     health.problems().is_empty() && report(&metadata, &[]).failures.is_empty();
                 if is_healthy || Instant::now() >= deadline {
-                    break (metadata, health);
+                    break (metadata, health, note);
                 }
             }
             Err(error) if Instant::now() >= deadline => return Err(error.into()),
@@ -93,6 +94,7 @@ pub(crate) async fn kafka_status(cluster: &Cluster, wait: Duration) -> Result<Re
         tokio::join!(disks(cluster, &metadata), query_or_warn("consumer lag", behind));
     let mut report = report(&metadata, &disks);
     report.failures.extend(health.problems().into_iter().map(Error::Unhealthy));
+    report.warnings.extend(note);
     let report = quorum::add_to(report, health.quorum);
     Ok(report.with_tables_or_warning(["groups"], groups.map(|groups| [groups])))
 }

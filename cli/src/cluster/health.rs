@@ -92,6 +92,29 @@ impl Cluster {
         Health { unreachable, quorum }
     }
 
+    /// Probes a cluster's only broker at its bootstrap address if the advertised one failed, as it
+    /// does inside a container with a mapped port. Returns a note if the broker responds.
+    pub(crate) async fn recheck_sole_broker(
+        &self,
+        metadata: &Metadata,
+        health: &mut Health,
+    ) -> Option<String> {
+        if metadata.brokers.len() != 1 || health.unreachable.is_empty() {
+            return None;
+        }
+        for address in self.bootstrap() {
+            if self.probe_broker(address).await.is_none() {
+                health.quorum = Quorum::from_result(Box::pin(self.probe_quorum(address)).await);
+                let (id, cause) = health.unreachable.pop_first()?;
+                return Some(format!(
+                    "broker {id} responds, but not at its advertised address ({cause}): clients \
+                     on this host need another listener"
+                ));
+            }
+        }
+        None
+    }
+
     /// Reports a table of all groups, with the reasons why groups may be missing from it.
     pub(crate) async fn groups_report(&self, table: Table) -> Result<Report> {
         let note = table.is_empty().then(|| "no groups, or ACLs hide them".to_owned());

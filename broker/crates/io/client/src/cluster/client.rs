@@ -69,6 +69,12 @@ impl Client {
         }
     }
 
+    /// The bootstrap addresses, in the order in which they are tried.
+    #[must_use]
+    pub fn bootstrap(&self) -> &[PeerAddress] {
+        &self.bootstrap
+    }
+
     /// The time at which the longest quota throttle reported so far ends (KIP-219). The client does
     /// not wait for it: the broker delays requests that are sent earlier.
     #[must_use]
