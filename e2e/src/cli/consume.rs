@@ -113,7 +113,9 @@ fn reports_open_transaction(cli: &Cli<'_>) -> Result<()> {
     cli.run_with_input("produce pending", "first\n")?;
     let mut kcat = Command::new("kcat");
     kcat.args(["-b", &cli.bootstrap, "-P", "-t", "pending", "-X", "transactional.id=pending"]);
-    let mut kcat = ChildGuard(kcat.stdin(Stdio::piped()).stderr(Stdio::null()).spawn()?);
+    // The default of 5 s also limits the wait for the first transaction coordinator.
+    kcat.args(["-m", "60"]);
+    let mut kcat = ChildGuard(kcat.stdin(Stdio::piped()).spawn()?);
     let mut input = kcat.0.stdin.take().context("stdin of kcat")?;
     // kcat reads whole blocks, and commits at the end of its input.
     input.write_all("open\n".repeat(2000).as_bytes())?;
