@@ -61,7 +61,7 @@ prints '' tool consumer-groups --list
 prints auto tool topics --list --exclude-internal
 prints auto:0:2 tool get-offsets --topic auto
 prints '' tool topics --describe --under-replicated-partitions
-prints '*(Barnabas)' tool topics --version
+prints '* (Barnabas)' tool topics --version
 tool configs --alter --entity-type users --entity-name alice \
   --add-config 'SCRAM-SHA-256=[iterations=8192,password=a],SCRAM-SHA-512=[password=a]'
 prints '*alice*SCRAM-SHA-512*' tool configs --describe --entity-type users
