@@ -373,7 +373,7 @@ impl Inspector for BatchCheck<'_> {
     fn inspect(&mut self, _: i32, part: RecordPart, prefix: &[u8], length: usize) {
         let state = &self.parts[part as usize];
         let repeats_id = framing::split(prefix)
-            .is_ok_and(|(id, _)| matches!(state.registered_id, Some(SchemaId::Id(it)) if it == id));
+            .is_ok_and(|(id, _)| state.registered_id == Some(SchemaId::Id(id)));
         if !(state.is_id_sufficient && repeats_id) {
             self.check_prefix(part, prefix, length);
         }
@@ -393,7 +393,6 @@ impl Inspector for BatchCheck<'_> {
         }
     }
 
-    #[cold]
     fn finish_headers(&mut self, index: i32) {
         for undecided in std::mem::take(&mut self.undecided) {
             let Undecided { part, violation, prefix, length, header } = undecided;

@@ -141,8 +141,7 @@ fn read_meta<S: Source>(
     }
 }
 
-/// Inlined so that `part` is a constant.
-#[inline(always)]
+#[inline]
 fn inspect_nullable<S: Source>(
     source: &mut S,
     end: u64,

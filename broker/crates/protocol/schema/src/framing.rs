@@ -65,7 +65,6 @@ pub fn last_header<'a>(
 
 /// The schema and payload of a key or value. `header` is the record's last [`KEY_HEADER`] or
 /// [`VALUE_HEADER`]. As in Confluent's deserializers, data with a header has no prefix.
-#[inline]
 pub fn locate<'a>(
     header: Option<&[u8]>,
     data: &'a [u8],
