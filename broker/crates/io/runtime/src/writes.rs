@@ -29,18 +29,23 @@ thread_local! {
 #[derive(Debug)]
 pub struct DiskWrites {
     shards: Box<[Shard]>,
+    /// The origin of all times in nanoseconds.
     created: Instant,
-    /// Microseconds after `created` before which no running write can be slow.
-    fast_until_us: AtomicU64,
+    /// The time before which no running write can be slow.
+    fast_until_ns: AtomicU64,
     /// Consecutive slow writes, up to [`SLOW_STREAK`].
     streak: AtomicU32,
     turns: Arc<Semaphore>,
 }
 
 /// The start times of running writes, usually of one thread. Has its own cache lines.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 #[repr(align(128))]
-struct Shard(Mutex<Vec<Instant>>);
+struct Shard {
+    running_ns: Mutex<Vec<u64>>,
+    /// The minimum of `running_ns`, or `u64::MAX`. Other threads read this without the lock.
+    oldest_ns: AtomicU64,
+}
 
 struct RunningWrite<'a> {
     writes: &'a DiskWrites,
@@ -52,9 +57,9 @@ impl Default for DiskWrites {
     fn default() -> Self {
         barnabas_disk::set_contention_hook(handoff::wait_for_lock);
         Self {
-            shards: std::iter::repeat_with(Shard::default).take(SHARDS).collect(),
+            shards: std::iter::repeat_with(Shard::new).take(SHARDS).collect(),
             created: Instant::now(),
-            fast_until_us: AtomicU64::new(0),
+            fast_until_ns: AtomicU64::new(0),
             streak: AtomicU32::new(0),
             turns: Arc::new(Semaphore::new(TURNS as usize)),
         }
@@ -103,21 +108,37 @@ impl DiskWrites {
 
     fn begin(&self) -> RunningWrite<'_> {
         let (shard, started) = (&self.shards[SHARD.with(|index| *index)], Instant::now());
-        shard.0.lock().unpoisoned().push(started);
+        shard.update(|running| running.push(self.time_ns(started)));
         RunningWrite { writes: self, shard, started }
     }
 
     /// How long the oldest running write has taken, if it is slow. While writes are fast, visits
     /// the shards about once per [`SLOW`].
     fn slowest(&self, now: Instant) -> Option<Duration> {
-        let micros = |at: Instant| at.saturating_duration_since(self.created).as_micros() as u64;
-        if micros(now) < self.fast_until_us.load(Ordering::Relaxed) {
+        let now_ns = self.time_ns(now);
+        if now_ns < self.fast_until_ns.load(Ordering::Relaxed) {
             return None;
         }
-        let oldest_in = |shard: &Shard| shard.0.lock().unpoisoned().iter().min().copied();
-        let oldest = self.shards.iter().filter_map(oldest_in).fold(now, Instant::min);
-        self.fast_until_us.store(micros(oldest + SLOW), Ordering::Relaxed);
-        Some(now - oldest).filter(|longest| *longest >= SLOW)
+        let starts = self.shards.iter().map(|shard| shard.oldest_ns.load(Ordering::Relaxed));
+        let oldest_ns = starts.fold(now_ns, u64::min);
+        self.fast_until_ns.store(oldest_ns + SLOW.as_nanos() as u64, Ordering::Relaxed);
+        Some(Duration::from_nanos(now_ns - oldest_ns)).filter(|longest| *longest >= SLOW)
+    }
+
+    fn time_ns(&self, at: Instant) -> u64 {
+        at.saturating_duration_since(self.created).as_nanos() as u64
+    }
+}
+
+impl Shard {
+    fn new() -> Self {
+        Self { running_ns: Mutex::default(), oldest_ns: AtomicU64::new(u64::MAX) }
+    }
+
+    fn update(&self, change: impl FnOnce(&mut Vec<u64>)) {
+        let mut running = self.running_ns.lock().unpoisoned();
+        change(&mut running);
+        self.oldest_ns.store(running.iter().copied().fold(u64::MAX, u64::min), Ordering::Relaxed);
     }
 }
 
@@ -129,10 +150,12 @@ impl Drop for RunningWrite<'_> {
             let next = if is_slow { SLOW_STREAK.min(streak + 1) } else { 0 };
             (next != streak).then_some(next)
         });
-        let mut running = self.shard.0.lock().unpoisoned();
-        if let Some(index) = running.iter().position(|started| *started == self.started) {
-            running.swap_remove(index);
-        }
+        let started_ns = self.writes.time_ns(self.started);
+        self.shard.update(|running| {
+            if let Some(index) = running.iter().position(|at_ns| *at_ns == started_ns) {
+                running.swap_remove(index);
+            }
+        });
     }
 }
 
@@ -144,14 +167,28 @@ mod tests {
 
     #[test]
     fn visits_shards_only_once_write_can_be_slow() {
-        let writes = DiskWrites::default();
+        let writes = DiskWrites { created: Instant::now() - SLOW, ..DiskWrites::default() };
         let write = std::thread::scope(|scope| scope.spawn(|| writes.begin()).join().unwrap());
         assert_eq!(writes.slowest(write.started + SLOW / 4), None);
         // A visit would find this entry.
-        write.shard.0.lock().unwrap().push(write.started - SLOW);
+        write.shard.update(|running| running.push(0));
         assert_eq!(writes.slowest(write.started + SLOW / 2), None);
-        write.shard.0.lock().unwrap().pop();
+        write.shard.update(|running| running.truncate(1));
         assert_eq!(writes.slowest(write.started + SLOW), Some(SLOW));
+    }
+
+    #[test]
+    fn finds_oldest_running_write_without_locking_shard() {
+        let writes = DiskWrites::default();
+        let (first, second) = (writes.begin(), writes.begin());
+        let now = second.started + SLOW;
+        let locked = first.shard.running_ns.lock().unwrap();
+        assert_eq!(writes.slowest(now), Some(now - first.started));
+        drop(locked);
+        drop(first);
+        assert_eq!(writes.slowest(now), Some(SLOW));
+        drop(second);
+        assert_eq!(writes.slowest(now), None);
     }
 
     #[tokio::test]
