@@ -1,11 +1,14 @@
-//! A bounded cache of compiled schemas, with second-chance eviction.
+//! A bounded cache of compiled schemas, with second-chance eviction. A hit takes no lock.
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::VecDeque;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, Weak};
 
+use arc_swap::ArcSwap;
 use barnabas_registry::{Content, Dependencies, Entry, Error, Image, Parser};
 use barnabas_runtime::Unpoisoned;
 use barnabas_schema::Schema;
+use imbl::OrdMap;
 
 /// The memory that the cached schemas retain. A single larger schema is cached alone.
 const CAPACITY_BYTES: usize = 32 << 20;
@@ -16,11 +19,14 @@ type Parsed = Result<Arc<Schema>, Error>;
 
 /// Keyed by the address of the content, because an import can give a deleted id another schema.
 #[derive(Debug, Default)]
-pub(crate) struct SchemaCache(Mutex<Slots>);
+pub(crate) struct SchemaCache {
+    /// Replaced only while `eviction` is locked.
+    by_address: ArcSwap<OrdMap<usize, Arc<Slot>>>,
+    eviction: Mutex<Eviction>,
+}
 
 #[derive(Debug, Default)]
-struct Slots {
-    by_address: HashMap<usize, Slot>,
+struct Eviction {
     /// The eviction order. A weak pointer keeps an address unique without retaining deleted text.
     queue: VecDeque<(Weak<Content>, usize)>,
     bytes: usize,
@@ -29,35 +35,47 @@ struct Slots {
 #[derive(Debug)]
 struct Slot {
     parsed: Parsed,
-    is_used: bool,
+    is_used: AtomicBool,
 }
 
 impl SchemaCache {
     pub(crate) fn get(&self, content: &Arc<Content>) -> Option<Parsed> {
-        let mut slots = self.0.lock().unpoisoned();
-        let slot = slots.by_address.get_mut(&address(content))?;
-        slot.is_used = true;
+        let by_address = self.by_address.load();
+        let slot = by_address.get(&address(content))?;
+        // Store only changes, so that all cores keep the slot cached.
+        if !slot.is_used.load(Ordering::Relaxed) {
+            slot.is_used.store(true, Ordering::Relaxed);
+        }
         Some(slot.parsed.clone())
     }
 
     fn insert(&self, content: &Arc<Content>, parsed: Parsed, bytes: usize) {
-        let slots = &mut *self.0.lock().unpoisoned();
-        if slots.by_address.insert(address(content), Slot { parsed, is_used: false }).is_some() {
+        let eviction = &mut *self.eviction.lock().unpoisoned();
+        let mut by_address = OrdMap::clone(&self.by_address.load());
+        let slot = Arc::new(Slot { parsed, is_used: AtomicBool::new(false) });
+        if by_address.insert(address(content), slot).is_some() {
             return;
         }
-        slots.bytes += bytes;
-        while slots.bytes > CAPACITY_BYTES
-            && let Some((oldest, weight)) = slots.queue.pop_front()
+        eviction.bytes += bytes;
+        // Concurrent hits could otherwise renew the slots forever.
+        let mut chances = eviction.queue.len();
+        // Keeps evicted addresses unique until the new map is published.
+        let mut evicted = Vec::new();
+        while eviction.bytes > CAPACITY_BYTES
+            && let Some((oldest, weight)) = eviction.queue.pop_front()
         {
-            let slot = slots.by_address.get_mut(&oldest.as_ptr().addr());
-            if slot.is_some_and(|slot| std::mem::take(&mut slot.is_used)) {
-                slots.queue.push_back((oldest, weight));
+            let slot = by_address.get(&oldest.as_ptr().addr());
+            if chances > 0 && slot.is_some_and(|slot| slot.is_used.swap(false, Ordering::Relaxed)) {
+                chances -= 1;
+                eviction.queue.push_back((oldest, weight));
             } else {
-                slots.by_address.remove(&oldest.as_ptr().addr());
-                slots.bytes -= weight;
+                by_address.remove(&oldest.as_ptr().addr());
+                eviction.bytes -= weight;
+                evicted.push(oldest);
             }
         }
-        slots.queue.push_back((Arc::downgrade(content), bytes));
+        eviction.queue.push_back((Arc::downgrade(content), bytes));
+        self.by_address.store(Arc::new(by_address));
     }
 }
 
@@ -102,7 +120,7 @@ mod tests {
         image.apply(&record).unwrap();
         let schema = cache.parse(&image, &image.by_id(".", 1)[0]).unwrap();
         schema.validate(br#""Ann""#).unwrap();
-        assert_eq!(cache.0.lock().unwrap().bytes, SLOT_BYTES + schema.retained_bytes());
+        assert_eq!(cache.eviction.lock().unwrap().bytes, SLOT_BYTES + schema.retained_bytes());
     }
 
     #[test]
@@ -113,6 +131,8 @@ mod tests {
             cache.insert(content, Err(Error::id_not_found(1)), CAPACITY_BYTES / 2);
             cache.get(&contents[0]);
         }
+        // Lookups must not need this lock.
+        let _locked = cache.eviction.lock().unwrap();
         assert_eq!(contents.map(|content| cache.get(&content).is_some()), [true, false, true]);
     }
 }
