@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::task::{Context, Poll, ready};
 
+use barnabas_runtime::Counted;
 use barnabas_runtime::fair::{Account, FairPermit, FairSemaphore};
 use barnabas_security::Principal;
 
@@ -75,35 +76,16 @@ impl RequestMemory {
         self.is_bounded
     }
 
-    fn take_fast(&self, size: usize) -> Option<Counted> {
+    fn take_fast(&self, size: usize) -> Option<Counted<Arc<AtomicUsize>>> {
         if size > ORDINARY_MAX || self.waiting.load(Ordering::Relaxed) > 0 {
             return None;
         }
-        let taken = Counted::add(&self.fast_used, size);
+        let taken = Counted::new(Arc::clone(&self.fast_used), size);
         (self.fast_used.load(Ordering::Relaxed) <= self.fast_max).then_some(taken)
     }
 
     fn pool(&self, size: usize) -> &FairSemaphore {
         if size <= ORDINARY_MAX { &self.ordinary } else { &self.large }
-    }
-}
-
-/// An amount that is part of a total until it is dropped.
-struct Counted {
-    total: Arc<AtomicUsize>,
-    amount: usize,
-}
-
-impl Counted {
-    fn add(total: &Arc<AtomicUsize>, amount: usize) -> Self {
-        total.fetch_add(amount, Ordering::Relaxed);
-        Self { total: Arc::clone(total), amount }
-    }
-}
-
-impl Drop for Counted {
-    fn drop(&mut self) {
-        self.total.fetch_sub(self.amount, Ordering::Relaxed);
     }
 }
 
@@ -124,7 +106,7 @@ enum Reservation {
         size: usize,
     },
     /// Held, from the part that needs no lock.
-    Fast(Counted),
+    Fast(Counted<Arc<AtomicUsize>>),
 }
 
 impl MemoryGrant {
@@ -148,7 +130,8 @@ impl MemoryGrant {
                 self.state = Reservation::Fast(taken);
                 return Poll::Ready(());
             }
-            let waiting = Counted::add(&self.memory.waiting, usize::from(size <= ORDINARY_MAX));
+            let waiting =
+                Counted::new(Arc::clone(&self.memory.waiting), usize::from(size <= ORDINARY_MAX));
             let pool = self.memory.pool(size).clone();
             let account = Account::from(&principal().unwrap_or_else(Principal::anonymous));
             let acquire = async move {
@@ -195,7 +178,7 @@ impl MemoryGrant {
     pub(super) fn contended_size(&self) -> Option<usize> {
         match &self.state {
             Reservation::Held { size, .. } if self.memory.pool(*size).has_waiters() => Some(*size),
-            Reservation::Fast(taken) if self.memory.ordinary.has_waiters() => Some(taken.amount),
+            Reservation::Fast(taken) if self.memory.ordinary.has_waiters() => Some(taken.amount()),
             _ => None,
         }
     }

@@ -8,6 +8,7 @@
 
 pub mod backpressure;
 pub mod clock;
+mod counted;
 pub mod cpu;
 pub mod disk;
 pub mod fair;
@@ -20,5 +21,6 @@ pub mod writes;
 pub use barnabas_bugs::Unpoisoned;
 pub use barnabas_disk::DiskMutex;
 pub use clock::{Clock, SystemClock};
+pub use counted::Counted;
 pub use handoff::write_together;
 pub use machine::Machine;

@@ -13,7 +13,7 @@ use std::sync::{Arc, Mutex, mpsc};
 use std::time::Duration;
 
 use barnabas_replication::{Ack, AckOutcome, ReadableBytes, WaitingFetch, WaitingProduce};
-use barnabas_runtime::{Clock, Unpoisoned};
+use barnabas_runtime::{Clock, Counted, Unpoisoned};
 use tokio::sync::oneshot;
 
 use crate::wait_lists::{Acks, DelayedFetch, DelayedProduce, FetchToken};
@@ -67,7 +67,7 @@ impl Waiters {
                 return;
             }
         }
-        let _counted = Counted::new(&self.fetching);
+        let _counted = Counted::new(&self.fetching, 1);
         tokio::select! {
             biased;
             relayed = done => drop(relayed),
@@ -87,7 +87,7 @@ impl Waiters {
     ) -> Acks {
         let entries = ProduceEntries::join(waits, replicas);
         if entries.request.is_pending() {
-            let _counted = Counted::new(&self.producing);
+            let _counted = Counted::new(&self.producing, 1);
             tokio::select! {
                 biased;
                 () = entries.request.done.notified() => {}
@@ -170,22 +170,6 @@ impl Replica {
             let core = self.core();
             self.waits.settle_produces(|epoch, required| core.ack(epoch, required));
         }
-    }
-}
-
-/// Counts a delayed request until dropped.
-struct Counted<'a>(&'a AtomicUsize);
-
-impl<'a> Counted<'a> {
-    fn new(count: &'a AtomicUsize) -> Self {
-        count.fetch_add(1, Ordering::Relaxed);
-        Self(count)
-    }
-}
-
-impl Drop for Counted<'_> {
-    fn drop(&mut self) {
-        self.0.fetch_sub(1, Ordering::Relaxed);
     }
 }
 
