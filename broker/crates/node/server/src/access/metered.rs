@@ -17,10 +17,15 @@ const RENEWAL_MS: i64 = 1_000;
 #[derive(Debug)]
 pub(super) struct Metered<M> {
     window: Window,
-    changes: AtomicU64,
-    /// The value of `changes`, or 0 while no limit is set.
+    /// The table's `changes`, or 0 while no limit is set.
     version: AtomicU64,
-    meters: Mutex<Meters<M>>,
+    table: Mutex<MeterTable<M>>,
+}
+
+#[derive(Debug)]
+struct MeterTable<M> {
+    meters: Meters<M>,
+    changes: u64,
 }
 
 /// The rate of one quota entity, shared by its connections.
@@ -39,8 +44,8 @@ pub(super) struct RateHandle {
 
 impl<M: Meter> Metered<M> {
     pub(super) fn new(window: Window) -> Self {
-        let meters = Mutex::new(Meters::new(window));
-        Self { window, changes: AtomicU64::new(0), version: AtomicU64::new(0), meters }
+        let table = Mutex::new(MeterTable { meters: Meters::new(window), changes: 0 });
+        Self { window, version: AtomicU64::new(0), table }
     }
 
     pub(super) fn is_limited(&self) -> bool {
@@ -48,14 +53,14 @@ impl<M: Meter> Metered<M> {
     }
 
     pub(super) fn set_limits(&self, limits: Limits) {
-        let mut meters = self.meters.lock().unpoisoned();
-        let version = self.changes.fetch_add(1, Ordering::Relaxed) + 1;
-        self.version.store(if limits.is_empty() { 0 } else { version }, Ordering::Release);
-        meters.set_limits(limits);
+        let mut table = self.table.lock().unpoisoned();
+        table.changes += 1;
+        self.version.store(if limits.is_empty() { 0 } else { table.changes }, Ordering::Release);
+        table.meters.set_limits(limits);
     }
 
     pub(super) fn when_limited<T>(&self, action: impl FnOnce(&mut Meters<M>) -> T) -> Option<T> {
-        self.is_limited().then(|| action(&mut self.meters.lock().unpoisoned()))
+        self.is_limited().then(|| action(&mut self.table.lock().unpoisoned().meters))
     }
 }
 
@@ -108,7 +113,7 @@ impl Metered<SharedRate> {
     fn renew(&self, handle: &mut RateHandle, client: Client<'_>, now_ms: i64) {
         let version = self.version.load(Ordering::Acquire);
         if handle.version != version || (handle.found.is_some() && now_ms >= handle.renew_ms) {
-            let mut meters = self.meters.lock().unpoisoned();
+            let meters = &mut self.table.lock().unpoisoned().meters;
             let found = meters.find(client, now_ms).map(|(rate, limit)| (rate.clone(), limit));
             let max_burst = meters.max_burst(client);
             *handle = RateHandle { version, renew_ms: now_ms + RENEWAL_MS, found, max_burst };
@@ -168,7 +173,7 @@ mod tests {
     fn steady_requests_do_not_use_table() {
         let (metered, mut handle) = limited();
         assert!(metered.record(&mut handle, ANN, 1_000.0, 0).is_zero());
-        *metered.meters.lock().unwrap() = Meters::new(WINDOW);
+        metered.table.lock().unwrap().meters = Meters::new(WINDOW);
         assert_eq!(metered.record(&mut handle, ANN, 100.0, 0), SECOND);
         assert_eq!(metered.max_burst(&mut handle, ANN, 0), 1_000);
     }
