@@ -243,8 +243,8 @@ impl Controller {
         if !self.elr_enabled() {
             return;
         }
-        let topics = self.state.topics.iter();
-        let cleared = topics.filter(|topic| topic_name.is_empty() || *topic.name == *topic_name);
+        let all = topic_name.is_empty().then(|| self.state.topics.iter());
+        let cleared = all.into_iter().flatten().chain(self.state.topics.by_name(&topic_name));
         let minimum = minimum.and_then(|text| text.trim().parse::<usize>().ok());
         let restored = cleared.flat_map(|topic| {
             let topic_level = ConfigResource::topic(&*topic.name);

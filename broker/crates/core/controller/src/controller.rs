@@ -11,6 +11,7 @@ use crate::schedule::Schedule;
 use crate::session::Sessions;
 use crate::space::SpaceReports;
 use crate::token_index::TokenIndex;
+use crate::topic_index::TopicIndex;
 use crate::{ControllerConfig, Quorum};
 
 /// The active controller.
@@ -25,6 +26,7 @@ pub struct Controller {
     pub(crate) usage_reports: Reports,
     pub(crate) schedule: Schedule,
     pub(crate) token_index: TokenIndex,
+    pub(crate) topic_index: TopicIndex,
     pub(crate) random: StdRng,
     /// Milliseconds since the epoch; 0 until it is set.
     pub(crate) wall_ms: i64,
@@ -55,6 +57,7 @@ impl Controller {
         }
         let random = StdRng::seed_from_u64(config.seed);
         let schedule = Schedule::new(&config, now_ms);
+        let topic_index = TopicIndex::new(&state.topics);
         Self {
             config,
             state,
@@ -63,6 +66,7 @@ impl Controller {
             usage_reports: Reports::default(),
             schedule,
             token_index: TokenIndex::default(),
+            topic_index,
             random,
             wall_ms: 0,
             next_offset,
@@ -115,8 +119,9 @@ impl Controller {
         let eligible = records.iter().filter(|record| self.elects_eligible(record)).count();
         self.eligible_elections += eligible as u64;
         self.next_offset += records.len() as i64;
-        let provenance = self.state.provenance;
-        self.state = delta.finish(provenance).0;
+        let (state, changes) = delta.finish(self.state.provenance);
+        self.topic_index.update(&self.state.topics, &state.topics, &changes);
+        self.state = state;
         Ok(())
     }
 

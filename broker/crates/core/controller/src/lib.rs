@@ -38,6 +38,7 @@ mod tenant_policy;
 mod token_index;
 mod tokens;
 mod topic;
+mod topic_index;
 
 #[cfg(test)]
 mod tests;

@@ -21,6 +21,7 @@ use barnabas_wire::api::incremental_alter_configs::{
 };
 use barnabas_wire::{ErrorCode, Uuid};
 
+use crate::topic_index::TopicIndex;
 use crate::{Controller, ControllerConfig, Quorum, Request, Response, bootstrap_records};
 
 pub(crate) struct Cluster {
@@ -58,6 +59,7 @@ impl Cluster {
 
     pub(crate) fn send(&mut self, request: &Request) -> Response {
         let outcome = self.controller.handle(self.now, request).unwrap();
+        assert_eq!(self.controller.topic_index, TopicIndex::new(&self.controller.state.topics));
         self.records = outcome.records;
         outcome.response
     }

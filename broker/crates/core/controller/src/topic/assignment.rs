@@ -14,11 +14,7 @@ use crate::{ApiError, Controller};
 impl Controller {
     /// The load of each broker across all topics.
     pub(crate) fn total_loads(&self) -> BTreeMap<i32, Load> {
-        let mut total = BTreeMap::new();
-        for topic in self.state.topics.iter() {
-            topic.partitions.values().for_each(|p| Loads::count(&mut total, &p.replicas));
-        }
-        total
+        self.topic_index.loads.clone()
     }
 
     /// Places new partitions on the usable brokers among the `eligible` ones, taking the existing

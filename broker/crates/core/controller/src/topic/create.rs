@@ -19,6 +19,7 @@ use crate::duplicates::duplicates;
 use crate::placement::{Load, Loads};
 use crate::record_budget::RecordBudget;
 use crate::tenant_policy::{UsageLedger, eligible_brokers};
+use crate::topic_index::normalize;
 use crate::{
     ApiError, Controller, ControllerResult, PARTITIONS_PER_REQUEST_MAX, RECORDS_PER_OPERATION_MAX,
 };
@@ -40,7 +41,7 @@ impl Controller {
             if !names.insert(topic.name.as_str()) {
                 continue;
             }
-            let similar = normal_names.insert(topic.name.replace('.', "_"), &topic.name);
+            let similar = normal_names.insert(normalize(&topic.name), &topic.name);
             let result = if duplicated.contains(topic.name.as_str()) {
                 Err(invalid_request("duplicate topic in the request"))
             } else if let Some(other) = similar {
@@ -128,8 +129,8 @@ impl Controller {
             let message = format!("topic {name} already exists, with id {}", existing.id);
             return Err(ApiError::new(ErrorCode::TOPIC_ALREADY_EXISTS, message));
         }
-        if let Some(other) = name::collision(&self.state.topics, name) {
-            return Err(collision(name, &other));
+        if let Some(other) = self.topic_index.collision(name) {
+            return Err(collision(name, other));
         }
         Ok(())
     }

@@ -1,8 +1,5 @@
 //! Topic names.
 
-use std::sync::Arc;
-
-use barnabas_metadata::image::TopicsImage;
 use barnabas_wire::ErrorCode;
 
 use crate::ApiError;
@@ -34,27 +31,4 @@ pub fn validate(name: &str) -> Result<(), ApiError> {
         return invalid("only ASCII letters, digits, '.', '_' and '-' are allowed");
     }
     Ok(())
-}
-
-/// Finds a topic whose name differs only in `.` and `_`, which are equivalent in metric names.
-pub(super) fn collision(topics: &TopicsImage, name: &str) -> Option<Arc<str>> {
-    if !name.contains(['.', '_']) {
-        return None;
-    }
-    // Names are sorted, and colliding names share the prefix before the first `.` or `_`.
-    let end = name.find(['.', '_']).unwrap_or(name.len());
-    let prefix = &name[..end];
-    topics
-        .after(Some(prefix))
-        .take_while(|topic| topic.name.starts_with(prefix))
-        .find(|topic| collides(&topic.name, name))
-        .map(|topic| Arc::clone(&topic.name))
-}
-
-/// Whether two different topic names map to the same metric name.
-fn collides(one: &str, other: &str) -> bool {
-    let normal = |byte: u8| if byte == b'.' { b'_' } else { byte };
-    one != other
-        && one.len() == other.len()
-        && one.bytes().map(normal).eq(other.bytes().map(normal))
 }

@@ -123,6 +123,17 @@ fn rejects_duplicate_and_colliding_names() {
 }
 
 #[test]
+fn rejects_colliding_name_until_topic_is_deleted() {
+    let mut cluster = Cluster::new(3);
+    let topic_id = cluster.create(topic("a.b_c", 4, 2)).topic_id;
+    assert_eq!(cluster.create(topic("a.b", 1, 1)).error_code, ErrorCode::NONE);
+    assert_eq!(cluster.create(topic("a_b.c", 1, 1)).error_code, ErrorCode::INVALID_TOPIC_EXCEPTION);
+    let topics = vec![DeleteTopicState { topic_id, ..DeleteTopicState::default() }];
+    cluster.send(&Request::DeleteTopics(DeleteTopicsRequest { topics, ..Default::default() }));
+    assert_eq!(cluster.create(topic("a_b.c", 1, 1)).error_code, ErrorCode::NONE);
+}
+
+#[test]
 fn rejects_duplicates_in_delete_topics_and_create_partitions() {
     let mut cluster = Cluster::new(1);
     let id = cluster.create(topic("t", 1, 1)).topic_id;
