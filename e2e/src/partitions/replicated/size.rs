@@ -3,7 +3,7 @@
 use std::fs;
 use std::time::{Duration, Instant};
 
-use barnabas_testkit::cluster::{Cluster, Node, until};
+use barnabas_testkit::cluster::{Cluster, Node, Quorum, until};
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::kafka::bulk::LEADER_TIMEOUT;
 use barnabas_testkit::{ensure, kafka, usage};
@@ -67,7 +67,7 @@ fn restart(fixture: &mut Fixture, broker: i32, misses_records: bool) -> Result<(
 
 /// Kills the active controller, and has its successor handle the restart of a broker.
 fn fail_over(fixture: &mut Fixture) -> Result<()> {
-    let killed = fixture.cluster.quorum()?.leader;
+    let killed = await_quorum(&fixture.cluster)?.leader;
     fixture.cluster.node_mut(killed)?.kill();
     until("another controller is active", LEADER_TIMEOUT, || {
         Ok((fixture.cluster.quorum()?.leader == killed).then(|| format!("{killed} leads")))
@@ -125,8 +125,18 @@ fn cpu_seconds(cluster: &Cluster) -> Result<f64> {
     Ok(cluster.cpu_seconds()? + usage::exited_cpu_seconds()?)
 }
 
+/// Retries, because many nodes on few cores can cause a controller election at any time.
+fn await_quorum(cluster: &Cluster) -> Result<Quorum> {
+    let mut quorum = None;
+    until("a controller is active", LEADER_TIMEOUT, || {
+        quorum = Some(cluster.quorum()?);
+        Ok(None)
+    })?;
+    quorum.context("no controller is active")
+}
+
 fn metadata_end(cluster: &Cluster) -> Result<i64> {
-    let ends = cluster.quorum()?.voters.into_iter().map(|(_, end)| end);
+    let ends = await_quorum(cluster)?.voters.into_iter().map(|(_, end)| end);
     ends.max().context("the quorum has no voters")
 }
 
