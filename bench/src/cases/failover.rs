@@ -39,23 +39,35 @@ pub(super) fn run(session: &mut Session) -> Result<()> {
     });
     if !session.report.is_quick {
         // The clients' timeouts are long, so they elapse for all systems at once.
-        for (deployment, (_, producers)) in deployments.iter_mut().zip(&mut loads) {
-            producers.longest_waits(deployment)?;
-            let leader = leader(&deployment.cluster)?;
-            deployment.cluster.node_mut(leader)?.suspend()?;
-        }
-        for (deployment, (side, producers)) in deployments.iter().zip(&mut loads) {
-            for (metric, seconds) in producers.longest_waits(deployment)? {
-                session.report.record(*side, SILENT, metric, seconds)?;
+        let mut suspended = Vec::new();
+        for (deployment, (side, producers)) in deployments.iter_mut().zip(&mut loads) {
+            let outcome = session.attempt(*side, "suspend a leader", |_| {
+                producers.longest_waits(deployment)?;
+                let leader = leader(&deployment.cluster)?;
+                deployment.cluster.node_mut(leader)?.suspend()
+            });
+            if outcome.is_some() {
+                suspended.push((deployment, producers));
             }
         }
-    }
-    for (deployment, (_, producers)) in deployments.iter_mut().zip(loads) {
-        for id in deployment.cluster.brokers() {
-            deployment.cluster.node_mut(id)?.resume();
+        for (deployment, producers) in suspended {
+            session.attempt(deployment.side, SILENT, |session| {
+                for (metric, seconds) in producers.longest_waits(deployment)? {
+                    session.report.record(deployment.side, SILENT, metric, seconds)?;
+                }
+                Ok(())
+            });
         }
-        deployment.cluster.await_in_sync(TOPIC, RECOVERY_TIMEOUT)?;
-        println!("    {}", producers.java.verify()?);
+    }
+    for (deployment, (side, producers)) in deployments.iter_mut().zip(loads) {
+        session.attempt(side, "verify the records", |_| {
+            for id in deployment.cluster.brokers() {
+                deployment.cluster.node_mut(id)?.resume();
+            }
+            deployment.cluster.await_in_sync(TOPIC, RECOVERY_TIMEOUT)?;
+            println!("    {}", producers.java.verify()?);
+            Ok(())
+        });
     }
     Ok(())
 }

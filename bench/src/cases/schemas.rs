@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use barnabas_testkit::broker::Broker;
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::system::System;
-use barnabas_testkit::{artifacts, fail, ports, registry, usage};
+use barnabas_testkit::{artifacts, ensure, fail, ports, registry, usage};
 use tempfile::TempDir;
 
 use super::session::Session;
@@ -31,6 +31,7 @@ pub fn run(broker: &Path, json: Option<&Path>) -> Result<()> {
     run_case(&mut session)?;
     let report = session.finish(true);
     println!("\n{}", markdown::section(&report));
+    ensure!(report.failures.is_empty(), "{}", report.failures.join("; "));
     let text = serde_json::to_string_pretty(&report)?;
     json.map_or(Ok(()), |path| fs::write(path, text + "\n").context(path.display()))
 }
@@ -43,7 +44,8 @@ pub(super) fn run_case(session: &mut Session) -> Result<()> {
     for (metric, value) in lookups::measure(&binary, session.scaled(3, 1))? {
         session.report.record(Side::Candidate, "100,000 schemas", metric, value)?;
     }
-    validation::measure(&binary, session.scaled(7, 1), &mut session.report)
+    validation::measure(&binary, session);
+    Ok(())
 }
 
 /// A broker that serves the registry on `port`.

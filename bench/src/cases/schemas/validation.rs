@@ -7,15 +7,15 @@ use barnabas_testkit::cluster::until;
 use barnabas_testkit::ensure;
 use barnabas_testkit::error::Result;
 use barnabas_testkit::kafka::{self, Connection, PRODUCE_VERSION};
-use barnabas_testkit::progress::step;
 use barnabas_testkit::registry::RegistryConnection;
 use barnabas_wire::ErrorCode;
 use bytes::Bytes;
 use serde_json::{Value, json};
 
 use super::{Rate, RegistryBroker, TIMEOUT, Totals};
+use crate::cases::session::Session;
 use crate::load::{self, PARTITIONS};
-use crate::report::{Goal, Metric, Report, Side};
+use crate::report::{Goal, Metric, Side};
 
 /// Short turns expose both topics to the same changes in machine load.
 const TURN_TIME: Duration = Duration::from_millis(100);
@@ -43,21 +43,22 @@ const CASES: [(Format, &str); 4] = [
     (Format::Json, "payload"),
 ];
 
-pub(super) fn measure(binary: &Path, rounds: u32, report: &mut Report) -> Result<()> {
+pub(super) fn measure(binary: &Path, session: &mut Session) {
     for field_bytes in FIELD_BYTES {
         for (format, level) in CASES {
             let payload = format.payload(field_bytes);
             let workload = format!("{format:?} {level}, {} B", frame(0, &payload).len());
-            for _ in 0..rounds {
-                let [off, on] = step(&workload, || round(binary, format, level, &payload))?;
-                let goal = (level == "id").then_some(Goal::AtMost(5.0));
-                let metric = Metric { goal, ..Metric::cost("throughput lost", "%").charted() };
-                let loss = 100.0 - 100.0 * on.per_second / off.per_second;
-                report.record(Side::Candidate, &workload, metric, loss)?;
+            for _ in 0..session.scaled(7, 1) {
+                session.attempt(Side::Candidate, &workload, |session| {
+                    let [off, on] = round(binary, format, level, &payload)?;
+                    let goal = (level == "id").then_some(Goal::AtMost(5.0));
+                    let metric = Metric { goal, ..Metric::cost("throughput lost", "%").charted() };
+                    let loss = 100.0 - 100.0 * on.per_second / off.per_second;
+                    session.report.record(Side::Candidate, &workload, metric, loss)
+                });
             }
         }
     }
-    Ok(())
 }
 
 /// Produces in turns to a topic without validation and one with it. Uses a new broker, so that no
