@@ -89,10 +89,16 @@ impl SteadyProducer {
 
     /// Waits for all pending sends and returns the latencies since the last mark.
     pub fn mark(&mut self) -> Result<Interval> {
-        self.process.0.stdin.as_mut().context("no pipe to the producer")?.write_all(b"mark\n")?;
+        self.send_mark()?;
         let [acked, p99, longest] = self.read(["acked", "p99_micros", "longest_micros"])?;
         let [p99, longest] = [p99, longest].map(Duration::from_micros);
         Ok(Interval { acked, p99, longest })
+    }
+
+    /// Sets a mark and returns the time since librdkafka started its timers. Fails for Java.
+    pub fn age(&mut self) -> Result<Duration> {
+        self.send_mark()?;
+        self.read(["age_micros"]).map(|[micros]| Duration::from_micros(micros))
     }
 
     /// Stops the load and reads it back. Fails on a failed send or a lost or duplicated record.
@@ -107,6 +113,11 @@ impl SteadyProducer {
         );
         ensure!(failed + lost + duplicated == 0, "{summary}");
         Ok(summary)
+    }
+
+    fn send_mark(&mut self) -> Result<()> {
+        self.process.0.stdin.as_mut().context("no pipe to the producer")?.write_all(b"mark\n")?;
+        Ok(())
     }
 
     fn read<const N: usize>(&mut self, fields: [&str; N]) -> Result<[u64; N]> {

@@ -2,7 +2,7 @@
 
 use std::process::Command;
 use std::thread::sleep;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use barnabas_testkit::cluster::Cluster;
 use barnabas_testkit::error::{Context, Result};
@@ -18,7 +18,6 @@ const PARTITIONS: i32 = 3;
 const KILLED: &str = "killed leader";
 const SILENT: &str = "silent leader";
 const KILLS: u32 = 9;
-const KILLS_BUDGET: Duration = Duration::from_secs(35);
 const RECOVERY_TIMEOUT: Duration = Duration::from_secs(30);
 /// Long enough for both producers to send to every partition.
 const SEND_TIME: Duration = Duration::from_millis(200);
@@ -33,7 +32,7 @@ pub(super) fn run(session: &mut Session) -> Result<()> {
     for deployment in &deployments {
         loads.push((deployment.side, Producers::start(&deployment.cluster)?));
     }
-    session.take_turns(&mut deployments, KILLED, KILLS, KILLS_BUDGET, |deployment| {
+    session.take_turns(&mut deployments, KILLED, KILLS, session.time_share(1), |deployment| {
         let load = loads.iter_mut().find(|(side, _)| *side == deployment.side);
         load.context("no producers")?.1.kill_leader(deployment)
     });
@@ -89,17 +88,26 @@ impl Producers {
     }
 
     fn kill_leader(&mut self, deployment: &mut Deployment) -> Result<Samples> {
-        // Spreads the kills over the period of librdkafka's one-second timer.
-        sleep(Duration::from_secs(1) * (self.kills * 4 % KILLS) / KILLS);
-        self.kills += 1;
         self.longest_waits(deployment)?;
         let leader = leader(&deployment.cluster)?;
+        sleep(delay_before_kill(self.kills, self.librdkafka.age()?));
+        self.kills += 1;
+        let killed_at = Instant::now();
         deployment.cluster.node_mut(leader)?.kill();
+        let election = deployment
+            .cluster
+            .await_partitions(TOPIC, "a new leader is elected", RECOVERY_TIMEOUT, |partition| {
+                partition.leader >= 0 && partition.leader != leader
+            })
+            .map(|_| killed_at.elapsed());
         let waits = self.longest_waits(deployment);
         deployment.cluster.node_mut(leader)?.start()?;
         deployment.await_ready()?;
         deployment.cluster.await_in_sync(TOPIC, RECOVERY_TIMEOUT)?;
-        waits
+        let metric = Metric::cost("new leader in Metadata", "ms").charted();
+        let mut samples = vec![(metric, election?.as_secs_f64() * 1e3)];
+        samples.extend(waits?);
+        Ok(samples)
     }
 
     /// Waits for pending sends, and returns each client's highest latency since the last call.
@@ -116,6 +124,25 @@ impl Producers {
     }
 }
 
+/// Spreads the kills evenly over the one-second timer of a librdkafka client of this `age`.
+fn delay_before_kill(kill: u32, age: Duration) -> Duration {
+    let due = Duration::from_secs(age.as_secs() + 1) + Duration::from_secs(1) * kill / KILLS;
+    Duration::new(0, due.saturating_sub(age).subsec_nanos())
+}
+
 fn leader(cluster: &Cluster) -> Result<i32> {
     Ok(cluster.topic(TOPIC)?.first().context("the topic has no partitions")?.leader)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn kills_at_same_phase_regardless_of_client_age() {
+        for age in [0, 200, 7_900].map(Duration::from_millis) {
+            let phases = [0, 3, 8].map(|kill| (age + delay_before_kill(kill, age)).subsec_millis());
+            assert_eq!(phases, [0, 333, 888]);
+        }
+    }
 }

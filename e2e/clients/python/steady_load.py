@@ -7,6 +7,7 @@ ends the program. Further arguments are producer configs, as KEY=VALUE.
 import json
 import select
 import sys
+import time
 
 from confluent_kafka import KafkaError, Message, Producer
 
@@ -16,6 +17,7 @@ PAUSE_S = 0.02
 def main(servers: str, topic: str, *configs: str) -> None:
     overrides = dict(config.split("=", 1) for config in configs)
     producer = Producer({"bootstrap.servers": servers, "log_level": 2, **overrides})
+    created_at = time.monotonic()
     partitions = producer.list_topics(topic, timeout=60).topics[topic].partitions
     micros: list[int] = []
 
@@ -36,6 +38,7 @@ def main(servers: str, topic: str, *configs: str) -> None:
             micros.sort()
             p99 = micros[len(micros) * 99 // 100]
             report = {"acked": len(micros), "p99_micros": p99, "longest_micros": micros[-1]}
+            report["age_micros"] = round(1e6 * (time.monotonic() - created_at))
             print(json.dumps(report), flush=True)
             micros.clear()
 
