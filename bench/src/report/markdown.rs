@@ -161,12 +161,12 @@ fn failures(report: &Report) -> String {
 }
 
 fn conditions(report: &Report) -> String {
-    let Environment { date, commit, cpu, cores, kernel, cgroup_version, java, .. } =
-        &report.environment;
+    let Environment { commit, cpu, cores, kernel, cgroup_version, java, .. } = &report.environment;
+    let kernel = kernel.split(['-', '+']).next().unwrap_or_default();
     let is_java_used = report.baseline.is_some();
     let java = if is_java_used { format!(", {java}") } else { String::new() };
     let mut text = format!(
-        "Measured on {date} at `{commit}`: {cores} cores ({cpu}),\n\
+        "Measured at `{commit}`: {cores} cores ({cpu}),\n\
          {kernel}, cgroup v{cgroup_version}{java}.\n"
     );
     if report.is_quick {

@@ -114,6 +114,14 @@ fn discloses_failures_and_unfinished_warm_ups() {
 }
 
 #[test]
+fn omits_date_and_kernel_build() {
+    let (date, kernel) = ("2020-02-02".to_owned(), "Linux 6.1.0-custom".to_owned());
+    let environment = Environment { date, kernel, ..Environment::default() };
+    let text = markdown::section(&Report { environment, ..Report::default() });
+    assert!(text.contains("Linux 6.1.0,") && !text.contains("2020"), "{text}");
+}
+
+#[test]
 fn groups_thousands() {
     let texts = [0.5, 99.96, 4_000.0, 100_000.0, 1_234_567.0].map(format_number);
     assert_eq!(texts, ["0.50", "100", "4,000", "100,000", "1,234,567"]);
