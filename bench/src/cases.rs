@@ -29,7 +29,7 @@ use barnabas_testkit::results::Tally;
 use barnabas_testkit::{artifacts, ensure, repository};
 
 use crate::comparison::{Baseline, Options};
-use crate::report::{files, markdown};
+use crate::report::{Environment, Metric, Report, Side, files, markdown};
 use deployment::Deployment;
 use session::Session;
 use volume::IS_PRIVILEGED;
@@ -67,6 +67,8 @@ const CASES: [Case; 16] = [
 /// This many of the first cases run by default.
 const DEFAULT_CASES: usize = 9;
 const PRIVILEGED_CASES: [&str; 3] = ["distant", "replay", "memory"];
+/// The report of [`publish_scalability`].
+const SCALABILITY: &str = "scalability";
 
 /// The cases to run, and where their results go.
 #[derive(Clone, Debug)]
@@ -135,8 +137,29 @@ pub fn run(options: &Options, selection: &Selection) -> Result<()> {
 }
 
 /// The cases, and whether their published results must include Apache Kafka.
-fn published() -> [(&'static str, bool); CASES.len()] {
-    CASES.map(|(name, peer, _)| (name, peer != Peer::None))
+fn published() -> Vec<(&'static str, bool)> {
+    let cases = CASES.map(|(name, peer, _)| (name, peer != Peer::None));
+    cases.into_iter().chain([(SCALABILITY, false)]).collect()
+}
+
+/// Publishes the memory per resource that the `scalability` command measured at `commit`.
+///
+/// # Errors
+///
+/// Fails if a file is malformed or cannot be written.
+pub fn publish_scalability(commit: String, memory_kib: &[(&str, f64)]) -> Result<()> {
+    let mut report = Report {
+        case: SCALABILITY.to_owned(),
+        is_complete: true,
+        environment: Environment { commit, ..Environment::detect() },
+        candidate: "Barnabas".to_owned(),
+        ..Report::default()
+    };
+    for &(what, kib) in memory_kib {
+        report.record(Side::Candidate, what, Metric::cost("memory", "KiB each").charted(), kib)?;
+    }
+    files::save(&report, &repository().join(files::PUBLISHED))?;
+    render()
 }
 
 /// Regenerates the documentation's tables and chart from the published JSON files.

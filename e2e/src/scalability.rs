@@ -38,7 +38,8 @@ const IDLE: Duration = Duration::from_secs(4);
 /// Fails if a request is rejected, cost grows superlinearly, or a release build exceeds the limits
 /// for lag reporting.
 pub fn run(binary: &Path) -> Result<()> {
-    grow_all(binary, false)
+    grow_all(binary, false)?;
+    lag::run(binary, false)
 }
 
 /// Like [`run`] for a busy machine, with fewer connections and no time limits.
@@ -47,66 +48,80 @@ pub fn run(binary: &Path) -> Result<()> {
 ///
 /// Fails if a request is rejected, cost grows superlinearly or lag is not reported.
 pub fn run_on_shared_machine(binary: &Path) -> Result<()> {
-    grow_all(binary, true)
+    grow_all(binary, true)?;
+    lag::run(binary, true)
 }
 
-fn grow_all(binary: &Path, is_shared: bool) -> Result<()> {
+/// Returns each kind of resource, and the resident memory for one of them in KiB.
+///
+/// # Errors
+///
+/// Fails if a request is rejected or cost grows superlinearly.
+pub fn memory_kib(binary: &Path) -> Result<Vec<(&'static str, f64)>> {
+    grow_all(binary, false)
+}
+
+fn grow_all(binary: &Path, is_shared: bool) -> Result<Vec<(&'static str, f64)>> {
     let connected =
         |count: usize| if is_shared { count.min(SHARED_CONNECTIONS_MAX) } else { count };
     let dir = tempfile::tempdir()?;
     // All members are to be in the first generation.
     let properties = ["group.initial.rebalance.delay.ms=3000"];
     let broker = Broker::start(binary, dir.path(), &properties)?;
-    let mut connection = Connection::open(&broker.bootstrap())?;
-    connection.create_topic(TOPIC, 1, &[])?;
-    connection.commit("first", TOPIC, 0, 0)?;
-    connection.init_producer("first")?;
+    // Keeps the startup out of the measurement.
+    Connection::open(&broker.bootstrap())?.create_topic(TOPIC, 1, &[])?;
     println!(
         "{:<34}{:>7}{:>11}{:>11}{:>10}{:>9}",
         "", "number", "1st half", "2nd half", "KiB each", "idle CPU"
     );
-    let mut connections = Vec::new();
-    grow(&broker, "idle connections", connected(CONNECTIONS), |_| {
+    let (mut sizes, mut connections) = (Vec::new(), Vec::new());
+    sizes.push(grow(&broker, "idle connections", connected(CONNECTIONS), |_| {
         let mut connection = Connection::open(&broker.bootstrap())?;
         connection.brokers()?;
         connections.push(connection);
         Ok(())
-    })?;
-    drop(connections);
-    grow(&broker, "groups with an offset", GROUPS, |index| {
+    })?);
+    // The memory that the connections free would hide the cost of the next resource.
+    drop((connections, broker));
+    let dir = tempfile::tempdir()?;
+    let broker = Broker::start(binary, dir.path(), &properties)?;
+    let mut connection = Connection::open(&broker.bootstrap())?;
+    connection.create_topic(TOPIC, 1, &[])?;
+    connection.commit("first", TOPIC, 0, 0)?;
+    connection.init_producer("first")?;
+    sizes.push(grow(&broker, "groups with an offset", GROUPS, |index| {
         connection.commit(&format!("group-{index}"), TOPIC, 0, 1)
-    })?;
-    grow(&broker, "transactional ids", TRANSACTIONAL_IDS, |index| {
+    })?);
+    sizes.push(grow(&broker, "transactional ids", TRANSACTIONAL_IDS, |index| {
         connection.init_producer(&format!("sink-{index}"))
-    })?;
+    })?);
     let mut members = Vec::new();
-    grow(&broker, "members of a group, joining", connected(MEMBERS), |_| {
+    sizes.push(grow(&broker, "members of a group, joining", connected(MEMBERS), |_| {
         let mut member = Member::open(&broker.bootstrap())?;
         member.join(0)?;
         members.push(member);
         Ok(())
-    })?;
+    })?);
     let started_at = Instant::now();
     group_members::assign(&mut members)?;
     println!("  until all have their assignment: {:.2} s", started_at.elapsed().as_secs_f64());
-    grow(&broker, "topics with a partition", TOPICS, |index| {
+    sizes.push(grow(&broker, "topics with a partition", TOPICS, |index| {
         connection.create_topic(&format!("plain-{index}"), 1, &[])
-    })?;
-    grow(&broker, "the same with two configs each", TOPICS, |index| {
+    })?);
+    sizes.push(grow(&broker, "topics with two configs", TOPICS, |index| {
         let configs = [("retention.ms", "1000000"), ("max.message.bytes", "2000000")];
         connection.create_topic(&format!("configured-{index}"), 1, &configs)
-    })?;
-    drop(broker);
-    lag::run(binary, is_shared)
+    })?);
+    Ok(sizes)
 }
 
-/// Creates `count` resources, prints the cost and compares the two halves.
+/// Creates `count` resources, prints the cost and compares the two halves. Returns KiB each.
 fn grow(
     broker: &Broker,
-    what: &str,
+    what: &'static str,
     count: usize,
     mut create: impl FnMut(usize) -> Result<()>,
-) -> Result<()> {
+) -> Result<(&'static str, f64)> {
     let pid = broker.pid().context("the broker is not running")?;
     let before = usage::resident_mib(pid)?;
     let mut half = |range: std::ops::Range<usize>| {
@@ -127,7 +142,7 @@ fn grow(
         is_steady(first_cpu, second_cpu),
         "{what}: the first half takes {first_cpu:.1} s of CPU, the second one {second_cpu:.1} s"
     );
-    Ok(())
+    Ok((what, kib_each))
 }
 
 /// Whether the cost per resource stays about constant.
