@@ -153,6 +153,9 @@ enum Command {
         /// The broker binary to test.
         #[arg(long, value_name = "BINARY")]
         broker: PathBuf,
+        /// Write the memory sizes to the documentation, as measured at this commit.
+        #[arg(long, value_name = "COMMIT")]
+        publish: Option<String>,
     },
     /// Check latency and fairness on a throttled disk. Needs root.
     SlowDisks {
@@ -367,7 +370,10 @@ fn run(command: Command) -> Result<()> {
         Command::DevPage { broker } => barnabas_e2e::dev_page::run(&broker),
         Command::Migration { broker } => barnabas_e2e::migration::run(&broker),
         Command::Authorization { broker, print } => authorization::run(&broker, print)?.conclude(),
-        Command::Scalability { broker } => barnabas_e2e::scalability::run(&broker),
+        Command::Scalability { broker, publish: None } => barnabas_e2e::scalability::run(&broker),
+        Command::Scalability { broker, publish: Some(commit) } => {
+            cases::publish_scalability(commit, &barnabas_e2e::scalability::memory_kib(&broker)?)
+        }
         Command::SlowDisks { broker } => barnabas_e2e::slow_disks::run(&broker),
         Command::Suite { suite, broker, only } => barnabas_e2e::suites::run(suite, &broker, &only),
         Command::Faults(arguments) => cluster(&arguments),
