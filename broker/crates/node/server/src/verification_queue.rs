@@ -4,18 +4,25 @@
 //! transaction waits for the coordinator (KIP-890), so later batches queue behind it.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use barnabas_partitions::PartitionKey;
 use barnabas_runtime::Unpoisoned;
 use tokio::sync::oneshot;
 
+const SLOTS: usize = 1024;
+
 /// A partition and a producer id.
 pub(crate) type QueueKey = (PartitionKey, i64);
 
 /// Queues of waiting requests. Clones share state.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct VerificationQueues(Arc<Mutex<QueueTails>>);
+#[derive(Clone, Debug)]
+pub(crate) struct VerificationQueues {
+    tails: Arc<Mutex<QueueTails>>,
+    /// The number of queues by producer id modulo [`SLOTS`], so that most batches need no lock.
+    counts: Arc<[AtomicU32; SLOTS]>,
+}
 
 #[derive(Debug, Default)]
 struct QueueTails {
@@ -34,11 +41,17 @@ pub(crate) struct QueueTicket {
     _finished: Vec<oneshot::Sender<()>>,
 }
 
+impl Default for VerificationQueues {
+    fn default() -> Self {
+        Self { tails: Arc::default(), counts: Arc::new([const { AtomicU32::new(0) }; SLOTS]) }
+    }
+}
+
 impl VerificationQueues {
     /// Whether the queue holds any request.
     #[must_use]
     pub(crate) fn is_occupied(&self, key: &QueueKey) -> bool {
-        self.tails().last.contains_key(key)
+        self.count(key).load(Ordering::Acquire) > 0 && self.tails().last.contains_key(key)
     }
 
     /// Joins all the queues atomically, so that two requests cannot deadlock.
@@ -51,6 +64,7 @@ impl VerificationQueues {
         for key in &keys {
             let (sender, receiver) = oneshot::channel();
             let before = tails.last.insert(*key, (request, receiver));
+            self.count(key).fetch_add(u32::from(before.is_none()), Ordering::Release);
             earlier.extend(before.map(|(_, finished)| finished));
             finished.push(sender);
         }
@@ -59,7 +73,11 @@ impl VerificationQueues {
     }
 
     fn tails(&self) -> MutexGuard<'_, QueueTails> {
-        self.0.lock().unpoisoned()
+        self.tails.lock().unpoisoned()
+    }
+
+    fn count(&self, (_, producer_id): &QueueKey) -> &AtomicU32 {
+        &self.counts[producer_id.unsigned_abs() as usize % SLOTS]
     }
 }
 
@@ -80,6 +98,7 @@ impl Drop for QueueTicket {
         for key in &self.keys {
             if tails.last.get(key).is_some_and(|(request, _)| *request == self.request) {
                 tails.last.remove(key);
+                self.queues.count(key).fetch_sub(1, Ordering::Release);
             }
         }
     }
@@ -123,5 +142,16 @@ mod tests {
         assert!(queues.is_occupied(&key));
         drop(second);
         assert!(!queues.is_occupied(&key));
+        assert_eq!(queues.count(&key).load(Ordering::Relaxed), 0);
+    }
+
+    #[test]
+    fn checks_other_producers_without_lock() {
+        let queues = VerificationQueues::default();
+        let (partition, id) = keys(&[0]).pop_first().unwrap();
+        let _ticket = queues.enqueue(keys(&[0]));
+        assert!(!queues.is_occupied(&(partition, -id)));
+        let _locked = queues.tails();
+        assert!(!queues.is_occupied(&(partition, id + 1)));
     }
 }

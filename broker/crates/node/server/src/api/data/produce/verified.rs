@@ -83,11 +83,9 @@ pub(super) fn must_defer(appends: &Appends<'_>, replica: &Replica, records: &Byt
         return true;
     }
     let queues = &appends.node.coordinators.verification_queues;
-    let is_queued = || queues.is_occupied(&queue_key(appends.ctx, replica, records));
-    match appends.transaction.as_ref().and_then(|_| transactional(records)) {
-        Some(batch) => is_queued() || !replica.has_transaction(batch),
-        None => appends.node.schema_checks.has_deferred() && is_queued(),
-    }
+    let batch = appends.transaction.as_ref().and_then(|_| transactional(records));
+    queues.is_occupied(&queue_key(appends.ctx, replica, records))
+        || batch.is_some_and(|batch| !replica.has_transaction(batch))
 }
 
 /// Producers without an id are told apart by their port. A collision only adds a wait.
@@ -99,8 +97,6 @@ fn queue_key(ctx: &RequestContext, replica: &Replica, records: &Bytes) -> QueueK
 /// Verifies and appends the deferred batches.
 pub(super) async fn append(appends: &mut Appends<'_>, pending: &mut PendingResponse) {
     let deferred = std::mem::take(&mut appends.deferred);
-    let is_transactional = deferred.iter().all(|deferred| deferred.batch.is_some());
-    let _counted = (!is_transactional).then(|| appends.node.schema_checks.defer());
     // Enqueue before the first await, which lets the client's next request start.
     let keys = deferred.iter().map(|it| queue_key(appends.ctx, &it.replica, &it.records)).collect();
     let mut ticket = appends.node.coordinators.verification_queues.enqueue(keys);
