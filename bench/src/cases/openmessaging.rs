@@ -56,7 +56,7 @@ fn measure(session: &mut Session, deployments: &mut [Deployment]) {
         on_new_topic(&mut client, deployment, usual, 0.0, durations).map(drop)
     });
     let longer = Durations { measure: session.window(3), ..durations };
-    session.warm_up_all(deployments, &usual.name(), Duration::from_secs(100), |deployment| {
+    session.warm_up_all(deployments, &usual.name(), Duration::from_secs(240), |deployment| {
         Ok(on_new_topic(&mut client, deployment, usual, RATE, longer)?.1)
     });
     let peaks = session.scaled(WORKLOADS.to_vec(), vec![usual]).into_iter().map(|it| (it, None));

@@ -16,7 +16,7 @@ use crate::load::BatchShape;
 
 const TOPIC: &str = "keyed";
 const WORKLOAD: &str = "100 keyed records per request";
-const WARM_UP: Duration = Duration::from_secs(140);
+const WARM_UP: Duration = Duration::from_secs(180);
 const PARTITIONS: i32 = 100;
 const BATCH_RECORDS: usize = 3;
 /// The mean request: a batch for each of a third of the partitions.

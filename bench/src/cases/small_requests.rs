@@ -10,7 +10,7 @@ use crate::cluster::ready_topic;
 use crate::measure::SINGLE;
 
 const WORKLOAD: &str = "one record per request";
-const WARM_UP: Duration = Duration::from_secs(180);
+const WARM_UP: Duration = Duration::from_secs(240);
 
 pub(super) fn run(session: &mut Session) -> Result<()> {
     let traffic = Traffic { shape: SINGLE, requests_per_second: 800.0, time: session.window(4) };
