@@ -6,6 +6,8 @@ pub mod config;
 pub mod feature;
 mod format;
 pub mod image;
+pub mod link;
+mod link_state;
 pub mod live;
 pub mod quota;
 pub mod record;

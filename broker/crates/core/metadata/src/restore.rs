@@ -18,6 +18,9 @@ pub const HOLD_CONFIG: &str = "barnabas.restore.hold.listeners";
 /// The broker resource that a restore copies from its backup's image. Exists if the groups are
 /// placed in `__consumer_offsets` as by release 0.1.0.
 pub const PLACEMENT_RESOURCE: &str = "restore.placement";
+/// How far the leader epochs of a restored or linked partition start above those of its source.
+/// Clients ignore epochs below those they have seen, including later ones of the source.
+pub const LEADER_EPOCH_GAP: i32 = 10_000;
 
 const CLUSTER_RESOURCE: &str = "restore";
 const TOPICS_RESOURCE: &str = "restore.topics";

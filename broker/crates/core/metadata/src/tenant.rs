@@ -101,6 +101,21 @@ pub enum StoredEntry {
     Tenant,
     /// A user's owner, by user name.
     UserOwner,
+    /// State of cluster links.
+    Link(LinkEntry),
+}
+
+/// A kind of [`StoredEntry::Link`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum LinkEntry {
+    /// A link, by name.
+    Link,
+    /// A linked topic, by id.
+    Topic,
+    /// Some cut-over points, by topic id and sequence number.
+    Cutovers,
+    /// The lowest producer id to assign. Has no name.
+    ProducerIdFloor,
 }
 
 impl Tenant {
@@ -198,8 +213,11 @@ impl StoredEntry {
         if record.resource_type != BROKER_RESOURCE || !record.resource_name.starts_with('-') {
             return None;
         }
+        let links =
+            [LinkEntry::Link, LinkEntry::Topic, LinkEntry::Cutovers, LinkEntry::ProducerIdFloor];
         [Self::Tenant, Self::UserOwner]
             .into_iter()
+            .chain(links.map(Self::Link))
             .find_map(|kind| Some((kind, record.name.strip_prefix(kind.prefix())?)))
     }
 
@@ -216,6 +234,10 @@ impl StoredEntry {
         match self {
             Self::Tenant => "barnabas.tenant.",
             Self::UserOwner => "barnabas.owner.",
+            Self::Link(LinkEntry::Link) => "barnabas.link.state.",
+            Self::Link(LinkEntry::Topic) => "barnabas.link.topic.",
+            Self::Link(LinkEntry::Cutovers) => "barnabas.link.cutovers.",
+            Self::Link(LinkEntry::ProducerIdFloor) => "barnabas.link.producer.id.floor",
         }
     }
 }

@@ -27,7 +27,8 @@ pub struct ImageChanges {
     pub topics: BTreeMap<[u8; 16], TopicChange>,
     /// Brokers registered, changed or removed.
     pub brokers: BTreeSet<i32>,
-    /// Resources whose configs changed, excluding removed topics.
+    /// Resources whose configs changed, excluding removed topics. Includes the linked topics whose
+    /// access or epoch floor changed.
     pub configs: BTreeSet<ConfigResource>,
     /// Whether a feature level changed.
     pub features: bool,
@@ -126,6 +127,15 @@ impl Delta {
                 self.image.tenants.replay(name, value)?;
             }
             Some((StoredEntry::UserOwner, user)) => self.image.user_owners.replay(user, value),
+            Some((StoredEntry::Link(entry), name)) => {
+                let changed = self.image.links.replay(entry, name, value, &self.image.topics);
+                let changed = changed.map_err(|error| ReplayError::InvalidField {
+                    record: "ConfigRecord",
+                    field: "value",
+                    value: format!("{}: {error}", record.name),
+                })?;
+                self.changes.configs.extend(changed.and_then(|id| topic_resource(&self.image, id)));
+            }
             None => {
                 self.changes.configs.insert(self.image.configs.replay(record)?);
             }
@@ -166,6 +176,7 @@ impl Delta {
         let removed = self.image.topics.remove(record.topic_id)?;
         let resource = ConfigResource::topic(&*removed.name);
         self.image.configs.remove(&resource);
+        self.image.links.remove_topic(record.topic_id);
         self.changes.configs.remove(&resource);
         self.changes.topics.insert(record.topic_id.0, TopicChange::Removed(removed));
         Ok(())
@@ -248,6 +259,7 @@ impl ImageChanges {
             resource.resource_type == ConfigResourceType::Topic
                 && after.topics.by_name(&resource.name).is_none()
         };
+        let linked = after.links.changed_since(&before.links);
         Self {
             topics: topics_between(before, after),
             brokers: brokers
@@ -256,6 +268,7 @@ impl ImageChanges {
             configs: resources
                 .filter(|it| before.configs.get(it) != after.configs.get(it) && !is_removed(it))
                 .cloned()
+                .chain(linked.into_iter().filter_map(|id| topic_resource(after, id)))
                 .collect(),
             features: before.features != after.features,
             acls: before.acls != after.acls,
@@ -277,6 +290,10 @@ impl ImageChanges {
             partitions.extend(partition);
         }
     }
+}
+
+fn topic_resource(image: &Image, id: Uuid) -> Option<ConfigResource> {
+    image.topics.by_id(id).map(|topic| ConfigResource::topic(&*topic.name))
 }
 
 fn topics_between(before: &Image, after: &Image) -> BTreeMap<[u8; 16], TopicChange> {

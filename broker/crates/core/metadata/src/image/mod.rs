@@ -11,6 +11,7 @@ mod configs;
 mod delta;
 mod error;
 mod features;
+mod links;
 mod loader;
 mod offline_dir;
 mod partition;
@@ -34,6 +35,7 @@ pub use configs::{ConfigResource, ConfigResourceType, ConfigsImage, ResourceConf
 pub use delta::{Delta, ImageChanges, TopicChange};
 pub use error::ReplayError;
 pub use features::FeaturesImage;
+pub use links::LinksImage;
 pub use loader::{LoadError, Loader, PublishedImage};
 pub use offline_dir::{REMOVED_DIR, toggle_unavailable};
 pub use partition::{LeaderRecoveryState, NO_LEADER, PartitionImage};
@@ -63,6 +65,8 @@ pub struct Image {
     pub tenants: TenantsImage,
     /// The owners of users, stored like tenants.
     pub user_owners: UserOwnersImage,
+    /// Cluster links, stored like tenants.
+    pub links: LinksImage,
     /// Client quotas.
     pub quotas: QuotasImage,
     /// The next block of producer ids.

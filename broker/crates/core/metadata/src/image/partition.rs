@@ -58,7 +58,7 @@ impl PartitionImage {
     }
 
     /// Whether a restore created the partition. Only a restore starts the leader epoch above the
-    /// partition epoch.
+    /// partition epoch: a cluster link raises both by the same amount.
     #[must_use]
     pub fn is_restored(&self) -> bool {
         self.leader_epoch > self.partition_epoch

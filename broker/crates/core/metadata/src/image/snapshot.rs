@@ -18,6 +18,7 @@ impl Image {
         // A restore copies records in this order, and these must precede the ACLs.
         self.tenants.write(&mut records);
         self.user_owners.write(&mut records);
+        self.links.write(&mut records);
         self.quotas.write(&mut records);
         self.producer_ids.write(&mut records);
         self.acls.write(&mut records);

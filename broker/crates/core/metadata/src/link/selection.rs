@@ -1,0 +1,62 @@
+//! Which topics and groups a link copies.
+
+use crate::METADATA_TOPIC;
+use crate::image::is_internal;
+use crate::link_state::{LinkDefinition, Selection};
+
+/// The Schema Registry's topic, which needs a link of its own.
+pub const SCHEMAS_TOPIC: &str = "_schemas";
+/// Apache Kafka's tiered storage state, which its brokers do not list as internal.
+const REMOTE_LOG_TOPIC: &str = "__remote_log_metadata";
+
+impl Selection {
+    /// Whether `name` is included and not excluded.
+    #[must_use]
+    pub fn matches(&self, name: &str) -> bool {
+        any_matches(&self.include, name) && !any_matches(&self.exclude, name)
+    }
+}
+
+impl LinkDefinition {
+    /// Whether the link copies a topic. Internal topics never match, and [`SCHEMAS_TOPIC`] only
+    /// as the sole entry.
+    #[must_use]
+    pub fn selects_topic(&self, name: &str) -> bool {
+        !is_cluster_state(name)
+            && (name != SCHEMAS_TOPIC || self.topics.include == [SCHEMAS_TOPIC])
+            && self.topics.matches(name)
+    }
+
+    /// Whether a copy deletes the records below the source's log start offset.
+    #[must_use]
+    pub fn follows_log_start(&self, name: &str) -> bool {
+        name != SCHEMAS_TOPIC && any_matches(&self.follow_log_start, name)
+    }
+}
+
+/// Whether `pattern` matches all of `name`. Only `*` is special. Takes linear time.
+#[must_use]
+pub fn glob_matches(pattern: &str, name: &str) -> bool {
+    let Some((prefix, rest)) = pattern.split_once('*') else { return pattern == name };
+    let (middle, suffix) = rest.rsplit_once('*').unwrap_or(("", rest));
+    let inner = name.strip_prefix(prefix).and_then(|it| it.strip_suffix(suffix));
+    inner.is_some_and(|inner| {
+        middle.split('*').try_fold(inner, |it, part| it.split_once(part).map(|it| it.1)).is_some()
+    })
+}
+
+/// The overrides of [`SCHEMAS_TOPIC`] for defaults that could lose an acknowledged schema.
+pub fn schemas_topic_configs(
+    replication_factor: i16,
+) -> impl Iterator<Item = (&'static str, &'static str)> {
+    let configs = [("cleanup.policy", "compact"), ("unclean.leader.election.enable", "false")];
+    configs.into_iter().chain((replication_factor >= 3).then_some(("min.insync.replicas", "2")))
+}
+
+pub(super) fn is_cluster_state(topic: &str) -> bool {
+    is_internal(topic) || topic == METADATA_TOPIC || topic == REMOTE_LOG_TOPIC
+}
+
+fn any_matches(patterns: &[String], name: &str) -> bool {
+    patterns.iter().any(|pattern| glob_matches(pattern, name))
+}

@@ -1,0 +1,105 @@
+use barnabas_wire::Uuid;
+
+use super::*;
+use crate::config::MAX_VALUE_LEN;
+use crate::image::{ConfigResource, Delta, ImageChanges, Provenance};
+use crate::record::{MetadataRecord, RemoveTopicRecord, TopicRecord};
+
+const ID: Uuid = Uuid([7; 16]);
+
+fn definition(address: &str, topics: &str) -> LinkDefinition {
+    let include = topics.split(' ').map(str::to_owned).collect();
+    let topics = Selection { include, exclude: vec!["*.tmp".to_owned()] };
+    LinkDefinition { bootstrap: vec![address.to_owned()], topics, ..LinkDefinition::default() }
+}
+
+fn linked(access: TopicAccess) -> MetadataRecord {
+    LinkedTopic { topic_id: ID, link: "old".to_owned(), access, ..LinkedTopic::default() }.record()
+}
+
+fn with_topic() -> Image {
+    apply(&Image::default(), &[TopicRecord { name: "t".to_owned(), topic_id: ID }.into()]).0
+}
+
+/// Also checks that a snapshot gives the same image and the same changes.
+fn apply(before: &Image, records: &[MetadataRecord]) -> (Image, ImageChanges) {
+    let mut delta = Delta::new(before);
+    for record in records {
+        delta.replay(record).unwrap();
+    }
+    let (image, changes) = delta.finish(Provenance::default());
+    let loaded = Image::from_records(&image.records(), image.provenance).unwrap();
+    assert_eq!(loaded.links, image.links);
+    assert_eq!(ImageChanges::between(before, &loaded).configs, changes.configs);
+    (image, changes)
+}
+
+#[test]
+fn matches_whole_names_with_globs() {
+    for (pattern, name) in [("*", ""), ("a.*", "a.b"), ("a*b*c", "acbbc"), ("**b", "ab")] {
+        assert!(glob_matches(pattern, name), "{pattern}");
+    }
+    for (pattern, name) in [("a", "ab"), ("a.*", "ab"), ("a*a", "a"), ("*b*c*", "cb")] {
+        assert!(!glob_matches(pattern, name), "{pattern}");
+    }
+}
+
+#[test]
+fn selects_schemas_only_by_name_and_never_internal_topics() {
+    let all = definition("old:9092", "*");
+    let selected = ["a", "a.tmp", "_schemas", "__consumer_offsets"].map(|it| all.selects_topic(it));
+    assert_eq!(selected, [true, false, false, false]);
+    assert!(definition("old:9092", "_schemas").selects_topic("_schemas"));
+}
+
+#[test]
+fn rejects_invalid_definitions() {
+    let valid = definition("[::1]:9092", "a.*");
+    assert_eq!(valid.validate(), Ok(()));
+    assert_eq!(valid.bootstrap_addresses(), [("::1".to_owned(), 9092)]);
+    for (invalid, expected) in [
+        (definition("old", "a"), "HOST:PORT"),
+        (definition("old:1", "a|b"), "regular expression"),
+        (definition("old:1", "a _schemas"), "link of its own"),
+        (definition("old:1", &"a".repeat(MAX_VALUE_LEN)), "exceeds"),
+        (LinkDefinition { credentials: Some("../a".to_owned()), ..valid.clone() }, "credentials"),
+        (LinkDefinition { approvals: vec!["a".to_owned()], ..valid }, "KEY=VALUE"),
+    ] {
+        assert!(invalid.validate().unwrap_err().contains(expected), "{expected}");
+    }
+}
+
+#[test]
+fn reports_access_changes_as_config_changes() {
+    let mut image = with_topic();
+    for (record, is_changed, is_read_only) in [
+        (linked(TopicAccess::Claiming), true, true),
+        (linked(TopicAccess::Claiming), false, true),
+        (LinkedTopic::removal(ID), true, false),
+        (linked(TopicAccess::Released), true, false),
+    ] {
+        let (next, changes) = apply(&image, &[record]);
+        assert_eq!(changes.configs.contains(&ConfigResource::topic("t")), is_changed);
+        assert_eq!(next.is_read_only("t"), is_read_only);
+        image = next;
+    }
+}
+
+#[test]
+fn keeps_cutovers_until_topic_is_deleted() {
+    let (offset, source_end, aborted_transactions) = (i64::MAX, Some(i64::MAX), u32::MAX);
+    let cutover = |partition| Cutover { partition, offset, source_end, aborted_transactions };
+    let cutovers: Vec<_> = (0..1_000).map(cutover).collect();
+    let mut records = Cutover::records(ID, &cutovers);
+    for record in &records {
+        let MetadataRecord::Config(config) = record else { panic!("not a config") };
+        assert!(config.value.as_ref().unwrap().len() <= MAX_VALUE_LEN);
+    }
+    records.extend([linked(TopicAccess::Released), Link::removal("old")]);
+    let (image, _) = apply(&with_topic(), &records);
+    assert_eq!(image.links.cutovers(ID), cutovers);
+    assert_eq!(image.links.topics_of("old").count(), 0);
+    let (deleted, _) = apply(&image, &[RemoveTopicRecord { topic_id: ID }.into()]);
+    // The snapshot of an older release still has the entries.
+    assert_eq!(apply(&deleted, &records).0.links, Image::default().links);
+}
