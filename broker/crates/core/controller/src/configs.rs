@@ -60,6 +60,7 @@ impl Controller {
                 USER_OWNERS_RESOURCE => self.alter_user_owners(resource),
                 _ => self.alter_incrementally(resource),
             };
+            let result = result.and_then(|records| self.protect_copied_configs(records));
             let result = result.and_then(|records| ledger.admit_configs(&self.state, records));
             let (error_code, error_message) = budget.take(result);
             responses.push(AlterConfigsResourceResponse {
@@ -122,6 +123,7 @@ impl Controller {
                 operations.extend(omitted.map(|name| (name, AlterOp::Delete, None)));
                 self.alter_resource(&resource_id, &operations)
             });
+            let result = result.and_then(|records| self.protect_copied_configs(records));
             let result = result.and_then(|records| ledger.admit_configs(&self.state, records));
             let (error_code, error_message) = budget.take(result);
             responses.push(LegacyResult {
@@ -135,7 +137,7 @@ impl Controller {
         budget.finish(request.validate_only, response)
     }
 
-    fn alter_resource(
+    pub(crate) fn alter_resource(
         &self,
         resource: &ConfigResource,
         operations: &[Operation<'_>],

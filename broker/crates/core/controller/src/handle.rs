@@ -39,12 +39,17 @@ impl Controller {
         now_ms: u64,
         request: &Request,
     ) -> Result<ControllerResult<Response>, FatalControllerError> {
-        let outcome = self.dispatch(now_ms, request)?;
+        let mut outcome = self.dispatch(now_ms, request)?;
         self.apply(&outcome.records)?;
         match request {
             Request::BrokerHeartbeat(request) => self.record_free_space(now_ms, request),
             Request::BrokerRegistration(_) | Request::UnregisterBroker(_) => {
                 self.space.retain_registered(&self.state.cluster);
+            }
+            Request::DeleteTopics(_) | Request::Link(_) | Request::Restore(_) => {
+                let removals = self.obsolete_links();
+                self.apply(&removals)?;
+                outcome.records.extend(removals);
             }
             _ => {}
         }
@@ -67,9 +72,7 @@ impl Controller {
             Request::AlterClientQuotas(request) => {
                 self.alter_client_quotas(request).map(Response::AlterClientQuotas)
             }
-            Request::AlterConfigs(request) => {
-                self.alter_configs(request).map(Response::AlterConfigs)
-            }
+            Request::AlterConfigs(request) => self.alter_configs(request).map(Into::into),
             Request::AlterPartition(request) => {
                 self.alter_partition(request).map(Response::AlterPartition)
             }
@@ -113,6 +116,7 @@ impl Controller {
             Request::IncrementalAlterConfigs(request) => {
                 self.incremental_alter_configs(request).map(Response::IncrementalAlterConfigs)
             }
+            Request::Link(request) => self.change_link(request).map(Response::Link),
             Request::ListPartitionReassignments(request) => {
                 self.list_partition_reassignments(request).map(Response::ListPartitionReassignments)
             }

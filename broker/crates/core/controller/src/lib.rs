@@ -20,6 +20,7 @@ mod error;
 mod failure_detector;
 mod feature;
 mod handle;
+mod link;
 mod outcome;
 mod partition;
 mod periodic;

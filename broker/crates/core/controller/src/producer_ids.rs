@@ -1,6 +1,7 @@
 //! Blocks of producer ids (KIP-730).
 
 use barnabas_bugs::{Bug, is_seeded};
+use barnabas_metadata::Image;
 use barnabas_metadata::record::ProducerIdsRecord;
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::allocate_producer_ids::{
@@ -11,6 +12,14 @@ use crate::{Controller, ControllerResult};
 
 /// Ids in a block.
 const BLOCK_LEN: i32 = 1_000;
+/// Producers that outlive the source of a restore or a link may hold ids that are unknown here.
+const PRODUCER_ID_GAP: i64 = 1 << 32;
+
+/// The record that continues allocation far beyond the ids of `image`.
+pub(crate) fn skip_producer_ids(image: &Image) -> ProducerIdsRecord {
+    let next = image.producer_ids.next_producer_id.max(0).saturating_add(PRODUCER_ID_GAP);
+    ProducerIdsRecord { broker_id: -1, broker_epoch: -1, next_producer_id: next }
+}
 
 impl Controller {
     pub(crate) fn allocate_producer_ids(

@@ -1,5 +1,6 @@
 //! Controller requests and responses.
 
+use barnabas_metadata::link::{LinkRequest, LinkResponse};
 use barnabas_security::Principal;
 use barnabas_wire::api::{
     AllocateProducerIdsRequest, AllocateProducerIdsResponse, AlterClientQuotasRequest,
@@ -83,6 +84,8 @@ pub enum Request {
     ExpireDelegationToken(WithPrincipal<ExpireDelegationTokenRequest>),
     /// Changes configs one by one.
     IncrementalAlterConfigs(IncrementalAlterConfigsRequest),
+    /// Changes a cluster link.
+    Link(LinkRequest),
     /// Lists ongoing reassignments.
     ListPartitionReassignments(ListPartitionReassignmentsRequest),
     /// Renews a delegation token.
@@ -140,6 +143,8 @@ pub enum Response {
     ExpireDelegationToken(ExpireDelegationTokenResponse),
     /// Response to IncrementalAlterConfigs.
     IncrementalAlterConfigs(IncrementalAlterConfigsResponse),
+    /// Response to Link.
+    Link(LinkResponse),
     /// Response to ListPartitionReassignments.
     ListPartitionReassignments(ListPartitionReassignmentsResponse),
     /// Response to RenewDelegationToken.
@@ -220,6 +225,7 @@ typed_requests! {
     ElectLeaders(ElectLeadersRequest) -> ElectLeadersResponse,
     ExpireDelegationToken(ExpireToken) -> ExpireDelegationTokenResponse,
     IncrementalAlterConfigs(IncrementalAlterConfigsRequest) -> IncrementalAlterConfigsResponse,
+    Link(LinkRequest) -> LinkResponse,
     ListPartitionReassignments(ListPartitionReassignmentsRequest) -> ListPartitionReassignmentsResponse,
     RenewDelegationToken(RenewToken) -> RenewDelegationTokenResponse,
     Restore(RestoreRequest) -> RestoreResponse,

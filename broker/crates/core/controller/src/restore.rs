@@ -3,6 +3,7 @@
 //! Restored partitions are created without a leader. The first replica that reports a complete log
 //! is elected.
 
+mod links;
 mod records;
 #[cfg(test)]
 mod tests;
@@ -49,8 +50,8 @@ pub type RestoreResponse = Result<Option<Uuid>, ApiError>;
 pub struct RestoredCluster {
     /// The backup.
     pub source: ClusterRestore,
-    /// The source of ACLs, credentials, quotas, producer ids and configs other than those of
-    /// topics.
+    /// The source of ACLs, credentials, quotas, producer ids, links and configs other than those
+    /// of topics.
     pub image: Image,
     /// The topics whose records are in the backup.
     pub topics: Vec<RestoredTopic>,
@@ -125,7 +126,10 @@ impl Controller {
             batch = records::kept_defaults(self.layers(), &backup.topic_defaults);
         }
         if batch.is_empty() {
-            batch = self.missing_topics(&backup.topics)?;
+            batch = links::missing(&self.state, backup);
+        }
+        if batch.is_empty() {
+            batch = self.missing_topics(backup)?;
         }
         if batch.is_empty() {
             batch.push(if is_held { RestorePhase::Held } else { RestorePhase::Serving }.record());

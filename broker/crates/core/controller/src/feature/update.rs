@@ -170,6 +170,15 @@ impl Controller {
     }
 
     fn check_extensions_unused(&self) -> Result<(), String> {
+        let links: Vec<&str> =
+            self.state.links.iter().take(NAMES_MAX).map(|it| &*it.name).collect();
+        if !links.is_empty() {
+            return Err(format!(
+                "first delete the links that depend on it, and fail over or delete their read-only \
+                 topics: {}",
+                links.join(", ")
+            ));
+        }
         let tenants = &self.state.tenants;
         if tenants.is_empty() {
             return Ok(());

@@ -1,4 +1,4 @@
-//! Selects the records of a backup that a restore copies, apart from topics.
+//! Selects the records of a backup that a restore copies, apart from topics and links.
 
 use barnabas_bugs::{Bug, is_seeded};
 use barnabas_metadata::EXTENSIONS_FEATURE;
@@ -7,15 +7,13 @@ use barnabas_metadata::feature::MetadataVersion;
 use barnabas_metadata::image::{
     ConfigResource, ConfigResourceType, Image, QuotaEntity, ResourceConfigs,
 };
-use barnabas_metadata::record::{ConfigRecord, MetadataRecord, ProducerIdsRecord};
+use barnabas_metadata::record::{ConfigRecord, MetadataRecord};
 use barnabas_metadata::restore::{HOLD_CONFIG, PLACEMENT_RESOURCE, has_legacy_placement};
 use barnabas_metadata::tenant::StoredEntry;
 
 use crate::RECORDS_PER_OPERATION_MAX;
+use crate::producer_ids::skip_producer_ids;
 use crate::record_budget::BYTES_PER_OPERATION_MAX;
-
-/// Producers that outlive the source may hold ids that it allocated after the backup.
-const PRODUCER_ID_GAP: i64 = 1 << 32;
 
 /// The next batch of records that `state` lacks. The extensions level, tenants and user owners
 /// precede the ACLs.
@@ -41,6 +39,7 @@ pub(super) fn missing(state: &Image, backup: &Image, is_held: bool) -> Vec<Metad
         MetadataRecord::Config(config) => match StoredEntry::of(config) {
             Some((StoredEntry::Tenant, name)) => state.tenants.get(name).is_none(),
             Some((StoredEntry::UserOwner, user)) => !state.user_owners.contains(user),
+            Some((StoredEntry::Link(_), _)) => false,
             None if config.name == EXTENSIONS_FEATURE => {
                 backup.has_extensions() && !state.has_extensions()
             }
@@ -99,10 +98,8 @@ fn is_missing_config(state: &Image, config: &ConfigRecord) -> bool {
 }
 
 fn producer_ids(state: &Image, backup: &Image) -> Option<MetadataRecord> {
-    let next_producer_id =
-        backup.producer_ids.next_producer_id.max(0).saturating_add(PRODUCER_ID_GAP);
-    let is_behind = state.producer_ids.next_producer_id < next_producer_id
+    let skip = skip_producer_ids(backup);
+    let is_behind = state.producer_ids.next_producer_id < skip.next_producer_id
         && !is_seeded(Bug::ReuseRestoredProducerIds);
-    is_behind
-        .then(|| ProducerIdsRecord { broker_id: -1, broker_epoch: -1, next_producer_id }.into())
+    is_behind.then(|| skip.into())
 }

@@ -1,4 +1,5 @@
 use barnabas_metadata::image::{ConfigResource, NO_LEADER};
+use barnabas_metadata::link::{CutoverKind, DesiredState, LinkStep, TopicAccess, TopicStep};
 use barnabas_metadata::record::{
     AccessControlEntryRecord, ClientQuotaRecord, DelegationTokenRecord, EntityData,
     ProducerIdsRecord, UserScramCredentialRecord,
@@ -356,4 +357,26 @@ fn stores_progress_under_numeric_names_unless_rollback_is_possible() {
         let names: Vec<bool> = stored.map(|(it, _)| it.name.parse::<i32>().is_ok()).collect();
         assert_eq!(names, [is_numeric; 3]);
     }
+}
+
+#[test]
+fn pauses_link_that_was_backed_up_during_cutover() {
+    let (mut old, stop) = (Cluster::with_copy(), || LinkStep::Stop(CutoverKind::Failover));
+    old.put("old", "*", DesiredState::FailedOver);
+    assert!(old.try_step(stop()));
+    assert_eq!(old.step_topic("old", "t", TopicStep::Seal), None);
+    let acl = AccessControlEntryRecord { id: Uuid([1; 16]), ..Default::default() };
+    let image = old.controller.preview(&[acl.into()]).unwrap();
+    let topics =
+        vec![RestoredTopic { id: image.topics.by_name("t").unwrap().id, ..saved_topic(1) }];
+    let mut cluster = with_source(Cluster::new(2));
+    restore_all(&mut cluster, RestoredCluster { image, topics, ..backup(1) });
+
+    let linked = cluster.controller.state().read_only_topic("t").unwrap();
+    assert_eq!((linked.access, linked.fault.is_some()), (TopicAccess::Mirroring, true));
+    assert_eq!(cluster.partition("t").leader_epoch, linked.epoch_floor + 10_000);
+    assert!(cluster.controller.state().links.get("old").unwrap().is_restored);
+    assert!(!cluster.try_step(stop()));
+    cluster.put("old", "*", DesiredState::FailedOver);
+    assert!(cluster.try_step(stop()));
 }

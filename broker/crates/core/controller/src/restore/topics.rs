@@ -4,18 +4,15 @@ use std::collections::BTreeMap;
 
 use barnabas_metadata::image::{ConfigResourceType, LeaderRecoveryState, NO_LEADER, is_internal};
 use barnabas_metadata::record::{ConfigRecord, MetadataRecord, PartitionRecord, TopicRecord};
-use barnabas_metadata::restore::TopicRestore;
+use barnabas_metadata::restore::{LEADER_EPOCH_GAP, TopicRestore};
 use barnabas_wire::{ErrorCode, Uuid};
 
-use super::RestoredTopic;
+use super::{RestoredCluster, RestoredTopic, links};
 use crate::placement::{Load, Loads};
 use crate::record_budget::RecordBudget;
 use crate::tenant_policy::{UsageLedger, eligible_brokers};
 use crate::{ApiError, Controller, RECORDS_PER_OPERATION_MAX};
 
-/// Clients that outlive the source ignore leader epochs below those they have seen, including
-/// epochs that began after the backup.
-const LEADER_EPOCH_GAP: i32 = 10_000;
 /// Maximum single-topic restores in progress.
 const TOPIC_RESTORES_MAX: usize = 100;
 
@@ -23,10 +20,10 @@ impl Controller {
     /// The next batch of the topics and partitions that do not exist yet.
     pub(super) fn missing_topics(
         &self,
-        topics: &[RestoredTopic],
+        backup: &RestoredCluster,
     ) -> Result<Vec<MetadataRecord>, ApiError> {
         let (mut budget, mut loads) = (RecordBudget::default(), self.total_loads());
-        for topic in topics {
+        for topic in &backup.topics {
             let existing = self.state.topics.by_id(topic.id).map(|it| it.partitions.len());
             if existing.is_some_and(|count| count >= topic.leader_epochs.len()) {
                 continue;
@@ -35,12 +32,14 @@ impl Controller {
             if existing.is_none() {
                 self.check_name(&topic.name)?;
                 records = topic_records(topic, topic.id);
+                records.extend(links::topic_records(backup, topic));
             }
             let room = RECORDS_PER_OPERATION_MAX.saturating_sub(budget.len() + records.len());
             if room == 0 || budget.check_bytes(&records).is_err() {
                 break;
             }
-            records.extend(self.restoring_partitions(topic, topic.id, room, &mut loads)?);
+            let floor = backup.image.links.topic(topic.id).map_or(0, |it| it.epoch_floor);
+            records.extend(self.restoring_partitions(topic, topic.id, floor, room, &mut loads)?);
             budget.push(records);
         }
         let records = budget.finish(false, ()).records;
@@ -85,16 +84,18 @@ impl Controller {
             let message = format!("the topic has over {room} partitions: restore a whole cluster");
             return Err(ApiError::new(ErrorCode::POLICY_VIOLATION, message));
         }
-        records.extend(self.restoring_partitions(topic, id, room, &mut self.total_loads())?);
+        records.extend(self.restoring_partitions(topic, id, 0, room, &mut self.total_loads())?);
         UsageLedger::default().admit(&self.state, &topic.name, &records)?;
         Ok((records, id))
     }
 
-    /// Places up to `limit` missing partitions.
+    /// Places up to `limit` missing partitions. A link may have raised its `epoch_floor` after
+    /// the logs were backed up.
     fn restoring_partitions(
         &self,
         topic: &RestoredTopic,
         id: Uuid,
+        epoch_floor: i32,
         limit: usize,
         loads: &mut BTreeMap<i32, Load>,
     ) -> Result<Vec<MetadataRecord>, ApiError> {
@@ -114,7 +115,7 @@ impl Controller {
                 isr: Vec::new(),
                 leader: NO_LEADER,
                 leader_recovery_state: LeaderRecoveryState::Recovering.value(),
-                leader_epoch: epoch.saturating_add(LEADER_EPOCH_GAP),
+                leader_epoch: epoch_floor.max(*epoch).saturating_add(LEADER_EPOCH_GAP),
                 ..self.partition_record(id, number, replicas)?
             }));
         }

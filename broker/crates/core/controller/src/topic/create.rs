@@ -64,7 +64,7 @@ impl Controller {
         budget.finish(request.validate_only, response)
     }
 
-    fn create_topic(
+    pub(crate) fn create_topic(
         &mut self,
         topic: &CreatableTopic,
         loads: &mut BTreeMap<i32, Load>,

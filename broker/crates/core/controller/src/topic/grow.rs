@@ -28,6 +28,12 @@ impl Controller {
             let result = if duplicated.contains(topic.name.as_str()) {
                 let message = "duplicate topic in the request";
                 Err(ApiError::new(ErrorCode::INVALID_REQUEST, message))
+            } else if let Some(linked) = self.state.read_only_topic(&topic.name) {
+                let message = format!(
+                    "topic {} is a read-only copy of link {}: add the partitions on the source",
+                    topic.name, linked.link
+                );
+                Err(ApiError::new(ErrorCode::POLICY_VIOLATION, message))
             } else {
                 self.grow(topic, &mut loads, PARTITIONS_PER_REQUEST_MAX - records.len())
                     .and_then(|new| ledger.admit(&self.state, &topic.name, &new).map(|()| new))
@@ -48,7 +54,7 @@ impl Controller {
         ControllerResult::new(records, CreatePartitionsResponse { throttle_time_ms: 0, results })
     }
 
-    fn grow(
+    pub(crate) fn grow(
         &mut self,
         request: &CreatePartitionsTopic,
         loads: &mut BTreeMap<i32, Load>,

@@ -10,6 +10,7 @@ use arc_swap::ArcSwap;
 use barnabas_http_api::ClusterAccess;
 use barnabas_metadata::Image;
 use barnabas_metadata::image::TenantsImage;
+use barnabas_metadata::link::schemas_topic_configs;
 use barnabas_metadata::tenant::Limit;
 use barnabas_metrics::Metrics;
 use barnabas_registry_api::{SchemaRegistry, Settings, TOPIC, Tenants};
@@ -106,12 +107,9 @@ impl Node {
         skipped.inc_by(stats.skipped_records.saturating_sub(skipped.get()));
     }
 
-    /// Overrides the cluster defaults that could lose an acknowledged schema.
     fn schemas_topic(&self) -> CreatableTopic {
         let replication_factor = self.coordinators.groups.topic().replication_factor;
-        let configs = [("cleanup.policy", "compact"), ("unclean.leader.election.enable", "false")];
-        let min_isr = (replication_factor >= 3).then_some(("min.insync.replicas", "2"));
-        let configs = configs.into_iter().chain(min_isr).map(|(name, value)| {
+        let configs = schemas_topic_configs(replication_factor).map(|(name, value)| {
             CreatableTopicConfig { name: name.to_owned(), value: Some(value.to_owned()) }
         });
         CreatableTopic {

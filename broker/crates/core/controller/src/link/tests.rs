@@ -1,0 +1,203 @@
+use barnabas_metadata::extensions_record;
+use barnabas_metadata::image::ConfigResource;
+use barnabas_metadata::link::{
+    Cutover, DesiredState, NewTopic, Reason, Selection, TopicChange, TopicStep,
+};
+use barnabas_metadata::tenant::Tenant;
+use barnabas_wire::Uuid;
+use barnabas_wire::api::alter_configs::{AlterConfigsRequest, AlterConfigsResource};
+use barnabas_wire::api::create_partitions::{CreatePartitionsRequest, CreatePartitionsTopic};
+use barnabas_wire::api::delete_topics::DeleteTopicsRequest;
+
+use super::*;
+use crate::tests::Cluster;
+use crate::{Request, Response};
+
+impl Cluster {
+    /// Link `old` copies topic `t`.
+    pub(crate) fn with_copy() -> Self {
+        let mut cluster = Self::new(3);
+        assert_eq!(cluster.put("old", "*", DesiredState::Paused), ErrorCode::UNSUPPORTED_VERSION);
+        cluster.controller.apply(&[extensions_record(1)]).unwrap();
+        cluster.connect_link("old", "*");
+        assert_eq!(cluster.step_topic("old", "t", add("t", 1)), None);
+        cluster
+    }
+
+    pub(crate) fn put(&mut self, name: &str, pattern: &str, state: DesiredState) -> ErrorCode {
+        let topics = Selection { include: vec![pattern.to_owned()], exclude: Vec::new() };
+        let bootstrap = vec!["old:9092".to_owned()];
+        let definition = LinkDefinition { bootstrap, topics, state, ..Default::default() }.into();
+        let current = self.controller.state.links.get(name).filter(|it| !it.is_deleted);
+        let expected = current.map(|it| Box::new(it.definition.clone()));
+        let request = LinkRequest::Put { name: name.to_owned(), definition, expected };
+        ErrorCode(self.send_link(request).error_code)
+    }
+
+    pub(crate) fn try_step(&mut self, step: LinkStep) -> bool {
+        self.step_link("old", step).error_code == 0
+    }
+
+    pub(crate) fn step_topic(&mut self, link: &str, name: &str, step: TopicStep) -> Option<Reason> {
+        let topic_id = self.controller.state.topics.by_name(name).map_or(Uuid::ZERO, |it| it.id);
+        let changes = vec![TopicChange { name: name.to_owned(), topic_id, step }];
+        let response = self.step_link(link, LinkStep::Topics(changes));
+        assert_eq!(response.message, "");
+        response.rejected.first().map(|it| it.reason)
+    }
+
+    fn connect_link(&mut self, name: &str, pattern: &str) {
+        assert_eq!(self.put(name, pattern, DesiredState::Mirroring), ErrorCode::NONE);
+        for (id, is_accepted) in [("cluster", false), ("source", true), ("other", false)] {
+            let response = self.step_link(name, LinkStep::Pin { source_cluster_id: id.to_owned() });
+            assert_eq!(response.error_code == 0, is_accepted);
+        }
+    }
+
+    fn step_link(&mut self, name: &str, step: LinkStep) -> LinkResponse {
+        let revision = self.controller.state.links.get(name).unwrap().revision;
+        self.send_link(LinkRequest::Step { name: name.to_owned(), revision, now_ms: 5, step })
+    }
+
+    fn send_link(&mut self, request: LinkRequest) -> LinkResponse {
+        match self.send(&Request::Link(request)) {
+            Response::Link(response) => response,
+            other => panic!("{other:?}"),
+        }
+    }
+}
+
+const REJECTED: Option<Reason> = Some(Reason::TopicRejected);
+
+fn add(name: &str, partitions: i32) -> TopicStep {
+    let (name, configs) = (name.to_owned(), [("retention.ms".to_owned(), "7".to_owned())].into());
+    TopicStep::Add(NewTopic { name, partitions, source_epoch: 4, configs, ..NewTopic::default() })
+}
+
+fn config<'a>(cluster: &'a Cluster, topic: &str, name: &str) -> Option<&'a str> {
+    cluster.controller.state.configs.value(&ConfigResource::topic(topic), name)
+}
+
+/// Whether a client can reset the configs of topic `t`, and add a partition.
+fn edit_as_client(cluster: &mut Cluster) -> [bool; 2] {
+    let resource_name = "t".to_owned();
+    let resources = vec![AlterConfigsResource { resource_type: 2, resource_name, configs: vec![] }];
+    let topics = vec![CreatePartitionsTopic { name: "t".to_owned(), count: 2, assignments: None }];
+    let requests = [
+        Request::AlterConfigs(AlterConfigsRequest { resources, ..Default::default() }),
+        Request::CreatePartitions(CreatePartitionsRequest { topics, ..Default::default() }),
+    ];
+    requests.map(|request| {
+        cluster.send(&request);
+        !cluster.records.is_empty()
+    })
+}
+
+#[test]
+fn promotes_only_in_order() {
+    let mut cluster = Cluster::with_copy();
+    let release = || TopicStep::Release(vec![Cutover::default()]);
+    assert!(!cluster.try_step(LinkStep::Stop(CutoverKind::Promotion)));
+    cluster.put("old", "*", DesiredState::Promoted);
+    assert_eq!(cluster.step_topic("old", "t", TopicStep::Seal), REJECTED);
+    assert!(!cluster.try_step(LinkStep::Stop(CutoverKind::Failover)));
+    assert!(cluster.try_step(LinkStep::Stop(CutoverKind::Promotion)));
+    assert_eq!(cluster.controller.state.links.producer_id_floor(), 1 << 32);
+    assert_eq!(cluster.put("old", "*", DesiredState::Mirroring), ErrorCode::NONE);
+    assert_eq!(cluster.step_topic("old", "u", add("u", 1)), REJECTED);
+    assert_eq!(cluster.step_topic("old", "t", release()), REJECTED);
+    assert_eq!(cluster.step_topic("old", "t", TopicStep::Seal), None);
+    assert_eq!(cluster.step_topic("old", "t", TopicStep::Release(Vec::new())), REJECTED);
+    assert!(!cluster.try_step(LinkStep::Finish));
+    assert_eq!(edit_as_client(&mut cluster), [false; 2]);
+    assert_eq!(cluster.step_topic("old", "t", release()), None);
+    assert!(cluster.try_step(LinkStep::Finish));
+    assert_eq!(edit_as_client(&mut cluster), [true; 2]);
+}
+
+#[test]
+fn fault_blocks_promotion_but_not_failover() {
+    let mut cluster = Cluster::with_copy();
+    let (subject, message) = (String::new(), String::new());
+    let fault = Problem { reason: Reason::SourceTruncated, subject, message };
+    cluster.step_topic("old", "t", TopicStep::Fail(fault));
+    cluster.put("old", "*", DesiredState::Promoted);
+    assert!(!cluster.try_step(LinkStep::Stop(CutoverKind::Promotion)));
+    cluster.put("old", "*", DesiredState::FailedOver);
+    assert!(cluster.try_step(LinkStep::Stop(CutoverKind::Failover)));
+}
+
+#[test]
+fn raises_epochs_without_marking_partitions_restored() {
+    let mut cluster = Cluster::with_copy();
+    assert_eq!(cluster.partition("t").leader_epoch, 10_004);
+    for source_epoch in [9_000, 5, i32::MAX] {
+        cluster.step_topic("old", "t", TopicStep::RaiseEpoch { source_epoch });
+    }
+    cluster.step_topic("old", "t", TopicStep::Grow { partitions: 2 });
+    let partitions = cluster.controller.state.topics.by_name("t").unwrap().partitions.values();
+    let epochs: Vec<_> = partitions.map(|it| (it.leader_epoch, it.is_restored())).collect();
+    assert_eq!(epochs, [(19_000, false); 2]);
+}
+
+#[test]
+fn configures_claimed_topic_only_when_confirmed() {
+    let mut cluster = Cluster::with_copy();
+    for name in ["a", "b"] {
+        cluster.create_on(name, &[0]);
+        assert_eq!(cluster.step_topic("old", name, add(name, 1)), None);
+        assert!(cluster.controller.state.is_read_only(name));
+    }
+    cluster.step_topic("old", "a", TopicStep::Confirm);
+    assert_eq!(cluster.step_topic("old", "a", TopicStep::Unclaim), REJECTED);
+    cluster.send_link(LinkRequest::Delete { name: "old".to_owned() });
+    assert_eq!(["a", "b"].map(|it| config(&cluster, it, "retention.ms")), [Some("7"), None]);
+    assert_eq!(["a", "b"].map(|it| cluster.controller.state.is_read_only(it)), [true, false]);
+}
+
+#[test]
+fn keeps_deleted_link_while_it_has_copies_and_fences_its_steps() {
+    let mut cluster = Cluster::with_copy();
+    let revision = cluster.controller.state.links.get("old").unwrap().revision;
+    cluster.connect_link("new", "*");
+    assert_eq!(cluster.step_topic("new", "t", add("t", 1)), Some(Reason::TopicConflict));
+    cluster.send_link(LinkRequest::Delete { name: "old".to_owned() });
+    assert_eq!(cluster.step_topic("new", "t", add("t", 1)), None);
+    cluster.send_link(LinkRequest::Delete { name: "new".to_owned() });
+    assert_eq!(cluster.controller.state.links.iter().count(), 1);
+    let topic_names = vec!["t".to_owned()];
+    cluster.send(&Request::DeleteTopics(DeleteTopicsRequest { topic_names, ..Default::default() }));
+    assert!(cluster.controller.state.links.is_empty());
+    cluster.connect_link("old", "*");
+    let (name, step) = ("old".to_owned(), LinkStep::Claim);
+    let response = cluster.send_link(LinkRequest::Step { name, revision, now_ms: 5, step });
+    assert_eq!(response.error_code, ErrorCode::INVALID_UPDATE_VERSION.0);
+}
+
+#[test]
+fn applies_tenant_limits_and_defers_topics_beyond_one_batch() {
+    let mut cluster = Cluster::with_copy();
+    let tenant = Tenant::parse("shop", "topics=1").unwrap();
+    let tenant = Tenant { topic_prefixes: vec!["shop".to_owned()], ..tenant };
+    cluster.controller.apply(&[tenant.record()]).unwrap();
+    let topics = [("shop1", 1), ("shop2", 1), ("a", 5_000), ("b", 5_000)];
+    let changes = topics.map(|(name, count)| TopicChange {
+        name: name.to_owned(),
+        topic_id: Uuid::ZERO,
+        step: add(name, count),
+    });
+    assert_eq!(cluster.step_link("old", LinkStep::Topics(changes.into())).rejected.len(), 1);
+    let created = topics.map(|(name, _)| cluster.controller.state.is_read_only(name));
+    assert_eq!(created, [true, false, true, false]);
+}
+
+#[test]
+fn creates_schemas_topic_as_registry_does() {
+    let mut cluster = Cluster::with_copy();
+    cluster.connect_link("schemas", "_schemas");
+    assert_eq!(cluster.step_topic("old", "_schemas", add("_schemas", 1)), REJECTED);
+    assert_eq!(cluster.step_topic("schemas", "_schemas", add("_schemas", 2)), REJECTED);
+    assert_eq!(cluster.step_topic("schemas", "_schemas", add("_schemas", 1)), None);
+    assert_eq!(config(&cluster, "_schemas", "cleanup.policy"), Some("compact"));
+    assert_eq!(cluster.partition("_schemas").replicas.len(), 3);
+}

@@ -1,0 +1,62 @@
+//! Restores cluster links, paused.
+//!
+//! A backup's metadata is newer than its logs. An unfinished cut-over is therefore not resumed: the
+//! logs may lack records that the promotion had waited for.
+
+use barnabas_metadata::link::{
+    Cutover, DesiredState, Link, LinkPhase, LinkedTopic, Problem, Reason, TopicAccess,
+};
+use barnabas_metadata::{Image, MetadataRecord};
+
+use super::{RestoredCluster, RestoredTopic};
+
+/// The records of the links that `state` lacks.
+pub(super) fn missing(state: &Image, backup: &RestoredCluster) -> Vec<MetadataRecord> {
+    let links = backup.image.links.iter().filter(|link| state.links.get(&link.name).is_none());
+    links.map(|link| restored(link, backup.source.backup_time_ms).record()).collect()
+}
+
+/// The link state of a topic, for the batch that creates the topic.
+pub(super) fn topic_records(
+    backup: &RestoredCluster,
+    topic: &RestoredTopic,
+) -> Vec<MetadataRecord> {
+    let Some(saved) = backup.image.links.topic(topic.id) else { return Vec::new() };
+    let mut linked = LinkedTopic::clone(saved);
+    linked.caught_up_ms = linked.caught_up_ms.min(backup.source.backup_time_ms);
+    match linked.access {
+        // If the restore has raised the retention, lowering it again needs an approval.
+        TopicAccess::Mirroring => {
+            let retention = topic.configs.get_key_value("retention.ms");
+            linked.configs.extend(retention.map(|(name, value)| (name.clone(), value.clone())));
+        }
+        // The logs may already end in local batches, after which nothing can be copied.
+        TopicAccess::Sealing => {
+            let subject = topic.name.clone();
+            let message = format!(
+                "Topic {subject} was backed up during a cut-over, so copying cannot resume. Fail \
+                 the link over, or delete the topic to copy it again."
+            );
+            linked.access = TopicAccess::Mirroring;
+            linked.fault = Some(Problem { reason: Reason::Restored, subject, message });
+        }
+        TopicAccess::Claiming | TopicAccess::Released => {}
+    }
+    let mut records = vec![linked.record()];
+    records.extend(Cutover::records(topic.id, &backup.image.links.cutovers(topic.id)));
+    records
+}
+
+fn restored(saved: &Link, backup_time_ms: i64) -> Link {
+    let synced_at_ms = saved.synced_at_ms.filter(|at_ms| *at_ms <= backup_time_ms);
+    // Revisions are offsets in the metadata log, which starts again.
+    let mut link = Link { revision: 0, synced_at_ms, ..saved.clone() };
+    if matches!(link.phase, LinkPhase::Finished(_)) {
+        return link;
+    }
+    // Only a change of the desired state ends the pause.
+    if link.definition.state == DesiredState::FailedOver {
+        link.definition.state = DesiredState::Paused;
+    }
+    Link { phase: LinkPhase::Mirroring, is_restored: true, stopped_at_ms: None, ..link }
+}
