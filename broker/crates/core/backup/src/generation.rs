@@ -53,6 +53,9 @@ pub struct PartitionBackup {
     /// By the nonce of their pack, the bytes of replaced segments whose records all still exist.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub superseded: BTreeMap<u64, u64>,
+    /// Whether a cluster link was copying the log, so its producers may be of another cluster.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_foreign_producers: bool,
 }
 
 impl Generation {

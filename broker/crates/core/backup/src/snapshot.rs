@@ -22,9 +22,9 @@ use crate::key::{BackupKey, KeyError};
 pub const SEALED_FILES_LABEL: &str = "Encrypted files:";
 const CREDENTIALS: &str = "credentials";
 const FILES: &str = "files";
-/// The version of metadata with tenants. Release 0.3.0 rejects it, instead of restoring the
-/// tenants' ACLs without their limits.
-const TENANTS_VERSION: u32 = 2;
+/// The version of metadata with tenants or links. Release 0.3.0 rejects it, instead of restoring
+/// the tenants' ACLs without their limits, or read-only copies as writable topics.
+const EXTENSIONS_VERSION: u32 = 2;
 
 /// File contents by name.
 pub type Files = BTreeMap<String, Vec<u8>>;
@@ -128,12 +128,13 @@ fn encode_records(
         let value = record.encode(version).map_err(|it| ContentError::Encode(it.to_string()))?;
         records.push(STANDARD.encode(value));
     }
-    let stored_as = if image.tenants.is_empty() { format::VERSION } else { TENANTS_VERSION };
+    let is_plain = image.tenants.is_empty() && image.links.iter().next().is_none();
+    let stored_as = if is_plain { format::VERSION } else { EXTENSIONS_VERSION };
     Ok(format::encode_as(stored_as, &StoredRecords { records }))
 }
 
 fn decode_records(bytes: &[u8]) -> Result<Vec<MetadataRecord>, FormatError> {
-    let stored: StoredRecords = format::decode_up_to(TENANTS_VERSION, bytes)?;
+    let stored: StoredRecords = format::decode_up_to(EXTENSIONS_VERSION, bytes)?;
     let values = stored.records.iter().map(|text| STANDARD.decode(text).map_err(corrupt));
     values.map(|value| MetadataRecord::decode(Bytes::from(value?)).map_err(corrupt)).collect()
 }

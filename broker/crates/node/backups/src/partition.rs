@@ -68,7 +68,10 @@ impl PartitionUpload {
             let tiered = manifest.as_deref().map_or(&[][..], Manifest::segments);
             snapshot(&replica, tiered, &reusable, &previous)
         };
+        // A link can release or claim the topic while the snapshot is taken.
+        let was_copy = self.replica.is_unsealed_copy() || self.replica.settings().is_read_only();
         let Some(snapshot) = backups.bucket.blocking(job).await?? else { return Ok(None) };
+        let has_foreign_producers = was_copy || self.replica.is_unsealed_copy();
         let mut segments = Vec::new();
         for step in snapshot.plan.steps {
             match step {
@@ -90,6 +93,7 @@ impl PartitionUpload {
             log_start_offset: snapshot.plan.offsets.start,
             end_offset: snapshot.plan.offsets.end,
             segments,
+            has_foreign_producers,
             ..PartitionBackup::default()
         };
         if snapshot.keeps_previous {

@@ -122,21 +122,34 @@ impl PartitionLoad<'_> {
         }
     }
 
-    /// Aborts open transactions, commits the log and syncs it.
+    /// Appends the tail, commits the log and syncs it.
     async fn finish(&self) -> Result<(), RestoreError> {
         let (log, backup) = (&self.replica.log, self.backup);
+        let tail = self.tail();
+        self.append(self.uncommitted(tail)).await?;
+        self.on_disk(|replica, _| Ok(replica.log.flush_all()?)).await?;
+        let (high_watermark, log_start_offset) = (log.end_offset(), backup.log_start_offset);
+        let empty = self.uncommitted(Bytes::new());
+        self.append(Replicated { high_watermark, log_start_offset, ..empty }).await
+    }
+
+    /// The batches that the log still lacks after the records of the backup.
+    fn tail(&self) -> Bytes {
+        let (log, backup) = (&self.replica.log, self.backup);
+        let (end, last_epoch) = (log.end_offset(), log.latest_epoch().map_or(-1, |it| it.epoch));
+        // A link may resume copying, and its source decides the open transactions.
+        if self.replica.settings().is_read_only() {
+            return batches::tail(backup, end, Vec::new(), false, last_epoch);
+        }
         let mut open = log.open_transactions();
         // Later transactions are from clients of this cluster, whose coordinators end them.
         open.retain(|transaction| transaction.first_offset < backup.end_offset);
         if is_seeded(Bug::KeepRestoredTransactions) {
             open.clear();
         }
-        let tail = batches::tail(backup, log.end_offset(), open, self.epoch);
-        self.append(self.uncommitted(tail)).await?;
-        self.on_disk(|replica, _| Ok(replica.log.flush_all()?)).await?;
-        let (high_watermark, log_start_offset) = (log.end_offset(), backup.log_start_offset);
-        let empty = self.uncommitted(Bytes::new());
-        self.append(Replicated { high_watermark, log_start_offset, ..empty }).await
+        let is_interrupted = last_epoch == self.epoch && log.producer_count() > 0;
+        let resets = backup.has_foreign_producers && (end <= backup.end_offset || is_interrupted);
+        batches::tail(backup, end, open, resets, self.epoch)
     }
 
     /// Does nothing if the log already reaches the end of `last`.

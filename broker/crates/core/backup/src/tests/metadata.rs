@@ -1,4 +1,5 @@
 use barnabas_metadata::image::{ConfigResource, Provenance};
+use barnabas_metadata::link::Link;
 use barnabas_metadata::record::{
     ConfigRecord, MetadataRecord, PartitionRecord, TopicRecord, UserScramCredentialRecord,
 };
@@ -101,10 +102,16 @@ fn stores_credentials_only_encrypted() {
 }
 
 #[test]
-fn stores_tenants_without_key_in_newer_version() {
+fn stores_tenants_and_links_without_key_in_newer_version() {
     let mut records = image().owner_records(&[("app.password", Some("shop"))].into());
     let tenant = Tenant::parse("shop", "topics=1").unwrap();
-    for (record, version) in [(extensions_record(1), 1), (tenant.record(), 2)] {
+    let link = Link { name: "old".to_owned(), ..Link::default() };
+    for (record, version) in [
+        (extensions_record(1), 1),
+        (link.record(), 2),
+        (Link::removal("old"), 1),
+        (tenant.record(), 2),
+    ] {
         records.push(record);
         let image = Image::from_records(&records, Provenance::default()).unwrap();
         let metadata = encode_metadata(&image, &Generation::default()).unwrap();
