@@ -153,6 +153,12 @@ pub enum Bug {
     KeepSilentMembers,
     /// A fixed timeout covers the whole transfer of a replica Fetch response.
     LimitWholeFetch,
+    /// A read-only linked topic accepts the markers of local transaction coordinators.
+    LinkAllowsMarkers,
+    /// A link stores group offsets with a leader epoch of another cluster.
+    LinkKeepsCommitEpoch,
+    /// A promoted topic keeps the producer state of its source.
+    LinkKeepsProducers,
     /// A coordinator does not read the last batch of its log.
     LoadOffsetsInPart,
     /// ACLs are left out of metadata snapshots.
@@ -287,6 +293,9 @@ impl Bug {
         Self::KeepRestoredTransactions,
         Self::KeepSilentMembers,
         Self::LimitWholeFetch,
+        Self::LinkAllowsMarkers,
+        Self::LinkKeepsCommitEpoch,
+        Self::LinkKeepsProducers,
         Self::LoadOffsetsInPart,
         Self::LoseAclsOfSnapshot,
         Self::LoseRecordOfImage,

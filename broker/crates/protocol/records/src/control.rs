@@ -1,7 +1,12 @@
-//! Keys and values of control records (`ControlRecordType`, `EndTransactionMarker`).
+//! Control records and their batches (`ControlRecordType`, `EndTransactionMarker`).
+
+use crate::batch::EncodedBatch;
+use crate::builder::{BatchBuilder, BatchOptions, ProducerFields};
 
 /// Version that control record keys and end-transaction markers are written with.
 const VERSION: i16 = 0;
+/// Far from the types of Apache Kafka. Neither byte is that of an abort or a commit.
+const PRODUCER_RESET: i16 = 0x4242;
 
 /// Kinds of control record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -20,6 +25,8 @@ pub enum ControlType {
     KraftVersion,
     /// The voter set (KIP-853).
     KraftVoters,
+    /// The producer ids of earlier batches belong to another cluster. A Barnabas extension.
+    ProducerReset,
 }
 
 impl ControlType {
@@ -34,6 +41,7 @@ impl ControlType {
             Self::SnapshotFooter => 4,
             Self::KraftVersion => 5,
             Self::KraftVoters => 6,
+            Self::ProducerReset => PRODUCER_RESET,
         };
         let (version, code) = (VERSION.to_be_bytes(), code.to_be_bytes());
         [version[0], version[1], code[0], code[1]]
@@ -51,6 +59,7 @@ impl ControlType {
             4 => Some(Self::SnapshotFooter),
             5 => Some(Self::KraftVersion),
             6 => Some(Self::KraftVoters),
+            PRODUCER_RESET => Some(Self::ProducerReset),
             _ => None,
         }
     }
@@ -79,6 +88,38 @@ impl EndTxnMarker {
     }
 }
 
+/// The batch that ends a transaction. `kind` is `Abort` or `Commit`.
+#[must_use]
+pub fn end_txn_batch(
+    kind: ControlType,
+    producer_id: i64,
+    producer_epoch: i16,
+    coordinator_epoch: i32,
+    timestamp_ms: i64,
+) -> EncodedBatch {
+    let mut builder = BatchBuilder::new(BatchOptions {
+        producer: ProducerFields { id: producer_id, epoch: producer_epoch, base_sequence: -1 },
+        transactional: true,
+        control: true,
+        ..BatchOptions::default()
+    });
+    let value = EndTxnMarker { coordinator_epoch }.encode();
+    builder.append(timestamp_ms, Some(&kind.key()), Some(&value));
+    builder.build()
+}
+
+/// The batch of a [`ControlType::ProducerReset`].
+///
+/// The batch has no producer id, because Apache Kafka parses each control batch with one as a
+/// transaction marker. The value has a marker's layout, for clients that decode it before the key.
+#[must_use]
+pub fn producer_reset_batch(timestamp_ms: i64) -> EncodedBatch {
+    let mut builder = BatchBuilder::new(BatchOptions { control: true, ..BatchOptions::default() });
+    let value = EndTxnMarker { coordinator_epoch: 0 }.encode();
+    builder.append(timestamp_ms, Some(&ControlType::ProducerReset.key()), Some(&value));
+    builder.build()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -93,6 +134,7 @@ mod tests {
             ControlType::SnapshotFooter,
             ControlType::KraftVersion,
             ControlType::KraftVoters,
+            ControlType::ProducerReset,
         ] {
             assert_eq!(ControlType::from_key(&kind.key()), Some(kind));
         }

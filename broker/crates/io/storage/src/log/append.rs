@@ -4,7 +4,7 @@ use barnabas_bugs::{Bug, Unpoisoned, is_seeded};
 use barnabas_records::{BatchError, EncodedBatch, HEADER_LEN, RecordBatch};
 use bytes::Bytes;
 
-use super::producers::ProducerCheck;
+use super::producers::{ProducerCheck, is_producer_reset};
 use super::{AppendError, Log, LogConfig, View, Writer};
 use crate::disk::{DiskError, Severity};
 use crate::producer::Origin;
@@ -52,7 +52,8 @@ impl Log {
     /// Appends batches at the end, giving them offsets and the leader's epoch. They must have
     /// passed validation; their checksums are not computed again and their records not copied.
     ///
-    /// All batches are appended or none. `now_ms` ages segments without timestamps.
+    /// All batches are appended or none. `now_ms` ages segments without timestamps. A producer
+    /// reset must be the last batch.
     ///
     /// # Errors
     ///
@@ -86,8 +87,8 @@ impl Log {
     ///
     /// # Errors
     ///
-    /// See [`AppendError`]. Batches whose offsets do not fit one segment are appended in parts,
-    /// and the parts before a failure remain.
+    /// See [`AppendError`]. Batches whose offsets do not fit one segment, or that surround a
+    /// producer reset, are appended in parts, and the parts before a failure remain.
     pub fn append_as_follower(
         &self,
         records: &Bytes,
@@ -107,7 +108,9 @@ impl Log {
         let (mut rest, mut total) = (appending.as_slice(), None);
         while !rest.is_empty() {
             let count = count_in_next_segment(&self.view.lock().unpoisoned(), rest);
-            let (part, later) = rest.split_at(count);
+            let reset =
+                rest[..count].iter().position(|it| is_producer_reset(&it.header, it.payload));
+            let (part, later) = rest.split_at(reset.map_or(count, |at| at + 1));
             let info = *self.append(&mut writer, part, Origin::Replication, now_ms)?.info();
             total = Some(total.map_or(info, |before: AppendInfo| AppendInfo {
                 first_offset: before.first_offset,

@@ -36,6 +36,23 @@ impl Log {
         self.epochs.lock().unpoisoned().assign(epoch, start_offset);
     }
 
+    /// Drops an epoch that starts at the log end. The caller excludes appends. Does not block.
+    pub fn drop_empty_epoch(&self) {
+        let end = self.end_offset();
+        let mut epochs = self.epochs.lock().unpoisoned();
+        if epochs.cache.truncate_tail(end) {
+            epochs.outdate(end);
+        }
+    }
+
+    /// The lowest epoch that is at least `epoch`. Does not block.
+    #[must_use]
+    pub fn first_epoch_from(&self, epoch: i32) -> Option<EpochEntry> {
+        let epochs = self.epochs.lock().unpoisoned();
+        let entries = epochs.cache.entries();
+        entries.get(entries.partition_point(|entry| entry.epoch < epoch)).copied()
+    }
+
     /// The latest epoch. Does not block.
     #[must_use]
     pub fn latest_epoch(&self) -> Option<EpochEntry> {

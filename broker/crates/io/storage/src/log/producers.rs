@@ -26,6 +26,8 @@ pub(super) enum ProducerCheck {
 pub(super) struct ProducerUpdates {
     appends: BTreeMap<i64, ProducerAppend>,
     completed: Vec<CompletedTxn>,
+    /// The last batch is a producer reset.
+    ends_with_reset: bool,
 }
 
 impl ProducerUpdates {
@@ -41,6 +43,7 @@ impl ProducerUpdates {
         origin: Origin,
     ) -> Result<(), ProducerError> {
         if !header.has_producer() {
+            self.ends_with_reset = is_producer_reset(header, payload);
             return Ok(());
         }
         let id = header.producer_id;
@@ -56,6 +59,15 @@ impl ProducerUpdates {
         }
         Ok(())
     }
+}
+
+pub(super) fn affects_producers(header: &BatchHeader) -> bool {
+    header.has_producer() || header.is_control()
+}
+
+pub(super) fn is_producer_reset(header: &BatchHeader, payload: &[u8]) -> bool {
+    let kind = || ControlType::from_key(Records::new(*header, payload).next()?.ok()?.key?);
+    header.is_control() && !header.has_producer() && kind() == Some(ControlType::ProducerReset)
 }
 
 /// The end-of-transaction marker of a control batch; `None` for other control batches.
@@ -86,6 +98,9 @@ pub(super) fn apply(producers: &mut Producers, updates: ProducerUpdates) -> Vec<
         }
         producers.complete(txn);
     }
+    if updates.ends_with_reset && !is_seeded(Bug::LinkKeepsProducers) {
+        producers.reset();
+    }
     aborted
 }
 
@@ -96,7 +111,7 @@ impl Log {
         origin: Origin,
     ) -> Result<ProducerCheck, ProducerError> {
         let mut updates = ProducerUpdates::default();
-        if batches.iter().all(|batch| !batch.header.has_producer()) {
+        if batches.iter().all(|batch| !affects_producers(&batch.header)) {
             return Ok(ProducerCheck::Accepted(updates));
         }
         let producers = self.producers.lock().unpoisoned();
@@ -140,6 +155,12 @@ impl Log {
         self.producers.lock().unpoisoned().first_unstable().map(|offset| offset.max(start))
     }
 
+    /// The first offset of the earliest open transaction. Does not block.
+    #[must_use]
+    pub fn first_open_offset(&self) -> Option<i64> {
+        self.producers.lock().unpoisoned().in_transaction().next()?.txn_first_offset
+    }
+
     /// The open transactions. Does not block.
     #[must_use]
     pub fn open_transactions(&self) -> Vec<OpenTransaction> {
@@ -176,7 +197,7 @@ impl Log {
     /// The number of known producers. Does not block.
     #[must_use]
     pub fn producer_count(&self) -> usize {
-        self.producers.lock().unpoisoned().entries().count()
+        self.producers.lock().unpoisoned().count()
     }
 
     /// Removes producers that were inactive for `producer.id.expiration.ms`. Does not block.

@@ -2,7 +2,7 @@
 
 use barnabas_records::{BatchHeader, HEADER_LEN, RecordBatch};
 
-use super::producers::{ProducerUpdates, apply};
+use super::producers::{ProducerUpdates, affects_producers, apply};
 use crate::disk::{DiskError, DiskFile, read_full};
 use crate::index::AbortedTxn;
 use crate::producer::{Origin, Producers};
@@ -57,7 +57,7 @@ fn replay_batch(
     placed: &PositionedBatch,
 ) -> Result<Vec<AbortedTxn>, DiskError> {
     let header = &placed.header;
-    if !header.has_producer() {
+    if !affects_producers(header) {
         return Ok(Vec::new());
     }
     let mut payload = Vec::new();

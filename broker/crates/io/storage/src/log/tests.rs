@@ -15,6 +15,7 @@ mod export;
 mod faults;
 mod gaps;
 mod plain;
+mod producer_reset;
 mod remote;
 mod retention;
 mod stalled;

@@ -12,6 +12,7 @@ use super::{Log, LogError, Writer};
 use crate::disk::DiskError;
 use crate::producer::Producers;
 use crate::segment::{Segment, WalkError};
+use crate::slice::SliceIndex;
 
 impl Log {
     /// Removes every batch with records at or above `offset`, and all epochs that start there or
@@ -88,6 +89,29 @@ impl Log {
     pub fn truncate_fully_and_start_at(&self, offset: i64, now_ms: i64) -> Result<(), LogError> {
         self.start_at_locked(&mut self.writer.lock().unpoisoned(), offset, now_ms)?;
         Ok(())
+    }
+
+    /// Like [`Log::truncate_fully_and_start_at`] for an offset above the log end, but atomic and
+    /// durable. The caller excludes appends.
+    ///
+    /// # Errors
+    ///
+    /// Fails on a disk error.
+    pub fn skip_to(&self, offset: i64, now_ms: i64) -> Result<(), LogError> {
+        self.install(offset, &SliceIndex::empty_at(offset), now_ms)?;
+        let mut writer = self.writer.lock().unpoisoned();
+        self.remove_remote_file()?;
+        self.drop_snapshots_above(&mut writer, -1)?;
+        Ok(self.partition_dir().sync()?)
+    }
+
+    /// Whether the log has had no batch since it was created or restarted at an offset. Retention
+    /// leaves a producer snapshot as evidence. May block only if the log is empty.
+    #[must_use]
+    pub fn is_blank(&self) -> bool {
+        let view = self.view.lock().unpoisoned().clone();
+        let is_empty = view.start == view.end && view.segments[0].base() == view.end;
+        view.end == 0 || (is_empty && self.writer.lock().unpoisoned().snapshot.is_none())
     }
 
     /// Moves the start up to `offset` (DeleteRecords, or the leader's start); returns whether it

@@ -61,6 +61,17 @@ impl Producers {
         self.entries.values().map(Box::as_ref)
     }
 
+    pub(crate) fn count(&self) -> usize {
+        self.entries.len()
+    }
+
+    /// Forgets the producers without an open transaction. Ended transactions stay unstable until
+    /// their markers are replicated.
+    pub(crate) fn reset(&mut self) {
+        self.entries.retain(|_, entry| entry.txn_first_offset.is_some());
+        self.active.clear();
+    }
+
     /// Offset up to which batches are accounted for.
     pub(crate) fn end(&self) -> i64 {
         self.end

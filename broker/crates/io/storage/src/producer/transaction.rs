@@ -1,5 +1,8 @@
 //! Transactions with records in the partition.
 
+use barnabas_records::control::end_txn_batch;
+use barnabas_records::{ControlType, EncodedBatch};
+
 /// A transaction whose marker is being appended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct CompletedTxn {
@@ -24,4 +27,15 @@ pub struct OpenTransaction {
     /// Estimated time of the last append, in milliseconds. Taken from the segment file, because
     /// clients control record timestamps.
     pub last_write_ms: i64,
+}
+
+impl OpenTransaction {
+    /// The marker that aborts a transaction whose coordinator is in another cluster. Its next
+    /// producer epoch fences a producer that has outlived that cluster.
+    #[must_use]
+    pub fn abort_marker(&self, timestamp_ms: i64) -> EncodedBatch {
+        let epoch = self.producer_epoch.saturating_add(1);
+        let coordinator_epoch = self.coordinator_epoch.max(0);
+        end_txn_batch(ControlType::Abort, self.producer_id, epoch, coordinator_epoch, timestamp_ms)
+    }
 }

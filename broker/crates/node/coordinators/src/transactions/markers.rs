@@ -6,9 +6,8 @@ use std::sync::Arc;
 use barnabas_bugs::{Bug, is_seeded};
 use barnabas_metadata::Image;
 use barnabas_partitions::{AppendSource, PartitionKey, Replica};
-use barnabas_records::{
-    BatchBuilder, BatchOptions, ControlType, EncodedBatch, EndTxnMarker, ProducerFields,
-};
+use barnabas_records::control::end_txn_batch;
+use barnabas_records::{ControlType, EncodedBatch};
 use barnabas_replication::{AckOutcome, LeaderEpoch, WaitingProduce};
 use barnabas_storage::Origin;
 use barnabas_wire::api::write_txn_markers::{
@@ -181,14 +180,6 @@ impl TransactionCoordinator {
 
 fn marker(spec: MarkerSpec, now_ms: i64) -> EncodedBatch {
     let MarkerSpec { producer_id, producer_epoch, coordinator_epoch, is_committed, .. } = spec;
-    let mut builder = BatchBuilder::new(BatchOptions {
-        producer: ProducerFields { id: producer_id, epoch: producer_epoch, base_sequence: -1 },
-        transactional: true,
-        control: true,
-        ..BatchOptions::default()
-    });
     let kind = if is_committed { ControlType::Commit } else { ControlType::Abort };
-    let value = EndTxnMarker { coordinator_epoch }.encode();
-    builder.append(now_ms, Some(&kind.key()), Some(&value));
-    builder.build()
+    end_txn_batch(kind, producer_id, producer_epoch, coordinator_epoch, now_ms)
 }

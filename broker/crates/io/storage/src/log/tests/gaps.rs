@@ -102,3 +102,20 @@ fn keeps_unsplit_segment_of_earlier_release() {
         assert_eq!(stored(&log), [0, FAR, FAR + 2, FAR + 4]);
     }
 }
+
+#[test]
+fn skipped_log_is_durable_and_blank_until_it_had_records() {
+    let disk = SimDisk::new(0);
+    let log = recover(&disk, 0);
+    append(&log, batch(2, 1));
+    log.skip_to(FAR, 1_000).unwrap();
+    let disk = disk.restart(CrashKind::Power, 0);
+    let log = recover(&disk, 0);
+    assert_eq!((log.start_offset(), log.end_offset(), log.is_blank()), (FAR, FAR, true));
+    append(&log, batch(2, 1));
+    log.set_high_watermark(FAR + 2);
+    log.set_config(LogConfig { delete: true, retention_ms: 1, ..LogConfig::clone(&log.config()) });
+    assert_eq!(log.apply_retention(1_000).unwrap().deleted(), 1);
+    let log = recover(&disk.restart(CrashKind::Kill, 0), 0);
+    assert_eq!((log.start_offset(), log.is_blank()), (FAR + 2, false));
+}
