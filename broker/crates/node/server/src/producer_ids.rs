@@ -33,20 +33,24 @@ impl ProducerIds {
         image: &ArcSwap<Image>,
         controller: &ControllerHandle,
     ) -> Result<i64, ErrorCode> {
-        if let Some(id) = self.take() {
+        let take = || self.take(image.load().links.producer_id_floor());
+        if let Some(id) = take() {
             return Ok(id);
         }
         let _refill = self.refill.lock().await;
-        if let Some(id) = self.take() {
+        if let Some(id) = take() {
             return Ok(id);
         }
         let block = allocate(broker_id, image, controller).await?;
-        *self.block.lock().unpoisoned() = block.start + 1..block.end;
-        Ok(block.start)
+        *self.block.lock().unpoisoned() = block;
+        take().ok_or(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS)
     }
 
-    fn take(&self) -> Option<i64> {
-        self.block.lock().unpoisoned().next()
+    /// Skips the ids below `floor`, which clients may bring from the source of a cluster link.
+    fn take(&self, floor: i64) -> Option<i64> {
+        let mut block = self.block.lock().unpoisoned();
+        block.start = block.start.max(floor);
+        block.next()
     }
 }
 
@@ -71,5 +75,17 @@ async fn allocate(
             tracing::warn!(%error, "failed to allocate a producer id block");
             Err(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS)
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn discards_block_below_floor() {
+        let ids = ProducerIds { block: Mutex::new(0..1_000), ..ProducerIds::default() };
+        assert_eq!(ids.take(0), Some(0));
+        assert_eq!(ids.take(1 << 32), None);
     }
 }
