@@ -308,6 +308,10 @@ impl Replica {
     }
 
     fn known_producer(&self, producer_id: i64) -> Option<KnownProducer> {
+        if self.is_unsealed_copy() {
+            // The log's producer with this id belongs to another cluster.
+            return None;
+        }
         self.log.producer(producer_id).as_ref().map(KnownProducer::from)
     }
 
@@ -348,6 +352,7 @@ impl Replica {
             self.dir().writes.run(|| self.appending.lock().unpoisoned())
         });
         let leader_epoch = self.may_append(source)?;
+        self.repair_seal(leader_epoch, clock)?;
         if !condition() {
             return Err(PartitionError::Outdated);
         }
@@ -398,6 +403,9 @@ impl Replica {
         let leads = core.is_leader() || is_seeded(Bug::StaleLeaderAppends);
         if !leads || other_epoch {
             return Err(PartitionError::NotLeader);
+        }
+        if source.origin == Origin::Client || !is_seeded(Bug::LinkAllowsMarkers) {
+            self.check_writable(epoch)?;
         }
         self.check_history(&core)?;
         if source.acks_all {

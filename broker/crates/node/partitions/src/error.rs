@@ -27,6 +27,9 @@ pub enum PartitionError {
     /// The topic id does not match the log's.
     #[error("the partition belongs to a topic with another id")]
     InconsistentTopicId,
+    /// The topic may become writable (Kafka: `NOT_ENOUGH_REPLICAS`, which clients retry).
+    #[error("a cluster link is claiming or releasing the topic; try again")]
+    LinkTransition,
     /// The log cannot be changed.
     #[error(transparent)]
     Log(#[from] LogError),
@@ -51,6 +54,9 @@ pub enum PartitionError {
     /// The offset is not (yet) in the log.
     #[error("the offset is out of range")]
     OutOfRange,
+    /// Only a cluster link writes the topic (Kafka: `POLICY_VIOLATION`).
+    #[error("the topic is a read-only copy; write to its source, or promote its cluster link")]
+    ReadOnly,
     /// The reader has too many reads queued (Kafka: `KAFKA_STORAGE_ERROR`, which clients retry).
     #[error("too many reads are waiting for the disk; check the volume's throughput")]
     ReadQueueFull,
@@ -80,11 +86,12 @@ impl PartitionError {
             | Self::NoSpace
             | Self::Offline
             | Self::ReadQueueFull => ErrorCode::KAFKA_STORAGE_ERROR,
-            Self::NotEnoughReplicas(_) => ErrorCode::NOT_ENOUGH_REPLICAS,
+            Self::LinkTransition | Self::NotEnoughReplicas(_) => ErrorCode::NOT_ENOUGH_REPLICAS,
             Self::AwaitsManifest | Self::NotLeader | Self::Outdated => {
                 ErrorCode::NOT_LEADER_OR_FOLLOWER
             }
             Self::Read(error) => read_code(error),
+            Self::ReadOnly => ErrorCode::POLICY_VIOLATION,
             Self::Validation(error) => validation_code(error),
         }
     }

@@ -10,6 +10,9 @@ use bytes::Bytes;
 
 use crate::{PartitionError, Replica, WritePurpose};
 
+/// Space for the small files that [`Replica::skip_log`] writes.
+const SKIP_BYTES: u64 = 4096;
+
 impl Replica {
     /// Appends the leader's batches unchanged, stopping before any with an epoch above
     /// `leader_epoch`. Returns `None` if there is no complete batch.
@@ -58,7 +61,7 @@ impl Replica {
 
     /// Lowers the stored recovery point first: after a crash, a log that ends below it counts as
     /// having lost records.
-    fn before_truncation(&self, offset: i64) -> Result<(), PartitionError> {
+    pub(super) fn before_truncation(&self, offset: i64) -> Result<(), PartitionError> {
         if offset >= self.log.recovery_point() {
             return Ok(());
         }
@@ -77,8 +80,21 @@ impl Replica {
     /// See [`Replica::truncate`].
     pub fn truncate_fully(&self, offset: i64, clock: &dyn Clock) -> Result<(), PartitionError> {
         self.check_online()?;
-        let result = self.log.truncate_fully_and_start_at(offset, clock.wall_ms());
-        self.after_truncation(result.map_err(PartitionError::from))
+        let result = if offset > self.log.end_offset() && self.settings().is_read_only() {
+            // The leader counts the next fetch as a durable acknowledgement of the new start.
+            self.skip_log(offset, clock)
+        } else {
+            self.log.truncate_fully_and_start_at(offset, clock.wall_ms()).map_err(Into::into)
+        };
+        self.after_truncation(result)
+    }
+
+    /// Durably restarts the log at `offset`, above its end.
+    pub(super) fn skip_log(&self, offset: i64, clock: &dyn Clock) -> Result<(), PartitionError> {
+        // Running out of space halfway would fail the log. Skipping frees space, so it may use the
+        // reserve.
+        self.dir().admit(SKIP_BYTES, WritePurpose::Marker)?;
+        Ok(self.log.skip_to(offset, clock.wall_ms())?)
     }
 
     /// Lowers the checkpoints to the log's end. Otherwise crash recovery would trust unsynced

@@ -301,7 +301,7 @@ impl Replica {
 
 /// Skips the batches below `end` if the fetch started below it. They were already appended by an
 /// attempt whose sync failed.
-fn skip_appended(records: &Bytes, from: i64, end: i64) -> Bytes {
+pub(super) fn skip_appended(records: &Bytes, from: i64, end: i64) -> Bytes {
     let mut rest = records.clone();
     while from < end
         && let Ok(batch) = RecordBatch::parse(&rest)

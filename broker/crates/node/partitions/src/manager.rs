@@ -208,6 +208,7 @@ impl Partitions {
         let assigns = version.supports_directory_assignment();
         self.assigns_directories.store(assigns, Ordering::Relaxed);
         let mut resolver = Resolver::new(image, self.node_id, &self.static_config);
+        // Settings come first, so that a new leader of a linked topic is already read-only.
         self.apply_configs(image, changes, &mut resolver);
         let (mut opening, mut removals) = (Vec::new(), Vec::new());
         for change in changes.topics.values() {
@@ -370,7 +371,7 @@ impl Partitions {
                 directory: unavailable.or(assigned),
                 is_unavailable: unavailable.is_some(),
                 image: Arc::clone(partition),
-                settings: self.settings(&topic.name, resolver),
+                settings: self.settings(&topic.name, key, resolver),
                 withholds_report: resolver.withholds_report(
                     partition,
                     self.node_id,
@@ -410,7 +411,7 @@ impl Partitions {
         for replica in replicas {
             // A topic that is gone keeps its settings until its logs are removed.
             if image.topics.by_id(replica.key.topic).is_some() {
-                let settings = self.settings(replica.topic(), resolver);
+                let settings = self.settings(replica.topic(), replica.key, resolver);
                 let now_ms = self.clock.monotonic_ms();
                 if replica.apply_settings(settings, now_ms) {
                     let progress = replica.inspect(barnabas_replication::Partition::progress);
@@ -429,9 +430,15 @@ impl Partitions {
         .collect()
     }
 
-    fn settings(&self, topic: &str, resolver: &mut Resolver<'_>) -> Arc<Settings> {
-        if resolver.has_overrides(topic) {
-            return Arc::new(resolver.resolve(topic));
+    fn settings(
+        &self,
+        topic: &str,
+        key: PartitionKey,
+        resolver: &mut Resolver<'_>,
+    ) -> Arc<Settings> {
+        let link = resolver.link(key);
+        if link.is_some() || resolver.has_overrides(topic) {
+            return Arc::new(Settings { link, ..resolver.resolve(topic) });
         }
         Arc::clone(self.shared().get_or_insert_with(|| Arc::new(resolver.resolve(topic))))
     }

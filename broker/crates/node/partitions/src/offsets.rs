@@ -107,7 +107,7 @@ impl Replica {
         epoch: i32,
     ) -> Result<EpochEnd, PartitionError> {
         self.check_leader(current_leader_epoch)?;
-        Ok(self.log.end_offset_for_epoch(epoch))
+        Ok(self.end_of_epoch(epoch))
     }
 
     /// Hides a record that a reader of `kind` does not see; `None` as with [`Replica::latest`].

@@ -127,9 +127,11 @@ impl Replica {
         let mut read = ReadResult { truncations, ..self.without_records(&bounds) };
         if params.last_fetched_epoch >= 0 {
             read.diverging = self.divergence(params)?;
-            if read.diverging.is_some() {
-                return Ok((read, None));
-            }
+        } else if params.kind == ReadKind::Replica && params.current_leader_epoch >= 0 {
+            read.diverging = self.divergence_without_epoch(params.offset);
+        }
+        if read.diverging.is_some() {
+            return Ok((read, None));
         }
         let committed = params.kind == ReadKind::Committed;
         let upper = match params.kind {
@@ -192,7 +194,7 @@ impl Replica {
 
     /// The diverging epoch and its end offset, if the reader's log diverges.
     fn divergence(&self, params: &ReadParams) -> Result<Option<EpochEnd>, PartitionError> {
-        let end = self.log.end_offset_for_epoch(params.last_fetched_epoch);
+        let end = self.end_of_epoch(params.last_fetched_epoch);
         if end == EpochEnd::UNDEFINED {
             return Err(PartitionError::OutOfRange);
         }

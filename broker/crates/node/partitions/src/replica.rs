@@ -287,14 +287,7 @@ impl Replica {
         if !core.is_in_isr() || metadata.recovery_state == RecoveryState::Recovering {
             self.is_confirmed.store(false, Ordering::Relaxed);
         }
-        if starts_epoch {
-            let (epoch, start) = (core.leader_epoch().0, core.end_offset());
-            // A starting broker replays old metadata in which it may be leader. Keep the log's
-            // later epochs.
-            if self.log.latest_epoch().is_none_or(|latest| latest.epoch < epoch) {
-                self.log.assign_epoch(epoch, start);
-            }
-        }
+        self.update_epoch_cache(starts_epoch.then_some(core.leader_epoch()));
         self.log.set_high_watermark(core.high_watermark());
         if change == RoleChange::Follower && is_seeded(Bug::CutToHighWatermark) {
             // Best effort.
@@ -304,11 +297,35 @@ impl Replica {
         change
     }
 
+    /// Starts the epoch in which this replica leads, if given. An unsealed copy gets none, because
+    /// batches with lower epochs may follow. The caller holds `appending`.
+    pub(super) fn update_epoch_cache(&self, leading: Option<LeaderEpoch>) {
+        if self.is_unsealed_copy() {
+            // This replica may have led before a link claimed the topic.
+            self.log.drop_empty_epoch();
+            return;
+        }
+        // A starting broker replays old metadata in which it may be leader. Keep the log's later
+        // epochs.
+        if let Some(LeaderEpoch(epoch)) = leading
+            && self.log.latest_epoch().is_none_or(|latest| latest.epoch < epoch)
+        {
+            self.log.assign_epoch(epoch, self.log.end_offset());
+        }
+    }
+
     /// Applies changed configs. Returns whether the high watermark moved.
     pub(super) fn apply_settings(&self, settings: Arc<Settings>, now_ms: i64) -> bool {
         self.log.set_config(settings.log.clone());
         let (min, synced_only) = (settings.min_insync_replicas, settings.syncs_every_append());
-        self.settings.store(settings);
+        if settings.link == self.link() {
+            self.settings.store(settings);
+        } else {
+            // An append that the old access allowed must end first.
+            let _appending = self.appending.lock().unpoisoned();
+            self.settings.store(settings);
+            self.update_epoch_cache(self.leading_epoch());
+        }
         let mut core = self.core();
         let moved = core.min_insync_replicas_changed(min, now_ms)
             | core.set_require_flush(synced_only, now_ms);
@@ -334,7 +351,8 @@ impl Replica {
     ///
     /// # Errors
     ///
-    /// Fails with `NotLeader`, `AwaitsManifest`, or `OutOfRange` above the high watermark.
+    /// Fails with `NotLeader`, `AwaitsManifest`, or `OutOfRange` above the high watermark, and
+    /// while a cluster link makes the topic read-only.
     pub fn delete_records(&self, before: i64) -> Result<i64, PartitionError> {
         self.check_online()?;
         let high_watermark = {
@@ -342,6 +360,7 @@ impl Replica {
             if !core.is_leader() {
                 return Err(PartitionError::NotLeader);
             }
+            self.check_writable(core.leader_epoch())?;
             self.check_history(&core)?;
             core.high_watermark()
         };

@@ -6,6 +6,7 @@ use barnabas_metadata::config::{
     Compression, SchemaValidation, ThrottledReplicas, TieringConfig, TimestampType as Timestamps,
     TopicConfig,
 };
+use barnabas_metadata::link::TopicAccess;
 use barnabas_records::{Codec, Levels, TimestampType, ValidationRules};
 use barnabas_storage::{LocalRetention, LogConfig};
 
@@ -34,6 +35,19 @@ pub struct Settings {
     pub flush_messages: i64,
     /// `flush.ms`: time after which the log is synced; `i64::MAX` is never.
     pub flush_ms: i64,
+    /// Set if a cluster link writes or wrote the partition.
+    pub link: Option<LinkSettings>,
+}
+
+/// A partition's part in a cluster link.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct LinkSettings {
+    /// Who may write the topic.
+    pub access: TopicAccess,
+    /// Copied batches have lower leader epochs than this, and local batches do not.
+    pub epoch_floor: i32,
+    /// Where the copy ended when the topic was released.
+    pub cutover_offset: Option<i64>,
 }
 
 impl Settings {
@@ -79,7 +93,14 @@ impl Settings {
             follower_throttled: config.follower_throttled.clone(),
             flush_messages: config.flush_messages,
             flush_ms: config.flush_ms,
+            link: None,
         }
+    }
+
+    /// Whether a cluster link excludes local writes.
+    #[must_use]
+    pub fn is_read_only(&self) -> bool {
+        self.link.is_some_and(|link| link.access != TopicAccess::Released)
     }
 
     /// Whether each append is synced before it is committed (`flush.messages` = 1).

@@ -110,9 +110,7 @@ impl Replica {
             return Ok(false);
         }
         let installed = self.install_locked(log_start, last, clock);
-        if let Some(epoch) = leading {
-            self.log.assign_epoch(epoch.0, self.log.end_offset());
-        }
+        self.update_epoch_cache(leading);
         installed.map(|()| true)
     }
 

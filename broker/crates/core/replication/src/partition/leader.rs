@@ -292,6 +292,17 @@ impl Leader {
             .try_fold(log_start, |low, start| Some(low.min(start?)))
     }
 
+    /// Whether every assigned follower has fetched at `offset`.
+    pub(super) fn are_all_at(&self, offset: i64) -> bool {
+        self.followers.values().all(|follower| follower.end_offset() == offset)
+    }
+
+    /// The lowest log end offset of the followers in the maximal ISR; -1 until all have fetched.
+    pub(super) fn min_member_end_offset(&self) -> Option<i64> {
+        let members = self.followers.iter().filter(|(node, _)| self.is_maximal_member(**node));
+        members.map(|(_, follower)| follower.end_offset()).min()
+    }
+
     /// How far each assigned follower, in sync or not, has compacted its log.
     pub(super) fn cleaned_offsets(&self) -> impl Iterator<Item = (NodeId, i64)> + '_ {
         self.followers.iter().map(|(node, follower)| (*node, follower.cleaned_offset()))

@@ -30,6 +30,25 @@ impl Partition {
         self.leading.as_ref()?.low_watermark(log_start, include)
     }
 
+    /// The offset that a clean election cannot lose. That is the high watermark, unless only the
+    /// leader's `log_start` may have raised it: the ISR must then confirm it.
+    #[must_use]
+    pub fn committed_offset(&self, log_start: i64) -> i64 {
+        let high_watermark = self.high_watermark();
+        if high_watermark > log_start {
+            return high_watermark;
+        }
+        let leading = self.leading.as_ref().filter(|_| self.check_min_isr().is_ok());
+        let confirmed = leading.map_or(Some(0), Leader::min_member_end_offset);
+        confirmed.map_or(high_watermark, |end| end.clamp(0, high_watermark))
+    }
+
+    /// Whether this replica leads and knows that the log of every assigned replica ends at 0.
+    #[must_use]
+    pub fn is_unused(&self) -> bool {
+        self.end_offset() == 0 && self.leading.as_ref().is_some_and(|it| it.are_all_at(0))
+    }
+
     /// Lag of the slowest in-sync follower, in records; 0 on a follower.
     #[must_use]
     pub fn max_lag(&self) -> i64 {

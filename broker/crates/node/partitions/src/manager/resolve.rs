@@ -1,20 +1,25 @@
 //! Effective settings of topics under one image.
 
+use std::collections::BTreeMap;
+
 use barnabas_metadata::image::{ConfigResource, PartitionImage};
+use barnabas_metadata::link::TopicAccess;
 use barnabas_metadata::restore::suspends_retention;
 use barnabas_metadata::{FormatVersion, Image, LiveConfig, NodeSoftware};
 use barnabas_runtime::machine;
 
-use crate::Settings;
+use crate::{LinkSettings, PartitionKey, Settings};
 
 pub(super) struct Resolver<'a> {
     image: &'a Image,
     live: LiveConfig,
+    /// The cut-over offsets of the released topics seen so far, by topic id and partition.
+    cutovers: BTreeMap<[u8; 16], BTreeMap<i32, i64>>,
 }
 
 impl<'a> Resolver<'a> {
     pub(super) fn new(image: &'a Image, node_id: i32, config: &LiveConfig) -> Self {
-        Self { image, live: config.with_image(node_id, image) }
+        Self { image, live: config.with_image(node_id, image), cutovers: BTreeMap::new() }
     }
 
     /// Whether a broker is registered, unfenced and not shutting down.
@@ -39,6 +44,20 @@ impl<'a> Resolver<'a> {
             || (partition.leader == me && partition.elr.iter().any(|id| self.is_active(*id)));
         let blocks_others = is_current && partition.isr.contains(&me) && has_successor;
         has_early_controller && !blocks_others && self.image.format_version() == FormatVersion::V0_3
+    }
+
+    /// Also `None` for a partition that was added after its topic was released.
+    pub(super) fn link(&mut self, key: PartitionKey) -> Option<LinkSettings> {
+        let links = &self.image.links;
+        let topic = links.topic(key.topic)?;
+        let mut cutover_offset = None;
+        if topic.access == TopicAccess::Released {
+            let offsets = self.cutovers.entry(key.topic.0).or_insert_with(|| {
+                links.cutovers(key.topic).iter().map(|it| (it.partition, it.offset)).collect()
+            });
+            cutover_offset = Some(*offsets.get(&key.partition)?);
+        }
+        Some(LinkSettings { access: topic.access, epoch_floor: topic.epoch_floor, cutover_offset })
     }
 
     pub(super) fn has_overrides(&self, topic: &str) -> bool {

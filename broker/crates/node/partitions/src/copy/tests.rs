@@ -1,0 +1,171 @@
+use std::sync::Arc;
+
+use barnabas_records::{BatchBuilder, BatchOptions, ProducerFields};
+use barnabas_replication::{LeaderEpoch, Metadata, NodeId, PartitionEpoch, RecoveryState};
+use barnabas_storage::{EpochEnd, Origin, SimDisk};
+use barnabas_wire::ErrorCode;
+
+use super::*;
+use crate::fixture::{self, DIR_ID, KEY};
+use crate::{AppendSource, Partitions, Settings};
+
+const FLOOR: i32 = 100;
+
+/// The leader of a claimed topic, which it led before in epoch 0.
+struct Target {
+    partitions: Arc<Partitions>,
+    replica: Arc<Replica>,
+}
+
+impl Target {
+    async fn new(isr: &[i32]) -> Self {
+        let partitions = fixture::start(&SimDisk::new(1), Vec::new());
+        partitions.set_started();
+        partitions.remove_strays().await;
+        fixture::apply(&partitions, DIR_ID, isr).await;
+        let target = Self { replica: partitions.get(&KEY).unwrap(), partitions };
+        target.set_access(TopicAccess::Mirroring, None);
+        let metadata = Metadata {
+            leader: Some(NodeId(1)),
+            leader_epoch: LeaderEpoch(FLOOR),
+            partition_epoch: PartitionEpoch(FLOOR),
+            replicas: vec![NodeId(1), NodeId(2)],
+            adding: Vec::new(),
+            isr: isr.iter().copied().map(NodeId).collect(),
+            recovery_state: RecoveryState::Recovered,
+        };
+        target.replica.apply_metadata(&metadata, 0);
+        target
+    }
+
+    fn clock(&self) -> &dyn Clock {
+        self.partitions.clock().as_ref()
+    }
+
+    fn set_access(&self, access: TopicAccess, cutover_offset: Option<i64>) {
+        let link = Some(LinkSettings { access, epoch_floor: FLOOR, cutover_offset });
+        let settings = Settings { link, ..Settings::clone(&self.replica.settings()) };
+        self.replica.apply_settings(Arc::new(settings), 0);
+    }
+
+    fn state(&self) -> CopyState {
+        self.replica.copy_state().unwrap()
+    }
+
+    fn copy(&self, batches: &[Bytes]) -> Result<(), CopyError> {
+        let (records, end) = (Bytes::from(batches.concat()), self.state().log_end);
+        self.replica.append_copied(&records, end, FLOOR, self.clock(), &self.partitions.waiters)
+    }
+
+    fn skip_to(&self, offset: i64) {
+        let waiters = &self.partitions.waiters;
+        self.replica.advance_copy_start(offset, FLOOR, self.clock(), waiters).unwrap();
+    }
+
+    fn seal(&self) -> Option<(i64, u32)> {
+        self.set_access(TopicAccess::Sealing, None);
+        let sealed = self.replica.seal_copy(FLOOR, self.clock(), &self.partitions.waiters);
+        sealed.unwrap().map(|it| (it.offset, it.aborted_transactions))
+    }
+
+    fn produce(&self) -> Result<i64, ErrorCode> {
+        let produced = self.replica.produce(&batch(0, -1, false), false, true, self.clock());
+        produced.map(|it| it.info.first_offset).map_err(|error| error.code())
+    }
+}
+
+/// The first two records of producer 0.
+fn batch(base_offset: i64, partition_leader_epoch: i32, transactional: bool) -> Bytes {
+    let mut builder = BatchBuilder::new(BatchOptions {
+        base_offset,
+        partition_leader_epoch,
+        transactional,
+        producer: ProducerFields { id: 0, epoch: 0, base_sequence: 0 },
+        ..BatchOptions::default()
+    });
+    builder.append(1, None, Some(b"a"));
+    builder.append(1, None, Some(b"b"));
+    builder.build().to_bytes()
+}
+
+#[tokio::test]
+async fn rejects_local_writes_until_released() {
+    let target = Target::new(&[1]).await;
+    target.copy(&[batch(0, 3, true)]).unwrap();
+    assert_eq!(target.produce(), Err(ErrorCode::POLICY_VIOLATION));
+    let Target { replica, partitions } = &target;
+    let marker = replica.log.open_transactions()[0].abort_marker(1);
+    let source = AppendSource { origin: Origin::Coordinator, acks_all: false, leader_epoch: None };
+    let appended = replica.append(&[marker], source, target.clock(), &partitions.waiters);
+    assert!(matches!(appended, Err(PartitionError::ReadOnly)));
+    assert!(matches!(replica.delete_records(1), Err(PartitionError::ReadOnly)));
+    assert_eq!([target.seal(), target.seal()], [Some((2, 1)); 2]);
+    assert!(target.copy(&[batch(4, 3, false)]).is_err());
+    assert_eq!(target.produce(), Err(ErrorCode::NOT_ENOUGH_REPLICAS));
+    target.set_access(TopicAccess::Released, Some(2));
+    assert_eq!([target.produce(), target.produce()], [Ok(4); 2], "only the retry is a duplicate");
+}
+
+#[tokio::test]
+async fn repairs_lost_or_partial_seal_before_first_write() {
+    for end in [2, 3] {
+        let target = Target::new(&[1]).await;
+        target.copy(&[batch(0, 3, true)]).unwrap();
+        target.seal().unwrap();
+        target.replica.truncate(end, target.clock()).unwrap();
+        target.replica.core().truncated(end);
+        target.set_access(TopicAccess::Released, Some(2));
+        assert_eq!(target.produce(), Ok(4));
+        assert_eq!(target.replica.last_stable_offset(), 6);
+    }
+}
+
+#[tokio::test]
+async fn copies_across_gaps_up_to_rejected_batch() {
+    let target = Target::new(&[1]).await;
+    let copied = target.copy(&[batch(0, -1, false), batch(7, 3, false), batch(9, FLOOR, false)]);
+    assert!(matches!(copied, Err(CopyError::EpochTooHigh(FLOOR))));
+    target.copy(&[batch(9, 3, false).slice(..65)]).unwrap();
+    let mut message = batch(9, 3, false)[..30].to_vec();
+    message[16] = 1;
+    assert!(matches!(target.copy(&[message.into()]), Err(CopyError::Unsupported(_))));
+    assert_eq!((target.state().committed, target.state().last_epoch), (9, Some(3)));
+    assert_eq!(target.replica.log.epochs().len(), 1, "local epochs stay out of the cache");
+}
+
+#[tokio::test]
+async fn later_epochs_end_with_copy() {
+    let target = Target::new(&[1]).await;
+    target.copy(&[batch(0, 3, false)]).unwrap();
+    let end_of = |epoch| target.replica.epoch_end(FLOOR, epoch).unwrap();
+    let copied = EpochEnd { epoch: 3, end_offset: 2 };
+    assert_eq!([3, 4, FLOOR].map(end_of), [copied; 3]);
+    assert_eq!(end_of(FLOOR + 1), EpochEnd::UNDEFINED);
+    target.seal().unwrap();
+    assert_eq!([3, 4].map(end_of), [copied; 2]);
+    let diverging =
+        |offset| target.replica.divergence_without_epoch(offset).map(|it| it.end_offset);
+    assert_eq!([2, 3].map(diverging), [None, Some(2)]);
+}
+
+#[tokio::test]
+async fn starts_inside_first_batch() {
+    let target = Target::new(&[1]).await;
+    target.skip_to(11);
+    assert_eq!((target.state().committed, target.state().is_blank), (11, true));
+    target.copy(&[batch(10, 3, false)]).unwrap();
+    assert_eq!((target.state().log_start, target.state().committed), (11, 12));
+    target.skip_to(12);
+    assert!(!target.state().is_blank);
+}
+
+#[tokio::test]
+async fn reports_nothing_that_followers_have_not_confirmed() {
+    let target = Target::new(&[1, 2]).await;
+    target.set_access(TopicAccess::Claiming, None);
+    assert!(!target.state().is_unused);
+    target.set_access(TopicAccess::Mirroring, None);
+    target.skip_to(11);
+    assert_eq!((target.state().log_end, target.state().committed), (11, 0));
+    assert_eq!(target.seal(), None);
+}

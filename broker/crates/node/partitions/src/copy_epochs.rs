@@ -1,0 +1,38 @@
+//! Divergence checks for a log that a cluster link wrote.
+//!
+//! Copied batches keep the source's leader epochs, and a leader adds its own to the cache only with
+//! the seal. So a reader can know a later epoch than the leader's log, or none at all.
+
+use barnabas_storage::EpochEnd;
+
+use crate::Replica;
+
+impl Replica {
+    /// The largest epoch up to `epoch` and its end offset. The leader of a copy responds as if its
+    /// own epoch started at the log end: an undefined result would reset a consumer's position.
+    pub(super) fn end_of_epoch(&self, epoch: i32) -> EpochEnd {
+        let Some(link) = self.link().filter(|_| epoch >= 0) else {
+            return self.log.end_offset_for_epoch(epoch);
+        };
+        // Read the end first, so that the epochs cover it.
+        let end_offset = self.log.end_offset();
+        let latest = self.log.latest_epoch().map(|latest| latest.epoch);
+        // Without an earlier epoch to name, still make a follower drop another leader's seal.
+        let copied = epoch.min(link.epoch_floor - 1);
+        if latest < Some(epoch) && self.leading_epoch().is_some_and(|own| epoch <= own.0) {
+            return EpochEnd { epoch: latest.unwrap_or(copied), end_offset };
+        }
+        let end = self.log.end_offset_for_epoch(epoch);
+        if end.epoch > copied && Some(end.end_offset) == self.cutover_offset(link) {
+            return EpochEnd { epoch: copied, ..end };
+        }
+        end
+    }
+
+    /// Where a follower at `offset` diverges if its log has no epochs, and therefore no seal. It
+    /// copied batches without an epoch, or skipped ahead, under an earlier leader.
+    pub(super) fn divergence_without_epoch(&self, offset: i64) -> Option<EpochEnd> {
+        let end_offset = self.cutover_offset(self.link()?)?;
+        (offset > end_offset).then_some(EpochEnd { epoch: 0, end_offset })
+    }
+}
