@@ -1,64 +1,56 @@
 //! Connection settings in the Java client's properties format.
 
-mod charset;
 mod file;
 mod stores;
 
-pub(crate) use self::file::content;
+pub(crate) use barnabas_client_config::{TOKEN_URL, content};
 
-use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::ops::Deref;
 use std::sync::Arc;
 
-use barnabas_client::{Credentials, SaslDialer};
+use barnabas_client::Credentials;
+use barnabas_client_config::{ClientProperties, PropertiesError};
 use barnabas_runtime::network::Dialer;
 use barnabas_security::SecurityProtocol;
-use barnabas_security::sasl::{LoginModule, Mechanism, SaslCredentials, Secret};
-use barnabas_tls::{TlsConnector, TlsDialer, TlsSettings, TrustStore};
+use barnabas_security::sasl::{Mechanism, Secret};
 
-use self::charset::CharsetFallback;
 use crate::error::{Error, Result};
 
 const DEFAULT_PORT: u16 = 9092;
-const JAAS_CONFIG: &str = "sasl.jaas.config";
-/// The source of OAUTHBEARER tokens. Java and librdkafka use the same name.
-pub(crate) const TOKEN_URL: &str = "sasl.oauthbearer.token.endpoint.url";
 
 /// Client configs by name. They contain secrets, which only `settings` may print.
 #[derive(Clone, Default)]
-pub(crate) struct Properties {
-    configs: BTreeMap<String, String>,
-    /// `sasl.jaas.config` as Java reads it from the file, if that differs.
-    java_jaas_config: Option<String>,
+pub(crate) struct Properties(ClientProperties);
+
+impl Deref for Properties {
+    type Target = ClientProperties;
+
+    fn deref(&self) -> &ClientProperties {
+        &self.0
+    }
+}
+
+impl From<PropertiesError> for Error {
+    fn from(error: PropertiesError) -> Self {
+        Self::Usage(match error {
+            PropertiesError::NoLogin => format!(
+                "{error}, or specify a JAAS file in KAFKA_OPTS with \
+                 -Djava.security.auth.login.config"
+            ),
+            _ => error.to_string(),
+        })
+    }
 }
 
 impl Properties {
     /// Parses the contents of a properties file.
     pub(crate) fn parse(text: &str) -> std::result::Result<Self, String> {
-        let properties = barnabas_properties::parse(text).map_err(|error| error.to_string())?;
-        let mut configs: BTreeMap<String, String> =
-            properties.into_iter().map(|one| (one.name, one.value)).collect();
-        // `user config` prints this value for Java clients, which require upper case.
-        if let Some(mechanism) = configs.get_mut("sasl.mechanism") {
-            mechanism.make_ascii_uppercase();
-        }
-        Ok(Self { configs, java_jaas_config: None })
+        ClientProperties::parse(text).map(Self).map_err(|error| error.to_string())
     }
 
     /// Sets a config.
-    pub(crate) fn with(mut self, name: &str, value: String) -> Self {
-        self.configs.insert(name.to_owned(), value);
-        self
-    }
-
-    /// All names and values.
-    pub(crate) fn iter(&self) -> impl Iterator<Item = (&str, &str)> {
-        self.configs.iter().map(|(name, value)| (name.as_str(), value.as_str()))
-    }
-
-    /// Returns the trimmed value, or `None` if it is unset or blank.
-    pub(crate) fn get(&self, name: &str) -> Option<&str> {
-        self.configs.get(name).map(|value| value.trim()).filter(|value| !value.is_empty())
+    pub(crate) fn with(self, name: &str, value: String) -> Self {
+        Self(self.0.with(name, value))
     }
 
     /// `bootstrap.servers`, without schemes.
@@ -67,87 +59,16 @@ impl Properties {
         Some(servers.filter(|one| !one.is_empty()).map(str::to_owned).collect())
     }
 
-    /// `security.protocol`.
-    pub(crate) fn protocol(&self) -> Result<SecurityProtocol> {
-        let name = self.get("security.protocol").unwrap_or("PLAINTEXT");
-        SecurityProtocol::parse(name).ok_or_else(|| {
-            let supported = SecurityProtocol::ALL.map(SecurityProtocol::name).join(", ");
-            Error::Usage(format!("invalid security.protocol {name}: expected one of {supported}"))
-        })
-    }
-
     /// Wraps `inner` with the configured TLS and SASL layers.
     pub(crate) fn dialer(&self, inner: Arc<dyn Dialer>) -> Result<Arc<dyn Dialer>> {
-        let protocol = self.protocol()?;
-        let mut dialer = inner;
-        if protocol.has_tls() {
-            let usage = |error: barnabas_tls::TlsError| Error::Usage(error.to_string());
-            let mut settings =
-                TlsSettings::read_for_client(|name| self.tls_config(name)).map_err(usage)?;
-            settings.trust_store.get_or_insert(TrustStore::System);
-            let connector = Arc::new(TlsConnector::new(settings).map_err(usage)?);
-            dialer = Arc::new(TlsDialer::new(dialer, connector));
-        }
-        if !protocol.has_sasl() {
-            return Ok(dialer);
-        }
-        let utf8 = SaslDialer::wrap(Arc::clone(&dialer), Some(&self.credentials()?));
-        let as_java = self.java_jaas_config.clone();
-        match as_java.and_then(|text| self.clone().with(JAAS_CONFIG, text).credentials().ok()) {
-            Some(java) => {
-                Ok(Arc::new(CharsetFallback::new(utf8, SaslDialer::wrap(dialer, Some(&java)))))
-            }
-            None => Ok(utf8),
-        }
-    }
-
-    /// Returns a TLS config. Hostname verification is on by default, as in the Java client.
-    fn tls_config(&self, name: &str) -> Option<String> {
-        let default = (name == "ssl.endpoint.identification.algorithm").then(|| "https".to_owned());
-        self.configs.get(name).cloned().or(default)
-    }
-
-    fn mechanism(&self) -> Result<Mechanism> {
-        let supported = Mechanism::ALL.map(Mechanism::name).join(", ");
-        let name = self.get("sasl.mechanism").ok_or_else(|| {
-            Error::Usage(format!("sasl.mechanism is missing: set it to one of {supported}"))
-        })?;
-        Mechanism::from_name(name).ok_or_else(|| {
-            Error::Usage(format!("unsupported sasl.mechanism {name}: expected one of {supported}"))
-        })
-    }
-
-    /// Returns the SASL credentials.
-    pub(crate) fn credentials(&self) -> Result<Credentials> {
-        let mechanism = self.mechanism()?;
-        if mechanism == Mechanism::OauthBearer {
-            return self.token_file().map(Credentials::TokenFile);
-        }
-        let text = self.get(JAAS_CONFIG).ok_or_else(|| {
-            let text = "sasl.jaas.config is missing: set it with username and password, or \
-                 specify a JAAS file in KAFKA_OPTS with -Djava.security.auth.login.config";
-            Error::Usage(text.to_owned())
-        })?;
-        let module = LoginModule::parse(text)
-            .map_err(|error| Error::Usage(format!("sasl.jaas.config: {error}")))?;
-        let option = |name: &str| {
-            let missing = || Error::Usage(format!("sasl.jaas.config: {name} is missing"));
-            module.options.get(name).cloned().ok_or_else(missing)
-        };
-        let user = option("username")?.reveal().to_owned();
-        let login = SaslCredentials { mechanism, user, password: option("password")? };
-        // As in Java, only SCRAM reads the option, and any other value is false.
-        let token_auth = module.options.get("tokenauth");
-        let is_token = matches!(mechanism, Mechanism::Scram(_))
-            && token_auth.is_some_and(|value| value.reveal().eq_ignore_ascii_case("true"));
-        Ok(if is_token { Credentials::DelegationToken(login) } else { Credentials::Fixed(login) })
+        Ok(self.0.dialer(inner)?)
     }
 
     /// Whether these configs may authenticate as `user`. Certificates and tokens always match,
     /// because their principal is not in the configs.
     pub(crate) fn matches_user(&self, user: &str) -> Result<bool> {
         if !self.protocol()?.has_sasl() {
-            return Ok(self.configs.keys().any(|name| name.starts_with("ssl.keystore.")));
+            return Ok(self.iter().any(|(name, _)| name.starts_with("ssl.keystore.")));
         }
         if self.uses_identity_provider() {
             return Ok(true);
@@ -179,24 +100,6 @@ impl Properties {
             Ok(Credentials::Fixed(login)) => login.user == user && login.password.is(password),
             _ => false,
         }
-    }
-
-    /// Whether the client requests its OAUTHBEARER tokens instead of reading them from a file.
-    pub(crate) fn uses_identity_provider(&self) -> bool {
-        self.protocol().is_ok_and(SecurityProtocol::has_sasl)
-            && self.get("sasl.mechanism") == Some(Mechanism::OauthBearer.name())
-            && self.get(TOKEN_URL).is_none_or(|url| !url.starts_with("file:"))
-    }
-
-    /// Returns the token path from a `file://` endpoint URL, which the Java client also supports.
-    fn token_file(&self) -> Result<PathBuf> {
-        let url = self.get(TOKEN_URL);
-        let path = url.and_then(|url| url.strip_prefix("file://"));
-        path.map(PathBuf::from).ok_or_else(|| {
-            let text = "for OAUTHBEARER, set sasl.oauthbearer.token.endpoint.url to a file with \
-                        the token, as in file:///run/secrets/token";
-            Error::Usage(text.to_owned())
-        })
     }
 }
 

@@ -1,19 +1,16 @@
 //! Reads a client's properties file, and the JAAS file of `KAFKA_OPTS`.
 
-use std::fs::File;
-use std::io::Read;
 use std::path::Path;
 
-use barnabas_properties::{JaasFile, JavaOptions, broken_continuation, decode, decode_as_java};
+use barnabas_client_config::{ClientProperties, JAAS_CONFIG, content};
+use barnabas_properties::{JaasFile, JavaOptions, broken_continuation, decode};
 use barnabas_security::SecurityProtocol;
 use barnabas_security::sasl::{LoginModule, Mechanism};
 
-use super::{JAAS_CONFIG, Properties};
+use super::Properties;
 use crate::error::{Error, Result};
 use crate::text::print_note;
 
-/// Maximum size of a properties file, JAAS file or store, in bytes.
-const FILE_MAX: u64 = 16 << 20;
 const JAAS_SECTION: &str = "KafkaClient";
 /// Configs whose absence would select the wrong cluster or plaintext, with their misspellings
 /// normalized by [`letters`].
@@ -59,12 +56,7 @@ impl Properties {
     }
 
     fn from_bytes(bytes: &[u8]) -> std::result::Result<Self, String> {
-        let mut properties = Self::parse(&decode(bytes).map_err(|error| error.to_string())?)?;
-        let as_java = decode_as_java(bytes).ok().and_then(|text| Self::parse(&text).ok());
-        let as_java = as_java.and_then(|mut other| other.configs.remove(JAAS_CONFIG));
-        properties.java_jaas_config =
-            as_java.filter(|text| Some(text) != properties.configs.get(JAAS_CONFIG));
-        Ok(properties)
+        ClientProperties::from_bytes(bytes).map(Self).map_err(|error| error.to_string())
     }
 
     /// Rejects a misspelled critical config that would have changed the connection. Other unknown
@@ -77,12 +69,12 @@ impl Properties {
                 }
                 _ => !value.eq_ignore_ascii_case("PLAINTEXT"),
             };
-            let is_near_miss = |name: &&String| {
+            let is_near_miss = |name: &&str| {
                 misspellings.contains(&letters(name).as_str())
                     && self.get(name).is_some_and(has_effect)
             };
-            if !self.configs.contains_key(expected)
-                && let Some(found) = self.configs.keys().find(is_near_miss)
+            if self.raw(expected).is_none()
+                && let Some(found) = self.iter().map(|(name, _)| name).find(is_near_miss)
             {
                 return Err(format!("unknown config {found:?}: use {expected}"));
             }
@@ -103,17 +95,6 @@ impl Properties {
         })?;
         Ok(self.with(JAAS_CONFIG, login))
     }
-}
-
-/// Reads a file. Fails if it exceeds [`FILE_MAX`].
-pub(crate) fn content(path: &Path) -> std::result::Result<Vec<u8>, String> {
-    let mut bytes = Vec::new();
-    let mut file = File::open(path).map_err(|error| error.to_string())?.take(FILE_MAX + 1);
-    file.read_to_end(&mut bytes).map_err(|error| error.to_string())?;
-    if file.limit() == 0 {
-        return Err(format!("file exceeds {} MiB", FILE_MAX >> 20));
-    }
-    Ok(bytes)
 }
 
 /// The first login module of the client section, as a value of `sasl.jaas.config`.
@@ -173,14 +154,6 @@ mod tests {
             assert_eq!(properties.get("sasl.mechanism"), Some("SCRAM-SHA-512"), "{index}");
             assert!(properties.logs_in_as("app", "päss"), "{index}");
         }
-    }
-
-    #[test]
-    fn utf8_password_has_latin1_fallback() {
-        let second = |bytes: &[u8]| Properties::from_bytes(bytes).unwrap().java_jaas_config;
-        assert!(second(CLIENT.as_bytes()).unwrap().contains("pÃ¤ss"));
-        assert_eq!(second(&latin1(CLIENT)), None);
-        assert_eq!(second(CLIENT.replace('ä', "\\u00e4").as_bytes()), None);
     }
 
     #[test]

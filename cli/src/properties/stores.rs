@@ -6,8 +6,7 @@ use barnabas_tls::{Secret, TrustStore, trusted_certificates};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 
-use super::Properties;
-use super::file::content;
+use super::{Properties, content};
 use crate::error::{Error, Result};
 
 const TRUST_LOCATION: &str = "ssl.truststore.location";
@@ -63,7 +62,7 @@ impl Properties {
     pub(super) fn share_tls(&self, mut other: Self) -> Result<Self> {
         for name in SHARED {
             // Keep empty values: they disable hostname verification.
-            if let Some(value) = self.configs.get(name) {
+            if let Some(value) = self.raw(name) {
                 other = other.with(name, value.trim().to_owned());
             }
         }

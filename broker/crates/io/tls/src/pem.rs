@@ -7,6 +7,7 @@ use base64::engine::general_purpose::STANDARD;
 /// The start of every PEM object.
 pub(crate) const BEGIN: &str = "-----BEGIN ";
 const DASHES: &str = "-----";
+const LABEL_BYTES_MAX: usize = 48;
 
 /// One object of a PEM text.
 #[derive(Debug)]
@@ -27,7 +28,9 @@ pub(crate) fn blocks(text: &str) -> Result<Vec<Block<'_>>, String> {
     let mut blocks = Vec::new();
     let mut rest = text;
     while let Some((_, after)) = rest.split_once(BEGIN) {
-        let (label, body) = after.split_once(DASHES).ok_or("a BEGIN line is not terminated")?;
+        // Errors quote the label, which would include the key if a dash is missing.
+        let begin = after.split_once(DASHES).filter(|(label, _)| label.len() <= LABEL_BYTES_MAX);
+        let (label, body) = begin.ok_or("a BEGIN line is not terminated")?;
         let end = format!("-----END {label}-----");
         let (body, after) = body.split_once(&end).ok_or_else(|| format!("{end} is missing"))?;
         let is_header = |line: &&str| line.contains(':');
