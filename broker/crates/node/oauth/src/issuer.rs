@@ -75,6 +75,8 @@ pub(crate) enum BadRedirect {
     Origin,
     #[error("add that URL, with its query if it has one, to {ALLOWED_URLS}")]
     NotAllowed,
+    #[error("configure the final URL")]
+    Disabled,
     #[error("there are more than {REDIRECTS_MAX} redirects; configure the final URL")]
     TooMany,
 }
@@ -109,6 +111,10 @@ impl IssuerClient {
         };
         let (proxies, dialer) = (Proxies::from_environment(), Arc::clone(&machine.dialer));
         Ok(Self { url, allowed_urls, proxies, dialer, tls: tls.transpose()? })
+    }
+
+    pub(crate) fn set_proxies(&mut self, proxies: Proxies) {
+        self.proxies = proxies;
     }
 
     pub(crate) fn url(&self) -> &Url {
@@ -157,6 +163,9 @@ impl IssuerClient {
         }
         if matches!(request, IssuerRequest::Form { .. }) && !to.has_origin_of(&self.url) {
             return Err(BadRedirect::Origin);
+        }
+        if self.allowed_urls.is_empty() {
+            return Err(BadRedirect::Disabled);
         }
         if !self.allowed_urls.iter().any(|allowed| allowed.is_same_as(to)) {
             return Err(BadRedirect::NotAllowed);

@@ -1,18 +1,28 @@
-//! Obtains and renews the OAuth tokens that this node uses to authenticate to other nodes.
+//! Obtains and renews the OAuth tokens that this node uses to authenticate to other nodes, and to
+//! the sources of cluster links.
 
+mod dialer;
+
+pub use dialer::TokenDialer;
+
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use barnabas_client::IssuedToken;
 use barnabas_http::client::{GetError, Url};
 use barnabas_runtime::{Clock, Machine};
-use barnabas_security::sasl::{AccessToken, ClientCredentials, TokenRenewal};
+use barnabas_security::sasl::{AccessToken, ClientCredentials, Secret, TokenRenewal};
 use barnabas_tls::{TlsError, TlsSettings};
 use futures::future::join_all;
 use tokio::time::{sleep, timeout};
 
 use crate::issuer::{IssuerClient, IssuerError, IssuerPolicy, IssuerRequest, REQUEST_TIMEOUT};
 
+/// The config that holds the OAuth client id.
+pub const CLIENT_ID: &str = "sasl.oauthbearer.client.credentials.client.id";
+/// The config that holds the OAuth client secret.
+pub const CLIENT_SECRET: &str = "sasl.oauthbearer.client.credentials.client.secret";
 /// Maximum response size: twice the maximum token size.
 const RESPONSE_BYTES_MAX: usize = 128 << 10;
 /// Interval between wall-clock checks while waiting to renew.
@@ -60,6 +70,23 @@ struct TokenRenewer {
     failure: Option<String>,
 }
 
+/// Reads client credentials from configs, or else from the older options of the login module.
+/// Returns `None` if the id or the secret is missing.
+pub fn client_credentials<'a>(
+    config: impl Fn(&'static str) -> Option<&'a str>,
+    options: &'a BTreeMap<String, Secret>,
+) -> Option<ClientCredentials> {
+    let value = |name: &'static str, option: &str| {
+        let text = config(name).or_else(|| options.get(option).map(Secret::reveal));
+        text.map(str::trim).filter(|text| !text.is_empty()).map(str::to_owned)
+    };
+    Some(ClientCredentials {
+        id: value(CLIENT_ID, "clientId")?,
+        secret: Secret::new(value(CLIENT_SECRET, "clientSecret")?),
+        scope: value("sasl.oauthbearer.scope", "scope"),
+    })
+}
+
 impl OwnTokens {
     /// Creates a renewer for each endpoint.
     ///
@@ -67,15 +94,8 @@ impl OwnTokens {
     ///
     /// Fails if an endpoint's TLS settings cannot be loaded.
     pub fn new(endpoints: &[TokenEndpoint], machine: &Machine) -> Result<Self, OwnTokenError> {
-        let mut renewers = Vec::with_capacity(endpoints.len());
-        for endpoint in endpoints {
-            let TokenEndpoint { url, client, renewal, tls, policy, token } = endpoint.clone();
-            let host = IssuerClient::new(url, tls, policy, machine)
-                .map_err(|source| OwnTokenError { url: endpoint.url.to_string(), source })?;
-            let (clock, delay, failure) = (Arc::clone(&machine.clock), Duration::ZERO, None);
-            renewers.push(TokenRenewer { host, client, renewal, token, clock, delay, failure });
-        }
-        Ok(Self(renewers))
+        let renewers = endpoints.iter().map(|endpoint| TokenRenewer::new(endpoint, machine));
+        renewers.collect::<Result<_, _>>().map(Self)
     }
 
     /// Requests the initial tokens, so that the first connections to other nodes succeed. Failed
@@ -91,6 +111,14 @@ impl OwnTokens {
 }
 
 impl TokenRenewer {
+    fn new(endpoint: &TokenEndpoint, machine: &Machine) -> Result<Self, OwnTokenError> {
+        let TokenEndpoint { url, client, renewal, tls, policy, token } = endpoint.clone();
+        let host = IssuerClient::new(url, tls, policy, machine)
+            .map_err(|source| OwnTokenError { url: endpoint.url.to_string(), source })?;
+        let (clock, delay, failure) = (Arc::clone(&machine.clock), Duration::ZERO, None);
+        Ok(Self { host, client, renewal, token, clock, delay, failure })
+    }
+
     async fn run(mut self) {
         loop {
             self.wait().await;

@@ -4,6 +4,7 @@ mod bucket;
 mod coordinator;
 mod general;
 mod http_api;
+mod link;
 mod log;
 mod network;
 mod quorum;
@@ -26,6 +27,7 @@ pub(super) const TABLES: &[&[ConfigDef]] = &[
     coordinator::DEFINITIONS,
     general::DEFINITIONS,
     http_api::DEFINITIONS,
+    link::DEFINITIONS,
     log::DEFINITIONS,
     network::DEFINITIONS,
     quorum::DEFINITIONS,

@@ -7,12 +7,10 @@ use std::time::Duration;
 
 use barnabas_client::IssuedToken;
 use barnabas_http::client::Url;
-use barnabas_oauth::own_token::TokenEndpoint;
+use barnabas_oauth::own_token::{CLIENT_ID, CLIENT_SECRET, TokenEndpoint, client_credentials};
 use barnabas_oauth::token_keys::{KeyEndpoint, KeySource, KnownKeys};
 use barnabas_oauth::{ALLOWED_URLS, IssuerPolicy};
-use barnabas_security::sasl::{
-    ClientCredentials, Mechanism, RefreshIntervals, Secret, TokenRenewal, TokenRules,
-};
+use barnabas_security::sasl::{Mechanism, RefreshIntervals, Secret, TokenRenewal, TokenRules};
 use barnabas_tls::{TlsError, TlsSettings, TrustStore};
 
 use super::{JAAS, SettingsError, listener_setting, login_module, setting};
@@ -20,8 +18,6 @@ use crate::config::settings::Settings;
 
 const KEYS_URL: &str = "sasl.oauthbearer.jwks.endpoint.url";
 const TOKEN_URL: &str = "sasl.oauthbearer.token.endpoint.url";
-const CLIENT_ID: &str = "sasl.oauthbearer.client.credentials.client.id";
-const CLIENT_SECRET: &str = "sasl.oauthbearer.client.credentials.client.secret";
 const GROUPS_CLAIM: &str = "barnabas.sasl.oauthbearer.groups.claim.name";
 const PRINCIPAL_PREFIX: &str = "barnabas.sasl.oauthbearer.principal.prefix";
 const TRUST_STORE: &str = "ssl.truststore.";
@@ -175,13 +171,8 @@ impl<'a> Configs<'a> {
         url: Url,
         options: &BTreeMap<String, Secret>,
     ) -> Result<TokenEndpoint, SettingsError> {
-        // The newer configs take precedence over the JAAS options.
-        let value = |name, option: &str| -> Result<Option<String>, SettingsError> {
-            let text = self.text(name)?.or_else(|| options.get(option).map(Secret::reveal));
-            Ok(text.map(str::trim).filter(|text| !text.is_empty()).map(str::to_owned))
-        };
-        let (id, secret) = (value(CLIENT_ID, "clientId")?, value(CLIENT_SECRET, "clientSecret")?);
-        let (Some(id), Some(secret)) = (id, secret) else {
+        let Some(client) = client_credentials(|name| self.text(name).ok().flatten(), options)
+        else {
             let module = setting(self.listener, Some(Mechanism::OauthBearer), JAAS);
             let reason = format!(
                 "{url} requires client credentials: set this and {CLIENT_SECRET}, or clientId \
@@ -189,7 +180,6 @@ impl<'a> Configs<'a> {
             );
             return Err(SettingsError::invalid(CLIENT_ID, reason));
         };
-        let scope = value("sasl.oauthbearer.scope", "scope")?;
         let pause = |name| -> Result<Duration, SettingsError> {
             Ok(Duration::from_millis(u64::try_from(self.integer(name)?).unwrap_or_default()))
         };
@@ -199,7 +189,6 @@ impl<'a> Configs<'a> {
         );
         let tls = self.tls(TOKEN_URL, &url, options)?;
         let policy = self.policy(tls.as_ref(), options)?;
-        let client = ClientCredentials { id, secret: Secret::new(secret), scope };
         let token = Arc::new(IssuedToken::new(url.to_string()));
         Ok(TokenEndpoint { url, client, renewal, tls, policy, token })
     }
