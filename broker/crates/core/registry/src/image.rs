@@ -67,6 +67,17 @@ impl Image {
         Self { id_spaces: spaces.collect(), is_last_foreign, ..Self::default() }
     }
 
+    /// This image with the next `count` ids of each context reserved. The next change stores that.
+    #[must_use]
+    pub fn skipping_ids(&self, count: i32) -> Self {
+        let mut image = self.clone();
+        for (context, max_id) in [(DEFAULT_CONTEXT, 0)].into_iter().chain(self.max_ids()) {
+            let space = image.id_spaces.entry(context.to_owned()).or_default();
+            space.max_id = max_id.saturating_add(count);
+        }
+        image
+    }
+
     /// Whether the log has lost the highest id of a context, which a restart would then free.
     #[must_use]
     pub fn has_unlogged_ids(&self) -> bool {

@@ -19,5 +19,5 @@ mod view;
 pub use barnabas_registry::{
     Code, Content, Entry, Error, Guid, Image, Level, Reference, SchemaId, TOPIC, Version, subject,
 };
-pub use log::{Fetched, Leader, LogBound, LogError, SchemaLog};
+pub use log::{Fetched, Leader, LogBound, LogError, SchemaLog, TopicLink};
 pub use service::{Registered, SchemaRegistry, Settings, Stats, Tenants};

@@ -19,6 +19,9 @@ pub trait SchemaLog: Debug + Send + Sync {
     /// Fails if the topic does not exist or has no leader.
     fn leader(&self) -> Result<Leader, LogError>;
 
+    /// The state of the topic, if a cluster link copies or has copied it.
+    fn link(&self) -> Option<TopicLink>;
+
     /// Makes one attempt to create the topic.
     fn create(&self) -> BoxFuture<'_, ()>;
 
@@ -61,6 +64,23 @@ pub struct Leader {
     pub node_id: i32,
     /// The leader epoch.
     pub epoch: i32,
+}
+
+/// The state of a topic that comes from another cluster.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum TopicLink {
+    /// Only the link writes to the topic.
+    ReadOnly {
+        /// The name of the link.
+        link: String,
+    },
+    /// The topic is writable, and has all of the source's records.
+    Promoted,
+    /// The topic is writable, and may lack the source's last records.
+    FailedOver {
+        /// Copied batches have lower leader epochs, and local batches do not.
+        epoch_floor: i32,
+    },
 }
 
 /// An end of the committed log.

@@ -1,7 +1,7 @@
 //! Follows `_schemas` and publishes an image after each fetch.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicI32, AtomicU64, Ordering};
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
@@ -34,6 +34,8 @@ pub(crate) struct Replay {
     pub(crate) cluster_id: String,
     /// Empty until the first load has finished. Stored before `position` advances.
     pub(crate) image: ArcSwap<Image>,
+    /// The leader epoch of the image's last record, or -1. Stored before `position` advances.
+    pub(crate) record_epoch: AtomicI32,
     /// The topic and the next offset to apply; `None` while loading.
     position: watch::Sender<Option<(Uuid, i64)>>,
     metadata: watch::Sender<()>,
@@ -56,6 +58,8 @@ struct Cursor {
     topic_id: Uuid,
     offset: i64,
     last_epoch: i32,
+    /// Like `last_epoch`, without control batches and aborted batches.
+    record_epoch: i32,
     /// The image is published from this offset on.
     loaded_at: i64,
     started: Instant,
@@ -68,6 +72,7 @@ impl Replay {
             log,
             cluster_id,
             image: ArcSwap::default(),
+            record_epoch: AtomicI32::new(-1),
             position: watch::Sender::default(),
             metadata: watch::Sender::default(),
             queries: AtomicU64::default(),
@@ -205,6 +210,7 @@ impl Replay {
             topic_id: leader.topic_id,
             offset,
             last_epoch: -1,
+            record_epoch: -1,
             loaded_at,
             started: Instant::now(),
             fetched: Instant::now(),
@@ -220,6 +226,7 @@ impl Replay {
             if !aborted.hides(&batch.header) {
                 let payload = batch.decompress(DECOMPRESSED_BYTES_MAX)?;
                 let records: Vec<_> = batch.records(&payload).collect::<Result<_, _>>()?;
+                cursor.record_epoch = batch.header.partition_leader_epoch;
                 for record in records.iter().filter(|record| record.offset >= cursor.offset) {
                     if let Err(error) = cursor.image.apply(&batch::decode(record, &self.cluster_id))
                         && self.skipped.fetch_add(1, Ordering::Relaxed) < LOGGED_SKIPS_MAX
@@ -240,12 +247,13 @@ impl Replay {
             return;
         }
         let previous = self.image.swap(Arc::new(cursor.image.clone()));
+        self.record_epoch.store(cursor.record_epoch, Ordering::SeqCst);
         if self.position.send_replace(Some((cursor.topic_id, cursor.offset))).is_none() {
             let versions = cursor.image.version_count();
             let elapsed_ms = cursor.started.elapsed().as_millis() as u64;
             tracing::info!(versions, elapsed_ms, "loaded the Schema Registry");
         }
-        if cursor.image.is_foreign() && !previous.is_foreign() {
+        if cursor.image.is_foreign() && !previous.is_foreign() && self.log.link().is_none() {
             tracing::info!(
                 "another registry wrote _schemas; changes need schema.registry.takeover"
             );

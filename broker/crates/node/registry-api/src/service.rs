@@ -23,7 +23,7 @@ pub use self::in_process::Registered;
 use crate::access::Access;
 use crate::batch;
 use crate::cache::SchemaCache;
-use crate::log::SchemaLog;
+use crate::log::{SchemaLog, TopicLink};
 use crate::replay::Replay;
 use crate::route::{Call, Route, with_allowed_methods};
 use crate::view::{MEDIA_TYPE, View};
@@ -33,6 +33,8 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 /// Concurrent reads that parse schemas or scan the image. They can take seconds and much memory,
 /// so they must not fill the CPU pool.
 const HEAVY_READS_MAX: usize = 2;
+/// The ids skipped after a failover. Copied records may use schemas that the link had not copied.
+const FAILOVER_ID_GAP: i32 = 10_000;
 
 /// The registry's broker configs.
 #[derive(Clone, Copy, Debug)]
@@ -59,7 +61,7 @@ pub struct Stats {
     pub offset: Option<i64>,
     /// Whether this broker leads `_schemas-0`.
     pub is_leader: bool,
-    /// Whether the topic is foreign and was not taken over.
+    /// Whether the topic is linked, or is foreign and was not taken over.
     pub is_read_only: bool,
     /// Records that replay could not apply.
     pub skipped_records: u64,
@@ -129,6 +131,10 @@ impl SchemaRegistry {
     /// `None` until the log is loaded.
     #[must_use]
     pub fn accepts_producers(&self) -> Option<bool> {
+        if let Some(link) = self.0.replay.log.link() {
+            // The registry does not own a copy, whose partition rejects writes itself.
+            return Some(matches!(link, TopicLink::ReadOnly { .. }));
+        }
         self.0.replay.offset().map(|_| !self.0.settings.takeover && !self.image().is_owned())
     }
 
@@ -161,7 +167,21 @@ impl SchemaRegistry {
     }
 
     fn is_read_only(&self, image: &Image) -> bool {
-        image.is_foreign() && !self.0.settings.takeover
+        match self.0.replay.log.link() {
+            Some(link) => matches!(link, TopicLink::ReadOnly { .. }),
+            None => image.is_foreign() && !self.0.settings.takeover,
+        }
+    }
+
+    /// The image on which to plan a change. The first change after a failover skips ids.
+    fn base_image(&self, image: &Image, link: Option<&TopicLink>) -> Image {
+        let epoch = self.0.replay.record_epoch.load(Ordering::SeqCst);
+        match link {
+            Some(TopicLink::FailedOver { epoch_floor }) if epoch < *epoch_floor => {
+                image.skipping_ids(FAILOVER_ID_GAP)
+            }
+            _ => image.clone(),
+        }
     }
 
     fn view<'a>(

@@ -32,6 +32,9 @@ struct Partition {
     /// Holds the high watermark back.
     stalled_at: Option<i64>,
     leader: Option<Leader>,
+    link: Option<TopicLink>,
+    /// The leader epoch of new batches.
+    epoch: i32,
     offset_queries: usize,
 }
 
@@ -42,6 +45,7 @@ impl Partition {
 
     fn push(&mut self, mut batch: EncodedBatch) {
         batch.set_base_offset(self.end);
+        batch.set_partition_leader_epoch(self.epoch);
         self.end = batch.header().next_offset();
         self.batches.push(batch);
     }
@@ -122,6 +126,10 @@ struct Broker {
 impl SchemaLog for Broker {
     fn leader(&self) -> Result<Leader, LogError> {
         self.cluster.with(|it| it.leader).ok_or(LogError::Unavailable("no leader".into()))
+    }
+
+    fn link(&self) -> Option<TopicLink> {
+        self.cluster.with(|it| it.link.clone())
     }
 
     fn create(&self) -> BoxFuture<'_, ()> {

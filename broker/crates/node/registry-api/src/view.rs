@@ -54,7 +54,7 @@ pub(crate) struct View<'a> {
     pub(crate) parser: &'a dyn Parser,
     pub(crate) call: &'a Call,
     pub(crate) cluster_id: &'a str,
-    /// Whether the topic is foreign and was not taken over.
+    /// Whether the topic is linked, or is foreign and was not taken over.
     pub(crate) is_read_only: bool,
 }
 

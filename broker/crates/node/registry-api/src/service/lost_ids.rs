@@ -7,6 +7,7 @@ use tokio::time::sleep;
 
 use super::{SchemaRegistry, Shared, TIMEOUT};
 use crate::batch;
+use crate::log::TopicLink;
 
 const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 
@@ -36,10 +37,11 @@ impl SchemaRegistry {
         }
         let end = replay.log.end_offset(leader)?;
         replay.reach(leader, end).await?;
-        let image = self.image();
-        if !self.must_restore_ids(&image) {
+        let (image, link) = (self.image(), replay.log.link());
+        if !self.must_restore_ids(&image) || matches!(link, Some(TopicLink::ReadOnly { .. })) {
             return Ok(());
         }
+        let image = self.base_image(&image, link.as_ref());
         let batch = batch::encode(&max_id_records(&image), &replay.cluster_id, clock.wall_ms());
         replay.log.append(leader, end, batch, TIMEOUT).await
     }

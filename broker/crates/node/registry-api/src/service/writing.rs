@@ -11,7 +11,7 @@ use super::reading::Cost;
 use super::{SchemaRegistry, Shared, TIMEOUT};
 use crate::access::GROW;
 use crate::batch;
-use crate::log::Leader;
+use crate::log::{Leader, TopicLink};
 use crate::replay::BACKOFF;
 use crate::route::{Call, Write};
 use crate::view::{Failure, Outcome};
@@ -68,7 +68,9 @@ impl SchemaRegistry {
             reached.map_err(late)?.map_err(Error::from)?;
         }
         let cpu = self.cpu_permit(caller, deadline).await?;
+        let link = replay.log.link();
         let (records, (response, target)) = self.compute(cpu, |image, parser| {
+            let image = &self.base_image(image, link.as_ref());
             let view = self.view(image, parser, caller, call);
             let capacity = Capacity {
                 max_bytes: settings.max_bytes,
@@ -76,9 +78,16 @@ impl SchemaRegistry {
                 may_grow: &|subject| view.access.may(GROW, subject),
                 on_rejection: &|tenant| tenants.count_rejection(tenant),
             };
-            Ok(view.plan(route)?.admit(image, settings.takeover, &capacity)?)
+            Ok(view.plan(route)?.admit(image, settings.takeover || link.is_some(), &capacity)?)
         })?;
         if !records.is_empty() {
+            if let Some(TopicLink::ReadOnly { link }) = &link {
+                let message = format!(
+                    "The registry is read-only because the cluster link {link} copies the topic \
+                     _schemas. Make the change in the source's registry, or promote the link."
+                );
+                return Err(Code::NotPermitted.with(message).into());
+            }
             let batch = batch::encode(&records, &replay.cluster_id, clock.wall_ms());
             let appended = replay.log.append(leader, end, batch, TIMEOUT).await;
             let action = format!("{route:?}");

@@ -97,6 +97,35 @@ async fn producers_cannot_claim_ownership() {
     assert!(message.contains("barnabas.cluster"), "{message}");
 }
 
+#[tokio::test(start_paused = true)]
+async fn linked_topic_is_read_only_until_cutover() {
+    let failed_over = TopicLink::FailedOver { epoch_floor: 1 };
+    // After a failback, the copy has this cluster's own records.
+    for (writer, cutover, next_id) in [
+        ("other", TopicLink::Promoted, 8),
+        ("other", failed_over.clone(), 10_008),
+        ("this", failed_over, 10_008),
+    ] {
+        let cluster = Cluster::start();
+        assert_eq!(cluster.send(0, "GET /subjects").await, json!([]));
+        assert_eq!(cluster.with(|log| log.end), 0, "reads should leave the topic linkable");
+        cluster.with(|log| log.link = Some(TopicLink::ReadOnly { link: "old".into() }));
+        cluster.with(|log| log.push(batch_of(writer)));
+        let script = r#"
+            GET /mode => {"mode":"READONLY"}
+            POST /subjects/a/versions {"schema":"\"int\""} => {"id":7}
+            POST /subjects/b/versions {"schema":"\"long\""} => 42205
+        "#;
+        cluster.expect(&Caller::broker(), script).await;
+
+        cluster.with(|log| (log.link, log.epoch) = (Some(cutover), 1));
+        assert_eq!(cluster.registry(0).accepts_producers(), Some(false));
+        assert_eq!(cluster.send(1, &registration("b", &[])).await["id"], next_id);
+        cluster.elect(Some(2));
+        assert_eq!(cluster.send(1, &registration("c", &[])).await["id"], next_id + 1);
+    }
+}
+
 /// Schema 7, as written by the registry of that cluster.
 fn batch_of(cluster_id: &str) -> EncodedBatch {
     let record = NewRecord {

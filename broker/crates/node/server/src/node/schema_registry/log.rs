@@ -7,10 +7,13 @@ use arc_swap::ArcSwap;
 use barnabas_client::{PeerAddress, Peers};
 use barnabas_metadata::Image;
 use barnabas_metadata::image::ConfigResource;
+use barnabas_metadata::link::{CutoverKind, LinkPhase, TopicAccess};
 use barnabas_partitions::Partitions;
 use barnabas_partitions::follower::ReplicaSettings;
 use barnabas_records::EncodedBatch;
-use barnabas_registry_api::{Code, Error, Fetched, Leader, LogBound, LogError, SchemaLog, TOPIC};
+use barnabas_registry_api::{
+    Code, Error, Fetched, Leader, LogBound, LogError, SchemaLog, TOPIC, TopicLink,
+};
 use barnabas_wire::api::create_topics::CreatableTopic;
 use barnabas_wire::api::fetch::FetchPartition;
 use futures::future::{BoxFuture, try_join, try_join_all};
@@ -124,6 +127,24 @@ impl SchemaLog for PartitionLog {
         let partition =
             partition.ok_or_else(|| LogError::Unavailable("it has no leader".into()))?;
         Ok(Leader { topic_id: topic.id, node_id: partition.leader, epoch: partition.leader_epoch })
+    }
+
+    fn link(&self) -> Option<TopicLink> {
+        let image = self.image.load();
+        let id = image.topics.by_name(TOPIC)?.id;
+        let linked = image.links.topic(id)?;
+        if linked.access != TopicAccess::Released {
+            return Some(TopicLink::ReadOnly { link: linked.link.clone() });
+        }
+        // The link may have been deleted, and its name reused.
+        let is_current = image.links.topics_of(&linked.link).any(|it| it.topic_id == id);
+        Some(match image.links.get(&linked.link).filter(|_| is_current).map(|it| it.phase) {
+            Some(
+                LinkPhase::Stopping(CutoverKind::Promotion)
+                | LinkPhase::Finished(CutoverKind::Promotion),
+            ) => TopicLink::Promoted,
+            _ => TopicLink::FailedOver { epoch_floor: linked.epoch_floor },
+        })
     }
 
     fn create(&self) -> BoxFuture<'_, ()> {
