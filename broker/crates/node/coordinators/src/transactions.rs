@@ -4,6 +4,7 @@ mod channels;
 mod completions;
 mod decided;
 mod in_flight;
+mod linked;
 mod markers;
 mod overdue;
 mod participants;

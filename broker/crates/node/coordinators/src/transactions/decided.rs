@@ -21,6 +21,7 @@ use barnabas_wire::api::write_txn_markers::{
 };
 
 use super::in_flight::{Destination, Route};
+use super::linked::is_copy;
 use super::{Images, TransactionCoordinator, TransactionShard};
 use crate::brokers::NoResponse;
 
@@ -163,6 +164,7 @@ fn destinations(image: &Image, markers: Vec<Marker>) -> BTreeMap<Destination, Ve
         let mut routed: BTreeMap<Destination, Vec<TopicPartition>> = BTreeMap::new();
         for partition in std::mem::take(&mut marker.partitions) {
             let topic = image.topics.by_name(&partition.topic);
+            let topic = topic.filter(|_| !is_copy(image, &partition.topic));
             let destination = match topic.and_then(|topic| topic.partition(partition.partition)) {
                 Some(state) if state.leader < 0 => Destination::Offline,
                 Some(state) => Destination::Leader(state.leader),

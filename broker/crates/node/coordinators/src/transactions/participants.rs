@@ -14,6 +14,7 @@ use barnabas_wire::api::add_partitions_to_txn::{
     AddPartitionsToTxnTopic, AddPartitionsToTxnTopicResult, AddPartitionsToTxnTransaction,
 };
 
+use super::linked::check_writable;
 use super::{
     TRANSACTIONS_TOPIC, TransactionCoordinator, TransactionShard, transaction_partition_for,
 };
@@ -143,6 +144,7 @@ impl TransactionCoordinator {
         });
         let partitions: Vec<TopicPartition> = partitions.collect();
         let shard = self.shard_of(image, transactional_id)?;
+        transaction.topics.iter().try_for_each(|topic| check_writable(image, &topic.name))?;
         if transaction.verify_only {
             let missing = shard
                 .query(|core, _| core.missing_partitions(transactional_id, producer, &partitions));

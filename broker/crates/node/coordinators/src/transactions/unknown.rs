@@ -49,7 +49,7 @@ impl TransactionCoordinator {
         now_ms: i64,
     ) {
         let before = std::mem::take(&mut candidates.unknown);
-        let mut overdue = self.overdue(&mut candidates.first_seen_ms, now_ms);
+        let mut overdue = self.overdue(image, &mut candidates.first_seen_ms, now_ms);
         if overdue.is_empty() {
             return;
         }
@@ -77,11 +77,18 @@ impl TransactionCoordinator {
         }
     }
 
-    fn overdue(&self, first_seen_ms: &mut BTreeMap<Key, i64>, now_ms: i64) -> Vec<Overdue> {
+    fn overdue(
+        &self,
+        image: &Image,
+        first_seen_ms: &mut BTreeMap<Key, i64>,
+        now_ms: i64,
+    ) -> Vec<Overdue> {
         let before = std::mem::take(first_seen_ms);
         let timeout_max_ms = i64::from(self.settings.core.max_timeout_ms);
         let mut replicas = self.partitions.all();
         replicas.retain(|replica| replica.leading_epoch().is_some() && !replica.is_offline());
+        // The open transactions of a linked topic belong to the coordinators of its source.
+        replicas.retain(|it| !image.is_read_only(it.topic()) || is_seeded(Bug::LinkAllowsMarkers));
         let mut overdue = Vec::new();
         for replica in replicas {
             for open in replica.log.open_transactions() {
