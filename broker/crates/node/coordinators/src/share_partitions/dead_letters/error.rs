@@ -18,6 +18,8 @@ pub(super) enum DeadLetterError {
         "topic {0} accepts no dead letters: set errors.deadletterqueue.group.enable=true on it"
     )]
     NotEnabled(String),
+    #[error("topic {0} is read-only: promote its cluster link, or choose another topic")]
+    ReadOnly(String),
     #[error("cannot read the source records: {0}")]
     Source(String),
     #[error("cannot produce to topic {topic}: {cause}")]

@@ -107,6 +107,9 @@ impl DeadLetterWriter {
             request.access.create_topic(creatable(name)).await.map_err(DeadLetterError::Denied)?;
             return Err(DeadLetterError::Creating(name.to_owned()));
         };
+        if image.is_read_only(name) {
+            return Err(DeadLetterError::ReadOnly(name.to_owned()));
+        }
         if !request.config.is_enabled_on_topic(image) {
             return Err(DeadLetterError::NotEnabled(name.to_owned()));
         }
