@@ -36,6 +36,11 @@ pub trait Cluster: Debug + Send + Sync {
     /// Whether records must stay readable by Barnabas 0.3.0 where that differs from Kafka.
     fn allows_rollback(&self) -> bool;
 
+    /// The cluster link that keeps a topic read-only.
+    fn link_of(&self, _topic: Uuid) -> Option<&str> {
+        None
+    }
+
     /// Whether the limits of tenants leave room for a new group. If so, the group counts at once.
     /// The coordinator has `total` groups, and `count` returns those with a prefix.
     fn admits_group(&self, _group: &str, _total: usize, _count: &dyn Fn(&str) -> usize) -> bool {

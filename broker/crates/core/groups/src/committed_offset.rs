@@ -2,6 +2,8 @@
 
 use barnabas_wire::Uuid;
 
+use crate::cluster::Cluster;
+
 /// An offset that a group committed for a partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CommittedOffset {
@@ -17,6 +19,28 @@ pub struct CommittedOffset {
     pub expires_ms: Option<i64>,
     /// The topic id at commit time, or zero if unknown.
     pub topic_id: Uuid,
+    /// Whether a client or a cluster link stored the offset.
+    pub origin: OffsetOrigin,
+}
+
+impl CommittedOffset {
+    /// The cluster link that keeps the offset's topic read-only.
+    pub(crate) fn link<'a>(&self, topic: &str, cluster: &'a dyn Cluster) -> Option<&'a str> {
+        let has_id = self.topic_id != Uuid::ZERO;
+        cluster.link_of(if has_id { self.topic_id } else { cluster.topic_by_name(topic)?.id })
+    }
+}
+
+/// The writer of an offset. The discriminants are persisted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum OffsetOrigin {
+    /// A client of this cluster.
+    Local = 0,
+    /// A cluster link. The retention period has not started.
+    Synced = 1,
+    /// A cluster link whose topic has become writable. Retention starts no earlier than the commit
+    /// timestamp.
+    Released = 2,
 }
 
 /// The start of the retention period for a group's offsets.
@@ -39,7 +63,8 @@ impl Expiry {
     ) -> bool {
         let since = match self {
             Self::Never => return false,
-            Self::Since(since) => since,
+            Self::Since(since) if committed.origin == OffsetOrigin::Local => since,
+            Self::Since(since) => since.max(committed.committed_ms),
             Self::SinceCommit => committed.committed_ms,
         };
         match committed.expires_ms {

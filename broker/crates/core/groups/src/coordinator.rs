@@ -2,6 +2,7 @@
 
 mod admin;
 mod consumer;
+mod link;
 mod offsets;
 mod replay;
 mod requests;
@@ -14,6 +15,7 @@ mod streams;
 mod tests;
 
 pub use consumer::MemberHeartbeat;
+pub use link::{SourceOffset, SyncError};
 pub use offsets::GroupOffsets;
 pub use share::{InitialStates, ShareHeartbeat};
 pub use stats::{GroupProgress, GroupStats};
@@ -209,10 +211,6 @@ impl Coordinator {
     ) -> Result<(&Group, &mut Timers), GroupError> {
         let group = self.groups.get(name).ok_or(GroupError::GroupIdNotFound)?;
         Ok((group, &mut self.timers))
-    }
-
-    pub(crate) fn group_and_offsets(&mut self, name: &str) -> Option<(&Group, &mut Offsets)> {
-        Some((self.groups.get(name)?, &mut self.offsets))
     }
 
     /// Looks up a classic group for a member's request. Fails with UNKNOWN_MEMBER_ID if there is

@@ -25,6 +25,9 @@ use crate::{Client, Config, Coordinator, GroupOutput, Randomness, Record, Reply,
 pub(crate) const GROUP: &str = "g";
 pub(crate) const SESSION_MS: i32 = 10_000;
 pub(crate) const REBALANCE_MS: i32 = 60_000;
+pub(crate) const LINK: &str = "old";
+/// The topics version in which [`LINK`] mirrors the topic `t`.
+pub(crate) const LINKED_VERSION: i64 = 1 << 40;
 
 pub(crate) struct Fixture {
     pub(crate) coordinator: Coordinator,
@@ -305,6 +308,10 @@ impl Cluster for Topics {
 
     fn topic(&self, topic: Uuid) -> Option<Topic> {
         self.find(|candidate| id(candidate) == topic)
+    }
+
+    fn link_of(&self, topic: Uuid) -> Option<&str> {
+        (self.version == LINKED_VERSION && topic == id("t")).then_some(LINK)
     }
 
     fn allows_rollback(&self) -> bool {

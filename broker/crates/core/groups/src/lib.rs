@@ -40,11 +40,11 @@ mod topics_hash;
 pub use assignment::Partitions;
 pub use assignors::Assignor;
 pub use cluster::{Cluster, Topic};
-pub use committed_offset::CommittedOffset;
+pub use committed_offset::{CommittedOffset, OffsetOrigin};
 pub use config::{Config, ConsumerConfig, Migration, ShareConfig, StreamsConfig};
 pub use coordinator::{
     Coordinator, GROUPS_MAX, GroupOffsets, GroupProgress, GroupStats, InitialStates,
-    MemberHeartbeat, ShareHeartbeat, StreamsHeartbeat,
+    MemberHeartbeat, ShareHeartbeat, SourceOffset, StreamsHeartbeat, SyncError,
 };
 pub use error::GroupError;
 pub use events::Events;

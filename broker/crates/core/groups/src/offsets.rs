@@ -33,6 +33,22 @@ impl Offsets {
         self.groups.get(group).into_iter().flatten()
     }
 
+    pub(crate) fn committed(
+        &self,
+        group: &str,
+    ) -> impl Iterator<Item = (&String, i32, &CommittedOffset)> {
+        self.topics(group).flat_map(|(topic, partitions)| {
+            partitions.iter().map(move |(partition, offset)| (topic, *partition, offset))
+        })
+    }
+
+    pub(crate) fn committed_and_pending(
+        &self,
+        group: &str,
+    ) -> impl Iterator<Item = (&String, i32, &CommittedOffset)> {
+        self.committed(group).chain(self.pending.offsets(group))
+    }
+
     pub(crate) fn has_any(&self, group: &str) -> bool {
         self.groups.contains_key(group)
     }
@@ -136,11 +152,8 @@ impl Offsets {
         group: &str,
         mut predicate: impl FnMut(&str, i32, &CommittedOffset) -> bool,
     ) -> Result<Vec<Record>, RecordError> {
-        let committed = self.topics(group).flat_map(|(topic, partitions)| {
-            partitions.iter().map(move |(partition, offset)| (topic, *partition, offset))
-        });
-        let chosen: BTreeSet<(String, i32)> = committed
-            .chain(self.pending.offsets(group))
+        let chosen: BTreeSet<(String, i32)> = self
+            .committed_and_pending(group)
             .filter(|(topic, partition, offset)| predicate(topic, *partition, offset))
             .map(|(topic, partition, _)| (topic.clone(), partition))
             .collect();

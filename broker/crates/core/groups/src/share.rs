@@ -112,6 +112,13 @@ impl Group {
         if is_added { 0 } else { UNINITIALIZED_OFFSET }
     }
 
+    /// Moves an empty group to its next epoch, and returns that epoch.
+    pub(crate) fn skip_epoch(&self, changes: &mut GroupUpdate) -> i32 {
+        let epoch = changes.bump_epoch(self.epoch, self.metadata_hash);
+        changes.records.push(ShareRecord::TargetEpoch(Some(TargetEpoch::of_empty_group(epoch))));
+        epoch
+    }
+
     /// Applies the changes of an operation.
     pub(crate) fn execute(&mut self, changes: GroupUpdate, context: GroupContext<'_>) {
         let is_unchanged = changes.records.is_empty();

@@ -76,6 +76,12 @@ impl GroupCoordinator {
         }
     }
 
+    /// The last applied image. Later operations of shards see this image or a newer one.
+    #[must_use]
+    pub fn image(&self) -> Arc<Image> {
+        self.cluster.image()
+    }
+
     /// Returns the shard of a group.
     ///
     /// # Errors

@@ -5,10 +5,12 @@
 //! coordinators that are not ready.
 
 mod ends;
+mod group;
 mod requests;
 
 pub(crate) use ends::ends;
-pub(crate) use requests::{StateSummary, delete, initialize, summaries, summaries_of};
+pub(crate) use group::initialize_group;
+pub(crate) use requests::{StateSummary, delete, summaries, summaries_of};
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -165,7 +165,7 @@ impl Coordinator {
     }
 
     /// Emits and applies the changes, creating the group if needed. Fails if a record is too large.
-    fn execute_share(
+    pub(super) fn execute_share(
         &mut self,
         name: &str,
         changes: GroupUpdate,

@@ -2,7 +2,7 @@
 
 use barnabas_wire::{Message, Uuid};
 
-use crate::committed_offset::CommittedOffset;
+use crate::committed_offset::{CommittedOffset, OffsetOrigin};
 
 #[derive(Clone, Debug, PartialEq, Eq, Message)]
 #[message(versions = "0")]
@@ -31,6 +31,7 @@ impl From<LegacyOffsetCommitValue> for CommittedOffset {
             committed_ms: value.commit_timestamp,
             expires_ms: None,
             topic_id: Uuid::ZERO,
+            origin: OffsetOrigin::Local,
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use barnabas_wire::{Message, Uuid};
 
-use crate::committed_offset::CommittedOffset;
+use crate::committed_offset::{CommittedOffset, OffsetOrigin};
 
 #[derive(Clone, Debug, PartialEq, Eq, Message)]
 #[message(versions = "0")]
@@ -29,6 +29,9 @@ pub struct OffsetCommitValue {
     /// The topic id at commit time.
     #[field(versions = "4+", tag = 0, ignorable)]
     pub topic_id: Uuid,
+    /// An [`OffsetOrigin`]. A Barnabas extension, which other readers skip.
+    #[field(versions = "4+", tag = 20_000, ignorable)]
+    pub origin: i8,
 }
 
 impl From<OffsetCommitValue> for CommittedOffset {
@@ -40,6 +43,11 @@ impl From<OffsetCommitValue> for CommittedOffset {
             committed_ms: value.commit_timestamp,
             expires_ms: (value.expire_timestamp != -1).then_some(value.expire_timestamp),
             topic_id: value.topic_id,
+            origin: match value.origin {
+                1 => OffsetOrigin::Synced,
+                2 => OffsetOrigin::Released,
+                _ => OffsetOrigin::Local,
+            },
         }
     }
 }
@@ -53,6 +61,7 @@ impl From<&CommittedOffset> for OffsetCommitValue {
             commit_timestamp: committed.committed_ms,
             expire_timestamp: committed.expires_ms.unwrap_or(-1),
             topic_id: committed.topic_id,
+            origin: committed.origin as i8,
         }
     }
 }

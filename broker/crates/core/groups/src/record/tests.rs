@@ -21,6 +21,7 @@ fn committed() -> CommittedOffset {
         committed_ms: 1_000,
         expires_ms: None,
         topic_id: Uuid::ZERO,
+        origin: crate::OffsetOrigin::Local,
     }
 }
 
@@ -37,6 +38,14 @@ fn encodes_topic_id_as_tagged_field() {
     let with_id = CommittedOffset { topic_id: Uuid([0xab; 16]), ..committed() };
     let value = offset("g", "t", 7, Some(&with_id)).unwrap().value.unwrap();
     assert!(hex(&value).ends_with(&format!("010010{}", "ab".repeat(16))));
+}
+
+#[test]
+fn encodes_link_origin_as_tagged_field() {
+    let synced = CommittedOffset { origin: crate::OffsetOrigin::Synced, ..committed() };
+    let value = offset("g", "t", 7, Some(&synced)).unwrap().value.unwrap();
+    let expected = "0004 0000000000000102 00000003 026d 00000000000003e8 01 a09c01 01 01";
+    assert_eq!(hex(&value), expected.replace(' ', ""));
 }
 
 #[test]

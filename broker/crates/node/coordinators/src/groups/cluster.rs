@@ -5,6 +5,7 @@ use std::sync::{Arc, RwLock};
 
 use barnabas_groups::{Cluster, GROUPS_MAX, Topic};
 use barnabas_metadata::image::{ConfigResource, ImageChanges, TopicImage};
+use barnabas_metadata::link::TopicAccess;
 use barnabas_metadata::usage::{Meter, Occupancy};
 use barnabas_metadata::{FormatVersion, Image, LiveConfig};
 use barnabas_partitions::UsageLimits;
@@ -109,6 +110,10 @@ impl CurrentCluster {
         Arc::clone(&*self.0.read().unpoisoned()) as Arc<dyn Cluster>
     }
 
+    pub(super) fn image(&self) -> Arc<Image> {
+        Arc::clone(&self.0.read().unpoisoned().image)
+    }
+
     pub(super) fn set(&self, image: &Arc<Image>, changes: &ImageChanges) {
         let mut view = self.0.write().unpoisoned();
         let count = |image: &Image, id: &[u8; 16]| {
@@ -138,6 +143,11 @@ impl Cluster for View {
 
     fn allows_rollback(&self) -> bool {
         self.image.format_version() < FormatVersion::V0_4
+    }
+
+    fn link_of(&self, topic: Uuid) -> Option<&str> {
+        let linked = self.image.links.topic(topic)?;
+        (linked.access != TopicAccess::Released).then_some(linked.link.as_str())
     }
 
     fn admits_group(&self, group: &str, total: usize, count: &dyn Fn(&str) -> usize) -> bool {

@@ -16,7 +16,6 @@ pub(super) mod list_groups;
 pub(super) mod offset_commit;
 pub(super) mod offset_delete;
 pub(super) mod offset_fetch;
-mod share_group;
 pub(super) mod share_group_describe;
 pub(super) mod share_group_heartbeat;
 pub(super) mod streams_group_describe;

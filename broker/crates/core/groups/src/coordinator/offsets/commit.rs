@@ -6,7 +6,7 @@ use barnabas_wire::api::offset_commit::{
     OffsetCommitResponsePartition, OffsetCommitResponseTopic,
 };
 
-use crate::committed_offset::CommittedOffset;
+use crate::committed_offset::{CommittedOffset, OffsetOrigin};
 use crate::coordinator::Coordinator;
 use crate::error::GroupError;
 use crate::output::{Client, GroupOutput};
@@ -42,6 +42,7 @@ impl Coordinator {
                         committed_ms,
                         expires_ms,
                         topic_id: topic.topic_id,
+                        origin: OffsetOrigin::Local,
                     };
                     let outcome = checked.and_then(|()| {
                         self.commit(&request.group_id, &topic.name, partition, committed, output)

@@ -9,7 +9,7 @@ use barnabas_wire::api::txn_offset_commit::{
 };
 use barnabas_wire::{ErrorCode, Uuid};
 
-use crate::committed_offset::CommittedOffset;
+use crate::committed_offset::{CommittedOffset, OffsetOrigin};
 use crate::coordinator::Coordinator;
 use crate::error::GroupError;
 use crate::output::GroupOutput;
@@ -99,5 +99,6 @@ fn committed(
         committed_ms,
         expires_ms: None,
         topic_id,
+        origin: OffsetOrigin::Local,
     }
 }

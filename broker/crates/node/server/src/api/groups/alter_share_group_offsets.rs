@@ -10,10 +10,11 @@ use barnabas_wire::api::alter_share_group_offsets::{
     AlterShareGroupOffsetsResponseTopic,
 };
 
-use super::{group, share_group};
+use super::group;
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::node::Node;
+use crate::share_states::initialize_group;
 
 pub(crate) async fn handle(
     node: &Arc<Node>,
@@ -45,7 +46,7 @@ async fn alter(
         .write(|core, now_ms, output| core.alter_share_offsets(&request, now_ms, output))
         .await?;
     let (mut responses, initial) = altered.map_err(GroupError::code)?;
-    let results = share_group::initialize(node, &shard, &request.group_id, &initial).await;
+    let results = initialize_group(node, &shard, &request.group_id, &initial).await;
     for topic in &mut responses {
         for partition in &mut topic.partitions {
             let result = results.get(&(topic.topic_id, partition.partition_index));

@@ -8,10 +8,11 @@ use barnabas_wire::api::share_group_heartbeat::{
     ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse,
 };
 
-use super::{group, share_group};
+use super::group;
 use crate::access::Operation;
 use crate::api::RequestContext;
 use crate::node::Node;
+use crate::share_states::initialize_group;
 
 pub(crate) async fn handle(
     node: &Arc<Node>,
@@ -48,7 +49,7 @@ async fn heartbeat(
         // The member does not wait: it gets the partitions with a later heartbeat.
         let node = Arc::clone(node);
         machine::spawn(async move {
-            share_group::initialize(&node, &shard, &request.group_id, &initial).await;
+            initialize_group(&node, &shard, &request.group_id, &initial).await;
         });
     }
     Ok(result.response)

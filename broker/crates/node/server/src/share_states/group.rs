@@ -1,16 +1,16 @@
-//! Helpers shared by the share group handlers.
+//! Initializes share state on behalf of a group.
 
 use std::sync::Arc;
 
 use barnabas_coordinators::GroupShard;
 use barnabas_groups::{GroupError, InitialStates};
 
+use super::{Results, by_topic, requests};
 use crate::node::Node;
-use crate::share_states::{self, Results};
 
 /// Initializes the share state of partitions, and reports the results to the group. Until then, no
 /// member gets these partitions.
-pub(super) async fn initialize(
+pub(crate) async fn initialize_group(
     node: &Node,
     shard: &Arc<GroupShard>,
     group: &str,
@@ -19,10 +19,10 @@ pub(super) async fn initialize(
     if initial.start_offsets.is_empty() {
         return Results::new();
     }
-    let mut results = share_states::initialize(node, group, initial).await;
+    let mut results = requests::initialize(node, group, initial).await;
     let partitions_by_success = |is_ok: bool| {
         let chosen = results.iter().filter(|(_, result)| result.is_ok() == is_ok);
-        share_states::by_topic(chosen.map(|(partition, _)| *partition))
+        by_topic(chosen.map(|(partition, _)| *partition))
     };
     let (initialized, rejected) = (partitions_by_success(true), partitions_by_success(false));
     if let Some(error) = results.values().copied().find_map(Result::err) {

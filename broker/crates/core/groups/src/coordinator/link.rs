@@ -1,0 +1,176 @@
+//! Offsets that a cluster link copies from its source. They never replace local progress.
+
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+
+use barnabas_bugs::{Bug, is_seeded};
+use barnabas_wire::Uuid;
+
+use super::Coordinator;
+use super::share::InitialStates;
+use crate::assignment::Partitions;
+use crate::committed_offset::{CommittedOffset, OffsetOrigin};
+use crate::error::GroupError;
+use crate::group::Group;
+use crate::output::GroupOutput;
+use crate::record;
+use crate::share::{self, GroupUpdate};
+
+/// A group's position in a partition of the source.
+#[derive(Clone, Copy, Debug)]
+pub struct SourceOffset<'a> {
+    /// The topic's name in both clusters.
+    pub topic: &'a str,
+    /// The id of the local topic.
+    pub topic_id: Uuid,
+    /// The partition index.
+    pub partition: i32,
+    /// The next offset to be consumed.
+    pub offset: i64,
+    /// The commit's metadata, in which Kafka Streams keeps its stream time.
+    pub metadata: &'a str,
+}
+
+/// The reason that none of a group's offsets were stored.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum SyncError {
+    /// The group has members, or local progress in the link's topics.
+    #[error("the group is in use on this cluster")]
+    InUse,
+    /// Only one of the two groups is a share group.
+    #[error("a group of another type has this id: delete it, or exclude it from the link")]
+    OtherType,
+    /// The metadata of an offset has this many bytes.
+    #[error("an offset has {0} bytes of metadata: raise offset.metadata.max.bytes")]
+    MetadataTooLarge(usize),
+    /// The group cannot be created or stored.
+    #[error(transparent)]
+    Group(#[from] GroupError),
+}
+
+impl Coordinator {
+    /// Stores the offsets that differ, also lower ones. A missing group is created as a simple
+    /// group, which classic, consumer and streams members can join.
+    ///
+    /// # Errors
+    ///
+    /// Fails with any [`SyncError`], leaving the state unchanged.
+    pub fn sync_offsets(
+        &mut self,
+        link: &str,
+        name: &str,
+        offsets: &[SourceOffset<'_>],
+        now_ms: i64,
+        output: &mut GroupOutput,
+    ) -> Result<(), SyncError> {
+        self.check_unused(link, name)?;
+        let mut changes = Vec::new();
+        for &SourceOffset { topic, topic_id, partition, offset, metadata } in offsets {
+            let is_unchanged = self.offsets.get(name, topic, partition).is_some_and(|it| {
+                it.topic_id == topic_id && it.offset == offset && it.metadata == metadata
+            });
+            if is_unchanged {
+                continue;
+            }
+            if metadata.len() > self.config.offset_metadata_max_bytes {
+                return Err(SyncError::MetadataTooLarge(metadata.len()));
+            }
+            let committed = CommittedOffset {
+                offset,
+                // Java consumers validate an epoch against the local log, and rewind or stall.
+                leader_epoch: if is_seeded(Bug::LinkKeepsCommitEpoch) { 0 } else { -1 },
+                metadata: metadata.to_owned(),
+                committed_ms: now_ms + self.config.wall_ahead_ms,
+                expires_ms: None,
+                topic_id,
+                origin: OffsetOrigin::Synced,
+            };
+            let record = record::offset(name, topic, partition, Some(&committed));
+            changes.push((topic, partition, committed, self.check_record_size(record)?));
+        }
+        if !changes.is_empty() && self.group(name).is_none() {
+            self.create_simple_group(name)?;
+        }
+        for (topic, partition, committed, record) in changes {
+            output.records.push(record);
+            self.offsets.put(name, topic, partition, committed);
+        }
+        Ok(())
+    }
+
+    /// Returns the epoch of a share group, if it exists, and the partitions of the link's topics in
+    /// which it has state.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the group has members or another type.
+    pub fn linked_share_partitions(
+        &self,
+        link: &str,
+        name: &str,
+    ) -> Result<(Option<i32>, Partitions), SyncError> {
+        let epoch = self.empty_share_group(name)?.map(share::Group::epoch);
+        let mut partitions = self.share_partitions(name);
+        partitions.retain(|topic, _| self.cluster.link_of(*topic) == Some(link));
+        Ok((epoch, partitions))
+    }
+
+    /// Starts to set a share group's start offsets, creating the group if needed. Returns the state
+    /// to initialize. Its new epoch fences the delayed requests of earlier calls.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the group has changed since [`Self::linked_share_partitions`] returned `epoch`, or
+    /// cannot be stored.
+    pub fn sync_share_offsets(
+        &mut self,
+        name: &str,
+        epoch: Option<i32>,
+        offsets: &[SourceOffset<'_>],
+        now_ms: i64,
+        output: &mut GroupOutput,
+    ) -> Result<InitialStates, SyncError> {
+        let group = self.empty_share_group(name)?;
+        if group.map(share::Group::epoch) != epoch {
+            return Err(GroupError::RebalanceInProgress.into());
+        }
+        if group.is_none() {
+            self.check_capacity(name)?;
+        }
+        let new = share::Group::new(name);
+        let group = group.unwrap_or(&new);
+        let (mut states, mut uninitialized) = (group.states().clone(), Partitions::new());
+        let mut start_offsets = BTreeMap::<Uuid, BTreeMap<i32, i64>>::new();
+        for &SourceOffset { topic, topic_id, partition, offset, .. } in offsets {
+            states.begin_initialization(topic_id, topic, &[partition].into());
+            uninitialized.entry(topic_id).or_default().insert(partition);
+            start_offsets.entry(topic_id).or_default().insert(partition, offset);
+        }
+        let mut changes = GroupUpdate { uninitialized, ..GroupUpdate::from_states(states) };
+        let epoch = group.skip_epoch(&mut changes);
+        self.execute_share(name, changes, now_ms, output)?;
+        Ok(InitialStates { epoch, start_offsets })
+    }
+
+    fn check_unused(&self, link: &str, name: &str) -> Result<(), SyncError> {
+        let has_local_commit = self.offsets.committed_and_pending(name).any(|(topic, _, it)| {
+            it.origin == OffsetOrigin::Local && it.link(topic, &*self.cluster) == Some(link)
+        });
+        match self.group(name) {
+            Some(Group::Share(_)) => Err(SyncError::OtherType),
+            Some(group) if has_local_commit || !group.is_unused() => Err(SyncError::InUse),
+            _ => Ok(()),
+        }
+    }
+
+    fn empty_share_group(&self, name: &str) -> Result<Option<&share::Group>, SyncError> {
+        match self.group(name) {
+            None => Ok(None),
+            Some(Group::Share(group)) if group.is_empty() => Ok(Some(group)),
+            Some(Group::Share(_)) => Err(SyncError::InUse),
+            Some(_) => Err(SyncError::OtherType),
+        }
+    }
+}

@@ -1,0 +1,154 @@
+//! Stores a link's group offsets, on the coordinator of the groups.
+
+use std::fmt::Display;
+use std::sync::Arc;
+use std::time::Duration;
+
+use barnabas_coordinators::GroupShard;
+use barnabas_groups::{Coordinator, GroupOutput, SourceOffset, SyncError};
+use barnabas_metadata::Image;
+use barnabas_metadata::link::{GroupOffsets, SyncOutcome, SyncedOffset, TopicAccess};
+use barnabas_wire::ErrorCode;
+use futures::future::join_all;
+use tokio::time::{Instant, sleep};
+
+use crate::node::Node;
+use crate::share_states;
+
+/// How long a request waits for this broker's metadata to reach its revision.
+const METADATA_TIMEOUT: Duration = Duration::from_secs(2);
+const METADATA_BACKOFF: Duration = Duration::from_millis(20);
+
+/// Returns an outcome for each group, in order.
+pub(crate) async fn store(
+    node: &Node,
+    link: &str,
+    revision: i64,
+    groups: Vec<GroupOffsets>,
+) -> Vec<SyncOutcome> {
+    let deadline = Instant::now() + METADATA_TIMEOUT;
+    while is_behind(node, link, revision) && Instant::now() < deadline {
+        sleep(METADATA_BACKOFF).await;
+    }
+    let syncs = groups.into_iter().map(|source| async move {
+        let sync = GroupSync { node, link, revision, source };
+        sync.run().await.err().unwrap_or(SyncOutcome::Stored)
+    });
+    join_all(syncs).await
+}
+
+struct GroupSync<'a> {
+    node: &'a Node,
+    link: &'a str,
+    revision: i64,
+    source: GroupOffsets,
+}
+
+impl GroupSync<'_> {
+    async fn run(&self) -> Result<(), SyncOutcome> {
+        let (groups, name) = (&self.node.coordinators.groups, self.source.group.as_str());
+        self.check(&groups.image())?;
+        let shard = groups.shard_of(&groups.image(), name).map_err(unavailable)?;
+        let offsets: Vec<_> = self.source.offsets.iter().map(source_offset).collect();
+        if self.source.is_share {
+            return Box::pin(self.store_start_offsets(&shard, offsets)).await;
+        }
+        let stored = self.write(&shard, |core, now_ms, output| {
+            core.sync_offsets(self.link, name, &offsets, now_ms, output)
+        });
+        stored.await
+    }
+
+    async fn store_start_offsets(
+        &self,
+        shard: &Arc<GroupShard>,
+        mut offsets: Vec<SourceOffset<'_>>,
+    ) -> Result<(), SyncOutcome> {
+        let name = self.source.group.as_str();
+        let (epoch, partitions) =
+            self.write(shard, |core, _, _| core.linked_share_partitions(self.link, name)).await?;
+        let summaries = share_states::summaries(self.node, name, &partitions).await;
+        for summary in summaries.values().copied() {
+            // Initialization stores epoch 0. A leader that serves a member stores its own epoch,
+            // which is higher in a linked topic.
+            if summary.map_err(unavailable)?.leader_epoch > 0 {
+                return Err(SyncOutcome::InUse);
+            }
+        }
+        offsets.retain(|it| {
+            let stored = summaries.get(&(it.topic_id, it.partition));
+            !matches!(stored, Some(Ok(stored)) if stored.start_offset == it.offset)
+        });
+        if offsets.is_empty() {
+            return Ok(());
+        }
+        let begun = self.write(shard, |core, now_ms, output| {
+            core.sync_share_offsets(name, epoch, &offsets, now_ms, output)
+        });
+        let initial = begun.await?;
+        let results = share_states::initialize_group(self.node, shard, name, &initial).await;
+        results.into_values().try_for_each(|result| result.map_err(unavailable))
+    }
+
+    /// Repeats the check under the shard's lock, so that no write follows one of a later revision.
+    async fn write<T>(
+        &self,
+        shard: &Arc<GroupShard>,
+        run: impl FnOnce(&mut Coordinator, i64, &mut GroupOutput) -> Result<T, SyncError>,
+    ) -> Result<T, SyncOutcome> {
+        let written = shard.write(|core, now_ms, output| {
+            self.check(&self.node.coordinators.groups.image())?;
+            run(core, now_ms, output).map_err(|error| match error {
+                SyncError::InUse => SyncOutcome::InUse,
+                _ => failed(error),
+            })
+        });
+        written.await.map_err(unavailable)?
+    }
+
+    fn check(&self, image: &Image) -> Result<(), SyncOutcome> {
+        let link = image.links.get(self.link).filter(|it| it.revision == self.revision);
+        let link = link.ok_or_else(|| failed("the link has changed"))?;
+        if !link.is_copying() || !link.definition.groups.matches(&self.source.group) {
+            return Err(failed("the link does not copy the group"));
+        }
+        if self.source.is_share && image.features.level("share.version") < 1 {
+            return Err(failed("share groups are off: enable share.version, or exclude the group"));
+        }
+        for SyncedOffset { topic, topic_id, partition, offset, .. } in &self.source.offsets {
+            let local = image.topics.by_name(topic).filter(|it| it.id == *topic_id);
+            let linked = image.links.topic(*topic_id).filter(|it| it.link == self.link);
+            let is_mirrored = local.is_some_and(|it| it.partition(*partition).is_some())
+                && linked.is_some_and(|it| it.access == TopicAccess::Mirroring);
+            if !is_mirrored {
+                return Err(failed(format!("the link does not mirror {topic}-{partition}")));
+            }
+            if *offset < 0 {
+                return Err(failed(format!("the offset of {topic}-{partition} is negative")));
+            }
+        }
+        Ok(())
+    }
+}
+
+fn is_behind(node: &Node, link: &str, revision: i64) -> bool {
+    node.coordinators.groups.image().links.get(link).is_none_or(|it| it.revision < revision)
+}
+
+fn source_offset(synced: &SyncedOffset) -> SourceOffset<'_> {
+    SourceOffset {
+        topic: &synced.topic,
+        topic_id: synced.topic_id,
+        partition: synced.partition,
+        offset: synced.offset,
+        metadata: &synced.metadata,
+    }
+}
+
+fn unavailable(error: ErrorCode) -> SyncOutcome {
+    failed(format!("its coordinator on this cluster returned {error}"))
+}
+
+fn failed(cause: impl Display) -> SyncOutcome {
+    SyncOutcome::Failed(cause.to_string())
+}
