@@ -5,7 +5,6 @@ use std::sync::{Arc, RwLock};
 
 use barnabas_groups::{Cluster, GROUPS_MAX, Topic};
 use barnabas_metadata::image::{ConfigResource, ImageChanges, TopicImage};
-use barnabas_metadata::link::TopicAccess;
 use barnabas_metadata::usage::{Meter, Occupancy};
 use barnabas_metadata::{FormatVersion, Image, LiveConfig};
 use barnabas_partitions::UsageLimits;
@@ -147,7 +146,7 @@ impl Cluster for View {
 
     fn link_of(&self, topic: Uuid) -> Option<&str> {
         let linked = self.image.links.topic(topic)?;
-        (linked.access != TopicAccess::Released).then_some(linked.link.as_str())
+        linked.is_read_only().then_some(linked.link.as_str())
     }
 
     fn admits_group(&self, group: &str, total: usize, count: &dyn Fn(&str) -> usize) -> bool {

@@ -23,8 +23,5 @@ pub(super) fn is_copy(image: &Image, topic: &str) -> bool {
 }
 
 fn access(image: &Image, topic: &str) -> Option<TopicAccess> {
-    if image.links.is_empty() {
-        return None;
-    }
-    Some(image.links.topic(image.topics.by_name(topic)?.id)?.access)
+    image.read_only_topic(topic).map(|linked| linked.access)
 }

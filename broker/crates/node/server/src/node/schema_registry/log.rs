@@ -7,7 +7,7 @@ use arc_swap::ArcSwap;
 use barnabas_client::{PeerAddress, Peers};
 use barnabas_metadata::Image;
 use barnabas_metadata::image::ConfigResource;
-use barnabas_metadata::link::{CutoverKind, LinkPhase, TopicAccess};
+use barnabas_metadata::link::{CutoverKind, LinkPhase};
 use barnabas_partitions::Partitions;
 use barnabas_partitions::follower::ReplicaSettings;
 use barnabas_records::EncodedBatch;
@@ -133,12 +133,11 @@ impl SchemaLog for PartitionLog {
         let image = self.image.load();
         let id = image.topics.by_name(TOPIC)?.id;
         let linked = image.links.topic(id)?;
-        if linked.access != TopicAccess::Released {
+        if linked.is_read_only() {
             return Some(TopicLink::ReadOnly { link: linked.link.clone() });
         }
-        // The link may have been deleted, and its name reused.
-        let is_current = image.links.topics_of(&linked.link).any(|it| it.topic_id == id);
-        Some(match image.links.get(&linked.link).filter(|_| is_current).map(|it| it.phase) {
+        // A deleted link may have been failed over.
+        Some(match image.links.get(&linked.link).map(|it| it.phase) {
             Some(
                 LinkPhase::Stopping(CutoverKind::Promotion)
                 | LinkPhase::Finished(CutoverKind::Promotion),
