@@ -7,10 +7,13 @@ use arc_swap::ArcSwap;
 use barnabas_client::{PeerAddress, Peers};
 use barnabas_metadata::Image;
 use barnabas_metadata::image::ConfigResource;
+use barnabas_metadata::link::{CutoverKind, LinkPhase};
 use barnabas_partitions::Partitions;
 use barnabas_partitions::follower::ReplicaSettings;
 use barnabas_records::EncodedBatch;
-use barnabas_registry_api::{Code, Error, Fetched, Leader, LogBound, LogError, SchemaLog, TOPIC};
+use barnabas_registry_api::{
+    Code, Error, Fetched, Leader, LogBound, LogError, SchemaLog, TOPIC, TopicLink,
+};
 use barnabas_wire::api::create_topics::CreatableTopic;
 use barnabas_wire::api::fetch::FetchPartition;
 use futures::future::{BoxFuture, try_join, try_join_all};
@@ -124,6 +127,23 @@ impl SchemaLog for PartitionLog {
         let partition =
             partition.ok_or_else(|| LogError::Unavailable("it has no leader".into()))?;
         Ok(Leader { topic_id: topic.id, node_id: partition.leader, epoch: partition.leader_epoch })
+    }
+
+    fn link(&self) -> Option<TopicLink> {
+        let image = self.image.load();
+        let id = image.topics.by_name(TOPIC)?.id;
+        let linked = image.links.topic(id)?;
+        if linked.is_read_only() {
+            return Some(TopicLink::ReadOnly { link: linked.link.clone() });
+        }
+        // A deleted link may have been failed over.
+        Some(match image.links.get(&linked.link).map(|it| it.phase) {
+            Some(
+                LinkPhase::Stopping(CutoverKind::Promotion)
+                | LinkPhase::Finished(CutoverKind::Promotion),
+            ) => TopicLink::Promoted,
+            _ => TopicLink::FailedOver { epoch_floor: linked.epoch_floor },
+        })
     }
 
     fn create(&self) -> BoxFuture<'_, ()> {
