@@ -33,6 +33,10 @@ impl ExclusiveConnection {
     ) -> Self {
         let setup = dialer.timeouts().setup.unwrap_or(SETUP_TIMEOUT);
         let connector = Connector::new(dialer, to, LinkOptions::new(max_frame), setup);
+        Self::with_connector(connector, client_id, setup)
+    }
+
+    pub(crate) fn with_connector(connector: Connector, client_id: String, setup: Duration) -> Self {
         let timer = Box::pin(sleep(setup));
         Self { connector, link: None, client_id, progress: Arc::default(), timer }
     }

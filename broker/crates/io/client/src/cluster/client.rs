@@ -17,8 +17,9 @@ use super::sequences::Producers;
 use super::serial::SerialConnection;
 use crate::link::LinkOptions;
 use crate::peers::FRAME_MAX;
+use crate::setup::Connector;
 use crate::versions::stable_versions;
-use crate::{PeerAddress, PeerError, Peers};
+use crate::{ExclusiveConnection, PeerAddress, PeerError, Peers};
 
 /// A client for one Kafka cluster. Connections are opened on first use.
 pub struct Client {
@@ -156,7 +157,20 @@ impl Client {
         }
     }
 
-    fn classify(&self, to: &PeerAddress, kind: PeerError, timeout: Duration) -> ClientError {
+    /// Creates a separate connection to a broker, for long polls. The connection mode does not
+    /// apply to it.
+    #[must_use]
+    pub fn exclusive(&self, to: &PeerAddress) -> ExclusiveConnection {
+        let (software, setup) = (self.config.client_id, self.config.connect_timeout);
+        let budget = self.config.budget.clone();
+        let options = LinkOptions { software, max_frame: FRAME_MAX, budget };
+        let connector = Connector::new(self.errors.clone(), to.clone(), options, setup);
+        ExclusiveConnection::with_connector(connector, software.to_owned(), setup)
+    }
+
+    /// Adds the address and the underlying cause to the error of a request sent with `timeout`.
+    #[must_use]
+    pub fn classify(&self, to: &PeerAddress, kind: PeerError, timeout: Duration) -> ClientError {
         let address = || format!("{}:{}", to.host, to.port);
         let security_protocol = self.config.security_protocol;
         let error =
