@@ -1,0 +1,20 @@
+//! How a partition leader copies from the source.
+//!
+//! A [`Survey`] of the source's metadata assigns each partition to a lane: a connection to the
+//! source leader with its own fetch session. There a [`Cursor`] checks that the copy is a prefix of
+//! the source before anything is appended. [`Progress`] outlives lanes and feeds the reports.
+//! Times are milliseconds on a monotonic clock.
+
+mod batches;
+mod cursor;
+mod fault;
+mod lanes;
+mod progress;
+mod survey;
+
+pub use batches::BatchSummary;
+pub use cursor::{CopyStep, Cursor, LocalLog, RangeStep};
+pub use fault::Fault;
+pub use lanes::{lane_of, response_max_bytes};
+pub use progress::Progress;
+pub use survey::{SourceLeader, Survey, check_cluster, check_topic, rejection};
