@@ -1,0 +1,151 @@
+//! A connection to a source broker that is known to belong to the pinned cluster.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use barnabas_client::cluster::{Client, ClientError, Metadata, metadata_request};
+use barnabas_client::{ExclusiveConnection, PeerAddress, PeerError, SaslFailure};
+use barnabas_link::copy::{check_cluster, rejection};
+use barnabas_metadata::image::ConfigResourceType;
+use barnabas_metadata::link::{Problem, Reason};
+use barnabas_replication::FetchTimeout;
+use barnabas_wire::api::describe_configs::{
+    DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResult,
+};
+use barnabas_wire::{ApiKey, ErrorCode, Request, VersionRange};
+
+/// The versions that have leader epochs and can disable topic creation.
+pub(super) const METADATA_VERSIONS: VersionRange = VersionRange { min: 7, max: 13 };
+const CONFIG_VERSIONS: VersionRange = VersionRange { min: 1, max: 4 };
+const CONFIG_MAX_AGE_MS: i64 = 10_000;
+const CLEANUP_POLICY: &str = "cleanup.policy";
+const DELETE_RETENTION: &str = "delete.retention.ms";
+
+pub(super) struct SourceConnection {
+    client: Arc<Client>,
+    to: PeerAddress,
+    cluster_id: String,
+    /// Dropped after any failure, because it would reconnect without checking the cluster id.
+    open: Option<Box<ExclusiveConnection>>,
+    timeout: FetchTimeout,
+    delete_retentions_ms: BTreeMap<String, i64>,
+    configs_expire_ms: i64,
+}
+
+impl SourceConnection {
+    pub(super) fn new(client: Arc<Client>, to: PeerAddress, cluster_id: String) -> Self {
+        Self {
+            client,
+            to,
+            cluster_id,
+            open: None,
+            timeout: FetchTimeout::new(None),
+            delete_retentions_ms: BTreeMap::new(),
+            configs_expire_ms: i64::MIN,
+        }
+    }
+
+    pub(super) fn is_open(&self) -> bool {
+        self.open.is_some()
+    }
+
+    /// Connects and checks the cluster id, unless the connection is open.
+    pub(super) async fn connect(&mut self) -> Result<(), Problem> {
+        if !self.is_open() {
+            self.open = Some(Box::new(self.client.exclusive(&self.to)));
+            self.metadata(&[]).await?;
+        }
+        Ok(())
+    }
+
+    /// Sends a request. After a failure, all calls fail until [`SourceConnection::connect`].
+    pub(super) async fn call<R: Request>(
+        &mut self,
+        versions: VersionRange,
+        request: &R,
+    ) -> Result<R::Response, Problem> {
+        let limit = Duration::from_millis(self.timeout.ms().unsigned_abs());
+        let started = tokio::time::Instant::now();
+        let result = match &mut self.open {
+            Some(open) => Box::pin(open.call(versions, request, limit)).await,
+            None => Err(PeerError::Disconnected),
+        };
+        match &result {
+            // A quick connection check must not shorten the timeout of slow fetches.
+            Ok(_) if R::KEY == ApiKey::Fetch => {
+                self.timeout.succeeded(started.elapsed().as_millis() as i64);
+            }
+            Err(PeerError::Timeout(after)) if *after == limit => self.timeout.expired(),
+            _ => {}
+        }
+        result.map_err(|error| {
+            self.open = None;
+            client_problem(&self.client.classify(&self.to, error, limit))
+        })
+    }
+
+    pub(super) async fn metadata(&mut self, topics: &[String]) -> Result<Metadata, Problem> {
+        let response = self.call(METADATA_VERSIONS, &metadata_request(Some(topics))).await?;
+        check_cluster(&self.cluster_id, &response).inspect_err(|_| self.open = None)?;
+        Ok(response.into())
+    }
+
+    /// How long the source keeps a topic's tombstones. The copy's config may differ, because of an
+    /// override or a pending approval.
+    pub(super) async fn delete_retention_ms(
+        &mut self,
+        topic: &str,
+        now_ms: i64,
+    ) -> Result<i64, Problem> {
+        if now_ms >= self.configs_expire_ms {
+            self.delete_retentions_ms.clear();
+            self.configs_expire_ms = now_ms + CONFIG_MAX_AGE_MS;
+        }
+        if let Some(retention_ms) = self.delete_retentions_ms.get(topic) {
+            return Ok(*retention_ms);
+        }
+        let resources = vec![DescribeConfigsResource {
+            resource_type: ConfigResourceType::Topic.value(),
+            resource_name: topic.to_owned(),
+            configuration_keys: Some(vec![CLEANUP_POLICY.to_owned(), DELETE_RETENTION.to_owned()]),
+        }];
+        let request = DescribeConfigsRequest { resources, ..DescribeConfigsRequest::default() };
+        let result = self.call(CONFIG_VERSIONS, &request).await?.results.pop().unwrap_or_default();
+        let Some(retention_ms) = parse_delete_retention_ms(&result) else {
+            let code = result.error_code;
+            let code = if code.is_none() { ErrorCode::INVALID_CONFIG } else { code };
+            return Err(rejection(topic, code));
+        };
+        self.delete_retentions_ms.insert(topic.to_owned(), retention_ms);
+        Ok(retention_ms)
+    }
+}
+
+fn parse_delete_retention_ms(result: &DescribeConfigsResult) -> Option<i64> {
+    let value = |name: &str| result.configs.iter().find(|it| it.name == name)?.value.as_deref();
+    if value(CLEANUP_POLICY)?.contains("compact") {
+        value(DELETE_RETENTION)?.parse().ok()
+    } else {
+        Some(i64::MAX)
+    }
+}
+
+pub(super) fn client_problem(error: &ClientError) -> Problem {
+    let (reason, advice) = match error {
+        ClientError::Unsupported { .. } => {
+            (Reason::SourceUnsupported, "Upgrade the source to Kafka 2.8 or later")
+        }
+        ClientError::Unreachable(cause)
+            if cause.source.as_deref().and_then(SaslFailure::from_io_error).is_some() =>
+        {
+            (Reason::CredentialsInvalid, "Check the link's credentials")
+        }
+        _ => (
+            Reason::SourceUnreachable,
+            "Check that every broker can reach the source's advertised listeners",
+        ),
+    };
+    let message = format!("Cannot fetch from the source: {error}. {advice}.");
+    Problem { reason, subject: String::new(), message }
+}
