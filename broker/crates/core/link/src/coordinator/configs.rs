@@ -1,0 +1,106 @@
+//! Which topic configs are copied, and which changes need approval.
+
+use barnabas_metadata::config::{Scope, Value, check, definition};
+use barnabas_metadata::image::ResourceConfigs;
+use barnabas_metadata::link::{Problem, Reason, glob_matches};
+
+use super::round::{Round, problem};
+
+const POLICY: &str = "cleanup.policy";
+const DELETE_RETENTION: &str = "delete.retention.ms";
+/// Always set, so that a change of the target's defaults cannot delete copied records.
+const REQUIRED: [&str; 3] = [POLICY, "retention.bytes", "retention.ms"];
+/// A lower value compacts records sooner.
+const COMPACTION: [&str; 3] = [DELETE_RETENTION, "max.compaction.lag.ms", "min.compaction.lag.ms"];
+const TIMESTAMP_LIMITS: [&str; 2] =
+    ["message.timestamp.after.max.ms", "message.timestamp.before.max.ms"];
+/// Sets both timestamp limits before Kafka 3.6 (KIP-937).
+const OLD_TIMESTAMP_LIMIT: &str = "message.timestamp.difference.max.ms";
+const OTHERS: [&str; 6] = [
+    "compression.type",
+    "max.message.bytes",
+    "message.timestamp.type",
+    "min.cleanable.dirty.ratio",
+    "segment.bytes",
+    "segment.ms",
+];
+
+/// The topic configs to request from the source.
+#[must_use]
+pub fn source_config_keys() -> Vec<String> {
+    copied_keys().chain([OLD_TIMESTAMP_LIMIT]).map(str::to_owned).collect()
+}
+
+/// The configs that the link should set on `topic`, given that it has set `current` so far. `None`
+/// if `source` lacks a required config.
+pub(super) fn desired(
+    round: &Round<'_>,
+    topic: &str,
+    source: &ResourceConfigs,
+    current: Option<&ResourceConfigs>,
+    problems: &mut Vec<Problem>,
+) -> Option<ResourceConfigs> {
+    let overrides = &round.link.definition.topic_config;
+    let mut configs = overrides.clone();
+    for key in copied_keys().filter(|key| !overrides.contains_key(*key)) {
+        let fallback = source.get(OLD_TIMESTAMP_LIMIT).filter(|_| TIMESTAMP_LIMITS.contains(&key));
+        let offered = source.get(key).or(fallback).and_then(|it| Some((it, parse(key, it)?)));
+        let mut chosen = current.and_then(|configs| configs.get(key));
+        if let Some((text, new)) = offered {
+            let default = || round.config.layers().topic_default(key);
+            let old = chosen.and_then(|text| parse(key, text)).or_else(default);
+            let is_loss = old.as_ref().is_some_and(|old| keeps_less(key, old, &new));
+            if is_loss && current.is_some() && !is_approved(round, topic, key, text) {
+                let message = format!(
+                    "The source has {key}={text} for {topic}, which keeps less data than the copy \
+                     does. Add `{topic}:{key}={text}` to the link's approvals, or revert the \
+                     change on the source."
+                );
+                problems.push(problem(Reason::ConfigApprovalRequired, topic, message));
+            } else if REQUIRED.contains(&key) || old != Some(new) {
+                chosen = Some(text);
+            }
+        } else if REQUIRED.contains(&key) {
+            let message = format!(
+                "The source reports no valid {key} for {topic}. Set it in the link's topic configs."
+            );
+            problems.push(problem(Reason::SourceUnsupported, topic, message));
+            return None;
+        }
+        configs.extend(chosen.map(|text| (key.to_owned(), text.clone())));
+    }
+    Some(configs)
+}
+
+/// How long the source keeps tombstones, if it compacts the topic.
+pub(super) fn tombstone_retention_ms(source: &ResourceConfigs) -> Option<i64> {
+    let is_compacted = source.get(POLICY)?.contains("compact");
+    source.get(DELETE_RETENTION).filter(|_| is_compacted)?.parse().ok()
+}
+
+fn copied_keys() -> impl Iterator<Item = &'static str> {
+    REQUIRED.into_iter().chain(COMPACTION).chain(TIMESTAMP_LIMITS).chain(OTHERS)
+}
+
+/// `None` for a value that only older Kafka versions accept, such as a tiny `segment.bytes`.
+fn parse(key: &str, text: &str) -> Option<Value> {
+    check(definition(Scope::Topic, key)?, key, text).ok()
+}
+
+fn keeps_less(key: &str, old: &Value, new: &Value) -> bool {
+    let limit = |value: i64| if value < 0 { i64::MAX } else { value };
+    match (old, new) {
+        (Value::List(old), Value::List(new)) => new.iter().any(|policy| !old.contains(policy)),
+        (Value::Integer(old), Value::Integer(new)) => {
+            (REQUIRED.contains(&key) || COMPACTION.contains(&key)) && limit(*new) < limit(*old)
+        }
+        _ => false,
+    }
+}
+
+fn is_approved(round: &Round<'_>, topic: &str, key: &str, value: &str) -> bool {
+    let mut approvals = round.link.definition.approvals.iter().filter_map(|it| it.split_once(':'));
+    approvals.any(|(pattern, change)| {
+        change.split_once('=') == Some((key, value)) && glob_matches(pattern, topic)
+    })
+}

@@ -1,0 +1,97 @@
+//! The group offset sync: which topics it waits for, and what became of the last write.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use barnabas_metadata::link::{GroupOffsets, Problem, Reason, SyncOutcome};
+
+use super::observation::Observation;
+use super::offsets::Snapshot;
+use super::round::{Copies, Round, problem};
+use super::topics::stop_cause;
+
+/// A topic that cannot be copied for this long no longer holds back the offsets in other topics.
+const STALLED_MS: i64 = 60_000;
+
+#[derive(Debug, Default)]
+pub(super) struct GroupSync {
+    pub snapshot: Option<Snapshot>,
+    /// Since when each topic has been stalled while the source was reachable.
+    pub stalled_ms: BTreeMap<String, i64>,
+    pub problems: Vec<Problem>,
+}
+
+impl GroupSync {
+    /// Returns the offsets to store now. `problems` are those of this round.
+    pub(super) fn advance(
+        &mut self,
+        round: &Round<'_>,
+        copies: &Copies<'_>,
+        source: &Observation,
+        problems: &[Problem],
+    ) -> Option<Vec<GroupOffsets>> {
+        let awaited = self.awaited(round, copies, source, problems);
+        if let (None, Some(survey)) = (&self.snapshot, &source.survey) {
+            self.snapshot = Some(Snapshot::new(survey.groups.clone(), &awaited, round.now_ms));
+        }
+        let offsets =
+            self.snapshot.as_mut()?.advance(source, copies, &awaited, round.started_ms)?;
+        self.snapshot = None;
+        Some(offsets)
+    }
+
+    pub(super) fn record(&mut self, groups: &[String], outcomes: &[SyncOutcome]) {
+        let problems = groups.iter().enumerate().filter_map(|(index, group)| {
+            let cause = match outcomes.get(index) {
+                Some(SyncOutcome::Stored) => return None,
+                Some(SyncOutcome::InUse) => {
+                    let message = format!(
+                        "Group {group} is in use in this cluster, so its offsets are not copied. \
+                         To copy them, stop its consumers here and delete the group."
+                    );
+                    return Some(problem(Reason::GroupInUse, group, message));
+                }
+                Some(SyncOutcome::Failed(cause)) => cause.trim_end_matches('.'),
+                None => "no response",
+            };
+            let message = format!(
+                "Cannot store the offsets of group {group}: {cause}. If this persists, check the \
+                 group in this cluster, or exclude it from the link."
+            );
+            Some(problem(Reason::GroupSyncFailed, group, message))
+        });
+        self.problems = problems.collect();
+    }
+
+    /// The topics that are being copied, or may be soon.
+    fn awaited<'a>(
+        &mut self,
+        round: &Round<'_>,
+        copies: &Copies<'a>,
+        source: &'a Observation,
+        problems: &[Problem],
+    ) -> BTreeSet<&'a str> {
+        let subjects = |matches: fn(Reason) -> bool| {
+            let matching = problems.iter().filter(|it| matches(it.reason));
+            matching.map(|it| it.subject.as_str()).collect::<BTreeSet<&str>>()
+        };
+        let conflicts = subjects(|reason| reason == Reason::TopicConflict);
+        let failing = subjects(|reason| reason != Reason::ConfigApprovalRequired);
+        let before = std::mem::take(&mut self.stalled_ms);
+        let observed = source.topics.keys().map(String::as_str);
+        let mut names: BTreeSet<&str> = observed.chain(copies.keys().copied()).collect();
+        names.retain(|&name| {
+            match copies.get(name) {
+                None if conflicts.contains(name) => return false,
+                Some(copy) if !copy.linked.is_read_only() || stop_cause(round, copy).is_some() => {
+                    return false;
+                }
+                Some(copy) if copy.is_verified(source) && !failing.contains(name) => return true,
+                _ => {}
+            }
+            let since_ms = before.get(name).copied().unwrap_or(round.now_ms);
+            self.stalled_ms.insert(name.to_owned(), since_ms);
+            round.now_ms - since_ms < STALLED_MS
+        });
+        names
+    }
+}

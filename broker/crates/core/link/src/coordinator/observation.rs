@@ -1,0 +1,84 @@
+//! What the coordinator reads from the source.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use barnabas_metadata::image::ResourceConfigs;
+use barnabas_metadata::link::Problem;
+use barnabas_wire::Uuid;
+
+/// What to read in the next round.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Query {
+    /// Topics to request by name, since a listing omits the missing and the denied ones.
+    pub topics: BTreeSet<String>,
+    /// Whether to discover topics and to take a [`Survey`].
+    pub needs_survey: bool,
+}
+
+/// The state of the source in one round.
+#[derive(Clone, Debug, Default)]
+pub struct Observation {
+    /// The source's cluster id.
+    pub cluster_id: String,
+    /// The requested and discovered topics, by name.
+    pub topics: BTreeMap<String, SourceTopic>,
+    /// Read before the end offsets in `topics`.
+    pub survey: Option<Survey>,
+    /// Why topics or end offsets are missing.
+    pub problems: Vec<Problem>,
+}
+
+/// A topic of the source.
+#[derive(Clone, Debug, Default)]
+pub struct SourceTopic {
+    /// Zero if the source has no topic ids.
+    pub id: Uuid,
+    /// The highest leader epoch.
+    pub epoch: i32,
+    /// By partition index. `None` if the leader did not return the offsets.
+    pub ends: Vec<Option<SourceEnd>>,
+}
+
+/// The end of a source partition.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct SourceEnd {
+    /// The high watermark.
+    pub offset: i64,
+    /// The last stable offset. Only an open transaction keeps it below `offset`.
+    pub stable: i64,
+}
+
+/// The part of an observation that is too expensive for every round.
+#[derive(Clone, Debug, Default)]
+pub struct Survey {
+    /// Effective configs, by topic.
+    pub configs: BTreeMap<String, ResourceConfigs>,
+    /// The selected groups, by id.
+    pub groups: BTreeMap<String, SourceGroup>,
+    /// Why configs, groups or their offsets are missing.
+    pub problems: Vec<Problem>,
+}
+
+/// A group of the source.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct SourceGroup {
+    /// Whether the offsets are a share group's start offsets.
+    pub is_share: bool,
+    /// Whether the group is known to have no members.
+    pub is_empty: bool,
+    /// Whether `offsets` lacks a partition whose commit is in an open transaction.
+    pub is_unstable: bool,
+    /// Offset and commit metadata, by selected topic and partition.
+    pub offsets: BTreeMap<(String, i32), (i64, String)>,
+}
+
+impl SourceTopic {
+    pub(super) fn end(&self, partition: usize) -> Option<SourceEnd> {
+        self.ends.get(partition).copied().flatten()
+    }
+
+    /// Whether the topic may be the one with `id`.
+    pub(super) fn matches_id(&self, id: Uuid) -> bool {
+        self.id == id || self.id.is_zero() || id.is_zero()
+    }
+}

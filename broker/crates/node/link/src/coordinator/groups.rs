@@ -1,0 +1,172 @@
+//! Finds the selected groups of the source.
+//!
+//! Each broker is asked for the groups that it lists. FindCoordinator is avoided, because it
+//! creates `__consumer_offsets` on a source that has none.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use barnabas_client::PeerAddress;
+use barnabas_client::cluster::{Client, ClientError, Metadata, Rejection};
+use barnabas_link::coordinator::{SourceGroup, Survey, problem};
+use barnabas_metadata::link::{LinkDefinition, Reason, glob_matches};
+use barnabas_wire::ErrorCode;
+use barnabas_wire::api::ListGroupsRequest;
+use futures::future::join_all;
+
+use super::commits::{self, Commits};
+use super::failure::{check, failure};
+
+const WHAT: &str = "groups";
+const OFFSETS_TOPIC: &str = "__consumer_offsets";
+const MAX_GROUPS: usize = 100_000;
+
+type Groups = BTreeMap<String, SourceGroup>;
+
+/// Remembers the groups, because no broker lists a group while its coordinator moves.
+#[derive(Debug, Default)]
+pub(super) struct GroupFinder {
+    /// Whether each group is a share group.
+    known: BTreeMap<String, bool>,
+}
+
+impl GroupFinder {
+    /// Reads the groups and their offsets. `metadata` has all topics.
+    pub(super) async fn read(
+        &mut self,
+        client: &Client,
+        metadata: &Metadata,
+        definition: &LinkDefinition,
+    ) -> Survey {
+        let mut survey = Survey::default();
+        if definition.groups.include.is_empty() {
+            return survey;
+        }
+        if let Some(topic) = metadata.topics.get(OFFSETS_TOPIC)
+            && topic.partitions.iter().any(|it| !metadata.brokers.contains_key(&it.leader_id))
+        {
+            let code = ErrorCode::COORDINATOR_NOT_AVAILABLE;
+            survey.problems.extend(check(WHAT, OFFSETS_TOPIC, code).err());
+        }
+        let mut calls = Vec::new();
+        for broker in metadata.brokers.values() {
+            calls.push(list(client, broker, definition));
+        }
+        let listings = successes(join_all(calls).await, &mut survey);
+        let listed: BTreeSet<String> =
+            listings.iter().flat_map(|it| it.1.keys()).cloned().collect();
+        let unlisted = self.unlisted(&listed, definition);
+        if listed.len() + unlisted.len() > MAX_GROUPS {
+            let message = format!("The link selects more than {MAX_GROUPS} groups. Select fewer.");
+            survey.problems.push(problem(Reason::GroupSyncFailed, "", message));
+            self.known.clear();
+            return survey;
+        }
+        let mut calls = Vec::new();
+        for (broker, mut groups) in listings {
+            self.known.extend(groups.iter().map(|(id, group)| (id.clone(), group.is_share)));
+            groups.extend(unlisted.clone());
+            calls.push(commits::read(client, broker, definition, groups));
+        }
+        let responses = successes(join_all(calls).await, &mut survey);
+        self.merge(responses, &listed, &mut survey);
+        survey
+    }
+
+    /// The groups to request from every broker: those that have vanished, and the patterns without
+    /// a match. ListGroups omits denied groups, whereas OffsetFetch reports the denial.
+    fn unlisted(&mut self, listed: &BTreeSet<String>, definition: &LinkDefinition) -> Groups {
+        self.known.retain(|id, _| definition.groups.matches(id));
+        let unmatched = definition.groups.include.iter().filter(|pattern| {
+            definition.groups.matches(pattern) && !listed.iter().any(|id| glob_matches(pattern, id))
+        });
+        let vanished = self.known.iter().filter(|(id, _)| !listed.contains(*id));
+        let ids = unmatched.map(|pattern| (pattern, &false)).chain(vanished);
+        ids.map(|(id, &is_share)| (id.clone(), SourceGroup { is_share, ..Default::default() }))
+            .collect()
+    }
+
+    fn merge(
+        &mut self,
+        responses: Vec<BTreeMap<String, Commits>>,
+        listed: &BTreeSet<String>,
+        survey: &mut Survey,
+    ) {
+        let mut by_group: BTreeMap<String, Vec<Commits>> = BTreeMap::new();
+        for (id, commits) in responses.into_iter().flatten() {
+            if commits.1 != ErrorCode::NOT_COORDINATOR {
+                by_group.entry(id).or_default().push(commits);
+            }
+        }
+        for id in self.known.keys() {
+            by_group.entry(id.clone()).or_default();
+        }
+        for (id, mut responses) in by_group {
+            responses.dedup();
+            // If two brokers disagree, one of them is a stale coordinator.
+            let (group, code) = responses
+                .pop()
+                .filter(|_| responses.is_empty())
+                .unwrap_or_else(|| (SourceGroup::default(), ErrorCode::COORDINATOR_NOT_AVAILABLE));
+            if let Err(cause) = check("group offsets", &id, code) {
+                if self.known.contains_key(&id) || cause.reason == Reason::SourceAccessDenied {
+                    survey.problems.push(cause);
+                }
+            } else if listed.contains(&id) || group.is_unstable || !group.offsets.is_empty() {
+                survey.groups.insert(id, group);
+            } else {
+                self.known.remove(&id);
+            }
+        }
+    }
+}
+
+async fn list<'a>(
+    client: &Client,
+    broker: &'a PeerAddress,
+    definition: &LinkDefinition,
+) -> Result<(&'a PeerAddress, Groups), ClientError> {
+    // Version 4 adds the state.
+    let response = client.send_in(broker, 4, 5, ListGroupsRequest::default()).await?;
+    Rejection::check(format!("broker {}", broker.id), response.error_code, None)?;
+    let selected = response.groups.into_iter().filter(|it| definition.groups.matches(&it.group_id));
+    let groups = selected.map(|it| {
+        let is_share = it.group_type.eq_ignore_ascii_case("share");
+        let is_empty = matches!(it.group_state.to_ascii_lowercase().as_str(), "empty" | "dead");
+        (it.group_id, SourceGroup { is_share, is_empty, ..SourceGroup::default() })
+    });
+    Ok((broker, groups.collect()))
+}
+
+fn successes<T>(results: Vec<Result<T, ClientError>>, survey: &mut Survey) -> Vec<T> {
+    let errors = results.iter().filter_map(|result| result.as_ref().err());
+    survey.problems.extend(errors.map(|error| failure(WHAT, "", error)));
+    results.into_iter().flatten().collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Merges the brokers' responses for a group without offsets that none of them lists.
+    fn reasons(finder: &mut GroupFinder, codes: &[ErrorCode]) -> Vec<Reason> {
+        let response = |code| BTreeMap::from([("g".to_owned(), (SourceGroup::default(), code))]);
+        let mut survey = Survey::default();
+        finder.merge(codes.iter().copied().map(response).collect(), &BTreeSet::new(), &mut survey);
+        survey.problems.iter().map(|it| it.reason).collect()
+    }
+
+    #[test]
+    fn reports_vanished_group_until_its_coordinator_responds() {
+        let mut finder = GroupFinder { known: BTreeMap::from([("g".to_owned(), false)]) };
+        let other = ErrorCode::NOT_COORDINATOR;
+        assert_eq!(reasons(&mut finder, &[other, other]), [Reason::SourceUnreachable]);
+        assert!(reasons(&mut finder, &[other, ErrorCode::NONE]).is_empty());
+        assert!(reasons(&mut finder, &[other, other]).is_empty());
+    }
+
+    #[test]
+    fn reports_denied_pattern() {
+        let codes = [ErrorCode::GROUP_AUTHORIZATION_FAILED; 2];
+        assert_eq!(reasons(&mut GroupFinder::default(), &codes), [Reason::SourceAccessDenied]);
+    }
+}
