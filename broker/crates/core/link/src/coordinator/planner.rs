@@ -21,6 +21,8 @@ const ROUND_MS: i64 = 1_000;
 const PARTITIONS_PER_MS: i64 = 20;
 /// The pause between the rounds of a cut-over.
 const CUTOVER_ROUND_MS: i64 = 100;
+/// A cut-over that takes longer is waiting for a broker, and is polled at the normal pace.
+const CUTOVER_MS: i64 = 30_000;
 /// The interval of surveys. It grows by 2 ms for every topic and group.
 const SURVEY_MS: i64 = 5_000;
 /// The backoff for a topic that could not be added.
@@ -129,7 +131,9 @@ impl Planner {
                 plan.steps = cutover::steps(&copies, &self.progress, kind, blockers);
                 blockers.extend(take(&mut self.rejected).into_values().map(|(_, cause)| cause));
                 plan.status.problems.extend(copies.values().filter_map(TopicCopy::unavailability));
-                plan.pause_ms = CUTOVER_ROUND_MS;
+                if link.stopped_at_ms.is_some_and(|at_ms| round.wall_ms - at_ms < CUTOVER_MS) {
+                    plan.pause_ms = CUTOVER_ROUND_MS;
+                }
             }
             LinkPhase::Finished(_) => {
                 if let Some(source) = source {
@@ -294,8 +298,12 @@ impl Planner {
         problems: &mut Vec<Problem>,
     ) {
         let mut rejected = take(&mut self.rejected);
-        changes.retain(|change| {
+        changes.retain_mut(|change| {
             let Some((at_ms, cause)) = rejected.remove(&change.name) else { return true };
+            if change.step == TopicStep::Confirm {
+                // A claim blocks the topic's producers, so it must end.
+                change.step = TopicStep::Unclaim;
+            }
             let is_delayed = matches!(change.step, TopicStep::Add(_)) && now_ms - at_ms < RETRY_MS;
             if is_delayed {
                 self.rejected.insert(change.name.clone(), (at_ms, cause.clone()));
