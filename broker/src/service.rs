@@ -25,7 +25,7 @@ use barnabas_server::lifecycle::{self, Lifecycle, LifecycleError, Registration};
 use barnabas_server::node::{HttpApis, Identity, NodeParts};
 use barnabas_server::telemetry::{Collector, CollectorError};
 use barnabas_server::tls::NodeTls;
-use barnabas_server::{Node, api, http, tiered_storage};
+use barnabas_server::{Node, api, http, links, tiered_storage};
 use barnabas_storage::directory::LockError;
 use barnabas_wire::api::broker_registration::Listener as RegisteredListener;
 use barnabas_wire::api::controller_registration::Listener as ControllerListener;
@@ -53,7 +53,7 @@ pub struct Service {
     http: Option<SocketAddr>,
     http_apis: RunningApis,
     /// Follower fetches and ISR updates.
-    replication: JoinHandle<()>,
+    replication: Vec<JoinHandle<()>>,
     /// Background tasks that run until shutdown.
     tasks: JoinSet<()>,
     stop: watch::Sender<bool>,
@@ -145,7 +145,8 @@ impl Service {
         let http_apis = PreparedApis::new(config, machine.network.as_ref(), node, &stopped)?;
         let lifecycle = joining.start_serving().await?;
         // Startup cannot fail after this point, so it is safe to accept records.
-        let replication = machine::spawn(replicate(Arc::clone(node)));
+        let mut replication = vec![machine::spawn(replicate(Arc::clone(node)))];
+        replication.extend(config.roles.broker.then(|| links::start(node, config, machine)));
         spawn_background_tasks(&mut tasks, node, intervals);
         tiered_storage::start(&mut tasks, node);
         for listening in listening {
@@ -234,9 +235,11 @@ impl Service {
         // Fails only if all listeners have already stopped.
         let _ = self.stop.send(true);
         self.drain().await;
-        self.replication.abort();
         // Wait for replication to stop appending before closing the logs.
-        let _ = (&mut self.replication).await;
+        for task in &mut self.replication {
+            task.abort();
+            let _ = task.await;
+        }
         let closed = self.node.replicas.partitions.close(epoch).await;
         self.node.monitoring.health.set(BrokerState::NotRunning);
         let _ = self.stop_http.send(true);

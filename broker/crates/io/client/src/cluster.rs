@@ -12,6 +12,8 @@ mod error;
 mod fetch;
 mod fetched;
 mod group;
+pub mod link_wire;
+mod links;
 mod metadata;
 mod offsets;
 mod partitioner;

@@ -15,6 +15,7 @@ mod coordinators;
 mod gauges;
 mod http_api;
 mod lag;
+pub mod links;
 mod partitions;
 mod process;
 mod quorum;

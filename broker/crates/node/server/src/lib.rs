@@ -20,6 +20,7 @@ pub mod http;
 pub mod http_api;
 pub mod lag;
 pub mod lifecycle;
+pub mod links;
 pub mod node;
 mod page_source;
 mod producer_ids;

@@ -6,6 +6,7 @@ mod coordinator_metrics;
 mod coordinators;
 mod http;
 mod http_apis;
+mod link_status;
 mod monitoring;
 mod replicas;
 mod schema_checks;
@@ -17,6 +18,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 
 use barnabas_client::Peers;
+use barnabas_links::Links;
 use barnabas_metadata::image::{ImageChanges, QuotasImage};
 use barnabas_metadata::live::key;
 use barnabas_metadata::{Image, LiveConfig};
@@ -65,6 +67,8 @@ pub struct Node {
     pub(crate) bucket_services: BucketServices,
     /// Produced batches that wait for the Schema Registry.
     pub(crate) schema_checks: schema_checks::SchemaChecks,
+    /// Cluster links. Set when a broker starts serving.
+    pub(crate) links: OnceLock<Arc<Links>>,
     schema_registry: OnceLock<SchemaRegistry>,
 }
 
@@ -135,6 +139,7 @@ impl Node {
             cpu: CpuPool::default(),
             bucket_services: BucketServices::new(&config),
             schema_checks: schema_checks::SchemaChecks::default(),
+            links: OnceLock::new(),
             schema_registry: OnceLock::new(),
             clock,
             cluster,
@@ -175,6 +180,9 @@ impl Node {
         self.coordinators.share_states.apply(image, changes);
         self.coordinators.share_partitions.apply(image);
         self.bucket_services.metadata_changed(changes);
+        if let Some(links) = self.links.get() {
+            links.metadata_changed();
+        }
         if let Some(registry) = self.schema_registry() {
             registry.metadata_changed();
         }

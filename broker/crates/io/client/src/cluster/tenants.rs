@@ -141,6 +141,15 @@ fn check(resource_type: i8, name: &str, code: ErrorCode, message: Option<String>
         (_, "") => "tenants".to_owned(),
         _ => format!("tenant {name}"),
     };
+    check_extension(&resource, code, message)
+}
+
+/// Checks the result for a config resource type that Apache Kafka and earlier releases lack.
+pub(super) fn check_extension(
+    resource: &str,
+    code: ErrorCode,
+    message: Option<String>,
+) -> Result<()> {
     let unsupported = "every broker and controller must run Barnabas 0.4.0 or later";
     let message = (code == ErrorCode::INVALID_REQUEST).then(|| unsupported.to_owned()).or(message);
     Ok(Rejection::check(resource, code, message)?)
@@ -163,6 +172,6 @@ fn rejection(tenant: &str, code: ErrorCode, message: &str) -> ClientError {
     Rejection { resource: format!("tenant {tenant}"), code, message: message.to_owned() }.into()
 }
 
-fn no_result() -> ClientError {
+pub(super) fn no_result() -> ClientError {
     ClientError::InvalidResponse("the response lacks the requested resource".to_owned())
 }

@@ -8,6 +8,7 @@ mod dead_letter_topic;
 pub(super) mod describe_client_quotas;
 pub(super) mod describe_configs;
 pub(super) mod incremental_alter_configs;
+mod links;
 pub(super) mod list_config_resources;
 mod registry_topic;
 mod tenants;

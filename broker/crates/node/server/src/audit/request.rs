@@ -3,6 +3,7 @@
 
 use barnabas_controller::{Request, Response, RestoreRequest, TokenPrincipal, acl_filter};
 use barnabas_metadata::image::{AclFilter, ConfigResourceType};
+use barnabas_metadata::link::LinkRequest;
 use barnabas_metadata::tenant::{TENANT_RESOURCE, USER_OWNERS_RESOURCE};
 use barnabas_security::ResourceType;
 use barnabas_security::acl::{AclOperation, PatternType, Permission};
@@ -69,6 +70,7 @@ pub(crate) fn describe(request: &Request) -> Option<String> {
         Request::Restore(RestoreRequest::Topic { topic, generation, validate_only: false }) => {
             Some(format!("{} from topic {} of backup {generation}", name(&topic.name), topic.id))
         }
+        Request::Link(body) => link_change(body),
         Request::UnregisterBroker(body) => Some(format!("broker {}", body.broker_id)),
         Request::UnregisterController(body) => Some(format!("controller {}", body.controller_id)),
         Request::UpdateFeatures(body) if !body.validate_only => {
@@ -108,6 +110,7 @@ pub(crate) fn errors(response: &Response) -> String {
         Response::CreateDelegationToken(body) => vec![body.error_code],
         Response::ExpireDelegationToken(body) => vec![body.error_code],
         Response::RenewDelegationToken(body) => vec![body.error_code],
+        Response::Link(body) => vec![ErrorCode(body.error_code)],
         Response::Restore(Err(error)) => vec![error.code],
         Response::UnregisterBroker(body) => vec![body.error_code],
         Response::UnregisterController(body) => vec![body.error_code],
@@ -138,6 +141,18 @@ fn configs(resource_type: i8, resource: &str, names: Option<&str>) -> String {
         None => resource_type.to_string(),
     };
     format!("{resource_type} {}: {}", name(resource), names.unwrap_or("none"))
+}
+
+/// Formats as `Link old: Mirroring from old:9092`.
+fn link_change(request: &LinkRequest) -> Option<String> {
+    match request {
+        LinkRequest::Put { name: link, definition, .. } => {
+            let source = name(&definition.bootstrap.join(","));
+            Some(format!("Link {}: {} from {source}", name(link), definition.state))
+        }
+        LinkRequest::Delete { name: link } => Some(format!("Link {}: deleted", name(link))),
+        LinkRequest::Step { .. } => None,
+    }
 }
 
 /// Formats as `user app, client-id default: producer_byte_rate 1000`.

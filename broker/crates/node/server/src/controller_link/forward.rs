@@ -2,8 +2,10 @@
 
 use std::time::Duration;
 
+use barnabas_client::cluster::link_wire::{LinkCall, parse_reply};
 use barnabas_client::{PeerAddress, PeerError, Peers};
 use barnabas_controller::{ApiError, Request, Response};
+use barnabas_metadata::link::LinkResponse;
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::{
     CreateDelegationTokenResponse, ExpireDelegationTokenResponse, RenewDelegationTokenResponse,
@@ -38,6 +40,15 @@ pub(super) async fn send(
                     let error_code = ErrorCode::NOT_CONTROLLER;
                     let body = RenewDelegationTokenResponse { error_code, ..Default::default() };
                     Ok(Response::RenewDelegationToken(body))
+                }
+                Request::Link(request) => {
+                    let request = LinkCall::Controller(request).request();
+                    let reply = parse_reply(peers.call(to, request, limit).await?);
+                    Ok(Response::Link(reply.unwrap_or_else(|error| LinkResponse {
+                        error_code: error.code().unwrap_or(ErrorCode::UNKNOWN_SERVER_ERROR).0,
+                        message: error.to_string(),
+                        ..LinkResponse::default()
+                    })))
                 }
                 // Only sent by a controller to itself.
                 Request::BrokerUnreachable { .. } => Ok(Response::BrokerUnreachable(false)),
@@ -76,6 +87,7 @@ pub(super) fn is_not_controller(response: &Response) -> bool {
         }
         Response::AssignReplicasToDirs(response) => is_inactive(response.error_code),
         Response::ElectLeaders(response) => is_inactive(response.error_code),
+        Response::Link(response) => is_inactive(ErrorCode(response.error_code)),
         Response::ListPartitionReassignments(response) => is_inactive(response.error_code),
         Response::UnregisterBroker(response) => is_inactive(response.error_code),
         Response::UnregisterController(response) => is_inactive(response.error_code),

@@ -61,6 +61,7 @@ impl HttpServer for Node {
         self.bucket_services.update_metrics();
         let mut text = self.monitoring.metrics.render();
         self.write_tenant_usage(&image, &mut text);
+        self.write_link_metrics(&image, &mut text);
         text
     }
 

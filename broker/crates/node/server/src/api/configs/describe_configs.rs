@@ -4,6 +4,7 @@ mod allowance;
 
 use std::collections::BTreeSet;
 
+use barnabas_client::cluster::link_wire::LINK_RESOURCE;
 use barnabas_controller::validate_topic_name;
 use barnabas_metadata::Image;
 use barnabas_metadata::config::{
@@ -20,7 +21,7 @@ use barnabas_wire::api::describe_configs::{
 use self::allowance::ResourceBudget;
 use super::broker_loggers::{self, BROKER_LOGGER};
 use super::config_resource::authorize;
-use super::tenants;
+use super::{links, tenants};
 use crate::access::Operation;
 use crate::api::RequestContext;
 use crate::api::resource_error::ResourceError;
@@ -33,6 +34,14 @@ pub(crate) async fn handle(
     ctx: &RequestContext,
     request: DescribeConfigsRequest,
 ) -> DescribeConfigsResponse {
+    if let [resource] = &request.resources[..]
+        && resource.resource_type == LINK_RESOURCE
+    {
+        let reply = Box::pin(links::describe(ctx, resource)).await;
+        // The request's keys are the call, so they must not filter the reply.
+        let all = DescribeConfigsResource { resource_type: LINK_RESOURCE, ..Default::default() };
+        return DescribeConfigsResponse { throttle_time_ms: 0, results: vec![result(all, reply)] };
+    }
     let image = cluster.image.load_full();
     let live = cluster.config(&image);
     let options = DescribeOptions {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use barnabas_client::cluster::link_wire::LINK_RESOURCE;
 use barnabas_metadata::config::AlterOp;
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::incremental_alter_configs::{
@@ -11,6 +12,7 @@ use barnabas_wire::api::incremental_alter_configs::{
 
 use super::broker_loggers::{self, BROKER_LOGGER};
 use super::config_resource::{alter, authorize};
+use super::links;
 use super::registry_topic::take_policy_changes;
 use super::tls_change::{ConfigChange, take_misdirected, take_rejected};
 use crate::access::Operation;
@@ -49,15 +51,8 @@ pub(crate) async fn handle(
                 "the resource is named twice in the request",
             )),
         });
-        match once
-            .and_then(|()| broker_loggers::alter(cluster, monitoring, ctx, resource, validate_only))
-        {
-            Ok(()) => AlterConfigsResourceResponse {
-                error_message: None,
-                ..error_response(resource, ResourceError::new(ErrorCode::NONE, ""))
-            },
-            Err(error) => error_response(resource, error),
-        }
+        let apply = |()| broker_loggers::alter(cluster, monitoring, ctx, resource, validate_only);
+        resource_response(resource, once.and_then(apply))
     }));
     response
 }
@@ -68,6 +63,13 @@ async fn alter_shared(
     request: IncrementalAlterConfigsRequest,
 ) -> IncrementalAlterConfigsResponse {
     let IncrementalAlterConfigsRequest { resources, validate_only } = request;
+    if let [resource] = &resources[..]
+        && resource.resource_type == LINK_RESOURCE
+    {
+        let result = links::alter(ctx, resource, validate_only).await;
+        let responses = vec![resource_response(resource, result)];
+        return IncrementalAlterConfigsResponse { throttle_time_ms: 0, responses };
+    }
     let send = async |resources| {
         let request = IncrementalAlterConfigsRequest { resources, validate_only };
         match ctx.controller().call(request).await {
@@ -92,6 +94,19 @@ fn change(resource: &AlterConfigsResource) -> ConfigChange<'_> {
         )
     });
     ConfigChange { edits: edits.collect(), replaces_all: false }
+}
+
+fn resource_response(
+    resource: &AlterConfigsResource,
+    result: Result<(), ResourceError>,
+) -> AlterConfigsResourceResponse {
+    match result {
+        Ok(()) => AlterConfigsResourceResponse {
+            error_message: None,
+            ..error_response(resource, ResourceError::new(ErrorCode::NONE, ""))
+        },
+        Err(error) => error_response(resource, error),
+    }
 }
 
 fn error_response(

@@ -1,0 +1,164 @@
+//! The messages of cluster links: JSON in the strings of one config resource.
+//!
+//! An administrator's change is an IncrementalAlterConfigs request, which brokers forward to the
+//! controller. Every call that returns data is a DescribeConfigs request. Nodes without links
+//! reject both with `INVALID_REQUEST`.
+
+use barnabas_metadata::link::{GroupOffsets, LinkRequest};
+use barnabas_wire::api::describe_configs::{
+    DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResourceResult,
+    DescribeConfigsResponse,
+};
+use barnabas_wire::api::incremental_alter_configs::{
+    AlterConfigsResource, IncrementalAlterConfigsRequest,
+};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+use super::admin::config_operation;
+use super::error::{ClientError, Result};
+use super::tenants::{check_extension, no_result};
+
+/// The config resource type. A link resource must be the only resource of its request.
+pub const LINK_RESOURCE: i8 = 67;
+
+/// The longest string of the Kafka protocol.
+const PART_BYTES: usize = 32_767;
+
+/// A call that returns data.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", rename_all_fields = "camelCase")]
+pub enum LinkCall {
+    /// Returns every `Link`, including deleted ones that still have read-only topics.
+    List,
+    /// Returns the coordinator's `LinkStatus`, or else the stored one.
+    Status {
+        /// The link.
+        name: String,
+        /// Whether to include topics and partitions.
+        with_topics: bool,
+    },
+    /// Returns the `LinkedTopic` of each of these topics that has one, by name.
+    Topics(Vec<String>),
+    /// Between brokers: returns the `LinkStatus`, or null unless the receiver is the coordinator.
+    LocalStatus {
+        /// The link.
+        name: String,
+        /// Whether to include topics and partitions.
+        with_topics: bool,
+    },
+    /// Between brokers: returns the receiver's `BrokerReport`.
+    Report {
+        /// The link.
+        name: String,
+    },
+    /// Between brokers: returns a `SyncOutcome` for each group.
+    StoreOffsets {
+        /// The link.
+        name: String,
+        /// The link's revision, which fences earlier coordinators.
+        revision: i64,
+        /// Groups that the receiver coordinates.
+        groups: Vec<GroupOffsets>,
+    },
+    /// From a broker to the active controller: returns the `LinkResponse`.
+    Controller(LinkRequest),
+}
+
+impl LinkCall {
+    /// Encodes the call.
+    #[must_use]
+    pub fn request(&self) -> DescribeConfigsRequest {
+        let resource = DescribeConfigsResource {
+            resource_type: LINK_RESOURCE,
+            resource_name: String::new(),
+            configuration_keys: Some(split(self)),
+        };
+        DescribeConfigsRequest { resources: vec![resource], ..Default::default() }
+    }
+
+    /// Decodes the resource of a [`LinkCall::request`].
+    pub fn parse(resource: &DescribeConfigsResource) -> serde_json::Result<Self> {
+        join(resource.configuration_keys.iter().flatten())
+    }
+}
+
+/// Encodes what a [`LinkCall`] returns.
+#[must_use]
+pub fn reply(value: &impl Serialize) -> Vec<DescribeConfigsResourceResult> {
+    let entry = |(index, part): (usize, String)| DescribeConfigsResourceResult {
+        name: index.to_string(),
+        value: Some(part),
+        ..Default::default()
+    };
+    split(value).into_iter().enumerate().map(entry).collect()
+}
+
+/// Decodes the response to a [`LinkCall`].
+pub fn parse_reply<T: DeserializeOwned>(mut response: DescribeConfigsResponse) -> Result<T> {
+    let result = response.results.pop().ok_or_else(no_result)?;
+    check_extension("cluster links", result.error_code, result.error_message)?;
+    join(result.configs.iter().filter_map(|it| it.value.as_ref()))
+        .map_err(|error| ClientError::InvalidResponse(format!("invalid link response: {error}")))
+}
+
+/// Encodes a [`LinkRequest::Put`] or [`LinkRequest::Delete`].
+#[must_use]
+pub fn change_request(change: &LinkRequest) -> IncrementalAlterConfigsRequest {
+    let entry = |(index, part): (usize, String)| config_operation(&index.to_string(), Some(&part));
+    let resource = AlterConfigsResource {
+        resource_type: LINK_RESOURCE,
+        resource_name: String::new(),
+        configs: split(change).into_iter().enumerate().map(entry).collect(),
+    };
+    IncrementalAlterConfigsRequest { resources: vec![resource], validate_only: false }
+}
+
+/// Decodes the resource of a [`change_request`].
+pub fn parse_change(resource: &AlterConfigsResource) -> serde_json::Result<LinkRequest> {
+    join(resource.configs.iter().filter_map(|it| it.value.as_ref()))
+}
+
+fn split(value: &impl Serialize) -> Vec<String> {
+    // Link messages always serialize. The receiver would reject an empty one.
+    let json = serde_json::to_string(value).unwrap_or_default();
+    let (mut parts, mut rest) = (Vec::new(), json.as_str());
+    while let Some((part, tail)) =
+        (1..=rest.len().min(PART_BYTES)).rev().find_map(|end| rest.split_at_checked(end))
+    {
+        parts.push(part.to_owned());
+        rest = tail;
+    }
+    parts
+}
+
+fn join<'a, T: DeserializeOwned>(parts: impl Iterator<Item = &'a String>) -> serde_json::Result<T> {
+    serde_json::from_str(&parts.map(String::as_str).collect::<String>())
+}
+
+#[cfg(test)]
+mod tests {
+    use barnabas_wire::ErrorCode;
+    use barnabas_wire::api::describe_configs::DescribeConfigsResult;
+
+    use super::*;
+
+    #[test]
+    fn splits_long_messages_between_characters() {
+        let call = LinkCall::Report { name: "€".repeat(PART_BYTES) };
+        let resource = call.request().resources.remove(0);
+        assert!(resource.configuration_keys.iter().flatten().all(|it| it.len() <= PART_BYTES));
+        assert_eq!(LinkCall::parse(&resource).unwrap(), call);
+    }
+
+    #[test]
+    fn rejects_responses_of_brokers_without_links() {
+        let error = |error_code| {
+            let results = vec![DescribeConfigsResult { error_code, ..Default::default() }];
+            let response = DescribeConfigsResponse { throttle_time_ms: 0, results };
+            parse_reply::<Vec<String>>(response).unwrap_err().to_string()
+        };
+        assert!(error(ErrorCode::INVALID_REQUEST).contains("must run Barnabas"));
+        assert!(error(ErrorCode::NONE).contains("invalid link response"));
+    }
+}
