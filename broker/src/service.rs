@@ -52,7 +52,7 @@ pub struct Service {
     clients: Vec<SocketAddr>,
     http: Option<SocketAddr>,
     http_apis: RunningApis,
-    /// Follower fetches and ISR updates.
+    /// Follower fetches, ISR updates and cluster links.
     replication: Vec<JoinHandle<()>>,
     /// Background tasks that run until shutdown.
     tasks: JoinSet<()>,

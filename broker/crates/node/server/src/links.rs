@@ -98,8 +98,8 @@ impl ClusterAccess for LocalCluster {
             let node = self.node.upgrade()?;
             let image = node.cluster.image.load_full();
             let topic = image.topics.by_name(&topic)?;
-            let count = topic.partitions.len();
-            let partitions = Partitions::from([(topic.id, (0..).take(count).collect())]);
+            let (indexes, count) = (topic.partitions.keys().copied(), topic.partitions.len());
+            let partitions = Partitions::from([(topic.id, indexes.collect())]);
             let ends = ends(&node, &partitions).await;
             if ends.values().flatten().any(|end| *end > 0) {
                 return Some(false);

@@ -273,6 +273,7 @@ impl RequestContext {
 pub(super) fn is_sent_by_brokers(key: ApiKey, version: i16) -> bool {
     match key {
         ApiKey::ApiVersions
+        | ApiKey::DescribeConfigs
         | ApiKey::ListOffsets
         | ApiKey::OffsetForLeaderEpoch
         | ApiKey::WriteTxnMarkers

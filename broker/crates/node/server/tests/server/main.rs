@@ -13,6 +13,7 @@ mod data;
 mod disks;
 mod groups;
 mod lifecycle;
+mod links;
 mod protocol_page;
 mod readiness;
 mod replicas;

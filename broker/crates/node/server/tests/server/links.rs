@@ -1,0 +1,192 @@
+//! Links between two clusters.
+
+mod cluster;
+
+use std::fmt::Debug;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use barnabas_client::cluster::link_wire::{LinkCall, change_request, parse_reply};
+use barnabas_metadata::link::{
+    DesiredState, LinkDefinition, LinkRequest, LinkResponse, LinkState, LinkStep, Selection,
+    TopicAccess,
+};
+use barnabas_net::ListenerRole;
+use barnabas_security::acl::{AccessRules, SuperUsers};
+use barnabas_server::access::{Operation, Principal, ResourceType, StandardAuthorizer};
+use barnabas_server::http::HttpServer;
+use barnabas_server::{Node, api};
+use barnabas_wire::api::DescribeConfigsResponse;
+use barnabas_wire::{ApiKey, Decoder, ErrorCode, Message, ResponseHeader, Uuid, encode_request};
+
+use self::cluster::{Cluster, TOPIC};
+use crate::support::{TIMEOUT, connection, records};
+
+const LINK: &str = "old";
+/// These groups have different coordinators.
+const GROUPS: [&str; 2] = ["shop.a", "shop.b"];
+
+async fn until<T: Debug + PartialEq>(expected: T, observe: impl AsyncFn() -> T) {
+    let start = Instant::now();
+    loop {
+        let found = Box::pin(observe()).await;
+        if found == expected {
+            return;
+        }
+        assert!(start.elapsed() < TIMEOUT, "expected {expected:?}, found {found:?}");
+        tokio::time::sleep(Duration::from_millis(20)).await;
+    }
+}
+
+async fn start(cluster_id: &str) -> Box<Cluster> {
+    Box::new(Box::pin(Cluster::start(cluster_id, |_| ())).await)
+}
+
+fn definition(source: &Cluster) -> LinkDefinition {
+    let shop = Selection { include: vec!["shop.*".to_owned()], exclude: Vec::new() };
+    LinkDefinition {
+        bootstrap: vec![format!("127.0.0.1:{}", source.client.bootstrap()[0].port)],
+        topics: shop.clone(),
+        groups: shop,
+        replication_factor: Some(1),
+        quiet_period_ms: 1_000,
+        ..LinkDefinition::default()
+    }
+}
+
+/// A source with the end offsets 2 and 1, and a target that has copied it.
+async fn linked() -> (Box<Cluster>, Box<Cluster>) {
+    let (source, target) = (start("source").await, start("target").await);
+    let mut topic = records::topic(TOPIC, Uuid([7; 16]), 2, &[1]);
+    topic.extend(records::configs(TOPIC, &[("retention.ms", "-1")]));
+    source.quorum.commit(&topic).await;
+    for partition in [0, 0, 1] {
+        source.produce(partition).await.unwrap();
+    }
+    target.client.put_link(LINK, &definition(&source), None).await.unwrap();
+    until(Some(vec![2, 1]), async || target.ends().await).await;
+    (source, target)
+}
+
+async fn cut_over(source: &Cluster, target: &Cluster, state: DesiredState, end: LinkState) {
+    let old = definition(source);
+    let new = LinkDefinition { state, ..old.clone() };
+    target.client.put_link(LINK, &new, Some(&old)).await.unwrap();
+    until(end, async || target.client.link_status(LINK, false).await.unwrap().link.state()).await;
+}
+
+#[tokio::test]
+async fn copies_records_and_offsets_into_read_only_topics() {
+    let (source, target) = linked().await;
+    assert_eq!(target.produce(0).await.unwrap_err().code(), Some(ErrorCode::POLICY_VIOLATION));
+    source.produce(1).await.unwrap();
+    until(Some(vec![2, 2]), async || target.ends().await).await;
+    for group in GROUPS {
+        until(true, async || source.commit(group, 1).await).await;
+        until(Some((1, -1)), async || target.committed(group).await).await;
+    }
+    until(Some(0), async || target.client.link_status(LINK, true).await.unwrap().lag_records).await;
+    let metrics: String = target.members.iter().map(|it| it.node.metrics()).collect();
+    assert_eq!(metrics.matches(r#"barnabas_link_state{link="old",state="Mirroring"}"#).count(), 1);
+
+    target.client.delete_link(LINK).await.unwrap();
+    let topics = target.client.linked_topics(&[TOPIC.into(), "other".into()]).await.unwrap();
+    assert!(topics.values().map(|it| it.access).eq([TopicAccess::Mirroring]));
+    assert_eq!(target.produce(0).await.unwrap_err().code(), Some(ErrorCode::POLICY_VIOLATION));
+}
+
+#[tokio::test]
+async fn promotion_syncs_offsets_and_accepts_writes() {
+    let (source, target) = linked().await;
+    for group in GROUPS {
+        until(true, async || source.commit(group, 2).await).await;
+    }
+    cut_over(&source, &target, DesiredState::Promoted, LinkState::Promoted).await;
+    for group in GROUPS {
+        assert_eq!(target.committed(group).await, Some((2, -1)));
+    }
+    let before = target.ends().await.unwrap();
+    target.produce(0).await.unwrap();
+    assert_eq!(target.ends().await.unwrap(), [before[0] + 1, before[1]]);
+}
+
+#[tokio::test]
+async fn fails_over_without_source() {
+    let (source, target) = linked().await;
+    source.stop.send_replace(true);
+    cut_over(&source, &target, DesiredState::FailedOver, LinkState::FailedOver).await;
+    target.produce(0).await.unwrap();
+    let status = target.client.link_status(LINK, true).await.unwrap();
+    assert!(status.topics[0].partitions.iter().map(|it| it.cutover.unwrap().offset).eq([2, 1]));
+}
+
+#[tokio::test]
+async fn links_need_extensions_level() {
+    let (source, target) = (start("source").await, start("target").await);
+    let (client, valid) = (&target.client, definition(&source));
+    let put =
+        LinkRequest::Put { name: LINK.into(), definition: Box::new(valid.clone()), expected: None };
+    let response = client.admin(change_request(&put)).await.unwrap();
+    assert_ne!(response.responses[0].error_code, ErrorCode::NONE);
+    assert!(client.link_status(LINK, false).await.unwrap_err().is_not_found());
+    client.put_link(LINK, &LinkDefinition::default(), None).await.unwrap_err();
+    assert_eq!(client.extensions_level().await.unwrap(), Some(0));
+
+    client.put_link(LINK, &valid, None).await.unwrap();
+    client.set_extensions_level(0).await.unwrap_err();
+    client.delete_link(LINK).await.unwrap();
+    client.set_extensions_level(0).await.unwrap();
+}
+
+#[tokio::test]
+async fn accepts_steps_only_on_controller_listeners() {
+    let cluster = start("target").await;
+    let step =
+        LinkRequest::Step { name: LINK.into(), revision: 0, now_ms: 0, step: LinkStep::Claim };
+    let response = cluster.client.admin(change_request(&step)).await.unwrap();
+    assert_eq!(response.responses[0].error_code, ErrorCode::INVALID_CONFIG);
+    let frame = encode_request(4, 1, None, &LinkCall::Controller(step).request()).unwrap();
+    for role in [ListenerRole::Broker, ListenerRole::Controller] {
+        let context = connection(Principal::anonymous(), "PLAINTEXT", role);
+        let session = api::service(&cluster.members[0].node).connect(context);
+        let completed = session.start(frame.bytes.slice(4..)).unwrap().await.unwrap();
+        let mut body = Decoder::new(completed.outgoing.unwrap().frame.bytes.slice(4..));
+        ResponseHeader::decode(&mut body, ApiKey::DescribeConfigs, 4).unwrap();
+        let response = DescribeConfigsResponse::decode(&mut body, 4).unwrap();
+        assert_eq!(parse_reply::<LinkResponse>(response).is_ok(), role == ListenerRole::Controller);
+    }
+}
+
+#[tokio::test]
+async fn authorizes_reads_changes_and_broker_calls_separately() {
+    const DENIED: ErrorCode = ErrorCode::CLUSTER_AUTHORIZATION_FAILED;
+    let enable_acls = |node: &mut Node| {
+        let rules = AccessRules::new(SuperUsers::default(), false);
+        node.security.authorizer = Arc::new(StandardAuthorizer::new(rules));
+    };
+    for (operation, may_read, may_change, is_broker) in [
+        (Operation::Describe, false, false, false),
+        (Operation::AlterConfigs, true, false, false),
+        (Operation::Alter, true, true, false),
+        (Operation::ClusterAction, false, false, true),
+    ] {
+        let cluster = Box::pin(Cluster::start("target", enable_acls)).await;
+        let acl = records::grant(1, operation, ResourceType::Cluster, "*");
+        cluster.quorum.commit(&[acl.into()]).await;
+        let code = cluster.client.delete_link(LINK).await.err().and_then(|error| error.code());
+        assert_eq!(code != Some(DENIED), may_change, "{operation:?}");
+        let name = || LINK.to_owned();
+        for (call, is_allowed) in [
+            (LinkCall::List, may_read),
+            (LinkCall::Status { name: name(), with_topics: true }, may_read),
+            (LinkCall::Topics(Vec::new()), may_read),
+            (LinkCall::LocalStatus { name: name(), with_topics: true }, is_broker),
+            (LinkCall::Report { name: name() }, is_broker),
+            (LinkCall::StoreOffsets { name: name(), revision: 0, groups: Vec::new() }, is_broker),
+            (LinkCall::Controller(LinkRequest::Delete { name: name() }), is_broker),
+        ] {
+            let code = cluster.client.admin(call.request()).await.unwrap().results[0].error_code;
+            assert_eq!(code != DENIED, is_allowed, "{operation:?}: {call:?}");
+        }
+    }
+}

@@ -1,0 +1,123 @@
+//! A cluster of two brokers that run links, with a client.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use barnabas_client::cluster::{Client, ClientConfig, ClientError, Isolation, LATEST};
+use barnabas_metadata::record::{BrokerFeature, RegisterBrokerRecord};
+use barnabas_metadata::{EXTENSIONS_FEATURE, LiveConfig};
+use barnabas_partitions::LogDir;
+use barnabas_records::{BatchBuilder, BatchOptions};
+use barnabas_runtime::Machine;
+use barnabas_runtime::network::TcpDialer;
+use barnabas_server::config::{BrokerConfig, Settings};
+use barnabas_server::node::{Identity, NodeParts};
+use barnabas_server::{Node, links};
+use barnabas_storage::{Disk, SimDisk};
+use barnabas_wire::Uuid;
+use barnabas_wire::api::OffsetFetchRequest;
+use barnabas_wire::api::offset_commit::{
+    OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic,
+};
+use tokio::sync::watch;
+
+use crate::support::{Member, Quorum, listen, parts, records};
+
+pub(super) const TOPIC: &str = "shop.orders";
+
+/// Nothing binds these listeners: the brokers use free ports.
+const PROPERTIES: &str = "\
+process.roles=broker,controller
+node.id=1
+listeners=PLAINTEXT://localhost:9092,CONTROLLER://localhost:9093
+controller.listener.names=CONTROLLER
+controller.quorum.voters=1@localhost:9093
+log.dirs=/data
+offsets.topic.num.partitions=2
+offsets.topic.replication.factor=1
+";
+
+pub(super) struct Cluster {
+    pub quorum: Arc<Quorum>,
+    pub members: Vec<Member>,
+    pub client: Client,
+    /// Closes the listeners.
+    pub stop: watch::Sender<bool>,
+}
+
+impl Cluster {
+    /// Starts brokers 1 and 2, after `change` has customized their nodes.
+    pub(super) async fn start(cluster_id: &str, change: fn(&mut Node)) -> Self {
+        let settings = Settings::parse(PROPERTIES, Path::new("server.properties")).unwrap();
+        let config = BrokerConfig::new(settings).unwrap();
+        let (quorum, stop) = (Quorum::start().await, watch::Sender::new(false));
+        let (mut members, mut bootstrap) = (Vec::new(), Vec::new());
+        for id in [1_u8, 2] {
+            let (node_id, disk, path) = (i32::from(id), SimDisk::new(1), Path::new("/data"));
+            disk.create_dir(path).unwrap();
+            let dir = LogDir::open(Arc::new(disk), path, Uuid([id; 16]), 1).unwrap();
+            let mut node = Node::new(NodeParts {
+                identity: Identity { node_id, cluster_id: cluster_id.into() },
+                config: LiveConfig::new(config.file()),
+                dirs: vec![Arc::new(dir)],
+                ..parts()
+            });
+            change(&mut node);
+            let member = Box::pin(Member::join(node, &quorum)).await;
+            let port = listen(&member.node, "PLAINTEXT", &stop).port();
+            let features = vec![BrokerFeature {
+                name: EXTENSIONS_FEATURE.to_owned(),
+                min_supported_version: 0,
+                max_supported_version: 1,
+            }];
+            let broker = records::broker(node_id, "127.0.0.1", port);
+            quorum.commit(&[RegisterBrokerRecord { features, ..broker }.into()]).await;
+            // The task ends with the test's runtime.
+            drop(links::start(&member.node, &config, &Machine::real()));
+            members.push(member);
+            bootstrap.push(("127.0.0.1".to_owned(), port));
+        }
+        let client = Client::new(Arc::new(TcpDialer), ClientConfig::new("test", bootstrap));
+        Self { quorum, members, client, stop }
+    }
+
+    /// Appends one record with an idempotent producer.
+    pub(super) async fn produce(&self, partition: i32) -> Result<(), ClientError> {
+        let mut batch = BatchBuilder::new(BatchOptions::default());
+        batch.append(0, None, Some(b"value"));
+        self.client.produce(TOPIC, partition, batch.build().to_bytes(), -1).await
+    }
+
+    /// The end offset of each partition.
+    pub(super) async fn ends(&self) -> Option<Vec<i64>> {
+        let metadata = self.client.metadata(None).await.ok()?;
+        let latest = metadata.partitions(TOPIC).ok()?.into_iter().map(|it| (it, LATEST)).collect();
+        let ends = self.client.offsets(&metadata, &latest, Isolation::ReadCommitted).await.ok()?;
+        Some(ends.into_values().collect())
+    }
+
+    /// Tries to commit an offset of partition 0, with leader epoch 0.
+    pub(super) async fn commit(&self, group: &str, committed_offset: i64) -> bool {
+        let partitions = vec![OffsetCommitRequestPartition {
+            committed_offset,
+            committed_leader_epoch: 0,
+            ..Default::default()
+        }];
+        let topics =
+            vec![OffsetCommitRequestTopic { name: TOPIC.into(), partitions, ..Default::default() }];
+        let request = OffsetCommitRequest { group_id: group.into(), topics, ..Default::default() };
+        let coordinator = self.client.coordinator(group).await.unwrap();
+        let response = self.client.send_in(&coordinator, 8, 8, request).await.unwrap();
+        response.topics[0].partitions[0].error_code.is_none()
+    }
+
+    /// A group's first offset and its leader epoch.
+    pub(super) async fn committed(&self, group: &str) -> Option<(i64, i32)> {
+        let request =
+            OffsetFetchRequest { group_id: group.into(), topics: None, ..Default::default() };
+        let coordinator = self.client.coordinator(group).await.unwrap();
+        let response = self.client.send_in(&coordinator, 7, 7, request).await.unwrap();
+        let partition = response.topics.first()?.partitions.first()?;
+        Some((partition.committed_offset, partition.committed_leader_epoch))
+    }
+}
