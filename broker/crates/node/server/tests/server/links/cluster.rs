@@ -92,7 +92,7 @@ impl Cluster {
     pub(super) async fn ends(&self) -> Option<Vec<i64>> {
         let metadata = self.client.metadata(None).await.ok()?;
         let latest = metadata.partitions(TOPIC).ok()?.into_iter().map(|it| (it, LATEST)).collect();
-        let ends = self.client.offsets(&metadata, &latest, Isolation::ReadCommitted).await.ok()?;
+        let ends = self.client.offsets(&metadata, &latest, Isolation::Committed).await.ok()?;
         Some(ends.into_values().collect())
     }
 

@@ -96,8 +96,9 @@ async fn follower_fetch_time_is_not_charged_to_next_request() {
 }
 
 /// Requests that brokers send to each other, with a version.
-const INTER_BROKER_APIS: [(ApiKey, i16); 10] = [
+const INTER_BROKER_APIS: [(ApiKey, i16); 11] = [
     (ApiKey::ApiVersions, 3),
+    (ApiKey::DescribeConfigs, 4),
     (ApiKey::ListOffsets, 7),
     (ApiKey::AddPartitionsToTxn, 4),
     (ApiKey::WriteTxnMarkers, 1),
