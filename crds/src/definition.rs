@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use crate::cluster::ListenerOauth;
 use crate::{
-    KafkaCluster, KafkaConnect, KafkaConnector, KafkaMirror, KafkaSchema, KafkaTenant, KafkaTopic,
+    KafkaCluster, KafkaClusterLink, KafkaConnect, KafkaConnector, KafkaMirror, KafkaSchema, KafkaTenant, KafkaTopic,
     KafkaUser, condition, pod, tenant,
 };
 
@@ -27,6 +27,7 @@ pub fn definitions() -> Vec<CustomResourceDefinition> {
         KafkaConnect::crd(),
         KafkaConnector::crd(),
         KafkaMirror::crd(),
+        KafkaClusterLink::crd(),
     ];
     all.into_iter().map(finish).collect()
 }

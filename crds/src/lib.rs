@@ -1,6 +1,6 @@
 //! The custom resources of Barnabas: `KafkaCluster`, `KafkaTopic`, `KafkaUser`, `KafkaSchema`,
-//! `KafkaTenant`, `KafkaConnect`, `KafkaConnector` and `KafkaMirror`, in the API group
-//! `kafka.barnabas.dev`.
+//! `KafkaTenant`, `KafkaConnect`, `KafkaConnector`, `KafkaMirror` and `KafkaClusterLink`, in the
+//! API group `kafka.barnabas.dev`.
 //!
 //! Errors that do not depend on cluster state are rejected at admission, by the schema or by a CEL
 //! rule with an actionable message. [`definitions`] returns the CRDs, and the `crdgen` binary
@@ -17,6 +17,7 @@ mod definition;
 mod effective;
 #[cfg(debug_assertions)]
 pub mod instances;
+pub mod link;
 pub mod mirror;
 pub mod pod;
 pub mod preview;
@@ -32,6 +33,7 @@ pub use cluster::{KafkaCluster, KafkaClusterSpec, KafkaClusterStatus};
 pub use connect::{KafkaConnect, KafkaConnectSpec, KafkaConnectStatus};
 pub use connector::{KafkaConnector, KafkaConnectorSpec, KafkaConnectorStatus};
 pub use definition::definitions;
+pub use link::{KafkaClusterLink, KafkaClusterLinkSpec, KafkaClusterLinkStatus};
 pub use mirror::{KafkaMirror, KafkaMirrorSpec, KafkaMirrorStatus};
 pub use schema::{KafkaSchema, KafkaSchemaSpec, KafkaSchemaStatus};
 pub use tenant::{KafkaTenant, KafkaTenantSpec, KafkaTenantStatus};

@@ -19,13 +19,14 @@ mod source;
 
 pub use filter::NameFilter;
 pub use gap::{ACCEPT_GAPS, MirrorGap};
+pub(crate) use source::{ADDRESSES, KEY};
 pub use source::{MirrorSource, SecretKey, SourceAuthentication, SourceMechanism, SourceTls};
 
 /// Annotation with the comma-separated reasons of warnings that the user accepts.
 pub const ACCEPT: &str = "kafka.barnabas.dev/accept";
 
-const TOPIC_PATTERN: &str = r"^[a-zA-Z0-9._*-]+$";
-const GROUP_PATTERN: &str = r"^[^\x00-\x1f]+$";
+pub(crate) const TOPIC_PATTERN: &str = r"^[a-zA-Z0-9._*-]+$";
+pub(crate) const GROUP_PATTERN: &str = r"^[^\x00-\x1f]+$";
 
 /// The desired state of a mirror.
 #[derive(CustomResource, Clone, Debug, PartialEq, Serialize, Deserialize, KubeSchema)]

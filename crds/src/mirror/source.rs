@@ -6,8 +6,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::pod::OBJECT_NAME;
 
-const KEY: &str = r"^[-._a-zA-Z0-9]+$";
-const ADDRESSES: &str = r"^[-_.:\[\]a-zA-Z0-9]+:[0-9]{1,5}( *, *[-_.:\[\]a-zA-Z0-9]+:[0-9]{1,5})*$";
+pub(crate) const KEY: &str = r"^[-._a-zA-Z0-9]+$";
+pub(crate) const ADDRESSES: &str =
+    r"^[-_.:\[\]a-zA-Z0-9]+:[0-9]{1,5}( *, *[-_.:\[\]a-zA-Z0-9]+:[0-9]{1,5})*$";
 
 /// The address and credentials of any Kafka cluster. The KafkaConnect must list the Secrets in
 /// `secrets`.
