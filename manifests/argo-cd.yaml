@@ -29,6 +29,7 @@ data:
       end
     end
     return health
+  resource.customizations.health.kafka.barnabas.dev_KafkaClusterLink: *health
   resource.customizations.health.kafka.barnabas.dev_KafkaConnect: *health
   resource.customizations.health.kafka.barnabas.dev_KafkaConnector: *health
   resource.customizations.health.kafka.barnabas.dev_KafkaMirror: *health

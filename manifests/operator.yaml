@@ -59,7 +59,7 @@ rules:
   resources: [kafkaclusters, kafkaconnectors, kafkaconnects, kafkamirrors, kafkatenants]
   verbs: [get, list, watch]
 - apiGroups: [kafka.barnabas.dev]
-  resources: [kafkaschemas]
+  resources: [kafkaclusterlinks, kafkaschemas]
   verbs: [get, list, watch, patch]
 # The operator creates the user and the internal topics of KafkaConnects and KafkaMirrors.
 - apiGroups: [kafka.barnabas.dev]
@@ -67,6 +67,7 @@ rules:
   verbs: [get, list, watch, create, patch, delete]
 - apiGroups: [kafka.barnabas.dev]
   resources:
+  - kafkaclusterlinks/status
   - kafkaclusters/status
   - kafkaconnectors/status
   - kafkaconnects/status
@@ -141,6 +142,7 @@ metadata:
 rules:
 - apiGroups: [kafka.barnabas.dev]
   resources:
+  - kafkaclusterlinks
   - kafkaclusters
   - kafkaconnectors
   - kafkaconnects
@@ -202,7 +204,7 @@ metadata:
 # operator to create TLSRoutes, which `admin` may not create.
 rules:
 - apiGroups: [kafka.barnabas.dev]
-  resources: [kafkaclusters, kafkatenants]
+  resources: [kafkaclusterlinks, kafkaclusters, kafkatenants]
   verbs: [get, list, watch, create, update, patch, delete, deletecollection]
 ---
 # Source: barnabas-operator/templates/rbac.yaml

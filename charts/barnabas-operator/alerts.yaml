@@ -265,6 +265,37 @@ groups:
     annotations:
       summary: 'KafkaMirror {{ $labels.name }} may not have a complete copy of its source'
       runbook_url: docs/alerts.md#kafkamirroratrisk
+- name: kafka-links
+  rules:
+  - alert: KafkaLinkAtRisk
+    expr: |
+      max by (namespace, kafka_barnabas_dev_cluster, link, reason) (
+        barnabas_link_problems{reason!~"GroupInUse|LateWrites"}
+      ) > 0
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: 'Link {{ $labels.link }} of {{ $labels.kafka_barnabas_dev_cluster }} reports {{ $labels.reason }}'
+      runbook_url: docs/alerts.md#kafkalinkatrisk
+  - alert: KafkaLinkLagging
+    expr: |
+      max by (namespace, kafka_barnabas_dev_cluster, link) (
+        barnabas_link_lag_seconds
+        and ignoring (state) barnabas_link_state{state=~"Mirroring|Promoting"} == 1
+      ) > 300
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: 'Link {{ $labels.link }} of {{ $labels.kafka_barnabas_dev_cluster }} is {{ $value | humanizeDuration }} behind its source'
+      runbook_url: docs/alerts.md#kafkalinklagging
+  - alert: KafkaLinkLateWrites
+    expr: |
+      max by (namespace, kafka_barnabas_dev_cluster, link) (barnabas_link_late_records) > 0
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: 'Link {{ $labels.link }} of {{ $labels.kafka_barnabas_dev_cluster }} lacks {{ $value | humanize }} records that its source received after the cut-over'
+      runbook_url: docs/alerts.md#kafkalinklatewrites
 - name: kafka-operator
   rules:
   - alert: KafkaResourceStalled
@@ -281,7 +312,7 @@ groups:
       unless ignoring (type) barnabas_resource_condition{type="Stalled"} == 1
       unless on (kind, namespace, name) barnabas_resource_hibernated
       unless (
-        barnabas_resource_condition{kind=~"KafkaUser|KafkaSchema|KafkaConnect|KafkaConnector|KafkaMirror", type="Ready"}
+        barnabas_resource_condition{kind=~"KafkaUser|KafkaSchema|KafkaConnect|KafkaConnector|KafkaMirror|KafkaClusterLink", type="Ready"}
         and on () changes(barnabas_nodes_to_restart[15m]) > 0
       )
     for: 15m

@@ -85,10 +85,11 @@ fn operator_prefers_nodes_of_its_architecture() {
 
 /// A KafkaTenant affects other teams, and a KafkaUser's Secret contains its password.
 #[test]
-fn aggregated_roles_edit_all_kinds_but_clusters_and_tenants() {
+fn aggregated_roles_edit_all_kinds_but_clusters_links_and_tenants() {
     let all = plurals();
     let mut editable = all.clone();
-    editable.retain(|plural| plural != "kafkaclusters" && plural != "kafkatenants");
+    let reserved = ["kafkaclusterlinks", "kafkaclusters", "kafkatenants"];
+    editable.retain(|plural| !reserved.contains(&plural.as_str()));
     assert_eq!(aggregated_resources("view", "get"), all);
     for verb in ["create", "update", "patch", "delete"] {
         assert!(aggregated_resources("view", verb).is_empty(), "{verb}");

@@ -384,9 +384,9 @@ pub struct KafkaClusterSpec {
     #[schemars(range(min = 0, max = 1))]
     pub format_version: Option<i32>,
 
-    /// `Enabled` lets the brokers enforce KafkaTenants, and holds images older than Barnabas 0.4.
-    /// `Disabled` reverts that, and revokes the ACLs of `allowTopicAdmin`. By default nothing
-    /// changes, and a new cluster has no extensions.
+    /// `Enabled` lets the brokers enforce KafkaTenants and run KafkaClusterLinks, and holds images
+    /// older than Barnabas 0.4. `Disabled` reverts that, and revokes the ACLs of `allowTopicAdmin`.
+    /// By default nothing changes, and a new cluster has no extensions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub extensions: Option<Extensions>,
 

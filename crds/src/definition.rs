@@ -8,8 +8,8 @@ use serde_json::Value;
 
 use crate::cluster::ListenerOauth;
 use crate::{
-    KafkaCluster, KafkaClusterLink, KafkaConnect, KafkaConnector, KafkaMirror, KafkaSchema, KafkaTenant, KafkaTopic,
-    KafkaUser, condition, pod, tenant,
+    KafkaCluster, KafkaClusterLink, KafkaConnect, KafkaConnector, KafkaMirror, KafkaSchema,
+    KafkaTenant, KafkaTopic, KafkaUser, condition, pod, tenant,
 };
 
 /// Every CustomResourceDefinition, ready to apply.

@@ -70,8 +70,8 @@ const APPROVAL: &str = r"^[a-zA-Z0-9._*-]+:[a-z.]+=.*$";
     ),
     printcolumn(name = "Age", type_ = "date", json_path = ".metadata.creationTimestamp"),
     selectable = ".spec.clusterRef.name",
-    validation = Rule::new("size(self.metadata.name) <= 58")
-        .message("the name is part of a file name in the brokers: use at most 58 characters")
+    validation = Rule::new("size(self.metadata.name) <= 63")
+        .message("the name is too long for a link: use at most 63 characters")
 )]
 #[serde(rename_all = "camelCase")]
 pub struct KafkaClusterLinkSpec {

@@ -13,6 +13,7 @@ mod defaults;
 mod error;
 mod groups;
 mod lag;
+mod links;
 mod log_dirs;
 mod metadata_version;
 mod partition;

@@ -1,5 +1,5 @@
 //! Reconciles KafkaCluster, KafkaTopic, KafkaUser, KafkaSchema, KafkaTenant, KafkaConnect,
-//! KafkaConnector and KafkaMirror resources.
+//! KafkaConnector, KafkaMirror and KafkaClusterLink resources.
 //!
 //! Each controller observes the current state, plans steps towards the spec, applies them and
 //! writes the status. Planning performs no I/O.
@@ -20,6 +20,7 @@ mod k8s;
 mod kafka;
 mod key;
 mod lease;
+mod link;
 mod managed;
 mod metrics;
 mod pkcs12;

@@ -5,7 +5,9 @@ use std::fmt::Debug;
 use std::sync::Arc;
 
 use barnabas_crds::topic::ClusterRef;
-use barnabas_crds::{KafkaCluster, KafkaClusterStatus, KafkaSchema, KafkaTopic, KafkaUser};
+use barnabas_crds::{
+    KafkaCluster, KafkaClusterLink, KafkaClusterStatus, KafkaSchema, KafkaTopic, KafkaUser,
+};
 use k8s_openapi::api::core::v1::Namespace;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::api::Api;
@@ -71,6 +73,17 @@ impl ManagedResource for KafkaTopic {
 impl ManagedResource for KafkaSchema {
     fn cluster_ref(&self) -> &ClusterRef {
         &self.spec.cluster_ref
+    }
+}
+
+impl ManagedResource for KafkaClusterLink {
+    fn cluster_ref(&self) -> &ClusterRef {
+        &self.spec.cluster_ref
+    }
+
+    /// No grant lets another namespace link a cluster, whatever the installed CRD admits.
+    fn cluster_namespace(&self) -> &str {
+        self.metadata.namespace.as_deref().unwrap_or_default()
     }
 }
 

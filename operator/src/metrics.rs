@@ -21,6 +21,8 @@ pub(crate) struct Metrics {
     pub user_duration: Histogram,
     /// Duration of a reconciliation of one cluster's KafkaSchemas.
     pub schema_duration: Histogram,
+    /// Duration of a reconciliation of one cluster's KafkaClusterLinks.
+    pub link_duration: Histogram,
     /// Failed reconciliations, by kind.
     pub failures: IntCounterVec,
     /// Topics, users and schemas reverted after an external change.
@@ -31,6 +33,8 @@ pub(crate) struct Metrics {
     pub users: IntGauge,
     /// KafkaSchemas that are managed.
     pub schemas: IntGauge,
+    /// KafkaClusterLinks that are managed.
+    pub links: IntGauge,
     /// 1 while this process holds the lease.
     pub leader: IntGauge,
     /// Metrics derived from resource statuses.
@@ -85,11 +89,16 @@ impl Metrics {
                 "barnabas_operator_schema_pass_seconds",
                 "Duration of a reconciliation of a cluster's KafkaSchemas",
             )?,
+            link_duration: histogram(
+                "barnabas_operator_link_pass_seconds",
+                "Duration of a reconciliation of a cluster's KafkaClusterLinks",
+            )?,
             failures,
             drift_reverted,
             topics: gauge("barnabas_operator_topics", "Number of managed KafkaTopics")?,
             users: gauge("barnabas_operator_users", "Number of managed KafkaUsers")?,
             schemas: gauge("barnabas_operator_schemas", "Number of managed KafkaSchemas")?,
+            links: gauge("barnabas_operator_links", "Number of managed KafkaClusterLinks")?,
             leader: gauge("barnabas_operator_leader", "1 while this process holds the lease")?,
             resources,
             registry: registry.clone(),
@@ -102,6 +111,7 @@ impl Metrics {
         self.topics.set(0);
         self.users.set(0);
         self.schemas.set(0);
+        self.links.set(0);
         self.resources.clear();
     }
 

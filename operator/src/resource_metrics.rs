@@ -5,7 +5,7 @@ mod connect;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
-use barnabas_crds::{KafkaCluster, KafkaSchema, KafkaTenant, KafkaTopic};
+use barnabas_crds::{KafkaCluster, KafkaClusterLink, KafkaSchema, KafkaTenant, KafkaTopic};
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::runtime::reflector::{ObjectRef, Store};
@@ -96,6 +96,12 @@ impl StatusMetrics for KafkaTopic {
 }
 
 impl StatusMetrics for KafkaSchema {
+    fn conditions(&self) -> &[Condition] {
+        self.status.as_ref().map(|status| status.conditions.as_slice()).unwrap_or_default()
+    }
+}
+
+impl StatusMetrics for KafkaClusterLink {
     fn conditions(&self) -> &[Condition] {
         self.status.as_ref().map(|status| status.conditions.as_slice()).unwrap_or_default()
     }
@@ -455,11 +461,12 @@ mod tests {
         let chart = Path::new("../charts/barnabas-operator");
         let files =
             ["alerts.yaml", "dashboards/kafka-cluster.json", "dashboards/kafka-operator.json"];
-        // The server's test of the same name checks these; for tenants, the stage `cli` does.
+        // Brokers export these.
         let is_of_broker = |name: &str| {
             name.starts_with("barnabas_backup_")
                 || name.starts_with("barnabas_tiered_storage_")
                 || name.starts_with("barnabas_tenant_")
+                || name.starts_with("barnabas_link_")
         };
         for file in files {
             let content = fs::read_to_string(chart.join(file)).unwrap();

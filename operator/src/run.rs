@@ -8,7 +8,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use barnabas_crds::KafkaSchema;
 use futures::FutureExt;
 use futures::future::{BoxFuture, Shared, join_all, select, select_all};
 use kube::Client;
@@ -28,7 +27,7 @@ use crate::lease::{self, Election};
 use crate::metrics::Metrics;
 use crate::tenant::{self, Tenants};
 use crate::worker::Reconciler;
-use crate::{connect, http, schema, topic, uninstall, user};
+use crate::{connect, http, link, schema, topic, uninstall, user};
 
 /// Time for in-flight reconciliations to finish at shutdown.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(5);
@@ -175,7 +174,7 @@ async fn release_on_shutdown(client: &Client, operator_ns: &str, namespaces: &[S
     }
 }
 
-/// Removes the operator's finalizers from topics, users and schemas.
+/// Removes the operator's finalizers from topics, users, schemas and links.
 ///
 /// # Errors
 ///
@@ -245,16 +244,12 @@ async fn controllers(
     let workers = WorkerInputs { client, namespaces: &namespaces, shared, sinks, stop };
     let users = workers.run::<user::UserReconciler>();
     let topics = workers.run::<topic::TopicReconciler>();
-    let schemas = async {
-        tokio::select! {
-            () = stop.clone() => return Ok(()),
-            () = wait_for_crd::<KafkaSchema>(client, &namespaces) => {}
-        }
-        workers.run::<schema::SchemaReconciler>().await
-    };
+    let schemas = workers.run_optional::<schema::SchemaReconciler>();
+    let beside_clusters = WorkerInputs { namespaces: &with_clusters, ..workers.clone() };
+    let links = beside_clusters.run_optional::<link::LinkReconciler>();
     let clusters = clusters.map(|_| Ok(())).boxed();
     let (ended, _, rest) =
-        select_all([clusters, topics, users, schemas.boxed(), tenants.boxed(), connects]).await;
+        select_all([clusters, topics, users, schemas, links, tenants.boxed(), connects]).await;
     if let Err(error) = ended {
         tracing::error!(%error, "a controller exited");
     }
@@ -262,6 +257,7 @@ async fn controllers(
 }
 
 /// What the workers of all kinds share.
+#[derive(Clone)]
 struct WorkerInputs<'a> {
     client: &'a Client,
     namespaces: &'a [Option<String>],
@@ -274,6 +270,17 @@ impl WorkerInputs<'_> {
     fn run<R: Reconciler>(&self) -> BoxFuture<'_, Result<(), watcher::Error>> {
         let (shared, sinks, stop) = (self.shared.clone(), self.sinks.clone(), self.stop.clone());
         dispatcher::run::<R>(self.client.clone(), self.namespaces, shared, sinks, stop).boxed()
+    }
+
+    /// Like [`Self::run`], for a kind whose CRD may not be installed yet.
+    fn run_optional<R: Reconciler>(&self) -> BoxFuture<'_, Result<(), watcher::Error>> {
+        Box::pin(async move {
+            tokio::select! {
+                () = self.stop.clone() => return Ok(()),
+                () = wait_for_crd::<R::Resource>(self.client, self.namespaces) => {}
+            }
+            self.run::<R>().await
+        })
     }
 }
 

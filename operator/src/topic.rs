@@ -5,6 +5,7 @@
 
 mod apply;
 mod finalizer;
+mod linked;
 mod observe;
 mod plan;
 mod reconciler;

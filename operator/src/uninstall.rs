@@ -4,7 +4,7 @@
 use std::fmt::Debug;
 use std::time::Duration;
 
-use barnabas_crds::{KafkaSchema, KafkaTopic, KafkaUser};
+use barnabas_crds::{KafkaClusterLink, KafkaSchema, KafkaTopic, KafkaUser};
 use futures::{StreamExt, TryStreamExt};
 use k8s_openapi::api::core::v1::Namespace;
 use kube::api::{Api, ListParams};
@@ -15,7 +15,7 @@ use tokio::time::sleep;
 
 use crate::k8s::api_server::{api, is_retriable, retry_after_delay};
 use crate::k8s::patch;
-use crate::{schema, topic, user};
+use crate::{link, schema, topic, user};
 
 /// Page size of list requests.
 const PAGE: u32 = 200;
@@ -62,10 +62,14 @@ pub(crate) async fn release(client: &Client, namespaces: &[Option<String>]) -> k
         let topics = api::<KafkaTopic>(client, namespace.as_deref());
         let users = api::<KafkaUser>(client, namespace.as_deref());
         let schemas = api::<KafkaSchema>(client, namespace.as_deref());
+        let links = api::<KafkaClusterLink>(client, namespace.as_deref());
         let results = [
             release_in(client, &topics, topic::FINALIZER, &mut released).await,
             release_in(client, &users, user::FINALIZER, &mut released).await,
             release_in(client, &schemas, schema::FINALIZER, &mut released)
+                .await
+                .or_else(skip_forbidden),
+            release_in(client, &links, link::FINALIZER, &mut released)
                 .await
                 .or_else(skip_forbidden),
         ];
@@ -75,11 +79,11 @@ pub(crate) async fn release(client: &Client, namespaces: &[Option<String>]) -> k
     failed.map_or(Ok(released), Err)
 }
 
-/// Tolerates RBAC rules that predate KafkaSchema.
+/// Tolerates RBAC rules that predate a kind, and tenant namespaces, which have no links.
 fn skip_forbidden(error: Error) -> kube::Result<()> {
     match error {
         Error::Api(status) if status.code == 403 => {
-            tracing::warn!(error = status.message, "KafkaSchemas keep their finalizers, if any");
+            tracing::warn!(error = status.message, "these resources keep their finalizers, if any");
             Ok(())
         }
         error => Err(error),
@@ -198,6 +202,7 @@ mod tests {
                 let kind = match plural.as_str() {
                     "kafkausers" => "KafkaUser",
                     "kafkaschemas" => "KafkaSchema",
+                    "kafkaclusterlinks" => "KafkaClusterLink",
                     _ => "KafkaTopic",
                 };
                 let found: Vec<&Value> = all.values().filter(|it| it["kind"] == kind).collect();

@@ -18,6 +18,7 @@ pub(crate) fn check() -> Result<Command> {
         "rules",
         "deliberate.yaml",
         "faults.yaml",
+        "links.yaml",
         "recovered.yaml",
         "roll.yaml",
         "tenants.yaml",

@@ -14,7 +14,7 @@ app.kubernetes.io/instance: {{ .Release.Name }}
   resources: [kafkaclusters, kafkaconnectors, kafkaconnects, kafkamirrors, kafkatenants]
   verbs: [get, list, watch]
 - apiGroups: [kafka.barnabas.dev]
-  resources: [kafkaschemas]
+  resources: [kafkaclusterlinks, kafkaschemas]
   verbs: [get, list, watch, patch]
 # The operator creates the user and the internal topics of KafkaConnects and KafkaMirrors.
 - apiGroups: [kafka.barnabas.dev]
@@ -22,6 +22,7 @@ app.kubernetes.io/instance: {{ .Release.Name }}
   verbs: [get, list, watch, create, patch, delete]
 - apiGroups: [kafka.barnabas.dev]
   resources:
+  - kafkaclusterlinks/status
   - kafkaclusters/status
   - kafkaconnectors/status
   - kafkaconnects/status

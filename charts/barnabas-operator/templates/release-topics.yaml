@@ -33,7 +33,7 @@ metadata:
     {{- include "operator.postDeleteHook" "-1" | nindent 4 }}
 rules:
 - apiGroups: [kafka.barnabas.dev]
-  resources: [kafkaschemas, kafkatopics, kafkausers]
+  resources: [kafkaclusterlinks, kafkaschemas, kafkatopics, kafkausers]
   verbs: [get, list, patch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1

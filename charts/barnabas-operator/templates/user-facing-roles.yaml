@@ -14,6 +14,7 @@ metadata:
 rules:
 - apiGroups: [kafka.barnabas.dev]
   resources:
+  - kafkaclusterlinks
   - kafkaclusters
   - kafkaconnectors
   - kafkaconnects
@@ -67,6 +68,6 @@ metadata:
 # operator to create TLSRoutes, which `admin` may not create.
 rules:
 - apiGroups: [kafka.barnabas.dev]
-  resources: [kafkaclusters, kafkatenants]
+  resources: [kafkaclusterlinks, kafkaclusters, kafkatenants]
   verbs: [get, list, watch, create, update, patch, delete, deletecollection]
 {{- end }}

@@ -152,6 +152,10 @@ fn assert_deserializes(object: Value) {
             let mut values = connector.spec.config.values();
             assert!(values.all(|value| barnabas_crds::connect::config_text(value).is_some()));
         }
+        "KafkaClusterLink" => {
+            let link: barnabas_crds::KafkaClusterLink = serde_json::from_value(object).unwrap();
+            assert!(!link.spec.topics.is_empty());
+        }
         "KafkaMirror" => {
             let mirror: barnabas_crds::KafkaMirror = serde_json::from_value(object).unwrap();
             assert!(!mirror.spec.topics.is_empty());

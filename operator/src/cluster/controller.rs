@@ -3,15 +3,16 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use barnabas_crds::KafkaCluster;
-use futures::{Stream, StreamExt};
+use barnabas_crds::{KafkaCluster, KafkaClusterLink};
+use futures::stream::BoxStream;
+use futures::{FutureExt, Stream, StreamExt};
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{ConfigMap, PersistentVolumeClaim, Pod, Service, ServiceAccount};
 use k8s_openapi::api::networking::v1::NetworkPolicy;
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use kube::runtime::controller::{self, Action as Next, Config};
 use kube::runtime::reflector::{self, ObjectRef};
-use kube::runtime::{Controller, PredicateConfig, WatchStreamExt, watcher};
+use kube::runtime::{Controller, PredicateConfig, WatchStreamExt, predicates, watcher};
 use kube::{Resource, ResourceExt};
 
 use super::reconcile::{reconcile, report_failure};
@@ -19,6 +20,7 @@ use super::resources::labels;
 use super::{Context, Error, evict, key_of};
 use crate::fingerprint;
 use crate::k8s::api_server::{Metadata, api, metadata_api, watcher_config};
+use crate::k8s::availability::wait_for_crd;
 use crate::k8s::ownership::MANAGED;
 use crate::k8s::rendered::api as kind;
 use crate::key::ClusterKey;
@@ -44,6 +46,7 @@ pub(crate) fn run(
         .predicate_filter(trigger_hash, PredicateConfig::default());
     let policy_mapper = policy_mapper(&context, reader.clone());
     let topic_changes = topic_changes(&context, reader.clone());
+    let link_changes = link_changes(Arc::clone(&context), namespace.map(str::to_owned));
     let (cordon_sender, cordon_changes) = futures::channel::mpsc::channel(0);
     // A namespace-scoped operator may not read Nodes.
     let node_context = namespace.is_none().then(|| Arc::clone(&context));
@@ -66,6 +69,7 @@ pub(crate) fn run(
         .watches_with(policy_api, policies, watcher_config().page_size(100), policy_mapper)
         .reconcile_all_on(cordon_changes)
         .reconcile_on(topic_changes)
+        .reconcile_on(link_changes)
         .with_config(Config::default().debounce(DEBOUNCE).concurrency(CONCURRENCY))
         .graceful_shutdown_on(stop)
         .run(timed_reconcile, retry, context)
@@ -93,6 +97,28 @@ fn topic_changes(
     let keys = context.admins.connections().requirements().subscribe();
     keys.map(|key| ObjectRef::new(&key.cluster).within(&key.namespace))
         .filter(move |cluster| std::future::ready(clusters.get(cluster).is_some()))
+}
+
+/// Yields the clusters whose KafkaClusterLinks changed, which can affect their egress rules.
+fn link_changes(
+    context: Arc<Context>,
+    namespace: Option<String>,
+) -> BoxStream<'static, ObjectRef<KafkaCluster>> {
+    let client = context.client.clone();
+    let links = watcher(api::<KafkaClusterLink>(&client, namespace.as_deref()), watcher_config())
+        .default_backoff()
+        .touched_objects()
+        .predicate_filter(predicates::generation, PredicateConfig::default())
+        .filter_map(|link| std::future::ready(link.ok()));
+    let clusters = links.map(move |link| {
+        let namespace = link.namespace().unwrap_or_default();
+        let key = ClusterKey { namespace, cluster: link.spec.cluster_ref.name };
+        context.cache.invalidate(&key);
+        ObjectRef::<KafkaCluster>::new(&key.cluster).within(&key.namespace)
+    });
+    let clusters = clusters.boxed();
+    let installed = async move { wait_for_crd::<KafkaClusterLink>(&client, &[namespace]).await };
+    installed.map(move |()| clusters).flatten_stream().boxed()
 }
 
 /// Hashes the fields whose changes trigger a reconciliation. Excludes the status, or every status

@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use barnabas_metadata::link::LinkedTopic;
+
 use super::step::TopicStep;
 use super::validate::Topic;
 use crate::kafka::{Admin, Assignment, Configs, Error, Metadata, ResultsByName, TopicState};
@@ -20,6 +22,8 @@ pub(super) struct ObservedTopics {
     pub topics: ResultsByName<TopicState>,
     /// Config overrides of the existing topics.
     pub configs: ResultsByName<Configs>,
+    /// The copies of cluster links, among the topics that differ from their specs.
+    pub linked: BTreeMap<String, LinkedTopic>,
     /// Targets of ongoing reassignments.
     pub moves: BTreeMap<String, Assignment>,
     /// Live brokers with their racks.
@@ -100,9 +104,30 @@ pub(super) async fn observe(
         }
         configs.extend(results);
     }
+    // Read after the configs, so that no copied config is taken for drift.
+    let mut linked = BTreeMap::new();
+    let differing = differing_from_spec(desired, &topics, &configs);
+    for chunk in differing.chunks(CONFIGS_MAX) {
+        linked.extend(admin.linked_topics(chunk).await?);
+    }
     let moves = moves(admin, desired, &topics).await?;
     let brokers_wanted = layout.pools.values().map(BTreeSet::len).sum();
-    Ok(ObservedTopics { topics, configs, moves, brokers, brokers_wanted, layout })
+    Ok(ObservedTopics { topics, configs, linked, moves, brokers, brokers_wanted, layout })
+}
+
+/// Names of the existing topics whose configs or partition count differ from their specs.
+fn differing_from_spec(
+    desired: &[&Topic],
+    topics: &ResultsByName<TopicState>,
+    configs: &ResultsByName<Configs>,
+) -> Vec<String> {
+    let name = |topic: &&Topic| {
+        let count = topics.get(&topic.name)?.as_ref().ok()?.count();
+        let found = configs.get(&topic.name)?.as_ref().ok()?;
+        (*found != topic.configs || topic.partitions.is_some_and(|it| it != count))
+            .then(|| topic.name.clone())
+    };
+    desired.iter().filter_map(name).collect()
 }
 
 /// Reads the targets of ongoing reassignments.

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use barnabas_wire::{ErrorCode, Uuid};
 
+use super::linked;
 use super::observe::ObservedTopics;
 use super::step::{MOVING, TRYING_AGAIN, TopicStep};
 use super::validate::{Intent, Topic};
@@ -220,6 +221,10 @@ fn change(
 ) -> TopicStep {
     if state.internal {
         return stall("InternalTopic", "this is an internal Kafka topic: choose another topicName");
+    }
+    let link = observed.linked.get(&topic.name);
+    if let Some(step) = link.and_then(|it| linked::conflict(topic, (state, configs), it)) {
+        return step;
     }
     let current = state.count();
     if let Some(partitions) = topic.partitions.filter(|partitions| *partitions < current) {

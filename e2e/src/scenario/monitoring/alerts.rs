@@ -1,6 +1,8 @@
 //! Maps each alert of the chart to the fault that triggers it.
 
-use self::Cause::{Broker, Certificate, Connect, Consumer, Operator, Producer, Quorum, Standalone};
+use self::Cause::{
+    Broker, Certificate, Connect, Consumer, Link, Operator, Producer, Quorum, Standalone,
+};
 
 /// A fault that triggers alerts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,6 +26,8 @@ pub(super) enum Cause {
     Operator,
     /// Standalone broker faults, tested in the `alerts` and `cli` CI stages.
     Standalone,
+    /// Faults of a cluster link. Only promtool tests these, on synthetic series.
+    Link,
 }
 
 /// In the same order as `alerts.yaml`.
@@ -57,6 +61,9 @@ const ALERTS: &[(&str, Cause)] = &[
     ("KafkaConnectorFailed", Connect),
     ("KafkaConnectorLagGrows", Connect),
     ("KafkaMirrorAtRisk", Connect),
+    ("KafkaLinkAtRisk", Link),
+    ("KafkaLinkLagging", Link),
+    ("KafkaLinkLateWrites", Link),
     ("KafkaResourceStalled", Broker),
     ("KafkaResourceNotReady", Broker),
     ("KafkaCertificateExpires", Certificate),

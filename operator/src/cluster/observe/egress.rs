@@ -1,5 +1,6 @@
-//! Reads the NetworkPolicies and Services that determine a cluster's egress rules.
+//! Reads the NetworkPolicies, links and Services that determine a cluster's egress rules.
 
+use barnabas_crds::KafkaClusterLink;
 use k8s_openapi::api::core::v1::Service;
 use k8s_openapi::api::networking::v1::NetworkPolicy;
 use kube::Client;
@@ -11,7 +12,7 @@ use crate::cluster::spec::Spec;
 /// Maximum number of NetworkPolicies read per namespace.
 const POLICIES_MAX: u32 = 1000;
 
-/// Reads the inputs. Services are read only in a namespace with egress policies.
+/// Reads the inputs. Links and Services are read only in a namespace with egress policies.
 ///
 /// # Errors
 ///
@@ -31,7 +32,20 @@ pub(super) async fn read(
     if inputs.isolating.is_empty() {
         return Ok(inputs);
     }
-    for key in &services(cluster) | &services(admitted) {
+    let api: Api<KafkaClusterLink> = Api::namespaced(client.clone(), &cluster.namespace);
+    let links = match api.list(&ListParams::default()).await {
+        // The CRD is optional.
+        Err(kube::Error::Api(status)) if matches!(status.code, 403 | 404) => Vec::new(),
+        links => links?.items,
+    };
+    for link in links {
+        if link.spec.cluster_ref.name == cluster.name && link.metadata.deletion_timestamp.is_none()
+        {
+            inputs.add_source(&link.spec.source);
+        }
+    }
+    let keys = &services(cluster, &inputs) | &services(admitted, &inputs);
+    for key in keys {
         match Api::<Service>::namespaced(client.clone(), &key.0).get(&key.1).await {
             // A namespace-scoped operator may not read the Services of other namespaces.
             Err(kube::Error::Api(status)) if matches!(status.code, 403 | 404) => {}

@@ -13,8 +13,8 @@ use crate::cluster::target::Target;
 use crate::condition::Health;
 use crate::kafka::FeatureLevels;
 
-/// Raises the level once no rollback to an older image can follow. Lowers it once the tenants are
-/// gone, which the user worker deletes after their ACLs.
+/// Raises the level once no rollback to an older image can follow. Lowers it once the user
+/// worker has deleted the tenants, and the link worker the links.
 #[must_use]
 pub(crate) fn step(
     cluster: &Target,
@@ -41,8 +41,9 @@ pub(crate) fn explain(health: Health, cluster: &Target, live: Option<&KafkaState
         health
     } else if requested == Extensions::Disabled {
         let message = format!(
-            "lowering {EXTENSIONS_FEATURE} once no tenant is left: if this lasts, see the \
-             KafkaTenants' warnings, and remove other tenants with `barnabas tenant delete`{cause}"
+            "lowering {EXTENSIONS_FEATURE} once no tenant or cluster link is left: if this lasts, \
+             see the KafkaTenants' warnings and `barnabas link list`, and remove other tenants \
+             with `barnabas tenant delete`{cause}"
         );
         health.or_reconciling("DisablingExtensions", message)
     } else if levels.supported == 0 {

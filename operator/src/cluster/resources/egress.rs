@@ -8,6 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
+use barnabas_crds::link::LinkSource;
 use barnabas_http::client::Url;
 use k8s_openapi::api::core::v1::{Pod, ServiceSpec};
 use k8s_openapi::api::networking::v1::{
@@ -45,9 +46,18 @@ pub(crate) struct EgressInputs {
     pub has_rules: bool,
     /// Those of [`services`] that exist and are readable.
     pub services: BTreeMap<ServiceKey, ServiceSpec>,
+    /// Host and port of the bootstrap servers and token endpoints of cluster links.
+    pub sources: BTreeSet<(String, i32)>,
 }
 
 impl EgressInputs {
+    /// Records the source of a cluster link.
+    pub(crate) fn add_source(&mut self, source: &LinkSource) {
+        let urls = source.addresses().map(|address| format!("https://{address}/"));
+        let urls = urls.chain(source.oauth.as_ref().map(|oauth| oauth.token_url.clone()));
+        self.sources.extend(urls.filter_map(|url| endpoint(&url)));
+    }
+
     /// Records a NetworkPolicy of the cluster's namespace.
     pub(crate) fn add_policy(&mut self, cluster: &Spec, policy: NetworkPolicy) {
         if policy.name_any() == cluster.name {
@@ -65,9 +75,10 @@ fn isolating_selector(policy: NetworkPolicy) -> Option<Selector> {
     spec.pod_selector.unwrap_or_default().try_into().ok()
 }
 
-/// Returns the Services that the configured URLs may refer to.
-pub(crate) fn services(cluster: &Spec) -> BTreeSet<ServiceKey> {
-    endpoints(cluster).iter().filter_map(|(host, _)| service_key(cluster, host)).collect()
+/// Returns the Services that the configured URLs and the sources of links may refer to.
+pub(crate) fn services(cluster: &Spec, inputs: &EgressInputs) -> BTreeSet<ServiceKey> {
+    let all = &endpoints(cluster) | &inputs.sources;
+    all.iter().filter_map(|(host, _)| service_key(cluster, host)).collect()
 }
 
 /// Returns the rules, or `None` if the cluster's policy must not restrict egress.
@@ -86,7 +97,9 @@ pub(crate) fn rules(
         return None;
     }
     let peers = rule(Some(own_pods(cluster)), [CONTROLLER_PORT, REPLICATION_PORT].map(tcp));
-    Some([vec![peers], external_rules(cluster, inputs)].concat())
+    let sources = inputs.sources.iter();
+    let sources = sources.map(|(host, number)| endpoint_rule(cluster, inputs, host, *number));
+    Some([vec![peers], external_rules(cluster, inputs), sources.collect()].concat())
 }
 
 /// Returns the rules for DNS and for the configured endpoints.
@@ -118,10 +131,13 @@ fn endpoints(cluster: &Spec) -> BTreeSet<(String, i32)> {
     let configs = cluster.pools.iter().flat_map(|pool| properties::properties(&cluster, pool));
     configs
         .filter(|(name, _)| URL_CONFIGS.iter().any(|suffix| name.ends_with(suffix)))
-        .filter_map(|(_, value)| Url::parse(value.trim()))
-        .filter(|url| !url.is_local() && url.port != 0)
-        .map(|url| (url.host.to_ascii_lowercase(), url.port.into()))
+        .filter_map(|(_, value)| endpoint(&value))
         .collect()
+}
+
+fn endpoint(url: &str) -> Option<(String, i32)> {
+    let url = Url::parse(url.trim()).filter(|url| !url.is_local() && url.port != 0)?;
+    Some((url.host.to_ascii_lowercase(), url.port.into()))
 }
 
 fn service_key(cluster: &Spec, host: &str) -> Option<ServiceKey> {

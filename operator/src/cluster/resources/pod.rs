@@ -255,7 +255,8 @@ fn arguments(cluster: &Target, pool: &Pool) -> Vec<String> {
     arguments
 }
 
-/// Builds the environment, which is resolved at each container start.
+/// Builds the environment, which is resolved at each container start. Brokers recognize the
+/// operator's pods by the first three variables and the path of the config file.
 fn environment(cluster: &Target, pool: &Pool) -> Vec<EnvVar> {
     let from_map = |name: &str, key: &str, optional: Option<bool>| EnvVar {
         name: name.to_owned(),

@@ -2,6 +2,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use barnabas_crds::KafkaTopic;
+use barnabas_metadata::link::{LinkedTopic, TopicAccess};
 use barnabas_wire::{ErrorCode, Uuid};
 use serde_json::{Value, json};
 
@@ -541,4 +542,25 @@ fn assigns_no_replicas_to_drained_broker() {
     assert_eq!(misplaced(&topic(&spec), &found), 3);
     spec["replicas"] = json!(3);
     assert!(matches!(plan(&topic(&spec), &found), TopicStep::Stall { .. }));
+}
+
+#[test]
+fn keeps_what_link_has_copied() {
+    for (access, partitions, config, advice) in [
+        (TopicAccess::Mirroring, 3, ("segment.ms", "5"), Some(r#"segment.ms: "5""#)),
+        (TopicAccess::Released, 3, ("segment.ms", "5"), Some(r#"segment.ms: "5""#)),
+        (TopicAccess::Mirroring, 3, ("retention.ms", "-1"), Some(r#"retention.ms: "-1""#)),
+        (TopicAccess::Mirroring, 2, ("retention.ms", "1000"), Some("partitions: 2")),
+        (TopicAccess::Released, 2, ("retention.ms", "-1"), None),
+    ] {
+        let mut found = observed(partitions, &[config]);
+        let configs = found.configs["orders"].clone().unwrap();
+        let linked = LinkedTopic { access, configs, ..LinkedTopic::default() };
+        found.linked.insert("orders".to_owned(), linked);
+        match (plan(&topic(&spec()), &found), advice) {
+            (TopicStep::Stall { message, .. }, Some(it)) => assert!(message.contains(it), "{it}"),
+            (TopicStep::Change { .. }, None) => {}
+            other => panic!("{other:?}"),
+        }
+    }
 }

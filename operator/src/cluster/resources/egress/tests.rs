@@ -53,6 +53,7 @@ fn endpoint_rules(cluster: &Target) -> Value {
         isolating: vec![Selector::default()],
         has_rules: false,
         services: services.into(),
+        sources: BTreeSet::new(),
     };
     let rules = rules(cluster, &inputs, &BTreeMap::new()).unwrap();
     let summary = |rule: &NetworkPolicyEgressRule| {
@@ -98,4 +99,14 @@ fn allows_jwks_endpoints_of_listeners() {
         "jwksUrl": "https://sso.example.com:9443/keys", "principalClaim": "sub",
     });
     assert_eq!(with(json!({"type": "oauth", "oauth": oauth})), json!([[null, [9443]]]));
+}
+
+#[test]
+fn allows_sources_of_links() {
+    let mut inputs = EgressInputs { isolating: vec![Selector::default()], ..Default::default() };
+    let oauth = json!({"tokenUrl": "https://sso.a.invalid/t", "clientId": "a", "secretName": "a"});
+    let source = json!({"bootstrapServers": "old.legacy.svc:9093", "oauth": oauth});
+    inputs.add_source(&from_value(source).unwrap());
+    let rules = rules(&dedicated_controller_cluster(), &inputs, &BTreeMap::new()).unwrap();
+    assert_eq!(rules[3..], [rule(Some(namespace("legacy")), [tcp(9093)]), rule(None, [tcp(443)])]);
 }

@@ -1,0 +1,8 @@
+# rejected: barnabas.link.restrict.addresses is not a broker config
+apiVersion: kafka.barnabas.dev/v1alpha1
+kind: KafkaCluster
+metadata: {name: events}
+spec:
+  nodePools: [{name: brokers, storage: {size: 1Gi}}]
+  listeners: [{name: clients, port: 9092}]
+  config: {barnabas.link.restrict.addresses: "false"}
