@@ -12,6 +12,7 @@ use crate::consume::Consume;
 use crate::feature::FeatureCommand;
 use crate::forward::Forward;
 use crate::group::GroupCommand;
+use crate::link::LinkCommand;
 use crate::mirror::MirrorCommand;
 use crate::nodes::{Drain, Restart, Uncordon};
 use crate::output::Format;
@@ -95,6 +96,9 @@ pub(crate) enum Command {
     /// Manage the tenants of a Barnabas cluster, and show their usage.
     #[command(subcommand)]
     Tenant(TenantCommand),
+    /// Copy another cluster's topics into a Barnabas cluster at the same offsets, and switch over.
+    #[command(subcommand)]
+    Link(LinkCommand),
     /// Inspect and restart Kafka Connect connectors in Kubernetes, and manage their offsets.
     #[command(subcommand)]
     Connector(ConnectorCommand),
@@ -135,7 +139,7 @@ pub(crate) enum Command {
     /// Reads a Kafka resource and its KafkaNodePools, KafkaTopics and KafkaUsers, and any
     /// KafkaConnect, KafkaConnector and KafkaMirrorMaker2, from a namespace or from files, and
     /// prints the result without applying it. Settings that have no equivalent are listed on stderr
-    /// with a suggested action.
+    /// with a suggested action. To copy the data with its offsets, add --link.
     ImportStrimzi(ImportStrimzi),
     /// Print a shell completion script for commands, topics and groups.
     Completion {

@@ -46,6 +46,11 @@ impl Cluster {
         Self::new(dialer, bootstrap, SecurityProtocol::Plaintext)
     }
 
+    pub(crate) async fn id(&self) -> Result<String> {
+        let id = self.admin(cluster::metadata_request(Some(&[]))).await?.cluster_id;
+        id.ok_or_else(|| Error::Failed("the broker reports no cluster ID".to_owned()))
+    }
+
     /// Creates a fetcher that reports skipped offsets on standard error.
     pub(crate) fn fetcher<'a>(
         &'a self,

@@ -1,4 +1,4 @@
-//! Shell completion of commands, flags, topics, groups and tenants.
+//! Shell completion of commands, flags, topics, groups, tenants and links.
 
 use std::ffi::OsString;
 use std::path::Path;
@@ -17,6 +17,7 @@ pub(crate) enum Names {
     Topics,
     Groups,
     Tenants,
+    Links,
 }
 
 /// Completion candidates for a word.
@@ -97,6 +98,7 @@ fn values(argument: &Arg) -> Completions {
     let names = match name.map(Str::as_str) {
         Some("TOPIC" | "FROM" | "TO") => Some(Names::Topics),
         Some("TENANT") => Some(Names::Tenants),
+        Some("LINK") => Some(Names::Links),
         Some("GROUP") => Some(Names::Groups),
         _ => None,
     };

@@ -98,6 +98,13 @@ impl ConnectionArguments {
         Connector::new(&self.resolve().await?)
     }
 
+    /// Uses only the profile or properties file, and `bootstrap` if that has no address.
+    pub(crate) fn connector_or_at(self, bootstrap: &[String]) -> Result<Connector> {
+        let properties = Self { bootstrap: bootstrap.to_vec(), ..self }.properties_file()?;
+        let bootstrap = properties.bootstrap().unwrap_or_else(|| bootstrap.to_vec());
+        Connector::new(&ResolvedConnection { dialer: Arc::new(TcpDialer), properties, bootstrap })
+    }
+
     /// Creates a client and also returns its properties, in which `overrides` take precedence.
     pub(crate) async fn cluster_with_configs(
         &self,

@@ -19,8 +19,8 @@ mod tunnel;
 
 pub(crate) use connect::ConnectResources;
 pub(crate) use namespace::{
-    ApiKind, CLAIM, EVENT, KAFKA_CLUSTER, KAFKA_CONNECT, KAFKA_CONNECTOR, KAFKA_MIRROR,
-    KAFKA_SCHEMA, KAFKA_TENANT, KAFKA_TOPIC, KAFKA_USER, Namespace, POD,
+    ApiKind, CLAIM, EVENT, KAFKA_CLUSTER, KAFKA_CLUSTER_LINK, KAFKA_CONNECT, KAFKA_CONNECTOR,
+    KAFKA_MIRROR, KAFKA_SCHEMA, KAFKA_TENANT, KAFKA_TOPIC, KAFKA_USER, Namespace, POD,
 };
 pub(crate) use pods::is_ready;
 pub(crate) use resource::{Node, condition, items, nodes};

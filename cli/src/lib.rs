@@ -47,6 +47,7 @@ mod input;
 mod interrupt;
 mod kafka_tools;
 mod kubernetes;
+mod link;
 mod manifest;
 mod mirror;
 mod nodes;
@@ -188,6 +189,7 @@ async fn execute(arguments: &Arguments) -> Result<Report> {
         Command::Backup(command) => Box::pin(backup::run(command)).await,
         Command::Feature(command) => feature::run(&cluster().await?, command).await,
         Command::Tenant(it) => Box::pin(tenant::run(&cluster().await?, it, arguments.output)).await,
+        Command::Link(it) => Box::pin(link::run(&arguments.connection, it, arguments.output)).await,
         Command::Quota(command) => quota::run(&cluster().await?, command).await,
         Command::Produce(command) => {
             let registry = registry_if(command.encoding.is_enabled()).await?;
@@ -257,6 +259,7 @@ async fn fetch_names(words: &[String], names: Names) -> Result<Vec<String>> {
         Names::Tenants => {
             Ok(cluster.tenants().await?.iter().map(|it| it.name.to_string()).collect())
         }
+        Names::Links => Ok(cluster.links().await?.into_iter().map(|it| it.name).collect()),
         Names::Groups => Ok(group::list_all(&cluster).await?.into_keys().collect()),
     }
 }

@@ -1,11 +1,14 @@
-//! `barnabas mirror`.
+//! `barnabas mirror`, and the comparison that `barnabas link verify` shares with it.
 
 mod comparison;
+mod link;
 mod outcome;
 mod partition;
 mod progress;
 mod survey;
 mod verify;
+
+pub(crate) use link::compare_link;
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -19,7 +22,7 @@ use kube::ResourceExt;
 use kube::api::DynamicObject;
 use serde::de::DeserializeOwned;
 
-use self::outcome::Tolerance;
+use self::outcome::{CopyKind, Tolerance};
 use self::verify::Verification;
 use crate::connection::{ConnectionArguments, Connector};
 use crate::error::{Error, Result};
@@ -98,6 +101,8 @@ pub(crate) async fn run(
     let target = target.and_then(|it| it.cluster()).map_err(|it| on_side("target", it))?;
     let verification = Verification {
         clusters: [&source, &target],
+        kind: CopyKind::Mirror,
+        link: None,
         topics: mirror.topic_filter(&storage),
         groups: mirror.group_filter(&storage),
         wait: verify.wait.unwrap_or_default(),
@@ -131,7 +136,7 @@ fn add_gaps(report: &mut Report, mirror: &DynamicObject) -> Result<()> {
 }
 
 /// Names the cluster that failed. The usual advice is replaced, because its flags do not apply.
-fn on_side(side: &str, error: Error) -> Error {
+pub(crate) fn on_side(side: &str, error: Error) -> Error {
     let hint = format!("To use other addresses or credentials, pass --{side}-properties.");
     match error {
         Error::Usage(text) => Error::Usage(format!("{side} cluster: {text}")),
@@ -142,7 +147,10 @@ fn on_side(side: &str, error: Error) -> Error {
     }
 }
 
-fn explicit(profile: &Option<String>, properties: &Option<PathBuf>) -> Option<ConnectionArguments> {
+pub(crate) fn explicit(
+    profile: &Option<String>,
+    properties: &Option<PathBuf>,
+) -> Option<ConnectionArguments> {
     (profile.is_some() || properties.is_some())
         .then(|| ConnectionArguments::from_profile_or_file(profile.clone(), properties.clone()))
 }
@@ -164,7 +172,7 @@ fn storage(connect: &DynamicObject) -> Result<ConnectStorage> {
 }
 
 /// Parses a duration. A number without a unit is in seconds, as in other commands.
-fn duration(text: &str) -> std::result::Result<Duration, &'static str> {
+pub(crate) fn duration(text: &str) -> std::result::Result<Duration, &'static str> {
     let with_unit = || Duration::try_from(text.parse::<SignedDuration>().ok()?).ok();
     let parsed = text.parse().ok().map(Duration::from_secs).or_else(with_unit);
     parsed.filter(|it| *it <= WAIT_MAX).ok_or("expected a duration such as 90s or 2m, up to 168h")

@@ -20,8 +20,8 @@ use crate::cluster::{Resource, ResourceKind};
 use crate::connection::ConnectionArguments;
 use crate::error::{Error, Result};
 use crate::kubernetes::{
-    ConnectResources, EVENT, KAFKA_CONNECT, KAFKA_SCHEMA, KAFKA_TENANT, KAFKA_TOPIC, KAFKA_USER,
-    KubernetesArguments, Namespace, POD,
+    ConnectResources, EVENT, KAFKA_CLUSTER_LINK, KAFKA_CONNECT, KAFKA_SCHEMA, KAFKA_TENANT,
+    KAFKA_TOPIC, KAFKA_USER, KubernetesArguments, Namespace, POD,
 };
 use crate::output::{Format, Report};
 use crate::text::{print_note, printable_bytes, printable_json};
@@ -122,17 +122,21 @@ async fn collect_kubernetes(kubernetes: &KubernetesArguments, archive: &mut Arch
     let name = cluster.name_any();
     // Older installations have neither the CRD nor the permission to list it.
     let schemas = cluster.data["spec"]["schemaRegistry"].is_object().then_some(KAFKA_SCHEMA);
+    let links = (cluster.data["spec"]["extensions"] == "Enabled").then_some(KAFKA_CLUSTER_LINK);
     let description = "the KafkaCluster";
     archive.add(
         "kubernetes/cluster.json",
         description,
         Ok(json(&[cluster], resources::custom_resource)),
     );
-    for kind in [KAFKA_TOPIC, KAFKA_USER, KAFKA_TENANT].into_iter().chain(schemas) {
+    for kind in [KAFKA_TOPIC, KAFKA_USER, KAFKA_TENANT].into_iter().chain(schemas).chain(links) {
         let result = namespace
             .list_for_cluster(kind, &name)
             .await
             .map(|all| json(&all, resources::custom_resource));
+        if kind == KAFKA_CLUSTER_LINK && matches!(result, Err(Error::NotFound(_))) {
+            continue;
+        }
         let file = format!("kubernetes/{}s.json", kind.name.to_lowercase());
         archive.add(&file, &format!("the {}s of the namespace", kind.name), result);
     }

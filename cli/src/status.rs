@@ -2,6 +2,7 @@
 
 mod connect;
 mod disks;
+mod links;
 mod quorum;
 mod resource;
 
@@ -64,6 +65,7 @@ async fn collect(cluster: &Cluster, connection: &ConnectionArguments, wait: u32)
         let Some(kubernetes) = connection.in_kubernetes() else { return Ok(report) };
         let report = resource::add_to(report, kubernetes).await;
         if report.failures.is_empty() || Instant::now() >= deadline {
+            let report = links::add_to(report, kubernetes).await;
             return Ok(connect::add_to(report, kubernetes).await);
         }
         sleep(POLL_INTERVAL).await;

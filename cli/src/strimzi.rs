@@ -13,6 +13,7 @@ mod cluster;
 mod configs;
 mod connect;
 mod external;
+mod link;
 mod listeners;
 mod live;
 mod metadata;
@@ -56,6 +57,13 @@ pub(crate) struct ImportStrimzi {
     /// are read from the namespace selected by -n and --context.
     #[arg(short, long = "file", value_name = "FILE", num_args = 1..)]
     files: Vec<PathBuf>,
+    /// Also print a KafkaClusterLink that copies all topics and groups at the same offsets, and
+    /// enable `extensions` in the KafkaCluster.
+    #[arg(long)]
+    link: bool,
+    /// Namespace in the link's source address (default: that of the Kafka resource).
+    #[arg(long, value_name = "NAME", requires = "link")]
+    source_namespace: Option<String>,
 }
 
 /// The converted resources, with notes and errors for the user.
@@ -75,7 +83,15 @@ pub(crate) async fn run(
     } else {
         read_files(connection, &import.files)?
     };
+    let kafkas = all.iter().filter(|it| it["kind"] == "Kafka").cloned().map(Object::read);
+    let kafkas: Vec<Object> = kafkas.filter(is_convertible).collect();
+    if import.link && kafkas.is_empty() {
+        return Err(Error::Usage("--link requires a Kafka resource in the input".to_owned()));
+    }
     let mut conversion = convert(all)?;
+    for kafka in kafkas.iter().filter(|_| import.link) {
+        conversion.add_link(kafka, import.source_namespace.as_deref());
+    }
     if conversion.resources.is_empty() && conversion.failures.is_empty() {
         let text = "no Strimzi resource to convert: select a namespace with -n, or files with -f";
         conversion.failures.push(Error::NotFound(text.to_owned()));
@@ -83,6 +99,9 @@ pub(crate) async fn run(
     let texts: Vec<String> = conversion.resources.iter().map(yaml::text).collect();
     let mut report = Report::default().with_text(texts.join("---\n"));
     report.warnings = conversion.notes.lines();
+    if !import.link && !kafkas.is_empty() {
+        report.warnings.insert(0, link::SUGGESTION.to_owned());
+    }
     report.failures = conversion.failures;
     Ok(report)
 }

@@ -172,11 +172,7 @@ async fn create(cluster: &Cluster, tenant: &Tenant, dry_run: bool) -> Result<Rep
     let notes = pitfalls(tenant, &all, &live_brokers(cluster).await?);
     let mut changes = Changes::new("created", dry_run);
     changes.undo(Undo::new("tenant delete").argument(name));
-    if cluster.extensions_level().await? == Some(0) {
-        changes.note(format!(
-            "the first tenant raises {EXTENSIONS_FEATURE}: lower it before a rollback to Barnabas \
-             0.3.0 or Apache Kafka"
-        ));
+    if note_extensions_level(cluster, "tenant", &mut changes).await? {
         changes.undo(Undo::new("feature downgrade").argument(format!("{EXTENSIONS_FEATURE}=0")));
     }
     if !dry_run {
@@ -189,8 +185,24 @@ async fn create(cluster: &Cluster, tenant: &Tenant, dry_run: bool) -> Result<Rep
     Ok(changes.report())
 }
 
+/// Returns whether creating a `kind` of resource raises the extensions level, and notes that.
+pub(crate) async fn note_extensions_level(
+    cluster: &Cluster,
+    kind: &str,
+    changes: &mut Changes,
+) -> Result<bool> {
+    let is_raised = cluster.extensions_level().await? == Some(0);
+    if is_raised {
+        changes.note(format!(
+            "the first {kind} raises {EXTENSIONS_FEATURE}: lower it before a rollback to Barnabas \
+             0.3.0 or Apache Kafka"
+        ));
+    }
+    Ok(is_raised)
+}
+
 /// An active controller of 0.3.0 reports the extensions feature like a misspelled one.
-fn explain_old_controller(mut error: ClientError) -> ClientError {
+pub(crate) fn explain_old_controller(mut error: ClientError) -> ClientError {
     if let ClientError::Rejected(rejection) = &mut error
         && rejection.resource == EXTENSIONS_FEATURE
         && rejection.code == ErrorCode::INVALID_UPDATE_VERSION

@@ -28,7 +28,7 @@ use crate::output::{Report, Table};
 use crate::partition::set_replication_factor;
 use crate::reassignment::MoveOptions;
 use crate::text::print_note;
-use crate::{assignment, config, rate};
+use crate::{assignment, config, link, rate};
 
 /// `ConfigSource.DYNAMIC_TOPIC_CONFIG`: set on the topic itself.
 const SET_ON_TOPIC: i8 = 1;
@@ -41,7 +41,7 @@ pub(crate) enum TopicCommand {
         #[arg(long)]
         internal: bool,
     },
-    /// Show the partitions, replicas, offsets and config overrides of topics.
+    /// Show the partitions, replicas, offsets, config overrides and cluster links of topics.
     Describe {
         /// Topics to describe.
         #[arg(value_name = "TOPIC", required = true)]
@@ -215,7 +215,8 @@ pub(crate) async fn describe(cluster: &Cluster, names: &[String]) -> Result<Repo
             configs.push([json!(name), json!(config.name), json!(config.value)]);
         }
     }
-    Ok(Report::from_table("partitions", partitions).with_table("configs", configs))
+    let report = Report::from_table("partitions", partitions).with_table("configs", configs);
+    Ok(link::add_topics(report, cluster, names).await)
 }
 
 /// The partitions that have a leader.

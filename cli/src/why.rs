@@ -14,8 +14,8 @@ use crate::connection::ConnectionArguments;
 use crate::connector::summary::{OUTDATED, is_outdated};
 use crate::error::{Error, Result};
 use crate::kubernetes::{
-    ApiKind, KAFKA_CLUSTER, KAFKA_CONNECT, KAFKA_CONNECTOR, KAFKA_MIRROR, KAFKA_SCHEMA,
-    KAFKA_TENANT, KAFKA_TOPIC, KAFKA_USER, condition, items,
+    ApiKind, KAFKA_CLUSTER, KAFKA_CLUSTER_LINK, KAFKA_CONNECT, KAFKA_CONNECTOR, KAFKA_MIRROR,
+    KAFKA_SCHEMA, KAFKA_TENANT, KAFKA_TOPIC, KAFKA_USER, condition, items,
 };
 use crate::output::{Format, Report, Table};
 use crate::text::{print_note, printable};
@@ -30,6 +30,7 @@ const KINDS: &[(ApiKind, &str)] = &[
     (KAFKA_CONNECT, "kco"),
     (KAFKA_CONNECTOR, "kcr"),
     (KAFKA_MIRROR, "kmi"),
+    (KAFKA_CLUSTER_LINK, "kli"),
 ];
 /// Maximum number of Events and partitions shown.
 const SHOWN_MAX: usize = 10;
@@ -49,7 +50,7 @@ fn resource(text: &str) -> std::result::Result<(ApiKind, String), String> {
         kind == *short || kind.trim_end_matches('s') == one.name.to_ascii_lowercase()
     };
     let invalid_kind = "kind must be kafkacluster, kafkatopic, kafkauser, kafkaschema, \
-         kafkatenant, kafkaconnect, kafkaconnector or kafkamirror";
+         kafkatenant, kafkaconnect, kafkaconnector, kafkamirror or kafkaclusterlink";
     let (kind, _) = KINDS.iter().find(is_match).ok_or(invalid_kind)?;
     if name.is_empty() || name.contains('/') {
         return Err("expected a single resource, e.g. kafkatopic/orders".to_owned());
@@ -82,6 +83,7 @@ pub(crate) async fn run(connection: &ConnectionArguments, why: &Why) -> Result<R
     let mut details = match kind {
         KAFKA_CONNECT => connect::workers(&namespace, &name).await,
         KAFKA_CONNECTOR | KAFKA_MIRROR => connect::connectors(kind, &object),
+        KAFKA_CLUSTER_LINK => link_problems(&object.data["status"]),
         _ => vec![("nodes", nodes(&object.data)), ("partitions", partitions)],
     };
     details.push(("events", events));
@@ -168,6 +170,19 @@ fn has_unhealthy_partitions(cluster: &Value) -> bool {
     let partitions = &cluster["status"]["partitions"];
     let counts = ["offline", "underReplicated", "underMinIsr"];
     counts.into_iter().any(|count| partitions[count].as_i64().is_some_and(|count| count > 0))
+}
+
+/// Lists a link's problems, and the blockers of a requested promotion.
+fn link_problems(status: &Value) -> Vec<(&'static str, Table)> {
+    let blockers = (status["state"] == "Promoting").then_some("blockers");
+    let table = |name: &'static str| {
+        let mut table = Table::new(&["reason", "subject", "message"]);
+        for it in items(&status[name]) {
+            table.push(["reason", "subject", "message"].map(|field| it[field].clone()));
+        }
+        (name, table)
+    };
+    std::iter::once("problems").chain(blockers).map(table).collect()
 }
 
 /// Lists the nodes that are not running, are pending a restart, or are being drained.

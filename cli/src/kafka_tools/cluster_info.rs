@@ -43,7 +43,7 @@ impl ClusterCommand {
     pub(super) async fn run(self) -> Result<Report> {
         let Self::ClusterId { mut connection, config } = self;
         connection.command_config = connection.command_config.or(config);
-        let id = cluster_id(&connection.connect().await?).await?;
+        let id = printable(&connection.connect().await?.id().await?);
         Ok(Report::default().with_text(format!("Cluster ID: {id}\n")))
     }
 }
@@ -62,7 +62,7 @@ impl Quorum {
             format!("{:?}", nodes.iter().map(|node| node.replica_id).collect::<Vec<_>>())
         };
         let fields = [
-            ("ClusterId:", cluster_id(&cluster).await?),
+            ("ClusterId:", printable(&cluster.id().await?)),
             ("LeaderId:", quorum.leader_id.to_string()),
             ("LeaderEpoch:", quorum.leader_epoch.to_string()),
             ("HighWatermark:", quorum.high_watermark.to_string()),
@@ -100,10 +100,4 @@ async fn versions(cluster: &Cluster, broker: &PeerAddress) -> Result<String> {
     };
     let lines: Vec<String> = response.api_keys.iter().map(line).collect();
     Ok(format!("(\n{}\n)", lines.join(",\n")))
-}
-
-async fn cluster_id(cluster: &Cluster) -> Result<String> {
-    let id = cluster.admin(metadata_request(Some(&[]))).await?.cluster_id;
-    let id = id.ok_or_else(|| Error::Failed("the broker reports no cluster ID".to_owned()))?;
-    Ok(printable(&id))
 }

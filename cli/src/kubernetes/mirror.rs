@@ -1,4 +1,4 @@
-//! Resolves the connection to the source cluster of a KafkaMirror.
+//! Resolves the connection to the source cluster of a KafkaMirror or KafkaClusterLink.
 
 use std::sync::Arc;
 
@@ -10,7 +10,9 @@ use kube::ResourceExt;
 use kube::api::DynamicObject;
 
 use super::services::ClusterDialer;
-use super::{KubernetesArguments, Namespace, ResolvedConnection, condition, items};
+use super::{
+    KAFKA_CLUSTER_LINK, KubernetesArguments, Namespace, ResolvedConnection, condition, items,
+};
 use crate::error::{Error, Result};
 use crate::properties::{Properties, from_password};
 
@@ -25,7 +27,27 @@ impl KubernetesArguments {
         connect: &DynamicObject,
     ) -> Result<ResolvedConnection> {
         let namespace = self.namespace().await?;
-        let properties = properties(&namespace, source, connect).await?;
+        let properties = properties(&namespace, source, Some(connect)).await?;
+        self.reach(namespace, properties).await
+    }
+
+    /// Reads the Secrets of the KafkaClusterLink `name`, whose brokers connect to `bootstrap`.
+    pub(crate) async fn link_source(
+        &self,
+        name: &str,
+        bootstrap: &[String],
+    ) -> Result<ResolvedConnection> {
+        let namespace = self.namespace().await?;
+        let source = applied_source(&namespace.get(KAFKA_CLUSTER_LINK, name).await?, bootstrap)?;
+        let properties = properties(&namespace, &source, None).await?;
+        self.reach(namespace, properties).await
+    }
+
+    async fn reach(
+        &self,
+        namespace: Namespace,
+        properties: Properties,
+    ) -> Result<ResolvedConnection> {
         let dialer: Arc<dyn Dialer> = if Box::pin(self.server()).await?.is_in_cluster {
             Arc::new(TcpDialer)
         } else {
@@ -36,14 +58,41 @@ impl KubernetesArguments {
     }
 }
 
+/// Returns a link's source if the operator has accepted it, so that Secrets go only where the
+/// brokers send them too.
+fn applied_source(link: &DynamicObject, bootstrap: &[String]) -> Result<MirrorSource> {
+    let fail = |text: &str| Error::Failed(format!("KafkaClusterLink {} {text}", link.name_any()));
+    let source = &link.data["spec"]["source"];
+    if source["oauth"].is_object() {
+        return Err(fail("uses OAuth, for which the CLI needs a token file"));
+    }
+    let source: MirrorSource = serde_json::from_value(source.clone())
+        .map_err(|error| fail(&format!("cannot be read: {error}: upgrade this CLI")))?;
+    let cluster = link.data["spec"]["clusterRef"]["name"].as_str().unwrap_or_default();
+    let secret = source.authentication.as_ref().and_then(|it| it.secret_name.strip_prefix(cluster));
+    if matches!(secret, Some("-tls" | "-authorities")) {
+        return Err(fail("names a Secret with the cluster's own keys, which is not allowed"));
+    }
+    let addresses = source.bootstrap_servers.split(',').map(str::trim);
+    let is_applied = addresses.eq(bootstrap.iter().map(String::as_str))
+        && link.data["status"]["observedGeneration"].as_i64() == link.metadata.generation
+        && condition(&link.data, STALLED).is_none();
+    if !is_applied {
+        return Err(fail("is stalled or not applied yet, so its Secrets are not used"));
+    }
+    Ok(source)
+}
+
 async fn properties(
     namespace: &Namespace,
     source: &MirrorSource,
-    connect: &DynamicObject,
+    connect: Option<&DynamicObject>,
 ) -> Result<Properties> {
     // The KafkaMirror's author must not get other Secrets sent to an address of their choice.
     let read = async |name: &str| {
-        if !allowed_secrets(connect)?.selects(name) {
+        if let Some(connect) = connect
+            && !allowed_secrets(connect)?.selects(name)
+        {
             let text =
                 format!("Secret {name} is not allowed: add it to the KafkaConnect's secrets");
             return Err(Error::Failed(text));
@@ -143,7 +192,19 @@ mod tests {
             "authentication": authentication,
         });
         let source = serde_json::from_value(source).unwrap();
-        properties(&namespace, &source, connect).await
+        properties(&namespace, &source, Some(connect)).await
+    }
+
+    #[test]
+    fn uses_only_applied_link_source() {
+        let is_used = |address: &str, observed, conditions: &[[&str; 3]]| {
+            let mut link = connect("", Some(observed), conditions);
+            link.data["spec"] = json!({"source": {"bootstrapServers": address}});
+            applied_source(&link, &["a:1".to_owned()]).is_ok()
+        };
+        assert!(is_used("a:1", 2, &[]));
+        assert!(!is_used("b:1", 2, &[]) && !is_used("a:1", 1, &[]));
+        assert!(!is_used("a:1", 2, &[[STALLED, "True", "NotAllowed"]]));
     }
 
     #[tokio::test]
@@ -170,7 +231,8 @@ mod tests {
     #[tokio::test]
     async fn source_without_secrets_needs_no_ready_workers() {
         let source = serde_json::from_value(json!({"bootstrapServers": "a:1"})).unwrap();
-        let found = properties(&serve(json!({})).await, &source, &connect("*", None, &[])).await;
+        let found =
+            properties(&serve(json!({})).await, &source, Some(&connect("*", None, &[]))).await;
         assert_eq!(found.unwrap().bootstrap().unwrap(), ["a:1"]);
     }
 

@@ -23,6 +23,7 @@ pub(crate) const KAFKA_TENANT: ApiKind = custom_kind("KafkaTenant", "kafkatenant
 pub(crate) const KAFKA_CONNECT: ApiKind = custom_kind("KafkaConnect", "kafkaconnects");
 pub(crate) const KAFKA_CONNECTOR: ApiKind = custom_kind("KafkaConnector", "kafkaconnectors");
 pub(crate) const KAFKA_MIRROR: ApiKind = custom_kind("KafkaMirror", "kafkamirrors");
+pub(crate) const KAFKA_CLUSTER_LINK: ApiKind = custom_kind("KafkaClusterLink", "kafkaclusterlinks");
 pub(crate) const POD: ApiKind = core_kind("Pod", "pods");
 pub(crate) const CLAIM: ApiKind = core_kind("PersistentVolumeClaim", "persistentvolumeclaims");
 pub(crate) const EVENT: ApiKind = core_kind("Event", "events");

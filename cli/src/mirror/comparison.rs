@@ -1,17 +1,20 @@
 //! Aligns the records of a source partition with those of its copy. No I/O.
 //!
-//! Offsets differ between the sides, so records are matched by digest and order. After a mismatch,
+//! A mirror changes offsets, so its records are matched by digest and order. After a mismatch,
 //! the comparison looks ahead by a bounded window. Beyond the window, it assumes that the older
 //! record is the one that the other side lacks. A wrong guess can misclassify or overstate a
-//! difference, but cannot hide one.
+//! difference, but cannot hide one. A link's records are matched by offset.
 
 mod compaction;
 mod groups;
+mod offsets;
 mod window;
 
 pub(super) use groups::GroupPosition;
+pub(super) use offsets::{CopyEnd, RecordRange};
 
 use self::compaction::Compaction;
+use self::offsets::{RANGES_MAX, add_offset};
 use self::window::{History, Origin, Window};
 
 /// Index of the source in a pair.
@@ -91,6 +94,12 @@ pub(super) struct Comparison {
     leading: [u64; 2],
     tally: Tally,
     groups: Vec<GroupPosition>,
+    /// Set if the target keeps the source's offsets.
+    pub copy_end: Option<CopyEnd>,
+    /// The missing records before the end of such a copy.
+    gaps: Vec<RecordRange>,
+    /// The source's records after the cut-over, as at most one range.
+    tail: Vec<RecordRange>,
 }
 
 impl Comparison {
@@ -111,6 +120,9 @@ impl Comparison {
             leading: [0; 2],
             tally: Tally::default(),
             groups,
+            copy_end: None,
+            gaps: Vec::new(),
+            tail: Vec::new(),
         }
     }
 
@@ -125,6 +137,10 @@ impl Comparison {
         loop {
             if let Some(side) = self.side_below(1, has_more) {
                 return Some(side);
+            }
+            if let Some(end) = self.copy_end {
+                self.align_offsets(end)?;
+                continue;
             }
             let target = self.windows[TARGET].front()?;
             match self.windows[SOURCE].front() {
@@ -149,10 +165,26 @@ impl Comparison {
     /// Counts the buffered source records as not copied yet. The target must not grow afterwards.
     pub(super) fn drain_source(&mut self) {
         while let Some(entry) = self.windows[SOURCE].pop() {
-            self.tally.pending += u64::from(entry.offset < self.goal);
+            if self.copy_end.is_some_and(|it| it.is_cutover) {
+                self.tally.missing += 1;
+                add_offset(&mut self.tail, entry.offset, 1);
+            } else {
+                self.tally.pending += u64::from(entry.offset < self.goal);
+            }
             self.compaction.supersede(TARGET, &entry);
             self.groups.iter_mut().for_each(|group| group.on_pending(entry.offset));
         }
+    }
+
+    /// The missing records of a copy at the same offsets. Of a compacted key, only the latest.
+    pub(super) fn only_in_source(&self) -> Vec<RecordRange> {
+        let mut ranges = Vec::new();
+        for offset in self.compaction.missing_offsets() {
+            add_offset(&mut ranges, offset, RANGES_MAX);
+        }
+        ranges.extend(self.gaps.iter().chain(&self.tail));
+        ranges.sort_unstable();
+        ranges
     }
 
     pub(super) fn finish(self) -> (Tally, Vec<GroupPosition>) {
@@ -171,6 +203,18 @@ impl Comparison {
         (tally, self.groups)
     }
 
+    fn count_missing(&mut self, offset: i64) {
+        self.tally.missing += 1;
+        add_offset(&mut self.gaps, offset, RANGES_MAX);
+    }
+
+    /// Keeps a source record for detecting duplicates, which only a mirror can create.
+    fn remember(&mut self, digest: u64, origin: Origin) {
+        if self.copy_end.is_none() {
+            self.history.push(digest, origin);
+        }
+    }
+
     fn is_compacted(&self) -> bool {
         self.cleanup.iter().any(|it| it.is_compacted)
     }
@@ -184,7 +228,7 @@ impl Comparison {
             window.pop();
         }
         let origin = Origin { offset: source.offset, rank: self.tally.matched };
-        self.history.push(source.digest, origin);
+        self.remember(source.digest, origin);
         self.tally.matched += 1;
         self.alignment = match self.alignment {
             Alignment::None => Alignment::Run(source.digest),
@@ -224,7 +268,11 @@ impl Comparison {
             Alignment::Complete => false,
         };
         let Cleanup { start, expiry_ms, .. } = self.cleanup[1 - side];
-        is_at_start && self.leading[side] < start.unsigned_abs() && entry.timestamp <= expiry_ms
+        let is_before_start = match self.copy_end {
+            Some(_) => entry.offset < start,
+            None => is_at_start && self.leading[side] < start.unsigned_abs(),
+        };
+        is_before_start && entry.timestamp <= expiry_ms
     }
 
     /// Classifies the first record of a side as one that has no match.
@@ -233,7 +281,7 @@ impl Comparison {
         let is_leading = self.is_leading(side, &entry);
         if side == SOURCE {
             let origin = Origin { offset: entry.offset, rank: self.tally.matched };
-            self.history.push(entry.digest, origin);
+            self.remember(entry.digest, origin);
             if is_leading {
                 self.groups.iter_mut().for_each(|group| group.on_expired(entry.offset));
             }
@@ -250,7 +298,7 @@ impl Comparison {
         } else if let Some(key) = entry.key.filter(|_| self.cleanup[1 - side].is_compacted) {
             self.compaction.on_unmatched(side, key, &entry);
         } else if side == SOURCE {
-            self.tally.missing += 1;
+            self.count_missing(entry.offset);
         } else {
             self.tally.extra += 1;
         }

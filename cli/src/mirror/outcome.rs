@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::json;
 
-use super::comparison::{GroupPosition, SOURCE, TARGET, Tally};
+use super::comparison::{GroupPosition, RecordRange, SOURCE, TARGET, Tally};
 use crate::cluster::Partition;
 use crate::error::Error;
 use crate::output::{Report, Table};
@@ -32,6 +32,16 @@ enum Problem {
     OffsetAbsent,
 }
 
+/// What made the copy.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(super) enum CopyKind {
+    #[default]
+    Mirror,
+    Link,
+    /// A link that was promoted or failed over.
+    FinishedLink,
+}
+
 /// The differences that the user accepts.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Tolerance {
@@ -42,10 +52,13 @@ pub(super) struct Tolerance {
 
 #[derive(Default)]
 pub(super) struct Outcome {
+    pub kind: CopyKind,
     pub topics: Vec<TopicOutcome>,
     pub partitions: Vec<PartitionOutcome>,
     /// The source partitions in which an open transaction hides records.
     pub open: BTreeSet<Partition>,
+    /// The source partitions that are not empty, and that the target lacks.
+    pub absent: Vec<(Partition, OffsetRange)>,
     pub warnings: Vec<String>,
 }
 
@@ -65,6 +78,7 @@ pub(super) struct PartitionOutcome {
     pub logs: [OffsetRange; 2],
     pub tally: Tally,
     pub groups: Vec<GroupPosition>,
+    pub missing: Vec<RecordRange>,
 }
 
 /// The number of rows with each problem.
@@ -105,10 +119,15 @@ impl Outcome {
             .with_table("partitions", partitions)
             .with_table("groups", groups);
         report.warnings.extend(self.deletions());
-        report.warnings.extend(self.warnings);
-        report.warnings.extend(self.partitions.iter().flat_map(PartitionOutcome::resets));
+        report.warnings.extend_from_slice(&self.warnings);
+        if self.kind == CopyKind::Mirror {
+            report.warnings.extend(self.partitions.iter().flat_map(PartitionOutcome::resets));
+        } else {
+            report = report.with_table("onlyInSource", self.missing_table());
+        }
         report.failures.extend(problems.0.into_iter().map(|(problem, count)| {
             let (_, subject, advice) = problem.texts();
+            let advice = problem.link_advice(self.kind).unwrap_or(advice);
             Error::Unhealthy(format!("{subject}: {count}: {advice}"))
         }));
         report
@@ -169,6 +188,20 @@ impl Outcome {
         table
     }
 
+    fn missing_table(&self) -> Table {
+        let mut table = Table::new(&["topic", "partition", "firstOffset", "lastOffset", "records"]);
+        let mut push = |(topic, index): &Partition, first: i64, last: i64, records: Option<u64>| {
+            table.push([json!(topic), json!(index), json!(first), json!(last), json!(records)]);
+        };
+        for PartitionOutcome { partition, missing, .. } in &self.partitions {
+            missing.iter().for_each(|it| push(partition, it.first, it.last, Some(it.records)));
+        }
+        for (partition, log) in &self.absent {
+            push(partition, log.start, log.end - 1, None);
+        }
+        table
+    }
+
     fn group_table(&self, problems: &mut Problems) -> Table {
         let mut table = Table::new(&[
             "group",
@@ -185,11 +218,15 @@ impl Outcome {
         all.sort_by_key(|&(group, _)| &group.name);
         for (group, outcome) in all {
             let (topic, index) = &outcome.partition;
+            // A link also copies an offset that is out of range in the source.
+            let is_same = self.kind == CopyKind::Link
+                && group.target_offset == Some(group.source_offset)
+                && group.skipped() == 0;
             table.push([
                 json!(group.name),
                 json!(topic),
                 json!(index),
-                json!(problems.result(outcome.group_problem(group))),
+                json!(problems.result(outcome.group_problem(group).filter(|_| !is_same))),
                 json!(group.source_offset),
                 json!(group.target_offset),
                 json!(group.target_offset.map(|_| group.skipped())),
@@ -257,6 +294,29 @@ impl Problems {
 }
 
 impl Problem {
+    /// The next step, where it differs from that for a mirror.
+    fn link_advice(self, kind: CopyKind) -> Option<&'static str> {
+        Some(match (kind, self) {
+            (CopyKind::FinishedLink, Self::TopicAbsent | Self::FewerPartitions | Self::Missing) => {
+                "save the listed records with `barnabas consume` before you delete source topics"
+            }
+            (
+                CopyKind::Link,
+                Self::TopicAbsent | Self::FewerPartitions | Self::Pending | Self::OffsetAbsent,
+            ) => "use --wait, or check `barnabas link describe`",
+            (CopyKind::Link, Self::Ahead | Self::OutOfRange) => {
+                "if this persists, delete the group in the target, so that it is copied again"
+            }
+            (CopyKind::Link, Self::MorePartitions) => {
+                "delete them in the target to copy them again"
+            }
+            (CopyKind::Link | CopyKind::FinishedLink, Self::Extra) => {
+                "check whether the source was truncated or recreated"
+            }
+            _ => return None,
+        })
+    }
+
     /// The value of `result`, what is counted, and the next step.
     fn texts(self) -> (&'static str, &'static str, &'static str) {
         const WAIT: &str = "use --wait, or check the KafkaMirror with `barnabas why`";
@@ -336,7 +396,13 @@ mod tests {
     fn partition(tally: Tally, source_end: i64, offsets: &[Option<i64>]) -> PartitionOutcome {
         let logs = [OffsetRange { start: 0, end: source_end }, OffsetRange { start: 2, end: 9 }];
         let groups = offsets.iter().map(|it| GroupPosition::new("g".to_owned(), 0, *it)).collect();
-        PartitionOutcome { partition: ("t".to_owned(), 0), logs, tally, groups }
+        PartitionOutcome {
+            partition: ("t".to_owned(), 0),
+            logs,
+            tally,
+            groups,
+            missing: Vec::new(),
+        }
     }
 
     /// The results in one table, and the exit codes.

@@ -10,7 +10,9 @@ use barnabas_records::{Codec, Record};
 use jiff::Timestamp;
 use tokio::time::{Instant, sleep};
 
-use super::comparison::{Cleanup, Comparison, Entry, GroupPosition, Limits, SOURCE, TARGET};
+use super::comparison::{
+    Cleanup, Comparison, CopyEnd, Entry, GroupPosition, Limits, SOURCE, TARGET,
+};
 use super::outcome::PartitionOutcome;
 use super::progress::Progress;
 use super::survey::{POLL_INTERVAL, on};
@@ -42,6 +44,9 @@ pub(super) struct PartitionCheck<'a> {
     /// The time at which waiting for the target ends.
     pub deadline: Instant,
     pub progress: &'a Progress,
+    pub keeps_offsets: bool,
+    /// The offset at which a link stopped copying.
+    pub cutover: Option<i64>,
 }
 
 /// Collects digests. The hash is keyed, so that a producer cannot construct collisions.
@@ -62,11 +67,18 @@ impl PartitionCheck<'_> {
             is_compacted: self.sides[it].is_compacted,
         });
         let mut comparison = Comparison::new(cleanup, self.goal, groups, LIMITS);
+        // Records after the cut-over matter only if they can have replaced copied ones.
+        if let Some(cutover) = self.cutover.filter(|_| !self.sides[TARGET].is_compacted) {
+            unread[TARGET].end = cutover.min(unread[TARGET].end);
+        }
+        let is_cutover = self.cutover.is_some();
         loop {
+            let offset = self.cutover.unwrap_or(logs[TARGET].end);
+            comparison.copy_end = self.keeps_offsets.then_some(CopyEnd { offset, is_cutover });
             while let Some(side) = comparison.advance(unread.map(|it| it.start < it.end)) {
                 comparison.extend(side, self.read(side, &mut unread[side], &hasher).await?);
             }
-            if !comparison.is_behind() || Instant::now() >= self.deadline {
+            if is_cutover || !comparison.is_behind() || Instant::now() >= self.deadline {
                 break;
             }
             let (topic, index) = &self.partition;
@@ -80,8 +92,9 @@ impl PartitionCheck<'_> {
             comparison.extend(SOURCE, self.read(SOURCE, &mut unread[SOURCE], &hasher).await?);
             comparison.drain_source();
         }
+        let missing = comparison.only_in_source();
         let (tally, groups) = comparison.finish();
-        Ok(PartitionOutcome { partition: self.partition, logs, tally, groups })
+        Ok(PartitionOutcome { partition: self.partition, logs, tally, groups, missing })
     }
 
     /// Looks up the target first, so that all its records are within the source's range.

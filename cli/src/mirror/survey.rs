@@ -45,14 +45,15 @@ pub(super) fn on<E: Into<Error>>(side: usize) -> impl Fn(E) -> Error {
 impl Selection {
     pub(super) async fn read(
         source: &Cluster,
-        topics: &NameFilter,
+        patterns: &[String],
+        selects: &dyn Fn(&str) -> bool,
         groups: &NameFilter,
     ) -> Result<Self> {
         let mut metadata = source.metadata(None).await?;
-        metadata.topics.retain(|name, topic| !topic.is_internal && topics.selects(name));
+        metadata.topics.retain(|name, topic| !topic.is_internal && selects(name));
         // A listing omits topics that ACLs hide. A request by name shows the denial.
-        let mut named = topics.include.clone();
-        named.retain(|it| !it.contains('*') && topics.selects(it));
+        let mut named = patterns.to_vec();
+        named.retain(|it| !it.contains('*') && selects(it));
         for (name, topic) in Box::pin(source.metadata(Some(&named))).await?.topics {
             if topic.error_code == ErrorCode::TOPIC_AUTHORIZATION_FAILED {
                 return Err(Error::Failed(format!("the ACLs hide topic {name}: allow Describe")));

@@ -1,9 +1,16 @@
 //! Decides whether compaction explains a record that only one side has. It does if both sides end
 //! up with the same record for the key, or with none.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
-use super::Entry;
+use super::{Entry, SOURCE};
+
+/// The unmatched records of a key that nothing has superseded yet.
+#[derive(Default)]
+struct Unmatched {
+    counts: [u64; 2],
+    last_source_offset: i64,
+}
 
 pub(super) struct Compaction {
     keys_max: usize,
@@ -11,8 +18,7 @@ pub(super) struct Compaction {
     values: HashMap<u64, u64>,
     /// Whether `values` lacks keys because of the limit.
     is_incomplete: bool,
-    /// By key and side, the unmatched records that nothing has superseded yet.
-    open: HashMap<u64, [u64; 2]>,
+    open: HashMap<u64, Unmatched>,
     pub explained: u64,
     pub unchecked: u64,
 }
@@ -25,7 +31,7 @@ impl Compaction {
 
     pub(super) fn on_match(&mut self, entry: &Entry) {
         let Some(key) = entry.key else { return };
-        self.explained += self.open.remove(&key).into_iter().flatten().sum::<u64>();
+        self.explained += self.open.remove(&key).map_or(0, |it| it.counts[0] + it.counts[1]);
         if entry.is_tombstone {
             self.values.remove(&key);
         } else if self.values.len() < self.keys_max || self.values.contains_key(&key) {
@@ -43,7 +49,11 @@ impl Compaction {
             let is_doubtful = shared.is_none() && self.is_incomplete;
             *(if is_doubtful { &mut self.unchecked } else { &mut self.explained }) += 1;
         } else if self.open.len() < self.keys_max || self.open.contains_key(&key) {
-            self.open.entry(key).or_default()[side] += 1;
+            let open = self.open.entry(key).or_default();
+            open.counts[side] += 1;
+            if side == SOURCE {
+                open.last_source_offset = entry.offset;
+            }
         } else {
             self.unchecked += 1;
         }
@@ -52,7 +62,7 @@ impl Compaction {
     /// Accepts the unmatched records of `side` that have the key of the later record `entry`.
     pub(super) fn supersede(&mut self, side: usize, entry: &Entry) {
         let Some(key) = entry.key else { return };
-        let Some(counts) = self.open.get_mut(&key) else { return };
+        let Some(Unmatched { counts, .. }) = self.open.get_mut(&key) else { return };
         self.explained += std::mem::take(&mut counts[side]);
         if *counts == [0, 0] {
             self.open.remove(&key);
@@ -61,6 +71,12 @@ impl Compaction {
 
     /// The unmatched records of each side that compaction cannot have removed from the other.
     pub(super) fn unexplained(&self) -> [u64; 2] {
-        self.open.values().fold([0, 0], |sum, it| [sum[0] + it[0], sum[1] + it[1]])
+        self.open.values().fold([0, 0], |sum, it| [sum[0] + it.counts[0], sum[1] + it.counts[1]])
+    }
+
+    /// The offset of each key's latest unexplained source record.
+    pub(super) fn missing_offsets(&self) -> BTreeSet<i64> {
+        let missing = self.open.values().filter(|it| it.counts[SOURCE] > 0);
+        missing.map(|it| it.last_source_offset).collect()
     }
 }

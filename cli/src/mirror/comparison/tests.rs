@@ -178,6 +178,43 @@ fn group_counts_expired_and_pending_records() {
     assert_eq!(group([&[1, 2, 3], &[1]], [INTACT; 2], (3, 1)), (0, 2));
 }
 
+/// Compares logs at the same offsets, in which ID 0 is a gap. Appends the missing offsets.
+fn linked(logs: [&[u64]; 2], cleanup: [Cleanup; 2], cutover: Option<i64>) -> String {
+    let mut comparison = Comparison::new(cleanup, i64::MAX, Vec::new(), LIMITS);
+    let offset = cutover.unwrap_or(logs[TARGET].len() as i64);
+    comparison.copy_end = Some(CopyEnd { offset, is_cutover: cutover.is_some() });
+    let mut rest = logs.map(|it| entries(it, 0).into_iter());
+    while let Some(side) = comparison.advance(rest.each_ref().map(|it| it.len() > 0)) {
+        comparison.extend(side, rest[side].next().filter(|it| it.digest != 0));
+    }
+    comparison.extend(SOURCE, rest[SOURCE].by_ref().filter(|it| it.digest != 0));
+    comparison.drain_source();
+    let ranges: Vec<_> = comparison.only_in_source().iter().map(|it| it.first..=it.last).collect();
+    format!("{} {ranges:?}", shown(comparison.finish().0))
+}
+
+#[test]
+fn link_requires_same_offsets() {
+    for (target, cleanup, expected) in [
+        (&[1, 2, 11][..], INTACT, "3 matched []"),
+        (&[1], INTACT, "1 matched, 2 pending []"),
+        (&[0, 1, 2, 11], from(1), "2 missing, 3 extra, 1 trimmed [1..=2]"),
+        (&[0, 0, 0], from(3), "3 trimmed []"),
+        (&[0, 2, 11], COMPACTED, "2 matched, 1 trimmed []"),
+        (&[1, 2, 0], COMPACTED, "2 matched, 1 missing [2..=2]"),
+        (&[21, 2, 11], COMPACTED, "2 matched, 1 missing, 1 extra [0..=0]"),
+    ] {
+        assert_eq!(linked([&[1, 2, 11], target], [INTACT, cleanup], None), expected);
+    }
+}
+
+#[test]
+fn lists_aborted_and_late_records_after_cutover() {
+    let logs: [&[u64]; 2] = [&[1, 2, 3, 4, 0, 5], &[1, 0, 3, 4, 12]];
+    assert_eq!(linked(logs, [INTACT; 2], Some(3)), "2 matched, 3 missing [1..=1, 3..=5]");
+    assert_eq!(linked(logs, [COMPACTED; 2], Some(3)), "2 matched, 2 missing, 1 trimmed [3..=5]");
+}
+
 /// Removes the superseded records before `cleaned`.
 fn compact(log: &[u64], cleaned: usize) -> Vec<u64> {
     let is_latest = |index: usize| log[index + 1..].iter().all(|it| it % 10 != log[index] % 10);

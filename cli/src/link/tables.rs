@@ -1,0 +1,155 @@
+//! Presents the status of links. No I/O.
+
+use std::collections::BTreeSet;
+
+use barnabas_metadata::link::{Link, LinkStatus, PartitionStatus, Problem, TopicAccess};
+use jiff::Timestamp;
+use serde_json::{Value, json};
+
+use super::definition::options;
+use crate::output::{Report, Table};
+
+pub(super) fn overview(status: &LinkStatus) -> Report {
+    let is_known = status.is_observed || status.link.stopped_at_ms.is_some();
+    let blockers = is_known.then(|| [problems(&status.blockers)]).ok_or_else(|| {
+        "lag and blockers are unknown, because no broker is observing the source".to_owned()
+    });
+    Report::from_table("links", summary(std::slice::from_ref(status)))
+        .with_table("problems", problems(&status.problems))
+        .with_tables_or_warning(["blockers"], blockers)
+        .with_table("cutover", cutover(status))
+}
+
+pub(super) fn summary(all: &[LinkStatus]) -> Table {
+    let mut table = Table::new(&[
+        "name",
+        "state",
+        "source",
+        "topics",
+        "partitions",
+        "groups",
+        "lagRecords",
+        "lagSeconds",
+        "problems",
+    ]);
+    for it in all {
+        let reasons: BTreeSet<&str> = it.problems.iter().map(|it| it.reason.as_str()).collect();
+        table.push([
+            json!(it.link.name),
+            json!(it.link.state().to_string()),
+            json!(it.link.definition.bootstrap),
+            json!(it.topic_count),
+            json!(it.partition_count),
+            json!(it.is_observed.then_some(it.group_count)),
+            json!(it.lag_records),
+            seconds(it.lag_ms),
+            json!(reasons),
+        ]);
+    }
+    table
+}
+
+pub(super) fn settings(link: &Link) -> Table {
+    let mut table = Table::new(&["setting", "values"]);
+    for (name, values) in options(&link.definition).into_iter().filter(|it| !it.1.is_empty()) {
+        table.push([json!(name), json!(values)]);
+    }
+    table
+}
+
+pub(super) fn topics(status: &LinkStatus) -> Table {
+    let mut table = Table::new(&["topic", "partitions", "readOnly", "lagRecords", "lagSeconds"]);
+    for it in &status.topics {
+        table.push([
+            json!(it.name),
+            json!(it.partitions.len()),
+            json!(it.access != TopicAccess::Released),
+            json!(it.lag_records),
+            seconds(it.lag_ms),
+        ]);
+    }
+    table
+}
+
+pub(super) fn partitions(status: &LinkStatus, is_shown: fn(&PartitionStatus) -> bool) -> Table {
+    let mut table = Table::new(&[
+        "topic",
+        "partition",
+        "sourceEnd",
+        "copiedEnd",
+        "behind",
+        "abortedTransactions",
+    ]);
+    for topic in &status.topics {
+        for it in topic.partitions.iter().filter(|it| is_shown(it)) {
+            table.push([
+                json!(topic.name),
+                json!(it.partition),
+                json!(it.source_end),
+                json!(it.copied_end),
+                json!(behind(it)),
+                json!(it.cutover.map(|cutover| cutover.aborted_transactions)),
+            ]);
+        }
+    }
+    table
+}
+
+/// Whether a partition lacks records, or is not known to have all that the source was seen with.
+pub(super) fn is_incomplete(partition: &PartitionStatus) -> bool {
+    behind(partition) != Some(0) || partition.cutover.is_some_and(|it| it.aborted_transactions > 0)
+}
+
+/// Describes what a failover loses. The source can have more than it was last seen with.
+pub(super) fn possible_loss(status: &LinkStatus) -> String {
+    let known = status.missing_records.or(status.lag_records);
+    let known = known.map_or_else(|| "unknown".to_owned(), |count| count.to_string());
+    let complete = time(status.link.synced_at_ms).map_or_else(
+        || "The copy is not known to have caught up".to_owned(),
+        |time| format!("Records written to the source after {time} may be missing"),
+    );
+    format!(
+        "offsets known to be missing: {known}. {complete}. Open transactions are aborted, and \
+         groups may repeat records. Once the source is reachable, `barnabas link verify {}` lists \
+         the missing records",
+        status.link.name
+    )
+}
+
+pub(super) fn problem_line(Problem { reason, subject, message }: &Problem) -> String {
+    let separator = if subject.is_empty() { "" } else { " " };
+    format!("{reason}{separator}{subject}: {message}")
+}
+
+fn problems(all: &[Problem]) -> Table {
+    let mut table = Table::new(&["reason", "subject", "message"]);
+    for it in all {
+        table.push([json!(it.reason.as_str()), json!(it.subject), json!(it.message)]);
+    }
+    table
+}
+
+fn cutover(status: &LinkStatus) -> Table {
+    let mut table = Table::new(&["time", "lastSyncTime", "missingRecords", "lateRecords"]);
+    if let Some(stopped) = time(status.link.stopped_at_ms) {
+        table.push([
+            json!(stopped),
+            json!(time(status.link.synced_at_ms)),
+            json!(status.missing_records),
+            json!((status.is_observed || status.late_records > 0).then_some(status.late_records)),
+        ]);
+    }
+    table
+}
+
+fn behind(partition: &PartitionStatus) -> Option<i64> {
+    Some(partition.source_end?.saturating_sub(partition.copied_end?).max(0))
+}
+
+fn seconds(ms: Option<i64>) -> Value {
+    json!(ms.map(|ms| ms as f64 / 1000.0))
+}
+
+fn time(ms: Option<i64>) -> Option<String> {
+    Some(Timestamp::from_second(ms? / 1000).ok()?.to_string())
+}
