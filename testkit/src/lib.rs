@@ -46,5 +46,6 @@ pub mod up;
 pub mod usage;
 pub mod user_secret;
 pub mod zig;
+pub mod zookeeper;
 
 pub use barnabas_checks::repository;

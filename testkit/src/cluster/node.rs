@@ -14,6 +14,7 @@ use super::{ClusterOptions, Controllers, FIRST_CONTROLLER, directory_id};
 use crate::cgroup::Cgroup;
 use crate::error::{Context, Failure, Result};
 use crate::system::{self, System};
+use crate::zookeeper::ZooKeeper;
 use crate::{clients, ports, process};
 
 /// Shutdown timeout after SIGTERM.
@@ -40,6 +41,7 @@ pub struct Node {
     jvm_options: Option<String>,
     /// The jars of another release of Apache Kafka.
     libs: Option<PathBuf>,
+    has_zookeeper: bool,
 }
 
 /// Writes each node's directory and configuration without starting it.
@@ -80,6 +82,7 @@ pub(super) fn plan(plan: &ClusterOptions<'_>, dir: &Path) -> Result<Vec<Node>> {
                 cgroup: None,
                 jvm_options: None,
                 libs: None,
+                has_zookeeper: false,
             };
             node.configure(plan, ports, &servers.join(","))?;
             Ok(node)
@@ -91,7 +94,7 @@ pub(super) fn plan(plan: &ClusterOptions<'_>, dir: &Path) -> Result<Vec<Node>> {
 pub(super) fn format(nodes: &mut [Node]) -> Result<()> {
     let formats: Vec<_> = nodes
         .iter()
-        .filter(|node| !node.system.is_barnabas())
+        .filter(|node| !node.system.is_barnabas() && !node.has_zookeeper)
         .map(|node| {
             let mut format = system::java_from(node.libs.as_deref())?;
             format.args(["-XX:TieredStopAtLevel=1", "kafka.tools.StorageTool", "format"]);
@@ -162,6 +165,28 @@ impl Node {
     pub fn use_kafka_3(&mut self) -> Result<()> {
         self.libs = Some(clients::kafka_libs_of("e2e/clients/kafka-3/pom.xml")?);
         Ok(())
+    }
+
+    /// Makes a broker of Apache Kafka run the release of `zookeeper` without KRaft, before its
+    /// first start. Replaces all of its configs.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the node is not a broker, or `server.properties` cannot be written.
+    pub fn use_zookeeper(&mut self, zookeeper: &ZooKeeper) -> Result<()> {
+        self.libs = Some(zookeeper.libs.clone());
+        self.controller = None;
+        self.has_zookeeper = true;
+        let lines = [
+            format!("broker.id={}", self.id),
+            format!("zookeeper.connect={}", zookeeper.address),
+            format!("listeners=PLAINTEXT://{}", self.address().context("not a broker")?),
+            format!("log.dirs={}", self.data().display()),
+            "offsets.topic.num.partitions=2".to_owned(),
+            "offsets.topic.replication.factor=1".to_owned(),
+            "group.initial.rebalance.delay.ms=0".to_owned(),
+        ];
+        fs::write(self.properties(), lines.join("\n") + "\n").context(self.properties().display())
     }
 
     /// Runs another release from the next start.
@@ -346,7 +371,8 @@ impl Node {
         format!("\nnode {}:{}", self.id, tail_of(&self.log_path()))
     }
 
-    fn log_path(&self) -> PathBuf {
+    /// The path of the log file.
+    pub fn log_path(&self) -> PathBuf {
         self.dir.join("log")
     }
 
