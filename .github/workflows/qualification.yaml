@@ -19,6 +19,7 @@ jobs:
         - kubernetes
         - day-2
         - connect
+        - links
         - gitops
         - installation
         - kind

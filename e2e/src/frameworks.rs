@@ -4,13 +4,13 @@
 mod connect;
 mod copiers;
 mod example;
-mod flink;
-mod jvm;
+pub(crate) mod flink;
+pub(crate) mod jvm;
 mod mirror_maker;
-mod reader;
+pub(crate) mod reader;
 mod spark_example;
 mod streams_example;
-mod word_count;
+pub(crate) mod word_count;
 
 use std::time::Duration;
 
@@ -24,11 +24,11 @@ use barnabas_testkit::system::System;
 use crate::faults::RunOptions;
 
 /// Timeout for every wait. Allows for 6 s sessions, 10 s transactions and JVM startup.
-const TIMEOUT: Duration = Duration::from_secs(240);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(240);
 
 /// Broker configs that quickly abort timed-out transactions and expire killed Kafka Streams
 /// members, and give stateful tasks a standby.
-const SETTINGS: &[(&str, &str)] = &[
+pub(crate) const SETTINGS: &[(&str, &str)] = &[
     ("offsets.topic.num.partitions", "5"),
     ("transaction.state.log.num.partitions", "5"),
     ("transaction.abort.timed.out.transaction.cleanup.interval.ms", "1000"),
@@ -39,7 +39,7 @@ const SETTINGS: &[(&str, &str)] = &[
     ("group.streams.num.standby.replicas", "1"),
 ];
 /// Additional configs for a single broker.
-const SINGLE_BROKER_SETTINGS: &[(&str, &str)] =
+pub(crate) const SINGLE_BROKER_SETTINGS: &[(&str, &str)] =
     &[("transaction.state.log.replication.factor", "1"), ("transaction.state.log.min.isr", "1")];
 
 /// A framework test.
@@ -88,7 +88,7 @@ pub fn run(options: RunOptions<'_>, names: &[String]) -> Result<Tally> {
 }
 
 /// A broker that is its own controller.
-fn start_single_broker(system: &System) -> Result<Cluster> {
+pub(crate) fn start_single_broker(system: &System) -> Result<Cluster> {
     let (controllers, properties) =
         (Controllers::Combined, [SETTINGS, SINGLE_BROKER_SETTINGS].concat());
     Cluster::start(&ClusterOptions { system, brokers: 1, controllers, properties: &properties })
@@ -100,7 +100,12 @@ fn start_three_brokers(system: &System) -> Result<Cluster> {
 }
 
 /// Appends records without keys to a partition. Its leader must be available.
-fn write(cluster: &Cluster, topic: &str, partition: i32, values: &[String]) -> Result<()> {
+pub(crate) fn write(
+    cluster: &Cluster,
+    topic: &str,
+    partition: i32,
+    values: &[String],
+) -> Result<()> {
     let partitions = cluster.topic(topic)?;
     let found = partitions.iter().find(|found| found.index == partition);
     let leader = found.context(format!("there is no {topic}-{partition}"))?.leader;

@@ -14,6 +14,7 @@ mod certificate_renewal;
 mod chart_lifecycle;
 mod cli_restart_drain;
 pub(crate) mod cli_ui;
+mod cluster_link;
 mod cluster_recreation;
 mod connect;
 mod container_images;
@@ -218,11 +219,10 @@ const QUEUE: &[Scenario] = &[
 ];
 
 /// Slow scenarios that run only when named.
-const LONG: &[Scenario] = &[Scenario {
-    name: "user-scalability",
-    isolation: Isolation::ALONE,
-    run: user_scalability::run,
-}];
+const LONG: &[Scenario] = &[
+    Scenario { name: "user-scalability", isolation: Isolation::ALONE, run: user_scalability::run },
+    Scenario { name: "cluster-link", isolation: Isolation::ALONE, run: cluster_link::run },
+];
 
 /// Scaling, rebalancing and rollouts under load. They run in the `day-2` stage, or when named.
 const DAY_2: &[Scenario] = &[

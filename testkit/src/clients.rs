@@ -119,14 +119,15 @@ pub(crate) fn kafka_libs_of(pom: &str) -> Result<PathBuf> {
 pub fn flink(sources: &Path, class: &str) -> Result<Command> {
     packages::ensure(&[("java", "openjdk-17-jdk-headless"), ("mvn", "maven")])?;
     let sources = sources.join("flink");
-    let content = contents(&sources, &["Copy.java", "pom.xml"])?;
+    let content = contents(&sources, &["Copy.java", "Count.java", "pom.xml"])?;
     let dir = cache::get_or_create("flink", &[&content], |dir| {
         progress::step("fetch Flink", || {
             let libs = dir.join("libs");
             fetch(&sources.join("pom.xml"), &libs)?;
             let mut javac = Command::new("javac");
             javac.arg("-cp").arg(format!("{}/*", libs.display())).arg("-d").arg(dir);
-            process::output(javac.arg(sources.join("Copy.java"))).map(|_| ())
+            javac.arg(sources.join("Copy.java")).arg(sources.join("Count.java"));
+            process::output(&mut javac).map(|_| ())
         })
     })?;
     let mut command = Command::new("java");

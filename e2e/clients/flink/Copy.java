@@ -41,12 +41,12 @@ public final class Copy {
         environment
             .fromSource(source(args[0], args[2]), WatermarkStrategy.noWatermarks(), "from")
             .uid("from")
-            .sinkTo(sink(args[0], args[3], TransactionNamingStrategy.valueOf(args[4])))
+            .sinkTo(sink(args[0], args[3], "flink", TransactionNamingStrategy.valueOf(args[4])))
             .uid("to");
         environment.execute("copy");
     }
 
-    private static KafkaSource<String> source(String bootstrap, String topic) {
+    static KafkaSource<String> source(String bootstrap, String topic) {
         return KafkaSource.<String>builder()
             .setBootstrapServers(bootstrap)
             .setTopics(topic)
@@ -56,12 +56,12 @@ public final class Copy {
             .build();
     }
 
-    private static KafkaSink<String> sink(
-            String bootstrap, String topic, TransactionNamingStrategy naming) {
+    static KafkaSink<String> sink(
+            String bootstrap, String topic, String prefix, TransactionNamingStrategy naming) {
         return KafkaSink.<String>builder()
             .setBootstrapServers(bootstrap)
             .setDeliveryGuarantee(DeliveryGuarantee.EXACTLY_ONCE)
-            .setTransactionalIdPrefix("flink")
+            .setTransactionalIdPrefix(prefix)
             .setTransactionNamingStrategy(naming)
             // One hour by default, which is more than brokers allow.
             .setProperty("transaction.timeout.ms", "120000")
@@ -73,7 +73,7 @@ public final class Copy {
     }
 
     /** The last checkpoint that is complete. */
-    private static Optional<Path> newest(Path checkpoints) throws IOException {
+    static Optional<Path> newest(Path checkpoints) throws IOException {
         if (!Files.exists(checkpoints)) return Optional.empty();
         try (Stream<Path> files = Files.walk(checkpoints)) {
             return files.filter(file -> file.endsWith("_metadata"))

@@ -14,7 +14,7 @@ use super::reader::Reader;
 use super::{start_single_broker, write};
 use crate::faults::RunOptions;
 
-const TOPICS: [&str; 2] = ["original", "copy"];
+pub(crate) const TOPICS: [&str; 2] = ["original", "copy"];
 /// Writes span several checkpoints, so only some records are committed when the job is killed.
 const PORTIONS: usize = 50;
 const PORTION: usize = 100;
@@ -75,7 +75,7 @@ fn copy(cluster: &Cluster, naming: &str, kills: usize) -> Result<()> {
 }
 
 /// Writes the next numbers, and returns the one that follows.
-fn write_more(cluster: &Cluster, from: usize, count: usize) -> Result<usize> {
+pub(crate) fn write_more(cluster: &Cluster, from: usize, count: usize) -> Result<usize> {
     let values: Vec<String> = (from..from + count).map(|number| number.to_string()).collect();
     write(cluster, TOPICS[0], 0, &values)?;
     Ok(from + count)

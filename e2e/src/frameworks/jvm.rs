@@ -1,5 +1,6 @@
 //! A long-running Java process that can be killed and restarted.
 
+use std::ffi::OsStr;
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
@@ -19,7 +20,7 @@ const PAUSE: Duration = Duration::from_secs(5);
 type Java = fn(&Path, &str) -> Result<Command>;
 
 /// A Java process, killed on drop.
-pub(super) struct Jvm {
+pub(crate) struct Jvm {
     java: Java,
     name: String,
     class: String,
@@ -33,7 +34,7 @@ pub(super) struct Jvm {
 
 impl Jvm {
     /// Starts a class of Apache Kafka or `e2e/clients/java` and saves its output in `dir`.
-    pub(super) fn start(dir: &Path, name: &str, class: &str, arguments: &[&str]) -> Result<Self> {
+    pub(crate) fn start(dir: &Path, name: &str, class: &str, arguments: &[&str]) -> Result<Self> {
         Self::start_with(clients::jvm, dir, name, class, arguments)
     }
 
@@ -48,8 +49,16 @@ impl Jvm {
         Self::start_with(java, dir, name, class, &[file])
     }
 
+    /// Like [`Jvm::start`], with the program and arguments of `command`.
+    pub(crate) fn start_command(dir: &Path, name: &str, command: &Command) -> Result<Self> {
+        let arguments: Option<Vec<&str>> = command.get_args().map(OsStr::to_str).collect();
+        let arguments = arguments.context("an argument is not UTF-8")?;
+        let java: Java = |_, program| Ok(Command::new(program));
+        Self::start_with(java, dir, name, &command.get_program().to_string_lossy(), &arguments)
+    }
+
     /// Like [`Jvm::start`], with a custom JVM command.
-    pub(super) fn start_with(
+    pub(crate) fn start_with(
         java: Java,
         dir: &Path,
         name: &str,
@@ -108,7 +117,7 @@ impl Jvm {
     /// # Errors
     ///
     /// Fails if the process had already exited or does not exit in time.
-    pub(super) fn terminate(&mut self) -> Result<()> {
+    pub(crate) fn terminate(&mut self) -> Result<()> {
         self.ensure_alive()?;
         if let Some(child) = &self.process {
             process::signal_process(child.id(), Signal::TERM);
@@ -125,7 +134,7 @@ impl Jvm {
     /// # Errors
     ///
     /// Fails on a nonzero status or a timeout.
-    pub(super) fn wait(&mut self) -> Result<()> {
+    pub(crate) fn wait(&mut self) -> Result<()> {
         match self.await_exit(TIMEOUT)? {
             Some(0) => Ok(()),
             status => Err(self.explain(&format!("exited with {status:?}"))),

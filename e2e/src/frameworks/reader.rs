@@ -11,11 +11,11 @@ use super::jvm::Jvm;
 use super::{TIMEOUT, write};
 
 /// The last value of each partition.
-pub(super) const END: &str = "end";
+pub(crate) const END: &str = "end";
 
 /// A record without its offset, which is not deterministic.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Record {
+pub(crate) struct Record {
     pub partition: i32,
     /// The key, or `null`.
     pub key: String,
@@ -23,18 +23,23 @@ pub(super) struct Record {
 }
 
 /// `Committed.java` with one topic.
-pub(super) struct Reader {
+pub(crate) struct Reader {
     jvm: Jvm,
     topic: String,
 }
 
 impl Reader {
     /// Starts reading an existing topic from the beginning.
-    pub(super) fn start(cluster: &Cluster, dir: &Path, topic: &str) -> Result<Self> {
+    pub(crate) fn start(cluster: &Cluster, dir: &Path, topic: &str) -> Result<Self> {
         let bootstrap = cluster.bootstrap().join(",");
         let name = format!("reader-of-{topic}");
         let jvm = Jvm::start(dir, &name, "Committed", &[&bootstrap, topic])?;
-        Ok(Self { jvm, topic: topic.to_owned() })
+        Ok(Self::new(jvm, topic))
+    }
+
+    /// Wraps a running `Committed.java`.
+    pub(crate) fn new(jvm: Jvm, topic: &str) -> Self {
+        Self { jvm, topic: topic.to_owned() }
     }
 
     /// Returns the number of records read so far. Fails if the reader has exited.
@@ -55,7 +60,7 @@ impl Reader {
     /// # Errors
     ///
     /// Fails with the log tails if a writer exits or the wait times out.
-    pub(super) fn await_count(&mut self, least: usize, writers: &mut [Jvm]) -> Result<()> {
+    pub(crate) fn await_count(&mut self, least: usize, writers: &mut [Jvm]) -> Result<()> {
         let deadline = Instant::now() + TIMEOUT;
         loop {
             let count = self.count()?;
@@ -77,7 +82,7 @@ impl Reader {
     /// # Errors
     ///
     /// Fails if an open transaction blocks the reader.
-    pub(super) fn end(self, cluster: &Cluster) -> Result<Vec<Record>> {
+    pub(crate) fn end(self, cluster: &Cluster) -> Result<Vec<Record>> {
         for partition in cluster.topic(&self.topic)? {
             write(cluster, &self.topic, partition.index, &[END.to_owned()])?;
         }
@@ -88,7 +93,7 @@ impl Reader {
     ///
     /// # Errors
     /// As [`Reader::end`].
-    pub(super) fn records(mut self) -> Result<Vec<Record>> {
+    pub(crate) fn records(mut self) -> Result<Vec<Record>> {
         self.jvm.wait()?;
         self.jvm.printed()?.lines().map(parse).collect()
     }

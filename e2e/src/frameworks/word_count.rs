@@ -17,12 +17,12 @@ use super::{TIMEOUT, start_single_broker, start_three_brokers, write};
 use crate::faults::RunOptions;
 
 /// The topics of `WordCount.java`.
-const INPUT: &str = "lines";
-const OUTPUT: &str = "counts";
-const PARTITIONS: i32 = 2;
+pub(crate) const INPUT: &str = "lines";
+pub(crate) const OUTPUT: &str = "counts";
+pub(crate) const PARTITIONS: i32 = 2;
 /// Lines processed between kills.
 const LINES: usize = 4_000;
-const WORDS: usize = 3;
+pub(crate) const WORDS: usize = 3;
 /// Number of new counts after which the application is killed, and again before a broker is.
 const KILL_AFTER: usize = 200;
 /// Printed by an instance once it has joined the group.
@@ -164,7 +164,7 @@ fn show_group(cluster: &Cluster, dir: &Path, arguments: &[&str]) -> Result<Strin
 }
 
 /// Produces more input lines.
-fn write_more(cluster: &Cluster, lines: &mut Vec<String>) -> Result<()> {
+pub(crate) fn write_more(cluster: &Cluster, lines: &mut Vec<String>) -> Result<()> {
     let more: Vec<String> = (lines.len()..lines.len() + LINES).map(line).collect();
     for (partition, half) in (0..).zip(more.chunks(LINES.div_ceil(2))) {
         write(cluster, INPUT, partition, half)?;
@@ -174,11 +174,11 @@ fn write_more(cluster: &Cluster, lines: &mut Vec<String>) -> Result<()> {
 }
 
 /// A line with one constant, one frequent and one rare word.
-fn line(number: usize) -> String {
+pub(crate) fn line(number: usize) -> String {
     format!("all some{} few{}", number % 7, number % 101)
 }
 
-fn verify(lines: &[String], records: &[Record]) -> Result<()> {
+pub(crate) fn verify(lines: &[String], records: &[Record]) -> Result<()> {
     let mut expected: BTreeMap<&str, usize> = BTreeMap::new();
     for word in lines.iter().flat_map(|line| line.split(' ')) {
         *expected.entry(word).or_default() += 1;

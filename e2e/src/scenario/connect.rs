@@ -1,6 +1,6 @@
 //! Kafka Connect and MirrorMaker 2 as resources, with the manifests in `examples/`.
 
-mod apache;
+pub(super) mod apache;
 mod at_rest;
 mod database;
 pub(super) mod debezium;

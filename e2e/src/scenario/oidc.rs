@@ -1,7 +1,5 @@
 //! Clients authenticate with tokens of an identity provider, configured as the manual shows.
 
-mod provider;
-
 use barnabas_security::sasl::{Mechanism, SaslCredentials, Secret};
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::kafka::{self, ClientSecurity, Connection};
@@ -9,8 +7,8 @@ use barnabas_testkit::{ensure, process};
 use barnabas_wire::ErrorCode;
 use serde_json::{Value, json};
 
-use self::provider::Provider;
 use crate::docs::{DocTest, Page, Shell};
+use crate::identity_provider::Provider;
 use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_with, topic_manifest};
 use crate::scenario::user::User;
 

@@ -76,7 +76,8 @@ pub struct Security {
     pub tls: u16,
     /// The port for clients with a certificate.
     pub mtls: u16,
-    sasl: u16,
+    /// The port for clients with TLS and SASL.
+    pub sasl: u16,
     controller: u16,
 }
 

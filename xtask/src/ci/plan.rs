@@ -107,6 +107,16 @@ pub(super) const SHARDS: &[Shard] = &[
     Shard { name: "kubernetes", phases: &[Phase::alone(&["scenarios"])] },
     Shard { name: "day-2", phases: &[Phase::alone(&["day-2"])] },
     Shard { name: "connect", phases: &[Phase::alone(&["connect-scenarios"])] },
+    Shard {
+        name: "links",
+        phases: &[Phase::alone(&[
+            "link-security",
+            "link-kafka-2",
+            "link-kafka-3",
+            "link-flink",
+            "link-streams",
+        ])],
+    },
     Shard { name: "gitops", phases: &[Phase::alone(&["gitops"])] },
     Shard {
         name: "installation",

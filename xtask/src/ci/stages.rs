@@ -11,8 +11,8 @@ use barnabas_e2e::kind;
 use barnabas_e2e::object_store::StoreKind;
 use barnabas_e2e::suites::Suite;
 use barnabas_e2e::{
-    authorization, cli, dev_page, drop_in, faults, frameworks, migration, partitions, robustness,
-    scalability, scenario, schema_failover, schemas, slow_disks, standalone, suites,
+    authorization, cli, dev_page, drop_in, faults, frameworks, links, migration, partitions,
+    robustness, scalability, scenario, schema_failover, schemas, slow_disks, standalone, suites,
     tiered_storage, tools,
 };
 use barnabas_testkit::clients;
@@ -96,6 +96,17 @@ pub(super) const ALL: &[Stage] = &[
     }),
     stage("standalone", "The three-node guide in network namespaces", || with_cli(standalone::run)),
     stage("migration", "Migration from and to Apache Kafka", migration),
+    stage("link-security", "Cluster links with TLS and authentication", || {
+        links::security::run(&artifacts::cli()?, &artifacts::broker()?)
+    }),
+    stage("link-kafka-2", "Consumers move from Kafka 2.8", || {
+        with_cli(|cli, broker| links::consumers::run(cli, broker, "kafka-2"))
+    }),
+    stage("link-kafka-3", "Consumers move from Kafka 3.9 with ZooKeeper", || {
+        with_cli(|cli, broker| links::consumers::run(cli, broker, "kafka-3"))
+    }),
+    stage("link-flink", "A Flink job moves with a savepoint", || with_cli(links::flink::run)),
+    stage("link-streams", "Kafka Streams moves through a KafkaClusterLink", link_streams),
     stage("drop-in", "The drop-in image, and publishing", drop_in::run),
     stage("alerts", "Alerts under faults and during a roll", alerts),
     stage("scalability", "Many connections, groups and topics", scalability),
@@ -516,6 +527,10 @@ fn connect_scenarios() -> Result<Tally> {
 
 fn gitops() -> Result<Tally> {
     on_new_cluster(&format!("gitops-{}", scenario::test_cluster_name()), &scenario::with_gitops())
+}
+
+fn link_streams() -> Result<Tally> {
+    on_new_cluster(&format!("link-{}", scenario::test_cluster_name()), &["cluster-link".to_owned()])
 }
 
 fn installations() -> Result<Tally> {

@@ -1,10 +1,10 @@
-//! Apache Kafka 3.9 on the host, in place of the Strimzi cluster of `examples/strimzi-migration`.
+//! Apache Kafka on the host, in place of the Strimzi cluster of `examples/strimzi-migration`.
 
 use std::fs;
 use std::net::Ipv4Addr;
 
 use barnabas_security::sasl::ScramMechanism;
-use barnabas_testkit::cluster::{Cluster, ClusterOptions, Controllers};
+use barnabas_testkit::cluster::{Cluster, ClusterOptions, Controllers, Node};
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::kafka::Connection;
 use barnabas_testkit::pki::{Ca, Subject};
@@ -20,7 +20,7 @@ use super::workers::TIMEOUT;
 
 /// The source's address in the example.
 pub(super) const STRIMZI_ADDRESS: &str = "shop-kafka-bootstrap.strimzi.svc:9093";
-const USER: &str = "mirror";
+pub(in crate::scenario) const USER: &str = "mirror";
 /// Has characters that need escaping in a JAAS configuration.
 const PASSWORD: &str = r#"source "pass\word";"#;
 /// The protocol's codes for the resource types and operations in Strimzi's ACLs.
@@ -30,7 +30,7 @@ const LITERAL: i8 = 3;
 const ALLOW: i8 = 3;
 
 /// One broker. Its plaintext listener on loopback has full access.
-pub(super) struct Apache {
+pub(in crate::scenario) struct Apache {
     pub cluster: Cluster,
     /// The listener with TLS and SCRAM.
     pub address: String,
@@ -38,8 +38,24 @@ pub(super) struct Apache {
 }
 
 impl Apache {
-    /// Starts the broker with its TLS listener on `ip`, and the user of `source-user.yaml`.
+    /// Starts Kafka 3.9 with its TLS listener on `ip`, and the user of `source-user.yaml`.
     pub(super) fn start_on(ip: Ipv4Addr, configs: &[(&str, &str)]) -> Result<Self> {
+        Self::start(ip, configs, Node::use_kafka_3)
+    }
+
+    /// Like [`Self::start_on`], with the release of [`System::Apache`].
+    pub(in crate::scenario) fn start_latest_on(
+        ip: Ipv4Addr,
+        configs: &[(&str, &str)],
+    ) -> Result<Self> {
+        Self::start(ip, configs, |_| Ok(()))
+    }
+
+    fn start(
+        ip: Ipv4Addr,
+        configs: &[(&str, &str)],
+        select_release: fn(&mut Node) -> Result<()>,
+    ) -> Result<Self> {
         let [port] = ports::free()?;
         let (address, dir) = (format!("{ip}:{port}"), tempfile::tempdir()?);
         Ca::create(dir.path())?.issue(&Subject {
@@ -74,7 +90,7 @@ impl Apache {
             properties: &properties,
         };
         let cluster = Cluster::launch(&options, &std::env::temp_dir(), |node| {
-            node.use_kafka_3()?;
+            select_release(node)?;
             node.set_jvm_options("-Xms256m -Xmx512m -XX:TieredStopAtLevel=1".to_owned());
             let (plain, controller) =
                 node.address().zip(node.controller()).context("no address")?;
@@ -90,9 +106,18 @@ impl Apache {
     }
 
     /// The entries of the mirror's Secret.
-    pub(super) fn credentials(&self) -> Result<Value> {
+    pub(in crate::scenario) fn credentials(&self) -> Result<Value> {
         let ca = fs::read_to_string(self.certificates.path().join("ca.crt"))?;
         Ok(json!({"password": PASSWORD, "ca.crt": ca}))
+    }
+
+    /// Changes the user's password, and returns the new entries of the Secret.
+    pub(in crate::scenario) fn change_password(&self) -> Result<Value> {
+        let password = format!("new {PASSWORD}");
+        self.cluster.connect(0)?.add_user(ScramMechanism::Sha512, USER, &password)?;
+        let mut entries = self.credentials()?;
+        entries["password"] = Value::String(password);
+        Ok(entries)
     }
 }
 

@@ -27,7 +27,7 @@ const SUBJECT: &str = "0b1f3c9e-52a7-4c1d-9e55-7f0a6d2b8c41";
 const READ_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Serves requests until dropped. Each provider has its own CA and signing key.
-pub(super) struct Provider {
+pub(crate) struct Provider {
     state: Arc<State>,
     dir: TempDir,
 }
@@ -42,7 +42,7 @@ struct State {
 
 impl Provider {
     /// Listens on a free port of `host`.
-    pub(super) fn start(host: Ipv4Addr) -> Result<Self> {
+    pub(crate) fn start(host: Ipv4Addr) -> Result<Self> {
         let dir = tempfile::tempdir()?;
         Ca::create(dir.path())?.issue(&Subject {
             file: "server",
@@ -78,21 +78,26 @@ impl Provider {
         Ok(provider)
     }
 
-    pub(super) fn origin(&self) -> String {
+    pub(crate) fn origin(&self) -> String {
         format!("https://{}", self.state.address)
     }
 
-    pub(super) fn ca_file(&self) -> PathBuf {
+    pub(crate) fn ca_file(&self) -> PathBuf {
         self.dir.path().join("ca.crt")
     }
 
+    /// The JSON Web Key Set.
+    pub(crate) fn keys(&self) -> String {
+        self.state.issuer.keys()
+    }
+
     /// Signs the client's claims, with those in `overrides` replaced.
-    pub(super) fn token(&self, overrides: &Value) -> Result<String> {
+    pub(crate) fn token(&self, overrides: &Value) -> Result<String> {
         self.state.token(overrides)
     }
 
     /// Whether a JWKS request had an `Authorization` header.
-    pub(super) fn saw_broker_credentials(&self) -> bool {
+    pub(crate) fn saw_broker_credentials(&self) -> bool {
         self.state.saw_broker_credentials.load(Ordering::Relaxed)
     }
 }

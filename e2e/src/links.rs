@@ -1,0 +1,6 @@
+//! Cluster links between brokers on loopback, managed with the CLI.
+
+pub mod consumers;
+pub mod flink;
+pub mod security;
+mod target;

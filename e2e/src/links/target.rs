@@ -1,0 +1,87 @@
+//! The cluster that links copy into.
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::thread;
+use std::time::Duration;
+
+use barnabas_testkit::cluster::{Cluster, ClusterOptions, Controllers, until};
+use barnabas_testkit::error::{Failure, Result};
+use barnabas_testkit::process;
+use barnabas_testkit::system::System;
+use serde_json::Value;
+
+use crate::frameworks::{SETTINGS, SINGLE_BROKER_SETTINGS};
+
+pub(super) const TIMEOUT: Duration = Duration::from_secs(120);
+/// A link rejects a source with its own cluster ID, and sources have the fixtures' default.
+const CLUSTER_ID: &str = "bGluay10YXJnZXQtdGVzdA";
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
+
+/// One Barnabas broker, and the CLI.
+pub(super) struct Target {
+    pub cluster: Cluster,
+    cli: PathBuf,
+}
+
+impl Target {
+    pub(super) fn start(cli: &Path, broker: &Path, configs: &[(&str, &str)]) -> Result<Self> {
+        let system = System::Barnabas(broker.to_owned());
+        let properties = [SETTINGS, SINGLE_BROKER_SETTINGS, configs].concat();
+        let options = ClusterOptions {
+            system: &system,
+            brokers: 1,
+            controllers: Controllers::Combined,
+            properties: &properties,
+        };
+        let cluster = Cluster::launch(&options, &std::env::temp_dir(), |node| {
+            node.set_cluster_id(CLUSTER_ID);
+            Ok(())
+        })?;
+        cluster.await_brokers(1, TIMEOUT).map_err(|error| cluster.with_log_tails(&error))?;
+        Ok(Self { cluster, cli: cli.to_owned() })
+    }
+
+    /// Runs `barnabas link`.
+    pub(super) fn link(&self, arguments: &[&str]) -> Result<String> {
+        let mut command = Command::new(&self.cli);
+        command.args(["--bootstrap", &self.cluster.bootstrap().join(","), "link"]);
+        process::output(command.args(arguments))
+    }
+
+    /// Creates a link with a short quiet period.
+    pub(super) fn create(&self, name: &str, source: &str, settings: &[&str]) -> Result<()> {
+        let create = ["create", name, "--source-bootstrap", source, "--quiet-period", "2s"];
+        self.link(&[create.as_slice(), settings].concat()).map(drop)
+    }
+
+    /// Waits until a link reports a problem with this reason.
+    pub(super) fn await_problem(&self, name: &str, reason: &str) -> Result<()> {
+        until(&format!("link {name} reports {reason}"), TIMEOUT, || {
+            thread::sleep(POLL_INTERVAL);
+            let text = self.link(&["describe", name, "--output", "json"])?;
+            let report: Value = serde_json::from_str(&text)?;
+            let mut problems = report["problems"].as_array().into_iter().flatten();
+            let is_reported = problems.any(|problem| problem["reason"] == reason);
+            Ok((!is_reported).then_some(text))
+        })
+        .map(drop)
+    }
+
+    /// Waits until the copy of a partition ends at `offset`.
+    pub(super) fn await_end(&self, topic: &str, partition: i32, offset: i64) -> Result<()> {
+        let mut connection = self.cluster.connect(0)?;
+        connection.set_read_timeout(TIMEOUT)?;
+        until(&format!("{topic}-{partition} is copied up to {offset}"), TIMEOUT, || {
+            let end = connection.end_offset(topic, partition)?;
+            Ok((end != offset).then(|| format!("it ends at {end}")))
+        })
+        .map(drop)
+    }
+
+    /// Appends a link's status and the broker's log to an error.
+    pub(super) fn explain(&self, name: &str, error: &Failure) -> Failure {
+        let status = self.link(&["describe", name]).unwrap_or_else(|cause| cause.to_string());
+        self.cluster.with_log_tails(&Failure::new(format!("{error}\n{status}")))
+    }
+}

@@ -1,0 +1,262 @@
+//! An exactly-once Kafka Streams application moves from Apache Kafka to three brokers, through a
+//! KafkaClusterLink with TLS and SCRAM. Each word's counts must be consecutive across the move.
+
+use std::slice::from_mut;
+use std::thread;
+use std::time::Duration;
+
+use barnabas_testkit::error::{Context, Result};
+use barnabas_testkit::kafka::{self, Connection};
+use barnabas_testkit::kubernetes::condition;
+use barnabas_testkit::{clients, ensure, repository};
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+use super::brokers::{Brokers, THREE_NODE_POOL};
+use super::connect::apache::{Apache, USER};
+use super::context::{Fixture, cluster_with_pools, topic_manifest};
+use super::store::apply_secret;
+use crate::frameworks::jvm::Jvm;
+use crate::frameworks::reader::{END, Reader};
+use crate::frameworks::word_count::{INPUT, OUTPUT, PARTITIONS, WORDS, line, verify, write_more};
+use crate::frameworks::{self, TIMEOUT};
+
+const CLUSTER: &str = "events";
+const CLUSTER_SPEC: &str = "  extensions: Enabled
+  config: {offsets.topic.num.partitions: 3, transaction.state.log.num.partitions: 3}
+";
+const LINK: &str = "kafkaclusterlink/old";
+const SECRET: &str = "old-cluster";
+/// The source's default, which differs from the target's.
+const RETENTION_MS: &str = "2592000000";
+const SOURCE_CONFIGS: &[(&str, &str)] = &[
+    ("log.retention.ms", RETENTION_MS),
+    ("transaction.state.log.min.isr", "1"),
+    ("transaction.state.log.num.partitions", "1"),
+    // Open connections would otherwise outlive a password change.
+    ("connections.max.reauth.ms", "10000"),
+];
+/// Lines per partition in each write to the target.
+const LINES: usize = 500;
+const REFRESH_INTERVAL: Duration = Duration::from_secs(5);
+
+pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
+    fixture.apply(&(cluster_with_pools(CLUSTER, THREE_NODE_POOL) + CLUSTER_SPEC))?;
+    let source = Apache::start_latest_on(fixture.local_cluster.slot().host(), SOURCE_CONFIGS)?;
+    fixture.await_reconciled(CLUSTER, TIMEOUT)?;
+    let (brokers, dir) = (Brokers::new(fixture, CLUSTER), tempfile::tempdir()?);
+    let mut migration = Migration { fixture, brokers, source, dir, lines: Vec::new() };
+    let outcome = migration.run();
+    outcome.map_err(|error| migration.source.cluster.with_log_tails(&error))
+}
+
+struct Migration<'a> {
+    fixture: &'a Fixture<'a>,
+    brokers: Brokers<'a>,
+    source: Apache,
+    dir: TempDir,
+    /// The input that must be counted.
+    lines: Vec<String>,
+}
+
+impl Migration<'_> {
+    fn run(&mut self) -> Result<()> {
+        let processes = self.processes()?;
+        let mut reader = self.count_on_source()?;
+        self.apply_link("Promoted")?;
+        self.await_condition(LINK, "Ready", "Promoted")?;
+        self.fixture.log("promoted");
+
+        let mut app = self.start_on_target("WordCount", &[self.state_dir().as_str(), "classic"])?;
+        self.count_on_target(&mut reader, &mut app)?;
+        self.adopt_topic(OUTPUT)?;
+        self.revert()?;
+        self.count_on_target(&mut reader, &mut app)?;
+        app.terminate()?;
+        for partition in 0..PARTITIONS {
+            self.produce(OUTPUT, partition, &[END.to_owned()])?;
+        }
+        verify(&self.lines, &reader.records()?)?;
+        let after = self.processes()?;
+        ensure!(after == processes, "a broker restarted:\n{processes}became\n{after}");
+        Ok(())
+    }
+
+    /// Links the running application's topics, and stops it with input left to process. Returns a
+    /// reader of the copied counts.
+    fn count_on_source(&mut self) -> Result<Reader> {
+        for topic in [INPUT, OUTPUT] {
+            self.source.cluster.create_topic(topic, PARTITIONS, &[])?;
+        }
+        write_more(&self.source.cluster, &mut self.lines)?;
+        let (bootstrap, state) = (self.source.cluster.bootstrap().join(","), self.state_dir());
+        let arguments = [bootstrap.as_str(), &state, "classic"];
+        let mut app = Jvm::start(self.dir.path(), "on-source", "WordCount", &arguments)?;
+        apply_secret(self.fixture, SECRET, &self.source.credentials()?)?;
+        self.apply_link("Mirroring")?;
+        self.await_mirroring()?;
+        let mut reader = Reader::new(self.start_on_target("Committed", &[OUTPUT])?, OUTPUT);
+        reader.await_count(self.lines.len() * WORDS, from_mut(&mut app))?;
+        self.fixture.log("the counts are copied");
+        self.adopt_topic(INPUT)?;
+        self.rotate_password()?;
+        self.cancel_blocked_promotion()?;
+
+        let counted = self.lines.len() * WORDS;
+        write_more(&self.source.cluster, &mut self.lines)?;
+        reader.await_count(counted + 1, from_mut(&mut app))?;
+        app.terminate()?;
+        write_more(&self.source.cluster, &mut self.lines)?;
+        Ok(reader)
+    }
+
+    fn count_on_target(&mut self, reader: &mut Reader, app: &mut Jvm) -> Result<()> {
+        for partition in 0..PARTITIONS {
+            let more: Vec<String> = (self.lines.len()..).take(LINES).map(line).collect();
+            self.produce(INPUT, partition, &more)?;
+            self.lines.extend(more);
+        }
+        reader.await_count(self.lines.len() * WORDS, from_mut(app))
+    }
+
+    fn rotate_password(&self) -> Result<()> {
+        let credentials = self.source.change_password()?;
+        self.await_condition(LINK, "Reconciling", "CredentialsInvalid")?;
+        apply_secret(self.fixture, SECRET, &credentials)?;
+        self.await_mirroring()?;
+        self.fixture.log("the link uses the new password");
+        Ok(())
+    }
+
+    fn cancel_blocked_promotion(&self) -> Result<()> {
+        self.apply_link("Promoted")?;
+        self.await_object(LINK, "waits for the application", |link| {
+            let mut blockers = link["status"]["blockers"].as_array().into_iter().flatten();
+            link["status"]["state"] == "Promoting"
+                && blockers.any(|it| it["reason"] == "GroupsActive")
+        })?;
+        self.apply_link("Mirroring")?;
+        self.await_condition(LINK, "Ready", "Mirroring").map(drop)
+    }
+
+    /// A KafkaTopic without the copied configs stalls, and is Ready with the lines that it names.
+    fn adopt_topic(&self, topic: &str) -> Result<()> {
+        let spec = format!("  partitions: {PARTITIONS}\n");
+        self.fixture.apply(&topic_manifest(CLUSTER, topic, &spec))?;
+        let object = format!("kafkatopic/{topic}");
+        let message = self.await_condition(&object, "Stalled", "ConfigsNotInSpec")?;
+        let retention = self.brokers.query(|it| it.topic_config(topic, "retention.ms"))?;
+        ensure!(retention.as_deref() == Some(RETENTION_MS), "{topic} retains for {retention:?} ms");
+        let (_, configs) = message.split_once("spec.config: ").context(&message)?;
+        let spec = format!("{spec}  config: {{{configs}}}\n");
+        self.fixture.apply(&topic_manifest(CLUSTER, topic, &spec))?;
+        self.fixture.await_topic_reconciled(topic, TIMEOUT).map(drop)
+    }
+
+    /// Applies the manifest from before the promotion. A later write to the source is reported, and
+    /// not copied.
+    fn revert(&self) -> Result<()> {
+        let before = self.leader(INPUT, 0)?.end_offset(INPUT, 0)?;
+        self.apply_link("Mirroring")?;
+        self.await_condition(LINK, "Warning", "AlreadyCutOver")?;
+        frameworks::write(&self.source.cluster, INPUT, 0, &["late".to_owned()])?;
+        self.await_object(LINK, "stays promoted and reports the late write", |link| {
+            link["status"]["state"] == "Promoted" && link["status"]["cutover"]["lateRecords"] == 1
+        })?;
+        let after = self.leader(INPUT, 0)?.end_offset(INPUT, 0)?;
+        ensure!(after == before, "the revert moved the end of {INPUT}-0 from {before} to {after}");
+        Ok(())
+    }
+
+    fn apply_link(&self, state: &str) -> Result<()> {
+        let source = json!({
+            "bootstrapServers": self.source.address,
+            "tls": {"ca": {"secretName": SECRET}},
+            "authentication": {"type": "scram-sha-512", "username": USER, "secretName": SECRET},
+        });
+        let link = json!({
+            "apiVersion": "kafka.barnabas.dev/v1alpha1", "kind": "KafkaClusterLink",
+            "metadata": {"name": "old"},
+            "spec": {
+                "clusterRef": {"name": CLUSTER}, "source": source,
+                "topics": [INPUT, OUTPUT, "word-count-*"], "groups": ["word-count"],
+                "followLogStart": ["*-repartition"], "quietPeriodSeconds": 2, "state": state,
+            },
+        });
+        self.fixture.apply(&link.to_string())
+    }
+
+    /// Waits until new credentials are in use, and the link has the input, output, repartition and
+    /// changelog topics.
+    fn await_mirroring(&self) -> Result<()> {
+        self.fixture.kubernetes.until("the link copies four topics", TIMEOUT, || {
+            self.fixture.refresh_files(CLUSTER)?;
+            thread::sleep(REFRESH_INTERVAL);
+            let link = self.fixture.get(LINK)?;
+            let is_ready = has_condition(&link, "Ready", "Mirroring");
+            ensure!(is_ready && link["status"]["topics"] == 4, "{}", link["status"]);
+            Ok(true)
+        })?;
+        Ok(())
+    }
+
+    /// Waits until a condition is true for this reason, and returns its message.
+    fn await_condition(&self, object: &str, kind: &str, reason: &str) -> Result<String> {
+        let what = format!("is {kind}: {reason}");
+        let found = self.await_object(object, &what, |it| has_condition(it, kind, reason))?;
+        Ok(condition(&found, kind)?["message"].as_str().unwrap_or_default().to_owned())
+    }
+
+    /// Waits until an object with a current status satisfies `predicate`, and returns it.
+    fn await_object(
+        &self,
+        object: &str,
+        what: &str,
+        predicate: impl Fn(&Value) -> bool,
+    ) -> Result<Value> {
+        let (fixture, what) = (self.fixture, format!("{object} {what}"));
+        let mut found = Value::Null;
+        fixture.kubernetes.until_object(&fixture.namespace, object, &what, TIMEOUT, |it| {
+            let is_current = it["status"]["observedGeneration"] == it["metadata"]["generation"];
+            ensure!(is_current && predicate(it), "{}", it["status"]);
+            found = it.clone();
+            Ok(true)
+        })?;
+        Ok(found)
+    }
+
+    /// The UID and restart count of each broker pod.
+    fn processes(&self) -> Result<String> {
+        let path = "jsonpath={range .items[*]}{.metadata.name} {.metadata.uid} \
+                    {.status.containerStatuses[*].restartCount}\n{end}";
+        self.fixture.kubectl(&["get", "pods", "-l", &self.brokers.label(), "-o", path])
+    }
+
+    /// Starts a class in the test cluster's network, with the target as its first argument.
+    fn start_on_target(&self, class: &str, arguments: &[&str]) -> Result<Jvm> {
+        let java = clients::jvm(&repository().join("e2e/clients"), class)?;
+        let bootstrap = format!("{CLUSTER}-bootstrap.{}:9092", self.fixture.namespace);
+        let mut command = self.fixture.local_cluster.command_in_namespace("java");
+        command.args(java.get_args()).arg(bootstrap).args(arguments);
+        Jvm::start_command(self.dir.path(), class, &command)
+    }
+
+    fn state_dir(&self) -> String {
+        self.dir.path().join("state").display().to_string()
+    }
+
+    fn produce(&self, topic: &str, partition: i32, values: &[String]) -> Result<()> {
+        let batch = kafka::batch(kafka::now_ms(), values.iter().map(String::as_bytes));
+        self.leader(topic, partition)?.produce(topic, partition, batch).map(drop)
+    }
+
+    fn leader(&self, topic: &str, partition: i32) -> Result<Connection> {
+        let found = self.brokers.topic(topic)?.into_iter().find(|it| it.index == partition);
+        let leader = found.context(format!("there is no {topic}-{partition}"))?.leader;
+        Connection::open(&format!("{}:9092", self.brokers.by_id(leader)?.address))
+    }
+}
+
+fn has_condition(object: &Value, kind: &str, reason: &str) -> bool {
+    condition(object, kind).is_ok_and(|it| it["status"] == "True" && it["reason"] == reason)
+}
