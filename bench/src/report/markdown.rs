@@ -163,6 +163,8 @@ fn failures(report: &Report) -> String {
 fn conditions(report: &Report) -> String {
     let Environment { commit, cpu, cores, kernel, cgroup_version, java, .. } = &report.environment;
     let kernel = kernel.split(['-', '+']).next().unwrap_or_default();
+    // The release date follows the name and the version.
+    let java = Vec::from_iter(java.split(' ').take(2)).join(" ");
     let is_java_used = report.baseline.is_some();
     let java = if is_java_used { format!(", {java}") } else { String::new() };
     let mut text = format!(

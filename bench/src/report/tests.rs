@@ -114,10 +114,12 @@ fn discloses_failures_and_unfinished_warm_ups() {
 }
 
 #[test]
-fn omits_date_and_kernel_build() {
+fn omits_dates_and_kernel_build() {
     let (date, kernel) = ("2020-02-02".to_owned(), "Linux 6.1.0-custom".to_owned());
-    let environment = Environment { date, kernel, ..Environment::default() };
-    let text = markdown::section(&Report { environment, ..Report::default() });
+    let (java, baseline) = ("openjdk 11.0.6 2020-01-14 LTS".to_owned(), Some(String::new()));
+    let environment = Environment { date, kernel, java, ..Environment::default() };
+    let text = markdown::section(&Report { environment, baseline, ..Report::default() });
+    assert!(text.contains(", openjdk 11.0.6.\n"), "{text}");
     assert!(text.contains("Linux 6.1.0,") && !text.contains("2020"), "{text}");
 }
 
