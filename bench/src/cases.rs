@@ -8,6 +8,7 @@ mod idle_partitions;
 mod java_client;
 mod jit;
 mod librdkafka;
+mod link;
 mod memory;
 mod openmessaging;
 mod partitions;
@@ -46,7 +47,7 @@ enum Peer {
 }
 
 /// In the order of execution. Small requests come first, because they warm up a JVM fastest.
-const CASES: [Case; 16] = [
+const CASES: [Case; 17] = [
     ("small-requests", Peer::SharedKafka, small_requests::run),
     ("openmessaging", Peer::SharedKafka, openmessaging::run),
     ("production", Peer::Kafka, production::run),
@@ -63,6 +64,7 @@ const CASES: [Case; 16] = [
     ("uploads", Peer::None, tiered::run_uploads),
     ("schemas", Peer::None, schemas::run_case),
     ("tenants", Peer::None, tenants::run_case),
+    ("link", Peer::Kafka, link::run),
 ];
 /// This many of the first cases run by default.
 const DEFAULT_CASES: usize = 9;

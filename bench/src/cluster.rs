@@ -1,10 +1,34 @@
-//! Topics under load and their leaders.
+//! Prepares clusters: feature levels, topics under load and their leaders.
 
-use barnabas_testkit::cluster::Cluster;
+use std::time::Duration;
+
+use barnabas_testkit::cluster::{Cluster, until};
 use barnabas_testkit::error::Result;
 use barnabas_testkit::kafka::{self, ClientSecurity};
+use barnabas_wire::ErrorCode;
+use barnabas_wire::api::update_features::{FeatureUpdateKey, UpdateFeaturesRequest};
 
 use crate::load::{PARTITIONS, Route};
+
+/// The feature that gates tenants and cluster links.
+pub(super) const EXTENSIONS: &str = "barnabas.extensions.version";
+const UPGRADE: i8 = 1;
+
+pub(super) fn enable_extensions(cluster: &Cluster) -> Result<()> {
+    let feature_updates = vec![FeatureUpdateKey {
+        feature: EXTENSIONS.to_owned(),
+        max_version_level: 1,
+        allow_downgrade: false,
+        upgrade_type: UPGRADE,
+    }];
+    let raise = UpdateFeaturesRequest { feature_updates, ..Default::default() };
+    // Rejected until every controller has registered.
+    until("the feature level is raised", Duration::from_secs(60), || {
+        let response = cluster.connect(0)?.request(&raise, 2)?;
+        Ok((response.error_code != ErrorCode::NONE).then(|| format!("{response:?}")))
+    })?;
+    Ok(())
+}
 
 /// Creates the topic and produces one record to each partition.
 pub(super) fn ready_topic(cluster: &Cluster, topic: &str) -> Result<Vec<Route>> {

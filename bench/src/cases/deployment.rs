@@ -1,15 +1,17 @@
 //! The brokers of one system, on their own volume and each in its own cgroup.
 
 use std::collections::BTreeMap;
+use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use barnabas_testkit::cgroup::Cgroup;
 use barnabas_testkit::cluster::{Cluster, ClusterOptions, Node};
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::kafka::{ClientSecurity, Connection};
-use barnabas_testkit::ports;
+use barnabas_testkit::process::ChildGuard;
 use barnabas_testkit::security_config::SecurityConfig;
 use barnabas_testkit::system::System;
+use barnabas_testkit::{ports, usage};
 
 use super::volume::{IS_PRIVILEGED, Volume};
 use super::watchdog;
@@ -39,6 +41,8 @@ pub(super) struct Resources {
     pub has_tls: bool,
     /// Whether the file system has a journal.
     pub has_journal: bool,
+    /// Replaces the id that all test clusters share.
+    pub cluster_id: Option<&'static str>,
 }
 
 impl Resources {
@@ -50,13 +54,30 @@ impl Resources {
         volume_gib: 6,
         has_tls: false,
         has_journal: true,
+        cluster_id: None,
     };
     pub(super) const THREE_BROKERS: Self = Self { brokers: 3, ..Self::ONE_BROKER };
+
+    /// `None` without privileges.
+    fn create_cgroup(self) -> Result<Option<Cgroup>> {
+        if !*IS_PRIVILEGED {
+            return Ok(None);
+        }
+        let cgroup = Cgroup::create()?;
+        cgroup.limit_cpus(self.cpus)?;
+        cgroup.limit_memory(u64::from(self.memory_mib) << 20)?;
+        Ok(Some(cgroup))
+    }
+
+    fn jvm_options(self) -> String {
+        format!("-Xms{0}m -Xmx{0}m {JVM_OPTIONS}", self.heap_mib)
+    }
 }
 
 /// Running brokers. The field order stops them before their volume is unmounted.
 pub(super) struct Deployment {
     pub side: Side,
+    worker: Option<(ChildGuard, Option<Cgroup>)>,
     pub cluster: Cluster,
     pub volume: Volume,
     /// When [`Deployment::supervise`] kills the brokers.
@@ -74,7 +95,7 @@ impl Deployment {
         resources: Resources,
         deadline: Instant,
     ) -> Result<Self> {
-        let Resources { brokers, cpus, memory_mib, heap_mib, .. } = resources;
+        let brokers = resources.brokers;
         let volume = Volume::create(resources.volume_gib, resources.has_journal)?;
         let security = SecurityConfig::create(volume.path(), "unused")?;
         let mut tls_addresses = BTreeMap::new();
@@ -87,24 +108,37 @@ impl Deployment {
                 tls_addresses.insert(plaintext, tls);
             }
             node.append_configs(&[format!("transaction.state.log.min.isr={}", brokers.min(2))])?;
-            if *IS_PRIVILEGED {
-                let cgroup = Cgroup::create()?;
-                cgroup.limit_cpus(cpus)?;
-                cgroup.limit_memory(u64::from(memory_mib) << 20)?;
+            if let Some(id) = resources.cluster_id {
+                node.set_cluster_id(id);
+            }
+            if let Some(cgroup) = resources.create_cgroup()? {
                 node.set_cgroup(cgroup);
             }
-            node.set_jvm_options(format!("-Xms{heap_mib}m -Xmx{heap_mib}m {JVM_OPTIONS}"));
+            node.set_jvm_options(resources.jvm_options());
             Ok(())
         })?;
         cluster.keep_data();
         Ok(Self {
             side,
+            worker: None,
             cluster,
             volume,
             deadline,
             tls_addresses,
             tls_access: security.admin("SSL"),
         })
+    }
+
+    /// Starts a JVM in its own cgroup. It is warmed up, measured and stopped with the brokers.
+    pub(super) fn start_worker(&mut self, mut java: Command, resources: Resources) -> Result<()> {
+        java.env("_JAVA_OPTIONS", resources.jvm_options());
+        let cgroup = resources.create_cgroup()?;
+        if let Some(cgroup) = &cgroup {
+            java = cgroup.wrap(&java);
+        }
+        let child = java.stdin(Stdio::null()).spawn().context("java")?;
+        self.worker = Some((ChildGuard(child), cgroup));
+        Ok(())
     }
 
     /// Waits until all brokers serve requests. Fails early if one exits.
@@ -127,7 +161,17 @@ impl Deployment {
     }
 
     pub(super) fn pids(&self) -> Vec<u32> {
-        self.cluster.nodes().iter().filter_map(Node::pid).collect()
+        let worker = self.worker.as_ref().map(|(child, _)| child.0.id());
+        self.cluster.nodes().iter().filter_map(Node::pid).chain(worker).collect()
+    }
+
+    /// The CPU time of the brokers and the worker.
+    pub(super) fn cpu_seconds(&self) -> Result<f64> {
+        self.pids().into_iter().map(usage::cpu_seconds).sum()
+    }
+
+    pub(super) fn has_jvm(&self) -> bool {
+        self.worker.is_some() || !self.cluster.system().is_barnabas()
     }
 
     pub(super) fn is_alive(&mut self) -> bool {

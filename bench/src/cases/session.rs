@@ -214,7 +214,7 @@ impl Session {
         limit: Duration,
         mut window: impl FnMut() -> Result<f64>,
     ) -> Result<()> {
-        if deployment.cluster.system().is_barnabas() {
+        if !deployment.has_jvm() {
             (0..self.scaled(NATIVE_WINDOWS, 1)).try_for_each(|_| window().map(drop))?;
             return deployment.volume.flush();
         }
@@ -301,7 +301,7 @@ impl Session {
 /// Waits for background work to end, such as JIT compilation. Returns the cores still in use.
 /// Suspending the idle systems instead would expire their sessions and move their leaders.
 fn settle(deployments: &[Deployment], periods: u32) -> f64 {
-    let cpu = || deployments.iter().filter_map(|it| it.cluster.cpu_seconds().ok()).sum::<f64>();
+    let cpu = || deployments.iter().filter_map(|it| it.cpu_seconds().ok()).sum::<f64>();
     let mut cores = 0.0;
     for _ in 0..periods {
         let before = cpu();

@@ -26,7 +26,7 @@ const SUSTAINED_SHARE: f64 = 0.97;
 const SUSTAINED_P99_MS: f64 = 250.0;
 
 /// A position in the sending order, the connection to a leader, and the request to repeat.
-type Producer = (i32, Connection, Bytes);
+pub(super) type Producer = (i32, Connection, Bytes);
 
 /// A consumer with the Java client's fetch sizes. Its positions persist between windows.
 pub(super) struct Consumer {
@@ -105,7 +105,7 @@ impl Traffic {
         deployment: &Deployment,
         consumers: &mut [Consumer],
     ) -> Result<Outcome> {
-        let producers = self.connect(&cluster::routes(&deployment.cluster, LIVE)?)?;
+        let producers = self.connect(&cluster::routes(&deployment.cluster, LIVE)?, LIVE)?;
         self.run_with(deployment, producers, consumers)
     }
 
@@ -194,10 +194,10 @@ impl Traffic {
     }
 
     /// Precedes the window, so that encoding and connecting do not lower the achieved rate.
-    fn connect(self, routes: &[Route]) -> Result<Vec<Producer>> {
+    pub(super) fn connect(self, routes: &[Route], topic: &str) -> Result<Vec<Producer>> {
         let mut producers = Vec::new();
         for route in routes {
-            let frames = self.shape.frames(LIVE, &route.partitions)?;
+            let frames = self.shape.frames(topic, &route.partitions)?;
             for (partition, frame) in route.partitions.iter().zip(frames) {
                 let mut connection = Connection::open(&route.address)?;
                 // Waits until the broker has accepted the connection.
@@ -208,12 +208,15 @@ impl Traffic {
         Ok(producers)
     }
 
-    fn produce(self, producers: Vec<Producer>) -> Result<Latencies> {
+    /// When a request is due, from the start of the window. The producers take turns.
+    pub(super) fn due(self, index: i32) -> Duration {
+        Duration::from_secs_f64(f64::from(index) / self.requests_per_second)
+    }
+
+    pub(super) fn produce(self, producers: Vec<Producer>) -> Result<Latencies> {
         let start = Instant::now();
         let (end, count) = (start + self.time, producers.len());
-        let due = move |index: i32| {
-            start + Duration::from_secs_f64(f64::from(index) / self.requests_per_second)
-        };
+        let due = move |index: i32| start + self.due(index);
         thread::scope(|scope| {
             let workers = producers.into_iter().map(|(position, connection, frame)| {
                 // The producers interleave, so that requests are evenly spaced.

@@ -13,10 +13,9 @@ use barnabas_wire::ErrorCode;
 use barnabas_wire::api::api_versions::ApiVersionsRequest;
 use barnabas_wire::api::create_acls::{AclCreation, CreateAclsRequest};
 use barnabas_wire::api::find_coordinator::FindCoordinatorRequest;
-use barnabas_wire::api::update_features::{FeatureUpdateKey, UpdateFeaturesRequest};
 
 use crate::cases::watchdog;
-use crate::cluster::ready_topic;
+use crate::cluster::{EXTENSIONS, enable_extensions, ready_topic};
 use crate::load::Route;
 
 /// The name of a tenant is also its prefix and the name of its topic.
@@ -26,9 +25,7 @@ pub(super) const NOISY: &str = "noisy";
 pub(super) const USERS: u32 = 10;
 pub(super) const PASSWORD: &str = "password";
 pub(super) const TIMEOUT: Duration = Duration::from_secs(60);
-const FEATURE: &str = "barnabas.extensions.version";
 const TENANT_RESOURCE: i8 = 64;
-const UPGRADE: i8 = 1;
 /// `ResourceType.TOPIC` and `ResourceType.GROUP`.
 const RESOURCE_TYPES: [i8; 2] = [2, 3];
 /// `PatternType.PREFIXED`, `AclOperation.ALL` and `AclPermissionType.ALLOW`.
@@ -87,24 +84,13 @@ impl Brokers {
             ..Default::default()
         };
         let response = self.cluster.connect(0)?.request(&request, 4)?;
-        Ok(response.supported_features.iter().any(|it| it.name == FEATURE))
+        Ok(response.supported_features.iter().any(|it| it.name == EXTENSIONS))
     }
 
     /// Creates `count` tenants without limits: [`QUIET`], [`NOISY`], and idle ones.
     pub(super) fn create_tenants(&self, count: u32) -> Result<()> {
         ensure!(self.supports_tenants()?, "this binary has no tenants: select only `floods`");
-        let feature_updates = vec![FeatureUpdateKey {
-            feature: FEATURE.to_owned(),
-            max_version_level: 1,
-            allow_downgrade: false,
-            upgrade_type: UPGRADE,
-        }];
-        let raise = UpdateFeaturesRequest { feature_updates, ..Default::default() };
-        // Rejected until every controller has registered.
-        until("the feature level is raised", TIMEOUT, || {
-            let response = self.cluster.connect(0)?.request(&raise, 2)?;
-            Ok((response.error_code != ErrorCode::NONE).then(|| format!("{response:?}")))
-        })?;
+        enable_extensions(&self.cluster)?;
         let mut admin = self.cluster.connect(0)?;
         let idle = (2..count).map(|index| format!("idle-{index:04}"));
         for name in idle.chain([NOISY, QUIET].map(str::to_owned)) {
