@@ -9,7 +9,6 @@ mod http_apis;
 mod link_status;
 mod monitoring;
 mod replicas;
-mod schema_checks;
 mod schema_registry;
 mod security;
 mod tenant_usage;
@@ -32,6 +31,7 @@ use barnabas_runtime::cpu::CpuPool;
 use barnabas_runtime::network::Dialer;
 use barnabas_runtime::{Clock, Unpoisoned};
 use barnabas_tiered_storage::ClusterBucket;
+use tokio::sync::Semaphore;
 
 use self::bucket_services::BucketServices;
 pub use self::cluster::{ClusterState, Identity};
@@ -41,6 +41,8 @@ pub use self::monitoring::Monitoring;
 pub use self::replicas::ReplicaManager;
 pub use self::security::Security;
 use crate::access::{ClientQuotas, connection_rates};
+
+const SCHEMA_RECHECK_BYTES_MAX: usize = 32 << 20;
 
 /// All shared state of one broker or controller.
 #[derive(Debug)]
@@ -65,8 +67,8 @@ pub struct Node {
     pub cpu: CpuPool,
     /// Tiered storage, backups and restores.
     pub(crate) bucket_services: BucketServices,
-    /// Produced batches that wait for the Schema Registry.
-    pub(crate) schema_checks: schema_checks::SchemaChecks,
+    /// Memory for appended batches that schema validation in report mode checks again.
+    pub(crate) schema_recheck_bytes: Arc<Semaphore>,
     /// Cluster links. Set when a broker starts serving.
     pub(crate) links: OnceLock<Arc<Links>>,
     schema_registry: OnceLock<SchemaRegistry>,
@@ -138,7 +140,7 @@ impl Node {
             http_apis: HttpApis::default(),
             cpu: CpuPool::default(),
             bucket_services: BucketServices::new(&config),
-            schema_checks: schema_checks::SchemaChecks::default(),
+            schema_recheck_bytes: Arc::new(Semaphore::new(SCHEMA_RECHECK_BYTES_MAX)),
             links: OnceLock::new(),
             schema_registry: OnceLock::new(),
             clock,

@@ -4,6 +4,7 @@
 //! just registered. Such a batch is checked again after catching up: before the append if
 //! validation is enforced, and in the background if it only reports.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use barnabas_metadata::config::SchemaValidation;
@@ -109,7 +110,9 @@ impl<'a> SchemaCheck<'a> {
             return self.count(&findings, RegistryState::Current);
         }
         let bytes = self.batch.records.len() + RECHECK_OVERHEAD_BYTES;
-        let Some(reservation) = self.batch.ctx.node().schema_checks.reserve_recheck(bytes) else {
+        let permits = u32::try_from(bytes).unwrap_or(u32::MAX);
+        let memory = Arc::clone(&self.batch.ctx.node().schema_recheck_bytes);
+        let Ok(reservation) = memory.try_acquire_many_owned(permits) else {
             return self.count(&findings, RegistryState::Unavailable);
         };
         // A slice would keep the whole request frame in memory.
