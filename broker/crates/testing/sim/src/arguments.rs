@@ -13,7 +13,7 @@ pub(crate) struct Arguments {
     /// run the Schema Registry, 600000..700000 a dead-letter queue, and 700000..800000 tiered
     /// storage: with backups and restores below 750000, and from there with unclean elections,
     /// disabled tiering or lost volumes. 800000..1000000 combine all features, also in aged
-    /// clusters. 400000..500000 check the limits of tenants.
+    /// clusters. 400000..500000 check the limits of tenants, and 300000..400000 link two clusters.
     #[arg(long, default_value = "0..100", value_parser = seeds)]
     pub(crate) seeds: Range<u64>,
     /// Take a seed from each range in turn. --seeds then gives the positions within the ranges.

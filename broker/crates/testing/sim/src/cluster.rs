@@ -2,8 +2,10 @@
 
 use std::net::SocketAddr;
 use std::path::Path;
+use std::sync::Arc;
 use std::time::Duration;
 
+use barnabas_metadata::Image;
 use barnabas_server::config::SettingsError;
 use barnabas_storage::disk::{CrashKind, write_atomically};
 use tokio::time::Instant;
@@ -19,7 +21,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// The hosts of one simulation, and the world that they share.
 #[derive(Debug)]
 pub struct Cluster {
-    /// The hosts, by id from 1.
+    /// The hosts, in id order.
     pub hosts: Vec<Host>,
     world: World,
 }
@@ -65,6 +67,14 @@ impl Cluster {
     #[must_use]
     pub fn bootstrap(&self) -> Vec<SocketAddr> {
         self.hosts.iter().filter_map(Host::client_address).collect()
+    }
+
+    /// The newest metadata of any node; `None` if all are down.
+    #[must_use]
+    pub fn newest_image(&self) -> Option<Arc<Image>> {
+        let nodes = self.hosts.iter().filter_map(Host::node);
+        let images = nodes.map(|node| node.cluster.image.load_full());
+        images.max_by_key(|image| image.provenance.end_offset())
     }
 
     /// Starts every host that does not run.

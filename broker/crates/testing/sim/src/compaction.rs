@@ -35,6 +35,10 @@ pub fn topic(scenario: &Scenario) -> Option<TopicSpec> {
     // A compacted topic cannot be tiered.
     topic.configs.retain(|(name, _)| name == "min.insync.replicas");
     topic.configs.extend(configs.map(|(name, value)| (name.to_owned(), value)));
+    if scenario.has_link() {
+        // A link stops for good once it lags by more than this.
+        topic.set("delete.retention.ms", &86_400_000);
+    }
     Some(topic)
 }
 

@@ -337,6 +337,12 @@ impl History {
         state.commits.committed(group, partition, offset);
     }
 
+    /// Each group and partition for which a client has committed or fetched an offset.
+    #[must_use]
+    pub fn committed_partitions(&self) -> Vec<(String, Partition)> {
+        self.state().commits.confirmed().into_keys().collect()
+    }
+
     /// Records an OffsetFetch result; -1 means no offset.
     pub fn fetched_commit(&self, group: &str, partition: &Partition, offset: i64) {
         let mut state = self.state();

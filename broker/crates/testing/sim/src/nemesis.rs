@@ -147,6 +147,21 @@ impl Nemesis {
         }
     }
 
+    /// Stops, pauses or cuts off a node for a while: the one with this id, or else any.
+    pub fn interrupt(&mut self, cluster: &mut Cluster, id: Option<i32>) {
+        use FaultAction::{Kill, Partition, Pause, Power, Restart};
+        let index = cluster.hosts.iter().position(|host| Some(host.id) == id);
+        let index = index.unwrap_or_else(|| self.random.index(cluster.hosts.len()));
+        let action = self.random.pick(&[Kill, Power, Restart, Pause, Partition]);
+        self.inject_at(cluster, action, index);
+    }
+
+    /// Disturbs the connections that the nodes of `other` make to `cluster`, for a while.
+    pub fn separate(&mut self, cluster: &Cluster, other: &Cluster) {
+        links::separate(cluster, other, &self.random);
+        self.schedule(200..10_000, Recovery::Network);
+    }
+
     /// Ends the fault phase: heals all faults except a lasting one, and starts all nodes.
     pub async fn heal(&mut self, cluster: &mut Cluster) {
         self.actions.clear();
@@ -217,6 +232,10 @@ impl Nemesis {
 
     fn inject(&mut self, cluster: &mut Cluster, action: FaultAction) {
         let index = self.target(cluster, action);
+        self.inject_at(cluster, action, index);
+    }
+
+    fn inject_at(&mut self, cluster: &mut Cluster, action: FaultAction, index: usize) {
         let host = &mut cluster.hosts[index];
         match action {
             FaultAction::Kill | FaultAction::Power if host.is_running() => {
@@ -521,9 +540,7 @@ impl Nemesis {
 
 /// The broker that leads the most partitions of the counted topics.
 fn busiest_leader(cluster: &Cluster, is_counted: fn(&str) -> bool) -> Option<i32> {
-    let images =
-        cluster.hosts.iter().filter_map(Host::node).map(|node| node.cluster.image.load_full());
-    let image = images.max_by_key(|image| image.provenance.end_offset())?;
+    let image = cluster.newest_image()?;
     let led = |id: &i32| {
         let topics = image.topics.iter().filter(|topic| is_counted(&topic.name));
         let partitions = topics.flat_map(|topic| topic.partitions.values());

@@ -64,13 +64,21 @@ type NodeView = Weak<OnceLock<Arc<Node>>>;
 #[derive(Clone, Debug)]
 pub struct SimNetwork {
     hub: Arc<Mutex<Hub>>,
+    /// The network of another cluster. It carries the connections to that cluster's nodes.
+    remote: Option<Arc<Self>>,
 }
 
 impl SimNetwork {
     /// A network without hosts.
     #[must_use]
     pub fn new(random: Random, trace: Trace) -> Self {
-        Self { hub: Arc::new(Mutex::new(Hub::new(random, trace))) }
+        Self { hub: Arc::new(Mutex::new(Hub::new(random, trace))), remote: None }
+    }
+
+    /// Lets this network's nodes dial those of `remote`, which must have other addresses.
+    #[must_use]
+    pub fn with_route_to(self, remote: &Self) -> Self {
+        Self { remote: Some(Arc::new(remote.clone())), ..self }
     }
 
     /// Returns the network interface of a host.
@@ -81,6 +89,9 @@ impl SimNetwork {
 
     /// Registers a host's disk. The host stops sending when that disk crashes.
     pub fn attach_disk(&self, host: IpAddr, disk: SimDisk) {
+        if let Some(remote) = &self.remote {
+            remote.attach_disk(host, disk.clone());
+        }
         self.hub().attach_disk(host, disk);
     }
 
@@ -91,17 +102,17 @@ impl SimNetwork {
 
     /// Powers off a host without notifying its peers.
     pub fn power_off(&self, host: IpAddr) {
-        self.hub().power_off(host);
+        self.hubs().for_each(|mut hub| hub.power_off(host));
     }
 
     /// Powers on a host. A peer that writes to an old connection gets a reset.
     pub fn power_on(&self, host: IpAddr) {
-        self.hub().power_on(host);
+        self.hubs().for_each(|mut hub| hub.power_on(host));
     }
 
     /// Resets a host's connections and closes its ports, as on process exit.
     pub fn reset_host(&self, host: IpAddr) {
-        self.hub().reset_host(host);
+        self.hubs().for_each(|mut hub| hub.reset_host(host));
     }
 
     /// Breaks all connections between two hosts.
@@ -164,6 +175,16 @@ impl SimNetwork {
         self.hub().txn_tap.coordinator.take()
     }
 
+    /// The hubs in which a host can have connections.
+    fn hubs(&self) -> impl Iterator<Item = MutexGuard<'_, Hub>> {
+        std::iter::once(self).chain(self.remote.as_deref()).map(Self::hub)
+    }
+
+    /// The network that carries connections to `host`.
+    fn route(&self, host: IpAddr) -> &Self {
+        self.remote.as_deref().filter(|it| it.hub().nodes.contains_key(&host)).unwrap_or(self)
+    }
+
     fn hub(&self) -> MutexGuard<'_, Hub> {
         self.hub.lock().unpoisoned()
     }
@@ -212,7 +233,9 @@ impl Dialer for HostNetwork {
         let address = host.parse().map(|ip| SocketAddr::new(ip, port));
         Box::pin(async move {
             let address = address.map_err(io::Error::other)?;
-            Ok(Box::new(self.connect(address).await?) as Box<dyn PeerStream>)
+            let interface = self.network.route(address.ip()).host(self.address);
+            let stream = interface.connect(address).await?;
+            Ok(Box::new(stream) as Box<dyn PeerStream>)
         })
     }
 }

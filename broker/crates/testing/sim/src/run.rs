@@ -4,6 +4,7 @@ mod bucket;
 mod clients;
 mod disruption;
 mod final_checks;
+mod link;
 mod prelude;
 mod restore;
 mod tenants;
@@ -19,7 +20,7 @@ use tokio::runtime::Builder;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 
-use crate::client::{Router, addresses, create_topics};
+use crate::client::{Router, TopicSpec, addresses, create_topics};
 use crate::cluster::Cluster;
 use crate::history::{Counts, History, Partition, Violation, ViolationKind};
 use crate::host::World;
@@ -141,6 +142,7 @@ async fn run(scenario: &Scenario, print: bool) -> SimulationResult {
             None if scenario.has_tenants() => {
                 Box::pin(TenantRun::new(&run, &mut cluster, &mut observer).check()).await;
             }
+            None if scenario.has_link() => Box::pin(run.link(&mut cluster)).await,
             None => run.run_workload(&mut cluster, &mut observer).await,
         }
     }
@@ -171,10 +173,7 @@ impl Run<'_> {
     /// Waits for the cluster, creates the topics, and runs the prelude.
     async fn prepare(&self, cluster: &mut Cluster, observer: &mut Observer) -> bool {
         let mut router = self.router(cluster);
-        let mut topics = self.scenario.topics.clone();
-        topics.extend(transfers::topic(self.scenario));
-        topics.extend(compaction::topic(self.scenario));
-        topics.extend(hanging::topic(self.scenario));
+        let topics = self.topics();
         let created = create_topics(&mut router, &topics);
         if timeout(RECOVERY_TIMEOUT, created).await.is_err() {
             self.history.unavailable("creating topics");
@@ -211,8 +210,7 @@ impl Run<'_> {
         if self.scenario.features.stalls {
             stalls::run(self.scenario, cluster, observer, self.history).await;
         }
-        let mut nemesis =
-            Nemesis::new(self.world.random.fork(), self.scenario, Arc::clone(self.history));
+        let mut nemesis = self.nemesis();
         let faults = Duration::from_secs(self.scenario.seconds);
         self.world.store.set_faulty(true);
         self.watch(cluster, &mut nemesis, observer, Instant::now() + faults).await;
@@ -321,8 +319,21 @@ impl Run<'_> {
         }
     }
 
+    fn nemesis(&self) -> Nemesis {
+        Nemesis::new(self.world.random.fork(), self.scenario, Arc::clone(self.history))
+    }
+
+    /// The topics that exist before the workload.
+    fn topics(&self) -> Vec<TopicSpec> {
+        let mut topics = self.scenario.topics.clone();
+        topics.extend(transfers::topic(self.scenario));
+        topics.extend(compaction::topic(self.scenario));
+        topics.extend(hanging::topic(self.scenario));
+        topics
+    }
+
     fn partitions(&self) -> Vec<Partition> {
-        let topic_partitions = |topic: &crate::client::TopicSpec| {
+        let topic_partitions = |topic: &TopicSpec| {
             let name = topic.name.clone();
             (0..topic.partitions).map(move |number| Partition::new(&name, number))
         };

@@ -5,6 +5,7 @@ mod disruption;
 mod features;
 mod layout;
 mod limits;
+mod link;
 mod mix;
 mod tenants;
 
@@ -30,6 +31,7 @@ pub use features::{
 };
 pub use layout::Layout;
 use limits::SNAPSHOT_BYTES;
+pub use link::{LINK_SEEDS, LINK_TRANSACTION_MS, LinkEnding};
 pub use mix::{FaultMix, FaultTarget, Traffic};
 pub use tenants::TENANT_SEEDS;
 
@@ -477,7 +479,8 @@ impl Scenario {
 }
 
 fn node_count(choices: Choices, requested: Option<i32>) -> i32 {
-    let fixed = TENANT_SEEDS.contains(&choices.0).then_some(3).or(requested);
+    let has_three = TENANT_SEEDS.contains(&choices.0) || LINK_SEEDS.contains(&choices.0);
+    let fixed = has_three.then_some(3).or(requested);
     fixed.unwrap_or_else(|| choices.stream("nodes").pick(&[1, 3, 3, 3, 3, 3, 4, 5]))
 }
 
@@ -546,6 +549,7 @@ fn is_synced(choices: Choices, faults: &Faults) -> bool {
         || choices.features().dead_letters
         || choices.features().has_bucket()
         || choices.is_combined()
+        || LINK_SEEDS.contains(&choices.0)
 }
 
 fn fault_mix(choices: Choices, faults: &Faults) -> FaultMix {

@@ -137,6 +137,6 @@ pub(crate) fn transactional_id(number: u32) -> String {
     format!("transactor{number}")
 }
 
-fn partitions(topic: &TopicSpec) -> Vec<Partition> {
+pub(crate) fn partitions(topic: &TopicSpec) -> Vec<Partition> {
     (0..topic.partitions).map(|number| Partition::new(&topic.name, number)).collect()
 }

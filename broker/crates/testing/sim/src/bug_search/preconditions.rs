@@ -4,7 +4,8 @@
 use barnabas_bugs::Bug;
 use barnabas_sim::Scenario;
 use barnabas_sim::scenario::{
-    BUCKET_SEEDS, COMBINED_SEEDS, DEAD_LETTER_SEEDS, FIRST_REGISTRY_SEED, STALL_SEEDS, Traffic,
+    BUCKET_SEEDS, COMBINED_SEEDS, DEAD_LETTER_SEEDS, FIRST_REGISTRY_SEED, LINK_SEEDS, STALL_SEEDS,
+    Traffic,
 };
 use barnabas_sim::store::has_slow_writes;
 
@@ -35,6 +36,8 @@ const COMBINED_BUGS: &[Bug] = &[
     Bug::SkipTopicIdSync,
     Bug::SweepUnknownTopics,
 ];
+const LINK_BUGS: &[Bug] =
+    &[Bug::LinkAllowsMarkers, Bug::LinkKeepsCommitEpoch, Bug::LinkKeepsProducers];
 const REGISTRY_BUGS: &[Bug] = &[Bug::AcknowledgeSchemasEarly, Bug::ReuseSchemaIds];
 
 /// A bug requires every precondition that lists it. Unlisted bugs can be detected by any seed.
@@ -177,6 +180,8 @@ const PRECONDITIONS: &[Precondition] = &[
     (|it| it.faults.moves && !it.faults.deletion, &[Bug::BootstrapWithoutProducers]),
     // Schema Registry.
     (|it| it.has_registry() && it.brokers().len() > 1, REGISTRY_BUGS),
+    // Cluster links.
+    (Scenario::has_link, LINK_BUGS),
     // Combined features.
     (|it| it.features.aged && it.features.restore, &[Bug::AppendAcrossGaps]),
     (|it| it.features.retargeting, &[Bug::DropEligibleReplicas]),
@@ -197,6 +202,9 @@ pub(super) fn seed_for(bug: Bug, seed: u64) -> u64 {
     }
     if COMBINED_BUGS.contains(&bug) && seed < COMBINED_SEEDS.start {
         return seed + COMBINED_SEEDS.start;
+    }
+    if LINK_BUGS.contains(&bug) && seed < LINK_SEEDS.start {
+        return seed + LINK_SEEDS.start;
     }
     let is_too_low = REGISTRY_BUGS.contains(&bug) && seed < FIRST_REGISTRY_SEED;
     if is_too_low { seed + FIRST_REGISTRY_SEED } else { seed }
@@ -245,6 +253,7 @@ mod tests {
         let seeds = (0..1_000).flat_map(|seed| {
             [
                 seed,
+                LINK_SEEDS.start + seed,
                 STALL_SEEDS.start + seed,
                 DEAD_LETTER_SEEDS.start + seed,
                 BUCKET_SEEDS.start + seed,

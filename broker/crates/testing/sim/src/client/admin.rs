@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use barnabas_metadata::image::ConfigResource;
 use barnabas_wire::ErrorCode;
+use barnabas_wire::api::create_partitions::{CreatePartitionsRequest, CreatePartitionsTopic};
 use barnabas_wire::api::create_topics::{
     CreatableTopic, CreatableTopicConfig, CreatableTopicResult, CreateTopicsRequest,
 };
@@ -20,6 +21,8 @@ const RETRY: Duration = Duration::from_millis(200);
 const VERSION: i16 = 7;
 const CONFIGS_VERSION: i16 = 1;
 const ELECT_VERSION: i16 = 2;
+const PARTITIONS_VERSION: i16 = 3;
+const PARTITIONS_TIMEOUT: Duration = Duration::from_secs(5);
 /// Timeout of requests that are sent once, during faults.
 const SINGLE_ATTEMPT_TIMEOUT: Duration = Duration::from_secs(3);
 /// `ElectionType.PREFERRED`.
@@ -98,6 +101,29 @@ pub async fn configure_group(router: &mut Router, group: &str, name: &str, value
         }
         tokio::time::sleep(RETRY).await;
     }
+}
+
+/// Raises a topic's partition count, retrying until it has that many.
+pub async fn grow_topic(router: &mut Router, name: &str, count: i32) {
+    let done = [Ok(ErrorCode::NONE), Ok(ErrorCode::INVALID_PARTITIONS)];
+    while !done.contains(&create_partitions(router, name.to_owned(), count).await) {
+        tokio::time::sleep(RETRY).await;
+    }
+}
+
+/// Sends one CreatePartitions to any broker.
+pub(super) async fn create_partitions(
+    router: &mut Router,
+    name: String,
+    count: i32,
+) -> Result<ErrorCode, NoResponse> {
+    let request = CreatePartitionsRequest {
+        topics: vec![CreatePartitionsTopic { name, count, assignments: None }],
+        timeout_ms: 3_000,
+        validate_only: false,
+    };
+    let response = router.send_to_any(PARTITIONS_VERSION, &request, PARTITIONS_TIMEOUT).await?;
+    Ok(response.results.first().ok_or(NoResponse)?.error_code)
 }
 
 /// Sends one IncrementalAlterConfigs to a broker. A config without a value is deleted.

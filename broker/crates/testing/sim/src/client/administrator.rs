@@ -4,17 +4,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use barnabas_metadata::image::ConfigResource;
-use barnabas_wire::api::create_partitions::{CreatePartitionsRequest, CreatePartitionsTopic};
 use barnabas_wire::{ErrorCode, Uuid};
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-use super::admin::{alter_configs, create_topic, elect_preferred};
+use super::admin::{alter_configs, create_partitions, create_topic, elect_preferred};
 use super::{NoResponse, Router, TopicSpec};
 use crate::history::{History, MetadataFact};
 
-const PARTITIONS_VERSION: i16 = 3;
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// Maximum number of partitions to create. Further requests are validate-only.
 const PARTITIONS_MAX: usize = 8;
 /// Long enough for the observer to sample the nodes.
@@ -108,14 +105,7 @@ impl Administrator {
         let topic = &mut self.topics[index];
         topic.partitions += 1;
         let (name, count) = (topic.name.clone(), topic.partitions);
-        let request = CreatePartitionsRequest {
-            topics: vec![CreatePartitionsTopic { name, count, assignments: None }],
-            timeout_ms: 3_000,
-            validate_only: false,
-        };
-        let response =
-            self.router.send_to_any(PARTITIONS_VERSION, &request, REQUEST_TIMEOUT).await?;
-        if response.results.first().ok_or(NoResponse)?.error_code == ErrorCode::NONE {
+        if create_partitions(&mut self.router, name, count).await? == ErrorCode::NONE {
             self.history.metadata_acknowledged(topic.fact());
         }
         Ok(())

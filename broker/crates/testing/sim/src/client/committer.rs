@@ -6,7 +6,7 @@ use std::time::Duration;
 use barnabas_wire::ErrorCode;
 use tokio::sync::watch;
 
-use super::offsets::{CommitIdentity, commit, committed};
+use super::offsets::{CommitIdentity, commit, committed, committed_with_epoch};
 use super::{NoResponse, Router};
 use crate::history::{History, Partition};
 
@@ -79,11 +79,29 @@ impl Committer {
     }
 }
 
+/// Commits an offset for a group without members, retrying until it is acknowledged.
+pub async fn commit_offset(router: &mut Router, group: &str, partition: &Partition, offset: i64) {
+    let standalone = CommitIdentity::without_members();
+    while commit(router, group, &standalone, partition, offset).await != Ok(ErrorCode::NONE) {
+        router.invalidate_coordinator(group);
+        tokio::time::sleep(BACKOFF).await;
+    }
+}
+
 /// Fetches a committed offset, retrying until the coordinator responds; -1 if there is none.
 pub async fn await_committed(router: &mut Router, group: &str, partition: &Partition) -> i64 {
+    await_committed_with_epoch(router, group, partition).await.0
+}
+
+/// Like [`await_committed`], with the leader epoch of the commit.
+pub async fn await_committed_with_epoch(
+    router: &mut Router,
+    group: &str,
+    partition: &Partition,
+) -> (i64, i32) {
     loop {
-        if let Ok(Ok(offset)) = committed(router, group, partition).await {
-            return offset;
+        if let Ok(Ok(found)) = committed_with_epoch(router, group, partition).await {
+            return found;
         }
         router.invalidate_coordinator(group);
         tokio::time::sleep(BACKOFF).await;

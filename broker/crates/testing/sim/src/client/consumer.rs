@@ -18,7 +18,7 @@ const BACKOFF: Duration = Duration::from_millis(100);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 const WAIT_MS: i32 = 500;
 /// `IsolationLevel.READ_UNCOMMITTED`.
-const UNCOMMITTED: i8 = 0;
+pub(super) const UNCOMMITTED: i8 = 0;
 
 /// Consumes a partition from the beginning, occasionally seeking backwards.
 #[derive(Debug)]

@@ -78,6 +78,15 @@ pub(super) async fn committed(
     group: &str,
     partition: &Partition,
 ) -> Result<Result<i64, ErrorCode>, NoResponse> {
+    Ok(committed_with_epoch(router, group, partition).await?.map(|(offset, _)| offset))
+}
+
+/// Like [`committed`], with the leader epoch of the commit.
+pub(super) async fn committed_with_epoch(
+    router: &mut Router,
+    group: &str,
+    partition: &Partition,
+) -> Result<Result<(i64, i32), ErrorCode>, NoResponse> {
     let connection = router.coordinator(group).await?;
     let request = OffsetFetchRequest {
         groups: vec![OffsetFetchRequestGroup {
@@ -102,5 +111,5 @@ pub(super) async fn committed(
     if result.error_code != ErrorCode::NONE {
         return Ok(Err(result.error_code));
     }
-    Ok(Ok(result.committed_offset))
+    Ok(Ok((result.committed_offset, result.committed_leader_epoch)))
 }

@@ -44,11 +44,12 @@ pub async fn write_value(
 pub async fn probe_transactional_id(
     router: &mut Router,
     transactional_id: &str,
+    transaction_timeout_ms: i32,
     deadline: Instant,
 ) -> Result<(), ErrorCode> {
     let request = InitProducerIdRequest {
         transactional_id: Some(transactional_id.to_owned()),
-        transaction_timeout_ms: 10_000,
+        transaction_timeout_ms,
         ..InitProducerIdRequest::default()
     };
     loop {

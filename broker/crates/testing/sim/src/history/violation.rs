@@ -130,6 +130,14 @@ pub enum ViolationKind {
     WrongRestore,
     /// A tenant's limit was lost, exceeded or applied too early.
     TenantLimit,
+    /// A link's copy differs from its source, or lacks records.
+    WrongCopy,
+    /// A linked topic accepted a local write before the cut-over.
+    WrittenEarly,
+    /// A link synced a wrong group offset, or one with a leader epoch.
+    WrongSyncedOffset,
+    /// A link was promoted despite a blocker, or stored a fault that its source does not have.
+    WrongLinkState,
     /// The same seed had two traces.
     Indeterminate,
     /// A process exited although no injected fault explains that.

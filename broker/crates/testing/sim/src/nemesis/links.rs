@@ -26,6 +26,23 @@ pub(super) fn partition(cluster: &Cluster, target: usize, random: &Random) {
     cluster.hosts[target].event(&format!("is cut off, both: {both}"));
 }
 
+/// Cuts, slows or resets most links between two clusters, in the network of the first.
+pub(super) fn separate(cluster: &Cluster, other: &Cluster, random: &Random) {
+    let network = &cluster.world().network;
+    cluster.world().trace.event(|| "the network between the clusters fails".to_owned());
+    for a in cluster.hosts.iter().map(|host| host.address) {
+        for b in other.hosts.iter().map(|host| host.address) {
+            match random.index(5) {
+                0 => network.cut(a, b),
+                1 => network.cut(b, a),
+                2 => network.delay(a, b, 50..800),
+                3 => network.reset_between(a, b),
+                _ => {}
+            }
+        }
+    }
+}
+
 /// Raises the latency of half of the links.
 pub(super) fn delay(cluster: &Cluster, random: &Random) {
     let max = random.within(10..800);

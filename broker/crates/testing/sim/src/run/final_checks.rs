@@ -15,7 +15,7 @@ use crate::client::{
 };
 use crate::history::Partition;
 use crate::observer::Exemptions;
-use crate::scenario::SCHEMAS_TOPIC;
+use crate::scenario::{LINK_TRANSACTION_MS, SCHEMAS_TOPIC};
 use crate::{hanging, sharing, transfers};
 
 /// Time allowed for clients to finish. Longer than the producer's delivery timeout.
@@ -83,8 +83,10 @@ impl Run<'_> {
                 }
             }
         }
+        let timeout_ms = if self.scenario.has_link() { LINK_TRANSACTION_MS } else { 10_000 };
         for id in self.history.transactional_ids() {
-            if let Err(code) = probe_transactional_id(&mut router, &id, deadline).await {
+            if let Err(code) = probe_transactional_id(&mut router, &id, timeout_ms, deadline).await
+            {
                 self.history.unavailable(&format!("InitProducerId of {id} ({code:?})"));
             }
         }

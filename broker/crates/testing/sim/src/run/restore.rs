@@ -14,7 +14,6 @@ use super::{RECOVERY_TIMEOUT, Run, STOP_TIMEOUT};
 use crate::cluster::Cluster;
 use crate::history::{History, ViolationKind};
 use crate::host::{Host, World};
-use crate::nemesis::Nemesis;
 use crate::network::SimNetwork;
 use crate::observer::{Exemptions, Observer};
 use crate::scenario::{Faults, Scenario};
@@ -71,8 +70,7 @@ impl Run<'_> {
     async fn check_restore(&self, cluster: &mut Cluster, expected: Arc<Expectation>) {
         let (store, exempt) = (&self.world.store, &Exemptions::default());
         let observer = &mut Observer::default();
-        let nemesis =
-            &mut Nemesis::new(self.world.random.fork(), self.scenario, Arc::clone(self.history));
+        let nemesis = &mut self.nemesis();
         // The client starts first: whatever the cluster serves at any time has to be right.
         let reader = tokio::spawn(Arc::clone(&expected).read(self.router(cluster)));
         store.set_faulty(true);

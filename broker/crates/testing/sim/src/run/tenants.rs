@@ -45,7 +45,7 @@ impl<'a> TenantRun<'a> {
         cluster: &'a mut Cluster,
         observer: &'a mut Observer,
     ) -> Self {
-        Self { run, cluster, observer, nemesis: nemesis(run) }
+        Self { run, cluster, observer, nemesis: run.nemesis() }
     }
 
     /// Creates the tenants, checks their limits, and waits for a backup.
@@ -172,7 +172,7 @@ impl<'a> TenantRun<'a> {
     async fn under_faults<T>(&mut self, what: &str, work: LocalBoxFuture<'_, T>) -> Option<T> {
         let (run, start) = (self.run, Instant::now());
         let duration = Duration::from_secs(run.scenario.seconds);
-        self.nemesis = nemesis(run);
+        self.nemesis = run.nemesis();
         let faults = Box::pin(async {
             self.watch(start + run.world.random.millis(10..200)).await;
             self.nemesis.kill_controller(self.cluster);
@@ -224,10 +224,6 @@ impl<'a> TenantRun<'a> {
         }
         holds.then_some(())
     }
-}
-
-fn nemesis(run: &Run<'_>) -> Nemesis {
-    Nemesis::new(run.world.random.fork(), run.scenario, Arc::clone(run.history))
 }
 
 /// The tenants in name order. Each name is also the prefix; `topic` matches the scenario's topic.

@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use serde::Serialize;
 
-use super::{BUCKET_SEEDS, DISRUPTION_SEEDS, Scenario, TENANT_SEEDS, bucket};
+use super::{BUCKET_SEEDS, DISRUPTION_SEEDS, LINK_SEEDS, Scenario, TENANT_SEEDS, bucket};
 use crate::random::Random;
 
 /// Seeds whose ACLs have CIDR ranges, and in which controllers are unregistered.
@@ -20,7 +20,7 @@ pub const COMBINED_SEEDS: Range<u64> = 800_000..FIRST_REGISTRY_SEED;
 pub const FIRST_REGISTRY_SEED: u64 = 1_000_000;
 
 /// Every seed is in exactly one range.
-static RANGES: [Range<u64>; 10] = [
+static RANGES: [Range<u64>; 11] = [
     COMBINED_SEEDS,
     0..KAFKA_4_4_SEEDS.start,
     BUCKET_SEEDS.start..DISRUPTION_SEEDS.start,
@@ -29,8 +29,9 @@ static RANGES: [Range<u64>; 10] = [
     DEAD_LETTER_SEEDS,
     STALL_SEEDS,
     KAFKA_4_4_SEEDS,
-    KAFKA_4_4_SEEDS.end..TENANT_SEEDS.start,
+    KAFKA_4_4_SEEDS.end..LINK_SEEDS.start,
     TENANT_SEEDS,
+    LINK_SEEDS,
 ];
 
 /// The seeds at `positions` within each range, taking the ranges in turn.
@@ -126,7 +127,7 @@ impl Features {
 impl Scenario {
     /// Adds the settings of the features, and drops those that need more brokers.
     pub(super) fn with_features(mut self) -> Self {
-        self = self.with_tenants();
+        self = self.with_tenants().with_link();
         if self.brokers().len() < 3 {
             (self.features.retargeting, self.features.missed_recreation) = (false, false);
         }

@@ -6,6 +6,7 @@
 mod bucket;
 mod combined;
 mod determinism;
+mod link;
 mod schemas;
 mod shares;
 mod smoke;

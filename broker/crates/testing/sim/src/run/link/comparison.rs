@@ -1,0 +1,96 @@
+//! Compares the copy of a partition with its source, after the cut-over.
+
+use barnabas_metadata::link::Cutover;
+use barnabas_records::ControlType;
+
+use crate::client::LogContents;
+
+/// The two logs of a partition, and what is expected of them.
+pub(super) struct LogComparison {
+    pub(super) source: LogContents,
+    pub(super) copy: LogContents,
+    pub(super) cutover: Cutover,
+    /// Whether each log may lack records that the other still has.
+    pub(super) is_compacted: bool,
+    /// Whether the copy must have all of the source's records.
+    pub(super) is_complete: bool,
+}
+
+impl LogComparison {
+    /// Describes the first violation, if any.
+    pub(super) fn difference(&self) -> Option<String> {
+        self.wrong_record().or_else(|| self.loss()).or_else(|| self.wrong_seal())
+    }
+
+    fn wrong_record(&self) -> Option<String> {
+        (0..self.cutover.offset).find_map(|offset| {
+            let (source, copy) = (self.source.records.get(&offset), self.copy.records.get(&offset));
+            let is_right = source.zip(copy).map_or(self.is_compacted, |(a, b)| a == b);
+            (!is_right).then(|| format!("offset {offset} has {copy:?}, the source {source:?}"))
+        })
+    }
+
+    fn loss(&self) -> Option<String> {
+        // A new transaction coordinator may repeat a marker at any time.
+        let mut later = self.source.records.range(self.cutover.offset..);
+        let missing = later.find(|(_, record)| record.control.is_none());
+        let has_loss = missing.is_some() || self.cutover.aborted_transactions > 0;
+        (self.is_complete && has_loss).then(|| format!("incomplete, first missing: {missing:?}"))
+    }
+
+    fn wrong_seal(&self) -> Option<String> {
+        let end = first_local_offset(self.cutover);
+        (self.cutover.offset..end).find_map(|offset| {
+            let kind =
+                if offset + 1 < end { ControlType::Abort } else { ControlType::ProducerReset };
+            let found = self.copy.records.get(&offset);
+            let is_right = found.map_or(self.is_compacted, |it| it.control == Some(kind));
+            (!is_right).then(|| format!("offset {offset} has {found:?} instead of {kind:?}"))
+        })
+    }
+}
+
+/// The offset after the aborts and the producer reset.
+pub(super) fn first_local_offset(cutover: Cutover) -> i64 {
+    cutover.offset + i64::from(cutover.aborted_transactions) + 1
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::client::StoredRecord;
+
+    /// The source has three records. The copy has two of them, and the producer reset.
+    fn failover() -> LogComparison {
+        let records = (0..3).map(|offset| (offset, StoredRecord::default())).collect();
+        let source = LogContents { records, end: 3 };
+        let mut copy = source.clone();
+        copy.records.get_mut(&2).unwrap().control = Some(ControlType::ProducerReset);
+        let cutover = Cutover { offset: 2, ..Cutover::default() };
+        LogComparison { source, copy, cutover, is_compacted: false, is_complete: false }
+    }
+
+    #[test]
+    fn allows_missing_tail_only_after_failover() {
+        assert_eq!(failover().difference(), None);
+        assert!(LogComparison { is_complete: true, ..failover() }.difference().is_some());
+    }
+
+    #[test]
+    fn compaction_explains_gaps_but_not_changes() {
+        let mut logs = failover();
+        logs.copy.records.remove(&0);
+        assert!(logs.difference().unwrap().starts_with("offset 0"));
+        logs.is_compacted = true;
+        assert_eq!(logs.difference(), None);
+        logs.copy.records.get_mut(&1).unwrap().epoch = 7;
+        assert!(logs.difference().unwrap().starts_with("offset 1"));
+    }
+
+    #[test]
+    fn requires_producer_reset_at_cutover() {
+        let mut logs = failover();
+        logs.copy.records.insert(2, StoredRecord::default());
+        assert!(logs.difference().unwrap().ends_with("ProducerReset"));
+    }
+}
