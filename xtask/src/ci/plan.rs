@@ -59,6 +59,7 @@ pub(super) const SHARDS: &[Shard] = &[
             "bucket-simulation",
             "combined-simulation",
             "tenant-simulation",
+            "link-simulation",
             "seeded-bugs",
         ])],
     },

@@ -139,6 +139,7 @@ pub(super) const ALL: &[Stage] = &[
     stage("bucket-simulation", "Simulated tiered storage, backup and restore", bucket_simulation),
     stage("combined-simulation", "Simulated feature combinations", combined_simulation),
     stage("tenant-simulation", "Simulated tenants at their limits", tenant_simulation),
+    stage("link-simulation", "Simulated cluster links under faults", link_simulation),
     stage("seeded-bugs", "Seeded bugs that the simulator must find", bugs),
     stage("robustness", "Robustness against hostile input", hostile_input),
     stage("faults", "Faults on three brokers", cluster),
@@ -296,6 +297,12 @@ fn combined_simulation() -> Result<Tally> {
 fn tenant_simulation() -> Result<Tally> {
     let once = ["--seeds", "400000..400060", "--budget", "90"];
     let twice = ["--seeds", "400000..400003", "--budget", "20"];
+    Ok(simulate(&artifacts::optimized_simulator()?, &once, &twice))
+}
+
+fn link_simulation() -> Result<Tally> {
+    let once = ["--seeds", "300000..300120", "--budget", "150"];
+    let twice = ["--seeds", "300000..300008", "--budget", "30"];
     Ok(simulate(&artifacts::optimized_simulator()?, &once, &twice))
 }
 
