@@ -14,6 +14,7 @@ use barnabas_metadata::link::{
 };
 use barnabas_metadata::{EXTENSIONS_FEATURE, MetadataRecord};
 use barnabas_wire::ErrorCode;
+use rand::RngCore;
 
 use crate::producer_ids::skip_producer_ids;
 use crate::{ApiError, Controller, ControllerResult};
@@ -51,7 +52,14 @@ impl Controller {
         let current = self.state.links.get(name).cloned();
         let (link, mut records) = match (request, current.as_deref()) {
             (LinkRequest::Put { definition, expected, .. }, old) => {
-                (self.put_link(name, old, definition, expected.as_deref())?, Vec::new())
+                let link = self.put_link(name, old, definition, expected.as_deref())?;
+                let mut records = self.unwanted_claims(&link);
+                // The snapshots of release 0.3.0 and Apache Kafka leave released topics under the
+                // name of their removed link. Repeating the removal detaches them.
+                if old.is_none() && self.state.links.topics_of(name).next().is_some() {
+                    records.push(Link::removal(name));
+                }
+                (link, records)
             }
             (LinkRequest::Delete { .. }, None) => return Ok(Vec::new()),
             (LinkRequest::Delete { .. }, Some(old)) => self.delete_link(old),
@@ -114,15 +122,27 @@ impl Controller {
         Ok(Link { definition: definition.clone(), is_deleted: false, ..link })
     }
 
-    /// Claimed topics hold no copied records, so they return to their clients.
     fn delete_link(&self, old: &Link) -> (Link, Vec<MetadataRecord>) {
         let mut link = Link { is_deleted: true, ..old.clone() };
         if !old.is_deleted {
             self.raise_revision(&mut link);
         }
-        let topics = self.state.links.topics_of(&old.name);
+        let records = self.unwanted_claims(&link);
+        (link, records)
+    }
+
+    /// Returns to their clients the claimed topics that `link` no longer copies. They hold no
+    /// copied records.
+    fn unwanted_claims(&self, link: &Link) -> Vec<MetadataRecord> {
+        let topics = self.state.links.topics_of(&link.name);
         let claimed = topics.filter(|topic| topic.access == TopicAccess::Claiming);
-        (link, claimed.map(|topic| LinkedTopic::removal(topic.topic_id)).collect())
+        let unwanted = claimed.filter(|topic| !link.is_copying() || !self.selects(link, topic));
+        unwanted.map(|topic| LinkedTopic::removal(topic.topic_id)).collect()
+    }
+
+    fn selects(&self, link: &Link, topic: &LinkedTopic) -> bool {
+        let local = self.state.topics.by_id(topic.topic_id);
+        local.is_some_and(|it| link.definition.selects_topic(&it.name))
     }
 
     /// Updates `link`, and returns the step's other records.
@@ -147,7 +167,10 @@ impl Controller {
                 self.check_stoppable(link, *kind)?;
                 (link.phase, link.stopped_at_ms) = (LinkPhase::Stopping(*kind), Some(now_ms));
                 self.raise_revision(link);
-                let skip = skip_producer_ids(&self.state);
+                let mut skip = skip_producer_ids(&self.state);
+                // In a fail-back, the source has skipped the same number of ids.
+                let jitter = i64::from(self.random.next_u32());
+                skip.next_producer_id = skip.next_producer_id.saturating_add(jitter);
                 return Ok(vec![producer_id_floor_record(skip.next_producer_id), skip.into()]);
             }
             (LinkStep::Finish, LinkPhase::Stopping(kind)) if !self.has_read_only(link) => {
@@ -174,10 +197,9 @@ impl Controller {
 
     fn check_stoppable(&self, link: &Link, kind: CutoverKind) -> Result<(), ApiError> {
         let is_complete = |topic: &LinkedTopic| {
-            let local = self.state.topics.by_id(topic.topic_id);
             topic.access == TopicAccess::Mirroring
                 && topic.fault.is_none()
-                && local.is_some_and(|it| link.definition.selects_topic(&it.name))
+                && self.selects(link, topic)
         };
         let mut topics = self.state.links.topics_of(&link.name);
         let is_allowed = match kind {

@@ -163,9 +163,9 @@ impl Controller {
         if !is_abandoned || old.access != TopicAccess::Mirroring {
             return Err(conflict(&format!("belongs to link {}", old.link)));
         }
-        if old.source_cluster_id != new.source_cluster_id
-            || old.source_topic_id != new.source_topic_id
-        {
+        // An upgrade of the source may have given the topic an id since.
+        let is_same = old.source_topic_id.is_zero() || old.source_topic_id == new.source_topic_id;
+        if old.source_cluster_id != new.source_cluster_id || !is_same {
             let cluster = &old.source_cluster_id;
             return Err(conflict(&format!("is the copy of another topic, from cluster {cluster}")));
         }

@@ -46,6 +46,22 @@ impl Cluster {
         response.rejected.first().map(|it| it.reason)
     }
 
+    pub(crate) fn claim_new_topic(&mut self, name: &str) -> Uuid {
+        let id = self.create_on(name, &[0]);
+        assert_eq!(self.step_topic("old", name, add(name, 1)), None);
+        assert!(self.controller.state.is_read_only(name));
+        id
+    }
+
+    /// Releases topic `t`, also if its link is deleted.
+    pub(crate) fn fail_link_over(&mut self) {
+        self.put("old", "*", DesiredState::FailedOver);
+        assert!(self.try_step(LinkStep::Stop(CutoverKind::Failover)));
+        self.step_topic("old", "t", TopicStep::Seal);
+        self.step_topic("old", "t", TopicStep::Release(vec![Cutover::default()]));
+        assert!(self.try_step(LinkStep::Finish));
+    }
+
     fn connect_link(&mut self, name: &str, pattern: &str) {
         assert_eq!(self.put(name, pattern, DesiredState::Mirroring), ErrorCode::NONE);
         for (id, is_accepted) in [("cluster", false), ("source", true), ("other", false)] {
@@ -59,7 +75,7 @@ impl Cluster {
         self.send_link(LinkRequest::Step { name: name.to_owned(), revision, now_ms: 5, step })
     }
 
-    fn send_link(&mut self, request: LinkRequest) -> LinkResponse {
+    pub(crate) fn send_link(&mut self, request: LinkRequest) -> LinkResponse {
         match self.send(&Request::Link(request)) {
             Response::Link(response) => response,
             other => panic!("{other:?}"),
@@ -102,7 +118,9 @@ fn promotes_only_in_order() {
     assert_eq!(cluster.step_topic("old", "t", TopicStep::Seal), REJECTED);
     assert!(!cluster.try_step(LinkStep::Stop(CutoverKind::Failover)));
     assert!(cluster.try_step(LinkStep::Stop(CutoverKind::Promotion)));
-    assert_eq!(cluster.controller.state.links.producer_id_floor(), 1 << 32);
+    let floor = cluster.controller.state.links.producer_id_floor();
+    assert_eq!(cluster.controller.state.producer_ids.next_producer_id, floor);
+    assert!(floor > 1 << 32, "a source that was itself promoted has skipped as many ids");
     assert_eq!(cluster.put("old", "*", DesiredState::Mirroring), ErrorCode::NONE);
     assert_eq!(cluster.step_topic("old", "u", add("u", 1)), REJECTED);
     assert_eq!(cluster.step_topic("old", "t", release()), REJECTED);
@@ -143,11 +161,8 @@ fn raises_epochs_without_marking_partitions_restored() {
 #[test]
 fn configures_claimed_topic_only_when_confirmed() {
     let mut cluster = Cluster::with_copy();
-    for name in ["a", "b"] {
-        cluster.create_on(name, &[0]);
-        assert_eq!(cluster.step_topic("old", name, add(name, 1)), None);
-        assert!(cluster.controller.state.is_read_only(name));
-    }
+    cluster.claim_new_topic("a");
+    cluster.claim_new_topic("b");
     cluster.step_topic("old", "a", TopicStep::Confirm);
     assert_eq!(cluster.step_topic("old", "a", TopicStep::Unclaim), REJECTED);
     cluster.send_link(LinkRequest::Delete { name: "old".to_owned() });
@@ -200,4 +215,58 @@ fn creates_schemas_topic_as_registry_does() {
     assert_eq!(cluster.step_topic("schemas", "_schemas", add("_schemas", 1)), None);
     assert_eq!(config(&cluster, "_schemas", "cleanup.policy"), Some("compact"));
     assert_eq!(cluster.partition("_schemas").replicas.len(), 3);
+}
+
+#[test]
+fn ends_claims_without_coordinator() {
+    for (pattern, state, is_kept) in [
+        ("*", DesiredState::Promoted, true),
+        ("*", DesiredState::Paused, false),
+        ("*", DesiredState::FailedOver, false),
+        ("t", DesiredState::Mirroring, false),
+    ] {
+        let mut cluster = Cluster::with_copy();
+        cluster.claim_new_topic("a");
+        cluster.put("old", pattern, state);
+        assert_eq!(["t", "a"].map(|it| cluster.controller.state.is_read_only(it)), [true, is_kept]);
+    }
+}
+
+#[test]
+fn raises_retention_of_paused_copy() {
+    let mut cluster = Cluster::with_copy();
+    cluster.put("old", "*", DesiredState::Paused);
+    let configs = [("retention.ms".to_owned(), "-1".to_owned())].into();
+    assert_eq!(cluster.step_topic("old", "t", TopicStep::Configure(configs)), None);
+    assert_eq!(config(&cluster, "t", "retention.ms"), Some("-1"));
+}
+
+#[test]
+fn takes_over_copy_whose_source_has_gained_topic_ids() {
+    let mut cluster = Cluster::with_copy();
+    let with_id = |name: &str, id: u8| {
+        let (name, source_topic_id) = (name.to_owned(), Uuid([id; 16]));
+        TopicStep::Add(NewTopic { name, source_topic_id, partitions: 1, ..NewTopic::default() })
+    };
+    assert_eq!(cluster.step_topic("old", "u", with_id("u", 1)), None);
+    cluster.send_link(LinkRequest::Delete { name: "old".to_owned() });
+    cluster.connect_link("new", "*");
+    assert_eq!(cluster.step_topic("new", "t", with_id("t", 2)), None);
+    assert_eq!(cluster.step_topic("new", "u", with_id("u", 3)), Some(Reason::TopicConflict));
+}
+
+#[test]
+fn copies_released_topic_again_only_after_deletion() {
+    let mut cluster = Cluster::with_copy();
+    cluster.fail_link_over();
+    let released = cluster.controller.state.links.topics_of("old").next().unwrap().record();
+    cluster.send_link(LinkRequest::Delete { name: "old".to_owned() });
+    // A snapshot that was written during a rollback still has this record.
+    cluster.controller.apply(&[released]).unwrap();
+    cluster.connect_link("old", "*");
+    assert_eq!(cluster.step_topic("old", "t", add("t", 1)), Some(Reason::TopicConflict));
+    let topic_names = vec!["t".to_owned()];
+    cluster.send(&Request::DeleteTopics(DeleteTopicsRequest { topic_names, ..Default::default() }));
+    assert_eq!(cluster.step_topic("old", "t", add("t", 1)), None);
+    assert!(cluster.controller.state.is_read_only("t"));
 }

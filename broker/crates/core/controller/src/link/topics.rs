@@ -79,7 +79,7 @@ impl Controller {
         let is_copying = batch.link.is_copying() && linked.fault.is_none();
         let is_stopping = matches!(batch.link.phase, LinkPhase::Stopping(_));
         match (step, linked.access) {
-            (TopicStep::Confirm, Claiming) if !is_stopping => {
+            (TopicStep::Confirm, Claiming) if is_copying => {
                 (linked.access, linked.caught_up_ms) = (Mirroring, batch.now_ms);
                 let configs = &linked.configs;
                 return self.configure_copy(topic, configs, configs, &mut batch.ledger);
@@ -92,7 +92,8 @@ impl Controller {
                 linked.epoch_floor = linked.epoch_floor.max(epoch_floor(*source_epoch)?);
                 return Ok(raise_epochs(topic, linked.epoch_floor));
             }
-            (TopicStep::Configure(new), Mirroring) if is_copying => {
+            // A copy that has stopped may need a longer retention.
+            (TopicStep::Configure(new), Mirroring) => {
                 let old = std::mem::replace(&mut linked.configs, new.clone());
                 return self.configure_copy(topic, &old, new, &mut batch.ledger);
             }
@@ -130,7 +131,14 @@ fn problem(change: &TopicChange, error: &ApiError) -> Problem {
         let advice = "Delete the local topic, or exclude it from the link.";
         (Reason::TopicConflict, format!("Topic {name} {error}. {advice}"))
     } else {
-        (Reason::TopicRejected, format!("Cannot create or update the copy of {name}: {error}."))
+        let advice = match error.code {
+            ErrorCode::INVALID_CONFIG
+            | ErrorCode::INVALID_REPLICATION_FACTOR
+            | ErrorCode::POLICY_VIOLATION => " The link can override configs and replicas.",
+            _ => "",
+        };
+        let message = format!("Cannot create or update the copy of {name}: {error}.{advice}");
+        (Reason::TopicRejected, message)
     };
     Problem { reason, subject: name.clone(), message }
 }

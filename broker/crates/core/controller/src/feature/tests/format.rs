@@ -1,5 +1,6 @@
 use barnabas_metadata::FormatVersion::{self, V0_3, V0_4};
 use barnabas_metadata::NodeSoftware::{self, Barnabas, EarlyBarnabas, Kafka};
+use barnabas_metadata::link::LinkRequest;
 use barnabas_metadata::tenant::{DEFINITION_KEY, TENANT_RESOURCE};
 use barnabas_metadata::{EXTENSIONS_FEATURE, MetadataRecord};
 use barnabas_wire::ErrorCode;
@@ -171,4 +172,16 @@ fn extensions_exclude_other_software_until_lowered() {
             assert_eq!(register_controller(&mut cluster, 9, software), registered);
         }
     }
+}
+
+#[test]
+fn extensions_stay_raised_until_links_and_copies_are_gone() {
+    let (mut cluster, lowered) = (Cluster::with_copy(), [(EXTENSIONS_FEATURE, 0, UNSAFE)]);
+    let delete = || LinkRequest::Delete { name: "old".to_owned() };
+    cluster.send_link(delete());
+    assert_eq!(update(&mut cluster, &lowered, false), REJECTED, "a topic is read-only");
+    cluster.fail_link_over();
+    assert_eq!(update(&mut cluster, &lowered, false), REJECTED, "the link exists");
+    cluster.send_link(delete());
+    assert_eq!(update(&mut cluster, &lowered, false), ErrorCode::NONE);
 }
