@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use barnabas_backup::{BackupKey, Selection, TopicBackup, partial_warning};
+use barnabas_backup::{BackupKey, Selection, TopicBackup, partial_warning, rewind_links};
 use barnabas_backup_store::BackupReader;
 use barnabas_controller::{RestoredCluster, RestoredTopic};
 use barnabas_metadata::image::{Delta, Image};
@@ -78,14 +78,15 @@ pub(crate) async fn cluster(
         }
         None => None,
     };
-    let mut image = reader.image(&summary, key.as_ref()).await?;
+    let image = reader.image(&summary, key.as_ref()).await?;
+    let mut records = rewind_links(&image, &topics, summary.started_ms);
     // The placement follows from broker registrations, which are not restored.
-    if (context.uses_legacy_placement)(&image) {
-        let mut delta = Delta::new(&image);
-        let corrupt = |_| RestoreError::Corrupt(summary.metadata.key.clone());
-        delta.replay(&legacy_placement_record()).map_err(corrupt)?;
-        image = delta.finish(image.provenance).0;
+    records.extend((context.uses_legacy_placement)(&image).then(legacy_placement_record));
+    let mut delta = Delta::new(&image);
+    for record in &records {
+        delta.replay(record).map_err(|_| RestoreError::Corrupt(summary.metadata.key.clone()))?;
     }
+    let image = delta.finish(image.provenance).0;
     if key.is_none() && summary.secrets.is_some() {
         tracing::warn!("credentials are not restored: barnabas.restore.key.file is not set");
     }

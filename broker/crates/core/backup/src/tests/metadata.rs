@@ -1,5 +1,5 @@
 use barnabas_metadata::image::{ConfigResource, Provenance};
-use barnabas_metadata::link::Link;
+use barnabas_metadata::link::{Cutover, Link, LinkStatus, LinkedTopic, TopicAccess};
 use barnabas_metadata::record::{
     ConfigRecord, MetadataRecord, PartitionRecord, TopicRecord, UserScramCredentialRecord,
 };
@@ -11,7 +11,7 @@ use barnabas_tiering::PartitionId;
 use super::{PARTITION, segment, topic};
 use crate::snapshot::{decode_image, encode_metadata, is_same_secret, seal_credentials};
 use crate::{BackupKey, Coverage, Files, Part, PartEntry, PartitionBackup, Phase, Positions};
-use crate::{Generation, partial_warning, seal_files, unseal_files};
+use crate::{Generation, partial_warning, rewind_links, seal_files, unseal_files};
 
 /// A topic with two partitions in leader epoch 3, a user, and public and secret configs.
 fn image() -> Image {
@@ -195,4 +195,30 @@ fn partition_is_unavailable_without_leader_or_after_failed_reads() {
     assert!(!coverage.is_unavailable(PARTITION, &image));
     coverage.add(Part { unreadable: vec![PARTITION], ..Part::default() });
     assert!(coverage.is_unavailable(PARTITION, &image));
+}
+
+#[test]
+fn rewinds_links_to_restored_logs() {
+    let (topic_id, link, access) = (PARTITION.topic_id, "old".to_owned(), TopicAccess::Released);
+    let cutover = Cutover { offset: 10, source_end: Some(10), ..Cutover::default() };
+    let mut records = image().records();
+    records.push(Link { name: link.clone(), synced_at_ms: Some(50), ..Link::default() }.record());
+    let linked = LinkedTopic { topic_id, link, access, caught_up_ms: 50, ..LinkedTopic::default() };
+    records.push(linked.record());
+    records.extend(Cutover::records(topic_id, &[cutover]));
+    let saved = Image::from_records(&records, Provenance::default()).unwrap();
+    for (end, started_ms, stale_since_ms, expected) in [
+        (12, 60, None, (Some(0), Some(50), 50)),
+        (7, 40, None, (Some(3), None, 40)),
+        (7, 60, Some(30), (Some(3), None, 30)),
+        (0, 60, Some(0), (Some(10), None, 50)),
+    ] {
+        let mut backup = topic(vec![segment(0..end)]);
+        backup.partitions[0].stale_since_ms = stale_since_ms;
+        let rewound = rewind_links(&saved, &[backup], started_ms);
+        let image = Image::from_records(records.iter().chain(&rewound), saved.provenance).unwrap();
+        let status = LinkStatus::stored(&image, image.links.get("old").unwrap(), false);
+        let caught_up_ms = image.links.topic(topic_id).unwrap().caught_up_ms;
+        assert_eq!((status.missing_records, status.link.synced_at_ms, caught_up_ms), expected);
+    }
 }

@@ -13,7 +13,7 @@ use super::{RestoredCluster, RestoredTopic};
 /// The records of the links that `state` lacks.
 pub(super) fn missing(state: &Image, backup: &RestoredCluster) -> Vec<MetadataRecord> {
     let links = backup.image.links.iter().filter(|link| state.links.get(&link.name).is_none());
-    links.map(|link| restored(link, backup.source.backup_time_ms).record()).collect()
+    links.map(|link| restored(link).record()).collect()
 }
 
 /// The link state of a topic, for the batch that creates the topic.
@@ -23,7 +23,6 @@ pub(super) fn topic_records(
 ) -> Vec<MetadataRecord> {
     let Some(saved) = backup.image.links.topic(topic.id) else { return Vec::new() };
     let mut linked = LinkedTopic::clone(saved);
-    linked.caught_up_ms = linked.caught_up_ms.min(backup.source.backup_time_ms);
     match linked.access {
         // If the restore has raised the retention, lowering it again needs an approval.
         TopicAccess::Mirroring => {
@@ -40,17 +39,18 @@ pub(super) fn topic_records(
             linked.access = TopicAccess::Mirroring;
             linked.fault = Some(Problem { reason: Reason::Restored, subject, message });
         }
-        TopicAccess::Claiming | TopicAccess::Released => {}
+        // The topic is not a copy yet, and may have local transactions to abort.
+        TopicAccess::Claiming => return Vec::new(),
+        TopicAccess::Released => {}
     }
     let mut records = vec![linked.record()];
     records.extend(Cutover::records(topic.id, &backup.image.links.cutovers(topic.id)));
     records
 }
 
-fn restored(saved: &Link, backup_time_ms: i64) -> Link {
-    let synced_at_ms = saved.synced_at_ms.filter(|at_ms| *at_ms <= backup_time_ms);
+fn restored(saved: &Link) -> Link {
     // Revisions are offsets in the metadata log, which starts again.
-    let mut link = Link { revision: 0, synced_at_ms, ..saved.clone() };
+    let mut link = Link { revision: 0, ..saved.clone() };
     if matches!(link.phase, LinkPhase::Finished(_)) {
         return link;
     }

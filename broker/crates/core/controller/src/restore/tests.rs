@@ -359,19 +359,34 @@ fn stores_progress_under_numeric_names_unless_rollback_is_possible() {
     }
 }
 
+fn restore_with_link(old: &Cluster, topic: &str) -> Cluster {
+    let acl = AccessControlEntryRecord { id: Uuid([1; 16]), ..Default::default() };
+    let image = old.controller.preview(&[acl.into()]).unwrap();
+    let (name, id) = (topic.to_owned(), image.topics.by_name(topic).unwrap().id);
+    let topics = vec![RestoredTopic { name, id, ..saved_topic(1) }];
+    let mut cluster = with_source(Cluster::new(2));
+    restore_all(&mut cluster, RestoredCluster { image, topics, ..backup(1) });
+    cluster
+}
+
+#[test]
+fn drops_claims_and_pauses_waiting_promotion() {
+    let mut old = Cluster::with_copy();
+    let id = old.claim_new_topic("a");
+    old.put("old", "*", DesiredState::Promoted);
+    let mut cluster = restore_with_link(&old, "a");
+    assert_eq!(cluster.controller.state().links.topic(id), None);
+    assert_eq!(cluster.put("old", "a*", DesiredState::Promoted), ErrorCode::NONE);
+    assert!(!cluster.try_step(LinkStep::Stop(CutoverKind::Promotion)));
+}
+
 #[test]
 fn pauses_link_that_was_backed_up_during_cutover() {
     let (mut old, stop) = (Cluster::with_copy(), || LinkStep::Stop(CutoverKind::Failover));
     old.put("old", "*", DesiredState::FailedOver);
     assert!(old.try_step(stop()));
     assert_eq!(old.step_topic("old", "t", TopicStep::Seal), None);
-    let acl = AccessControlEntryRecord { id: Uuid([1; 16]), ..Default::default() };
-    let image = old.controller.preview(&[acl.into()]).unwrap();
-    let topics =
-        vec![RestoredTopic { id: image.topics.by_name("t").unwrap().id, ..saved_topic(1) }];
-    let mut cluster = with_source(Cluster::new(2));
-    restore_all(&mut cluster, RestoredCluster { image, topics, ..backup(1) });
-
+    let mut cluster = restore_with_link(&old, "t");
     let linked = cluster.controller.state().read_only_topic("t").unwrap();
     assert_eq!((linked.access, linked.fault.is_some()), (TopicAccess::Mirroring, true));
     assert_eq!(cluster.partition("t").leader_epoch, linked.epoch_floor + 10_000);
