@@ -1,35 +1,53 @@
 //! Builds the batches that end a restored log. No I/O.
 
 use barnabas_backup::PartitionBackup;
+use barnabas_bugs::{Bug, is_seeded};
 use barnabas_records::control::producer_reset_batch;
 use barnabas_records::{BatchBuilder, BatchOptions, emptied};
 use barnabas_storage::OpenTransaction;
 use bytes::Bytes;
 
-/// The batches that follow the records of `backup` in a log that ends at `log_end`: an empty one if
-/// compaction removed the last offsets, a marker that aborts each open transaction, and optionally
-/// a producer reset.
-pub(crate) fn tail(
-    backup: &PartitionBackup,
-    log_end: i64,
-    mut open: Vec<OpenTransaction>,
-    resets_producers: bool,
-    epoch: i32,
-) -> Bytes {
+/// A log that has the records of its backup, and possibly later batches.
+#[derive(Default)]
+pub(crate) struct LoadedLog {
+    pub(crate) end_offset: i64,
+    pub(crate) last_epoch: i32,
+    pub(crate) open: Vec<OpenTransaction>,
+    pub(crate) has_producers: bool,
+    /// Whether a link may resume copying. Such a log must get no marker and no local epoch.
+    pub(crate) is_read_only: bool,
+}
+
+/// The batches that `log` lacks after the records of `backup`: an empty one if compaction removed
+/// the last offsets, a marker that aborts each open transaction, and a reset of another cluster's
+/// producers.
+pub(crate) fn tail(backup: &PartitionBackup, log: LoadedLog, epoch: i32) -> Bytes {
+    let LoadedLog { end_offset: log_end, last_epoch, mut open, has_producers, is_read_only } = log;
     let timestamp_ms = backup.segments.last().map_or(0, |last| last.uploaded_ms);
     let mut bytes = Vec::new();
     if log_end < backup.end_offset {
         let mut filler = BatchBuilder::new(BatchOptions {
             base_offset: backup.end_offset - 1,
-            partition_leader_epoch: epoch,
+            partition_leader_epoch: if is_read_only { last_epoch } else { epoch },
             ..BatchOptions::default()
         });
         filler.append(timestamp_ms, None, None);
         bytes.extend_from_slice(&emptied(&filler.build().header()).to_bytes());
     }
+    if is_read_only {
+        return bytes.into();
+    }
+    // Later transactions are from clients of this cluster, whose coordinators end them.
+    open.retain(|transaction| transaction.first_offset < backup.end_offset);
+    if is_seeded(Bug::KeepRestoredTransactions) {
+        open.clear();
+    }
     open.sort_by_key(|transaction| transaction.first_offset);
     let aborts = open.iter().map(|transaction| transaction.abort_marker(timestamp_ms));
-    let reset = resets_producers.then(|| producer_reset_batch(timestamp_ms));
+    // A load can be interrupted between the aborts and the reset.
+    let lacks_reset = log_end <= backup.end_offset || (last_epoch == epoch && has_producers);
+    let reset =
+        (backup.has_foreign_producers && lacks_reset).then(|| producer_reset_batch(timestamp_ms));
     for (offset, mut batch) in (log_end.max(backup.end_offset)..).zip(aborts.chain(reset)) {
         batch.set_base_offset(offset);
         batch.set_partition_leader_epoch(epoch);
@@ -46,10 +64,17 @@ mod tests {
 
     /// The tail of a backup that ends at offset 10.
     fn tail_of(log_end: i64, producers: &[i64]) -> Bytes {
-        tail_with(log_end, producers, false)
+        let backup = PartitionBackup { end_offset: 10, ..PartitionBackup::default() };
+        tail(&backup, loaded(log_end, producers), 7)
     }
 
-    fn tail_with(log_end: i64, producers: &[i64], resets_producers: bool) -> Bytes {
+    fn tail_of_copy(log: LoadedLog) -> Bytes {
+        let backup =
+            PartitionBackup { end_offset: 10, has_foreign_producers: true, ..Default::default() };
+        tail(&backup, log, 7)
+    }
+
+    fn loaded(log_end: i64, producers: &[i64]) -> LoadedLog {
         let open = producers.iter().map(|id| OpenTransaction {
             producer_id: *id,
             producer_epoch: 0,
@@ -57,8 +82,7 @@ mod tests {
             first_offset: *id,
             last_write_ms: log_end,
         });
-        let backup = PartitionBackup { end_offset: 10, ..PartitionBackup::default() };
-        tail(&backup, log_end, open.collect(), resets_producers, 7)
+        LoadedLog { end_offset: log_end, open: open.collect(), ..LoadedLog::default() }
     }
 
     #[test]
@@ -70,11 +94,24 @@ mod tests {
     }
 
     #[test]
-    fn resets_producers_after_aborts() {
-        let reset = tail_with(11, &[], true);
+    fn gives_read_only_copy_no_marker_and_no_local_epoch() {
+        let copy = |end| LoadedLog { last_epoch: 3, is_read_only: true, ..loaded(end, &[1]) };
+        assert!(tail_of_copy(copy(10)).is_empty());
+        let filler = RecordBatch::parse(&tail_of_copy(copy(6))).unwrap();
+        assert_eq!(filler.header.partition_leader_epoch, 3);
+    }
+
+    #[test]
+    fn resets_foreign_producers_once_after_aborts() {
+        let resumed = |end, last_epoch, has_producers| {
+            tail_of_copy(LoadedLog { last_epoch, has_producers, ..loaded(end, &[]) })
+        };
+        assert!(resumed(12, 7, false).is_empty(), "the log has the reset");
+        assert!(resumed(20, 6, true).is_empty(), "clients wrote before this load");
+        let reset = resumed(11, 7, true);
         let header = RecordBatch::parse(&reset).unwrap().header;
         assert!(header.is_control() && !header.has_producer() && header.base_offset == 11);
-        assert_eq!(tail_with(10, &[1], true), [tail_of(10, &[1]), reset].concat());
+        assert_eq!(tail_of_copy(loaded(10, &[1])), [tail_of(10, &[1]), reset].concat());
     }
 
     #[test]

@@ -8,7 +8,6 @@ use std::sync::Arc;
 
 use barnabas_backup::PartitionBackup;
 use barnabas_backup_store::SegmentReader;
-use barnabas_bugs::{Bug, is_seeded};
 use barnabas_metadata::image::is_internal;
 use barnabas_partitions::{PartitionError, Partitions, Replica, Replicated};
 use barnabas_replication::{LeaderEpoch, UNKNOWN_OFFSET};
@@ -17,7 +16,7 @@ use barnabas_tiered_storage::{BucketError, partition_id};
 use barnabas_tiering::RemoteSegment;
 use bytes::Bytes;
 
-use crate::batches;
+use crate::batches::{self, LoadedLog};
 use crate::context::RestoreContext;
 use crate::copier::copy_segment;
 use crate::ends::RestoredEnds;
@@ -125,31 +124,19 @@ impl PartitionLoad<'_> {
     /// Appends the tail, commits the log and syncs it.
     async fn finish(&self) -> Result<(), RestoreError> {
         let (log, backup) = (&self.replica.log, self.backup);
-        let tail = self.tail();
+        let loaded = LoadedLog {
+            end_offset: log.end_offset(),
+            last_epoch: log.latest_epoch().map_or(-1, |latest| latest.epoch),
+            open: log.open_transactions(),
+            has_producers: log.producer_count() > 0,
+            is_read_only: self.replica.settings().is_read_only(),
+        };
+        let tail = batches::tail(backup, loaded, self.epoch);
         self.append(self.uncommitted(tail)).await?;
         self.on_disk(|replica, _| Ok(replica.log.flush_all()?)).await?;
         let (high_watermark, log_start_offset) = (log.end_offset(), backup.log_start_offset);
         let empty = self.uncommitted(Bytes::new());
         self.append(Replicated { high_watermark, log_start_offset, ..empty }).await
-    }
-
-    /// The batches that the log still lacks after the records of the backup.
-    fn tail(&self) -> Bytes {
-        let (log, backup) = (&self.replica.log, self.backup);
-        let (end, last_epoch) = (log.end_offset(), log.latest_epoch().map_or(-1, |it| it.epoch));
-        // A link may resume copying, and its source decides the open transactions.
-        if self.replica.settings().is_read_only() {
-            return batches::tail(backup, end, Vec::new(), false, last_epoch);
-        }
-        let mut open = log.open_transactions();
-        // Later transactions are from clients of this cluster, whose coordinators end them.
-        open.retain(|transaction| transaction.first_offset < backup.end_offset);
-        if is_seeded(Bug::KeepRestoredTransactions) {
-            open.clear();
-        }
-        let is_interrupted = last_epoch == self.epoch && log.producer_count() > 0;
-        let resets = backup.has_foreign_producers && (end <= backup.end_offset || is_interrupted);
-        batches::tail(backup, end, open, resets, self.epoch)
     }
 
     /// Does nothing if the log already reaches the end of `last`.
