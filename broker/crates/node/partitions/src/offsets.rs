@@ -93,6 +93,11 @@ impl Replica {
             ReadKind::Uncommitted => bounds.high_watermark,
             ReadKind::Replica => bounds.end,
         };
+        drop(core);
+        if self.is_unsealed_copy() {
+            // Clients order positions by epoch first, and the next batches have the source's.
+            return Some(self.at_offset(offset));
+        }
         Some(FoundOffset { timestamp: -1, offset, leader_epoch: bounds.leader_epoch.0 })
     }
 

@@ -7,7 +7,7 @@ use barnabas_wire::ErrorCode;
 
 use super::*;
 use crate::fixture::{self, DIR_ID, KEY};
-use crate::{AppendSource, Partitions, Settings};
+use crate::{AppendSource, Partitions, ReadKind, Settings};
 
 const FLOOR: i32 = 100;
 
@@ -168,4 +168,15 @@ async fn reports_nothing_that_followers_have_not_confirmed() {
     target.skip_to(11);
     assert_eq!((target.state().log_end, target.state().committed), (11, 0));
     assert_eq!(target.seal(), None);
+}
+
+#[tokio::test]
+async fn latest_offset_has_source_epoch_until_sealed() {
+    let target = Target::new(&[1]).await;
+    let epoch = || target.replica.latest(ReadKind::Uncommitted).unwrap().leader_epoch;
+    assert_eq!(epoch(), -1);
+    target.copy(&[batch(0, 3, false)]).unwrap();
+    assert_eq!(epoch(), 3);
+    target.seal().unwrap();
+    assert_eq!(epoch(), FLOOR);
 }
