@@ -104,8 +104,9 @@ impl Replica {
         }
         let Some(cutover) = self.cutover_offset(link) else {
             return link.cutover_offset.is_some_and(|recorded| {
-                self.log.start_offset() > recorded
-                    || self.log.first_epoch_from(link.epoch_floor).is_some()
+                // A replica that missed the seal may have copied past the recorded offset.
+                let is_local = self.log.latest_epoch().map(|it| it.epoch >= link.epoch_floor);
+                is_local.unwrap_or_else(|| self.log.start_offset() > recorded)
             });
         };
         // A log can end between the aborts and the reset. Each abort leaves a producer behind, so

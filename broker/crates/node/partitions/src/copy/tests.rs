@@ -180,3 +180,12 @@ async fn latest_offset_has_source_epoch_until_sealed() {
     target.seal().unwrap();
     assert_eq!(epoch(), FLOOR);
 }
+
+#[tokio::test]
+async fn seals_longer_copy_that_starts_after_cutover() {
+    let target = Target::new(&[1]).await;
+    target.copy(&[batch(0, 3, false), batch(2, 3, false)]).unwrap();
+    target.skip_to(3);
+    target.set_access(TopicAccess::Released, Some(2));
+    assert_eq!([target.produce(), target.produce()], [Ok(5); 2]);
+}
