@@ -26,6 +26,14 @@ impl Replica {
         if end.epoch > copied && Some(end.end_offset) == self.cutover_offset(link) {
             return EpochEnd { epoch: copied, ..end };
         }
+        // Once the seal is deleted, the copied epochs seem to end at the log start. A follower that
+        // copied that far would continue there, and keep the source's producers.
+        if let Some(recorded) = link.cutover_offset
+            && epoch == copied
+            && (recorded..=self.log.start_offset()).contains(&end.end_offset)
+        {
+            return EpochEnd { end_offset: recorded, ..end };
+        }
         end
     }
 

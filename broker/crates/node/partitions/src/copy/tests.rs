@@ -189,3 +189,16 @@ async fn seals_longer_copy_that_starts_after_cutover() {
     target.set_access(TopicAccess::Released, Some(2));
     assert_eq!([target.produce(), target.produce()], [Ok(5); 2]);
 }
+
+#[tokio::test]
+async fn copied_epochs_end_at_cutover_after_seal_is_deleted() {
+    let target = Target::new(&[1]).await;
+    target.copy(&[batch(0, 3, false)]).unwrap();
+    target.seal().unwrap();
+    target.set_access(TopicAccess::Released, Some(2));
+    assert_eq!(target.produce(), Ok(3));
+    target.replica.delete_records(4).unwrap();
+    let end_of = |epoch| target.replica.epoch_end(FLOOR, epoch).unwrap().end_offset;
+    assert_eq!([3, FLOOR].map(end_of), [2, 5]);
+    assert_eq!(target.produce(), Ok(3), "local producers should not be reset");
+}
