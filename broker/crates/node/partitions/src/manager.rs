@@ -438,9 +438,9 @@ impl Partitions {
     ) -> Arc<Settings> {
         let link = resolver.link(key);
         if link.is_some() || resolver.has_overrides(topic) {
-            return Arc::new(Settings { link, ..resolver.resolve(topic) });
+            return Arc::new(resolver.resolve(topic, link));
         }
-        Arc::clone(self.shared().get_or_insert_with(|| Arc::new(resolver.resolve(topic))))
+        Arc::clone(self.shared().get_or_insert_with(|| Arc::new(resolver.resolve(topic, None))))
     }
 
     fn retire_topic(&self, topic: &TopicImage) -> Vec<Removal> {

@@ -1,5 +1,6 @@
 use std::sync::Arc;
 
+use barnabas_metadata::link::LinkedTopic;
 use barnabas_records::{BatchBuilder, BatchOptions, ProducerFields};
 use barnabas_replication::{LeaderEpoch, Metadata, NodeId, PartitionEpoch, RecoveryState};
 use barnabas_storage::{EpochEnd, Origin, SimDisk};
@@ -201,4 +202,19 @@ async fn copied_epochs_end_at_cutover_after_seal_is_deleted() {
     let end_of = |epoch| target.replica.epoch_end(FLOOR, epoch).unwrap().end_offset;
     assert_eq!([3, FLOOR].map(end_of), [2, 5]);
     assert_eq!(target.produce(), Ok(3), "local producers should not be reset");
+}
+
+#[tokio::test]
+async fn retention_keeps_seal_while_sealing() {
+    let partitions = fixture::start(&SimDisk::new(1), Vec::new());
+    partitions.set_started();
+    partitions.remove_strays().await;
+    let access = TopicAccess::Sealing;
+    let topic = LinkedTopic { topic_id: KEY.topic, access, ..LinkedTopic::default() };
+    fixture::apply_records(&partitions, DIR_ID, &[1], &[topic.record()]).await;
+    let (replica, clock) = (partitions.get(&KEY).unwrap(), partitions.clock().as_ref());
+    let seal = || replica.seal_copy(0, clock, &partitions.waiters).unwrap().map(|it| it.offset);
+    assert_eq!(seal(), Some(0));
+    replica.apply_retention(i64::MAX).unwrap();
+    assert_eq!(seal(), Some(0));
 }

@@ -64,11 +64,14 @@ impl<'a> Resolver<'a> {
         self.image.configs.get(&ConfigResource::topic(topic)).is_some()
     }
 
-    pub(super) fn resolve(&self, topic: &str) -> Settings {
+    pub(super) fn resolve(&self, topic: &str, link: Option<LinkSettings>) -> Settings {
         let mut config = self.live.topic_of(self.image, topic);
-        if suspends_retention(self.image) {
+        // Until the topic is released, only the seal records the cut-over offset.
+        let is_sealing = link.is_some_and(|link| link.access == TopicAccess::Sealing);
+        if is_sealing || suspends_retention(self.image) {
             (config.retention_ms, config.retention_bytes) = (-1, -1);
         }
-        Settings::new(&config, self.live.number("producer.id.expiration.ms"), machine::random())
+        let expiration_ms = self.live.number("producer.id.expiration.ms");
+        Settings { link, ..Settings::new(&config, expiration_ms, machine::random()) }
     }
 }
