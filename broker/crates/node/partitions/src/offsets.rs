@@ -93,12 +93,15 @@ impl Replica {
             ReadKind::Uncommitted => bounds.high_watermark,
             ReadKind::Replica => bounds.end,
         };
-        drop(core);
-        if self.is_unsealed_copy() {
-            // Clients order positions by epoch first, and the next batches have the source's.
-            return Some(self.at_offset(offset));
-        }
         Some(FoundOffset { timestamp: -1, offset, leader_epoch: bounds.leader_epoch.0 })
+    }
+
+    /// Like [`Replica::latest`], with the source's epoch for an unsealed copy. librdkafka orders
+    /// positions by epoch first, so it would not commit past one with the local epoch.
+    #[must_use]
+    pub fn listed_latest(&self, kind: ReadKind) -> Option<FoundOffset> {
+        let latest = self.latest(kind)?;
+        Some(if self.is_unsealed_copy() { self.at_offset(latest.offset) } else { latest })
     }
 
     /// The largest epoch up to `epoch` and its end offset.

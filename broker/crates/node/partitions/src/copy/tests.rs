@@ -174,7 +174,7 @@ async fn reports_nothing_that_followers_have_not_confirmed() {
 #[tokio::test]
 async fn latest_offset_has_source_epoch_until_sealed() {
     let target = Target::new(&[1]).await;
-    let epoch = || target.replica.latest(ReadKind::Uncommitted).unwrap().leader_epoch;
+    let epoch = || target.replica.listed_latest(ReadKind::Uncommitted).unwrap().leader_epoch;
     assert_eq!(epoch(), -1);
     target.copy(&[batch(0, 3, false)]).unwrap();
     assert_eq!(epoch(), 3);

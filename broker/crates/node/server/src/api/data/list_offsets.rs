@@ -118,7 +118,7 @@ impl OffsetLookup<'_> {
             requested.timestamp == timestamp && self.ctx.version >= since
         };
         Ok(match requested.timestamp {
-            LATEST => Plan::Known(replica.latest(self.kind).ok_or(self.unavailable())?),
+            LATEST => Plan::Known(replica.listed_latest(self.kind).ok_or(self.unavailable())?),
             EARLIEST => Plan::Known(replica.earliest()),
             // A follower that cannot read the bucket would restart its log there, and expire the
             // remote records once it leads.
