@@ -1,5 +1,6 @@
 use std::sync::Arc;
 
+use barnabas_metadata::link::LinkedTopic;
 use barnabas_records::{BatchBuilder, BatchOptions, ProducerFields};
 use barnabas_replication::{LeaderEpoch, Metadata, NodeId, PartitionEpoch, RecoveryState};
 use barnabas_storage::{EpochEnd, Origin, SimDisk};
@@ -7,7 +8,7 @@ use barnabas_wire::ErrorCode;
 
 use super::*;
 use crate::fixture::{self, DIR_ID, KEY};
-use crate::{AppendSource, Partitions, Settings};
+use crate::{AppendSource, Partitions, ReadKind, Settings};
 
 const FLOOR: i32 = 100;
 
@@ -168,4 +169,52 @@ async fn reports_nothing_that_followers_have_not_confirmed() {
     target.skip_to(11);
     assert_eq!((target.state().log_end, target.state().committed), (11, 0));
     assert_eq!(target.seal(), None);
+}
+
+#[tokio::test]
+async fn latest_offset_has_source_epoch_until_sealed() {
+    let target = Target::new(&[1]).await;
+    let epoch = || target.replica.listed_latest(ReadKind::Uncommitted).unwrap().leader_epoch;
+    assert_eq!(epoch(), -1);
+    target.copy(&[batch(0, 3, false)]).unwrap();
+    assert_eq!(epoch(), 3);
+    target.seal().unwrap();
+    assert_eq!(epoch(), FLOOR);
+}
+
+#[tokio::test]
+async fn seals_longer_copy_that_starts_after_cutover() {
+    let target = Target::new(&[1]).await;
+    target.copy(&[batch(0, 3, false), batch(2, 3, false)]).unwrap();
+    target.skip_to(3);
+    target.set_access(TopicAccess::Released, Some(2));
+    assert_eq!([target.produce(), target.produce()], [Ok(5); 2]);
+}
+
+#[tokio::test]
+async fn copied_epochs_end_at_cutover_after_seal_is_deleted() {
+    let target = Target::new(&[1]).await;
+    target.copy(&[batch(0, 3, false)]).unwrap();
+    target.seal().unwrap();
+    target.set_access(TopicAccess::Released, Some(2));
+    assert_eq!(target.produce(), Ok(3));
+    target.replica.delete_records(4).unwrap();
+    let end_of = |epoch| target.replica.epoch_end(FLOOR, epoch).unwrap().end_offset;
+    assert_eq!([3, FLOOR].map(end_of), [2, 5]);
+    assert_eq!(target.produce(), Ok(3), "local producers should not be reset");
+}
+
+#[tokio::test]
+async fn retention_keeps_seal_while_sealing() {
+    let partitions = fixture::start(&SimDisk::new(1), Vec::new());
+    partitions.set_started();
+    partitions.remove_strays().await;
+    let access = TopicAccess::Sealing;
+    let topic = LinkedTopic { topic_id: KEY.topic, access, ..LinkedTopic::default() };
+    fixture::apply_records(&partitions, DIR_ID, &[1], &[topic.record()]).await;
+    let (replica, clock) = (partitions.get(&KEY).unwrap(), partitions.clock().as_ref());
+    let seal = || replica.seal_copy(0, clock, &partitions.waiters).unwrap().map(|it| it.offset);
+    assert_eq!(seal(), Some(0));
+    replica.apply_retention(i64::MAX).unwrap();
+    assert_eq!(seal(), Some(0));
 }
