@@ -4,6 +4,7 @@
 mod context;
 mod coordinator;
 mod copier;
+mod failure;
 mod service;
 
 pub use context::{ClusterAccess, LinkContext, SourceAccess};

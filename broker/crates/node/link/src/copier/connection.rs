@@ -4,16 +4,18 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use barnabas_client::cluster::{Client, ClientError, Metadata, metadata_request};
-use barnabas_client::{ExclusiveConnection, PeerAddress, PeerError, SaslFailure};
+use barnabas_client::cluster::{Client, Metadata, metadata_request};
+use barnabas_client::{ExclusiveConnection, PeerAddress, PeerError};
 use barnabas_link::copy::{check_cluster, rejection};
 use barnabas_metadata::image::ConfigResourceType;
-use barnabas_metadata::link::{Problem, Reason};
+use barnabas_metadata::link::Problem;
 use barnabas_replication::FetchTimeout;
 use barnabas_wire::api::describe_configs::{
     DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResult,
 };
 use barnabas_wire::{ApiKey, ErrorCode, Request, VersionRange};
+
+use crate::failure::failure;
 
 /// The versions that have leader epochs and can disable topic creation.
 pub(super) const METADATA_VERSIONS: VersionRange = VersionRange { min: 7, max: 13 };
@@ -81,7 +83,7 @@ impl SourceConnection {
         }
         result.map_err(|error| {
             self.open = None;
-            client_problem(&self.client.classify(&self.to, error, limit))
+            failure("records", "", &self.client.classify(&self.to, error, limit))
         })
     }
 
@@ -129,23 +131,4 @@ fn parse_delete_retention_ms(result: &DescribeConfigsResult) -> Option<i64> {
     } else {
         Some(i64::MAX)
     }
-}
-
-pub(super) fn client_problem(error: &ClientError) -> Problem {
-    let (reason, advice) = match error {
-        ClientError::Unsupported { .. } => {
-            (Reason::SourceUnsupported, "Upgrade the source to Kafka 2.8 or later")
-        }
-        ClientError::Unreachable(cause)
-            if cause.source.as_deref().and_then(SaslFailure::from_io_error).is_some() =>
-        {
-            (Reason::CredentialsInvalid, "Check the link's credentials")
-        }
-        _ => (
-            Reason::SourceUnreachable,
-            "Check that every broker can reach the source's advertised listeners",
-        ),
-    };
-    let message = format!("Cannot fetch from the source: {error}. {advice}.");
-    Problem { reason, subject: String::new(), message }
 }

@@ -14,11 +14,12 @@ use futures::stream::FuturesUnordered;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 
-use super::connection::{METADATA_VERSIONS, SourceConnection, client_problem};
+use super::connection::{METADATA_VERSIONS, SourceConnection};
 use super::lane::{Assignment, Lane, Route};
 use super::plan::{LedPartition, Plan};
 use super::state::CopierState;
 use super::task::Task;
+use crate::failure::failure;
 
 /// How many of the advertised brokers a survey asks.
 const SURVEYED_BROKERS: usize = 3;
@@ -187,7 +188,7 @@ async fn describe(
 ) -> Result<(i32, Metadata), Problem> {
     let request = metadata_request(Some(topics));
     let sent = client.send_with_timeout(&to, METADATA_VERSIONS, request, METADATA_TIMEOUT).await;
-    let response = sent.map_err(|error| client_problem(&error))?;
+    let response = sent.map_err(|error| failure("metadata", "", &error))?;
     check_cluster(cluster_id, &response)?;
     Ok((to.id, response.into()))
 }
