@@ -13,7 +13,7 @@ mod progress;
 mod survey;
 
 pub use batches::BatchSummary;
-pub use cursor::{CopyStep, Cursor, LocalLog, RangeStep};
+pub use cursor::{CopyStep, Cursor, LocalLog, RangeStep, SourceRange};
 pub use fault::Fault;
 pub use lanes::{lane_of, response_max_bytes};
 pub use progress::Progress;

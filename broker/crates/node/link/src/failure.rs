@@ -21,7 +21,10 @@ pub(crate) fn failure(what: &str, subject: &str, error: &ClientError) -> Problem
             "Grant the link's user Read and DescribeConfigs on the selected topics, and Describe \
              on the selected groups.",
         ),
-        _ => (Reason::SourceUnreachable, "Check the source's brokers, their advertised listeners and the network."),
+        _ => (
+            Reason::SourceUnreachable,
+            "Check the source's brokers, their advertised listeners and the network.",
+        ),
     };
     problem(reason, subject, format!("Cannot read {what} from the source: {error}. {advice}"))
 }

@@ -17,6 +17,9 @@ use super::fault::Fault;
 /// How long a source leader must lack copied records, and remain the leader, to count as
 /// truncated. A deposed leader may lack them, too.
 const TRUNCATION_GRACE_MS: i64 = 10_000;
+/// How long a source that ends with the copy may return no batch before the comparison is waived.
+/// Full responses and slow reads also omit the batch.
+const TAIL_GRACE_MS: i64 = 30_000;
 
 /// The state of the copy.
 #[derive(Clone, Copy, Debug)]
@@ -31,6 +34,22 @@ pub struct LocalLog {
     pub is_blank: bool,
 }
 
+impl LocalLog {
+    /// Whether the last batch or its epoch is known. A tiered copy may have only the epoch.
+    fn is_comparable(&self) -> bool {
+        self.has_tail || (self.last_epoch.is_some() && !self.is_blank)
+    }
+}
+
+/// The offsets that a source leader lists.
+#[derive(Clone, Copy, Debug)]
+pub struct SourceRange {
+    /// The log start offset.
+    pub start: i64,
+    /// The high watermark, which a new leader may not know yet.
+    pub end: Option<i64>,
+}
+
 /// What to do with one partition of a fetch response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CopyStep {
@@ -38,8 +57,8 @@ pub enum CopyStep {
     Append,
     /// Pass this header and that of the copy's last batch to [`Cursor::compare`].
     Compare(BatchHeader),
-    /// Ask the source leader for its log start offset, and call [`Cursor::on_log_start`].
-    FindLogStart,
+    /// Ask the source leader for its offsets, and call [`Cursor::on_range`].
+    FindRange,
     /// Discard the records, and fetch at the cursor's position.
     Refetch,
     /// Refresh the source's metadata, and back off.
@@ -54,7 +73,7 @@ pub enum RangeStep {
     /// Fetch at the cursor's position.
     Refetch,
     /// Refresh the source's metadata to learn whether the leader is current, and back off.
-    ConfirmLeader,
+    Retry,
     /// Stop copying.
     Fail(Fault),
 }
@@ -74,6 +93,12 @@ enum Phase {
     Unverified,
     /// The source's high watermark is below the end of the copy.
     AwaitingSource,
+    /// The source's epochs end the copy's last epoch earlier.
+    Diverging,
+    /// Both logs end at the same offset, but the source has returned no batch to compare.
+    TailMissing {
+        since_ms: Option<i64>,
+    },
     Verified,
 }
 
@@ -97,7 +122,7 @@ impl Cursor {
         let last_epoch = log.last_epoch.filter(|_| log.last_epoch != self.forgotten_epoch);
         FetchPosition {
             leader_epoch: LeaderEpoch(self.source_epoch),
-            offset: log.end - i64::from(self.phase == Phase::Unverified && log.has_tail),
+            offset: log.end - i64::from(self.is_comparing() && log.is_comparable()),
             last_epoch: LeaderEpoch(last_epoch.unwrap_or(-1)),
             log_start_offset: UNKNOWN_OFFSET,
             high_watermark: i64::MAX,
@@ -114,20 +139,24 @@ impl Cursor {
             }
             ErrorCode::NONE if diverges_at < 0 => self.on_success(log, data),
             // A replica that was rebuilt from a compacted log lacks the epochs without records.
-            ErrorCode::NONE if diverges_at >= log.end && log.has_tail => {
+            ErrorCode::NONE if diverges_at >= log.end && log.is_comparable() => {
                 (self.phase, self.forgotten_epoch) = (Phase::Unverified, log.last_epoch);
                 CopyStep::Refetch
             }
-            ErrorCode::NONE | ErrorCode::OFFSET_OUT_OF_RANGE => {
-                self.phase = Phase::AwaitingSource;
-                CopyStep::FindLogStart
+            ErrorCode::NONE => {
+                self.phase = Phase::Diverging;
+                CopyStep::FindRange
+            }
+            ErrorCode::OFFSET_OUT_OF_RANGE => {
+                self.phase = Phase::Unverified;
+                CopyStep::FindRange
             }
             code => self.retry(code),
         }
     }
 
-    /// Compares the source's batch at the copy's last offset with the copy's batch, if compaction
-    /// has left one.
+    /// Compares the source's batch at the copy's last offset with the copy's batch, if that is on
+    /// the local disk.
     ///
     /// # Errors
     ///
@@ -138,11 +167,13 @@ impl Cursor {
         source: &BatchHeader,
         local: Option<&BatchHeader>,
     ) -> Result<(), Fault> {
+        let keeps_epoch = log.last_epoch.is_none_or(|it| it <= source.partition_leader_epoch);
         let is_prefix = if source.base_offset >= log.end {
             // The source has compacted the batch away.
-            log.last_epoch.is_none_or(|epoch| epoch <= source.partition_leader_epoch)
+            keeps_epoch
         } else {
-            source.next_offset() == log.end && local.is_none_or(|it| is_same_batch(it, source))
+            source.next_offset() == log.end
+                && local.map_or(keeps_epoch, |it| is_same_batch(it, source))
         };
         if !is_prefix {
             return Err(Fault::Truncated);
@@ -151,12 +182,12 @@ impl Cursor {
         Ok(())
     }
 
-    /// Handles the source's log start offset. `confirmed_ms` is the last time at which the source's
+    /// Handles the source's offsets. `confirmed_ms` is the last time at which the source's
     /// brokers agreed on this leader.
-    pub fn on_log_start(
+    pub fn on_range(
         &mut self,
         log: &LocalLog,
-        start: i64,
+        SourceRange { start, end }: SourceRange,
         follows_log_start: bool,
         confirmed_ms: Option<i64>,
         now_ms: i64,
@@ -172,14 +203,38 @@ impl Cursor {
         if start == log.end {
             // The logs adjoin, and have no record in common.
             (self.phase, self.forgotten_epoch) = (Phase::Verified, log.last_epoch);
-            return RangeStep::Refetch;
+            let is_repeated = self.missing_since_ms.replace(now_ms).is_some();
+            return if is_repeated { RangeStep::Retry } else { RangeStep::Refetch };
+        }
+        let lacks_records = self.phase == Phase::Diverging
+            || end.is_some_and(|end| end < log.end)
+            || log.last_epoch > Some(self.source_epoch);
+        if !lacks_records {
+            // Kafka also returns OFFSET_OUT_OF_RANGE if it cannot locate a tiered segment.
+            self.missing_since_ms = None;
+            return RangeStep::Retry;
         }
         let since_ms = *self.missing_since_ms.get_or_insert(now_ms);
         if confirmed_ms.is_some_and(|at_ms| at_ms - since_ms >= TRUNCATION_GRACE_MS) {
             RangeStep::Fail(Fault::Truncated)
         } else {
-            RangeStep::ConfirmLeader
+            RangeStep::Retry
         }
+    }
+
+    /// Relies on equal ends and epochs if compaction has left the source no batch to compare.
+    /// Called regularly while fetches succeed. Returns whether the position has changed.
+    pub fn waive_comparison(&mut self, now_ms: i64) -> bool {
+        let Phase::TailMissing { since_ms } = &mut self.phase else { return false };
+        let is_due = now_ms - *since_ms.get_or_insert(now_ms) >= TAIL_GRACE_MS;
+        if is_due {
+            self.phase = Phase::Verified;
+        }
+        is_due
+    }
+
+    fn is_comparing(&self) -> bool {
+        matches!(self.phase, Phase::Unverified | Phase::TailMissing { .. })
     }
 
     fn retry(&mut self, code: ErrorCode) -> CopyStep {
@@ -196,11 +251,17 @@ impl Cursor {
         let records = data.records.as_ref().and_then(Records::bytes);
         let first = records.and_then(|records| BatchHeader::parse(records).ok());
         let overlaps = first.is_some_and(|first| first.base_offset < log.end);
-        if !log.has_tail || (self.is_verified() && !overlaps) {
+        if !log.is_comparable() || (self.is_verified() && !overlaps) {
             self.phase = Phase::Verified;
             return CopyStep::Append;
         }
-        let before = std::mem::replace(&mut self.phase, Phase::Unverified);
-        first.filter(|_| before == Phase::Unverified).map_or(CopyStep::Refetch, CopyStep::Compare)
+        let was_comparing = self.is_comparing();
+        let lacks_tail = first.is_none() && data.high_watermark == log.end;
+        self.phase = match self.phase {
+            Phase::Unverified if lacks_tail => Phase::TailMissing { since_ms: None },
+            phase @ Phase::TailMissing { .. } if lacks_tail => phase,
+            _ => Phase::Unverified,
+        };
+        first.filter(|_| was_comparing).map_or(CopyStep::Refetch, CopyStep::Compare)
     }
 }

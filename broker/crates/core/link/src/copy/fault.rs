@@ -27,14 +27,16 @@ impl Fault {
             Self::Overtaken(start) => (
                 Reason::SourceAhead,
                 format!(
-                    "the source deleted offsets {end} to {} before they were copied",
+                    "the source deleted offsets {end} to {} before they were copied. To prevent \
+                     this, raise the source's retention, or let the topic follow the log start",
                     start - 1
                 ),
             ),
             Self::CompactionMissed => (
                 Reason::CompactionMissed,
                 "the copy lagged for longer than the source's delete.retention.ms, so compaction \
-                 may have removed tombstones or transaction markers that it needs"
+                 may have removed tombstones or transaction markers that it needs. To prevent \
+                 this, raise that config"
                     .to_owned(),
             ),
             Self::Unsupported(cause) => (

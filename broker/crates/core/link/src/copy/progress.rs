@@ -39,7 +39,7 @@ impl Progress {
     /// The state for the next local leader epoch, in which the log may differ.
     #[must_use]
     pub fn for_next_epoch(&self) -> Self {
-        Self { source_end: self.source_end, ..Self::default() }
+        Self { source_end: self.source_end, started_ms: self.started_ms, ..Self::default() }
     }
 
     /// Records that a fetch sent at `sent_ms` found the copy to be a prefix of the source.
@@ -152,6 +152,14 @@ mod tests {
         assert!(progress.may_miss_removals(0, 1_000, 1_001));
         progress.on_verified(5, 9, 950);
         assert!(!progress.may_miss_removals(0, 1_000, 1_900));
+    }
+
+    #[test]
+    fn start_of_copy_outlives_leader_epoch() {
+        let mut progress = Progress::default();
+        progress.on_appended(true, None, 5_000);
+        assert!(!progress.for_next_epoch().may_miss_removals(0, 1_000, 6_000));
+        assert!(progress.for_next_epoch().may_miss_removals(0, 1_000, 6_001));
     }
 
     #[test]

@@ -97,7 +97,7 @@ pub fn rejection(topic: &str, code: ErrorCode) -> Problem {
         }
         ErrorCode::OFFSET_OUT_OF_RANGE => (
             Reason::SourceUnreachable,
-            "A source leader lacks copied records; check that all source brokers are reachable",
+            "Check that all source brokers are reachable, and can read their tiered storage",
         ),
         ErrorCode::REPLICA_NOT_AVAILABLE => (
             Reason::SourceUnreachable,

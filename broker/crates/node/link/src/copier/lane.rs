@@ -195,12 +195,18 @@ impl Lane {
             return;
         }
         self.next_sweep_ms = self.sent_ms + SWEEP_INTERVAL_MS;
+        let mut waived = Vec::new();
         for key in self.fetcher.fetching() {
-            if let Some(partition) = self.partitions.get(&key)
-                && let Some((log_end, source_end)) = partition.ends
-            {
+            let Some(partition) = self.partitions.get_mut(&key) else { continue };
+            if let Some((log_end, source_end)) = partition.ends {
                 partition.route.led.progress().on_verified(log_end, source_end, self.sent_ms);
+            } else if partition.cursor.waive_comparison(self.sent_ms) {
+                waived.push(key);
             }
+        }
+        for key in waived {
+            self.wait_for_replica(key);
+            self.fetcher.supersede();
         }
     }
 
@@ -256,7 +262,16 @@ impl Lane {
         self.partitions.insert(key, partition);
     }
 
+    /// Whether `log` is outdated. After a source election, two lanes briefly share a partition.
+    fn has_moved(&self, led: &LedPartition, log: &LocalLog) -> bool {
+        self.state.replica(led).is_none_or(|(_, copy)| copy.log_end != log.end)
+    }
+
+    /// Stops the copy, unless its end has moved: the next fetch then finds a real fault again.
     fn fail(&self, led: &LedPartition, log: &LocalLog, fault: &Fault) {
+        if self.has_moved(led, log) {
+            return;
+        }
         let problem = fault.problem(&led.name, led.key.partition, log.end);
         tracing::warn!(link = %self.state.link, error = %problem.message, "stopped copying");
         led.progress().fault = Some(problem);

@@ -32,6 +32,21 @@ fn diverging(epoch: i32, end_offset: i64) -> PartitionData {
     PartitionData { diverging_epoch: EpochEndOffset { epoch, end_offset }, ..fetched(0, None) }
 }
 
+fn range(start: i64, end: i64) -> SourceRange {
+    SourceRange { start, end: Some(end) }
+}
+
+/// The step after a minute of OFFSET_OUT_OF_RANGE from a confirmed leader.
+fn lasting_out_of_range(source_epoch: i32, log: &LocalLog, range: SourceRange) -> RangeStep {
+    let mut cursor = Cursor::new(source_epoch);
+    let data = PartitionData { error_code: ErrorCode::OFFSET_OUT_OF_RANGE, ..fetched(-1, None) };
+    let [_, last] = [0, 60_000].map(|now_ms| {
+        assert_eq!(cursor.on_response(log, &data), CopyStep::FindRange);
+        cursor.on_range(log, range, false, Some(now_ms), now_ms)
+    });
+    last
+}
+
 fn verified() -> Cursor {
     let mut cursor = Cursor::new(4);
     assert_eq!(cursor.position(&LOG).offset, 9);
@@ -78,12 +93,52 @@ fn waits_for_lagging_high_watermark() {
 #[test]
 fn shorter_log_is_fault_only_on_confirmed_leader() {
     let mut cursor = verified();
-    assert_eq!(cursor.on_response(&LOG, &diverging(3, 5)), CopyStep::FindLogStart);
+    assert_eq!(cursor.on_response(&LOG, &diverging(3, 5)), CopyStep::FindRange);
     assert!(!cursor.is_verified());
-    let mut step = |at_ms, now_ms| cursor.on_log_start(&LOG, 0, true, Some(at_ms), now_ms);
-    assert_eq!(step(0, 0), RangeStep::ConfirmLeader);
-    assert_eq!(step(0, 60_000), RangeStep::ConfirmLeader);
+    let mut step = |at_ms, now_ms| cursor.on_range(&LOG, range(0, 20), true, Some(at_ms), now_ms);
+    assert_eq!(step(0, 0), RangeStep::Retry);
+    assert_eq!(step(0, 60_000), RangeStep::Retry);
     assert_eq!(step(60_000, 61_000), RangeStep::Fail(Fault::Truncated));
+}
+
+#[test]
+fn unreadable_offset_is_fault_only_if_source_lacks_it() {
+    let emptied = LocalLog { last_epoch: None, has_tail: false, ..LOG };
+    let truncated = RangeStep::Fail(Fault::Truncated);
+    for log in [LOG, emptied] {
+        for listed in [range(0, 10), range(10, 20), SourceRange { start: 0, end: None }] {
+            assert_eq!(lasting_out_of_range(4, &log, listed), RangeStep::Retry);
+        }
+        assert_eq!(lasting_out_of_range(4, &log, range(0, 5)), truncated);
+    }
+    assert_eq!(lasting_out_of_range(2, &LOG, range(0, 20)), truncated);
+}
+
+#[test]
+fn compares_tiered_tail_by_offset_and_epoch() {
+    let (mut cursor, log) = (Cursor::new(4), LocalLog { has_tail: false, ..LOG });
+    assert_eq!(cursor.on_response(&log, &diverging(2, 20)), CopyStep::Refetch);
+    assert_eq!(cursor.position(&log).offset, 9);
+    let older = BatchHeader { partition_leader_epoch: 2, ..batch(5) };
+    assert_eq!(cursor.compare(&log, &older, None), Err(Fault::Truncated));
+    assert_eq!(cursor.compare(&log, &batch(7), None), Err(Fault::Truncated));
+    assert_eq!(cursor.compare(&log, &batch(5), None), Ok(()));
+}
+
+#[test]
+fn waives_comparison_only_if_source_ends_with_copy() {
+    for (source_end, is_waived) in [(10, true), (15, false)] {
+        let mut cursor = Cursor::new(4);
+        for now_ms in [0, TAIL_GRACE_MS - 1] {
+            assert_eq!(cursor.on_response(&LOG, &fetched(source_end, None)), CopyStep::Refetch);
+            assert!(!cursor.waive_comparison(now_ms));
+        }
+        let (mut slow, late) = (cursor, fetched(source_end, Some(batch(5))));
+        assert_eq!(slow.on_response(&LOG, &late), CopyStep::Compare(batch(5)));
+        assert!(!slow.waive_comparison(TAIL_GRACE_MS));
+        assert_eq!(cursor.waive_comparison(TAIL_GRACE_MS), is_waived);
+        assert_eq!(cursor.is_verified(), is_waived);
+    }
 }
 
 #[test]
@@ -101,8 +156,9 @@ fn compares_batches_if_source_lacks_epoch() {
 #[test]
 fn skips_records_only_if_blank_or_following_log_start() {
     let blank = LocalLog { end: 0, last_epoch: None, has_tail: false, is_blank: true };
-    let step =
-        |log: &LocalLog, start, follows| Cursor::new(4).on_log_start(log, start, follows, None, 0);
+    let step = |log: &LocalLog, start, follows| {
+        Cursor::new(4).on_range(log, range(start, 20), follows, None, 0)
+    };
     assert_eq!(step(&blank, 11, false), RangeStep::Skip);
     assert_eq!(step(&LOG, 11, true), RangeStep::Skip);
     assert_eq!(step(&LOG, 11, false), RangeStep::Fail(Fault::Overtaken(11)));

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use barnabas_client::cluster::EARLIEST;
-use barnabas_link::copy::{LocalLog, RangeStep, rejection};
+use barnabas_client::cluster::{EARLIEST, LATEST};
+use barnabas_link::copy::{LocalLog, RangeStep, SourceRange, rejection};
 use barnabas_metadata::link::Problem;
 use barnabas_partitions::PartitionKey;
 use barnabas_wire::api::list_offsets::{
@@ -13,9 +13,14 @@ use barnabas_wire::{ErrorCode, VersionRange};
 
 use super::response::check_identity;
 use super::{Lane, LanePartition};
+use crate::copier::plan::LedPartition;
 
 /// Versions that check the leader epoch and need no timeout.
 const VERSIONS: VersionRange = VersionRange { min: 4, max: 9 };
+
+/// Partition indexes and source epochs, by topic name.
+type Topics = BTreeMap<String, Vec<(i32, i32)>>;
+type Offsets = BTreeMap<PartitionKey, (ErrorCode, i64)>;
 
 impl Lane {
     /// Followers serve fetches but not ListOffsets, so the lookup also proves leadership.
@@ -23,50 +28,53 @@ impl Lane {
         &mut self,
         partitions: Vec<(LanePartition, LocalLog)>,
     ) -> Result<(), Problem> {
-        let (names, request) = log_start_request(&partitions);
-        let response = self.source.call(VERSIONS, &request).await?;
+        let topics = by_topic(&partitions);
+        let starts = self.list_offsets(&topics, EARLIEST).await?;
+        let ends = self.list_offsets(&topics, LATEST).await?;
         // ListOffsets has no topic ids.
+        let names: Vec<String> = topics.into_keys().collect();
         let metadata = self.source.metadata(&names).await?;
-        let mut starts = BTreeMap::new();
+        for (mut partition, log) in partitions {
+            let led = &partition.route.led;
+            let end = listed_offset(&ends, led).ok();
+            let start = check_identity(led, &metadata).and_then(|()| listed_offset(&starts, led));
+            let result = match start {
+                Ok(_) if self.has_moved(led, &log) => Ok(()),
+                Ok(start) => self.on_range(&mut partition, &log, SourceRange { start, end }).await,
+                Err(problem) => Err(problem),
+            };
+            self.reschedule(partition, result);
+        }
+        // Only a full response is certain to include a partition without records.
+        self.fetcher.supersede();
+        Ok(())
+    }
+
+    async fn list_offsets(&mut self, topics: &Topics, timestamp: i64) -> Result<Offsets, Problem> {
+        let response = self.source.call(VERSIONS, &offsets_request(topics, timestamp)).await?;
+        let mut offsets = Offsets::new();
         for listed in response.topics {
             let Some(&topic) = self.by_name.get(listed.name.as_str()) else { continue };
             for found in listed.partitions {
                 let key = PartitionKey { topic, partition: found.partition_index };
-                starts.insert(key, (found.error_code, found.offset));
+                offsets.insert(key, (found.error_code, found.offset));
             }
         }
-        for (mut partition, log) in partitions {
-            let led = &partition.route.led;
-            let start = check_identity(led, &metadata).and_then(|()| match starts.get(&led.key) {
-                Some(&(ErrorCode::NONE, start @ 0..)) => Ok(start),
-                Some(&(code, _)) if code != ErrorCode::NONE => Err(rejection(&led.name, code)),
-                _ => Err(rejection(&led.name, ErrorCode::OFFSET_NOT_AVAILABLE)),
-            });
-            let result = match start {
-                Ok(start) => self.on_log_start(&mut partition, &log, start).await,
-                Err(problem) => Err(problem),
-            };
-            if result.is_ok() {
-                // Only a full response is certain to include a partition without records.
-                self.fetcher.supersede();
-            }
-            self.reschedule(partition, result);
-        }
-        Ok(())
+        Ok(offsets)
     }
 
-    async fn on_log_start(
+    async fn on_range(
         &mut self,
         partition: &mut LanePartition,
         log: &LocalLog,
-        start: i64,
+        range: SourceRange,
     ) -> Result<(), Problem> {
         let LanePartition { route, cursor, .. } = partition;
         let (led, now_ms) = (&route.led, self.state.now_ms());
-        match cursor.on_log_start(log, start, led.follows_log_start, route.confirmed_ms, now_ms) {
-            RangeStep::Skip => self.state.advance_start(led, start).await,
+        match cursor.on_range(log, range, led.follows_log_start, route.confirmed_ms, now_ms) {
+            RangeStep::Skip => self.state.advance_start(led, range.start).await,
             RangeStep::Refetch => Ok(()),
-            RangeStep::ConfirmLeader => Err(rejection(&led.name, ErrorCode::OFFSET_OUT_OF_RANGE)),
+            RangeStep::Retry => Err(rejection(&led.name, ErrorCode::OFFSET_OUT_OF_RANGE)),
             RangeStep::Fail(fault) => {
                 self.fail(led, log, &fault);
                 Ok(())
@@ -75,22 +83,29 @@ impl Lane {
     }
 }
 
-/// Returns the topic names and the request.
-fn log_start_request(
-    partitions: &[(LanePartition, LocalLog)],
-) -> (Vec<String>, ListOffsetsRequest) {
-    let mut topics: BTreeMap<String, Vec<ListOffsetsPartition>> = BTreeMap::new();
+fn by_topic(partitions: &[(LanePartition, LocalLog)]) -> Topics {
+    let mut topics = Topics::new();
     for (LanePartition { route, .. }, _) in partitions {
-        topics.entry(route.led.name.to_string()).or_default().push(ListOffsetsPartition {
-            partition_index: route.led.key.partition,
-            current_leader_epoch: route.source_epoch,
-            timestamp: EARLIEST,
-        });
+        let topic = topics.entry(route.led.name.to_string()).or_default();
+        topic.push((route.led.key.partition, route.source_epoch));
     }
-    let names = topics.keys().cloned().collect();
-    let topics = topics
-        .into_iter()
-        .map(|(name, partitions)| ListOffsetsTopic { name, partitions })
-        .collect();
-    (names, ListOffsetsRequest { replica_id: -1, topics, ..ListOffsetsRequest::default() })
+    topics
+}
+
+fn offsets_request(topics: &Topics, timestamp: i64) -> ListOffsetsRequest {
+    let topics = topics.iter().map(|(name, partitions)| {
+        let partitions = partitions.iter().map(|&(partition_index, current_leader_epoch)| {
+            ListOffsetsPartition { partition_index, current_leader_epoch, timestamp }
+        });
+        ListOffsetsTopic { name: name.clone(), partitions: partitions.collect() }
+    });
+    ListOffsetsRequest { replica_id: -1, topics: topics.collect(), ..ListOffsetsRequest::default() }
+}
+
+fn listed_offset(offsets: &Offsets, led: &LedPartition) -> Result<i64, Problem> {
+    match offsets.get(&led.key) {
+        Some(&(ErrorCode::NONE, offset @ 0..)) => Ok(offset),
+        Some(&(code, _)) if code != ErrorCode::NONE => Err(rejection(&led.name, code)),
+        _ => Err(rejection(&led.name, ErrorCode::OFFSET_NOT_AVAILABLE)),
+    }
 }

@@ -39,7 +39,7 @@ impl Lane {
                 CopyStep::Compare(header) => self.compare(&mut partition, &log, header).await,
                 CopyStep::Refetch => Ok(log.end),
                 CopyStep::Retry(code) => Err(rejection(&partition.route.led.name, code)),
-                CopyStep::FindLogStart => {
+                CopyStep::FindRange => {
                     out_of_range.push((partition, log));
                     continue;
                 }
@@ -87,21 +87,17 @@ impl Lane {
         let (requested, _) = self.fetcher.on_partition_response(key, outcome, self.sent_ms)?;
         let partition = LanePartition { ends: None, ..self.partitions.get(&key)?.clone() };
         let led = &partition.route.led;
-        if let Some(Err(problem)) = metadata.map(|metadata| check_identity(led, metadata)) {
-            self.reschedule(LanePartition::new(partition.route), Err(problem));
-            return None;
+        let identity = metadata.map_or(Ok(()), |metadata| check_identity(led, metadata));
+        if identity.is_ok()
+            && let Some((_, log)) = appendable(&self.state, led)
+            && partition.cursor.position(&log) == requested
+        {
+            return Some((partition, log));
         }
-        match appendable(&self.state, led) {
-            Some((_, log)) if partition.cursor.position(&log) == requested => {
-                Some((partition, log))
-            }
-            _ => {
-                // The session would not repeat a discarded response that has no records.
-                self.fetcher.supersede();
-                self.reschedule(LanePartition::new(partition.route), Ok(()));
-                None
-            }
-        }
+        // The session would not repeat a discarded response that has no records.
+        self.fetcher.supersede();
+        self.reschedule(LanePartition::new(partition.route), identity);
+        None
     }
 
     /// Returns the log end offset.
@@ -112,7 +108,11 @@ impl Lane {
         source: BatchHeader,
     ) -> Result<i64, Problem> {
         let (led, offset) = (&partition.route.led, log.end - 1);
-        let local = self.state.on_disk(led, move |replica, _| read_header(replica, offset)).await?;
+        let local = if log.has_tail {
+            self.state.on_disk(led, move |replica, _| read_header(replica, offset)).await?
+        } else {
+            None
+        };
         if let Err(fault) = partition.cursor.compare(log, &source, local.as_ref()) {
             self.fail(led, log, &fault);
         }
