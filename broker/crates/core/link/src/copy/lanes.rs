@@ -8,6 +8,7 @@ const LANES: u32 = 4;
 const IN_FLIGHT_BYTES: u64 = 16 << 20;
 const RESPONSE_MIN_BYTES: u64 = 64 << 10;
 const RESPONSE_MAX_BYTES: u64 = 4 << 20;
+const PARTITION_MIN_BYTES: i32 = 1 << 20;
 
 /// Selects one of the connections to a partition's source leader.
 #[must_use]
@@ -23,6 +24,13 @@ pub fn response_max_bytes(lanes: usize, throttle_bytes_per_second: Option<u64>) 
     let lanes = lanes.max(1) as u64;
     let share = (IN_FLIGHT_BYTES / lanes).clamp(RESPONSE_MIN_BYTES, RESPONSE_MAX_BYTES);
     throttle_bytes_per_second.map_or(share, |rate| (rate / lanes).clamp(1, share)) as i32
+}
+
+/// A partition's share of a response, which is all that it copies per round trip.
+#[must_use]
+pub fn partition_max_bytes(response_bytes: i32, partitions: usize) -> i32 {
+    let partitions = i32::try_from(partitions.max(1)).unwrap_or(i32::MAX);
+    (response_bytes / partitions).max(PARTITION_MIN_BYTES)
 }
 
 #[cfg(test)]
@@ -44,5 +52,11 @@ mod tests {
         assert_eq!(response_max_bytes(1, None), 4 << 20);
         assert_eq!(response_max_bytes(32, None), 512 << 10);
         assert_eq!(response_max_bytes(4, Some(4_000)), 1_000);
+    }
+
+    #[test]
+    fn few_partitions_fill_response() {
+        assert_eq!(partition_max_bytes(4 << 20, 1), 4 << 20);
+        assert_eq!(partition_max_bytes(4 << 20, 100), 1 << 20);
     }
 }

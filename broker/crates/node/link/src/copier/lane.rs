@@ -64,8 +64,8 @@ pub(super) struct Lane {
     /// Partitions that are not in the fetcher, because their replica cannot append yet.
     waiting: BTreeSet<PartitionKey>,
     last_wait_ms: i64,
-    /// The last partition that returned records.
-    last_served: Option<PartitionKey>,
+    /// The first partition with records in the latest response that had any.
+    first_served: Option<PartitionKey>,
     max_bytes: i32,
     sent_ms: i64,
     next_sweep_ms: i64,
@@ -90,7 +90,7 @@ impl Lane {
             by_name: BTreeMap::new(),
             waiting: BTreeSet::new(),
             last_wait_ms: 0,
-            last_served: None,
+            first_served: None,
             max_bytes: 0,
             sent_ms: 0,
             next_sweep_ms: i64::MIN,

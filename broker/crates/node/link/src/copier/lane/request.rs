@@ -1,5 +1,6 @@
 //! Builds a lane's fetch requests: those of a `read_uncommitted` consumer.
 
+use barnabas_link::copy::partition_max_bytes;
 use barnabas_partitions::PartitionKey;
 use barnabas_replication::{FetchPosition, FetcherRequest};
 use barnabas_wire::api::fetch::{FetchPartition, FetchRequest, FetchTopic, ForgottenTopic};
@@ -11,7 +12,6 @@ use super::Lane;
 const VERSIONS: VersionRange = VersionRange { min: 12, max: 18 };
 /// The only one of them that has topic names instead of ids.
 const BY_NAME: VersionRange = VersionRange { min: 12, max: 12 };
-const PARTITION_MAX_BYTES: i32 = 1 << 20;
 /// Of a fetch below the copy's end, only the first batch is used.
 const COMPARISON_MAX_BYTES: i32 = 64 << 10;
 
@@ -21,8 +21,9 @@ impl Lane {
         mut planned: FetcherRequest<PartitionKey>,
     ) -> (VersionRange, FetchRequest) {
         if planned.session_epoch == 0 {
-            // Without a session, the source would fill each response from the same partitions.
-            let served = planned.partitions.partition_point(|it| Some(it.0) <= self.last_served);
+            // Only the first partition with records gets an oversized or, from Kafka, a tiered
+            // batch. Without a session the source does not rotate, so each takes a turn here.
+            let served = planned.partitions.partition_point(|it| Some(it.0) <= self.first_served);
             planned.partitions.rotate_left(served);
         }
         let topics = planned.partitions.chunk_by(|a, b| a.0.topic == b.0.topic).filter_map(|run| {
@@ -56,12 +57,13 @@ impl Lane {
     fn fetch_partition(&self, key: PartitionKey, position: FetchPosition) -> FetchPartition {
         let replica = self.state.context.partitions.get(&key);
         let compares = replica.is_some_and(|it| position.offset < it.log.end_offset());
+        let share = partition_max_bytes(self.max_bytes, self.partitions.len());
         FetchPartition {
             partition: key.partition,
             current_leader_epoch: position.leader_epoch.0,
             fetch_offset: position.offset,
             last_fetched_epoch: position.last_epoch.0,
-            partition_max_bytes: if compares { COMPARISON_MAX_BYTES } else { PARTITION_MAX_BYTES },
+            partition_max_bytes: if compares { COMPARISON_MAX_BYTES } else { share },
             ..FetchPartition::default()
         }
     }

@@ -29,10 +29,10 @@ impl Lane {
         let (mut bytes, mut is_behind, mut out_of_range) = (0, false, Vec::new());
         for (key, data) in self.with_keys(response) {
             let size = records(&data).map_or(0, Bytes::len) as u64;
-            if size > 0 {
-                bytes += size;
-                self.last_served = Some(key);
+            if size > 0 && bytes == 0 {
+                self.first_served = Some(key);
             }
+            bytes += size;
             let Some((mut partition, log)) = self.accept(key, metadata.as_ref()) else { continue };
             let result = match partition.cursor.on_response(&log, &data) {
                 CopyStep::Append => self.append(&partition.route.led, &log, &data).await,
