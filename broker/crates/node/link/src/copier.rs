@@ -18,6 +18,7 @@ use std::sync::Arc;
 
 use barnabas_metadata::Image;
 use barnabas_metadata::link::Link;
+use tokio::sync::watch;
 
 use crate::context::LinkContext;
 use plan::Plan;
@@ -32,8 +33,12 @@ pub(crate) struct Copier {
 }
 
 impl Copier {
-    pub(crate) fn start(context: Arc<LinkContext>, link: String) -> Self {
-        let state = Arc::new(CopierState::new(context, link));
+    pub(crate) fn start(
+        context: Arc<LinkContext>,
+        link: String,
+        running: watch::Receiver<()>,
+    ) -> Self {
+        let state = Arc::new(CopierState::new(context, link, running));
         let maintenance = Task::spawn(maintenance::run(Arc::clone(&state)));
         Self { state, router: None, _maintenance: maintenance }
     }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use barnabas_metadata::link::{BrokerReport, LinkStatus};
 use barnabas_runtime::Unpoisoned;
-use tokio::sync::Notify;
+use tokio::sync::{Notify, watch};
 
 use crate::context::LinkContext;
 use crate::coordinator::Coordinators;
@@ -22,6 +22,8 @@ pub struct Links {
     coordinators: Coordinators,
     copiers: Mutex<BTreeMap<String, Arc<CopierState>>>,
     changed: Notify,
+    /// Has receivers while a copier has a task or a disk job.
+    running: watch::Sender<()>,
 }
 
 impl Links {
@@ -33,6 +35,7 @@ impl Links {
             coordinators: Coordinators::default(),
             copiers: Mutex::default(),
             changed: Notify::new(),
+            running: watch::Sender::new(()),
         }
     }
 
@@ -40,6 +43,13 @@ impl Links {
     pub async fn run(self: Arc<Self>) {
         let coordinators = Box::pin(self.coordinators.run(&self.context));
         futures::future::join(self.run_copiers(), coordinators).await;
+    }
+
+    /// Waits until no copier can write to a log. The future of [`Links::run`] must be dropped
+    /// first, which aborts their tasks.
+    pub async fn stopped(&self) {
+        self.copiers.lock().unpoisoned().clear();
+        self.running.closed().await;
     }
 
     /// Must be called after each published image.
@@ -83,7 +93,13 @@ impl Links {
         let image = self.context.image.load();
         copiers.retain(|name, _| image.links.get(name).is_some());
         for link in image.links.iter() {
-            let start = || Copier::start(Arc::clone(&self.context), link.name.clone());
+            let start = || {
+                Copier::start(
+                    Arc::clone(&self.context),
+                    link.name.clone(),
+                    self.running.subscribe(),
+                )
+            };
             copiers.entry(link.name.clone()).or_insert_with(start).update(&image, link);
         }
         *self.copiers.lock().unpoisoned() =

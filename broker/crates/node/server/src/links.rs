@@ -26,8 +26,8 @@ use crate::share_states::ends;
 /// The timeout for reports and statuses, which brokers serve from memory.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Starts the link task of a broker that has joined the cluster. The task appends to logs, so it
-/// must end before they are closed.
+/// Starts the link task of a broker that has joined the cluster. Before closing the logs, abort
+/// the task and wait for [`stopped`].
 pub fn start(node: &Arc<Node>, config: &BrokerConfig, machine: &Machine) -> JoinHandle<()> {
     let cluster = &node.cluster;
     let node_id = cluster.identity.node_id;
@@ -49,6 +49,13 @@ pub fn start(node: &Arc<Node>, config: &BrokerConfig, machine: &Machine) -> Join
     };
     let links = node.links.get_or_init(|| Arc::new(Links::new(context)));
     machine::spawn(Arc::clone(links).run())
+}
+
+/// Waits for the appends and disk jobs of the aborted link task.
+pub async fn stopped(node: &Node) {
+    if let Some(links) = node.links.get() {
+        links.stopped().await;
+    }
 }
 
 /// The status from the link's coordinator, or else the stored one. `None` for an unknown link.

@@ -21,10 +21,16 @@ pub(crate) struct CopierState {
     pub(super) refresh: Notify,
     pub(super) throttle: Mutex<Throttle>,
     pub(super) copied: AtomicU64,
+    /// Shutdown waits until all clones are dropped.
+    running: watch::Receiver<()>,
 }
 
 impl CopierState {
-    pub(super) fn new(context: Arc<LinkContext>, link: String) -> Self {
+    pub(super) fn new(
+        context: Arc<LinkContext>,
+        link: String,
+        running: watch::Receiver<()>,
+    ) -> Self {
         Self {
             context,
             link,
@@ -32,6 +38,7 @@ impl CopierState {
             refresh: Notify::new(),
             throttle: Mutex::default(),
             copied: AtomicU64::new(0),
+            running,
         }
     }
 
@@ -78,7 +85,13 @@ impl CopierState {
             return Err(self.unavailable(led, &PartitionError::NotLeader));
         };
         let (dir, partitions) = (replica.dir(), Arc::clone(&self.context.partitions));
-        match dir.threads.run(move || job(&replica, &partitions)).await {
+        let running = self.running.clone();
+        let tracked = move || {
+            let result = job(&replica, &partitions);
+            drop(running);
+            result
+        };
+        match dir.threads.run(tracked).await {
             Ok(result) => result.map_err(|error| self.unavailable(led, &error)),
             Err(error) => Err(self.unavailable(led, &error)),
         }
