@@ -214,6 +214,8 @@ impl Cursor {
             self.missing_since_ms = None;
             return RangeStep::Retry;
         }
+        // A fetch below the end would succeed if only one record is missing.
+        self.phase = Phase::AwaitingSource;
         let since_ms = *self.missing_since_ms.get_or_insert(now_ms);
         if confirmed_ms.is_some_and(|at_ms| at_ms - since_ms >= TRUNCATION_GRACE_MS) {
             RangeStep::Fail(Fault::Truncated)

@@ -93,9 +93,12 @@ fn waits_for_lagging_high_watermark() {
 #[test]
 fn shorter_log_is_fault_only_on_confirmed_leader() {
     let mut cursor = verified();
-    assert_eq!(cursor.on_response(&LOG, &diverging(3, 5)), CopyStep::FindRange);
-    assert!(!cursor.is_verified());
-    let mut step = |at_ms, now_ms| cursor.on_range(&LOG, range(0, 20), true, Some(at_ms), now_ms);
+    let mut step = |at_ms, now_ms| {
+        assert_eq!(cursor.position(&LOG).offset, 10);
+        assert_eq!(cursor.on_response(&LOG, &diverging(3, 5)), CopyStep::FindRange);
+        assert!(!cursor.is_verified());
+        cursor.on_range(&LOG, range(0, 20), true, Some(at_ms), now_ms)
+    };
     assert_eq!(step(0, 0), RangeStep::Retry);
     assert_eq!(step(0, 60_000), RangeStep::Retry);
     assert_eq!(step(60_000, 61_000), RangeStep::Fail(Fault::Truncated));
