@@ -240,6 +240,7 @@ impl Service {
             task.abort();
             let _ = task.await;
         }
+        links::stopped(&self.node).await;
         let closed = self.node.replicas.partitions.close(epoch).await;
         self.node.monitoring.health.set(BrokerState::NotRunning);
         let _ = self.stop_http.send(true);
