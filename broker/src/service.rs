@@ -52,8 +52,10 @@ pub struct Service {
     clients: Vec<SocketAddr>,
     http: Option<SocketAddr>,
     http_apis: RunningApis,
-    /// Follower fetches, ISR updates and cluster links.
-    replication: Vec<JoinHandle<()>>,
+    /// Follower fetches and ISR updates.
+    replication: JoinHandle<()>,
+    /// Cluster links, on a broker.
+    links: Option<JoinHandle<()>>,
     /// Background tasks that run until shutdown.
     tasks: JoinSet<()>,
     stop: watch::Sender<bool>,
@@ -145,8 +147,8 @@ impl Service {
         let http_apis = PreparedApis::new(config, machine.network.as_ref(), node, &stopped)?;
         let lifecycle = joining.start_serving().await?;
         // Startup cannot fail after this point, so it is safe to accept records.
-        let mut replication = vec![machine::spawn(replicate(Arc::clone(node)))];
-        replication.extend(config.roles.broker.then(|| links::start(node, config, machine)));
+        let replication = machine::spawn(replicate(Arc::clone(node)));
+        let links = config.roles.broker.then(|| links::start(node, config, machine));
         spawn_background_tasks(&mut tasks, node, intervals);
         tiered_storage::start(&mut tasks, node);
         for listening in listening {
@@ -163,6 +165,7 @@ impl Service {
             node: Arc::clone(node),
             lifecycle,
             replication,
+            links,
             clients,
             http: http_address,
             http_apis: http_apis.start(),
@@ -229,17 +232,18 @@ impl Service {
         let epoch = self.lifecycle.broker_epoch();
         // Resign quorum leadership while the other voters can still reach this node.
         self.lifecycle.stop().await;
+        if let Some(task) = self.links.take() {
+            links::stop(&self.node, task).await;
+        }
         self.node.coordinators.groups.stop();
         self.node.coordinators.transactions.stop();
         self.node.coordinators.share_states.stop();
         // Fails only if all listeners have already stopped.
         let _ = self.stop.send(true);
         self.drain().await;
+        self.replication.abort();
         // Wait for replication to stop appending before closing the logs.
-        for task in &mut self.replication {
-            task.abort();
-            let _ = task.await;
-        }
+        let _ = (&mut self.replication).await;
         let closed = self.node.replicas.partitions.close(epoch).await;
         self.node.monitoring.health.set(BrokerState::NotRunning);
         let _ = self.stop_http.send(true);

@@ -26,8 +26,7 @@ use crate::share_states::ends;
 /// The timeout for reports and statuses, which brokers serve from memory.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Starts the link task of a broker that has joined the cluster. The task appends to logs, so it
-/// must end before they are closed.
+/// Starts the link task of a broker that has joined the cluster.
 pub fn start(node: &Arc<Node>, config: &BrokerConfig, machine: &Machine) -> JoinHandle<()> {
     let cluster = &node.cluster;
     let node_id = cluster.identity.node_id;
@@ -49,6 +48,15 @@ pub fn start(node: &Arc<Node>, config: &BrokerConfig, machine: &Machine) -> Join
     };
     let links = node.links.get_or_init(|| Arc::new(Links::new(context)));
     machine::spawn(Arc::clone(links).run())
+}
+
+/// Ends the task of [`start`] and its subtasks. They append, so this must precede closing the logs.
+pub async fn stop(node: &Node, task: JoinHandle<()>) {
+    task.abort();
+    let _ = task.await;
+    if let Some(links) = node.links.get() {
+        links.stopped().await;
+    }
 }
 
 /// The status from the link's coordinator, or else the stored one. `None` for an unknown link.

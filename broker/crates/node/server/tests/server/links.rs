@@ -15,7 +15,7 @@ use barnabas_net::ListenerRole;
 use barnabas_security::acl::{AccessRules, SuperUsers};
 use barnabas_server::access::{Operation, Principal, ResourceType, StandardAuthorizer};
 use barnabas_server::http::HttpServer;
-use barnabas_server::{Node, api};
+use barnabas_server::{Node, api, links};
 use barnabas_wire::api::DescribeConfigsResponse;
 use barnabas_wire::{ApiKey, Decoder, ErrorCode, Message, ResponseHeader, Uuid, encode_request};
 
@@ -118,6 +118,16 @@ async fn fails_over_without_source() {
     target.produce(0).await.unwrap();
     let status = target.client.link_status(LINK, true).await.unwrap();
     assert!(status.topics[0].partitions.iter().map(|it| it.cutover.unwrap().offset).eq([2, 1]));
+}
+
+#[tokio::test]
+async fn stops_all_tasks_while_copying() {
+    let (source, mut target) = linked().await;
+    for (task, member) in std::mem::take(&mut target.tasks).into_iter().zip(&target.members) {
+        tokio::time::timeout(TIMEOUT, links::stop(&member.node, task)).await.unwrap();
+    }
+    source.produce(0).await.unwrap();
+    assert_eq!(target.ends().await, Some(vec![2, 1]));
 }
 
 #[tokio::test]

@@ -20,6 +20,7 @@ use barnabas_wire::api::offset_commit::{
     OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
 use tokio::sync::watch;
+use tokio::task::JoinHandle;
 
 use crate::support::{Member, Quorum, listen, parts, records};
 
@@ -40,6 +41,8 @@ offsets.topic.replication.factor=1
 pub(super) struct Cluster {
     pub quorum: Arc<Quorum>,
     pub members: Vec<Member>,
+    /// The link task of each member.
+    pub tasks: Vec<JoinHandle<()>>,
     pub client: Client,
     /// Closes the listeners.
     pub stop: watch::Sender<bool>,
@@ -51,7 +54,7 @@ impl Cluster {
         let settings = Settings::parse(PROPERTIES, Path::new("server.properties")).unwrap();
         let config = BrokerConfig::new(settings).unwrap();
         let (quorum, stop) = (Quorum::start().await, watch::Sender::new(false));
-        let (mut members, mut bootstrap) = (Vec::new(), Vec::new());
+        let (mut members, mut tasks, mut bootstrap) = (Vec::new(), Vec::new(), Vec::new());
         for id in [1_u8, 2] {
             let (node_id, disk, path) = (i32::from(id), SimDisk::new(1), Path::new("/data"));
             disk.create_dir(path).unwrap();
@@ -72,13 +75,12 @@ impl Cluster {
             }];
             let broker = records::broker(node_id, "127.0.0.1", port);
             quorum.commit(&[RegisterBrokerRecord { features, ..broker }.into()]).await;
-            // The task ends with the test's runtime.
-            drop(links::start(&member.node, &config, &Machine::real()));
+            tasks.push(links::start(&member.node, &config, &Machine::real()));
             members.push(member);
             bootstrap.push(("127.0.0.1".to_owned(), port));
         }
         let client = Client::new(Arc::new(TcpDialer), ClientConfig::new("test", bootstrap));
-        Self { quorum, members, client, stop }
+        Self { quorum, members, tasks, client, stop }
     }
 
     /// Appends one record with an idempotent producer.
