@@ -66,7 +66,7 @@ pub(crate) async fn status(node: &Node, name: &str, with_topics: bool) -> Option
     let observed: Option<LinkStatus> = match coordinator_of(&image, name) {
         Some(broker) if broker != node.cluster.identity.node_id => {
             let call = LinkCall::LocalStatus { name: name.to_owned(), with_topics };
-            let reply = brokers::call(node, &node.cluster.peers, broker, &call, QUERY_TIMEOUT);
+            let reply = brokers::call(node, &node.cluster.link_peers, broker, &call, QUERY_TIMEOUT);
             reply.await.unwrap_or_default()
         }
         _ => node.link_status(name, with_topics),

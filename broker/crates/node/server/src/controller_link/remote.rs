@@ -30,6 +30,8 @@ pub(super) enum AttemptOutcome {
 pub(super) struct RemoteController {
     heartbeats: Peers,
     alterations: Peers,
+    /// Link steps are DescribeConfigs requests, which start only after all earlier requests.
+    links: Peers,
     pub(super) others: Peers,
     pub(super) dialer: Arc<dyn Dialer>,
 }
@@ -43,6 +45,7 @@ impl RemoteController {
         Self {
             heartbeats: peers("heartbeat"),
             alterations: peers("alter-partition"),
+            links: peers("link-steps"),
             others: peers("forwarding"),
             dialer: Arc::clone(dialer),
         }
@@ -57,6 +60,7 @@ impl RemoteController {
         let peers = match request {
             Request::BrokerHeartbeat(_) | Request::BrokerRegistration(_) => &self.heartbeats,
             Request::AlterPartition(_) => &self.alterations,
+            Request::Link(_) => &self.links,
             _ => &self.others,
         };
         match forward::send(peers, to, request, limit).await {

@@ -47,6 +47,8 @@ pub struct ClusterState {
     pub controller_dialer: Arc<dyn Dialer>,
     /// Connections to brokers for occasional requests.
     pub(crate) peers: Peers,
+    /// Connections for the status of cluster links, which may be large enough to delay followers.
+    pub(crate) link_peers: Peers,
     /// The epoch of this process's registration; -1 before that is in the image.
     pub broker_epoch: watch::Sender<i64>,
     /// The same epoch, but set as soon as the controller has responded to the registration.
@@ -70,6 +72,10 @@ impl ClusterState {
             controller: ControllerHandle::default(),
             controller_dialer: Arc::clone(&dialer),
             peers: Peers::new(Arc::clone(&dialer), format!("broker-{}", identity.node_id)),
+            link_peers: Peers::new(
+                Arc::clone(&dialer),
+                format!("broker-{}-link-status", identity.node_id),
+            ),
             broker_epoch: watch::Sender::new(-1),
             registered_epoch: Arc::new(AtomicI64::new(-1)),
             creations: AutoTopicCreator::new(clock),

@@ -5,9 +5,12 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use barnabas_client::PeerAddress;
+use barnabas_client::cluster::link_wire::reply;
 use barnabas_controller::{Request, Response, WithPrincipal};
+use barnabas_metadata::link::{LinkRequest, LinkResponse};
 use barnabas_runtime::network::{Dialer, PeerStream};
 use barnabas_wire::api::api_versions::ApiVersion;
+use barnabas_wire::api::describe_configs::{DescribeConfigsResponse, DescribeConfigsResult};
 use barnabas_wire::api::{
     ApiVersionsResponse, CreateDelegationTokenRequest, EnvelopeRequest, EnvelopeResponse,
     ExpireDelegationTokenRequest, RenewDelegationTokenRequest,
@@ -122,4 +125,32 @@ async fn token_request_returns_not_controller_during_failover() {
         };
         assert_eq!(code, ErrorCode::NOT_CONTROLLER);
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn link_requests_have_own_connection_and_follow_failover() {
+    let (near, mut controller) = tokio::io::duplex(1 << 16);
+    let dialer: Arc<dyn Dialer> = Arc::new(OneShotDialer(Mutex::new(Some(near))));
+    let remote = RemoteController::new(&dialer, 1, Duration::from_secs(2));
+    let to = PeerAddress { id: 2, host: "controller".to_owned(), port: 9 };
+    let serve = async {
+        let api_key = ApiKey::DescribeConfigs as i16;
+        let api_keys = vec![ApiVersion { api_key, min_version: 4, max_version: 4 }];
+        respond(&mut controller, &ApiVersionsResponse { api_keys, ..Default::default() }).await;
+        for error_code in [ErrorCode::NOT_CONTROLLER, ErrorCode::NONE] {
+            let configs = reply(&LinkResponse { revision: 7, ..LinkResponse::default() });
+            let results = vec![DescribeConfigsResult { error_code, configs, ..Default::default() }];
+            let response = DescribeConfigsResponse { throttle_time_ms: 0, results };
+            respond(&mut controller, &response).await;
+        }
+    };
+    let send = async {
+        let request = Request::Link(LinkRequest::Delete { name: "old".to_owned() });
+        assert!(matches!(remote.send(&to, request.clone(), LIMIT).await, AttemptOutcome::Unknown));
+        remote.send(&to, request, LIMIT).await
+    };
+    let (outcome, ()) = tokio::join!(send, serve);
+    assert!(matches!(outcome, AttemptOutcome::Responded(Response::Link(it)) if it.revision == 7));
+    let forwarded = remote.deliver(&to, EnvelopeRequest::default(), LIMIT).await;
+    assert_eq!(forwarded, ForwardOutcome::Unreachable, "should need a second connection");
 }
