@@ -40,6 +40,16 @@ impl Client {
             })?;
             self.set_extensions_level(1).await?;
         }
+        self.store_link(name, definition, expected).await
+    }
+
+    /// Like [`Client::put_link`], but never raises the extensions level.
+    pub async fn store_link(
+        &self,
+        name: &str,
+        definition: &LinkDefinition,
+        expected: Option<&LinkDefinition>,
+    ) -> Result<()> {
         let change = LinkRequest::Put {
             name: name.to_owned(),
             definition: Box::new(definition.clone()),

@@ -134,10 +134,8 @@ async fn stops_all_tasks_while_copying() {
 async fn links_need_extensions_level() {
     let (source, target) = (start("source").await, start("target").await);
     let (client, valid) = (&target.client, definition(&source));
-    let put =
-        LinkRequest::Put { name: LINK.into(), definition: Box::new(valid.clone()), expected: None };
-    let response = client.admin(change_request(&put)).await.unwrap();
-    assert_ne!(response.responses[0].error_code, ErrorCode::NONE);
+    let error = client.store_link(LINK, &valid, None).await.unwrap_err();
+    assert_eq!(error.code(), Some(ErrorCode::UNSUPPORTED_VERSION));
     assert!(client.link_status(LINK, false).await.unwrap_err().is_not_found());
     client.put_link(LINK, &LinkDefinition::default(), None).await.unwrap_err();
     assert_eq!(client.extensions_level().await.unwrap(), Some(0));
