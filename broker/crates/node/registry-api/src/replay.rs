@@ -1,7 +1,7 @@
 //! Follows `_schemas` and publishes an image after each fetch.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicI32, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI32, AtomicU64, Ordering};
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
@@ -14,7 +14,7 @@ use tokio::sync::{Mutex, watch};
 use tokio::time::{Instant, sleep};
 
 use crate::batch;
-use crate::log::{Fetched, Leader, LogBound, LogError, SchemaLog};
+use crate::log::{Fetched, Leader, LogBound, LogError, SchemaLog, TopicLink};
 
 pub(crate) const BACKOFF: Duration = Duration::from_millis(50);
 const BACKOFF_MAX: Duration = Duration::from_secs(1);
@@ -36,6 +36,8 @@ pub(crate) struct Replay {
     pub(crate) image: ArcSwap<Image>,
     /// The leader epoch of the image's last record, or -1. Stored before `position` advances.
     pub(crate) record_epoch: AtomicI32,
+    /// Whether a cluster link wrote the last batch seen. Outlasts the deletion of the topic.
+    pub(crate) is_copy: AtomicBool,
     /// The topic and the next offset to apply; `None` while loading.
     position: watch::Sender<Option<(Uuid, i64)>>,
     metadata: watch::Sender<()>,
@@ -73,6 +75,7 @@ impl Replay {
             cluster_id,
             image: ArcSwap::default(),
             record_epoch: AtomicI32::new(-1),
+            is_copy: AtomicBool::default(),
             position: watch::Sender::default(),
             metadata: watch::Sender::default(),
             queries: AtomicU64::default(),
@@ -246,6 +249,10 @@ impl Replay {
         if cursor.offset < cursor.loaded_at {
             return;
         }
+        let link = self.log.link();
+        if cursor.offset > 0 {
+            self.is_copy.store(matches!(link, Some(TopicLink::ReadOnly { .. })), Ordering::SeqCst);
+        }
         let previous = self.image.swap(Arc::new(cursor.image.clone()));
         self.record_epoch.store(cursor.record_epoch, Ordering::SeqCst);
         if self.position.send_replace(Some((cursor.topic_id, cursor.offset))).is_none() {
@@ -253,7 +260,7 @@ impl Replay {
             let elapsed_ms = cursor.started.elapsed().as_millis() as u64;
             tracing::info!(versions, elapsed_ms, "loaded the Schema Registry");
         }
-        if cursor.image.is_foreign() && !previous.is_foreign() && self.log.link().is_none() {
+        if cursor.image.is_foreign() && !previous.is_foreign() && link.is_none() {
             tracing::info!(
                 "another registry wrote _schemas; changes need schema.registry.takeover"
             );

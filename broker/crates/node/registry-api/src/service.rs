@@ -132,7 +132,7 @@ impl SchemaRegistry {
     #[must_use]
     pub fn accepts_producers(&self) -> Option<bool> {
         if let Some(link) = self.0.replay.log.link() {
-            // The registry does not own a copy, whose partition rejects writes itself.
+            // The registry does not own a copy, so users may delete it.
             return Some(matches!(link, TopicLink::ReadOnly { .. }));
         }
         self.0.replay.offset().map(|_| !self.0.settings.takeover && !self.image().is_owned())

@@ -1,5 +1,6 @@
 //! Writes the highest ids back to a log that has lost them, before a restart can forget them.
 
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use barnabas_registry::{Error, Image, max_id_records};
@@ -23,9 +24,12 @@ impl SchemaRegistry {
         }
     }
 
-    /// Writing to another registry's topic would fence that registry.
+    /// Writing to another registry's topic would fence that registry. The topic that replaces a
+    /// deleted copy must stay empty, or it could not be linked again.
     fn must_restore_ids(&self, image: &Image) -> bool {
-        (image.is_owned() || self.0.settings.takeover) && image.has_unlogged_ids()
+        (image.is_owned() || self.0.settings.takeover)
+            && image.has_unlogged_ids()
+            && !self.0.replay.is_copy.load(Ordering::SeqCst)
     }
 
     /// Needs no writer lock, because an append fails if the log has grown.

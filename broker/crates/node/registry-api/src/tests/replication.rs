@@ -126,6 +126,18 @@ async fn linked_topic_is_read_only_until_cutover() {
     }
 }
 
+#[tokio::test(start_paused = true)]
+async fn deleted_copy_can_be_linked_again() {
+    let cluster = Cluster::start();
+    cluster.with(|log| log.link = Some(TopicLink::ReadOnly { link: "old".into() }));
+    cluster.with(|log| log.push(batch_of("this")));
+    sleep(Duration::from_secs(1)).await;
+    cluster.with(|log| (log.batches, log.end, log.link) = (Vec::new(), 0, None));
+    sleep(Duration::from_secs(2)).await;
+    assert_eq!(cluster.with(|log| log.end), 0);
+    assert_eq!(cluster.send(0, &registration("b", &[])).await["id"], 8);
+}
+
 /// Schema 7, as written by the registry of that cluster.
 fn batch_of(cluster_id: &str) -> EncodedBatch {
     let record = NewRecord {

@@ -80,6 +80,10 @@ impl Node {
         let Some(registry) = self.schema_registry().filter(|_| topic == TOPIC) else {
             return Ok(());
         };
+        // The partition's own check comes too late: a cut-over may end before the append.
+        if self.cluster.image.load().is_read_only(TOPIC) {
+            return Err(ErrorCode::POLICY_VIOLATION);
+        }
         match registry.accepts_producers() {
             // The first foreign record chooses ids and makes the registry read-only.
             Some(true) => {

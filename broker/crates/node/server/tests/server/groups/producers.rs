@@ -4,8 +4,11 @@ use std::time::Duration;
 
 use barnabas_coordinators::OFFSETS_TOPIC;
 use barnabas_metadata::image::{Delta, Provenance};
+use barnabas_metadata::link::{LinkedTopic, TopicAccess};
 use barnabas_metadata::record::{MetadataRecord, PartitionChangeRecord};
 use barnabas_records::{BatchBuilder, BatchOptions, ProducerFields};
+use barnabas_registry_api::Settings;
+use barnabas_server::http_api::HttpListeners;
 use barnabas_transactions::Producer;
 use barnabas_wire::api::add_offsets_to_txn::AddOffsetsToTxnRequest;
 use barnabas_wire::api::add_partitions_to_txn::{
@@ -490,4 +493,22 @@ async fn lists_transactions_by_size_limited_pattern() {
         let rejected = listed(&broker, pattern).await;
         assert_eq!(rejected, Err(ErrorCode::INVALID_REGULAR_EXPRESSION), "{pattern}");
     }
+}
+
+async fn link(broker: &Broker, topic_id: Uuid, access: TopicAccess) {
+    broker.apply(vec![LinkedTopic { topic_id, access, ..LinkedTopic::default() }.record()]).await;
+}
+
+#[tokio::test]
+async fn registry_rejects_producers_during_cutover() {
+    let (broker, id) = (start().await, Uuid([5; 16]));
+    let (_stop, stopped) = tokio::sync::watch::channel(false);
+    let access = HttpListeners::new(&broker.node, stopped).cluster_access();
+    broker.node.enable_schema_registry(Settings { takeover: false, max_bytes: 1 << 20 }, access);
+    broker.apply(records::topic("_schemas", id, 1, &[NODE])).await;
+    link(&broker, id, TopicAccess::Sealing).await;
+    let mut request = produce_request(&broker, init(&broker).await, 0);
+    request.topic_data[0].name = "_schemas".into();
+    let topic = broker.call(V2.produce, &request).await.responses.remove(0);
+    assert_eq!(topic.partition_responses[0].error_code, ErrorCode::POLICY_VIOLATION);
 }
