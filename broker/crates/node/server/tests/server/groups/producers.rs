@@ -512,3 +512,46 @@ async fn registry_rejects_producers_during_cutover() {
     let topic = broker.call(V2.produce, &request).await.responses.remove(0);
     assert_eq!(topic.partition_responses[0].error_code, ErrorCode::POLICY_VIOLATION);
 }
+
+#[tokio::test]
+async fn transactions_exclude_linked_topic_until_release() {
+    let broker = start().await;
+    let producer = init(&broker).await;
+    let retriable = (ErrorCode::COORDINATOR_LOAD_IN_PROGRESS, ErrorCode::NOT_ENOUGH_REPLICAS);
+    for (access, expected) in [
+        (TopicAccess::Claiming, retriable),
+        (TopicAccess::Mirroring, (ErrorCode::POLICY_VIOLATION, ErrorCode::POLICY_VIOLATION)),
+        (TopicAccess::Sealing, retriable),
+        (TopicAccess::Released, (ErrorCode::NONE, ErrorCode::NONE)),
+    ] {
+        assert_eq!(ended(&broker).await, "Empty");
+        link(&broker, TOPIC_ID, access).await;
+        let added = add_partition(&broker, producer, TOPIC).await;
+        assert_eq!((added, produce(&broker, V2, producer, 0).await), expected, "{access}");
+    }
+}
+
+#[tokio::test]
+async fn transaction_ends_without_marker_in_copy() {
+    let broker = start().await;
+    let producer = init(&broker).await;
+    assert_eq!(add_partition(&broker, producer, TOPIC).await, ErrorCode::NONE);
+    link(&broker, TOPIC_ID, TopicAccess::Mirroring).await;
+    end(&broker, V1, producer, COMMIT).await.unwrap();
+    assert_eq!(ended(&broker).await, "CompleteCommit");
+    assert_eq!(end_offset(&broker, 0).await, 0);
+}
+
+#[tokio::test]
+async fn marker_waits_for_failed_claim() {
+    let broker = start().await;
+    let producer = begin_transaction(&broker).await;
+    link(&broker, TOPIC_ID, TopicAccess::Claiming).await;
+    end(&broker, V2, producer, COMMIT).await.unwrap();
+    for _ in 0..100 {
+        assert_eq!(end_offset(&broker, 0).await, 1);
+        tokio::time::sleep(Duration::from_millis(2)).await;
+    }
+    broker.apply(vec![LinkedTopic::removal(TOPIC_ID)]).await;
+    assert_eq!(stable(&broker).await, 2);
+}

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use barnabas_coordinators::OFFSETS_TOPIC;
 use barnabas_groups::Placement;
+use barnabas_metadata::link::LinkedTopic;
 use barnabas_metadata::record::{MetadataRecord, PartitionChangeRecord};
 use barnabas_partitions::{AppendSource, Replica};
 use barnabas_records::{
@@ -17,7 +18,7 @@ use barnabas_wire::api::list_transactions::{
 };
 use barnabas_wire::{ErrorCode, Uuid};
 
-use super::broker::{Broker, NODE, OTHER_NODE, TOPIC};
+use super::broker::{Broker, NODE, OTHER_NODE, TOPIC, TOPIC_ID};
 use super::client::{GROUP, commit, committed, fetch_response, wait_until_loaded};
 use super::peers::{Requests, THIRD_NODE, with_peers};
 use crate::support::records;
@@ -301,6 +302,19 @@ async fn aborts_hanging_transaction_after_max_timeout() {
     let broker = broker.crash_and_restart().await;
     wait_until_loaded(&broker).await;
     assert_eq!(committed(&broker, GROUP).await, 5);
+}
+
+#[tokio::test]
+async fn does_not_abort_transaction_in_linked_topic() {
+    let broker = Broker::start().await;
+    wait_until_loaded(&broker).await;
+    let image = broker.node.cluster.image.load_full();
+    let copy = broker.node.replicas.partitions.by_name(&image, TOPIC, 0).unwrap();
+    append_to(&broker, &copy, offset(9));
+    append(&broker, offset(9));
+    broker.apply(vec![LinkedTopic { topic_id: TOPIC_ID, ..LinkedTopic::default() }.record()]).await;
+    assert!(!stays_open(&broker, &OVERDUE).await, "other topics are still checked");
+    assert_eq!(copy.log.end_offset(), 1);
 }
 
 /// The transaction has no timeout and awaits an external decision.
