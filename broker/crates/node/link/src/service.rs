@@ -14,7 +14,6 @@ use crate::copier::{Copier, CopierState};
 
 /// Coalesces metadata changes, because each update visits all linked partitions.
 const UPDATE_INTERVAL: Duration = Duration::from_millis(50);
-const STOP_POLL_INTERVAL: Duration = Duration::from_millis(1);
 
 /// The cluster links of a broker.
 #[derive(Debug)]
@@ -41,15 +40,6 @@ impl Links {
     pub async fn run(self: Arc<Self>) {
         let coordinators = Box::pin(self.coordinators.run(&self.context));
         futures::future::join(self.run_copiers(), coordinators).await;
-    }
-
-    /// Waits for the tasks of a cancelled [`Links::run`], which may be in the middle of a response.
-    pub async fn stopped(&self) {
-        self.copiers.lock().unpoisoned().clear();
-        // Every task that appends holds the context.
-        while Arc::strong_count(&self.context) > 1 {
-            tokio::time::sleep(STOP_POLL_INTERVAL).await;
-        }
     }
 
     /// Must be called after each published image.
