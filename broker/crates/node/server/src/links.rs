@@ -26,8 +26,7 @@ use crate::share_states::ends;
 /// The timeout for reports and statuses, which brokers serve from memory.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Starts the link task of a broker that has joined the cluster. Before closing the logs, abort
-/// the task and wait for [`stopped`].
+/// Starts the link task of a broker that has joined the cluster.
 pub fn start(node: &Arc<Node>, config: &BrokerConfig, machine: &Machine) -> JoinHandle<()> {
     let cluster = &node.cluster;
     let node_id = cluster.identity.node_id;
@@ -51,8 +50,10 @@ pub fn start(node: &Arc<Node>, config: &BrokerConfig, machine: &Machine) -> Join
     machine::spawn(Arc::clone(links).run())
 }
 
-/// Waits for the appends and disk jobs of the aborted link task.
-pub async fn stopped(node: &Node) {
+/// Ends the task of [`start`] and its subtasks. They append, so this must precede closing the logs.
+pub async fn stop(node: &Node, task: JoinHandle<()>) {
+    task.abort();
+    let _ = task.await;
     if let Some(links) = node.links.get() {
         links.stopped().await;
     }
@@ -65,7 +66,7 @@ pub(crate) async fn status(node: &Node, name: &str, with_topics: bool) -> Option
     let observed: Option<LinkStatus> = match coordinator_of(&image, name) {
         Some(broker) if broker != node.cluster.identity.node_id => {
             let call = LinkCall::LocalStatus { name: name.to_owned(), with_topics };
-            let reply = brokers::call(node, &node.cluster.peers, broker, &call, QUERY_TIMEOUT);
+            let reply = brokers::call(node, &node.cluster.link_peers, broker, &call, QUERY_TIMEOUT);
             reply.await.unwrap_or_default()
         }
         _ => node.link_status(name, with_topics),

@@ -15,7 +15,7 @@ use barnabas_net::ListenerRole;
 use barnabas_security::acl::{AccessRules, SuperUsers};
 use barnabas_server::access::{Operation, Principal, ResourceType, StandardAuthorizer};
 use barnabas_server::http::HttpServer;
-use barnabas_server::{Node, api};
+use barnabas_server::{Node, api, links};
 use barnabas_wire::api::DescribeConfigsResponse;
 use barnabas_wire::{ApiKey, Decoder, ErrorCode, Message, ResponseHeader, Uuid, encode_request};
 
@@ -121,13 +121,21 @@ async fn fails_over_without_source() {
 }
 
 #[tokio::test]
+async fn stops_all_tasks_while_copying() {
+    let (source, mut target) = linked().await;
+    for (task, member) in std::mem::take(&mut target.tasks).into_iter().zip(&target.members) {
+        tokio::time::timeout(TIMEOUT, links::stop(&member.node, task)).await.unwrap();
+    }
+    source.produce(0).await.unwrap();
+    assert_eq!(target.ends().await, Some(vec![2, 1]));
+}
+
+#[tokio::test]
 async fn links_need_extensions_level() {
     let (source, target) = (start("source").await, start("target").await);
     let (client, valid) = (&target.client, definition(&source));
-    let put =
-        LinkRequest::Put { name: LINK.into(), definition: Box::new(valid.clone()), expected: None };
-    let response = client.admin(change_request(&put)).await.unwrap();
-    assert_ne!(response.responses[0].error_code, ErrorCode::NONE);
+    let error = client.store_link(LINK, &valid, None).await.unwrap_err();
+    assert_eq!(error.code(), Some(ErrorCode::UNSUPPORTED_VERSION));
     assert!(client.link_status(LINK, false).await.unwrap_err().is_not_found());
     client.put_link(LINK, &LinkDefinition::default(), None).await.unwrap_err();
     assert_eq!(client.extensions_level().await.unwrap(), Some(0));
