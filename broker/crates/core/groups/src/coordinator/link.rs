@@ -39,6 +39,9 @@ pub enum SyncError {
     /// The group has members, or local progress in the link's topics.
     #[error("the group is in use on this cluster")]
     InUse,
+    /// The group is in use, and has not reached the source's offsets.
+    #[error("the group is in use on this cluster, and is behind the source")]
+    Behind,
     /// Only one of the two groups is a share group.
     #[error("a group of another type has this id: delete it, or exclude it from the link")]
     OtherType,
@@ -65,7 +68,7 @@ impl Coordinator {
         now_ms: i64,
         output: &mut GroupOutput,
     ) -> Result<(), SyncError> {
-        self.check_unused(link, name)?;
+        self.check_unused(link, name, offsets)?;
         let mut changes = Vec::new();
         for &SourceOffset { topic, topic_id, partition, offset, metadata } in offsets {
             let is_unchanged = self.offsets.get(name, topic, partition).is_some_and(|it| {
@@ -105,13 +108,13 @@ impl Coordinator {
     ///
     /// # Errors
     ///
-    /// Fails if the group has members or another type.
+    /// Fails if the group has another type.
     pub fn linked_share_partitions(
         &self,
         link: &str,
         name: &str,
     ) -> Result<(Option<i32>, Partitions), SyncError> {
-        let epoch = self.empty_share_group(name)?.map(share::Group::epoch);
+        let epoch = self.synced_share_group(name)?.map(share::Group::epoch);
         let mut partitions = self.share_partitions(name);
         partitions.retain(|topic, _| self.cluster.link_of(*topic) == Some(link));
         Ok((epoch, partitions))
@@ -122,8 +125,8 @@ impl Coordinator {
     ///
     /// # Errors
     ///
-    /// Fails if the group has changed since [`Self::linked_share_partitions`] returned `epoch`, or
-    /// cannot be stored.
+    /// Fails if the group has members, has changed since [`Self::linked_share_partitions`] returned
+    /// `epoch`, or cannot be stored.
     pub fn sync_share_offsets(
         &mut self,
         name: &str,
@@ -132,7 +135,10 @@ impl Coordinator {
         now_ms: i64,
         output: &mut GroupOutput,
     ) -> Result<InitialStates, SyncError> {
-        let group = self.empty_share_group(name)?;
+        let group = self.synced_share_group(name)?;
+        if group.is_some_and(|group| !group.is_empty()) {
+            return Err(SyncError::Behind);
+        }
         if group.map(share::Group::epoch) != epoch {
             return Err(GroupError::RebalanceInProgress.into());
         }
@@ -154,23 +160,32 @@ impl Coordinator {
         Ok(InitialStates { epoch, start_offsets })
     }
 
-    fn check_unused(&self, link: &str, name: &str) -> Result<(), SyncError> {
+    fn check_unused(
+        &self,
+        link: &str,
+        name: &str,
+        offsets: &[SourceOffset<'_>],
+    ) -> Result<(), SyncError> {
+        let is_reached = |source: &SourceOffset<'_>| {
+            self.offsets.get(name, source.topic, source.partition).is_some_and(|it| {
+                it.offset == source.offset
+                    || (it.origin == OffsetOrigin::Local && it.offset > source.offset)
+            })
+        };
         let has_local_commit = self.offsets.committed_and_pending(name).any(|(topic, _, it)| {
             it.origin == OffsetOrigin::Local && it.link(topic, &*self.cluster) == Some(link)
         });
         match self.group(name) {
             Some(Group::Share(_)) => Err(SyncError::OtherType),
-            Some(group) if has_local_commit || !group.is_unused() => Err(SyncError::InUse),
+            Some(group) if has_local_commit || !group.is_unused() => {
+                let is_current = offsets.iter().all(is_reached);
+                Err(if is_current { SyncError::InUse } else { SyncError::Behind })
+            }
             _ => Ok(()),
         }
     }
 
-    fn empty_share_group(&self, name: &str) -> Result<Option<&share::Group>, SyncError> {
-        match self.group(name) {
-            None => Ok(None),
-            Some(Group::Share(group)) if group.is_empty() => Ok(Some(group)),
-            Some(Group::Share(_)) => Err(SyncError::InUse),
-            Some(_) => Err(SyncError::OtherType),
-        }
+    fn synced_share_group(&self, name: &str) -> Result<Option<&share::Group>, SyncError> {
+        self.group(name).map(|group| group.as_share().ok_or(SyncError::OtherType)).transpose()
     }
 }

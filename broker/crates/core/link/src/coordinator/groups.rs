@@ -18,6 +18,8 @@ pub(super) struct GroupSync {
     /// Since when each topic has been stalled while the source was reachable.
     pub stalled_ms: BTreeMap<String, i64>,
     pub problems: Vec<Problem>,
+    /// The groups in use that a promotion would leave at outdated offsets.
+    pub blockers: Vec<Problem>,
 }
 
 impl GroupSync {
@@ -43,7 +45,7 @@ impl GroupSync {
         let problems = groups.iter().enumerate().filter_map(|(index, group)| {
             let cause = match outcomes.get(index) {
                 Some(SyncOutcome::Stored) => return None,
-                Some(SyncOutcome::InUse) => {
+                Some(SyncOutcome::InUse | SyncOutcome::Behind) => {
                     let message = format!(
                         "Group {group} is in use in this cluster, so its offsets are not copied. \
                          To copy them, stop its consumers here and delete the group."
@@ -60,6 +62,15 @@ impl GroupSync {
             Some(problem(Reason::GroupSyncFailed, group, message))
         });
         self.problems = problems.collect();
+        let behind = groups.iter().zip(outcomes).filter(|(_, it)| **it == SyncOutcome::Behind);
+        let blockers = behind.map(|(group, _)| {
+            let message = format!(
+                "Group {group} is in use in this cluster, and has not reached its offsets on the \
+                 source. Let it catch up, stop and delete it here, or exclude it from the link."
+            );
+            problem(Reason::GroupInUse, group, message)
+        });
+        self.blockers = blockers.collect();
     }
 
     /// The topics that are being copied, or may be soon.

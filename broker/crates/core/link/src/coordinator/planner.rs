@@ -217,6 +217,7 @@ impl Planner {
         status.problems.extend(self.survey.problems.iter().chain(&self.groups.problems).cloned());
         let blocking = status.problems.iter().filter(|it| it.reason != Reason::GroupInUse);
         status.blockers.extend(blocking.chain(&self.group_blockers).cloned());
+        status.blockers.extend_from_slice(&self.groups.blockers);
         status.blockers.extend(link_blockers(round, copies));
         if round.link.state() == LinkState::Promoting && status.blockers.is_empty() {
             let synced = source.survey.as_ref().filter(|_| plan.offsets.is_some());

@@ -27,7 +27,7 @@ fn promotes_after_final_sync() {
 
 #[test]
 fn names_blockers_until_last_round() {
-    let cases: [(Reason, Change); 16] = [
+    let cases: [(Reason, Change); 17] = [
         (Reason::SourceActive, |it| it.write(1, 11, 11)),
         (Reason::SourceActive, |it| it.leader(1).log_end = 11),
         (Reason::OpenTransactions, |it| it.write(1, 10, 9)),
@@ -43,6 +43,9 @@ fn names_blockers_until_last_round() {
         (Reason::SourceClusterChanged, |it| it.source.cluster_id.push('2')),
         (Reason::TopicNotSelected, |it| it.link.definition.topics.exclude.push("b".to_owned())),
         (Reason::GroupSyncFailed, |it| it.planner.offsets_stored(&["g".to_owned()], &[])),
+        (Reason::GroupInUse, |it| {
+            it.planner.offsets_stored(&["g".to_owned()], &[SyncOutcome::Behind]);
+        }),
         (Reason::SourceAccessDenied, |it| {
             it.survey.problems.push(problem(Reason::SourceAccessDenied, "g", ""));
         }),

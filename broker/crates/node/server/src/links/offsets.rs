@@ -68,17 +68,20 @@ impl GroupSync<'_> {
         let (epoch, partitions) =
             self.write(shard, |core, _, _| core.linked_share_partitions(self.link, name)).await?;
         let summaries = share_states::summaries(self.node, name, &partitions).await;
+        let mut is_used = false;
         for summary in summaries.values().copied() {
             // Initialization stores epoch 0. A leader that serves a member stores its own epoch,
             // which is higher in a linked topic.
-            if summary.map_err(unavailable)?.leader_epoch > 0 {
-                return Err(SyncOutcome::InUse);
-            }
+            is_used |= summary.map_err(unavailable)?.leader_epoch > 0;
         }
-        offsets.retain(|it| {
-            let stored = summaries.get(&(it.topic_id, it.partition));
-            !matches!(stored, Some(Ok(stored)) if stored.start_offset == it.offset)
+        offsets.retain(|it| match summaries.get(&(it.topic_id, it.partition)) {
+            Some(Ok(stored)) if stored.leader_epoch > 0 => stored.start_offset < it.offset,
+            Some(Ok(stored)) => stored.start_offset != it.offset,
+            _ => true,
         });
+        if is_used {
+            return Err(if offsets.is_empty() { SyncOutcome::InUse } else { SyncOutcome::Behind });
+        }
         if offsets.is_empty() {
             return Ok(());
         }
@@ -100,6 +103,7 @@ impl GroupSync<'_> {
             self.check(&self.node.coordinators.groups.image())?;
             run(core, now_ms, output).map_err(|error| match error {
                 SyncError::InUse => SyncOutcome::InUse,
+                SyncError::Behind => SyncOutcome::Behind,
                 _ => failed(error),
             })
         });

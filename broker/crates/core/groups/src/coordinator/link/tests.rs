@@ -67,7 +67,11 @@ fn local_commit_stops_sync_until_group_is_deleted() {
     assert_eq!(fixture.commit("", -1, 1), ErrorCode::NONE);
     fixture.advance(8 * DAY_MS);
     reload(&mut fixture, LINKED_VERSION);
-    assert_eq!(sync(&mut fixture, &[source(8)]), Err(SyncError::InUse));
+    assert_eq!(sync(&mut fixture, &[source(8)]), Err(SyncError::Behind));
+    for (offset, error) in [(0, SyncError::InUse), (2, SyncError::Behind)] {
+        let offsets = [source(7), SourceOffset { partition: 0, ..source(offset) }];
+        assert_eq!(sync(&mut fixture, &offsets), Err(error));
+    }
     fixture.coordinator.delete_group(GROUP, &mut GroupOutput::default()).unwrap();
     assert_eq!(sync(&mut fixture, &[source(8)]), Ok(1));
 }
@@ -77,7 +81,9 @@ fn pauses_while_group_has_members() {
     let mut fixture = start();
     sync(&mut fixture, &[source(7)]).unwrap();
     let members = fixture.stable_group(1);
-    assert_eq!(sync(&mut fixture, &[source(8)]), Err(SyncError::InUse));
+    for (offset, error) in [(6, SyncError::Behind), (7, SyncError::InUse), (8, SyncError::Behind)] {
+        assert_eq!(sync(&mut fixture, &[source(offset)]), Err(error));
+    }
     assert_eq!(stored(&fixture), Some((7, -1, "m")));
     fixture.leave(&[(members[0].as_str(), None)]);
     assert_eq!(sync(&mut fixture, &[source(8)]), Ok(1));
