@@ -2,11 +2,12 @@
 
 use barnabas_metadata::config::{Scope, Value, check, definition};
 use barnabas_metadata::image::ResourceConfigs;
-use barnabas_metadata::link::{Problem, Reason, glob_matches};
+use barnabas_metadata::link::{Problem, Reason, SCHEMAS_TOPIC, glob_matches};
 
 use super::round::{Round, problem};
 
 const POLICY: &str = "cleanup.policy";
+const TIERED: &str = "remote.storage.enable";
 const DELETE_RETENTION: &str = "delete.retention.ms";
 /// Always set, so that a change of the target's defaults cannot delete copied records.
 const REQUIRED: [&str; 3] = [POLICY, "retention.bytes", "retention.ms"];
@@ -69,6 +70,7 @@ pub(super) fn desired(
         }
         configs.extend(chosen.map(|text| (key.to_owned(), text.clone())));
     }
+    fit_tiering(topic, &mut configs, current);
     Some(configs)
 }
 
@@ -76,6 +78,24 @@ pub(super) fn desired(
 pub(super) fn tombstone_retention_ms(source: &ResourceConfigs) -> Option<i64> {
     let is_compacted = source.get(POLICY)?.contains("compact");
     source.get(DELETE_RETENTION).filter(|_| is_compacted)?.parse().ok()
+}
+
+/// Adapts the tiering overrides, which apply to the whole link, to what one topic allows.
+fn fit_tiering(topic: &str, configs: &mut ResourceConfigs, current: Option<&ResourceConfigs>) {
+    let is_compacted =
+        topic == SCHEMAS_TOPIC || configs.get(POLICY).is_some_and(|it| it.contains("compact"));
+    // Disabling tiering could delete records. The controller rejects the compaction instead.
+    let was_tiered = current.and_then(|it| parse(TIERED, it.get(TIERED)?));
+    if is_compacted && was_tiered != Some(Value::Boolean(true)) {
+        configs.remove(TIERED);
+    }
+    for total in ["retention.bytes", "retention.ms"] {
+        let local = format!("local.{total}");
+        let limit = |key: &str| configs.get(key)?.parse::<u64>().ok();
+        if limit(&local).zip(limit(total)).is_some_and(|(local, total)| local > total) {
+            configs.insert(local, "-2".to_owned());
+        }
+    }
 }
 
 fn copied_keys() -> impl Iterator<Item = &'static str> {

@@ -145,6 +145,25 @@ fn omits_default_invalid_and_unlisted_configs() {
 }
 
 #[test]
+fn fits_tiering_to_each_topic() {
+    const TIERED: &str = "remote.storage.enable";
+    let mut it = Fixture::new();
+    let overrides = [(TIERED, "true"), ("local.retention.ms", "1001")];
+    it.link.definition.topic_config = overrides.map(|(k, v)| (k.to_owned(), v.to_owned())).into();
+    it.link.definition.approvals = vec!["a:cleanup.policy=compact".to_owned()];
+    it.configure("cleanup.policy", "compact");
+    for was_tiered in [false, true] {
+        it.topics[0].configs.insert(TIERED.to_owned(), was_tiered.to_string());
+        let steps = it.topic_steps();
+        let [TopicStep::Configure(a), TopicStep::Configure(b)] = &steps[..] else {
+            panic!("{steps:?}");
+        };
+        assert_eq!((a.contains_key(TIERED), b.contains_key(TIERED)), (was_tiered, true));
+        assert_eq!(b["local.retention.ms"], "-2");
+    }
+}
+
+#[test]
 fn follows_epochs_and_partitions() {
     let mut it = Fixture::new();
     it.source_topic(0).epoch = 9_500;
