@@ -7,6 +7,7 @@
 mod configs;
 mod cutover;
 mod groups;
+mod late_writes;
 mod observation;
 mod offsets;
 mod planner;

@@ -1,15 +1,12 @@
-//! What follows the point of no return: sealing, releasing and watching for late writes.
-
-use std::collections::BTreeMap;
+//! What follows the point of no return: sealing and releasing.
 
 use barnabas_metadata::link::{
     Cutover, CutoverKind, LinkStep, MAX_CHANGES, Problem, Reason, TopicAccess, TopicChange,
     TopicStep,
 };
 
-use super::observation::Observation;
 use super::progress::ProgressByTopic;
-use super::round::{Copies, Round, TopicCopy, problem};
+use super::round::{Copies, TopicCopy, problem};
 
 /// Splits topic changes into requests that the controller accepts.
 pub(super) fn batches(changes: &[TopicChange]) -> Vec<LinkStep> {
@@ -45,39 +42,6 @@ pub(super) fn steps(
     } else {
         batches(&releases)
     }
-}
-
-/// Updates the number of source offsets, by topic, beyond what was known at the cut-over.
-pub(super) fn count_late_writes(
-    round: &Round<'_>,
-    copies: &Copies<'_>,
-    source: &Observation,
-    late: &mut BTreeMap<String, i64>,
-) {
-    for copy in copies.values() {
-        let topic = source.topics.get(copy.name);
-        let Some(topic) = topic.filter(|it| it.matches_id(copy.linked.source_topic_id)) else {
-            continue;
-        };
-        let cutovers = round.image.links.cutovers(copy.linked.topic_id).into_iter();
-        let known: BTreeMap<i32, i64> =
-            cutovers.map(|it| (it.partition, it.offset.max(it.source_end.unwrap_or(0)))).collect();
-        let counts = (0_i32..).zip(&topic.ends).filter_map(|(index, end)| {
-            Some((end.as_ref()?.offset - known.get(&index).copied().unwrap_or(0)).max(0))
-        });
-        let count = counts.fold(0, i64::saturating_add);
-        if count > late.get(copy.name).copied().unwrap_or(0) {
-            late.insert(copy.name.to_owned(), count);
-        }
-    }
-}
-
-pub(super) fn late_writes(topic: &str, count: i64) -> Problem {
-    let message = format!(
-        "The source has up to {count} more records in {topic} than were known at the cut-over. \
-         Move its remaining producers, and list the records with `barnabas link verify`."
-    );
-    problem(Reason::LateWrites, topic, message)
 }
 
 fn cutovers(

@@ -32,6 +32,7 @@ impl GroupSync {
         problems: &[Problem],
     ) -> Option<Vec<GroupOffsets>> {
         let awaited = self.awaited(round, copies, source, problems);
+        self.snapshot = self.snapshot.take().filter(|it| !it.is_beyond(source));
         if let (None, Some(survey)) = (&self.snapshot, &source.survey) {
             self.snapshot = Some(Snapshot::new(survey.groups.clone(), &awaited, round.now_ms));
         }

@@ -11,7 +11,9 @@ use barnabas_wire::Uuid;
 pub struct Query {
     /// Topics to request by name, since a listing omits the missing and the denied ones.
     pub topics: BTreeSet<String>,
-    /// Whether to discover topics and to take a [`Survey`].
+    /// Whether to add all selected topics.
+    pub needs_discovery: bool,
+    /// Whether to take a [`Survey`] after the discovery.
     pub needs_survey: bool,
 }
 

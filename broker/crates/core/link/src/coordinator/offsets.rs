@@ -44,6 +44,15 @@ impl Snapshot {
         Self { groups, taken_ms, targets }
     }
 
+    /// Whether the source now ends below a target, which the copy may then never reach.
+    pub(super) fn is_beyond(&self, source: &Observation) -> bool {
+        self.targets.iter().any(|(name, targets)| {
+            let ends = source.topics.get(name).into_iter().flat_map(|topic| &topic.ends);
+            let mut pairs = targets.iter().zip(ends);
+            pairs.any(|it| matches!(it, (Target::Offset(at), Some(end)) if end.offset < *at))
+        })
+    }
+
     /// Returns the offsets once they can be stored. A topic that is not `awaited` is left out.
     pub(super) fn advance(
         &mut self,

@@ -1,15 +1,16 @@
 //! Turns the observations of a round into steps, offsets and a status.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::mem::take;
 
 use barnabas_metadata::Image;
 use barnabas_metadata::link::{
     CutoverKind, GroupOffsets, Link, LinkPhase, LinkState, LinkStatus, LinkStep, Problem, Reason,
-    SyncOutcome, TopicAccess, TopicChange, TopicStep,
+    Selection, SyncOutcome, TopicAccess, TopicChange, TopicStep,
 };
 
 use super::groups::GroupSync;
+use super::late_writes::LateWrites;
 use super::observation::{Observation, Query, Survey};
 use super::progress::ProgressByTopic;
 use super::promotion::{Promotion, group_blockers, link_blockers};
@@ -50,14 +51,16 @@ pub struct Planner {
     survey: Survey,
     next_survey_ms: Option<i64>,
     /// The selected topics at the last survey.
-    discovered: Vec<String>,
+    discovered: BTreeSet<String>,
+    /// The patterns that selected them.
+    selection: Selection,
     group_blockers: Vec<Problem>,
     groups: GroupSync,
     promotion: Promotion,
     /// When and why each topic's last change was rejected.
     rejected: BTreeMap<String, (i64, Problem)>,
     synced_at_ms: Option<i64>,
-    late_records: BTreeMap<String, i64>,
+    late_writes: LateWrites,
 }
 
 impl Planner {
@@ -80,11 +83,13 @@ impl Planner {
     #[must_use]
     pub fn query(&self, image: &Image, link: &Link, now_ms: i64) -> Option<Query> {
         let linked = image.links.topics_of(&link.name);
+        // A restore can return a link with released topics to the mirroring phase.
+        let linked = linked.filter(|it| it.is_read_only() || link.phase != LinkPhase::Mirroring);
         let linked =
             linked.filter_map(|it| Some(image.topics.by_id(it.topic_id)?.name.to_string()));
         match link.state() {
             LinkState::Promoted | LinkState::FailedOver if !link.is_restored => {
-                Some(Query { topics: linked.collect(), needs_survey: false })
+                Some(Query { topics: linked.collect(), needs_discovery: true, needs_survey: false })
             }
             LinkState::Mirroring | LinkState::Promoting if link.phase == LinkPhase::Mirroring => {
                 let needs_survey =
@@ -93,7 +98,7 @@ impl Planner {
                 let discovered = self.discovered.iter().filter(|_| !needs_survey);
                 let names = linked.chain(literal.chain(discovered).cloned());
                 let topics = names.filter(|name| link.definition.selects_topic(name)).collect();
-                Some(Query { topics, needs_survey })
+                Some(Query { topics, needs_discovery: needs_survey, needs_survey })
             }
             _ => None,
         }
@@ -137,12 +142,11 @@ impl Planner {
             }
             LinkPhase::Finished(_) => {
                 if let Some(source) = source {
-                    cutover::count_late_writes(round, &copies, source, &mut self.late_records);
+                    let is_new =
+                        |it: &str| self.selection.matches(it) && !self.discovered.contains(it);
+                    self.late_writes.observe(round, &copies, source, is_new);
                 }
-                for (topic, &count) in &self.late_records {
-                    plan.status.late_records = plan.status.late_records.saturating_add(count);
-                    plan.status.problems.push(cutover::late_writes(topic, count));
-                }
+                plan.steps.extend(self.late_writes.report(&mut plan.status, round.now_ms));
                 plan.pause_ms = SURVEY_MS;
             }
         }
@@ -188,7 +192,9 @@ impl Planner {
                 let progress = self.progress.get(&copy.linked.topic_id)?;
                 Some(copy.change(topics::local_step(round, copy, progress)?))
             });
-            plan.steps = cutover::batches(&Vec::from_iter(changes));
+            let mut changes = Vec::from_iter(changes);
+            self.back_off(&mut changes, round.now_ms, &mut status.problems);
+            plan.steps = cutover::batches(&changes);
             status.problems.extend(observed.and_then(|result| result.as_ref().err()).cloned());
             status.blockers.clone_from(&status.problems);
             if observed.is_none() {
@@ -238,6 +244,7 @@ impl Planner {
         let divisor = if round.link.state() == LinkState::Promoting { 4 } else { 1 };
         self.next_survey_ms = Some(round.now_ms + interval_ms / divisor);
         self.discovered = source.topics.keys().cloned().collect();
+        self.selection.clone_from(&round.link.definition.topics);
         self.group_blockers = group_blockers(survey, &self.survey);
         self.survey.clone_from(survey);
     }
@@ -275,6 +282,14 @@ impl Planner {
         let step = topics::local_step(round, copy, progress);
         if topics::stop_cause(round, copy).is_some() {
             return step.map(|step| copy.change(step));
+        }
+        if copy.linked.access == TopicAccess::Claiming {
+            let message = format!(
+                "Not all replicas of the existing topic {} are known to be empty yet. If this \
+                 persists, check their brokers.",
+                copy.name
+            );
+            status.blockers.push(problem(Reason::CopyUnavailable, copy.name, message));
         }
         let (Some(topic), TopicAccess::Mirroring) = (copy.source(source), copy.linked.access)
         else {

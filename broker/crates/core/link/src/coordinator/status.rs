@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use barnabas_metadata::link::{LinkStatus, Problem, Reason};
+use barnabas_metadata::link::{LinkStatus, Problem, Reason, TopicAccess};
 
 use super::observation::Observation;
 use super::progress::ProgressByTopic;
@@ -35,9 +35,9 @@ pub(super) fn add_lag(
         topic.lag_ms = if is_copying { reported.or(age_ms) } else { age_ms.or(reported) };
     }
     if !status.topics.is_empty() {
-        let topics = &status.topics;
-        status.lag_records = total(topics.iter().map(|it| it.lag_records), i64::saturating_add);
-        status.lag_ms = total(topics.iter().map(|it| it.lag_ms), i64::max);
+        let topics = status.topics.iter().filter(|it| it.access != TopicAccess::Released);
+        status.lag_records = total(topics.clone().map(|it| it.lag_records), i64::saturating_add);
+        status.lag_ms = total(topics.map(|it| it.lag_ms), i64::max);
     }
 }
 

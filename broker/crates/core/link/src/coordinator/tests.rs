@@ -81,6 +81,25 @@ fn syncs_offsets_while_output_always_lags() {
 }
 
 #[test]
+fn syncs_offsets_after_source_loses_uncopied_records() {
+    let mut it = Fixture::new();
+    it.write(1, 20, 20);
+    assert_eq!(it.synced(), None);
+    it.write(1, 10, 10);
+    assert_eq!(it.synced(), Some(7));
+}
+
+#[test]
+fn released_topic_of_restored_link_blocks_nothing() {
+    let mut it = about_to_stop();
+    it.topics[1].access = TopicAccess::Released;
+    it.link.definition.topics.exclude.push("b".to_owned());
+    let plan = it.round();
+    assert_eq!(plan.steps, [LinkStep::Stop(CutoverKind::Promotion)]);
+    assert_eq!(plan.status.lag_records, Some(0));
+}
+
+#[test]
 fn offsets_wait_for_transaction_markers() {
     let mut it = Fixture::new();
     it.write(1, 10, 5);
@@ -201,6 +220,8 @@ fn ends_claims_without_source() {
     assert!(it.topic_steps().is_empty());
     it.leader(0).is_unused = true;
     assert_eq!(it.topic_steps(), [TopicStep::Confirm]);
+    it.planner.topics_rejected(vec![problem(Reason::TopicRejected, "a", "")], 0);
+    assert_eq!(it.topic_steps(), [TopicStep::Unclaim]);
     it.link.definition.state = DesiredState::Paused;
     assert_eq!(it.topic_steps(), [TopicStep::Unclaim]);
 }
@@ -241,6 +262,28 @@ fn reports_late_writes_except_in_recreated_topics() {
     it.write(0, 13, 13);
     it.write(1, 50, 50);
     it.source_topic(1).id = Uuid([77; 16]);
+    let plan = it.round();
+    assert_eq!(plan.steps, [LinkStep::LateRecords(3)]);
+    assert_eq!((plan.status.late_records, plan.status.problems[0].subject.as_str()), (3, "a"));
+
+    // A successor reports them without the source.
+    (it.planner, it.link.late_records) = (super::Planner::default(), 3);
+    it.source.cluster_id.clear();
     let status = it.round().status;
     assert_eq!((status.late_records, status.problems[0].reason), (3, Reason::LateWrites));
+}
+
+#[test]
+fn reports_late_topics_and_partitions_but_not_deleted_copies() {
+    let mut it = about_to_stop();
+    it.link.phase = LinkPhase::Finished(CutoverKind::Promotion);
+    it.topics.truncate(1);
+    it.topics[0].access = TopicAccess::Released;
+    it.cutovers = vec![Cutover { offset: 10, ..Cutover::default() }];
+    assert_eq!(it.round().status.late_records, 0);
+    let new = it.source_topic(1).clone();
+    it.source_topic(0).ends.push(new.ends[0]);
+    it.source.topics.insert("c".to_owned(), new);
+    it.write(1, 11, 11);
+    assert_eq!(it.round().status.late_records, 21);
 }

@@ -107,7 +107,7 @@ pub(super) fn following_steps(
 
 /// Why a linked topic is not copied until the user acts.
 pub(super) fn stop_cause(round: &Round<'_>, copy: &TopicCopy<'_>) -> Option<Problem> {
-    if round.link.definition.selects_topic(copy.name) {
+    if !copy.linked.is_read_only() || round.link.definition.selects_topic(copy.name) {
         return copy.fault.cloned();
     }
     let message = format!(

@@ -56,7 +56,7 @@ pub(super) async fn run(context: &LinkContext, board: &Board, name: String) -> S
         });
         tokio::select! {
             biased;
-            () = edited => {}
+            () = edited => driver.planner.reset(),
             () = Box::pin(driver.round(&link)) => {}
         }
     }
@@ -192,7 +192,11 @@ impl Driver<'_> {
         let changes = if let LinkStep::Topics(changes) = &step { changes.len() } else { 1 };
         let (name, now_ms) = (link.name.clone(), context.partitions.clock().wall_ms());
         let request = LinkRequest::Step { name, revision: link.revision, now_ms, step };
-        let Some(response) = context.cluster.controller(request).await else { return false };
+        let Some(response) = context.cluster.controller(request).await else {
+            // The step may still be in flight. A new claim keeps a delayed Stop from applying.
+            self.revision = None;
+            return false;
+        };
         if response.error_code != 0 {
             let cause = response.message;
             tracing::debug!(link = self.name, %cause, "the controller rejected a link step");

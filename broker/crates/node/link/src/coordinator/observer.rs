@@ -42,14 +42,16 @@ impl Observer {
         link: &Link,
         query: Query,
     ) -> Result<Observation, Problem> {
-        let Query { topics: mut names, needs_survey } = query;
+        let Query { topics: mut names, needs_discovery, needs_survey } = query;
         let mut source = Observation::default();
-        if needs_survey {
+        if needs_discovery {
             let Some(all) = self.metadata(client, link, None, &mut source).await? else {
                 return Ok(source);
             };
             names.extend(all.topics.keys().filter(|it| link.definition.selects_topic(it)).cloned());
-            source.survey = Some(self.groups.read(client, &all, &link.definition).await);
+            if needs_survey {
+                source.survey = Some(self.groups.read(client, &all, &link.definition).await);
+            }
         }
         let Some(metadata) = self.metadata(client, link, Some(&names), &mut source).await? else {
             return Ok(source);
