@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use barnabas_client::PeerAddress;
 use barnabas_client::cluster::{Client, ClientError, Metadata, Rejection};
 use barnabas_link::coordinator::{SourceGroup, Survey, problem};
-use barnabas_metadata::link::{LinkDefinition, Reason, glob_matches};
+use barnabas_metadata::link::{DesiredState, LinkDefinition, Problem, Reason, glob_matches};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::ListGroupsRequest;
 use futures::future::join_all;
@@ -19,6 +19,8 @@ use super::failure::{check, failure};
 const WHAT: &str = "groups";
 const OFFSETS_TOPIC: &str = "__consumer_offsets";
 const MAX_GROUPS: usize = 100_000;
+/// Twice the default, for a source that hides the partitions of its offsets topic.
+const ASSUMED_PARTITIONS: usize = 100;
 
 type Groups = BTreeMap<String, SourceGroup>;
 
@@ -41,11 +43,11 @@ impl GroupFinder {
         if definition.groups.include.is_empty() {
             return survey;
         }
-        if let Some(topic) = metadata.topics.get(OFFSETS_TOPIC)
+        let offsets_topic = metadata.topics.get(OFFSETS_TOPIC);
+        if let Some(topic) = offsets_topic
             && topic.partitions.iter().any(|it| !metadata.brokers.contains_key(&it.leader_id))
         {
-            let code = ErrorCode::COORDINATOR_NOT_AVAILABLE;
-            survey.problems.extend(check(WHAT, OFFSETS_TOPIC, code).err());
+            survey.problems.extend(unavailable());
         }
         let mut calls = Vec::new();
         for broker in metadata.brokers.values() {
@@ -61,13 +63,23 @@ impl GroupFinder {
             self.known.clear();
             return survey;
         }
+        let partitions = offsets_topic.map_or(ASSUMED_PARTITIONS, |it| it.partitions.len());
+        let mut probes = probes(definition, &listed, partitions);
+        probes.retain(|id, _| !listed.contains(id) && !unlisted.contains_key(id));
         let mut calls = Vec::new();
         for (broker, mut groups) in listings {
             self.known.extend(groups.iter().map(|(id, group)| (id.clone(), group.is_share)));
             groups.extend(unlisted.clone());
+            groups.extend(probes.clone());
             calls.push(commits::read(client, broker, definition, groups));
         }
-        let responses = successes(join_all(calls).await, &mut survey);
+        let mut responses = successes(join_all(calls).await, &mut survey);
+        if lacks_coordinator(&responses, offsets_topic.is_some()) {
+            survey.problems.extend(unavailable());
+        }
+        for response in &mut responses {
+            response.retain(|id, _| !probes.contains_key(id));
+        }
         self.merge(responses, &listed, &mut survey);
         survey
     }
@@ -137,6 +149,38 @@ async fn list<'a>(
     Ok((broker, groups.collect()))
 }
 
+/// Group ids with consecutive hash codes, one for each partition of the offsets topic. A promotion
+/// reads their offsets, because ListGroups omits the groups of an offline partition silently.
+fn probes(definition: &LinkDefinition, listed: &BTreeSet<String>, partitions: usize) -> Groups {
+    if definition.state != DesiredState::Promoted {
+        return Groups::new();
+    }
+    // A prefixed ACL that allows an id also allows longer ones.
+    let id = listed.iter().min_by_key(|id| id.len()).or(definition.groups.include.first());
+    let prefix = id.and_then(|id| id.split('*').next()).unwrap_or_default();
+    // Java hashes strings in base 31, and these ranges have 31 characters.
+    let suffixes = ('A'..='_').flat_map(|high| ('A'..='_').map(move |low| (high, low)));
+    let ids = suffixes.take(partitions).map(|(high, low)| format!("{prefix}-probe-{high}{low}"));
+    ids.map(|id| (id, SourceGroup::default())).collect()
+}
+
+/// Whether no broker serves some requested group. A source without an offsets topic serves none.
+fn lacks_coordinator(responses: &[BTreeMap<String, Commits>], mut has_topic: bool) -> bool {
+    let mut is_served: BTreeMap<&str, bool> = BTreeMap::new();
+    for (id, (_, code)) in responses.iter().flatten() {
+        let is_loading = *code == ErrorCode::COORDINATOR_LOAD_IN_PROGRESS;
+        let is_elsewhere =
+            [ErrorCode::NOT_COORDINATOR, ErrorCode::COORDINATOR_NOT_AVAILABLE].contains(code);
+        has_topic |= code.is_none() || is_loading;
+        *is_served.entry(id.as_str()).or_default() |= !is_loading && !is_elsewhere;
+    }
+    has_topic && is_served.into_values().any(|it| !it)
+}
+
+fn unavailable() -> Option<Problem> {
+    check(WHAT, OFFSETS_TOPIC, ErrorCode::COORDINATOR_NOT_AVAILABLE).err()
+}
+
 fn successes<T>(results: Vec<Result<T, ClientError>>, survey: &mut Survey) -> Vec<T> {
     let errors = results.iter().filter_map(|result| result.as_ref().err());
     survey.problems.extend(errors.map(|error| failure(WHAT, "", error)));
@@ -162,6 +206,34 @@ mod tests {
         assert_eq!(reasons(&mut finder, &[other, other]), [Reason::SourceUnreachable]);
         assert!(reasons(&mut finder, &[other, ErrorCode::NONE]).is_empty());
         assert!(reasons(&mut finder, &[other, other]).is_empty());
+    }
+
+    #[test]
+    fn probes_cover_every_partition() {
+        let definition = LinkDefinition { state: DesiredState::Promoted, ..Default::default() };
+        let ids = probes(&definition, &BTreeSet::from(["shop.a".to_owned()]), 50).into_keys();
+        let step = |hash: i32, byte: u8| hash.wrapping_mul(31).wrapping_add(i32::from(byte));
+        let partitions: BTreeSet<i32> = ids.map(|id| id.bytes().fold(0, step).abs() % 50).collect();
+        assert_eq!(partitions.len(), 50);
+    }
+
+    #[test]
+    fn detects_missing_coordinator_of_unlisted_group() {
+        let (other, none) = (ErrorCode::NOT_COORDINATOR, ErrorCode::NONE);
+        let response = |a: ErrorCode, b: ErrorCode| {
+            let entry = |id: &str, code| (id.to_owned(), (SourceGroup::default(), code));
+            BTreeMap::from([entry("a", a), entry("b", b)])
+        };
+        for (a, b, is_lacking) in [
+            (none, none, false),
+            (none, other, true),
+            (other, other, false),
+            (other, ErrorCode::COORDINATOR_LOAD_IN_PROGRESS, true),
+            (none, ErrorCode::GROUP_AUTHORIZATION_FAILED, false),
+        ] {
+            let responses = [response(a, other), response(other, b)];
+            assert_eq!(lacks_coordinator(&responses, false), is_lacking, "{a} {b}");
+        }
     }
 
     #[test]
