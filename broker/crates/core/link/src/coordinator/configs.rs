@@ -8,6 +8,7 @@ use super::round::{Round, problem};
 
 const POLICY: &str = "cleanup.policy";
 const TIERED: &str = "remote.storage.enable";
+const RETENTION: [&str; 2] = ["retention.bytes", "retention.ms"];
 const DELETE_RETENTION: &str = "delete.retention.ms";
 /// Always set, so that a change of the target's defaults cannot delete copied records.
 const REQUIRED: [&str; 3] = [POLICY, "retention.bytes", "retention.ms"];
@@ -74,6 +75,22 @@ pub(super) fn desired(
     Some(configs)
 }
 
+/// `current` with the overrides that raise its retention, if there are any. They apply without
+/// the source, so that a stopped copy can be kept from expiring.
+pub(super) fn raised(round: &Round<'_>, current: &ResourceConfigs) -> Option<ResourceConfigs> {
+    let mut raised: Option<ResourceConfigs> = None;
+    for key in RETENTION {
+        if let Some(text) = round.link.definition.topic_config.get(key)
+            && let Some(new) = parse(key, text)
+            && let Some(old) = current.get(key).and_then(|it| parse(key, it))
+            && keeps_less(key, &new, &old)
+        {
+            raised.get_or_insert_with(|| current.clone()).insert(key.to_owned(), text.clone());
+        }
+    }
+    raised
+}
+
 /// How long the source keeps tombstones, if it compacts the topic.
 pub(super) fn tombstone_retention_ms(source: &ResourceConfigs) -> Option<i64> {
     let is_compacted = source.get(POLICY)?.contains("compact");
@@ -89,7 +106,7 @@ fn fit_tiering(topic: &str, configs: &mut ResourceConfigs, current: Option<&Reso
     if is_compacted && was_tiered != Some(Value::Boolean(true)) {
         configs.remove(TIERED);
     }
-    for total in ["retention.bytes", "retention.ms"] {
+    for total in RETENTION {
         let local = format!("local.{total}");
         let limit = |key: &str| configs.get(key)?.parse::<u64>().ok();
         if limit(&local).zip(limit(total)).is_some_and(|(local, total)| local > total) {

@@ -303,7 +303,7 @@ impl Planner {
         if configs.is_none() || steps.iter().any(|it| !matches!(it, TopicStep::CaughtUp { .. })) {
             status.blockers.push(unfinished(copy.name));
         }
-        steps.into_iter().next().map(|step| copy.change(step))
+        steps.into_iter().next().or(step).map(|step| copy.change(step))
     }
 
     /// Reports the rejections of changes that are still needed, and delays rejected additions.

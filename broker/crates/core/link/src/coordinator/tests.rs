@@ -189,6 +189,21 @@ fn follows_epochs_and_partitions() {
     it.source_topic(1).ends.push(None);
     let raise = TopicStep::RaiseEpoch { source_epoch: 9_500 };
     assert_eq!(it.topic_steps(), [raise, TopicStep::Grow { partitions: 2 }]);
+    it.write(0, 0, 0);
+    assert_eq!(it.topic_steps(), [TopicStep::Grow { partitions: 2 }]);
+}
+
+#[test]
+fn only_raises_retention_of_stopped_copies() {
+    let mut it = Fixture::new();
+    it.link.definition.state = DesiredState::Paused;
+    it.topics[1].fault = Some(problem(Reason::SourceTruncated, "b", ""));
+    it.link.definition.topic_config.insert("retention.bytes".to_owned(), "5".to_owned());
+    assert!(it.topic_steps().is_empty());
+    it.link.definition.topic_config.insert("retention.ms".to_owned(), "-1".to_owned());
+    it.configure("retention.ms", "-1");
+    let raise = TopicStep::Configure(it.survey.configs["a"].clone());
+    assert_eq!(it.topic_steps(), [raise.clone(), raise]);
 }
 
 #[test]

@@ -41,7 +41,7 @@ pub(super) fn addition(
     Some(TopicChange { name: name.to_owned(), topic_id, step: TopicStep::Add(topic) })
 }
 
-/// The next step that needs no response from the source: the end of a claim, or a fault.
+/// The next step that needs no source: the end of a claim, a fault, or a longer retention.
 pub(super) fn local_step(
     round: &Round<'_>,
     copy: &TopicCopy<'_>,
@@ -58,8 +58,9 @@ pub(super) fn local_step(
         let is_unused = copy.partitions.iter().all(|it| it.is_some_and(|it| it.is_unused));
         return is_unused.then_some(TopicStep::Confirm);
     }
+    let raise = configs::raised(round, &copy.linked.configs).map(TopicStep::Configure);
     if copy.linked.fault.is_some() {
-        return None;
+        return raise;
     }
     let recreated = is_replaced.then(|| {
         let message = format!(
@@ -68,7 +69,7 @@ pub(super) fn local_step(
         );
         problem(Reason::SourceRecreated, name, message)
     });
-    copy.fault.cloned().or(recreated).map(TopicStep::Fail)
+    copy.fault.cloned().or(recreated).map(TopicStep::Fail).or(raise)
 }
 
 /// The steps that a mirrored topic needs, the most urgent first.
@@ -81,7 +82,9 @@ pub(super) fn following_steps(
     problems: &mut Vec<Problem>,
 ) -> Vec<TopicStep> {
     let mut steps = Vec::new();
-    let source_epoch = source.epoch.max(copy.needed_epoch.unwrap_or(0));
+    // In a cycle of links, empty copies would raise each other's epochs without end.
+    let has_records = source.ends.iter().flatten().any(|end| end.offset > 0);
+    let source_epoch = has_records.then_some(source.epoch).max(copy.needed_epoch).unwrap_or(0);
     if source_epoch.saturating_add(EPOCH_MARGIN) >= copy.linked.epoch_floor {
         steps.push(TopicStep::RaiseEpoch { source_epoch });
     }

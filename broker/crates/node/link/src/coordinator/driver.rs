@@ -21,6 +21,7 @@ use crate::context::LinkContext;
 const BACKOFF: Duration = Duration::from_millis(500);
 /// How long to wait for a step to appear in the local image.
 const IMAGE_TIMEOUT: Duration = Duration::from_secs(2);
+const CYCLE_CHECK_TIMEOUT: Duration = Duration::from_secs(5);
 /// Bounds a round even if the source keeps a response trickling.
 const SOURCE_TIMEOUT: Duration = Duration::from_secs(120);
 
@@ -165,9 +166,17 @@ impl Driver<'_> {
         let calls: Vec<_> =
             claims.iter().map(|it| context.cluster.is_empty(it.name.clone())).collect();
         let results = join_all(calls).await;
+        let empty = claims.iter().zip(&results).filter(|(_, is_empty)| **is_empty == Some(true));
+        let empty: Vec<String> = empty.map(|(claim, _)| claim.name.clone()).collect();
+        let originals = originals(self.client.as_ref(), &context.cluster_id, &empty).await;
         let mut problems = Vec::new();
         for (claim, is_empty) in claims.into_iter().zip(results) {
             let (reason, state) = match is_empty {
+                _ if originals.contains(&claim.name) => (
+                    Reason::TopicConflict,
+                    "is the original of the source's read-only copy. Exclude it, or promote or \
+                     fail over the source's link first",
+                ),
                 Some(true) => {
                     changes.push(claim);
                     continue;
@@ -223,6 +232,20 @@ fn is_claim(image: &Image, change: &TopicChange) -> bool {
     matches!(change.step, TopicStep::Add(_))
         && !change.topic_id.is_zero()
         && !image.is_read_only(&change.name)
+}
+
+/// The `topics` that the source copies from this cluster. Claiming one would leave it read-only on
+/// both sides. Errors are ignored: the source may be Kafka, or deny the request.
+async fn originals(
+    client: Option<&Client>,
+    cluster_id: &str,
+    topics: &[String],
+) -> BTreeSet<String> {
+    let Some(client) = client.filter(|_| !topics.is_empty()) else { return BTreeSet::new() };
+    let linked = timeout(CYCLE_CHECK_TIMEOUT, Box::pin(client.linked_topics(topics))).await;
+    let Ok(Ok(mut linked)) = linked else { return BTreeSet::new() };
+    linked.retain(|_, it| it.is_read_only() && it.source_cluster_id == cluster_id);
+    linked.into_keys().collect()
 }
 
 /// Polls the leaders of the link's partitions. Unreachable ones are omitted.
