@@ -8,9 +8,26 @@ use barnabas_metadata::link::{
 use super::progress::ProgressByTopic;
 use super::round::{Copies, TopicCopy, problem};
 
+/// Keeps a step well below the size limit of a request to the controller.
+const MAX_CUTOVERS: usize = 50_000;
+
 /// Splits topic changes into requests that the controller accepts.
 pub(super) fn batches(changes: &[TopicChange]) -> Vec<LinkStep> {
-    changes.chunks(MAX_CHANGES).map(|chunk| LinkStep::Topics(chunk.to_vec())).collect()
+    let (mut batches, mut cutovers) = (Vec::<Vec<TopicChange>>::new(), 0);
+    for change in changes {
+        let added = if let TopicStep::Release(it) = &change.step { it.len() } else { 0 };
+        cutovers += added;
+        match batches.last_mut() {
+            Some(last) if last.len() < MAX_CHANGES && cutovers <= MAX_CUTOVERS => {
+                last.push(change.clone());
+            }
+            _ => {
+                batches.push(vec![change.clone()]);
+                cutovers = added;
+            }
+        }
+    }
+    batches.into_iter().map(LinkStep::Topics).collect()
 }
 
 /// The next steps of a stopped link. No topic is released until all are sealed.

@@ -302,3 +302,12 @@ fn reports_late_topics_and_partitions_but_not_deleted_copies() {
     it.write(1, 11, 11);
     assert_eq!(it.round().status.late_records, 21);
 }
+
+#[test]
+fn splits_steps_by_topics_and_partitions() {
+    for (topics, partitions, steps) in [(1_000, 1, 1), (1_001, 1, 2), (11, 9_000, 3)] {
+        let step = TopicStep::Release(vec![Cutover::default(); partitions]);
+        let changes = vec![TopicChange { name: String::new(), topic_id: Uuid::ZERO, step }; topics];
+        assert_eq!(super::cutover::batches(&changes).len(), steps);
+    }
+}
