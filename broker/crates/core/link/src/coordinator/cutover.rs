@@ -1,19 +1,33 @@
-//! What follows the point of no return: sealing, releasing and watching for late writes.
-
-use std::collections::BTreeMap;
+//! What follows the point of no return: sealing and releasing.
 
 use barnabas_metadata::link::{
     Cutover, CutoverKind, LinkStep, MAX_CHANGES, Problem, Reason, TopicAccess, TopicChange,
     TopicStep,
 };
 
-use super::observation::Observation;
 use super::progress::ProgressByTopic;
-use super::round::{Copies, Round, TopicCopy, problem};
+use super::round::{Copies, TopicCopy, problem};
+
+/// Keeps a step well below the size limit of a request to the controller.
+const MAX_CUTOVERS: usize = 50_000;
 
 /// Splits topic changes into requests that the controller accepts.
 pub(super) fn batches(changes: &[TopicChange]) -> Vec<LinkStep> {
-    changes.chunks(MAX_CHANGES).map(|chunk| LinkStep::Topics(chunk.to_vec())).collect()
+    let (mut batches, mut cutovers) = (Vec::<Vec<TopicChange>>::new(), 0);
+    for change in changes {
+        let added = if let TopicStep::Release(it) = &change.step { it.len() } else { 0 };
+        cutovers += added;
+        match batches.last_mut() {
+            Some(last) if last.len() < MAX_CHANGES && cutovers <= MAX_CUTOVERS => {
+                last.push(change.clone());
+            }
+            _ => {
+                batches.push(vec![change.clone()]);
+                cutovers = added;
+            }
+        }
+    }
+    batches.into_iter().map(LinkStep::Topics).collect()
 }
 
 /// The next steps of a stopped link. No topic is released until all are sealed.
@@ -45,39 +59,6 @@ pub(super) fn steps(
     } else {
         batches(&releases)
     }
-}
-
-/// Updates the number of source offsets, by topic, beyond what was known at the cut-over.
-pub(super) fn count_late_writes(
-    round: &Round<'_>,
-    copies: &Copies<'_>,
-    source: &Observation,
-    late: &mut BTreeMap<String, i64>,
-) {
-    for copy in copies.values() {
-        let topic = source.topics.get(copy.name);
-        let Some(topic) = topic.filter(|it| it.matches_id(copy.linked.source_topic_id)) else {
-            continue;
-        };
-        let cutovers = round.image.links.cutovers(copy.linked.topic_id).into_iter();
-        let known: BTreeMap<i32, i64> =
-            cutovers.map(|it| (it.partition, it.offset.max(it.source_end.unwrap_or(0)))).collect();
-        let counts = (0_i32..).zip(&topic.ends).filter_map(|(index, end)| {
-            Some((end.as_ref()?.offset - known.get(&index).copied().unwrap_or(0)).max(0))
-        });
-        let count = counts.fold(0, i64::saturating_add);
-        if count > late.get(copy.name).copied().unwrap_or(0) {
-            late.insert(copy.name.to_owned(), count);
-        }
-    }
-}
-
-pub(super) fn late_writes(topic: &str, count: i64) -> Problem {
-    let message = format!(
-        "The source has up to {count} more records in {topic} than were known at the cut-over. \
-         Move its remaining producers, and list the records with `barnabas link verify`."
-    );
-    problem(Reason::LateWrites, topic, message)
 }
 
 fn cutovers(

@@ -27,7 +27,7 @@ fn promotes_after_final_sync() {
 
 #[test]
 fn names_blockers_until_last_round() {
-    let cases: [(Reason, Change); 16] = [
+    let cases: [(Reason, Change); 17] = [
         (Reason::SourceActive, |it| it.write(1, 11, 11)),
         (Reason::SourceActive, |it| it.leader(1).log_end = 11),
         (Reason::OpenTransactions, |it| it.write(1, 10, 9)),
@@ -43,6 +43,9 @@ fn names_blockers_until_last_round() {
         (Reason::SourceClusterChanged, |it| it.source.cluster_id.push('2')),
         (Reason::TopicNotSelected, |it| it.link.definition.topics.exclude.push("b".to_owned())),
         (Reason::GroupSyncFailed, |it| it.planner.offsets_stored(&["g".to_owned()], &[])),
+        (Reason::GroupInUse, |it| {
+            it.planner.offsets_stored(&["g".to_owned()], &[SyncOutcome::Behind]);
+        }),
         (Reason::SourceAccessDenied, |it| {
             it.survey.problems.push(problem(Reason::SourceAccessDenied, "g", ""));
         }),
@@ -75,6 +78,25 @@ fn syncs_offsets_while_output_always_lags() {
     it.copy(1, 20);
     assert_eq!(it.synced(), Some(7));
     assert_eq!(it.round().status.lag_records, Some(10));
+}
+
+#[test]
+fn syncs_offsets_after_source_loses_uncopied_records() {
+    let mut it = Fixture::new();
+    it.write(1, 20, 20);
+    assert_eq!(it.synced(), None);
+    it.write(1, 10, 10);
+    assert_eq!(it.synced(), Some(7));
+}
+
+#[test]
+fn released_topic_of_restored_link_blocks_nothing() {
+    let mut it = about_to_stop();
+    it.topics[1].access = TopicAccess::Released;
+    it.link.definition.topics.exclude.push("b".to_owned());
+    let plan = it.round();
+    assert_eq!(plan.steps, [LinkStep::Stop(CutoverKind::Promotion)]);
+    assert_eq!(plan.status.lag_records, Some(0));
 }
 
 #[test]
@@ -142,12 +164,46 @@ fn omits_default_invalid_and_unlisted_configs() {
 }
 
 #[test]
+fn fits_tiering_to_each_topic() {
+    const TIERED: &str = "remote.storage.enable";
+    let mut it = Fixture::new();
+    let overrides = [(TIERED, "true"), ("local.retention.ms", "1001")];
+    it.link.definition.topic_config = overrides.map(|(k, v)| (k.to_owned(), v.to_owned())).into();
+    it.link.definition.approvals = vec!["a:cleanup.policy=compact".to_owned()];
+    it.configure("cleanup.policy", "compact");
+    for was_tiered in [false, true] {
+        it.topics[0].configs.insert(TIERED.to_owned(), was_tiered.to_string());
+        let steps = it.topic_steps();
+        let [TopicStep::Configure(a), TopicStep::Configure(b)] = &steps[..] else {
+            panic!("{steps:?}");
+        };
+        assert_eq!((a.contains_key(TIERED), b.contains_key(TIERED)), (was_tiered, true));
+        assert_eq!(b["local.retention.ms"], "-2");
+    }
+}
+
+#[test]
 fn follows_epochs_and_partitions() {
     let mut it = Fixture::new();
     it.source_topic(0).epoch = 9_500;
     it.source_topic(1).ends.push(None);
     let raise = TopicStep::RaiseEpoch { source_epoch: 9_500 };
     assert_eq!(it.topic_steps(), [raise, TopicStep::Grow { partitions: 2 }]);
+    it.write(0, 0, 0);
+    assert_eq!(it.topic_steps(), [TopicStep::Grow { partitions: 2 }]);
+}
+
+#[test]
+fn only_raises_retention_of_stopped_copies() {
+    let mut it = Fixture::new();
+    it.link.definition.state = DesiredState::Paused;
+    it.topics[1].fault = Some(problem(Reason::SourceTruncated, "b", ""));
+    it.link.definition.topic_config.insert("retention.bytes".to_owned(), "5".to_owned());
+    assert!(it.topic_steps().is_empty());
+    it.link.definition.topic_config.insert("retention.ms".to_owned(), "-1".to_owned());
+    it.configure("retention.ms", "-1");
+    let raise = TopicStep::Configure(it.survey.configs["a"].clone());
+    assert_eq!(it.topic_steps(), [raise.clone(), raise]);
 }
 
 #[test]
@@ -179,6 +235,8 @@ fn ends_claims_without_source() {
     assert!(it.topic_steps().is_empty());
     it.leader(0).is_unused = true;
     assert_eq!(it.topic_steps(), [TopicStep::Confirm]);
+    it.planner.topics_rejected(vec![problem(Reason::TopicRejected, "a", "")], 0);
+    assert_eq!(it.topic_steps(), [TopicStep::Unclaim]);
     it.link.definition.state = DesiredState::Paused;
     assert_eq!(it.topic_steps(), [TopicStep::Unclaim]);
 }
@@ -219,6 +277,37 @@ fn reports_late_writes_except_in_recreated_topics() {
     it.write(0, 13, 13);
     it.write(1, 50, 50);
     it.source_topic(1).id = Uuid([77; 16]);
+    let plan = it.round();
+    assert_eq!(plan.steps, [LinkStep::LateRecords(3)]);
+    assert_eq!((plan.status.late_records, plan.status.problems[0].subject.as_str()), (3, "a"));
+
+    // A successor reports them without the source.
+    (it.planner, it.link.late_records) = (super::Planner::default(), 3);
+    it.source.cluster_id.clear();
     let status = it.round().status;
     assert_eq!((status.late_records, status.problems[0].reason), (3, Reason::LateWrites));
+}
+
+#[test]
+fn reports_late_topics_and_partitions_but_not_deleted_copies() {
+    let mut it = about_to_stop();
+    it.link.phase = LinkPhase::Finished(CutoverKind::Promotion);
+    it.topics.truncate(1);
+    it.topics[0].access = TopicAccess::Released;
+    it.cutovers = vec![Cutover { offset: 10, ..Cutover::default() }];
+    assert_eq!(it.round().status.late_records, 0);
+    let new = it.source_topic(1).clone();
+    it.source_topic(0).ends.push(new.ends[0]);
+    it.source.topics.insert("c".to_owned(), new);
+    it.write(1, 11, 11);
+    assert_eq!(it.round().status.late_records, 21);
+}
+
+#[test]
+fn splits_steps_by_topics_and_partitions() {
+    for (topics, partitions, steps) in [(1_000, 1, 1), (1_001, 1, 2), (11, 9_000, 3)] {
+        let step = TopicStep::Release(vec![Cutover::default(); partitions]);
+        let changes = vec![TopicChange { name: String::new(), topic_id: Uuid::ZERO, step }; topics];
+        assert_eq!(super::cutover::batches(&changes).len(), steps);
+    }
 }
