@@ -25,11 +25,6 @@ use crate::service::Service;
 use crate::voters::InitialVoters;
 use crate::{environment, format, injected_files, log, preset};
 
-/// The configs of cluster links in the operator's pods. The operator cannot pass them: a changed
-/// pod template would restart every cluster, and earlier images reject unknown configs.
-const OPERATOR_OVERRIDES: [&str; 2] =
-    ["barnabas.link.credentials.dir=/etc/barnabas-tls", "barnabas.link.restrict.addresses=true"];
-
 /// `barnabas-broker run`.
 pub(crate) fn command(
     mut arguments: RunArguments,
@@ -43,8 +38,9 @@ pub(crate) fn command(
     {
         arguments.source.overrides.push(format!("barnabas.hold.token={token}"));
     }
-    if is_operator_pod(&arguments.source.config, &environment::variables()) {
-        arguments.source.overrides.extend(OPERATOR_OVERRIDES.map(str::to_owned));
+    if let Some(dir) = &arguments.restricted_links_dir {
+        arguments.source.overrides.push(format!("barnabas.link.credentials.dir={dir}"));
+        arguments.source.overrides.push("barnabas.link.restrict.addresses=true".to_owned());
     }
     let machine = machine(log_arguments)?;
     let Some(properties) = wait_for_properties(&arguments)? else { return Ok(()) };
@@ -58,12 +54,6 @@ pub(crate) fn command(
     execute(&machine, &config, cluster_id, &voters, &bootstrap, async |_| {
         announce_ready(log_arguments, &config);
     })
-}
-
-/// Recognizes the pod template of the operator, in which users can change none of this.
-fn is_operator_pod(config: &Path, variables: &environment::Variables) -> bool {
-    config == Path::new("/etc/barnabas/server.properties")
-        && ["POD_NAME", "NODE_ID", "CONTROLLERS"].iter().all(|name| variables.contains_key(*name))
 }
 
 /// Waits for `--rack-file` and `--advertised-file` and returns their overrides. Returns `None` if a
@@ -272,21 +262,4 @@ fn is_ignored(kind: SignalKind) -> bool {
     let mask = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
     let mask = mask.and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok());
     mask.is_some_and(|mask| mask >> (kind.as_raw_value() - 1) & 1 == 1)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn recognizes_pod_that_operator_renders() {
-        let snapshot = "../operator/src/cluster/resources/snapshot.yaml";
-        let text = std::fs::read_to_string(snapshot).unwrap();
-        let config = text.lines().find_map(|line| line.trim().strip_prefix("- --config="));
-        let config = Path::new(config.unwrap());
-        let names = text.lines().filter_map(|line| line.trim().strip_prefix("- name: "));
-        let variables = names.map(|name| (name.to_owned(), String::new())).collect();
-        assert!(is_operator_pod(config, &variables));
-        assert!(!is_operator_pod(config, &environment::Variables::new()));
-    }
 }

@@ -47,8 +47,8 @@ watchNamespaces: []
 
 # Further namespaces that hold only topics, users and schemas; needs watchNamespaces. The operator
 # gets a small Role there: its own resources, Secrets, Events and reading ConfigMaps, but no
-# workloads, volumes or network objects. A KafkaCluster, KafkaConnect, KafkaConnector or KafkaMirror
-# in such a namespace is not reconciled.
+# workloads, volumes or network objects. A KafkaCluster, KafkaConnect, KafkaConnector, KafkaMirror or
+# KafkaClusterLink in such a namespace is not reconciled.
 tenantNamespaces: []
 
 # Aggregate RBAC permissions into the built-in `view`, `edit` and `admin` roles, so that teams can

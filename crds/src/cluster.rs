@@ -386,7 +386,7 @@ pub struct KafkaClusterSpec {
 
     /// `Enabled` lets the brokers enforce KafkaTenants and run KafkaClusterLinks, and holds images
     /// older than Barnabas 0.4. `Disabled` reverts that, and revokes the ACLs of `allowTopicAdmin`.
-    /// By default nothing changes, and a new cluster has no extensions.
+    /// Either change restarts the brokers. By default nothing changes, and a new cluster has none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub extensions: Option<Extensions>,
 

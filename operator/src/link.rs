@@ -4,9 +4,9 @@
 //! credentials, and copies their state into the statuses.
 
 mod credentials;
-mod node_secret;
 mod plan;
 mod reconciler;
+mod secret;
 mod status;
 #[cfg(test)]
 mod tests;

@@ -66,6 +66,7 @@ impl<'a> Tenant<'a> {
         self.apply_user("app", &["Read", "Write", "Create"])?;
         self.shop.await_rejected("kafkauser/app", "AclOperation")?;
         self.owner.patch_spec(self.cluster, &json!({"extensions": "Enabled"}))?;
+        self.owner.await_reconciled(self.cluster, 3 * READY_TIMEOUT)?;
         self.await_extensions("Enabled")?;
         self.shop.await_ready("kafkauser/app")?;
         let mut client = self.connect(app)?;

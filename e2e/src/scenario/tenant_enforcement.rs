@@ -34,6 +34,13 @@ pub(super) fn run(owner: &Fixture<'_>) -> Result<()> {
 
         owner.patch_spec(CLUSTER, &json!({"extensions": "Disabled"}))?;
         tenant.await_extensions("Disabled")?;
+        tenant.eventually("the broker restarts without the Secret of links", || {
+            let path = "jsonpath={.spec.volumes[*].name}";
+            let volumes = owner.kubectl(&["get", &format!("pod/{CLUSTER}-main-0"), "-o", path])?;
+            ensure!(!volumes.contains("links"), "the pod has the volumes {volumes}");
+            Ok(())
+        })?;
+        owner.await_reconciled(CLUSTER, READY_TIMEOUT)?;
         tenant.ensure_access(&access)?;
         tenant.ensure_create_revoked(&app)?;
         tenant.eventually("the limit on stored bytes ends", || app.send(CREATED, "more\n"))

@@ -42,8 +42,7 @@ mod tls_routes;
 pub(crate) use config_map::{RELEASED_TOKEN, bucket_of, initial_version_of, voters_of};
 pub(crate) use quorum::voter_listener;
 pub(crate) use security::{
-    CLIENTS_CA, LINK_PREFIX, LISTENER_PREFIX, NODE, NODES_CA, keystore_file, stage_of,
-    truststore_file,
+    CLIENTS_CA, LISTENER_PREFIX, NODE, NODES_CA, keystore_file, stage_of, truststore_file,
 };
 
 /// Port of the brokers' HTTP server: `/livez`, `/readyz`, `/metrics`.

@@ -32,6 +32,8 @@ struct Shared {
     bucket: Option<Box<BucketSettings>>,
     topology_key: String,
     plaintext_nodes: bool,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    runs_links: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -57,6 +59,7 @@ impl NodeSettings {
             bucket: spec.bucket.clone(),
             topology_key: spec.topology_key.clone(),
             plaintext_nodes: spec.plaintext_nodes,
+            runs_links: spec.runs_links,
         };
         let pools = spec.pools.iter().cloned().map(|pool| {
             let Pool { name, resources, template, rack, config, own_architecture, .. } = pool;
@@ -105,6 +108,7 @@ impl NodeSettings {
             http_apis: old.http_apis.into_iter().filter_map(api).collect(),
             topology_key: old.topology_key,
             plaintext_nodes: old.plaintext_nodes,
+            runs_links: old.runs_links,
             ..spec.clone()
         };
         if !old.bucket.as_ref().zip(spec.bucket.as_ref()).is_some_and(|(a, b)| a.has_same_spec(b)) {

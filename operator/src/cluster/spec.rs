@@ -173,6 +173,8 @@ pub(crate) struct Spec {
     pub format_version: Option<i16>,
     /// The requested state of `barnabas.extensions.version`.
     pub extensions: Option<Extensions>,
+    /// Whether brokers get the credentials and address rules of cluster links.
+    pub runs_links: bool,
     /// Label of Kubernetes nodes that names the rack of brokers on them.
     pub topology_key: String,
     /// Whether `spec.rack` is set.
@@ -433,6 +435,7 @@ pub(super) fn parse(raw: &KafkaCluster, id: &str, defaults: &Defaults) -> Result
         self_healing: spec.self_healing.clone().unwrap_or_default(),
         metadata_version: spec.metadata_version.clone(),
         extensions: spec.extensions.filter(|_| !is_restoring(raw)),
+        runs_links: runs_links(raw),
         format_version: spec.format_version.and_then(|level| level.try_into().ok()),
         topology_key: spec.rack.as_ref().map_or(ZONE, |rack| &rack.topology_key).to_owned(),
         rack_configured: spec.rack.is_some(),
@@ -455,6 +458,12 @@ pub(super) fn parse(raw: &KafkaCluster, id: &str, defaults: &Defaults) -> Result
     let others: BTreeSet<i32> = others.map(|(id, _)| id).collect();
     cluster.drained.retain(|id| !others.contains(id));
     Ok(cluster)
+}
+
+/// Links can exist as long as the level is raised, whatever the spec requests.
+fn runs_links(raw: &KafkaCluster) -> bool {
+    let current = raw.status.as_ref().and_then(|it| it.extensions).filter(|_| !is_restoring(raw));
+    [raw.spec.extensions, current].contains(&Some(Extensions::Enabled))
 }
 
 /// Whether a restore is writing the metadata, which includes the level of the extensions.

@@ -6,7 +6,6 @@ use barnabas_crds::mirror::{SourceAuthentication, SourceMechanism};
 use k8s_openapi::api::core::v1::Secret;
 use kube::{Api, ResourceExt};
 
-use crate::cluster::resources::LINK_PREFIX;
 use crate::condition::Health;
 use crate::event::error_text;
 use crate::{fingerprint, java};
@@ -19,7 +18,7 @@ type Entries = Vec<(&'static str, String)>;
 
 /// The start of all names that [`name`] returns for this link.
 pub(super) fn prefix(link: &KafkaClusterLink) -> String {
-    format!("{LINK_PREFIX}{}-", fingerprint::compute(&link.name_any()))
+    format!("link-{}-", fingerprint::compute(&link.name_any()))
 }
 
 /// The name of the link's credentials, unless it needs none.

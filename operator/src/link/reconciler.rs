@@ -11,15 +11,17 @@ use barnabas_crds::{KafkaClusterLink, KafkaClusterLinkStatus};
 use barnabas_metadata::link::{Link, LinkDefinition, LinkPhase, LinkStatus};
 use barnabas_wire::ErrorCode;
 use jiff::Timestamp;
-use k8s_openapi::api::core::v1::Secret;
+use k8s_openapi::api::core::v1::{Pod, Secret};
+use kube::api::ListParams;
 use kube::runtime::events::EventType;
 use kube::{Api, ResourceExt};
 use prometheus::{Histogram, IntGauge};
 use tokio::time::Instant;
 
-use super::credentials::{self, SourceSecrets, UNUSABLE};
+use super::credentials::{self, SourceSecrets};
 use super::status::{self, StatusInputs};
-use super::{FINALIZER, node_secret, plan};
+use super::{FINALIZER, plan, secret};
+use crate::cluster::resources::{labels, pod};
 use crate::condition::Health;
 use crate::failure::ReconcileError;
 use crate::k8s::patch;
@@ -139,8 +141,11 @@ impl LinkReconciler {
             let failure = Box::pin(self.release(link)).await?;
             return Ok(inputs.unobserved(&failure.unwrap_or(health)));
         }
-        let rendered = Box::pin(self.render_if_due(link)).await;
         let stored = found.as_ref().map(|it| &it.link);
+        let rendered = match Box::pin(self.pending_restart(link, stored)).await? {
+            Some(health) => Err(health),
+            None => Box::pin(self.render_if_due(link)).await,
+        };
         let change = plan::change(link, inputs.before, stored, rendered.is_ok());
         let mut failure = None;
         if (stored.is_some() || change.is_some())
@@ -174,6 +179,25 @@ impl LinkReconciler {
         }
     }
 
+    /// Withholds a new source until all brokers apply the address rules. The CLI or a restore can
+    /// raise the level before they do.
+    async fn pending_restart(
+        &self,
+        link: &KafkaClusterLink,
+        stored: Option<&Link>,
+    ) -> kube::Result<Option<Health>> {
+        if stored.is_some_and(|it| it.definition.bootstrap == plan::definition(link).bootstrap) {
+            return Ok(None);
+        }
+        let ClusterKey { namespace, cluster } = &self.key;
+        let selector = format!("{}={cluster},{}=true", labels::CLUSTER, labels::BROKER);
+        let api = Api::<Pod>::namespaced(self.context.client.clone(), namespace);
+        let pods = api.list(&ListParams::default().labels(&selector)).await?.items;
+        let is_ready = !pods.is_empty() && pods.iter().all(pod::runs_links);
+        let message = format!("waiting for the brokers of {cluster} to restart with extensions");
+        Ok((!is_ready).then(|| Health::reconciling("WaitingForCluster", message)))
+    }
+
     fn blocked_downgrade(&self, found: &LinkStatus) -> Option<Health> {
         let message = "the KafkaCluster cannot disable extensions while this link has read-only \
                        topics: promote it, fail it over, or pause it and delete the topics";
@@ -204,13 +228,6 @@ impl LinkReconciler {
         {
             return Ok(None);
         }
-        let has_node_secret =
-            self.context.trust(&self.key).is_ok_and(|it| !it.nodes.certificates().is_empty());
-        if !has_node_secret && credentials::name(link).is_some() {
-            let message = "brokers without TLS between nodes mount no Secret for credentials: \
-                           enable it, for example by adding a TLS listener";
-            return Err(Health::stalled(UNUSABLE, message));
-        }
         let secrets = SourceSecrets { api: &self.secrets, link };
         secrets.render().await.map(Some)
     }
@@ -224,10 +241,15 @@ impl LinkReconciler {
     ) -> Result<(), Health> {
         let text = rendered?;
         if text.is_some() && stored.definition.credentials == credentials::name(link) {
-            node_secret::store(&self.secrets, link, text).await?;
+            self.store(link, text).await?;
             self.delivered.insert(link.uid(), (link.metadata.generation, Instant::now()));
         }
         Ok(())
+    }
+
+    async fn store(&self, link: &KafkaClusterLink, text: Option<String>) -> Result<(), Health> {
+        let cluster = self.context.cluster(&self.key).ok_or_else(|| self.waiting())?;
+        Box::pin(secret::store(&self.secrets, &cluster, link, text)).await
     }
 
     /// Removes the link, its credentials and the finalizer. Returns what prevents that.
@@ -246,7 +268,7 @@ impl LinkReconciler {
             self.context.events.publish(link, EventType::Normal, "Deleting", note).await;
         }
         self.delivered.remove(&link.uid());
-        let failure = node_secret::store(&self.secrets, link, None).await.err();
+        let failure = self.store(link, None).await.err();
         if failure.is_none() {
             self.set_finalizer(link, false).await?;
         }

@@ -1,3 +1,5 @@
+mod worker;
+
 use barnabas_crds::{KafkaClusterLink, KafkaClusterLinkStatus};
 use barnabas_metadata::link::{
     CutoverKind, DesiredState, Link, LinkPhase, LinkStatus, Problem, Reason,
@@ -10,7 +12,7 @@ use serde_json::{from_value, json};
 
 use super::credentials::{self, SourceSecrets};
 use super::status::{StatusInputs, is_urgent};
-use super::{node_secret, plan};
+use super::{plan, secret};
 use crate::user::fake::api::FakeApi;
 
 fn resource(state: &str) -> KafkaClusterLink {
@@ -137,18 +139,28 @@ async fn escapes_passwords_and_rejects_node_identity() {
 }
 
 #[tokio::test]
-async fn keeps_one_file_per_link_beside_certificates() {
+async fn keeps_one_file_per_link_in_owned_secret() {
     let (fake, mut link) = (FakeApi::default(), resource("Mirroring"));
     let api = Api::<Secret>::namespaced(fake.client(), "kafka");
-    put_secret(&fake, "events-tls", "node.pem", "a");
-    let data = || fake.get("secrets", ("kafka", "events-tls")).unwrap()["data"].clone();
+    let (cluster, id) = (crate::cluster::fixtures::resource(), ("kafka", "events-links"));
+    let store = async |link: &KafkaClusterLink, bytes: Option<usize>| {
+        Box::pin(secret::store(&api, &cluster, link, bytes.map(|it| "a".repeat(it)))).await
+    };
+    let data = || fake.get("secrets", id).unwrap()["data"].clone();
+    put_secret(&fake, id.1, "password", "of a KafkaUser");
+    assert!(store(&link, Some(1)).await.is_err());
+    store(&link, None).await.unwrap();
+    fake.remove("secrets", id);
     for (address, writes) in [("a.invalid:1", 1), ("a.invalid:1", 1), ("b.invalid:1", 2)] {
         link.spec.source.bootstrap_servers = address.to_owned();
-        node_secret::store(&api, &link, Some("a".to_owned())).await.unwrap();
+        store(&link, Some(1)).await.unwrap();
         let key = credentials::name(&link).unwrap() + ".properties";
-        assert_eq!((data(), fake.writes()), (json!({"node.pem": "YQ==", key: "YQ=="}), writes));
+        assert_eq!((data(), fake.writes()), (json!({key: "YQ=="}), writes));
     }
-    assert!(node_secret::store(&api, &link, Some("a".repeat(600_000))).await.is_err());
-    node_secret::store(&api, &link, None).await.unwrap();
-    assert_eq!(data(), json!({"node.pem": "YQ=="}));
+    let first = data();
+    link.metadata.name = Some("second".to_owned());
+    assert!(store(&link, Some(1_000_000)).await.is_err());
+    store(&link, Some(1)).await.unwrap();
+    store(&link, None).await.unwrap();
+    assert_eq!(data(), first);
 }

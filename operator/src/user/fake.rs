@@ -1,4 +1,4 @@
 //! An API server and a broker that keep state, for tests.
 
 pub(crate) mod api;
-pub(super) mod kafka;
+pub(crate) mod kafka;

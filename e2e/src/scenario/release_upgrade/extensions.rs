@@ -12,10 +12,10 @@ use crate::scenario::user::User;
 /// Follows the upgrade guide, but leaves `Create` in the KafkaUser for the operator to revoke.
 pub(super) fn enable_and_roll_back(tenant: &Tenant<'_>, app: &User<'_>) -> Result<()> {
     let (owner, access) = (tenant.owner, tenant.access()?);
-    let pods = tenant.brokers().list()?;
     tenant.await_extensions("Disabled")?;
     tenant.use_create(app)?;
     app.send(CREATED, "kept\n")?;
+    let pods = tenant.brokers().list()?;
 
     let set = format!("statefulset/{CLUSTER}-brokers");
     let is_old =

@@ -29,7 +29,7 @@ use crate::cluster::plan::tls_migration::MigrationState;
 use crate::cluster::resources::custom_certificates::{
     self, CertificateError, CustomTls, IssuerCa, OperatorTls,
 };
-use crate::cluster::resources::{CLIENTS_CA, LINK_PREFIX, NODE, NODES_CA, metadata};
+use crate::cluster::resources::{CLIENTS_CA, NODE, NODES_CA, metadata};
 use crate::cluster::retry::is_final;
 use crate::cluster::spec::Spec;
 use crate::connections::{ClusterTrust, Connections};
@@ -515,7 +515,7 @@ async fn reconcile_node_secret(
     let more = listener_data.iter().map(|(key, text)| (key.as_str(), text.clone()));
     let desired: BTreeMap<&str, String> = entries.into_iter().chain(more).collect();
     let is_written = found.is_some_and(|found| {
-        desired.len() == found.keys().filter(|key| !key.starts_with(LINK_PREFIX)).count()
+        desired.len() == found.len()
             && desired.iter().all(|(key, text)| found.get(*key) == Some(text))
     });
     if !is_written {

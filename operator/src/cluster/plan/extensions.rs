@@ -1,6 +1,7 @@
 //! Decides when `barnabas.extensions.version` changes. No I/O.
 //!
-//! The change is reversible and restarts nothing, so `spec.maintenance` does not hold it.
+//! Brokers restart with the settings of cluster links before the level is raised, and without them
+//! after it is lowered. `spec.maintenance` holds these restarts.
 
 use barnabas_crds::cluster::{EXTENSIONS_FEATURE, Extensions};
 
@@ -25,7 +26,8 @@ pub(crate) fn step(
     let (requested, levels) = pending(cluster, live)?;
     let (level, is_due) = match requested {
         Extensions::Enabled => {
-            (1, levels.supported > 0 && is_settled && is_rolled_out(cluster, nodes))
+            let is_prepared = cluster.runs_links && is_settled && is_rolled_out(cluster, nodes);
+            (1, levels.supported > 0 && is_prepared)
         }
         Extensions::Disabled => (0, levels.limit.is_none()),
     };
@@ -37,7 +39,8 @@ pub(crate) fn step(
 pub(crate) fn explain(health: Health, cluster: &Target, live: Option<&KafkaState>) -> Health {
     let Some((requested, levels)) = pending(cluster, live) else { return health };
     let cause = levels.limit.as_ref().map(|it| format!(" ({it})")).unwrap_or_default();
-    if cluster.rollout_outcome != RolloutOutcome::Verified {
+    let is_held = requested == Extensions::Enabled && !cluster.runs_links;
+    if is_held || cluster.rollout_outcome != RolloutOutcome::Verified {
         health
     } else if requested == Extensions::Disabled {
         let message = format!(
@@ -96,9 +99,10 @@ mod tests {
             (off, 0, 0, None, None, None),
         ] {
             let mut cluster = draft(&three_node_cluster().spec);
+            cluster.runs_links = true;
             let (nodes, objects) = (nodes(&cluster, &running(&cluster)), build(&cluster));
             cluster.extensions = requested;
-            assert_eq!(build(&cluster), objects, "no pod restarts");
+            assert_eq!(build(&cluster), objects, "no further restart");
             let levels = FeatureLevels { current, supported, limit: limit.map(str::to_owned) };
             let live = KafkaState { extension_levels: Some(levels), ..healthy() };
             assert_eq!(step(&cluster, &nodes, Some(&live), true), level.map(request));
@@ -106,6 +110,8 @@ mod tests {
             assert_eq!(health.stalled.as_deref().or(health.reconciling), reason);
             cluster.rollout_outcome = RolloutOutcome::Pending;
             let lowered = level.filter(|it| *it == 0).map(request);
+            assert_eq!(step(&cluster, &nodes, Some(&live), true), lowered);
+            (cluster.rollout_outcome, cluster.runs_links) = (RolloutOutcome::Verified, false);
             assert_eq!(step(&cluster, &nodes, Some(&live), true), lowered);
         }
     }

@@ -57,6 +57,10 @@ const CONFIG_VOLUME: &str = "config";
 const CONFIG_MOUNT: &str = "/etc/barnabas";
 const CONFIG_FILE: &str = "server.properties";
 const TLS_VOLUME: &str = "tls";
+const LINKS_VOLUME: &str = "links";
+const LINKS_MOUNT: &str = "/etc/barnabas-links";
+/// Sets the configs of cluster links. An earlier image, as after a rollback, would reject them.
+const LINKS_VARIABLE: &str = "BARNABAS_RESTRICTED_LINKS_DIR";
 /// Only the group of the broker may read keys.
 const TLS_MODE: i32 = 0o440;
 /// The user of the image.
@@ -155,18 +159,36 @@ fn volumes(cluster: &Target, pool: &Pool) -> Vec<Volume> {
         let written = file(ADDRESSES_FILE, format!("metadata.annotations['{ADVERTISED}']"));
         volumes.push(volume(ADDRESSES_VOLUME, vec![written]));
     }
-    volumes.extend((cluster.stage != TlsStage::Plaintext).then(|| Volume {
-        name: TLS_VOLUME.to_owned(),
+    let secret = |name: &str, secret_name: String, optional: Option<bool>| Volume {
+        name: name.to_owned(),
         secret: Some(SecretVolumeSource {
-            secret_name: Some(cluster.tls_secret()),
+            secret_name: Some(secret_name),
             default_mode: Some(TLS_MODE),
-            ..SecretVolumeSource::default()
+            optional,
+            items: None,
         }),
         ..Volume::default()
-    }));
+    };
+    if cluster.stage != TlsStage::Plaintext {
+        volumes.push(secret(TLS_VOLUME, cluster.tls_secret(), None));
+    }
+    if cluster.runs_links && pool.broker {
+        volumes.push(secret(LINKS_VOLUME, links_secret(&cluster.name), Some(true)));
+    }
     volumes.extend(service_account::is_mounted(cluster, pool).then(service_account::volume));
     volumes.extend(bucket::secrets(cluster, pool).iter().map(MountedSecret::volume));
     volumes
+}
+
+/// The Secret with the credentials of a cluster's links, which the link worker creates on demand.
+pub(crate) fn links_secret(cluster: &str) -> String {
+    format!("{cluster}-links")
+}
+
+/// Whether a pod has the credentials and address rules of cluster links.
+pub(crate) fn runs_links(pod: &Pod) -> bool {
+    let containers = pod.spec.iter().flat_map(|spec| &spec.containers);
+    containers.flat_map(|it| it.env.iter().flatten()).any(|it| it.name == LINKS_VARIABLE)
 }
 
 /// Whether a pod's broker waits for the annotation with its rack.
@@ -196,6 +218,8 @@ fn container(cluster: &Target, pool: &Pool) -> Container {
     mounts.extend(is_dynamic.then(|| mount(ADDRESSES_VOLUME, ADDRESSES_MOUNT, true)));
     let has_tls = cluster.stage != TlsStage::Plaintext;
     mounts.extend(has_tls.then(|| mount(TLS_VOLUME, security::MOUNT, true)));
+    let has_links = cluster.runs_links && pool.broker;
+    mounts.extend(has_links.then(|| mount(LINKS_VOLUME, LINKS_MOUNT, true)));
     let has_token = service_account::is_mounted(cluster, pool);
     mounts.extend(has_token.then(|| mount(service_account::VOLUME, service_account::MOUNT, true)));
     mounts.extend(bucket::secrets(cluster, pool).iter().map(MountedSecret::mount));
@@ -255,8 +279,7 @@ fn arguments(cluster: &Target, pool: &Pool) -> Vec<String> {
     arguments
 }
 
-/// Builds the environment, which is resolved at each container start. Brokers recognize the
-/// operator's pods by the first three variables and the path of the config file.
+/// Builds the environment, which is resolved at each container start.
 fn environment(cluster: &Target, pool: &Pool) -> Vec<EnvVar> {
     let from_map = |name: &str, key: &str, optional: Option<bool>| EnvVar {
         name: name.to_owned(),
@@ -283,6 +306,10 @@ fn environment(cluster: &Target, pool: &Pool) -> Vec<EnvVar> {
         value: Some(version),
         ..EnvVar::default()
     }));
+    if cluster.runs_links && pool.broker {
+        let (name, value) = (LINKS_VARIABLE.to_owned(), Some(LINKS_MOUNT.to_owned()));
+        variables.push(EnvVar { name, value, value_from: None });
+    }
     if let Some(hold) = cluster.client_hold.as_ref().filter(|_| pool.broker && pool.replicas > 0) {
         let (name, value) = (HOLD_VARIABLE.to_owned(), Some(hold.token.clone()));
         variables.push(EnvVar { name, value, value_from: None });

@@ -46,6 +46,7 @@ pub(super) fn compute(cluster: &Target, pool: &Pool, topology_key: Option<&str>)
     // This JSON is persisted, so its names are stable.
     text.extend(cluster.bucket.as_ref().map(|settings| json!(settings).to_string()));
     text.extend((!pool.config.is_empty()).then(|| json!(pool.config).to_string()));
+    text.extend((cluster.runs_links && pool.broker).then_some("links"));
     fingerprint::compute(&text)
 }
 

@@ -10,7 +10,7 @@ use crate::cluster::spec::tls_configs;
 use crate::cluster::spec::{Pool, TlsStage};
 use crate::cluster::target::Target;
 
-/// Mount path of the node Secret. Brokers also look here for the credentials of cluster links.
+/// Mount path of the node Secret.
 pub(super) const MOUNT: &str = "/etc/barnabas-tls";
 /// File name and Secret key of the node's private key and certificate.
 pub(crate) const NODE: &str = "node.pem";
@@ -21,8 +21,6 @@ pub(crate) const CLIENTS_CA: &str = "clients-ca.crt";
 
 /// Prefix of per-listener file names and Secret keys.
 pub(crate) const LISTENER_PREFIX: &str = "listener-";
-/// Prefix of the files with the credentials of cluster links, which the link worker writes.
-pub(crate) const LINK_PREFIX: &str = "link-";
 /// Suffix of the file with the CAs of a listener's OAuth issuer.
 pub(super) const ISSUER_SUFFIX: &str = ".issuer";
 

@@ -1,9 +1,11 @@
-//! A broker on loopback that keeps ACLs, credentials, quotas, owners, tenants and group configs.
+//! A broker on loopback that keeps ACLs, credentials, quotas, owners, tenants, links and configs.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard};
 
+use barnabas_client::cluster::link_wire::{LINK_RESOURCE, LinkCall, parse_change, reply};
 use barnabas_metadata::EXTENSIONS_FEATURE;
+use barnabas_metadata::link::{Link, LinkRequest, LinkStatus};
 use barnabas_metadata::tenant::{TENANT_RESOURCE, USER_OWNERS_RESOURCE, UserOwner};
 use barnabas_wire::api::api_versions::{ApiVersion, ApiVersionsResponse, FinalizedFeatureKey};
 use barnabas_wire::api::{
@@ -58,6 +60,8 @@ pub(crate) struct State {
     pub tenants: Option<Configs>,
     /// Whether requests for tenants fail.
     pub hides_tenants: bool,
+    /// Cluster links. Each reports one topic.
+    pub links: BTreeMap<String, Link>,
     /// Whether there is no authorizer. ACLs are kept, but not shown.
     pub is_open: bool,
     /// The number of requests left before the broker closes every connection.
@@ -315,6 +319,32 @@ impl State {
         if is_unknown { ErrorCode::INVALID_REQUEST } else { ErrorCode::NONE }
     }
 
+    fn describe_links(&self, call: LinkCall) -> describe_configs::DescribeConfigsResult {
+        let configs = match call {
+            LinkCall::List => Some(reply(&Vec::from_iter(self.links.values()))),
+            LinkCall::Status { name, .. } => self.links.get(&name).cloned().map(|link| {
+                reply(&LinkStatus { link, is_observed: true, topic_count: 1, ..Default::default() })
+            }),
+            other => panic!("{other:?}"),
+        };
+        describe_configs::DescribeConfigsResult {
+            error_code: configs.as_ref().map_or(ErrorCode::RESOURCE_NOT_FOUND, |_| ErrorCode::NONE),
+            configs: configs.unwrap_or_default(),
+            ..Default::default()
+        }
+    }
+
+    fn change_link(&mut self, request: LinkRequest) {
+        match request {
+            LinkRequest::Put { name, definition, .. } => {
+                let link = self.links.entry(name.clone()).or_default();
+                (link.name, link.definition) = (name, *definition);
+            }
+            LinkRequest::Delete { name } => drop(self.links.remove(&name)),
+            other => panic!("{other:?}"),
+        }
+    }
+
     fn describe_configs(
         &self,
         request: describe_configs::DescribeConfigsRequest,
@@ -328,6 +358,10 @@ impl State {
             };
         let mut response = describe_configs::DescribeConfigsResponse::default();
         for resource in request.resources {
+            if resource.resource_type == LINK_RESOURCE {
+                response.results.push(self.describe_links(LinkCall::parse(&resource).unwrap()));
+                continue;
+            }
             let configs: Configs = if resource.resource_type == USER_OWNERS_RESOURCE {
                 let users = resource.configuration_keys.iter().flatten();
                 users.filter_map(|it| Some((it.clone(), self.owner(it)?.to_string()))).collect()
@@ -354,6 +388,11 @@ impl State {
     ) -> alter_configs::IncrementalAlterConfigsResponse {
         let mut response = alter_configs::IncrementalAlterConfigsResponse::default();
         for resource in request.resources {
+            if resource.resource_type == LINK_RESOURCE {
+                self.change_link(parse_change(&resource).unwrap());
+                response.responses.push(Default::default());
+                continue;
+            }
             for config in resource.configs {
                 if resource.resource_type == TENANT_RESOURCE {
                     let tenants = self.tenants.as_mut().unwrap();
