@@ -1,29 +1,37 @@
 //! Keeps a KafkaTopic from undoing what a cluster link has copied. No I/O.
 
 use barnabas_metadata::link::{LinkedTopic, TopicAccess};
+use kube::ResourceExt;
 
 use super::step::TopicStep;
 use super::validate::Topic;
 use crate::kafka::{Configs, TopicState};
 
-/// Stalls a spec that omits a copied config, or that contradicts the link before its cut-over.
+/// Annotation with the comma-separated copied configs that the spec may change after the cut-over.
+/// Without it, a manifest that predates the link is indistinguishable from a deliberate edit.
+pub(super) const CHANGE_COPIED: &str = "kafka.barnabas.dev/change-copied-configs";
+
+/// Stalls a spec that omits or changes a copied config, or the partition count of a read-only copy.
 pub(super) fn conflict(
     topic: &Topic,
     (state, configs): (&TopicState, &Configs),
     linked: &LinkedTopic,
 ) -> Option<TopicStep> {
     let (link, is_read_only) = (&linked.link, linked.access != TopicAccess::Released);
-    let copied = configs.iter().filter(|(name, _)| linked.configs.contains_key(*name));
-    let conflicting = copied.filter(|(name, value)| {
-        topic.configs.get(*name).is_none_or(|desired| is_read_only && desired != *value)
+    let allowed = topic.resource.annotations().get(CHANGE_COPIED).filter(|_| !is_read_only);
+    let conflicting = configs.iter().filter(|&(name, current)| {
+        let Some(copied) = linked.configs.get(name) else { return false };
+        topic.configs.get(name).is_none_or(|desired| desired != current && desired != copied)
+            && !allowed.is_some_and(|all| all.split(',').any(|it| it.trim() == name.as_str()))
     });
     let lines: Vec<String> = conflicting.map(|(name, it)| format!("{name}: {it:?}")).collect();
     let count = state.count();
     let (reason, message) = if !lines.is_empty() {
         let lines = lines.join(", ");
         let message = format!(
-            "cluster link {link} copied configs that the spec would change. Put these lines in \
-             spec.config: {lines}"
+            "cluster link {link} copied configs that the spec would change. To change them after \
+             the cut-over, list their names in the annotation {CHANGE_COPIED}. To keep them, put \
+             these lines in spec.config: {lines}"
         );
         ("ConfigsNotInSpec", message)
     } else if is_read_only && topic.partitions.is_some_and(|desired| desired != count) {

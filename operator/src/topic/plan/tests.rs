@@ -551,7 +551,8 @@ fn keeps_what_link_has_copied() {
         (TopicAccess::Released, 3, ("segment.ms", "5"), Some(r#"segment.ms: "5""#)),
         (TopicAccess::Mirroring, 3, ("retention.ms", "-1"), Some(r#"retention.ms: "-1""#)),
         (TopicAccess::Mirroring, 2, ("retention.ms", "1000"), Some("partitions: 2")),
-        (TopicAccess::Released, 2, ("retention.ms", "-1"), None),
+        (TopicAccess::Released, 3, ("retention.ms", "-1"), Some(r#"retention.ms: "-1""#)),
+        (TopicAccess::Released, 2, ("retention.ms", "1000"), None),
     ] {
         let mut found = observed(partitions, &[config]);
         let configs = found.configs["orders"].clone().unwrap();
@@ -562,5 +563,22 @@ fn keeps_what_link_has_copied() {
             (TopicStep::Change { .. }, None) => {}
             other => panic!("{other:?}"),
         }
+    }
+}
+
+#[test]
+fn changes_copied_config_only_if_annotated_and_released() {
+    for (access, names, is_changed) in [
+        (TopicAccess::Sealing, "retention.ms", false),
+        (TopicAccess::Released, "local.retention.ms", false),
+        (TopicAccess::Released, "segment.ms, retention.ms", true),
+    ] {
+        let (mut topic, mut found) = (topic(&spec()), observed(3, &[("retention.ms", "-1")]));
+        let annotation = (crate::topic::linked::CHANGE_COPIED.to_owned(), names.to_owned());
+        Arc::make_mut(&mut topic.resource).metadata.annotations = Some([annotation].into());
+        let configs = found.configs["orders"].clone().unwrap();
+        let linked = LinkedTopic { access, configs, ..LinkedTopic::default() };
+        found.linked.insert("orders".to_owned(), linked);
+        assert_eq!(matches!(plan(&topic, &found), TopicStep::Change { .. }), is_changed, "{names}");
     }
 }
