@@ -46,16 +46,21 @@ pub(crate) struct EgressInputs {
     pub has_rules: bool,
     /// Those of [`services`] that exist and are readable.
     pub services: BTreeMap<ServiceKey, ServiceSpec>,
-    /// Host and port of the bootstrap servers and token endpoints of cluster links.
+    /// Host and port of the brokers and token endpoints of cluster links. `*` is any host.
     pub sources: BTreeSet<(String, i32)>,
 }
 
 impl EgressInputs {
     /// Records the source of a cluster link.
     pub(crate) fn add_source(&mut self, source: &LinkSource) {
-        let urls = source.addresses().map(|address| format!("https://{address}/"));
-        let urls = urls.chain(source.oauth.as_ref().map(|oauth| oauth.token_url.clone()));
-        self.sources.extend(urls.filter_map(|url| endpoint(&url)));
+        for (host, number) in
+            source.addresses().filter_map(|it| endpoint(&format!("https://{it}/")))
+        {
+            // An IP address belongs to one broker, and the source advertises the others.
+            let host = if host.parse::<IpAddr>().is_ok() { "*".to_owned() } else { host };
+            self.sources.insert((host, number));
+        }
+        self.sources.extend(source.oauth.as_ref().and_then(|oauth| endpoint(&oauth.token_url)));
     }
 
     /// Records a NetworkPolicy of the cluster's namespace.

@@ -105,8 +105,9 @@ fn allows_jwks_endpoints_of_listeners() {
 fn allows_sources_of_links() {
     let mut inputs = EgressInputs { isolating: vec![Selector::default()], ..Default::default() };
     let oauth = json!({"tokenUrl": "https://sso.a.invalid/t", "clientId": "a", "secretName": "a"});
-    let source = json!({"bootstrapServers": "old.legacy.svc:9093", "oauth": oauth});
+    let source = json!({"bootstrapServers": "old.legacy.svc:9093,192.0.2.1:9094", "oauth": oauth});
     inputs.add_source(&from_value(source).unwrap());
     let rules = rules(&dedicated_controller_cluster(), &inputs, &BTreeMap::new()).unwrap();
-    assert_eq!(rules[3..], [rule(Some(namespace("legacy")), [tcp(9093)]), rule(None, [tcp(443)])]);
+    assert_eq!(rules[3], rule(None, [tcp(9094)]));
+    assert_eq!(rules[4..], [rule(Some(namespace("legacy")), [tcp(9093)]), rule(None, [tcp(443)])]);
 }
