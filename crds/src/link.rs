@@ -23,7 +23,7 @@ const APPROVAL: &str = r"^[a-zA-Z0-9._*-]+:[a-z.]+=.*$";
     version = "v1alpha1",
     kind = "KafkaClusterLink",
     plural = "kafkaclusterlinks",
-    shortname = "kcl",
+    shortname = "kli",
     category = "barnabas",
     namespaced,
     status = "KafkaClusterLinkStatus",

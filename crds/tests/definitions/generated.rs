@@ -22,6 +22,15 @@ fn crds_fit_in_last_applied_annotation() {
 }
 
 #[test]
+fn short_names_are_unique() {
+    let crds = barnabas_crds::definitions().into_iter();
+    let mut seen = std::collections::BTreeSet::new();
+    for name in crds.filter_map(|crd| crd.spec.names.short_names).flatten() {
+        assert!(seen.insert(name.clone()), "{name}");
+    }
+}
+
+#[test]
 fn chart_protects_crds_from_pruning() {
     for file in std::fs::read_dir("../charts/barnabas-operator/templates/crds").unwrap() {
         let text = std::fs::read_to_string(file.unwrap().path()).unwrap();
