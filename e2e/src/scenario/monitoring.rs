@@ -45,7 +45,7 @@ const COMMANDS: [&str; 4] = [
 ];
 const CHART: &str = "charts/barnabas-operator";
 /// Query fragments that have no series in a healthy test cluster.
-const QUIET: [&str; 12] = [
+const QUIET: [&str; 13] = [
     // Exported by the kubelet.
     "kubelet_volume_stats_",
     // A condition that does not hold is left out of most statuses.
@@ -53,6 +53,8 @@ const QUIET: [&str; 12] = [
     // Only brokers with a bucket have these. The `alerts` stage covers them.
     "barnabas_backup_",
     "barnabas_tiered_storage_",
+    // Only brokers with a cluster link have these.
+    "barnabas_link_",
     // Only Kafka Connect resources have these. The operator's unit tests check their names.
     "barnabas_connect_",
     "barnabas_connector_",
