@@ -16,7 +16,7 @@ use crate::cluster;
 use crate::load::{BatchShape, PARTITIONS};
 use crate::measure::{LARGE, PACED};
 use crate::measurements::as_f64;
-use crate::report::{CPU, Goal, JIT, Metric, Side};
+use crate::report::{CPU, Goal, JIT, Metric, Side, files};
 use flow::Flow;
 
 const TARGET: Resources = Resources { volume_gib: 4, ..Resources::ONE_BROKER };
@@ -33,7 +33,7 @@ pub(super) fn run(session: &mut Session) -> Result<()> {
     // With the same target broker, only the means of copying differs.
     if let Some((_, target)) = session.systems.iter_mut().find(|it| it.0 == Side::Baseline) {
         target.clone_from(&system);
-        session.report.baseline = Some("MirrorMaker 2".to_owned());
+        session.report.baseline = Some(files::MIRROR_MAKER.to_owned());
     }
     let mut source = Deployment::launch(Side::Candidate, &system, SOURCE, session.deadline())?;
     source.await_ready()?;

@@ -58,7 +58,7 @@ fn title(case: &str) -> &str {
         "transactions" => "Transactions",
         "restart" => "Restart",
         "memory" => "Memory",
-        "link" => "MirrorMaker 2 (grey) and a cluster link (blue), both into Barnabas",
+        "link" => "Copying into Barnabas",
         other => other,
     }
 }

@@ -11,6 +11,8 @@ use super::{Report, chart, markdown};
 
 /// The directory of the published reports, relative to the repository.
 pub(crate) const PUBLISHED: &str = "bench/results";
+/// The baseline of cluster links.
+pub(crate) const MIRROR_MAKER: &str = "MirrorMaker 2";
 pub(super) const PAGE: &str = "docs/reference/performance.md";
 const DETAILS: &str = "docs/internals/benchmark-results.md";
 const DETAILS_HEADER: &str = "# Benchmark results\n\n\
@@ -44,7 +46,10 @@ pub(crate) fn documentation(root: &Path, cases: &[(&str, bool)]) -> Result<Vec<(
             let report = load(&root.join(&file), *needs_baseline).context(&file)?;
             text = markdown::summary(&report);
             details += &format!("\n## `{case}`\n\n{}", markdown::section(&report));
-            reports.push(report);
+            // The README and its chart name Apache Kafka as the baseline.
+            if report.baseline.as_deref() != Some(MIRROR_MAKER) {
+                reports.push(report);
+            }
         }
         page.replace_range(block, &format!("\n\n{text}\n"));
     }

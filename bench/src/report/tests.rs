@@ -166,6 +166,12 @@ fn publishes_case_without_baseline_outside_comparison() {
     assert!(after[0].1.contains(table), "{}", after[0].1);
     assert_eq!(after[2..], before[2..], "the README and the chart show only comparisons");
 
+    let baseline = Some(files::MIRROR_MAKER.to_owned());
+    save(&Report { case: "tiered".to_owned(), baseline, ..report(Metric::cost, &[1.0], &[3.0]) });
+    let after = files::documentation(root, &[("replay", true), ("tiered", true)]).unwrap();
+    assert!(after[0].1.contains(files::MIRROR_MAKER), "{}", after[0].1);
+    assert_eq!(after[2..], before[2..], "MirrorMaker does not count as Apache Kafka");
+
     save(&alone());
     assert!(files::documentation(root, &cases).is_err(), "other cases need a baseline");
 }
