@@ -131,6 +131,11 @@ impl Comparison {
         entries.into_iter().for_each(|entry| self.windows[side].push(entry));
     }
 
+    /// Updates a log start offset that has advanced during the comparison.
+    pub(super) fn set_start(&mut self, side: usize, start: i64) {
+        self.cleanup[side].start = start;
+    }
+
     /// Compares until a side needs more records, and returns that side. Returns `None` once all
     /// target records are classified. The source's end must be looked up after the target's.
     pub(super) fn advance(&mut self, has_more: [bool; 2]) -> Option<usize> {
@@ -190,8 +195,9 @@ impl Comparison {
     pub(super) fn finish(self) -> (Tally, Vec<GroupPosition>) {
         let mut tally = self.tally;
         let mut unexplained = self.compaction.unexplained();
-        // Retention removes a prefix, so it explains the leading records of only one side.
-        if self.leading.contains(&0) || self.is_compacted() {
+        // Retention removes a prefix, so it explains the leading records of only one side. Those of
+        // a link were checked by offset.
+        if self.leading.contains(&0) || self.is_compacted() || self.copy_end.is_some() {
             tally.trimmed += self.leading[SOURCE] + self.leading[TARGET];
         } else {
             unexplained = self.leading;

@@ -33,10 +33,18 @@ pub(crate) async fn compare_link(
         wait,
         allows_shorter_retention,
     };
-    let outcome = Box::pin(verification.run()).await?;
+    let mut outcome = Box::pin(verification.run()).await?;
     let compared: BTreeSet<String> = outcome.topics.iter().map(|it| it.name.clone()).collect();
     let linked = status.topics.iter().map(|it| &it.name);
     let unseen: Vec<&String> = linked.filter(|name| !compared.contains(*name)).collect();
+    let names: Vec<String> = compared.into_iter().collect();
+    outcome.linked = Box::pin(clusters[TARGET].linked_topics(&names)).await?;
+    // Records that neither cluster has any longer are known only to the brokers.
+    let faults = outcome.linked.iter().filter_map(|(name, topic)| {
+        let fault = topic.fault.as_ref()?;
+        Some(Error::Unhealthy(format!("{} {name}: {}", fault.reason, fault.message)))
+    });
+    let faults: Vec<Error> = faults.collect();
     let mut report = outcome.report(Tolerance {
         duplicates: false,
         shorter_retention: allows_shorter_retention,
@@ -49,11 +57,6 @@ pub(crate) async fn compare_link(
             unseen.len()
         ))
     }));
-    // Records that neither cluster has any longer are known only to the brokers.
-    let names: Vec<String> = compared.into_iter().collect();
-    for (name, topic) in Box::pin(clusters[TARGET].linked_topics(&names)).await? {
-        let fault = topic.fault.map(|it| format!("{} {name}: {}", it.reason, it.message));
-        report.failures.extend(fault.map(Error::Unhealthy));
-    }
+    report.failures.extend(faults);
     Ok(report)
 }

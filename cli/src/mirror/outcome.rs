@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use barnabas_metadata::link::LinkedTopic;
+use barnabas_wire::Uuid;
 use serde_json::json;
 
 use super::comparison::{GroupPosition, RecordRange, SOURCE, TARGET, Tally};
@@ -12,22 +14,28 @@ use crate::position::OffsetRange;
 use crate::undo::Undo;
 
 const VERIFIED: &str = "verified";
+const DESCRIBE: &str = "use --wait, or check `barnabas link describe`";
+const ELSEWHERE: &str = "recover what neither cluster has from a backup or from the producers";
 
 /// A reason why something is not verified.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Problem {
     TopicAbsent,
+    NotLinked,
+    Recreated,
     FewerPartitions,
     MorePartitions,
     AppendTime,
     ShorterRetention,
     Missing,
+    Overtaken,
     Extra,
     Duplicates,
     Unchecked,
     OpenTransaction,
     Pending,
     Ahead,
+    Behind,
     OutOfRange,
     OffsetAbsent,
 }
@@ -59,12 +67,16 @@ pub(super) struct Outcome {
     pub open: BTreeSet<Partition>,
     /// The source partitions that are not empty, and that the target lacks.
     pub absent: Vec<(Partition, OffsetRange)>,
+    /// The link state of the compared topics in the target.
+    pub linked: BTreeMap<String, LinkedTopic>,
     pub warnings: Vec<String>,
 }
 
 #[derive(Default)]
 pub(super) struct TopicOutcome {
     pub name: String,
+    /// Zero if the source has no topic IDs.
+    pub source_id: Uuid,
     /// The partition counts. 0 means that the topic is absent.
     pub partitions: [usize; 2],
     /// Whether the target replaces timestamps.
@@ -79,6 +91,8 @@ pub(super) struct PartitionOutcome {
     pub tally: Tally,
     pub groups: Vec<GroupPosition>,
     pub missing: Vec<RecordRange>,
+    /// Whether the source has deleted offsets that a link never copied.
+    pub is_overtaken: bool,
 }
 
 /// The number of rows with each problem.
@@ -102,8 +116,8 @@ impl Outcome {
             let [source, target] = topic.partitions;
             let surplus =
                 (target > source && !tolerance.more_partitions).then_some(Problem::MorePartitions);
-            let result =
-                problems.result([topic.problem(), retention, surplus].into_iter().flatten());
+            let found = [topic.problem(), self.link_problem(topic), retention, surplus];
+            let result = problems.result(found.into_iter().flatten());
             let configs = is_shorter.then(|| topic.shorter_retention.join("; "));
             topics.push([
                 json!(topic.name),
@@ -133,6 +147,16 @@ impl Outcome {
         report
     }
 
+    /// Equal records, or none, do not prove that a topic is a copy.
+    fn link_problem(&self, topic: &TopicOutcome) -> Option<Problem> {
+        let linked = self.linked.get(&topic.name);
+        if self.kind == CopyKind::Link && !linked.is_some_and(LinkedTopic::is_read_only) {
+            return (topic.partitions[TARGET] > 0).then_some(Problem::NotLinked);
+        }
+        let ids = [linked?.source_topic_id, topic.source_id];
+        (ids[0] != ids[1] && !ids.contains(&Uuid::default())).then_some(Problem::Recreated)
+    }
+
     /// Only a warning, because retention also deletes from the source of a complete mirror. Counts
     /// prove nothing: markers, aborted records and duplicates take offsets too.
     fn deletions(&self) -> Option<String> {
@@ -160,10 +184,11 @@ impl Outcome {
             "unchecked",
             "deletedInSource",
         ]);
-        for PartitionOutcome { partition, tally, logs, .. } in &self.partitions {
+        for PartitionOutcome { partition, tally, logs, is_overtaken, .. } in &self.partitions {
             let (topic, index) = partition;
             let found = [
                 (Problem::Missing, tally.missing),
+                (Problem::Overtaken, u64::from(*is_overtaken)),
                 (Problem::Extra, tally.extra),
                 (Problem::Duplicates, if allows_duplicates { 0 } else { tally.duplicates }),
                 (Problem::Unchecked, tally.unchecked),
@@ -218,15 +243,17 @@ impl Outcome {
         all.sort_by_key(|&(group, _)| &group.name);
         for (group, outcome) in all {
             let (topic, index) = &outcome.partition;
-            // A link also copies an offset that is out of range in the source.
-            let is_same = self.kind == CopyKind::Link
-                && group.target_offset == Some(group.source_offset)
-                && group.skipped() == 0;
+            let problem = match group.target_offset.filter(|_| self.kind == CopyKind::Link) {
+                Some(it) if it > group.source_offset || group.skipped() > 0 => Some(Problem::Ahead),
+                // A link also copies an offset that is out of range in the source.
+                Some(_) => (!group.is_synced()).then_some(Problem::Behind),
+                None => outcome.group_problem(group),
+            };
             table.push([
                 json!(group.name),
                 json!(topic),
                 json!(index),
-                json!(problems.result(outcome.group_problem(group).filter(|_| !is_same))),
+                json!(problems.result(problem)),
                 json!(group.source_offset),
                 json!(group.target_offset),
                 json!(group.target_offset.map(|_| group.skipped())),
@@ -303,8 +330,8 @@ impl Problem {
             (
                 CopyKind::Link,
                 Self::TopicAbsent | Self::FewerPartitions | Self::Pending | Self::OffsetAbsent,
-            ) => "use --wait, or check `barnabas link describe`",
-            (CopyKind::Link, Self::Ahead | Self::OutOfRange) => {
+            ) => DESCRIBE,
+            (CopyKind::Link, Self::Ahead) => {
                 "if this persists, delete the group in the target, so that it is copied again"
             }
             (CopyKind::Link, Self::MorePartitions) => {
@@ -322,6 +349,12 @@ impl Problem {
         const WAIT: &str = "use --wait, or check the KafkaMirror with `barnabas why`";
         match self {
             Self::TopicAbsent => ("absent", "topics that the target lacks or hides", WAIT),
+            Self::NotLinked => ("not-linked", "target topics that no link copies into", DESCRIBE),
+            Self::Recreated => ("recreated", "topics that the source has recreated", ELSEWHERE),
+            Self::Overtaken => {
+                ("overtaken", "partitions whose source deleted uncopied offsets", ELSEWHERE)
+            }
+            Self::Behind => ("behind", "group offsets that are behind the source's", DESCRIBE),
             Self::FewerPartitions => ("too-few-partitions", "topics that lack partitions", WAIT),
             Self::MorePartitions => (
                 "too-many-partitions",
@@ -402,6 +435,7 @@ mod tests {
             tally,
             groups,
             missing: Vec::new(),
+            is_overtaken: false,
         }
     }
 
@@ -481,6 +515,31 @@ mod tests {
         let mut unread = partition(Tally::default(), 99, &[None]);
         unread.logs[SOURCE].start = 99;
         assert!(unread.resets()[0].contains("--to=2"));
+    }
+
+    #[test]
+    fn link_requires_recent_group_offsets() {
+        let mut only = partition(Tally::default(), 5, &[None, Some(0), Some(1), Some(3), Some(4)]);
+        for group in &mut only.groups {
+            (group.goal, group.source_offset) = (1, 3);
+        }
+        let outcome =
+            Outcome { kind: CopyKind::Link, partitions: vec![only], ..Outcome::default() };
+        assert_eq!(results(outcome, false, "groups").0, "absent behind verified verified ahead");
+    }
+
+    #[test]
+    fn link_requires_copy_of_same_topic() {
+        let topics = [("a", 1), ("a", 0), ("a", 2), ("b", 1)].map(|(name, id)| TopicOutcome {
+            name: name.to_owned(),
+            source_id: Uuid([id; 16]),
+            partitions: [1, 1],
+            ..TopicOutcome::default()
+        });
+        let copy = LinkedTopic { source_topic_id: Uuid([1; 16]), ..LinkedTopic::default() };
+        let (topics, linked) = (topics.into(), [("a".to_owned(), copy)].into());
+        let outcome = Outcome { kind: CopyKind::Link, topics, linked, ..Outcome::default() };
+        assert_eq!(results(outcome, false, "topics").0, "verified verified recreated not-linked");
     }
 
     #[test]

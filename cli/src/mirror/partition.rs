@@ -31,6 +31,8 @@ pub(super) struct TopicSide<'a> {
     pub cluster: &'a Cluster,
     pub metadata: Metadata,
     pub is_compacted: bool,
+    /// Whether a link deletes from the copy what the source deletes.
+    pub follows_start: bool,
     /// The configs that must explain deleted records. If empty, any deletion is accepted.
     pub retention: TopicConfigs,
 }
@@ -76,7 +78,13 @@ impl PartitionCheck<'_> {
             let offset = self.cutover.unwrap_or(logs[TARGET].end);
             comparison.copy_end = self.keeps_offsets.then_some(CopyEnd { offset, is_cutover });
             while let Some(side) = comparison.advance(unread.map(|it| it.start < it.end)) {
-                comparison.extend(side, self.read(side, &mut unread[side], &hasher).await?);
+                let from = unread[side].start;
+                let entries = self.read(side, &mut unread[side], &hasher).await?;
+                // A gap may have been deleted just now, as happens often in repartition topics.
+                if self.keeps_offsets && from + (entries.len() as i64) < unread[side].start {
+                    comparison.set_start(side, self.log(side).await.map_err(on(side))?.start);
+                }
+                comparison.extend(side, entries);
             }
             if is_cutover || !comparison.is_behind() || Instant::now() >= self.deadline {
                 break;
@@ -93,8 +101,17 @@ impl PartitionCheck<'_> {
             comparison.drain_source();
         }
         let missing = comparison.only_in_source();
+        let is_overtaken = !self.sides[TARGET].follows_start
+            && comparison.copy_end.is_some_and(|it| it.is_overtaken(logs[SOURCE].start));
         let (tally, groups) = comparison.finish();
-        Ok(PartitionOutcome { partition: self.partition, logs, tally, groups, missing })
+        Ok(PartitionOutcome {
+            partition: self.partition,
+            logs,
+            tally,
+            groups,
+            missing,
+            is_overtaken,
+        })
     }
 
     /// Looks up the target first, so that all its records are within the source's range.

@@ -33,7 +33,7 @@ pub(super) struct Selection {
 /// What the mirror has created in the target.
 pub(super) struct Survey {
     pub metadata: Metadata,
-    /// The groups that have an offset in the source.
+    /// The groups that have an offset in the source, in name order.
     pub groups: BTreeMap<Partition, Vec<GroupPosition>>,
 }
 
@@ -87,30 +87,41 @@ impl Selection {
         Ok(Box::pin(ends).await?.blocked.into_keys().collect())
     }
 
-    pub(super) async fn survey(&self, clusters: [&Cluster; 2]) -> Result<Survey> {
+    /// Groups keep their goals from the `earlier` survey, so that commits cannot prolong a wait.
+    pub(super) async fn survey(
+        &self,
+        clusters: [&Cluster; 2],
+        earlier: Option<&Survey>,
+    ) -> Result<Survey> {
         let metadata = clusters[TARGET].metadata(None).await.map_err(on(TARGET))?;
         let queries = self.groups.iter().map(|name| Box::pin(positions(clusters, name)));
         let all: Vec<_> = stream::iter(queries).buffered(GROUP_QUERIES).try_collect().await?;
         let mut groups: BTreeMap<Partition, Vec<GroupPosition>> = BTreeMap::new();
-        for (partition, position) in all.into_iter().flatten() {
-            if self.logs.contains_key(&partition) {
+        for (partition, mut position) in all.into_iter().flatten() {
+            if let Some(log) = self.logs.get(&partition) {
+                let goal = earlier.and_then(|it| it.goal(&partition, &position.name));
+                position.goal = position.goal.min(goal.unwrap_or(log.end));
                 groups.entry(partition).or_default().push(position);
             }
         }
         Ok(Survey { metadata, groups })
     }
 
-    /// Describes something that the mirror has yet to create, other than records.
-    pub(super) fn awaited(&self, survey: &Survey) -> Option<String> {
+    /// Describes something that has yet to be copied, other than records.
+    pub(super) fn awaited(&self, survey: &Survey, is_link: bool) -> Option<String> {
         self.logs.iter().find_map(|(partition, log)| {
             let (topic, index) = partition;
             if usize::try_from(*index).is_ok_and(|it| it >= survey.partitions(topic)) {
                 return Some(format!("partition {topic}-{index}"));
             }
-            // MirrorMaker cannot translate an offset until it has copied a record.
-            let groups = survey.groups.get(partition).filter(|_| log.start < log.end)?;
-            let absent = groups.iter().any(|it| it.target_offset.is_none());
-            absent.then(|| format!("group offsets of {topic}-{index}"))
+            let mut groups = survey.groups.get(partition)?.iter();
+            let is_awaited = if is_link {
+                !groups.all(GroupPosition::is_synced)
+            } else {
+                // MirrorMaker cannot translate an offset until it has copied a record.
+                log.start < log.end && groups.any(|it| it.target_offset.is_none())
+            };
+            is_awaited.then(|| format!("group offsets of {topic}-{index}"))
         })
     }
 }
@@ -119,6 +130,11 @@ impl Survey {
     /// The partition count in the target, or 0 if the topic is absent.
     pub(super) fn partitions(&self, topic: &str) -> usize {
         self.metadata.topic(topic).map_or(0, |it| it.partitions.len())
+    }
+
+    fn goal(&self, partition: &Partition, group: &str) -> Option<i64> {
+        let groups = self.groups.get(partition)?;
+        Some(groups[groups.binary_search_by(|it| it.name.as_str().cmp(group)).ok()?].goal)
     }
 }
 

@@ -45,14 +45,16 @@ impl Verification<'_> {
         }
         let progress =
             Progress::new(selection.logs.values().map(|it| it.end.abs_diff(it.start)).sum());
-        let survey = loop {
-            let survey = Box::pin(selection.survey(self.clusters)).await?;
-            match selection.awaited(&survey).filter(|_| Instant::now() < deadline) {
-                Some(awaited) => progress.advance(0, format!("waiting for {awaited}")),
-                None => break survey,
-            }
+        let mut survey = Box::pin(selection.survey(self.clusters, None)).await?;
+        while self.kind != CopyKind::FinishedLink
+            && Instant::now() < deadline
+            && let Some(awaited) = selection.awaited(&survey, self.link.is_some())
+        {
+            progress.advance(0, format!("waiting for {awaited}"));
             sleep(POLL_INTERVAL).await;
-        };
+            let next = Box::pin(selection.survey(self.clusters, Some(&survey))).await?;
+            survey = next;
+        }
         let open = Box::pin(selection.await_transactions(self.clusters[SOURCE], deadline)).await;
         let open = open.map_err(on(SOURCE))?;
         let mut outcome = Outcome { kind: self.kind, open, ..Outcome::default() };
@@ -116,10 +118,14 @@ impl Verification<'_> {
         survey: &Survey,
         outcome: &mut Outcome,
     ) -> Option<[TopicSide<'_>; 2]> {
-        let source = selection.metadata.topic(name).map_or(0, |it| it.partitions.len());
-        let partitions = [source, survey.partitions(name)];
-        let mut topic =
-            TopicOutcome { name: name.to_owned(), partitions, ..TopicOutcome::default() };
+        let source = selection.metadata.topics.get(name)?;
+        let partitions = [source.partitions.len(), survey.partitions(name)];
+        let mut topic = TopicOutcome {
+            name: name.to_owned(),
+            source_id: source.topic_id,
+            partitions,
+            ..TopicOutcome::default()
+        };
         let mut sides = None;
         if partitions[TARGET] > 0 {
             let (source, given) = self.side(SOURCE, name, &selection.metadata, outcome).await;
@@ -160,7 +166,7 @@ impl Verification<'_> {
         // Raising the target's retention does not bring back what it has deleted.
         let is_strict = side == TARGET && !self.allows_shorter_retention && !follows_start;
         let retention = if is_strict { configs.clone() } else { TopicConfigs::new() };
-        (TopicSide { cluster, metadata, is_compacted, retention }, configs)
+        (TopicSide { cluster, metadata, is_compacted, follows_start, retention }, configs)
     }
 }
 

@@ -8,6 +8,8 @@ pub(crate) struct GroupPosition {
     pub name: String,
     pub source_offset: i64,
     pub target_offset: Option<i64>,
+    /// The least offset that a link must have copied. An active group's source offset is later.
+    pub goal: i64,
     /// Records that the group has read in the source, and would read in the target.
     pub repeated: u64,
     /// Matched records in total.
@@ -26,12 +28,18 @@ impl GroupPosition {
             name,
             source_offset,
             target_offset,
+            goal: source_offset,
             repeated: 0,
             matched: 0,
             consumed: 0,
             resumes_at: None,
             expired: 0,
         }
+    }
+
+    /// Whether a link has copied a recent offset.
+    pub(crate) fn is_synced(&self) -> bool {
+        self.target_offset.is_some_and(|it| (self.goal..=self.source_offset).contains(&it))
     }
 
     /// Records that the group has not read in the source, and would not read in the target.

@@ -21,6 +21,13 @@ pub(crate) struct RecordRange {
     pub records: u64,
 }
 
+impl CopyEnd {
+    /// Whether the source has deleted offsets that were never copied. A new copy starts anywhere.
+    pub(crate) fn is_overtaken(self, source_start: i64) -> bool {
+        (1..source_start).contains(&self.offset)
+    }
+}
+
 impl Comparison {
     /// Classifies one offset. Returns `None` if only source records beyond the copy are left.
     pub(super) fn align_offsets(&mut self, end: CopyEnd) -> Option<()> {

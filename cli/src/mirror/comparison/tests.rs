@@ -215,6 +215,25 @@ fn lists_aborted_and_late_records_after_cutover() {
     assert_eq!(linked(logs, [COMPACTED; 2], Some(3)), "2 matched, 2 missing, 1 trimmed [3..=5]");
 }
 
+#[test]
+fn link_accepts_deletions_during_comparison() {
+    let mut comparison = Comparison::new([INTACT, from(1)], i64::MAX, Vec::new(), LIMITS);
+    comparison.copy_end = Some(CopyEnd { offset: 3, is_cutover: false });
+    comparison.extend(SOURCE, entries(&[1], 0));
+    comparison.extend(TARGET, entries(&[2, 3], 1));
+    assert_eq!(comparison.advance([true, false]), Some(SOURCE));
+    comparison.set_start(SOURCE, 2);
+    comparison.extend(SOURCE, entries(&[3], 2));
+    assert_eq!(comparison.advance([false; 2]), None);
+    assert_eq!(shown(comparison.finish().0), "1 matched, 2 trimmed");
+}
+
+#[test]
+fn source_overtakes_only_started_copy() {
+    let is_overtaken = |offset| CopyEnd { offset, is_cutover: false }.is_overtaken(5);
+    assert_eq!([0, 4, 5].map(is_overtaken), [false, true, false]);
+}
+
 /// Removes the superseded records before `cleaned`.
 fn compact(log: &[u64], cleaned: usize) -> Vec<u64> {
     let is_latest = |index: usize| log[index + 1..].iter().all(|it| it % 10 != log[index] % 10);
