@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use barnabas_client::PeerAddress;
+use barnabas_client::cluster::ClientError;
 use barnabas_wire::api::offset_commit::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
 use barnabas_wire::api::offset_fetch::OffsetFetchRequestGroup;
 use barnabas_wire::api::{OffsetCommitRequest, OffsetFetchRequest};
@@ -26,7 +27,12 @@ impl Cluster {
             OffsetFetchRequest { groups: vec![request_group], ..OffsetFetchRequest::default() };
         retry(|| async {
             // Later versions identify topics by ID.
-            let response = self.send_in(coordinator, 8, 9, request.clone()).await?;
+            let response = match self.send_in(coordinator, 8, 9, request.clone()).await {
+                Err(ClientError::Unsupported { .. }) => {
+                    return Box::pin(self.committed_v7(coordinator, group)).await;
+                }
+                response => response?,
+            };
             let mut committed = BTreeMap::new();
             for response in response.groups {
                 Rejection::check(group, response.error_code, None)?;
@@ -43,6 +49,28 @@ impl Cluster {
             Ok(committed)
         })
         .await
+    }
+
+    /// For Kafka 2.8, which can be the source of a link.
+    async fn committed_v7(
+        &self,
+        coordinator: &PeerAddress,
+        group: &str,
+    ) -> Result<BTreeMap<Partition, i64>> {
+        let request =
+            OffsetFetchRequest { group_id: group.to_owned(), topics: None, ..Default::default() };
+        let response = self.send_in(coordinator, 7, 7, request).await?;
+        Rejection::check(group, response.error_code, None)?;
+        let mut committed = BTreeMap::new();
+        for topic in response.topics {
+            for it in topic.partitions {
+                let index = it.partition_index;
+                Rejection::check(format!("{}-{index}", topic.name), it.error_code, None)?;
+                committed.insert((topic.name.clone(), index), it.committed_offset);
+            }
+        }
+        committed.retain(|_, offset| *offset >= 0);
+        Ok(committed)
     }
 
     /// Commits offsets for an empty group.

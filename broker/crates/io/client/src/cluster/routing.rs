@@ -50,14 +50,30 @@ impl Client {
             coordinator_keys: vec![group.to_owned()],
             ..FindCoordinatorRequest::default()
         };
-        let response = self.send_to_any(COORDINATOR_VERSIONS, request).await?;
-        let Some(coordinator) = response.coordinators.into_iter().next() else {
-            return Err(ClientError::InvalidResponse("empty FindCoordinator response".to_owned()));
-        };
-        Rejection::check(group, coordinator.error_code, coordinator.error_message)?;
-        let port = u16::try_from(coordinator.port).map_err(|_| {
-            ClientError::InvalidResponse(format!("invalid coordinator port {}", coordinator.port))
+        let (code, message, id, host, port) =
+            match self.send_to_any(COORDINATOR_VERSIONS, request).await {
+                // Kafka 2.8, which can be the source of a link.
+                Err(ClientError::Unsupported { .. }) => {
+                    let request = FindCoordinatorRequest {
+                        key: group.to_owned(),
+                        key_type: GROUP,
+                        coordinator_keys: Vec::new(),
+                    };
+                    let it = Box::pin(self.send_to_any(VersionRange { min: 3, max: 3 }, request))
+                        .await?;
+                    (it.error_code, it.error_message, it.node_id, it.host, it.port)
+                }
+                response => {
+                    let it = response?.coordinators.into_iter().next().ok_or_else(|| {
+                        ClientError::InvalidResponse("empty FindCoordinator response".to_owned())
+                    })?;
+                    (it.error_code, it.error_message, it.node_id, it.host, it.port)
+                }
+            };
+        Rejection::check(group, code, message)?;
+        let port = u16::try_from(port).map_err(|_| {
+            ClientError::InvalidResponse(format!("invalid coordinator port {port}"))
         })?;
-        Ok(PeerAddress { id: coordinator.node_id, host: coordinator.host, port })
+        Ok(PeerAddress { id, host, port })
     }
 }
