@@ -44,6 +44,7 @@ pub type Row = (&'static str, Coverage);
 type Section = &'static [(&'static str, &'static [Row])];
 
 const COMPILES: Coverage = Skipped("it compiles for minutes: the trial of `make release` does it");
+const TWO_CLUSTERS: Coverage = Skipped("it needs a second cluster: see the shard `links`");
 const MOCKED: Coverage = Skipped("it needs minikube: xtask/tests/laptop.rs runs it against a mock");
 
 const SECTIONS: [Section; 6] = [GETTING_STARTED, HOW_TO, CLI, STANDALONE, REFERENCE, INTERNALS];
@@ -232,6 +233,18 @@ const CLI: Section = &[
     (
         "docs/how-to/cli/web-ui.md",
         &[("barnabas ui", Skipped("it runs until interrupted: see the stage `dev-page`"))],
+    ),
+    (
+        "docs/how-to/cli/links.md",
+        &[
+            ("link create", TWO_CLUSTERS),
+            ("link update", TWO_CLUSTERS),
+            ("--dry-run", TWO_CLUSTERS),
+            ("link promote", TWO_CLUSTERS),
+            ("link failover", TWO_CLUSTERS),
+            ("link verify", TWO_CLUSTERS),
+            ("link delete", TWO_CLUSTERS),
+        ],
     ),
     ("docs/how-to/cli/manage-a-cluster.md", &[("--grep refund", RunBy(Commands))]),
     ("docs/how-to/cli/manage-quotas.md", &[("quota set", RunBy(Commands))]),
