@@ -173,6 +173,9 @@ impl Controller {
                 skip.next_producer_id = skip.next_producer_id.saturating_add(jitter);
                 return Ok(vec![producer_id_floor_record(skip.next_producer_id), skip.into()]);
             }
+            (LinkStep::LateRecords(count), LinkPhase::Finished(_)) => {
+                link.late_records = link.late_records.max(*count);
+            }
             (LinkStep::Finish, LinkPhase::Stopping(kind)) if !self.has_read_only(link) => {
                 link.phase = LinkPhase::Finished(kind);
                 self.raise_revision(link);

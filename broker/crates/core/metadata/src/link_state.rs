@@ -42,6 +42,9 @@ pub struct Link {
     pub synced_at_ms: Option<i64>,
     /// The wall-clock time at which the cut-over began.
     pub stopped_at_ms: Option<i64>,
+    /// The offsets that the source is known to have written since the cut-over.
+    #[serde(default)]
+    pub late_records: i64,
 }
 
 /// How a link ends.

@@ -130,6 +130,10 @@ fn promotes_only_in_order() {
     assert_eq!(edit_as_client(&mut cluster), [false; 2]);
     assert_eq!(cluster.step_topic("old", "t", release()), None);
     assert!(cluster.try_step(LinkStep::Finish));
+    for count in [3, 2] {
+        assert!(cluster.try_step(LinkStep::LateRecords(count)));
+        assert_eq!(cluster.controller.state.links.get("old").unwrap().late_records, 3);
+    }
     assert_eq!(edit_as_client(&mut cluster), [true; 2]);
 }
 

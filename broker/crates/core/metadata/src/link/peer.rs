@@ -93,6 +93,8 @@ pub enum SyncOutcome {
     Stored,
     /// The group has local members or a local commit.
     InUse,
+    /// The group is in use, and has not reached the source's offsets.
+    Behind,
     /// The write failed for this reason.
     Failed(String),
 }

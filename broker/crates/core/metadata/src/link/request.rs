@@ -78,6 +78,8 @@ pub enum LinkStep {
     Stop(CutoverKind),
     /// Ends the cut-over once all topics are writable.
     Finish,
+    /// Raises the number of offsets that the source has written since the cut-over.
+    LateRecords(i64),
 }
 
 /// A step for one topic.

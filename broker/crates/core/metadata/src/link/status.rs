@@ -81,6 +81,15 @@ impl LinkStatus {
             let (subject, message) = (String::new(), message.to_owned());
             status.problems.push(Problem { reason: Reason::Restored, subject, message });
         }
+        if let count @ 1.. = link.late_records {
+            let message = format!(
+                "The source received up to {count} records after the cut-over. List them with \
+                 `barnabas link verify`, then delete the link."
+            );
+            let subject = String::new();
+            status.problems.push(Problem { reason: Reason::LateWrites, subject, message });
+            status.late_records = count;
+        }
         let mut missing = Some(0_i64);
         for linked in image.links.topics_of(&link.name) {
             let Some(topic) = image.topics.by_id(linked.topic_id) else { continue };
