@@ -88,7 +88,8 @@ impl Replica {
             has_open_transaction: self.log.first_open_offset().is_some(),
             is_blank,
             is_unused: is_ready && access == TopicAccess::Claiming && core.is_unused(),
-            has_room: is_ready && keeps_up && core.check_min_isr().is_ok(),
+            // New batches would hide that an in-sync follower has another leader's tail.
+            has_room: is_ready && keeps_up && !core.awaits_isr() && core.check_min_isr().is_ok(),
         })
     }
 

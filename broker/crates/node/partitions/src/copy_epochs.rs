@@ -3,11 +3,39 @@
 //! Copied batches keep the source's leader epochs, and a leader adds its own to the cache only with
 //! the seal. So a reader can know a later epoch than the leader's log, or none at all.
 
+use barnabas_replication::{FetchPartition, NodeId};
 use barnabas_storage::EpochEnd;
 
 use crate::Replica;
 
 impl Replica {
+    /// Where a follower must truncate its copy before its first fetch in this epoch counts.
+    ///
+    /// If the source replaces its tail within an epoch, two leaders can copy different batches with
+    /// the same offsets and epoch. So a follower keeps only what it knows to be committed. One that
+    /// `is_electable` missed no leader's batches, and also keeps what this leader started with.
+    #[must_use]
+    pub fn unverified_tail(
+        &self,
+        follower: NodeId,
+        fetch: &FetchPartition,
+        is_electable: impl FnOnce() -> bool,
+    ) -> Option<EpochEnd> {
+        if fetch.last_fetched_epoch >= self.link()?.epoch_floor {
+            return None;
+        }
+        let epoch_start = self.core().unfetched_epoch_start(follower)?;
+        let inherited = epoch_start.max(self.log.local_start_offset());
+        let end_offset = match fetch.high_watermark {
+            // The follower was in sync in this epoch.
+            i64::MAX => inherited,
+            committed if is_electable() => committed.max(inherited),
+            committed => committed.max(0),
+        };
+        let epoch = fetch.last_fetched_epoch.max(0);
+        (fetch.fetch_offset > end_offset).then_some(EpochEnd { epoch, end_offset })
+    }
+
     /// The largest epoch up to `epoch` and its end offset. The leader of a copy responds as if its
     /// own epoch started at the log end: an undefined result would reset a consumer's position.
     pub(super) fn end_of_epoch(&self, epoch: i32) -> EpochEnd {

@@ -283,13 +283,15 @@ impl Replica {
     }
 
     fn position(&self, leader_epoch: LeaderEpoch) -> FetchPosition {
-        let cleaned_offset = self.core().cleaned_offset();
+        let (cleaned_offset, is_in_isr) = self.inspect(|it| (it.cleaned_offset(), it.is_in_isr()));
+        // The leader of a copy needs the high watermark for `Replica::unverified_tail`.
+        let rejoins_copy = !is_in_isr && self.link().is_some();
         FetchPosition {
             leader_epoch,
             offset: self.log.end_offset(),
             last_epoch: LeaderEpoch(self.log.latest_epoch().map_or(-1, |latest| latest.epoch)),
             log_start_offset: self.log.start_offset(),
-            high_watermark: if self.has_readers.load(Ordering::Relaxed) {
+            high_watermark: if rejoins_copy || self.has_readers.load(Ordering::Relaxed) {
                 self.high_watermark()
             } else {
                 i64::MAX

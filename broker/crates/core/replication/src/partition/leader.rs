@@ -297,6 +297,10 @@ impl Leader {
         self.followers.values().all(|follower| follower.end_offset() == offset)
     }
 
+    pub(super) fn awaits_first_fetch(&self, node: NodeId) -> bool {
+        self.followers.get(&node).is_some_and(|follower| follower.end_offset() < 0)
+    }
+
     /// The lowest log end offset of the followers in the maximal ISR; -1 until all have fetched.
     pub(super) fn min_member_end_offset(&self) -> Option<i64> {
         let members = self.followers.iter().filter(|(node, _)| self.is_maximal_member(**node));

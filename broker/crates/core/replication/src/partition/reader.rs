@@ -43,6 +43,18 @@ impl Partition {
         confirmed.map_or(high_watermark, |end| end.clamp(0, high_watermark))
     }
 
+    /// Whether an in-sync follower has yet to fetch in this leader's epoch.
+    #[must_use]
+    pub fn awaits_isr(&self) -> bool {
+        self.leading.as_ref().and_then(Leader::min_member_end_offset).is_some_and(|end| end < 0)
+    }
+
+    /// The start offset of this leader's epoch, if follower `node` has yet to fetch in it.
+    #[must_use]
+    pub fn unfetched_epoch_start(&self, node: NodeId) -> Option<i64> {
+        self.leading.as_ref().filter(|it| it.awaits_first_fetch(node)).map(Leader::epoch_start)
+    }
+
     /// Whether this replica leads and knows that the log of every assigned replica ends at 0.
     #[must_use]
     pub fn is_unused(&self) -> bool {

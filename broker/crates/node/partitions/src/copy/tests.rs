@@ -1,14 +1,18 @@
 use std::sync::Arc;
 
+use barnabas_metadata::Image;
 use barnabas_metadata::link::LinkedTopic;
 use barnabas_records::{BatchBuilder, BatchOptions, ProducerFields};
-use barnabas_replication::{LeaderEpoch, Metadata, NodeId, PartitionEpoch, RecoveryState};
+use barnabas_replication::{
+    BrokerEpoch, FetchPartition, FollowerFetch, LeaderEpoch, Metadata, NodeId, PartitionEpoch,
+    RecoveryState,
+};
 use barnabas_storage::{EpochEnd, Origin, SimDisk};
 use barnabas_wire::ErrorCode;
 
 use super::*;
 use crate::fixture::{self, DIR_ID, KEY};
-use crate::{AppendSource, Partitions, ReadKind, Settings};
+use crate::{AppendSource, ImageBrokers, Partitions, ReadKind, Settings};
 
 const FLOOR: i32 = 100;
 
@@ -26,17 +30,21 @@ impl Target {
         fixture::apply(&partitions, DIR_ID, isr).await;
         let target = Self { replica: partitions.get(&KEY).unwrap(), partitions };
         target.set_access(TopicAccess::Mirroring, None);
+        target.elect(FLOOR, isr);
+        target
+    }
+
+    fn elect(&self, epoch: i32, isr: &[i32]) {
         let metadata = Metadata {
-            leader: Some(NodeId(1)),
-            leader_epoch: LeaderEpoch(FLOOR),
-            partition_epoch: PartitionEpoch(FLOOR),
+            leader: Some(NodeId(isr[0])),
+            leader_epoch: LeaderEpoch(epoch),
+            partition_epoch: PartitionEpoch(epoch),
             replicas: vec![NodeId(1), NodeId(2)],
             adding: Vec::new(),
             isr: isr.iter().copied().map(NodeId).collect(),
             recovery_state: RecoveryState::Recovered,
         };
-        target.replica.apply_metadata(&metadata, 0);
-        target
+        self.replica.apply_metadata(&metadata, 0);
     }
 
     fn clock(&self) -> &dyn Clock {
@@ -217,4 +225,41 @@ async fn retention_keeps_seal_while_sealing() {
     assert_eq!(seal(), Some(0));
     replica.apply_retention(i64::MAX).unwrap();
     assert_eq!(seal(), Some(0));
+}
+
+#[tokio::test]
+async fn followers_drop_other_leaders_tail_before_first_fetch() {
+    let target = Target::new(&[1]).await;
+    target.copy(&[batch(0, 3, false), batch(2, 3, false)]).unwrap();
+    target.elect(FLOOR + 1, &[1, 2]);
+    let kept = |high_watermark, is_electable: bool| {
+        let fetch = FetchPartition {
+            fetch_offset: 6,
+            log_start_offset: 0,
+            max_bytes: 1,
+            current_leader_epoch: FLOOR + 1,
+            last_fetched_epoch: 3,
+            high_watermark,
+            cleaned_offset: -1,
+        };
+        target.replica.unverified_tail(NodeId(2), &fetch, || is_electable).map(|it| it.end_offset)
+    };
+    assert_eq!([kept(i64::MAX, false), kept(2, true)], [Some(4); 2]);
+    assert_eq!([kept(2, false), kept(6, false)], [Some(2), None]);
+    assert!(!target.state().has_room);
+    let fetch = FollowerFetch {
+        replica: NodeId(2),
+        broker_epoch: BrokerEpoch(1),
+        has_leader_epoch: true,
+        leader_epoch: LeaderEpoch(FLOOR + 1),
+        fetch_offset: 4,
+        log_start_offset: 0,
+        cleaned_offset: -1,
+        leader_end_offset: 4,
+    };
+    target.replica.core().follower_fetched(&fetch, &ImageBrokers(&Image::default()), 0).unwrap();
+    assert!(target.state().has_room);
+    assert_eq!(kept(2, false), None);
+    target.elect(FLOOR + 2, &[2]);
+    assert_eq!(target.replica.following().unwrap().1.high_watermark, 4);
 }

@@ -352,6 +352,7 @@ impl<'a> Fetch<'a> {
         outcome.result = located.map_err(|error| read_error(replica, &error)).and_then(
             |(mut read, prefetch)| {
                 outcome.prefetch = prefetch;
+                self.check_copied_tail(image, replica, requested, &mut read);
                 if read.diverging.is_none() && !self.is_position_reported {
                     // A broker that was fenced during a disk read must not join the ISR.
                     self.report_position(
@@ -370,6 +371,29 @@ impl<'a> Fetch<'a> {
                 Ok(read)
             },
         );
+    }
+
+    /// Makes `read` diverge if the follower has a [`Replica::unverified_tail`].
+    fn check_copied_tail(
+        &self,
+        image: &Image,
+        replica: &Replica,
+        requested: &FetchPartition,
+        read: &mut ReadResult,
+    ) {
+        let Some((node, _)) = self.follower else { return };
+        if image.links.topic(replica.key.topic).is_none() || read.diverging.is_some() {
+            return;
+        }
+        let is_electable = || {
+            let topic = image.topics.by_id(replica.key.topic);
+            let partition = topic.and_then(|topic| topic.partition(replica.key.partition));
+            let current = partition.filter(|it| it.leader_epoch == requested.current_leader_epoch);
+            current.is_none_or(|it| it.isr.contains(&node.0) || it.elr.contains(&node.0))
+        };
+        if let Some(end) = replica.unverified_tail(node, requested, is_electable) {
+            (read.diverging, read.range) = (Some(end), None);
+        }
     }
 
     /// Whether `leader.replication.throttled.rate` applies to followers that are catching up.
