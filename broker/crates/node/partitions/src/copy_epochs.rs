@@ -48,7 +48,9 @@ impl Replica {
         // Without an earlier epoch to name, still make a follower drop another leader's seal.
         let copied = epoch.min(link.epoch_floor - 1);
         if latest < Some(epoch) && self.leading_epoch().is_some_and(|own| epoch <= own.0) {
-            return EpochEnd { epoch: latest.unwrap_or(copied), end_offset };
+            let is_past_seal = link.cutover_offset.is_some_and(|it| it < self.log.start_offset());
+            let unknown = if is_past_seal { epoch } else { copied };
+            return EpochEnd { epoch: latest.unwrap_or(unknown), end_offset };
         }
         let end = self.log.end_offset_for_epoch(epoch);
         if end.epoch > copied && Some(end.end_offset) == self.cutover_offset(link) {

@@ -81,10 +81,10 @@ impl Replica {
         let released = self.link().filter(|link| link.access == TopicAccess::Released);
         let Some(link) = released.filter(|link| !self.is_sealed(*link)) else { return Ok(()) };
         self.append_seal(self.cutover_offset(link).unwrap_or(i64::MAX), epoch.0, clock)?;
-        tracing::warn!(
+        tracing::info!(
             topic = self.topic(),
             partition = self.key.partition,
-            "the log had lost the end of its cluster link's copy; reset its producers again"
+            "the log lacks the end of its cluster link's copy; reset its producers again"
         );
         Ok(())
     }
@@ -106,16 +106,21 @@ impl Replica {
             return link.cutover_offset.is_some_and(|recorded| {
                 // A replica that missed the seal may have copied past the recorded offset.
                 let is_local = self.log.latest_epoch().map(|it| it.epoch >= link.epoch_floor);
-                is_local.unwrap_or_else(|| self.log.start_offset() > recorded)
+                // The producers of an empty log may be the source's. A reset affects no record.
+                is_local.unwrap_or_else(|| {
+                    self.log.start_offset() > recorded && self.log.producer_count() == 0
+                })
             });
         };
         // A log can end between the aborts and the reset. Each abort leaves a producer behind, so
         // only the reset makes the producers fewer than the local offsets.
         let producers =
             if is_seeded(Bug::LinkKeepsProducers) { 0 } else { self.log.producer_count() };
-        (producers as i64) < self.log.end_offset() - cutover
+        let has_reset = (producers as i64) < self.log.end_offset() - cutover
             && (producers == 0 || link.access == TopicAccess::Released)
-            && self.log.first_open_offset().is_none_or(|first| first >= cutover)
+            && self.log.first_open_offset().is_none_or(|first| first >= cutover);
+        // The seal of a shorter log may lie below the log start. Local records prove that seal.
+        has_reset || self.log.producers().iter().any(|it| it.last_offset() >= cutover)
     }
 
     /// Aborts the transactions that started below `copied_end`, and resets the producers.

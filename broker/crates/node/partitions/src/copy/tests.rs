@@ -263,3 +263,22 @@ async fn followers_drop_other_leaders_tail_before_first_fetch() {
     target.elect(FLOOR + 2, &[2]);
     assert_eq!(target.replica.following().unwrap().1.high_watermark, 4);
 }
+
+#[tokio::test]
+async fn seals_emptied_copy_that_ends_after_cutover() {
+    let target = Target::new(&[1]).await;
+    target.copy(&[batch(2, 3, false)]).unwrap();
+    target.skip_to(4);
+    target.elect(FLOOR + 1, &[1]);
+    target.set_access(TopicAccess::Released, Some(2));
+    assert_eq!([target.produce(), target.produce()], [Ok(5); 2]);
+}
+
+#[tokio::test]
+async fn keeps_local_producers_of_shorter_copy_that_starts_at_cutover() {
+    let target = Target::new(&[1]).await;
+    target.set_access(TopicAccess::Released, Some(2));
+    assert_eq!(target.produce(), Ok(1));
+    target.replica.delete_records(2).unwrap();
+    assert_eq!(target.produce(), Ok(1));
+}
