@@ -173,9 +173,10 @@ impl Replica {
                 .map(drop)
                 .map_err(PartitionError::from)
         } else {
+            self.admit_skip()?;
             // The lock keeps follower fetches from passing the old high watermark to the new log.
             let mut core = self.lock_and_notify();
-            let skipped = self.skip_log(offset, clock);
+            let skipped = self.log.skip_to(offset, clock.wall_ms()).map_err(PartitionError::from);
             core.log_start_moved(self.log.start_offset());
             core.synced(self.log.recovery_point(), clock.monotonic_ms());
             drop(core);

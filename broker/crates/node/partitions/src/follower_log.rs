@@ -4,13 +4,13 @@
 use std::sync::atomic::Ordering;
 
 use barnabas_runtime::Clock;
-use barnabas_storage::AppendInfo;
 use barnabas_storage::directory::OffsetCheckpoint;
+use barnabas_storage::{AppendInfo, SliceIndex};
 use bytes::Bytes;
 
 use crate::{PartitionError, Replica, WritePurpose};
 
-/// Space for the small files that [`Replica::skip_log`] writes.
+/// Space for the small files that a log writes when it skips ahead.
 const SKIP_BYTES: u64 = 4096;
 
 impl Replica {
@@ -81,20 +81,20 @@ impl Replica {
     pub fn truncate_fully(&self, offset: i64, clock: &dyn Clock) -> Result<(), PartitionError> {
         self.check_online()?;
         let result = if offset > self.log.end_offset() && self.settings().is_read_only() {
-            // The leader counts the next fetch as a durable acknowledgement of the new start.
-            self.skip_log(offset, clock)
+            // The leader counts the next fetch as a durable acknowledgement of the new start. The
+            // leader may have had records, so the log must not become blank.
+            self.admit_skip()?;
+            self.log.install(offset, &SliceIndex::empty_at(offset), clock.wall_ms())
         } else {
-            self.log.truncate_fully_and_start_at(offset, clock.wall_ms()).map_err(Into::into)
+            self.log.truncate_fully_and_start_at(offset, clock.wall_ms())
         };
-        self.after_truncation(result)
+        self.after_truncation(result.map_err(PartitionError::from))
     }
 
-    /// Durably restarts the log at `offset`, above its end.
-    pub(super) fn skip_log(&self, offset: i64, clock: &dyn Clock) -> Result<(), PartitionError> {
-        // Running out of space halfway would fail the log. Skipping frees space, so it may use the
-        // reserve.
-        self.dir().admit(SKIP_BYTES, WritePurpose::Marker)?;
-        Ok(self.log.skip_to(offset, clock.wall_ms())?)
+    /// Running out of space halfway through a skip would fail the log. Skipping frees space, so it
+    /// may use the reserve.
+    pub(super) fn admit_skip(&self) -> Result<(), PartitionError> {
+        self.dir().admit(SKIP_BYTES, WritePurpose::Marker)
     }
 
     /// Lowers the checkpoints to the log's end. Otherwise crash recovery would trust unsynced

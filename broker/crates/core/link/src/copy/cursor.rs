@@ -172,6 +172,8 @@ impl Cursor {
             // The source has compacted the batch away.
             keeps_epoch
         } else {
+            // An empty batch has nothing to compare, and may be a restore's filler for a gap.
+            let local = local.filter(|it| it.records_count > 0);
             source.next_offset() == log.end
                 && local.map_or(keeps_epoch, |it| is_same_batch(it, source))
         };

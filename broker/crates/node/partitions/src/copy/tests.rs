@@ -7,7 +7,7 @@ use barnabas_replication::{
     BrokerEpoch, FetchPartition, FollowerFetch, LeaderEpoch, Metadata, NodeId, PartitionEpoch,
     RecoveryState,
 };
-use barnabas_storage::{EpochEnd, Origin, SimDisk};
+use barnabas_storage::{EpochEnd, Origin, SimDisk, SliceIndex};
 use barnabas_wire::ErrorCode;
 
 use super::*;
@@ -281,4 +281,13 @@ async fn keeps_local_producers_of_shorter_copy_that_starts_at_cutover() {
     assert_eq!(target.produce(), Ok(1));
     target.replica.delete_records(2).unwrap();
     assert_eq!(target.produce(), Ok(1));
+}
+
+#[tokio::test]
+async fn restored_and_new_replicas_of_expired_copy_are_not_blank() {
+    let target = Target::new(&[2]).await;
+    target.replica.install(5, &SliceIndex::empty_at(5), target.clock()).unwrap();
+    assert!(!target.replica.log.is_blank());
+    target.replica.truncate_fully(9, target.clock()).unwrap();
+    assert!(!target.replica.log.is_blank());
 }

@@ -178,3 +178,11 @@ fn finds_gaps_in_complete_batches() {
     assert!(has_gaps(BatchHeader { records_count: 4, ..batch(15) }));
     assert!(!has_gaps(BatchHeader { batch_length: 100, ..batch(16) }));
 }
+
+#[test]
+fn compares_restored_filler_by_offset_and_epoch() {
+    let filler = BatchHeader { last_offset_delta: 0, records_count: 0, ..batch(9) };
+    let compare = |source: BatchHeader| Cursor::new(4).compare(&LOG, &source, Some(&filler));
+    assert_eq!(compare(batch(5)), Ok(()));
+    assert_eq!(compare(batch(7)), Err(Fault::Truncated));
+}
