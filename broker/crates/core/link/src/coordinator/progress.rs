@@ -101,8 +101,8 @@ fn difference(copy: &TopicCopy<'_>, source: &SourceTopic, index: usize) -> Optio
     let name = copy.name;
     let report = copy.partitions.get(index).copied().flatten();
     let seen = report.and_then(|report| report.source_end.max(Some(report.log_end)));
-    let (reason, message) = match (source.end(index).map(|it| it.offset), copy.verified_end(index))
-    {
+    let source_end = source.end(index).map(|it| it.offset);
+    let (reason, mut message) = match (source_end, copy.verified_end(index)) {
         (None, _) => (
             Reason::SourceUnreachable,
             format!("The end of {name}-{index} is unknown. Check its leader on the source."),
@@ -121,5 +121,13 @@ fn difference(copy: &TopicCopy<'_>, source: &SourceTopic, index: usize) -> Optio
         ),
         _ => return None,
     };
+    // An empty fetch response does not prove a gap, so the copier cannot skip to the source's end.
+    let policy = copy.linked.configs.get("cleanup.policy");
+    if reason == Reason::Lagging && policy.is_some_and(|it| it.contains("compact")) {
+        message.push_str(
+            " If the copy does not advance, compaction may have removed the source's last batch: \
+             produce a record, such as a tombstone for an unused key, to that source partition.",
+        );
+    }
     Some(problem(reason, name, message))
 }
