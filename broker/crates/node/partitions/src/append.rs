@@ -17,7 +17,7 @@ use bytes::Bytes;
 
 use crate::first_batches::FirstBatches;
 use crate::verification::{KnownProducer, VerificationGuard, is_open};
-use crate::{PartitionError, Replica, Waiters, WritePurpose};
+use crate::{LinkSettings, PartitionError, Replica, Settings, Waiters, WritePurpose};
 
 /// The origin and preconditions of a leader append.
 #[derive(Clone, Copy, Debug)]
@@ -198,7 +198,7 @@ impl Replica {
             self.with_rejections(|it| it.holds_back(fields, leader_epoch, clock.monotonic_ms()))
         };
         if is_held_back && is_unknown() {
-            self.may_append(source)?;
+            self.may_append(source, self.link())?;
             let (producer_id, sequence) = (fields.id, fields.base_sequence);
             let error = ProducerError::OutOfOrderSequence { producer_id, sequence, last: -1 };
             return Err(AppendError::from(error).into());
@@ -327,7 +327,7 @@ impl Replica {
         }
         let headers = batches.iter().map(EncodedBatch::header);
         for batch in headers.filter(|batch| batch.is_transactional() && !batch.is_control()) {
-            let producer = self.known_producer(batch.producer_id);
+            let producer = self.log.producer(batch.producer_id).as_ref().map(KnownProducer::from);
             let verifications = self.verifications();
             let checked = verifications.check(producer, ProducerFields::from(&batch), guard);
             checked.map_err(AppendError::from)?;
@@ -346,13 +346,15 @@ impl Replica {
         let now_ms = clock.monotonic_ms();
         let bytes = batches.iter().map(|batch| batch.size() as u64).sum();
         // Check before locking: a follower truncation can hold the lock for a long time.
-        self.may_append(source)?;
+        self.may_append(source, None)?;
         let appending = self.appending.try_lock().ok().unwrap_or_else(|| {
             // The holder may be a stalled move, which is not counted as a write.
             self.dir().writes.run(|| self.appending.lock().unpoisoned())
         });
-        let leader_epoch = self.may_append(source)?;
-        self.repair_seal(leader_epoch, clock)?;
+        // The link settings change only under this lock.
+        let settings = self.settings.load();
+        let leader_epoch = self.may_append(source, settings.link)?;
+        self.repair_seal(settings.link, leader_epoch, clock)?;
         if !condition() {
             return Err(PartitionError::Outdated);
         }
@@ -385,7 +387,7 @@ impl Replica {
         let progress = core.progress();
         drop(core);
         drop(appending);
-        self.after_append(&info);
+        self.after_append(&info, &settings);
         let advance = Some(AppendProgress { progress, high_watermark_moved: advanced });
         Ok(UnnotifiedAppend {
             info,
@@ -395,7 +397,11 @@ impl Replica {
         })
     }
 
-    fn may_append(&self, source: AppendSource) -> Result<LeaderEpoch, PartitionError> {
+    fn may_append(
+        &self,
+        source: AppendSource,
+        link: Option<LinkSettings>,
+    ) -> Result<LeaderEpoch, PartitionError> {
         let core = self.core();
         let epoch = core.leader_epoch();
         let leads_since = |expected| core.leads_since(LeaderEpoch(expected));
@@ -405,7 +411,7 @@ impl Replica {
             return Err(PartitionError::NotLeader);
         }
         if source.origin == Origin::Client || !is_seeded(Bug::LinkAllowsMarkers) {
-            self.check_writable(epoch)?;
+            link.map_or(Ok(()), |link| link.check_writable(epoch))?;
         }
         self.check_history(&core)?;
         if source.acks_all {
@@ -415,10 +421,9 @@ impl Replica {
     }
 
     /// Schedules the flushes that an append requires.
-    pub(super) fn after_append(&self, info: &AppendInfo) {
+    pub(super) fn after_append(&self, info: &AppendInfo, settings: &Settings) {
         let records = info.last_offset - info.first_offset + 1;
         let unflushed = self.unflushed.fetch_add(records, Ordering::Relaxed) + records;
-        let settings = self.settings.load();
         if settings.flush_ms < i64::MAX {
             let delay = Duration::from_millis(settings.flush_ms.unsigned_abs());
             self.dir().flush_within(self.key, delay);

@@ -40,7 +40,7 @@ impl Replica {
             .map_err(PartitionError::from)
             .inspect_err(|error| self.handle_error(error))?;
         if let Some(info) = &stored {
-            self.after_append(info);
+            self.after_append(info, &self.settings.load());
         }
         Ok(stored)
     }

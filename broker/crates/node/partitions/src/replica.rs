@@ -360,7 +360,7 @@ impl Replica {
             if !core.is_leader() {
                 return Err(PartitionError::NotLeader);
             }
-            self.check_writable(core.leader_epoch())?;
+            self.link().map_or(Ok(()), |link| link.check_writable(core.leader_epoch()))?;
             self.check_history(&core)?;
             core.high_watermark()
         };

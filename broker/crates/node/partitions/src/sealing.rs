@@ -59,26 +59,15 @@ impl Replica {
         self.settings.load().link
     }
 
-    /// Checks that no link excludes local changes by the leader of `epoch`.
-    pub(super) fn check_writable(&self, epoch: LeaderEpoch) -> Result<(), PartitionError> {
-        let Some(link) = self.link() else { return Ok(()) };
-        match link.access {
-            TopicAccess::Mirroring => Err(PartitionError::ReadOnly),
-            TopicAccess::Claiming | TopicAccess::Sealing => Err(PartitionError::LinkTransition),
-            // The role of the same metadata image has not been applied yet.
-            TopicAccess::Released if epoch.0 < link.epoch_floor => Err(PartitionError::NotLeader),
-            TopicAccess::Released => Ok(()),
-        }
-    }
-
     /// Seals a released log again after an unclean election or a restore. The caller holds
     /// `appending`.
     pub(super) fn repair_seal(
         &self,
+        link: Option<LinkSettings>,
         epoch: LeaderEpoch,
         clock: &dyn Clock,
     ) -> Result<(), PartitionError> {
-        let released = self.link().filter(|link| link.access == TopicAccess::Released);
+        let released = link.filter(|link| link.access == TopicAccess::Released);
         let Some(link) = released.filter(|link| !self.is_sealed(*link)) else { return Ok(()) };
         self.append_seal(self.cutover_offset(link).unwrap_or(i64::MAX), epoch.0, clock)?;
         tracing::info!(
@@ -145,8 +134,21 @@ impl Replica {
         self.appended(&mut core, &info, clock.monotonic_ms())?;
         self.log.set_high_watermark(core.high_watermark());
         drop(core);
-        self.after_append(&info);
+        self.after_append(&info, &self.settings.load());
         self.on_epoch_bump();
         Ok(())
+    }
+}
+
+impl LinkSettings {
+    /// Checks that the link allows local changes by the leader of `epoch`.
+    pub(super) fn check_writable(self, epoch: LeaderEpoch) -> Result<(), PartitionError> {
+        match self.access {
+            TopicAccess::Mirroring => Err(PartitionError::ReadOnly),
+            TopicAccess::Claiming | TopicAccess::Sealing => Err(PartitionError::LinkTransition),
+            // The role of the same metadata image has not been applied yet.
+            TopicAccess::Released if epoch.0 < self.epoch_floor => Err(PartitionError::NotLeader),
+            TopicAccess::Released => Ok(()),
+        }
     }
 }
