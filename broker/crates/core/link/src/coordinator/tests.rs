@@ -311,3 +311,12 @@ fn splits_steps_by_topics_and_partitions() {
         assert_eq!(super::cutover::batches(&changes).len(), steps);
     }
 }
+
+#[test]
+fn names_way_past_compacted_source_end() {
+    let mut it = about_to_stop();
+    it.topics[0].configs.insert("cleanup.policy".to_owned(), "compact".to_owned());
+    it.configure("cleanup.policy", "compact");
+    it.copy(0, 9);
+    assert!(it.round().status.blockers.iter().any(|it| it.message.contains("produce a record")));
+}
