@@ -33,9 +33,12 @@ impl Progress {
         source: Option<&Observation>,
     ) {
         let topic = source.and_then(|source| copy.source(source));
-        let is_listed = source.is_some_and(|source| source.topics.contains_key(copy.name));
+        // Under the pinned id, fewer partitions only mean that a broker has stale metadata.
+        let listed = source.and_then(|source| source.topics.get(copy.name));
+        let may_be_other =
+            listed.is_some_and(|it| it.id.is_zero() || it.id != copy.linked.source_topic_id);
         let since_ms = self.replaced_ms.unwrap_or(round.now_ms);
-        self.replaced_ms = (is_listed && topic.is_none()).then_some(since_ms);
+        self.replaced_ms = (may_be_other && topic.is_none()).then_some(since_ms);
         let Some(topic) = topic.filter(|_| copy.fault.is_none()) else { return };
         self.ends.resize(topic.ends.len(), None);
         for (known, end) in self.ends.iter_mut().zip(&topic.ends) {

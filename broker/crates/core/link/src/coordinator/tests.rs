@@ -226,6 +226,20 @@ fn only_lasting_id_change_is_fault() {
 }
 
 #[test]
+fn missing_partition_is_fault_only_without_topic_id() {
+    let mut it = Fixture::new();
+    it.source_topic(0).ends.clear();
+    for _ in 0..3 {
+        assert!(it.topic_steps().is_empty());
+    }
+    assert!(it.round().status.blockers.iter().any(|it| it.subject == "a"));
+    it.source_topic(0).id = Uuid::ZERO;
+    assert!(it.topic_steps().is_empty());
+    let steps = it.topic_steps();
+    assert!(matches!(&steps[..], [TopicStep::Fail(it)] if it.reason == Reason::SourceRecreated));
+}
+
+#[test]
 fn ends_claims_without_source() {
     let mut it = Fixture::new();
     it.source.cluster_id.clear();
