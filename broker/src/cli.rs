@@ -96,10 +96,6 @@ pub(crate) struct RunArguments {
     /// Cancels a hold token of the same value.
     #[arg(long, env = "BARNABAS_RELEASED_TOKEN", hide = true)]
     pub(crate) released_token: Option<String>,
-    /// Sets barnabas.link.credentials.dir and barnabas.link.restrict.addresses. For the operator:
-    /// earlier releases ignore the variable.
-    #[arg(long, env = "BARNABAS_RESTRICTED_LINKS_DIR", hide = true)]
-    pub(crate) restricted_links_dir: Option<String>,
     /// Read broker.rack from this file (`-` in the file means no rack). Startup waits up to 60
     /// seconds for content. Can be repeated; the first non-empty file is used.
     #[arg(long = "rack-file", value_name = "FILE")]

@@ -4,6 +4,7 @@
 mod bitnami;
 mod existing_data;
 mod format_arguments;
+pub(crate) mod links;
 mod zookeeper;
 
 #[cfg(test)]

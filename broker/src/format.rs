@@ -88,7 +88,9 @@ pub(crate) fn read(source: &ConfigSource) -> Result<BrokerConfig, StartError> {
     for text in &source.overrides {
         settings.apply_override(text)?;
     }
-    settings.apply_java_options(&environment::java_options(&environment::variables()))?;
+    let variables = environment::variables();
+    settings.apply_java_options(&environment::java_options(&variables))?;
+    environment::links::apply(&mut settings, &variables)?;
     Ok(BrokerConfig::new(settings)?)
 }
 

@@ -38,10 +38,6 @@ pub(crate) fn command(
     {
         arguments.source.overrides.push(format!("barnabas.hold.token={token}"));
     }
-    if let Some(dir) = &arguments.restricted_links_dir {
-        arguments.source.overrides.push(format!("barnabas.link.credentials.dir={dir}"));
-        arguments.source.overrides.push("barnabas.link.restrict.addresses=true".to_owned());
-    }
     let machine = machine(log_arguments)?;
     let Some(properties) = wait_for_properties(&arguments)? else { return Ok(()) };
     arguments.source.overrides.extend(properties);

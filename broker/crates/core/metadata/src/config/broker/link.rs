@@ -16,7 +16,8 @@ pub(in crate::config) const DEFINITIONS: &[ConfigDef] = &[
         ConfigType::Boolean,
         "false",
         "Whether cluster links reject loopback, link-local and unspecified addresses, and ports \
-         9090 and 9091. Not a config of Apache Kafka.",
+         9090 and 9091. Defaults to true for `barnabas-broker run` in a Kubernetes pod. Not a \
+         config of Apache Kafka.",
     )
     .internal(),
 ];
