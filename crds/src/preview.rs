@@ -7,8 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Value, json};
 
 use crate::cluster::{
-    ActionType, BalancingMode, KafkaCluster, KafkaClusterSpec, Listener, NodePool, PLAINTEXT_NODES,
-    PlannedAction, Role, ZONE,
+    ActionType, BalancingMode, Extensions, KafkaCluster, KafkaClusterSpec, Listener, NodePool,
+    PLAINTEXT_NODES, PlannedAction, Role, ZONE,
 };
 use crate::config::defaults::{MIN_ISR, OFFSETS_REPLICAS, with_defaults};
 use crate::config::dynamic::{NAMES, effective_value, is_dynamic};
@@ -113,6 +113,8 @@ fn pod_settings(cluster: &KafkaCluster, pool: &NodePool) -> BTreeMap<String, Val
     let plaintext = cluster.metadata.annotations.as_ref().and_then(|it| it.get(PLAINTEXT_NODES));
     let needs_tls = spec.listeners.iter().any(Listener::has_tls) || spec.restore_from.is_some();
     let is_plaintext = plaintext.is_some_and(|it| it == "true") && !needs_tls;
+    let extensions = spec.extensions.or_else(|| cluster.status.as_ref()?.extensions);
+    let runs_links = extensions == Some(Extensions::Enabled) && pool.roles.contains(&Role::Broker);
     let fields = [
         ("image", json!(spec.image)),
         ("imagePullPolicy", spec.image_pull_policy.map_or(json!("IfNotPresent"), |it| json!(it))),
@@ -125,6 +127,7 @@ fn pod_settings(cluster: &KafkaCluster, pool: &NodePool) -> BTreeMap<String, Val
         ("tieredStorage", json!(spec.tiered_storage)),
         ("restoreFrom", json!(spec.restore_source())),
         ("inter-node TLS", json!(is_plaintext)),
+        ("extensions", json!(runs_links)),
     ];
     let configs = configs(spec).into_iter().filter(|(name, _)| !is_dynamic(name));
     let apis = spec.http_apis().into_iter().filter(|_| pool.roles.contains(&Role::Broker));

@@ -173,7 +173,7 @@ pub(crate) struct Spec {
     pub format_version: Option<i16>,
     /// The requested state of `barnabas.extensions.version`.
     pub extensions: Option<Extensions>,
-    /// Whether brokers get the credentials and address rules of cluster links.
+    /// Whether brokers mount the credentials of cluster links.
     pub runs_links: bool,
     /// Label of Kubernetes nodes that names the rack of brokers on them.
     pub topology_key: String,

@@ -179,7 +179,7 @@ impl LinkReconciler {
         }
     }
 
-    /// Withholds a new source until all brokers apply the address rules. The CLI or a restore can
+    /// Withholds a new source until all brokers mount the credentials. The CLI or a restore can
     /// raise the level before they do.
     async fn pending_restart(
         &self,

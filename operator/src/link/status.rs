@@ -75,10 +75,7 @@ impl StatusInputs<'_> {
                 time: stopped,
                 last_sync_time: time(found.link.synced_at_ms),
                 missing_records: found.missing_records,
-                // The brokers count these only in memory.
-                late_records: found
-                    .late_records
-                    .max(self.before.cutover.as_ref().map_or(0, |it| it.late_records)),
+                late_records: found.late_records,
             }),
             state_at_restore: plan::state_at_restore(self.link, self.before, &found.link),
         }

@@ -9,6 +9,7 @@ use super::metadata_version::is_rolled_out;
 use super::roll::Node;
 use super::step::{AdminRequest, PlanStep};
 use crate::cluster::spec::rollout::RolloutOutcome;
+use crate::cluster::state::ClusterState;
 use crate::cluster::state::live::KafkaState;
 use crate::cluster::target::Target;
 use crate::condition::Health;
@@ -61,6 +62,19 @@ pub(crate) fn explain(health: Health, cluster: &Target, live: Option<&KafkaState
     }
 }
 
+/// Keeps a cluster from looking reconciled between the lowering of the level and the restart, which
+/// starts only once the status shows that level.
+#[must_use]
+pub(crate) fn explain_restart(health: Health, cluster: &Target, state: &ClusterState) -> Health {
+    let disabled = Some(Extensions::Disabled);
+    let is_lowered = cluster.extensions == disabled && status(state.live.as_ref()) == disabled;
+    if is_lowered && cluster.runs_links && state.withheld.is_empty() {
+        let message = "restarting the brokers without the credentials of cluster links";
+        return health.or_reconciling("DisablingExtensions", message.to_owned());
+    }
+    health
+}
+
 /// Builds `status.extensions`.
 #[must_use]
 pub(crate) fn status(live: Option<&KafkaState>) -> Option<Extensions> {
@@ -78,11 +92,49 @@ fn pending<'a>(
 
 #[cfg(test)]
 mod tests {
+    use barnabas_crds::cluster::ActionType;
+    use barnabas_crds::preview::predict;
+    use serde_json::{from_value, json};
+
     use super::*;
-    use crate::cluster::fixtures::{draft, running, three_node_cluster};
+    use crate::cluster::fixtures::{draft, resource, running, three_node_cluster};
     use crate::cluster::plan::nodes::nodes;
     use crate::cluster::plan::roll::tests::healthy;
+    use crate::cluster::plan::schedule::action;
     use crate::cluster::resources::build;
+
+    #[test]
+    fn preview_predicts_restart() {
+        let (on, off) = (Some(Extensions::Enabled), Some(Extensions::Disabled));
+        for (current, requested, restarts) in
+            [(off, on, true), (on, off, true), (on, None, false), (off, None, false)]
+        {
+            let [old, new] = [current, requested].map(|extensions| {
+                let mut raw = resource();
+                raw.spec.extensions = extensions;
+                raw.status = from_value(json!({"extensions": current})).unwrap();
+                raw
+            });
+            let restart = action(ActionType::Restart, "extensions changed", [0]);
+            assert_eq!(predict(Some(&old), &new), Vec::from_iter(restarts.then_some(restart)));
+        }
+    }
+
+    #[test]
+    fn reconciles_until_restart_begins_or_is_held() {
+        for (runs_links, is_held, reason) in
+            [(true, false, Some("DisablingExtensions")), (true, true, None), (false, false, None)]
+        {
+            let mut cluster = three_node_cluster();
+            (cluster.extensions, cluster.runs_links) = (Some(Extensions::Disabled), runs_links);
+            let levels = FeatureLevels { current: 0, supported: 1, limit: None };
+            let live = Some(KafkaState { extension_levels: Some(levels), ..healthy() });
+            let withheld = Vec::from_iter(is_held.then(|| action(ActionType::Restart, "", [0])));
+            let state = ClusterState { live, withheld, ..ClusterState::default() };
+            let health = explain_restart(Health::ready("BrokersReady", ""), &cluster, &state);
+            assert_eq!(health.reconciling, reason);
+        }
+    }
 
     #[test]
     fn changes_level_only_on_request_and_when_safe() {

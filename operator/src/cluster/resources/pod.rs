@@ -185,7 +185,7 @@ pub(crate) fn links_secret(cluster: &str) -> String {
     format!("{cluster}-links")
 }
 
-/// Whether a pod has the credentials and address rules of cluster links.
+/// Whether a pod mounts the credentials of cluster links.
 pub(crate) fn runs_links(pod: &Pod) -> bool {
     let containers = pod.spec.iter().flat_map(|spec| &spec.containers);
     containers.flat_map(|it| it.env.iter().flatten()).any(|it| it.name == LINKS_VARIABLE)

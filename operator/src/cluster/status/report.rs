@@ -105,6 +105,7 @@ fn add_blocked_changes(
     }
     health = metadata_version::explain(health, cluster, cluster_state.live.as_ref());
     health = extensions::explain(health, cluster, cluster_state.live.as_ref());
+    health = extensions::explain_restart(health, cluster, cluster_state);
     match resize::size_error(cluster, observed).or_else(|| addresses::error(cluster, observed)) {
         Some((reason, why)) => health.or_stalled(reason, why),
         None => health,
