@@ -67,6 +67,10 @@ spec:
     failed: *failed
     current: *current
   - apiVersion: kafka.barnabas.dev/v1alpha1
+    kind: KafkaClusterLink
+    failed: *failed
+    current: *current
+  - apiVersion: kafka.barnabas.dev/v1alpha1
     kind: KafkaSchema
     failed: *failed
     current: *current
