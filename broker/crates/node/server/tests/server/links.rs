@@ -26,14 +26,18 @@ const LINK: &str = "old";
 /// These groups have different coordinators.
 const GROUPS: [&str; 2] = ["shop.a", "shop.b"];
 
-async fn until<T: Debug + PartialEq>(expected: T, observe: impl AsyncFn() -> T) {
+/// Polls `observe`. A timeout prints the status of the link in `target`.
+async fn until<T: Debug + PartialEq>(target: &Cluster, expected: T, observe: impl AsyncFn() -> T) {
     let start = Instant::now();
     loop {
         let found = Box::pin(observe()).await;
         if found == expected {
             return;
         }
-        assert!(start.elapsed() < TIMEOUT, "expected {expected:?}, found {found:?}");
+        if start.elapsed() >= TIMEOUT {
+            let status = Box::pin(target.client.link_status(LINK, true)).await;
+            panic!("expected {expected:?}, found {found:?}; the link's status: {status:#?}");
+        }
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
 }
@@ -64,7 +68,7 @@ async fn linked() -> (Box<Cluster>, Box<Cluster>) {
         source.produce(partition).await.unwrap();
     }
     target.client.put_link(LINK, &definition(&source), None).await.unwrap();
-    until(Some(vec![2, 1]), async || target.ends().await).await;
+    until(&target, Some(vec![2, 1]), async || target.ends().await).await;
     (source, target)
 }
 
@@ -72,7 +76,8 @@ async fn cut_over(source: &Cluster, target: &Cluster, state: DesiredState, end: 
     let old = definition(source);
     let new = LinkDefinition { state, ..old.clone() };
     target.client.put_link(LINK, &new, Some(&old)).await.unwrap();
-    until(end, async || target.client.link_status(LINK, false).await.unwrap().link.state()).await;
+    until(target, end, async || target.client.link_status(LINK, false).await.unwrap().link.state())
+        .await;
 }
 
 #[tokio::test]
@@ -80,12 +85,15 @@ async fn copies_records_and_offsets_into_read_only_topics() {
     let (source, target) = linked().await;
     assert_eq!(target.produce(0).await.unwrap_err().code(), Some(ErrorCode::POLICY_VIOLATION));
     source.produce(1).await.unwrap();
-    until(Some(vec![2, 2]), async || target.ends().await).await;
+    until(&target, Some(vec![2, 2]), async || target.ends().await).await;
     for group in GROUPS {
-        until(true, async || source.commit(group, 1).await).await;
-        until(Some((1, -1)), async || target.committed(group).await).await;
+        until(&target, true, async || source.commit(group, 1).await).await;
+        until(&target, Some((1, -1)), async || target.committed(group).await).await;
     }
-    until(Some(0), async || target.client.link_status(LINK, true).await.unwrap().lag_records).await;
+    until(&target, Some(0), async || {
+        target.client.link_status(LINK, true).await.unwrap().lag_records
+    })
+    .await;
     let metrics: String = target.members.iter().map(|it| it.node.metrics()).collect();
     assert_eq!(metrics.matches(r#"barnabas_link_state{link="old",state="Mirroring"}"#).count(), 1);
 
@@ -99,15 +107,15 @@ async fn copies_records_and_offsets_into_read_only_topics() {
 async fn promotion_syncs_offsets_and_accepts_writes() {
     let (source, target) = linked().await;
     for group in GROUPS {
-        until(true, async || source.commit(group, 2).await).await;
+        until(&target, true, async || source.commit(group, 2).await).await;
     }
     cut_over(&source, &target, DesiredState::Promoted, LinkState::Promoted).await;
     for group in GROUPS {
         assert_eq!(target.committed(group).await, Some((2, -1)));
     }
-    let before = target.ends().await.unwrap();
+    assert_eq!(target.ends().await, Some(vec![3, 2]), "the producer reset takes one offset");
     target.produce(0).await.unwrap();
-    assert_eq!(target.ends().await.unwrap(), [before[0] + 1, before[1]]);
+    assert_eq!(target.ends().await, Some(vec![4, 2]));
 }
 
 #[tokio::test]
@@ -127,6 +135,10 @@ async fn stops_all_tasks_while_copying() {
         tokio::time::timeout(TIMEOUT, links::stop(&member.node, task)).await.unwrap();
     }
     source.produce(0).await.unwrap();
+    // A running copier would fetch the record sooner than a new link does.
+    let other = start("other").await;
+    other.client.put_link(LINK, &definition(&source), None).await.unwrap();
+    until(&other, Some(vec![3, 1]), async || other.ends().await).await;
     assert_eq!(target.ends().await, Some(vec![2, 1]));
 }
 
