@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use barnabas_client::cluster::link_wire::{LinkCall, change_request, parse_reply};
-use barnabas_metadata::link::{LinkDefinition, LinkRequest, LinkStatus};
+use barnabas_metadata::link::{LinkDefinition, LinkRequest, LinkStatus, Reason};
 use barnabas_wire::ErrorCode;
 
 use super::Router;
@@ -50,9 +50,17 @@ impl LinkAdmin {
         }
     }
 
+    /// Waits until the status names `reason` as a blocker of the promotion.
+    pub async fn await_blocker(mut self, reason: Reason) {
+        let is_blocked = |status: LinkStatus| status.blockers.iter().any(|it| it.reason == reason);
+        while !self.status().await.is_some_and(is_blocked) {
+            tokio::time::sleep(BACKOFF).await;
+        }
+    }
+
     /// Requests the status once.
-    pub async fn status(mut self) -> Option<LinkStatus> {
-        let request = LinkCall::Status { name: LINK.to_owned(), with_topics: false }.request();
+    pub async fn status(&mut self) -> Option<LinkStatus> {
+        let request = LinkCall::Status { name: LINK.to_owned(), with_topics: true }.request();
         let response = self.router.send_to_any(DESCRIBE_VERSION, &request, REQUEST_TIMEOUT).await;
         parse_reply(response.ok()?).ok()
     }

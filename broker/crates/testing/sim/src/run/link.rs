@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use barnabas_metadata::EXTENSIONS_FEATURE;
-use barnabas_metadata::link::{DesiredState, LinkPhase, Reason};
+use barnabas_metadata::link::{DesiredState, LinkPhase, LinkStatus, Reason};
 use barnabas_storage::disk::CrashKind;
 use futures::FutureExt;
 use tokio::sync::watch;
@@ -20,8 +20,8 @@ use tokio::time::{Instant, sleep};
 use super::clients::Clients;
 use super::{FOREVER, POLL_INTERVAL, Run, STOP_TIMEOUT};
 use crate::client::{
-    TopicSpec, TxnProducer, Upgrader, await_committed, commit_offset, create_topics,
-    probe_transactional_id, write_entry,
+    LINK, LinkAdmin, TopicSpec, TxnProducer, Upgrader, await_committed, commit_offset,
+    create_topics, probe_transactional_id, write_entry,
 };
 use crate::cluster::Cluster;
 use crate::history::History;
@@ -55,10 +55,23 @@ impl Run<'_> {
         let run = Run { scenario: &scenario, world: &world, history: &history };
         let pair = ClusterPair::new(LinkSide::new(self, source), LinkSide::new(&run, &mut target));
         Box::pin(pair.play()).await;
+        if let Some(first) = [self.history.violations(), history.violations()].concat().first() {
+            let status = Box::pin(run.link_status(&target)).await;
+            self.history.violation(first.kind, format!("the link's status: {status:?}"));
+        }
         target.stop(STOP_TIMEOUT).await;
         for violation in history.violations() {
             self.history.violation(violation.kind, format!("target: {}", violation.text));
         }
+    }
+
+    /// The status that the target serves, or else the stored one.
+    async fn link_status(&self, target: &Cluster) -> Option<LinkStatus> {
+        let mut admin = LinkAdmin { router: self.router(target) };
+        admin.status().await.or_else(|| {
+            let image = target.newest_image()?;
+            Some(LinkStatus::stored(&image, image.links.get(LINK)?, true))
+        })
     }
 }
 

@@ -1,6 +1,6 @@
 //! Determinism tests. Seeding tokio's wake order requires `--cfg tokio_unstable`.
 
-use barnabas_sim::scenario::Scale;
+use barnabas_sim::scenario::{LINK_SEEDS, Scale};
 use barnabas_sim::{Scenario, SimulationResult, simulate};
 
 fn run(seed: u64, nodes: i32) -> SimulationResult {
@@ -17,4 +17,13 @@ fn the_same_seed_is_the_same_simulation() {
         assert_eq!((first.trace, first.events), (second.trace, second.events));
         assert_ne!(first.trace, run(1, nodes).trace);
     }
+}
+
+#[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs --cfg tokio_unstable, as in `make test`")]
+fn linked_clusters_repeat_their_trace() {
+    // A promotion with tiered and compacted topics.
+    let [first, second] = [LINK_SEEDS.start + 2; 2].map(|seed| run(seed, 3));
+    assert_eq!(first.violations, []);
+    assert_eq!((first.trace, first.events), (second.trace, second.events));
 }

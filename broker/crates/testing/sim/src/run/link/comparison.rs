@@ -3,7 +3,7 @@
 use barnabas_metadata::link::Cutover;
 use barnabas_records::ControlType;
 
-use crate::client::LogContents;
+use crate::client::{LogContents, StoredRecord};
 
 /// The two logs of a partition, and what is expected of them.
 pub(super) struct LogComparison {
@@ -25,9 +25,20 @@ impl LogComparison {
     fn wrong_record(&self) -> Option<String> {
         (0..self.cutover.offset).find_map(|offset| {
             let (source, copy) = (self.source.records.get(&offset), self.copy.records.get(&offset));
-            let is_right = source.zip(copy).map_or(self.is_compacted, |(a, b)| a == b);
+            let is_right = match (source, copy) {
+                (Some(source), Some(copy)) => source == copy,
+                (Some(source), None) => self.is_compacted && self.may_be_cleaned(offset, source),
+                (None, _) => self.is_compacted,
+            };
             (!is_right).then(|| format!("offset {offset} has {copy:?}, the source {source:?}"))
         })
+    }
+
+    /// Whether the target's cleaner may have removed a record. Only the transactional writer has a
+    /// producer id, and its records may be aborted.
+    fn may_be_cleaned(&self, offset: i64, record: &StoredRecord) -> bool {
+        let mut later = self.copy.records.range(offset..self.cutover.offset);
+        record.producer.0 >= 0 || later.any(|(_, it)| it.key == record.key)
     }
 
     fn loss(&self) -> Option<String> {
@@ -58,7 +69,6 @@ pub(super) fn first_local_offset(cutover: Cutover) -> i64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::client::StoredRecord;
 
     /// The source has three records. The copy has two of them, and the producer reset.
     fn failover() -> LogComparison {
@@ -85,6 +95,16 @@ mod tests {
         assert_eq!(logs.difference(), None);
         logs.copy.records.get_mut(&1).unwrap().epoch = 7;
         assert!(logs.difference().unwrap().starts_with("offset 1"));
+    }
+
+    #[test]
+    fn compaction_keeps_last_record_of_key() {
+        let mut logs = LogComparison { is_compacted: true, ..failover() };
+        logs.copy.records.remove(&0);
+        logs.source.records.get_mut(&0).unwrap().producer.0 = -1;
+        assert_eq!(logs.difference(), None);
+        logs.source.records.get_mut(&0).unwrap().key = Some("unique".into());
+        assert!(logs.difference().unwrap().starts_with("offset 0"));
     }
 
     #[test]

@@ -120,6 +120,9 @@ impl<'a> ClusterPair<'a> {
         let text = format!("the link was promoted despite {blocker:?}");
         let has_stopped = self.phase() != Some(LinkPhase::Mirroring);
         self.report(has_stopped.then_some((ViolationKind::WrongLinkState, text)))?;
+        // Another blocker would hide that this one is missing.
+        let named = LinkAdmin { router: self.target.router() }.await_blocker(blocker);
+        self.complete(&format!("the blocker {blocker:?}"), named.boxed_local()).await?;
         self.request(DesiredState::Mirroring).await
     }
 
@@ -174,9 +177,7 @@ impl<'a> ClusterPair<'a> {
         let deadline = self.faults_end.unwrap_or_else(Instant::now) + STEP_TIMEOUT;
         while !holds(self) {
             if Instant::now() >= deadline {
-                let status = Box::pin(LinkAdmin { router: self.target.router() }.status()).await;
-                let status = status.map(|it| (it.link.phase, it.problems, it.blockers));
-                let text = format!("timed out waiting for {what}; the link has {status:?}");
+                let text = format!("timed out waiting for {what}");
                 return self.report(Some((ViolationKind::Stalled, text)));
             }
             Box::pin(self.inject_faults()).await;
