@@ -2,5 +2,6 @@
 
 pub mod consumers;
 pub mod flink;
+pub mod recovery;
 pub mod security;
 mod target;

@@ -14,7 +14,7 @@ pub use state::{Partition, Quorum};
 use std::io::{Read, Write};
 use std::time::{Duration, Instant};
 
-use barnabas_records::{BatchBuilder, BatchOptions};
+use barnabas_records::{BatchBuilder, BatchOptions, ProducerFields};
 use barnabas_wire::api::fetch::{FetchPartition, FetchRequest, FetchResponse, FetchTopic};
 use barnabas_wire::api::produce::{
     PartitionProduceData, ProduceRequest, ProduceResponse, TopicProduceData,
@@ -161,6 +161,31 @@ impl Connection {
                 Err(_) => std::thread::sleep(Duration::from_millis(1)),
             }
         }
+    }
+
+    /// Produces a record to partition 0, in a transaction that stays open for 10 minutes.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the broker returns an error.
+    pub fn produce_uncommitted(
+        &mut self,
+        transactional_id: &str,
+        topic: &str,
+        value: &[u8],
+    ) -> Result<()> {
+        let (id, epoch) = self.begin_transaction(transactional_id, topic, 600_000)?;
+        let mut batch = BatchBuilder::new(BatchOptions {
+            producer: ProducerFields { id, epoch, base_sequence: 0 },
+            transactional: true,
+            ..BatchOptions::default()
+        });
+        batch.append(now_ms(), None, Some(value));
+        let mut request = produce_request(topic, 0, batch.build().to_bytes());
+        request.transactional_id = Some(transactional_id.to_owned());
+        let response = self.request(&request, PRODUCE_VERSION)?;
+        ensure!(acknowledged(&response).is_ok(), "failed to produce: {response:?}");
+        Ok(())
     }
 
     /// Fetches from the given `(partition, offset)` positions.

@@ -8,12 +8,11 @@ use std::process::{Command, ExitStatus, Output};
 use std::thread;
 use std::time::Duration;
 
-use barnabas_records::{BatchBuilder, BatchOptions, ProducerFields};
 use barnabas_testkit::clients::security::AUTHORIZER;
 use barnabas_testkit::cluster::{Cluster, ClusterOptions, until};
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::system::System;
-use barnabas_testkit::{ensure, kafka, ports, process};
+use barnabas_testkit::{kafka, ports, process};
 use serde_json::json;
 use tempfile::TempDir;
 
@@ -186,17 +185,7 @@ fn inject(condition: Condition, cluster: &mut Cluster, cli: &Cli) -> Result<()> 
 
 fn open_transaction(cluster: &Cluster) -> Result<()> {
     let mut connection = cluster.connect(0)?;
-    let (id, epoch) = connection.begin_transaction("open", "orders", 600_000)?;
-    let mut batch = BatchBuilder::new(BatchOptions {
-        producer: ProducerFields { id, epoch, base_sequence: 0 },
-        transactional: true,
-        ..BatchOptions::default()
-    });
-    batch.append(kafka::now_ms(), None, Some(b"undecided"));
-    let mut request = kafka::produce_request("orders", 0, batch.build().to_bytes());
-    request.transactional_id = Some("open".to_owned());
-    let response = connection.request(&request, kafka::PRODUCE_VERSION)?;
-    ensure!(kafka::acknowledged(&response).is_ok(), "failed to produce: {response:?}");
+    connection.produce_uncommitted("open", "orders", b"undecided")?;
     connection.produce("orders", 0, kafka::batch(kafka::now_ms(), [b"hidden".as_slice()]))?;
     Ok(())
 }

@@ -7,8 +7,9 @@ use std::time::Duration;
 
 use barnabas_testkit::cluster::{Cluster, ClusterOptions, Controllers, until};
 use barnabas_testkit::error::{Failure, Result};
-use barnabas_testkit::process;
+use barnabas_testkit::kafka::Connection;
 use barnabas_testkit::system::System;
+use barnabas_testkit::{ensure, process};
 use serde_json::Value;
 
 use crate::frameworks::{SETTINGS, SINGLE_BROKER_SETTINGS};
@@ -16,7 +17,7 @@ use crate::frameworks::{SETTINGS, SINGLE_BROKER_SETTINGS};
 pub(super) const TIMEOUT: Duration = Duration::from_secs(120);
 /// A link rejects a source with its own cluster ID, and sources have the fixtures' default.
 const CLUSTER_ID: &str = "bGluay10YXJnZXQtdGVzdA";
-const POLL_INTERVAL: Duration = Duration::from_millis(250);
+pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// One Barnabas broker, and the CLI.
 pub(super) struct Target {
@@ -26,6 +27,15 @@ pub(super) struct Target {
 
 impl Target {
     pub(super) fn start(cli: &Path, broker: &Path, configs: &[(&str, &str)]) -> Result<Self> {
+        Self::start_as(cli, broker, CLUSTER_ID, configs)
+    }
+
+    pub(super) fn start_as(
+        cli: &Path,
+        broker: &Path,
+        cluster_id: &'static str,
+        configs: &[(&str, &str)],
+    ) -> Result<Self> {
         let system = System::Barnabas(broker.to_owned());
         let properties = [SETTINGS, SINGLE_BROKER_SETTINGS, configs].concat();
         let options = ClusterOptions {
@@ -35,7 +45,7 @@ impl Target {
             properties: &properties,
         };
         let cluster = Cluster::launch(&options, &std::env::temp_dir(), |node| {
-            node.set_cluster_id(CLUSTER_ID);
+            node.set_cluster_id(cluster_id);
             Ok(())
         })?;
         cluster.await_brokers(1, TIMEOUT).map_err(|error| cluster.with_log_tails(&error))?;
@@ -44,9 +54,20 @@ impl Target {
 
     /// Runs `barnabas link`.
     pub(super) fn link(&self, arguments: &[&str]) -> Result<String> {
-        let mut command = Command::new(&self.cli);
-        command.args(["--bootstrap", &self.cluster.bootstrap().join(","), "link"]);
-        process::output(command.args(arguments))
+        process::output(self.command().args(arguments))
+    }
+
+    /// Runs `barnabas link`, checks its exit code, and returns its JSON output.
+    pub(super) fn report(&self, arguments: &[&str], code: i32) -> Result<Value> {
+        let output = self.command().args(arguments).args(["--output", "json"]).output()?;
+        ensure!(output.status.code() == Some(code), "link {arguments:?}: {output:?}");
+        Ok(serde_json::from_slice(&output.stdout)?)
+    }
+
+    pub(super) fn connect(&self) -> Result<Connection> {
+        let connection = self.cluster.connect(0)?;
+        connection.set_read_timeout(TIMEOUT)?;
+        Ok(connection)
     }
 
     /// Creates a link with a short quiet period.
@@ -59,19 +80,17 @@ impl Target {
     pub(super) fn await_problem(&self, name: &str, reason: &str) -> Result<()> {
         until(&format!("link {name} reports {reason}"), TIMEOUT, || {
             thread::sleep(POLL_INTERVAL);
-            let text = self.link(&["describe", name, "--output", "json"])?;
-            let report: Value = serde_json::from_str(&text)?;
+            let report = self.report(&["describe", name], 0)?;
             let mut problems = report["problems"].as_array().into_iter().flatten();
             let is_reported = problems.any(|problem| problem["reason"] == reason);
-            Ok((!is_reported).then_some(text))
+            Ok((!is_reported).then(|| report.to_string()))
         })
         .map(drop)
     }
 
     /// Waits until the copy of a partition ends at `offset`.
     pub(super) fn await_end(&self, topic: &str, partition: i32, offset: i64) -> Result<()> {
-        let mut connection = self.cluster.connect(0)?;
-        connection.set_read_timeout(TIMEOUT)?;
+        let mut connection = self.connect()?;
         until(&format!("{topic}-{partition} is copied up to {offset}"), TIMEOUT, || {
             let end = connection.end_offset(topic, partition)?;
             Ok((end != offset).then(|| format!("it ends at {end}")))
@@ -83,5 +102,11 @@ impl Target {
     pub(super) fn explain(&self, name: &str, error: &Failure) -> Failure {
         let status = self.link(&["describe", name]).unwrap_or_else(|cause| cause.to_string());
         self.cluster.with_log_tails(&Failure::new(format!("{error}\n{status}")))
+    }
+
+    fn command(&self) -> Command {
+        let mut command = Command::new(&self.cli);
+        command.args(["--bootstrap", &self.cluster.bootstrap().join(","), "link"]);
+        command
     }
 }

@@ -112,6 +112,7 @@ pub(super) const SHARDS: &[Shard] = &[
         name: "links",
         phases: &[Phase::alone(&[
             "link-security",
+            "link-recovery",
             "link-kafka-2",
             "link-kafka-3",
             "link-flink",

@@ -99,6 +99,7 @@ pub(super) const ALL: &[Stage] = &[
     stage("link-security", "Cluster links with TLS and authentication", || {
         links::security::run(&artifacts::cli()?, &artifacts::broker()?)
     }),
+    stage("link-recovery", "Link failover and fail-back", || with_cli(links::recovery::run)),
     stage("link-kafka-2", "Consumers move from Kafka 2.8", || {
         with_cli(|cli, broker| links::consumers::run(cli, broker, "kafka-2"))
     }),
