@@ -137,6 +137,7 @@ const HOW_TO: Section = &[
         "docs/how-to/kafka-tools.md",
         &[("metadata: {name: admin}", RunBy(Kubernetes)), ("kafka-topics.sh", RunBy(Kubernetes))],
     ),
+    ("docs/how-to/link-a-cluster.md", &[("Promoted", TWO_CLUSTERS)]),
     (
         "docs/how-to/migrate-from-kafka.md",
         &[
