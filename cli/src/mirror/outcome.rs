@@ -14,6 +14,7 @@ use crate::position::OffsetRange;
 use crate::undo::Undo;
 
 const VERIFIED: &str = "verified";
+const WAIT: &str = "use --wait, or check the KafkaMirror with `barnabas why`";
 const DESCRIBE: &str = "use --wait, or check `barnabas link describe`";
 const ELSEWHERE: &str = "recover what neither cluster has from a backup or from the producers";
 
@@ -346,7 +347,6 @@ impl Problem {
 
     /// The value of `result`, what is counted, and the next step.
     fn texts(self) -> (&'static str, &'static str, &'static str) {
-        const WAIT: &str = "use --wait, or check the KafkaMirror with `barnabas why`";
         match self {
             Self::TopicAbsent => ("absent", "topics that the target lacks or hides", WAIT),
             Self::NotLinked => ("not-linked", "target topics that no link copies into", DESCRIBE),

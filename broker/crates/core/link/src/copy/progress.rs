@@ -127,8 +127,8 @@ mod tests {
     #[test]
     fn measures_steady_lag_with_bounded_samples() {
         let mut progress = Progress::default();
-        for now_ms in (0..=600_000).step_by(100) {
-            progress.on_verified(now_ms, now_ms + 60_000, now_ms);
+        for at_ms in (0..=600_000).step_by(100) {
+            progress.on_verified(at_ms, at_ms + 60_000, at_ms);
             assert!(progress.samples.len() <= SAMPLES_MAX);
         }
         assert!((60_000..70_000).contains(&progress.lag_ms(600_000).unwrap()));

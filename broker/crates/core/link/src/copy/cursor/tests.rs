@@ -132,9 +132,9 @@ fn compares_tiered_tail_by_offset_and_epoch() {
 fn waives_comparison_only_if_source_ends_with_copy() {
     for (source_end, is_waived) in [(10, true), (15, false)] {
         let mut cursor = Cursor::new(4);
-        for now_ms in [0, TAIL_GRACE_MS - 1] {
+        for at_ms in [0, TAIL_GRACE_MS - 1] {
             assert_eq!(cursor.on_response(&LOG, &fetched(source_end, None)), CopyStep::Refetch);
-            assert!(!cursor.waive_comparison(now_ms));
+            assert!(!cursor.waive_comparison(at_ms));
         }
         let (mut slow, late) = (cursor, fetched(source_end, Some(batch(5))));
         assert_eq!(slow.on_response(&LOG, &late), CopyStep::Compare(batch(5)));
