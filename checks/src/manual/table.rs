@@ -157,6 +157,7 @@ const HOW_TO: Section = &[
         "docs/how-to/migrate-from-strimzi.md",
         &[
             ("create namespace", RunBy(Release)),
+            ("--link", Skipped("the link needs a running Strimzi cluster")),
             ("import-strimzi", RunBy(Release)),
             ("get secret app", RunBy(Release)),
             ("kubectl apply", RunBy(Release)),
