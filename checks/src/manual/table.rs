@@ -137,6 +137,7 @@ const HOW_TO: Section = &[
         "docs/how-to/kafka-tools.md",
         &[("metadata: {name: admin}", RunBy(Kubernetes)), ("kafka-topics.sh", RunBy(Kubernetes))],
     ),
+    ("docs/how-to/link-a-cluster.md", &[("Promoted", TWO_CLUSTERS)]),
     (
         "docs/how-to/migrate-from-kafka.md",
         &[
@@ -156,6 +157,7 @@ const HOW_TO: Section = &[
         "docs/how-to/migrate-from-strimzi.md",
         &[
             ("create namespace", RunBy(Release)),
+            ("--link", Skipped("the link needs a running Strimzi cluster")),
             ("import-strimzi", RunBy(Release)),
             ("get secret app", RunBy(Release)),
             ("kubectl apply", RunBy(Release)),
