@@ -67,6 +67,10 @@ spec:
     failed: *failed
     current: *current
   - apiVersion: kafka.barnabas.dev/v1alpha1
+    kind: KafkaClusterLink
+    failed: *failed
+    current: *current
+  - apiVersion: kafka.barnabas.dev/v1alpha1
     kind: KafkaSchema
     failed: *failed
     current: *current
@@ -80,5 +84,9 @@ spec:
     current: *current
   - apiVersion: kafka.barnabas.dev/v1alpha1
     kind: KafkaMirror
+    failed: *failed
+    current: *current
+  - apiVersion: kafka.barnabas.dev/v1alpha1
+    kind: KafkaClusterLink
     failed: *failed
     current: *current

@@ -25,7 +25,7 @@ use barnabas_server::lifecycle::{self, Lifecycle, LifecycleError, Registration};
 use barnabas_server::node::{HttpApis, Identity, NodeParts};
 use barnabas_server::telemetry::{Collector, CollectorError};
 use barnabas_server::tls::NodeTls;
-use barnabas_server::{Node, api, http, tiered_storage};
+use barnabas_server::{Node, api, http, links, tiered_storage};
 use barnabas_storage::directory::LockError;
 use barnabas_wire::api::broker_registration::Listener as RegisteredListener;
 use barnabas_wire::api::controller_registration::Listener as ControllerListener;
@@ -54,6 +54,8 @@ pub struct Service {
     http_apis: RunningApis,
     /// Follower fetches and ISR updates.
     replication: JoinHandle<()>,
+    /// Cluster links, on a broker.
+    links: Option<JoinHandle<()>>,
     /// Background tasks that run until shutdown.
     tasks: JoinSet<()>,
     stop: watch::Sender<bool>,
@@ -146,6 +148,7 @@ impl Service {
         let lifecycle = joining.start_serving().await?;
         // Startup cannot fail after this point, so it is safe to accept records.
         let replication = machine::spawn(replicate(Arc::clone(node)));
+        let links = config.roles.broker.then(|| links::start(node, config, machine));
         spawn_background_tasks(&mut tasks, node, intervals);
         tiered_storage::start(&mut tasks, node);
         for listening in listening {
@@ -162,6 +165,7 @@ impl Service {
             node: Arc::clone(node),
             lifecycle,
             replication,
+            links,
             clients,
             http: http_address,
             http_apis: http_apis.start(),
@@ -228,6 +232,9 @@ impl Service {
         let epoch = self.lifecycle.broker_epoch();
         // Resign quorum leadership while the other voters can still reach this node.
         self.lifecycle.stop().await;
+        if let Some(task) = self.links.take() {
+            links::stop(&self.node, task).await;
+        }
         self.node.coordinators.groups.stop();
         self.node.coordinators.transactions.stop();
         self.node.coordinators.share_states.stop();

@@ -8,8 +8,8 @@ use serde_json::Value;
 
 use crate::cluster::ListenerOauth;
 use crate::{
-    KafkaCluster, KafkaConnect, KafkaConnector, KafkaMirror, KafkaSchema, KafkaTenant, KafkaTopic,
-    KafkaUser, condition, pod, tenant,
+    KafkaCluster, KafkaClusterLink, KafkaConnect, KafkaConnector, KafkaMirror, KafkaSchema,
+    KafkaTenant, KafkaTopic, KafkaUser, condition, pod, tenant,
 };
 
 /// Every CustomResourceDefinition, ready to apply.
@@ -27,6 +27,7 @@ pub fn definitions() -> Vec<CustomResourceDefinition> {
         KafkaConnect::crd(),
         KafkaConnector::crd(),
         KafkaMirror::crd(),
+        KafkaClusterLink::crd(),
     ];
     all.into_iter().map(finish).collect()
 }

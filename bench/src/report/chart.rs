@@ -58,6 +58,7 @@ fn title(case: &str) -> &str {
         "transactions" => "Transactions",
         "restart" => "Restart",
         "memory" => "Memory",
+        "link" => "Copying into Barnabas",
         other => other,
     }
 }

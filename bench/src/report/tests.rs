@@ -114,10 +114,12 @@ fn discloses_failures_and_unfinished_warm_ups() {
 }
 
 #[test]
-fn omits_date_and_kernel_build() {
+fn omits_dates_and_kernel_build() {
     let (date, kernel) = ("2020-02-02".to_owned(), "Linux 6.1.0-custom".to_owned());
-    let environment = Environment { date, kernel, ..Environment::default() };
-    let text = markdown::section(&Report { environment, ..Report::default() });
+    let (java, baseline) = ("openjdk 11.0.6 2020-01-14 LTS".to_owned(), Some(String::new()));
+    let environment = Environment { date, kernel, java, ..Environment::default() };
+    let text = markdown::section(&Report { environment, baseline, ..Report::default() });
+    assert!(text.contains(", openjdk 11.0.6.\n"), "{text}");
     assert!(text.contains("Linux 6.1.0,") && !text.contains("2020"), "{text}");
 }
 
@@ -163,6 +165,12 @@ fn publishes_case_without_baseline_outside_comparison() {
     let table = "| Measurement | Barnabas |\n| --- | --- |\n| a<b: p99, ms | 3.00 |\n";
     assert!(after[0].1.contains(table), "{}", after[0].1);
     assert_eq!(after[2..], before[2..], "the README and the chart show only comparisons");
+
+    let baseline = Some(files::MIRROR_MAKER.to_owned());
+    save(&Report { case: "tiered".to_owned(), baseline, ..report(Metric::cost, &[1.0], &[3.0]) });
+    let after = files::documentation(root, &[("replay", true), ("tiered", true)]).unwrap();
+    assert!(after[0].1.contains(files::MIRROR_MAKER), "{}", after[0].1);
+    assert_eq!(after[2..], before[2..], "MirrorMaker does not count as Apache Kafka");
 
     save(&alone());
     assert!(files::documentation(root, &cases).is_err(), "other cases need a baseline");

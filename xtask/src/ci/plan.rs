@@ -59,6 +59,7 @@ pub(super) const SHARDS: &[Shard] = &[
             "bucket-simulation",
             "combined-simulation",
             "tenant-simulation",
+            "link-simulation",
             "seeded-bugs",
         ])],
     },
@@ -107,6 +108,17 @@ pub(super) const SHARDS: &[Shard] = &[
     Shard { name: "kubernetes", phases: &[Phase::alone(&["scenarios"])] },
     Shard { name: "day-2", phases: &[Phase::alone(&["day-2"])] },
     Shard { name: "connect", phases: &[Phase::alone(&["connect-scenarios"])] },
+    Shard {
+        name: "links",
+        phases: &[Phase::alone(&[
+            "link-security",
+            "link-recovery",
+            "link-kafka-2",
+            "link-kafka-3",
+            "link-flink",
+            "link-streams",
+        ])],
+    },
     Shard { name: "gitops", phases: &[Phase::alone(&["gitops"])] },
     Shard {
         name: "installation",

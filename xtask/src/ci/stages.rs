@@ -11,8 +11,8 @@ use barnabas_e2e::kind;
 use barnabas_e2e::object_store::StoreKind;
 use barnabas_e2e::suites::Suite;
 use barnabas_e2e::{
-    authorization, cli, dev_page, drop_in, faults, frameworks, migration, partitions, robustness,
-    scalability, scenario, schema_failover, schemas, slow_disks, standalone, suites,
+    authorization, cli, dev_page, drop_in, faults, frameworks, links, migration, partitions,
+    robustness, scalability, scenario, schema_failover, schemas, slow_disks, standalone, suites,
     tiered_storage, tools,
 };
 use barnabas_testkit::clients;
@@ -96,6 +96,18 @@ pub(super) const ALL: &[Stage] = &[
     }),
     stage("standalone", "The three-node guide in network namespaces", || with_cli(standalone::run)),
     stage("migration", "Migration from and to Apache Kafka", migration),
+    stage("link-security", "Cluster links with TLS and authentication", || {
+        links::security::run(&artifacts::cli()?, &artifacts::broker()?)
+    }),
+    stage("link-recovery", "Link failover and fail-back", || with_cli(links::recovery::run)),
+    stage("link-kafka-2", "Consumers move from Kafka 2.8", || {
+        with_cli(|cli, broker| links::consumers::run(cli, broker, "kafka-2"))
+    }),
+    stage("link-kafka-3", "Consumers move from Kafka 3.9 with ZooKeeper", || {
+        with_cli(|cli, broker| links::consumers::run(cli, broker, "kafka-3"))
+    }),
+    stage("link-flink", "A Flink job moves with a savepoint", || with_cli(links::flink::run)),
+    stage("link-streams", "Kafka Streams moves through a KafkaClusterLink", link_streams),
     stage("drop-in", "The drop-in image, and publishing", drop_in::run),
     stage("alerts", "Alerts under faults and during a roll", alerts),
     stage("scalability", "Many connections, groups and topics", scalability),
@@ -139,6 +151,7 @@ pub(super) const ALL: &[Stage] = &[
     stage("bucket-simulation", "Simulated tiered storage, backup and restore", bucket_simulation),
     stage("combined-simulation", "Simulated feature combinations", combined_simulation),
     stage("tenant-simulation", "Simulated tenants at their limits", tenant_simulation),
+    stage("link-simulation", "Simulated cluster links under faults", link_simulation),
     stage("seeded-bugs", "Seeded bugs that the simulator must find", bugs),
     stage("robustness", "Robustness against hostile input", hostile_input),
     stage("faults", "Faults on three brokers", cluster),
@@ -296,6 +309,12 @@ fn combined_simulation() -> Result<Tally> {
 fn tenant_simulation() -> Result<Tally> {
     let once = ["--seeds", "400000..400060", "--budget", "90"];
     let twice = ["--seeds", "400000..400003", "--budget", "20"];
+    Ok(simulate(&artifacts::optimized_simulator()?, &once, &twice))
+}
+
+fn link_simulation() -> Result<Tally> {
+    let once = ["--seeds", "300000..300120", "--budget", "150"];
+    let twice = ["--seeds", "300000..300008", "--budget", "30"];
     Ok(simulate(&artifacts::optimized_simulator()?, &once, &twice))
 }
 
@@ -516,6 +535,10 @@ fn connect_scenarios() -> Result<Tally> {
 
 fn gitops() -> Result<Tally> {
     on_new_cluster(&format!("gitops-{}", scenario::test_cluster_name()), &scenario::with_gitops())
+}
+
+fn link_streams() -> Result<Tally> {
+    on_new_cluster(&format!("link-{}", scenario::test_cluster_name()), &["cluster-link".to_owned()])
 }
 
 fn installations() -> Result<Tally> {

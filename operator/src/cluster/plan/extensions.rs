@@ -1,6 +1,7 @@
 //! Decides when `barnabas.extensions.version` changes. No I/O.
 //!
-//! The change is reversible and restarts nothing, so `spec.maintenance` does not hold it.
+//! Brokers restart with the settings of cluster links before the level is raised, and without them
+//! after it is lowered. `spec.maintenance` holds these restarts.
 
 use barnabas_crds::cluster::{EXTENSIONS_FEATURE, Extensions};
 
@@ -8,13 +9,14 @@ use super::metadata_version::is_rolled_out;
 use super::roll::Node;
 use super::step::{AdminRequest, PlanStep};
 use crate::cluster::spec::rollout::RolloutOutcome;
+use crate::cluster::state::ClusterState;
 use crate::cluster::state::live::KafkaState;
 use crate::cluster::target::Target;
 use crate::condition::Health;
 use crate::kafka::FeatureLevels;
 
-/// Raises the level once no rollback to an older image can follow. Lowers it once the tenants are
-/// gone, which the user worker deletes after their ACLs.
+/// Raises the level once no rollback to an older image can follow. Lowers it once the user
+/// worker has deleted the tenants, and the link worker the links.
 #[must_use]
 pub(crate) fn step(
     cluster: &Target,
@@ -25,7 +27,8 @@ pub(crate) fn step(
     let (requested, levels) = pending(cluster, live)?;
     let (level, is_due) = match requested {
         Extensions::Enabled => {
-            (1, levels.supported > 0 && is_settled && is_rolled_out(cluster, nodes))
+            let is_prepared = cluster.runs_links && is_settled && is_rolled_out(cluster, nodes);
+            (1, levels.supported > 0 && is_prepared)
         }
         Extensions::Disabled => (0, levels.limit.is_none()),
     };
@@ -37,12 +40,14 @@ pub(crate) fn step(
 pub(crate) fn explain(health: Health, cluster: &Target, live: Option<&KafkaState>) -> Health {
     let Some((requested, levels)) = pending(cluster, live) else { return health };
     let cause = levels.limit.as_ref().map(|it| format!(" ({it})")).unwrap_or_default();
-    if cluster.rollout_outcome != RolloutOutcome::Verified {
+    let is_held = requested == Extensions::Enabled && !cluster.runs_links;
+    if is_held || cluster.rollout_outcome != RolloutOutcome::Verified {
         health
     } else if requested == Extensions::Disabled {
         let message = format!(
-            "lowering {EXTENSIONS_FEATURE} once no tenant is left: if this lasts, see the \
-             KafkaTenants' warnings, and remove other tenants with `barnabas tenant delete`{cause}"
+            "lowering {EXTENSIONS_FEATURE} once no tenant or cluster link is left: if this lasts, \
+             see the KafkaTenants' warnings and `barnabas link list`, and remove other tenants \
+             with `barnabas tenant delete`{cause}"
         );
         health.or_reconciling("DisablingExtensions", message)
     } else if levels.supported == 0 {
@@ -55,6 +60,19 @@ pub(crate) fn explain(health: Health, cluster: &Target, live: Option<&KafkaState
         let message = format!("raising {EXTENSIONS_FEATURE} once all nodes are ready");
         health.or_reconciling("EnablingExtensions", message)
     }
+}
+
+/// Keeps a cluster from looking reconciled between the lowering of the level and the restart, which
+/// starts only once the status shows that level.
+#[must_use]
+pub(crate) fn explain_restart(health: Health, cluster: &Target, state: &ClusterState) -> Health {
+    let disabled = Some(Extensions::Disabled);
+    let is_lowered = cluster.extensions == disabled && status(state.live.as_ref()) == disabled;
+    if is_lowered && cluster.runs_links && state.withheld.is_empty() {
+        let message = "restarting the brokers without the credentials of cluster links";
+        return health.or_reconciling("DisablingExtensions", message.to_owned());
+    }
+    health
 }
 
 /// Builds `status.extensions`.
@@ -74,11 +92,49 @@ fn pending<'a>(
 
 #[cfg(test)]
 mod tests {
+    use barnabas_crds::cluster::ActionType;
+    use barnabas_crds::preview::predict;
+    use serde_json::{from_value, json};
+
     use super::*;
-    use crate::cluster::fixtures::{draft, running, three_node_cluster};
+    use crate::cluster::fixtures::{draft, resource, running, three_node_cluster};
     use crate::cluster::plan::nodes::nodes;
     use crate::cluster::plan::roll::tests::healthy;
+    use crate::cluster::plan::schedule::action;
     use crate::cluster::resources::build;
+
+    #[test]
+    fn preview_predicts_restart() {
+        let (on, off) = (Some(Extensions::Enabled), Some(Extensions::Disabled));
+        for (current, requested, restarts) in
+            [(off, on, true), (on, off, true), (on, None, false), (off, None, false)]
+        {
+            let [old, new] = [current, requested].map(|extensions| {
+                let mut raw = resource();
+                raw.spec.extensions = extensions;
+                raw.status = from_value(json!({"extensions": current})).unwrap();
+                raw
+            });
+            let restart = action(ActionType::Restart, "extensions changed", [0]);
+            assert_eq!(predict(Some(&old), &new), Vec::from_iter(restarts.then_some(restart)));
+        }
+    }
+
+    #[test]
+    fn reconciles_until_restart_begins_or_is_held() {
+        for (runs_links, is_held, reason) in
+            [(true, false, Some("DisablingExtensions")), (true, true, None), (false, false, None)]
+        {
+            let mut cluster = three_node_cluster();
+            (cluster.extensions, cluster.runs_links) = (Some(Extensions::Disabled), runs_links);
+            let levels = FeatureLevels { current: 0, supported: 1, limit: None };
+            let live = Some(KafkaState { extension_levels: Some(levels), ..healthy() });
+            let withheld = Vec::from_iter(is_held.then(|| action(ActionType::Restart, "", [0])));
+            let state = ClusterState { live, withheld, ..ClusterState::default() };
+            let health = explain_restart(Health::ready("BrokersReady", ""), &cluster, &state);
+            assert_eq!(health.reconciling, reason);
+        }
+    }
 
     #[test]
     fn changes_level_only_on_request_and_when_safe() {
@@ -95,9 +151,10 @@ mod tests {
             (off, 0, 0, None, None, None),
         ] {
             let mut cluster = draft(&three_node_cluster().spec);
+            cluster.runs_links = true;
             let (nodes, objects) = (nodes(&cluster, &running(&cluster)), build(&cluster));
             cluster.extensions = requested;
-            assert_eq!(build(&cluster), objects, "no pod restarts");
+            assert_eq!(build(&cluster), objects, "no further restart");
             let levels = FeatureLevels { current, supported, limit: limit.map(str::to_owned) };
             let live = KafkaState { extension_levels: Some(levels), ..healthy() };
             assert_eq!(step(&cluster, &nodes, Some(&live), true), level.map(request));
@@ -105,6 +162,8 @@ mod tests {
             assert_eq!(health.stalled.as_deref().or(health.reconciling), reason);
             cluster.rollout_outcome = RolloutOutcome::Pending;
             let lowered = level.filter(|it| *it == 0).map(request);
+            assert_eq!(step(&cluster, &nodes, Some(&live), true), lowered);
+            (cluster.rollout_outcome, cluster.runs_links) = (RolloutOutcome::Verified, false);
             assert_eq!(step(&cluster, &nodes, Some(&live), true), lowered);
         }
     }

@@ -18,6 +18,7 @@ const LOGGERS: &[&str] = &[
     "barnabas_coordinators",
     "barnabas_http",
     "barnabas_http_api",
+    "barnabas_links",
     "barnabas_metadata_log",
     "barnabas_metrics",
     "barnabas_net",
@@ -39,6 +40,7 @@ const LOGGERS: &[&str] = &[
     "barnabas_server::http_api",
     "barnabas_server::lag",
     "barnabas_server::lifecycle",
+    "barnabas_server::links",
     "barnabas_server::producer_ids",
     "barnabas_server::share_states",
     "barnabas_server::telemetry",
@@ -307,6 +309,8 @@ mod tests {
                     }
                 }
                 name if path.is_dir() && logs(&path.join("src")) => {
+                    // The crate in node/link is barnabas-links.
+                    let name = if name == "link" { "links" } else { name };
                     found.insert(format!("barnabas_{}", name.replace('-', "_")));
                 }
                 _ => {}

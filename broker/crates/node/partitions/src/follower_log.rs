@@ -4,11 +4,14 @@
 use std::sync::atomic::Ordering;
 
 use barnabas_runtime::Clock;
-use barnabas_storage::AppendInfo;
 use barnabas_storage::directory::OffsetCheckpoint;
+use barnabas_storage::{AppendInfo, SliceIndex};
 use bytes::Bytes;
 
 use crate::{PartitionError, Replica, WritePurpose};
+
+/// Space for the small files that a log writes when it skips ahead.
+const SKIP_BYTES: u64 = 4096;
 
 impl Replica {
     /// Appends the leader's batches unchanged, stopping before any with an epoch above
@@ -37,7 +40,7 @@ impl Replica {
             .map_err(PartitionError::from)
             .inspect_err(|error| self.handle_error(error))?;
         if let Some(info) = &stored {
-            self.after_append(info);
+            self.after_append(info, &self.settings.load());
         }
         Ok(stored)
     }
@@ -58,7 +61,7 @@ impl Replica {
 
     /// Lowers the stored recovery point first: after a crash, a log that ends below it counts as
     /// having lost records.
-    fn before_truncation(&self, offset: i64) -> Result<(), PartitionError> {
+    pub(super) fn before_truncation(&self, offset: i64) -> Result<(), PartitionError> {
         if offset >= self.log.recovery_point() {
             return Ok(());
         }
@@ -77,8 +80,21 @@ impl Replica {
     /// See [`Replica::truncate`].
     pub fn truncate_fully(&self, offset: i64, clock: &dyn Clock) -> Result<(), PartitionError> {
         self.check_online()?;
-        let result = self.log.truncate_fully_and_start_at(offset, clock.wall_ms());
+        let result = if offset > self.log.end_offset() && self.settings().is_read_only() {
+            // The leader counts the next fetch as a durable acknowledgement of the new start. The
+            // leader may have had records, so the log must not become blank.
+            self.admit_skip()?;
+            self.log.install(offset, &SliceIndex::empty_at(offset), clock.wall_ms())
+        } else {
+            self.log.truncate_fully_and_start_at(offset, clock.wall_ms())
+        };
         self.after_truncation(result.map_err(PartitionError::from))
+    }
+
+    /// Running out of space halfway through a skip would fail the log. Skipping frees space, so it
+    /// may use the reserve.
+    pub(super) fn admit_skip(&self) -> Result<(), PartitionError> {
+        self.dir().admit(SKIP_BYTES, WritePurpose::Marker)
     }
 
     /// Lowers the checkpoints to the log's end. Otherwise crash recovery would trust unsynced

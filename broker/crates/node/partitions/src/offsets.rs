@@ -96,6 +96,14 @@ impl Replica {
         Some(FoundOffset { timestamp: -1, offset, leader_epoch: bounds.leader_epoch.0 })
     }
 
+    /// Like [`Replica::latest`], with the source's epoch for an unsealed copy. librdkafka orders
+    /// positions by epoch first, so it would not commit past one with the local epoch.
+    #[must_use]
+    pub fn listed_latest(&self, kind: ReadKind) -> Option<FoundOffset> {
+        let latest = self.latest(kind)?;
+        Some(if self.is_unsealed_copy() { self.at_offset(latest.offset) } else { latest })
+    }
+
     /// The largest epoch up to `epoch` and its end offset.
     ///
     /// # Errors
@@ -107,7 +115,7 @@ impl Replica {
         epoch: i32,
     ) -> Result<EpochEnd, PartitionError> {
         self.check_leader(current_leader_epoch)?;
-        Ok(self.log.end_offset_for_epoch(epoch))
+        Ok(self.end_of_epoch(epoch))
     }
 
     /// Hides a record that a reader of `kind` does not see; `None` as with [`Replica::latest`].

@@ -6,9 +6,9 @@ mod coordinator_metrics;
 mod coordinators;
 mod http;
 mod http_apis;
+mod link_status;
 mod monitoring;
 mod replicas;
-mod schema_checks;
 mod schema_registry;
 mod security;
 mod tenant_usage;
@@ -17,6 +17,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 
 use barnabas_client::Peers;
+use barnabas_links::Links;
 use barnabas_metadata::image::{ImageChanges, QuotasImage};
 use barnabas_metadata::live::key;
 use barnabas_metadata::{Image, LiveConfig};
@@ -30,6 +31,7 @@ use barnabas_runtime::cpu::CpuPool;
 use barnabas_runtime::network::Dialer;
 use barnabas_runtime::{Clock, Unpoisoned};
 use barnabas_tiered_storage::ClusterBucket;
+use tokio::sync::Semaphore;
 
 use self::bucket_services::BucketServices;
 pub use self::cluster::{ClusterState, Identity};
@@ -39,6 +41,8 @@ pub use self::monitoring::Monitoring;
 pub use self::replicas::ReplicaManager;
 pub use self::security::Security;
 use crate::access::{ClientQuotas, connection_rates};
+
+const SCHEMA_RECHECK_BYTES_MAX: usize = 32 << 20;
 
 /// All shared state of one broker or controller.
 #[derive(Debug)]
@@ -63,8 +67,10 @@ pub struct Node {
     pub cpu: CpuPool,
     /// Tiered storage, backups and restores.
     pub(crate) bucket_services: BucketServices,
-    /// Produced batches that wait for the Schema Registry.
-    pub(crate) schema_checks: schema_checks::SchemaChecks,
+    /// Memory for appended batches that schema validation in report mode checks again.
+    pub(crate) schema_recheck_bytes: Arc<Semaphore>,
+    /// Cluster links. Set when a broker starts serving.
+    pub(crate) links: OnceLock<Arc<Links>>,
     schema_registry: OnceLock<SchemaRegistry>,
 }
 
@@ -134,7 +140,8 @@ impl Node {
             http_apis: HttpApis::default(),
             cpu: CpuPool::default(),
             bucket_services: BucketServices::new(&config),
-            schema_checks: schema_checks::SchemaChecks::default(),
+            schema_recheck_bytes: Arc::new(Semaphore::new(SCHEMA_RECHECK_BYTES_MAX)),
+            links: OnceLock::new(),
             schema_registry: OnceLock::new(),
             clock,
             cluster,
@@ -175,6 +182,9 @@ impl Node {
         self.coordinators.share_states.apply(image, changes);
         self.coordinators.share_partitions.apply(image);
         self.bucket_services.metadata_changed(changes);
+        if let Some(links) = self.links.get() {
+            links.metadata_changed();
+        }
         if let Some(registry) = self.schema_registry() {
             registry.metadata_changed();
         }

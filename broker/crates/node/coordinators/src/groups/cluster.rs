@@ -109,6 +109,10 @@ impl CurrentCluster {
         Arc::clone(&*self.0.read().unpoisoned()) as Arc<dyn Cluster>
     }
 
+    pub(super) fn image(&self) -> Arc<Image> {
+        Arc::clone(&self.0.read().unpoisoned().image)
+    }
+
     pub(super) fn set(&self, image: &Arc<Image>, changes: &ImageChanges) {
         let mut view = self.0.write().unpoisoned();
         let count = |image: &Image, id: &[u8; 16]| {
@@ -138,6 +142,11 @@ impl Cluster for View {
 
     fn allows_rollback(&self) -> bool {
         self.image.format_version() < FormatVersion::V0_4
+    }
+
+    fn link_of(&self, topic: Uuid) -> Option<&str> {
+        let linked = self.image.links.topic(topic)?;
+        linked.is_read_only().then_some(linked.link.as_str())
     }
 
     fn admits_group(&self, group: &str, total: usize, count: &dyn Fn(&str) -> usize) -> bool {

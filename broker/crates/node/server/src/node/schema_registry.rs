@@ -10,6 +10,7 @@ use arc_swap::ArcSwap;
 use barnabas_http_api::ClusterAccess;
 use barnabas_metadata::Image;
 use barnabas_metadata::image::TenantsImage;
+use barnabas_metadata::link::schemas_topic_configs;
 use barnabas_metadata::tenant::Limit;
 use barnabas_metrics::Metrics;
 use barnabas_registry_api::{SchemaRegistry, Settings, TOPIC, Tenants};
@@ -79,6 +80,10 @@ impl Node {
         let Some(registry) = self.schema_registry().filter(|_| topic == TOPIC) else {
             return Ok(());
         };
+        // The partition's own check comes too late: a cut-over may end before the append.
+        if self.cluster.image.load().is_read_only(TOPIC) {
+            return Err(ErrorCode::POLICY_VIOLATION);
+        }
         match registry.accepts_producers() {
             // The first foreign record chooses ids and makes the registry read-only.
             Some(true) => {
@@ -106,12 +111,9 @@ impl Node {
         skipped.inc_by(stats.skipped_records.saturating_sub(skipped.get()));
     }
 
-    /// Overrides the cluster defaults that could lose an acknowledged schema.
     fn schemas_topic(&self) -> CreatableTopic {
         let replication_factor = self.coordinators.groups.topic().replication_factor;
-        let configs = [("cleanup.policy", "compact"), ("unclean.leader.election.enable", "false")];
-        let min_isr = (replication_factor >= 3).then_some(("min.insync.replicas", "2"));
-        let configs = configs.into_iter().chain(min_isr).map(|(name, value)| {
+        let configs = schemas_topic_configs(replication_factor).map(|(name, value)| {
             CreatableTopicConfig { name: name.to_owned(), value: Some(value.to_owned()) }
         });
         CreatableTopic {

@@ -4,8 +4,11 @@ use std::time::Duration;
 
 use barnabas_coordinators::OFFSETS_TOPIC;
 use barnabas_metadata::image::{Delta, Provenance};
+use barnabas_metadata::link::{LinkedTopic, TopicAccess};
 use barnabas_metadata::record::{MetadataRecord, PartitionChangeRecord};
 use barnabas_records::{BatchBuilder, BatchOptions, ProducerFields};
+use barnabas_registry_api::Settings;
+use barnabas_server::http_api::HttpListeners;
 use barnabas_transactions::Producer;
 use barnabas_wire::api::add_offsets_to_txn::AddOffsetsToTxnRequest;
 use barnabas_wire::api::add_partitions_to_txn::{
@@ -490,4 +493,65 @@ async fn lists_transactions_by_size_limited_pattern() {
         let rejected = listed(&broker, pattern).await;
         assert_eq!(rejected, Err(ErrorCode::INVALID_REGULAR_EXPRESSION), "{pattern}");
     }
+}
+
+async fn link(broker: &Broker, topic_id: Uuid, access: TopicAccess) {
+    broker.apply(vec![LinkedTopic { topic_id, access, ..LinkedTopic::default() }.record()]).await;
+}
+
+#[tokio::test]
+async fn registry_rejects_producers_during_cutover() {
+    let (broker, id) = (start().await, Uuid([5; 16]));
+    let (_stop, stopped) = tokio::sync::watch::channel(false);
+    let access = HttpListeners::new(&broker.node, stopped).cluster_access();
+    broker.node.enable_schema_registry(Settings { takeover: false, max_bytes: 1 << 20 }, access);
+    broker.apply(records::topic("_schemas", id, 1, &[NODE])).await;
+    link(&broker, id, TopicAccess::Sealing).await;
+    let mut request = produce_request(&broker, init(&broker).await, 0);
+    request.topic_data[0].name = "_schemas".into();
+    let topic = broker.call(V2.produce, &request).await.responses.remove(0);
+    assert_eq!(topic.partition_responses[0].error_code, ErrorCode::POLICY_VIOLATION);
+}
+
+#[tokio::test]
+async fn transactions_exclude_linked_topic_until_release() {
+    let broker = start().await;
+    let producer = init(&broker).await;
+    let retriable = (ErrorCode::COORDINATOR_LOAD_IN_PROGRESS, ErrorCode::NOT_ENOUGH_REPLICAS);
+    for (access, expected) in [
+        (TopicAccess::Claiming, retriable),
+        (TopicAccess::Mirroring, (ErrorCode::POLICY_VIOLATION, ErrorCode::POLICY_VIOLATION)),
+        (TopicAccess::Sealing, retriable),
+        (TopicAccess::Released, (ErrorCode::NONE, ErrorCode::NONE)),
+    ] {
+        assert_eq!(ended(&broker).await, "Empty");
+        link(&broker, TOPIC_ID, access).await;
+        let added = add_partition(&broker, producer, TOPIC).await;
+        assert_eq!((added, produce(&broker, V2, producer, 0).await), expected, "{access}");
+    }
+}
+
+#[tokio::test]
+async fn transaction_ends_without_marker_in_copy() {
+    let broker = start().await;
+    let producer = init(&broker).await;
+    assert_eq!(add_partition(&broker, producer, TOPIC).await, ErrorCode::NONE);
+    link(&broker, TOPIC_ID, TopicAccess::Mirroring).await;
+    end(&broker, V1, producer, COMMIT).await.unwrap();
+    assert_eq!(ended(&broker).await, "CompleteCommit");
+    assert_eq!(end_offset(&broker, 0).await, 0);
+}
+
+#[tokio::test]
+async fn marker_waits_for_failed_claim() {
+    let broker = start().await;
+    let producer = begin_transaction(&broker).await;
+    link(&broker, TOPIC_ID, TopicAccess::Claiming).await;
+    end(&broker, V2, producer, COMMIT).await.unwrap();
+    for _ in 0..100 {
+        assert_eq!(end_offset(&broker, 0).await, 1);
+        tokio::time::sleep(Duration::from_millis(2)).await;
+    }
+    broker.apply(vec![LinkedTopic::removal(TOPIC_ID)]).await;
+    assert_eq!(stable(&broker).await, 2);
 }
