@@ -33,7 +33,8 @@ pub(crate) struct Entries<const N: usize> {
     suffix: Suffix,
     /// Entries in the file.
     written: u64,
-    last: Option<[u8; N]>,
+    /// Boxed, because most transaction indexes and the indexes of small segments are empty.
+    last: Option<Box<[u8; N]>>,
     loaded: bool,
     /// Absent while the index is idle, as most are.
     active: Option<Box<Active<N>>>,
@@ -88,7 +89,7 @@ impl<const N: usize> Entries<N> {
 
     /// The last entry. [`Entries::load`] must have been called.
     pub(crate) fn last(&self) -> Option<&[u8; N]> {
-        self.last.as_ref()
+        self.last.as_deref()
     }
 
     /// Loads the entry count and the last entry. A missing or empty file, common for small logs, is
@@ -106,7 +107,7 @@ impl<const N: usize> Entries<N> {
             return Err(self.corrupt());
         }
         self.written = size / N as u64;
-        self.last = self.read_last(partition_dir)?;
+        self.last = self.read_last(partition_dir)?.map(Box::new);
         self.loaded = true;
         Ok(())
     }
@@ -127,7 +128,7 @@ impl<const N: usize> Entries<N> {
     ) -> Result<(), IndexError> {
         self.load(partition_dir)?;
         self.active().pending.push(entry);
-        self.last = Some(entry);
+        **self.last.get_or_insert_with(|| Box::new(entry)) = entry;
         if self.pending().len() * N >= PAGE {
             self.write(partition_dir)?;
         }
@@ -204,8 +205,8 @@ impl<const N: usize> Entries<N> {
         let keep = usize::try_from(len - self.written).unwrap_or(usize::MAX);
         self.active().pending.truncate(keep);
         self.last = match self.pending().last() {
-            Some(entry) => Some(*entry),
-            None => self.read_last(partition_dir)?,
+            Some(entry) => Some(Box::new(*entry)),
+            None => self.read_last(partition_dir)?.map(Box::new),
         };
         Ok(())
     }
