@@ -20,7 +20,8 @@ pub(super) struct Leader {
     first_epoch: LeaderEpoch,
     epoch_start: i64,
     followers: BTreeMap<NodeId, Follower>,
-    committed: BTreeSet<NodeId>,
+    /// Sorted and distinct. A tree node would take several times the memory.
+    committed: Vec<NodeId>,
     pending: Option<PendingIsrChange>,
     recovery_state: RecoveryState,
 }
@@ -63,7 +64,7 @@ impl Leader {
             first_epoch: since,
             epoch_start: end_offset,
             followers,
-            committed: metadata.isr.iter().copied().collect(),
+            committed: sorted_distinct(&metadata.isr),
             pending: None,
             recovery_state: metadata.recovery_state,
         }
@@ -77,7 +78,7 @@ impl Leader {
                 self.followers.entry(*replica).or_default();
             }
         }
-        self.committed = metadata.isr.iter().copied().collect();
+        self.committed = sorted_distinct(&metadata.isr);
         self.recovery_state = metadata.recovery_state;
         // A new partition epoch supersedes any pending change.
         if changed {
@@ -94,7 +95,7 @@ impl Leader {
     }
 
     pub(super) fn committed(&self) -> Vec<NodeId> {
-        self.committed.iter().copied().collect()
+        self.committed.clone()
     }
 
     pub(super) fn committed_len(&self) -> usize {
@@ -255,7 +256,7 @@ impl Leader {
                 if altered.leader_epoch == leader_epoch
                     && altered.partition_epoch >= partition_epoch =>
             {
-                self.committed = altered.isr.iter().copied().collect();
+                self.committed = sorted_distinct(&altered.isr);
                 self.recovery_state = altered.recovery_state;
                 self.pending = None;
                 (altered.partition_epoch, None)
@@ -344,7 +345,7 @@ impl Leader {
     }
 
     fn request(&self, epochs: Epochs, brokers: &dyn Brokers) -> Option<AlterPartition> {
-        let mut proposed = self.committed.clone();
+        let mut proposed: BTreeSet<_> = self.committed.iter().copied().collect();
         match self.pending.as_ref()? {
             PendingIsrChange::Expand(node) => {
                 proposed.insert(*node);
@@ -369,4 +370,11 @@ impl Leader {
         }
         self.followers.get(&node).and_then(Follower::broker_epoch).unwrap_or(BrokerEpoch(-1))
     }
+}
+
+fn sorted_distinct(nodes: &[NodeId]) -> Vec<NodeId> {
+    let mut nodes = nodes.to_vec();
+    nodes.sort_unstable();
+    nodes.dedup();
+    nodes
 }
