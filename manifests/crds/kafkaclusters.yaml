@@ -1410,8 +1410,8 @@ spec:
                                 pattern: ^[-._a-zA-Z][-._a-zA-Z0-9]*$
                                 type: string
                                 x-kubernetes-validations:
-                                - message: 'the operator sets BARNABAS_HOLD_TOKEN, BARNABAS_RELEASED_TOKEN, BARNABAS_RELEASE_VERSION, CONTROLLERS, INITIAL_CONTROLLERS, NODE_ID, POD_NAME: choose another name'
-                                  rule: '!(self in [''BARNABAS_HOLD_TOKEN'', ''BARNABAS_RELEASED_TOKEN'', ''BARNABAS_RELEASE_VERSION'', ''CONTROLLERS'', ''INITIAL_CONTROLLERS'', ''NODE_ID'', ''POD_NAME''])'
+                                - message: 'the operator sets BARNABAS_HOLD_TOKEN, BARNABAS_RELEASED_TOKEN, BARNABAS_RELEASE_VERSION, BARNABAS_RESTRICTED_LINKS_DIR, CONTROLLERS, INITIAL_CONTROLLERS, NODE_ID, POD_NAME: choose another name'
+                                  rule: '!(self in [''BARNABAS_HOLD_TOKEN'', ''BARNABAS_RELEASED_TOKEN'', ''BARNABAS_RELEASE_VERSION'', ''BARNABAS_RESTRICTED_LINKS_DIR'', ''CONTROLLERS'', ''INITIAL_CONTROLLERS'', ''NODE_ID'', ''POD_NAME''])'
                               value:
                                 description: A literal value.
                                 maxLength: 4096
