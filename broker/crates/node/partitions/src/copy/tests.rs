@@ -217,11 +217,13 @@ async fn retention_keeps_seal_while_sealing() {
     let partitions = fixture::start(&SimDisk::new(1), Vec::new());
     partitions.set_started();
     partitions.remove_strays().await;
-    let access = TopicAccess::Sealing;
-    let topic = LinkedTopic { topic_id: KEY.topic, access, ..LinkedTopic::default() };
+    let (access, epoch_floor) = (TopicAccess::Sealing, FLOOR);
+    let topic = LinkedTopic { topic_id: KEY.topic, access, epoch_floor, ..LinkedTopic::default() };
     fixture::apply_records(&partitions, DIR_ID, &[1], &[topic.record()]).await;
-    let (replica, clock) = (partitions.get(&KEY).unwrap(), partitions.clock().as_ref());
-    let seal = || replica.seal_copy(0, clock, &partitions.waiters).unwrap().map(|it| it.offset);
+    let target = Target { replica: partitions.get(&KEY).unwrap(), partitions };
+    target.elect(FLOOR, &[1]);
+    let (replica, waiters) = (&target.replica, &target.partitions.waiters);
+    let seal = || replica.seal_copy(FLOOR, target.clock(), waiters).unwrap().map(|it| it.offset);
     assert_eq!(seal(), Some(0));
     replica.apply_retention(i64::MAX).unwrap();
     assert_eq!(seal(), Some(0));
