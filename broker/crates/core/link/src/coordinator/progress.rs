@@ -39,7 +39,7 @@ impl Progress {
             listed.is_some_and(|it| it.id.is_zero() || it.id != copy.linked.source_topic_id);
         let since_ms = self.replaced_ms.unwrap_or(round.now_ms);
         self.replaced_ms = (may_be_other && topic.is_none()).then_some(since_ms);
-        let Some(topic) = topic.filter(|_| copy.fault.is_none()) else { return };
+        let Some(topic) = topic else { return };
         self.ends.resize(topic.ends.len(), None);
         for (known, end) in self.ends.iter_mut().zip(&topic.ends) {
             if let Some(end) = end

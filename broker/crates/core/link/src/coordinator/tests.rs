@@ -334,3 +334,13 @@ fn names_way_past_compacted_source_end() {
     it.copy(0, 9);
     assert!(it.round().status.blockers.iter().any(|it| it.message.contains("produce a record")));
 }
+
+#[test]
+fn stopped_copy_reports_growing_lag() {
+    let mut it = Fixture::new();
+    it.round();
+    it.topics[0].fault = Some(problem(Reason::SourceAhead, "a", ""));
+    it.write(0, 25, 25);
+    let status = it.round().status;
+    assert_eq!((status.lag_records, status.topics[0].lag_ms), (Some(15), Some(10_000)));
+}
