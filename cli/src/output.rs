@@ -30,6 +30,7 @@ pub(crate) enum Format {
 pub(crate) struct Table {
     /// Column names, which are also the JSON keys.
     columns: &'static [&'static str],
+    label: Option<&'static str>,
     rows: Vec<Vec<Value>>,
 }
 
@@ -49,7 +50,13 @@ pub(crate) struct Report {
 
 impl Table {
     pub(crate) fn new(columns: &'static [&'static str]) -> Self {
-        Self { columns, rows: Vec::new() }
+        Self { columns, label: None, rows: Vec::new() }
+    }
+
+    /// Replaces the first heading, to distinguish tables with the same columns. JSON is unchanged.
+    #[must_use]
+    pub(crate) fn labeled(self, label: &'static str) -> Self {
+        Self { label: Some(label), ..self }
     }
 
     /// Adds a row, with a value for each column.
@@ -84,7 +91,8 @@ impl Table {
     }
 
     fn text(&self) -> String {
-        let head: Vec<String> = self.columns.iter().map(|name| title(name)).collect();
+        let rest = self.columns.iter().copied().skip(usize::from(self.label.is_some()));
+        let head: Vec<String> = self.label.into_iter().chain(rest).map(title).collect();
         let rows: Vec<Vec<String>> =
             self.rows.iter().map(|row| row.iter().map(cell).collect()).collect();
         let width = |column: usize| {

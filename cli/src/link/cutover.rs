@@ -97,10 +97,11 @@ pub(super) async fn promote(cluster: &Cluster, promote: &Promote) -> Result<Repo
 
 pub(super) async fn fail_over(cluster: &Cluster, failover: &Failover) -> Result<Report> {
     let mut session = Session::open(cluster, &failover.name).await?;
-    let mut outcome = Ok(());
+    let (mut outcome, mut uncounted) = (Ok(()), None);
     if !failover.dry_run {
         if !has_cut_over(&session.status.link) {
             confirm(&session.status, failover.yes)?;
+            uncounted = tables::uncounted_loss(&session.status);
             session.request(DesiredState::FailedOver).await?;
         }
         let mut interrupts = Interrupts::all()?;
@@ -117,6 +118,7 @@ pub(super) async fn fail_over(cluster: &Cluster, failover: &Failover) -> Result<
         .with_tables_or_warning(["partitions"], partitions.ok_or_else(|| unknown.to_owned()));
     if status.link.state() != LinkState::Promoted {
         report.warnings.push(tables::possible_loss(status));
+        report.warnings.extend(uncounted);
     }
     report.failures.extend(outcome.err());
     Ok(report)
@@ -252,6 +254,9 @@ fn confirm(status: &LinkStatus, is_confirmed: bool) -> Result<()> {
         return Ok(());
     }
     print_note(&tables::possible_loss(status));
+    if let Some(note) = tables::uncounted_loss(status) {
+        print_note(&note);
+    }
     if !io::stdin().is_terminal() || !io::stderr().is_terminal() {
         return Err(Error::Usage("a failover cannot be undone: confirm it with --yes".to_owned()));
     }

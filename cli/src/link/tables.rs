@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use barnabas_metadata::link::{Link, LinkStatus, PartitionStatus, Problem, TopicAccess};
+use barnabas_metadata::link::{Link, LinkState, LinkStatus, PartitionStatus, Problem, TopicAccess};
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
@@ -11,11 +11,11 @@ use crate::output::{Report, Table};
 
 pub(super) fn overview(status: &LinkStatus) -> Report {
     let is_known = status.is_observed || status.link.stopped_at_ms.is_some();
-    let blockers = is_known.then(|| [problems(&status.blockers)]).ok_or_else(|| {
+    let blockers = is_known.then(|| [problems("blocker", &status.blockers)]).ok_or_else(|| {
         "lag and blockers are unknown, because no broker is observing the source".to_owned()
     });
     Report::from_table("links", summary(std::slice::from_ref(status)))
-        .with_table("problems", problems(&status.problems))
+        .with_table("problems", problems("problem", &status.problems))
         .with_tables_or_warning(["blockers"], blockers)
         .with_table("cutover", cutover(status))
 }
@@ -116,13 +116,21 @@ pub(super) fn possible_loss(status: &LinkStatus) -> String {
     )
 }
 
+/// Lists the problems that a failover clears. A topic without a copy has no offsets to count.
+pub(super) fn uncounted_loss(status: &LinkStatus) -> Option<String> {
+    let lines: Vec<String> = status.problems.iter().map(problem_line).collect();
+    (!lines.is_empty()).then(|| {
+        format!("more may be missing because of these problems:\n  {}", lines.join("\n  "))
+    })
+}
+
 pub(super) fn problem_line(Problem { reason, subject, message }: &Problem) -> String {
     let separator = if subject.is_empty() { "" } else { " " };
     format!("{reason}{separator}{subject}: {message}")
 }
 
-fn problems(all: &[Problem]) -> Table {
-    let mut table = Table::new(&["reason", "subject", "message"]);
+fn problems(label: &'static str, all: &[Problem]) -> Table {
+    let mut table = Table::new(&["reason", "subject", "message"]).labeled(label);
     for it in all {
         table.push([json!(it.reason.as_str()), json!(it.subject), json!(it.message)]);
     }
@@ -132,9 +140,12 @@ fn problems(all: &[Problem]) -> Table {
 fn cutover(status: &LinkStatus) -> Table {
     let mut table = Table::new(&["time", "lastSyncTime", "missingRecords", "lateRecords"]);
     if let Some(stopped) = time(status.link.stopped_at_ms) {
+        // A promotion proves that the copy is complete. The stored time can be a minute old.
+        let link = &status.link;
+        let is_promotion = matches!(link.state(), LinkState::Promoting | LinkState::Promoted);
         table.push([
             json!(stopped),
-            json!(time(status.link.synced_at_ms)),
+            json!(time(if is_promotion { link.stopped_at_ms } else { link.synced_at_ms })),
             json!(status.missing_records),
             json!((status.is_observed || status.late_records > 0).then_some(status.late_records)),
         ]);

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use barnabas_client::PeerAddress;
+use barnabas_wire::ErrorCode;
 use barnabas_wire::api::DeleteRecordsRequest;
 use barnabas_wire::api::delete_records::{DeleteRecordsPartition, DeleteRecordsTopic};
 use clap::Args;
@@ -66,8 +67,8 @@ pub(super) async fn run(cluster: &Cluster, trim: &Trim) -> Result<Report> {
             }
         };
         for result in response.topics.into_iter().flat_map(|topic| topic.partitions) {
-            let index = result.partition_index;
-            match Rejection::check(format!("{topic}-{index}"), result.error_code, None) {
+            let (index, code) = (result.partition_index, result.error_code);
+            match Rejection::check(format!("{topic}-{index}"), code, explanation(code)) {
                 Ok(()) => note(index, result.low_watermark),
                 Err(rejection) => failures.push(rejection.into()),
             }
@@ -76,6 +77,13 @@ pub(super) async fn run(cluster: &Cluster, trim: &Trim) -> Result<Report> {
     let mut report = Report::from_table("offsets", table);
     report.failures = failures;
     Ok(report)
+}
+
+/// The response has no error message.
+fn explanation(code: ErrorCode) -> Option<String> {
+    let text = "the topic is compacted, belongs to the Schema Registry, or is copied by a cluster \
+                link: see `barnabas topic describe`";
+    (code == ErrorCode::POLICY_VIOLATION).then(|| text.to_owned())
 }
 
 /// Rejects a position past the end, which is probably a typo or intended for another partition.
@@ -138,6 +146,12 @@ mod tests {
         }
         assert!(rejection(Position::Offset(3)).unwrap().starts_with("t-1 ends at 2, before 3"));
         assert!(rejection(Position::Time(1001)).unwrap().contains("future"));
+    }
+
+    #[test]
+    fn explains_only_policy_violations() {
+        assert!(explanation(ErrorCode::POLICY_VIOLATION).unwrap().contains("cluster link"));
+        assert_eq!(explanation(ErrorCode::TOPIC_AUTHORIZATION_FAILED), None);
     }
 
     #[test]

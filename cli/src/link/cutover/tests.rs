@@ -5,6 +5,7 @@ use barnabas_metadata::link::{CutoverKind, LinkDefinition, Problem, Reason};
 
 use super::*;
 use crate::link::edit::set_state;
+use crate::output::Format;
 
 const WAIT: Duration = Duration::from_secs(2);
 
@@ -106,4 +107,33 @@ async fn fails_over_deleted_link_without_its_owner() {
     Session::open(&brokers, "").await.unwrap().request(DesiredState::FailedOver).await.unwrap();
     let link = brokers.link();
     assert_eq!((link.state(), link.definition.owner), (LinkState::FailingOver, None));
+}
+
+#[test]
+fn distinguishes_problems_from_blockers() {
+    let mut status = LinkStatus { is_observed: true, ..LinkStatus::default() };
+    let (subject, message) = ("orders".to_owned(), String::new());
+    status.blockers.push(Problem { reason: Reason::TopicConflict, subject, message });
+    assert_eq!(tables::uncounted_loss(&status), None);
+    status.problems.clone_from(&status.blockers);
+    assert!(tables::uncounted_loss(&status).unwrap().contains("TopicConflict orders"));
+    let report = tables::overview(&status);
+    let text = report.render(Format::Table);
+    assert!(text.contains("\nPROBLEM ") && text.contains("\nBLOCKER "), "{text}");
+    assert_eq!(report.render(Format::Json).matches("\"reason\"").count(), 2);
+}
+
+#[test]
+fn only_promotion_is_synced_until_cutover() {
+    for (kind, is_earlier) in [(CutoverKind::Promotion, false), (CutoverKind::Failover, true)] {
+        let phase = LinkPhase::Finished(kind);
+        let link = Link {
+            phase,
+            synced_at_ms: Some(1_000),
+            stopped_at_ms: Some(9_000),
+            ..Link::default()
+        };
+        let report = tables::overview(&LinkStatus { link, ..LinkStatus::default() });
+        assert_eq!(report.render(Format::Table).contains("00:00:01Z"), is_earlier);
+    }
 }
