@@ -231,7 +231,14 @@ impl Log {
             }
         })?;
         self.view.lock().unpoisoned().end = info.log_end_offset;
+        let is_reset = checked.ends_with_reset;
         self.update_producers(checked, active, info.log_end_offset);
+        // Apache Kafka and 0.3.0 ignore a reset that they replay. They start from a snapshot, and
+        // keep those at segment bases. The append has succeeded even if the roll fails.
+        if is_reset && let Err(error) = self.roll_locked(writer, info.log_end_offset, now_ms) {
+            let partition = &self.partition;
+            tracing::warn!(%partition, %error, "failed to roll the log after a producer reset");
+        }
         Ok(Appended::Written(info))
     }
 

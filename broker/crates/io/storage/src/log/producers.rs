@@ -27,7 +27,7 @@ pub(super) struct ProducerUpdates {
     appends: BTreeMap<i64, ProducerAppend>,
     completed: Vec<CompletedTxn>,
     /// The last batch is a producer reset.
-    ends_with_reset: bool,
+    pub(super) ends_with_reset: bool,
 }
 
 impl ProducerUpdates {

@@ -4,6 +4,7 @@ use barnabas_records::control::producer_reset_batch;
 
 use super::transactions::transactional;
 use super::*;
+use crate::log::producers::load_snapshot;
 
 fn first_batch() -> EncodedBatch {
     produced(1, 1_000, ProducerFields { id: 1, epoch: 0, base_sequence: 0 })
@@ -44,6 +45,19 @@ fn applies_to_replication_and_recovery() {
     assert_eq!(state(&copy), [(1, 1)]);
     drop(log);
     assert_eq!(state(&open_sim(&disk, options("/d/topic-0"))), [(1, 1)]);
+}
+
+#[test]
+fn every_replica_keeps_empty_snapshot_after_reset() {
+    let disk = SimDisk::new(0);
+    let log = reset_log(&disk);
+    let copy = open_sim(&disk, options("/e/topic-0"));
+    assert!(copy.copy_from(&log, 1 << 20, 1_000).unwrap().caught_up);
+    for replica in [&log, &copy] {
+        replica.close().unwrap();
+        let snapshot = load_snapshot(&replica.partition_dir(), 4).unwrap();
+        assert_eq!(snapshot.map(|producers| producers.len()), Some(0));
+    }
 }
 
 #[test]
