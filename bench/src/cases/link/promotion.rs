@@ -66,9 +66,10 @@ fn fill(source: &Deployment) -> Result<()> {
 }
 
 fn migrate(source: &Deployment, target: &Deployment, quiet: Duration) -> Result<Samples> {
-    let verify = || {
+    let verify = |control_records| {
         topics().try_for_each(|topic| {
-            Flow { source, target, topic: &topic, partitions: PARTITIONS_EACH }.verify()
+            Flow { source, target, topic: &topic, partitions: PARTITIONS_EACH }
+                .verify(control_records)
         })
     };
     let mut definition = admin::definition(source, "many-*");
@@ -76,7 +77,7 @@ fn migrate(source: &Deployment, target: &Deployment, quiet: Duration) -> Result<
     let before_mib = target.cluster.resident_mib()?;
     let peak = PeakRss::watch(target.cluster.node(0)?.pid().context("the broker has exited")?);
     admin::create(target, &definition)?;
-    verify()?;
+    verify(0)?;
 
     append(source)?;
     let written_at = Instant::now();
@@ -84,7 +85,8 @@ fn migrate(source: &Deployment, target: &Deployment, quiet: Duration) -> Result<
     let promotion = written_at.elapsed().saturating_sub(quiet);
     let extra_mib = peak.mib() - before_mib;
 
-    verify()?;
+    // The cut-over appends a producer reset.
+    verify(1)?;
     append(target)?;
     let mut connection = Connection::open(&target.address()?)?;
     for topic in topics() {
