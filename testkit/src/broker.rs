@@ -170,6 +170,8 @@ impl Broker {
         let log = fs::OpenOptions::new().create(true).append(true).open(self.log())?;
         let child = Command::new(&self.binary)
             .arg("run")
+            // In a pod, the broker would reject links to loopback addresses.
+            .env_remove("KUBERNETES_SERVICE_HOST")
             .arg("--config")
             .arg(self.dir.join("server.properties"))
             .args(["--cluster-id", CLUSTER_ID])
