@@ -88,7 +88,9 @@ impl Flow<'_> {
         for (partition, end) in (0..).zip(ends) {
             let start = (end - COMPARED_RECORDS).max(0);
             let original = kafka::read_values(&mut source, self.topic, partition, start, end)?;
-            let copy = kafka::read_values(&mut target, self.topic, partition, start, end)?;
+            let mut copy = kafka::read_values(&mut target, self.topic, partition, start, end)?;
+            // The last fetch can include the control records.
+            copy.truncate(original.len());
             ensure!(copy == original, "{}-{partition} differs before offset {end}", self.topic);
         }
         Ok(())
