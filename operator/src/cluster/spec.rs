@@ -460,10 +460,11 @@ pub(super) fn parse(raw: &KafkaCluster, id: &str, defaults: &Defaults) -> Result
     Ok(cluster)
 }
 
-/// Links can exist as long as the level is raised, whatever the spec requests.
+/// Links can exist until the level is lowered. Without the field, a level that the CLI has raised
+/// must not restart the brokers.
 fn runs_links(raw: &KafkaCluster) -> bool {
     let current = raw.status.as_ref().and_then(|it| it.extensions).filter(|_| !is_restoring(raw));
-    [raw.spec.extensions, current].contains(&Some(Extensions::Enabled))
+    raw.spec.extensions.is_some_and(|it| [Some(it), current].contains(&Some(Extensions::Enabled)))
 }
 
 /// Whether a restore is writing the metadata, which includes the level of the extensions.

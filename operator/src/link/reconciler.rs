@@ -174,9 +174,14 @@ impl LinkReconciler {
             let message = format!("waiting for status.extensions of KafkaCluster {cluster}");
             (!has_level).then(|| Health::reconciling("WaitingForCluster", message))
         } else {
-            let message = format!("set spec.extensions of KafkaCluster {cluster} to Enabled");
-            Some(Health::stalled("ExtensionsDisabled", message))
+            Some(self.needs_extensions())
         }
+    }
+
+    fn needs_extensions(&self) -> Health {
+        let cluster = &self.key.cluster;
+        let message = format!("set spec.extensions of KafkaCluster {cluster} to Enabled");
+        Health::stalled("ExtensionsDisabled", message)
     }
 
     /// Withholds a new source until all brokers mount the credentials. The CLI or a restore can
@@ -186,6 +191,9 @@ impl LinkReconciler {
         link: &KafkaClusterLink,
         stored: Option<&Link>,
     ) -> kube::Result<Option<Health>> {
+        if self.extensions().is_none() {
+            return Ok(Some(self.needs_extensions()));
+        }
         if stored.is_some_and(|it| it.definition.bootstrap == plan::definition(link).bootstrap) {
             return Ok(None);
         }

@@ -34,7 +34,7 @@ fn configures_links_from_request_until_level_is_lowered() {
     for (requested, current, expected) in [
         (None, "Disabled", false),
         (Some("Enabled"), "Disabled", true),
-        (None, "Enabled", true),
+        (None, "Enabled", false),
         (Some("Disabled"), "Enabled", true),
         (Some("Disabled"), "Disabled", false),
     ] {
