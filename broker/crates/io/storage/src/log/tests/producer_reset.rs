@@ -4,6 +4,7 @@ use barnabas_records::control::producer_reset_batch;
 
 use super::transactions::transactional;
 use super::*;
+use crate::disk::write_atomically;
 use crate::log::producers::load_snapshot;
 
 fn first_batch() -> EncodedBatch {
@@ -58,6 +59,40 @@ fn every_replica_keeps_empty_snapshot_after_reset() {
         let snapshot = load_snapshot(&replica.partition_dir(), 4).unwrap();
         assert_eq!(snapshot.map(|producers| producers.len()), Some(0));
     }
+}
+
+/// All batches of [`reset_log`], as Apache Kafka and 0.3.0 store and serve them: without a roll.
+fn unrolled(disk: &SimDisk) -> Vec<u8> {
+    let log = reset_log(disk);
+    let segments = [0, 4].map(|offset| {
+        let request =
+            ReadRequest { offset, max_bytes: 1 << 20, upper: 5, min_one: true, aborted: false };
+        log.read(&request).unwrap().range.unwrap().read().unwrap()
+    });
+    segments.concat()
+}
+
+#[test]
+fn applies_in_middle_of_fetch() {
+    let disk = SimDisk::new(0);
+    let (records, copy) = (unrolled(&disk), open_sim(&disk, options("/e/topic-0")));
+    let size = records.len() as u64;
+    let info = copy.append_as_follower(&records.into(), 0, 1_000).unwrap().unwrap();
+    assert_eq!((info.first_offset, info.log_end_offset, info.bytes), (0, 5, size));
+    assert_eq!(state(&copy), [(1, 1)]);
+    assert_eq!(copy.aborted_transactions(0, 5).unwrap().len(), 1);
+    let snapshot = load_snapshot(&copy.partition_dir(), 4).unwrap();
+    assert_eq!(snapshot.map(|producers| producers.len()), Some(0));
+}
+
+#[test]
+fn applies_in_middle_of_recovered_segment() {
+    let disk = SimDisk::new(0);
+    let dir = open_sim(&disk, options("/e/topic-0")).dir();
+    let segment = dir.join("00000000000000000000.log");
+    write_atomically(&disk, &segment, &unrolled(&disk), true).unwrap();
+    let recovered = open_sim(&disk, OpenOptions { clean_shutdown: false, ..options(dir) });
+    assert_eq!((recovered.end_offset(), state(&recovered)), (5, vec![(1, 1)]));
 }
 
 #[test]
