@@ -104,6 +104,7 @@ impl Replica {
         result: Result<(), PartitionError>,
     ) -> Result<(), PartitionError> {
         self.is_confirmed.store(false, Ordering::Relaxed);
+        self.set_has_seal(false);
         let lowered = result.and_then(|()| {
             let (dir, log) = (self.dir(), &self.log);
             for (kind, offset) in [

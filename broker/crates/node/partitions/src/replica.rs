@@ -1,6 +1,6 @@
 //! One partition's replica on this broker: its log and its replication state.
 
-use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU8, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 
 use arc_swap::ArcSwap;
@@ -19,6 +19,9 @@ use crate::verification::Verifications;
 use crate::wait_lists::WaitLists;
 use crate::watch::Watcher;
 use crate::{LogDir, PartitionError, PartitionKey, Settings, WritePurpose};
+
+const RETIRED: u8 = 1;
+const HAS_SEAL: u8 = 2;
 
 /// A replica. Locks are taken in the order of the fields; none is held while waiting for another
 /// task.
@@ -52,7 +55,8 @@ pub struct Replica {
     pub(super) is_lagging: AtomicBool,
     /// Whether the bucket is known to have no records beyond this log.
     pub(super) is_confirmed: AtomicBool,
-    is_retired: AtomicBool,
+    /// [`RETIRED`] and [`HAS_SEAL`]. Another byte would exceed the allocator's size class.
+    flags: AtomicU8,
 }
 
 /// A snapshot of the offsets that limit reads.
@@ -93,7 +97,7 @@ impl Replica {
             has_readers: AtomicBool::new(false),
             is_lagging: AtomicBool::new(false),
             is_confirmed: AtomicBool::new(false),
-            is_retired: AtomicBool::new(false),
+            flags: AtomicU8::new(0),
         }
     }
 
@@ -123,12 +127,26 @@ impl Replica {
     /// Whether the replica was removed from this broker. Its key may now name another replica.
     #[must_use]
     pub fn is_retired(&self) -> bool {
-        self.is_retired.load(Ordering::Acquire)
+        self.flags.load(Ordering::Acquire) & RETIRED != 0
     }
 
     /// Call before [`Self::step_down`], so that a request sees the flag or is interrupted.
     pub(super) fn set_retired(&self) {
-        self.is_retired.store(true, Ordering::Release);
+        self.flags.fetch_or(RETIRED, Ordering::Release);
+    }
+
+    /// Whether this leader has already found the seal of a released copy.
+    pub(super) fn has_seal(&self) -> bool {
+        self.flags.load(Ordering::Acquire) & HAS_SEAL != 0
+    }
+
+    /// The caller holds `appending`.
+    pub(super) fn set_has_seal(&self, has_seal: bool) {
+        if has_seal {
+            self.flags.fetch_or(HAS_SEAL, Ordering::Release);
+        } else {
+            self.flags.fetch_and(!HAS_SEAL, Ordering::Release);
+        }
     }
 
     /// Whether an append would probably wait for the disk.
@@ -300,6 +318,8 @@ impl Replica {
     /// Starts the epoch in which this replica leads, if given. An unsealed copy gets none, because
     /// batches with lower epochs may follow. The caller holds `appending`.
     pub(super) fn update_epoch_cache(&self, leading: Option<LeaderEpoch>) {
+        // The role, the link or the log has changed.
+        self.set_has_seal(false);
         if self.is_unsealed_copy() {
             // This replica may have led before a link claimed the topic.
             self.log.drop_empty_epoch();

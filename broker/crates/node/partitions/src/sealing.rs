@@ -2,7 +2,9 @@
 //!
 //! The seal is an abort marker for each open transaction, followed by a producer reset. These are
 //! the log's first batches with a local leader epoch. Whether a log has them is derived from the
-//! log, so that truncations, restores and elections need no bookkeeping.
+//! log, and derived again after every truncation, restore and election.
+
+use std::sync::Arc;
 
 use barnabas_bugs::{Bug, is_seeded};
 use barnabas_metadata::link::{Cutover, TopicAccess};
@@ -10,10 +12,49 @@ use barnabas_records::control::producer_reset_batch;
 use barnabas_replication::LeaderEpoch;
 use barnabas_runtime::Clock;
 use barnabas_storage::Origin;
+use futures::future::join_all;
 
-use crate::{LinkSettings, PartitionError, Replica, Waiters, WritePurpose};
+use crate::maintenance::sync_volume;
+use crate::{LinkSettings, PartitionError, Partitions, Replica, Waiters, WritePurpose};
+
+impl Partitions {
+    /// Syncs the volumes that hold many of `replicas`, after [`Replica::write_seal`]. Best effort:
+    /// [`Replica::seal_copy`] syncs the rest, which takes up to nine syncs per log.
+    pub async fn sync_seals(&self, replicas: &[Arc<Replica>]) {
+        let mut jobs = Vec::new();
+        for dir in self.dirs() {
+            let logs: Vec<_> = replicas.iter().filter(|it| it.is_in(dir)).cloned().collect();
+            if logs.is_empty() {
+                continue;
+            }
+            let at = Arc::clone(dir);
+            jobs.push(dir.threads.run(move || {
+                if let Err(error) = sync_volume(&at, &logs)
+                    && let Some(error) = error.disk()
+                {
+                    at.handle_disk_error(error);
+                }
+            }));
+        }
+        join_all(jobs).await;
+    }
+}
 
 impl Replica {
+    /// Seals the copy unless it is sealed, and writes out its files without syncing them. Blocks on
+    /// the disk.
+    ///
+    /// # Errors
+    ///
+    /// See [`Replica::seal_copy`].
+    pub fn write_seal(&self, leader_epoch: i32, clock: &dyn Clock) -> Result<(), PartitionError> {
+        let (_appending, link) = self.lock_copy(leader_epoch, TopicAccess::Sealing)?;
+        if !self.is_sealed(link) {
+            self.append_seal(i64::MAX, leader_epoch, clock)?;
+        }
+        self.log.seal().map_err(PartitionError::from).inspect_err(|error| self.handle_error(error))
+    }
+
     /// Seals the copy unless it is sealed. Returns the cut-over point once the seal is synced and
     /// committed. Blocks on the disk.
     ///
@@ -68,7 +109,11 @@ impl Replica {
         clock: &dyn Clock,
     ) -> Result<(), PartitionError> {
         let released = link.filter(|link| link.access == TopicAccess::Released);
-        let Some(link) = released.filter(|link| !self.is_sealed(*link)) else { return Ok(()) };
+        let Some(link) = released.filter(|_| !self.has_seal()) else { return Ok(()) };
+        if self.is_sealed(link) {
+            self.set_has_seal(true);
+            return Ok(());
+        }
         self.append_seal(self.cutover_offset(link).unwrap_or(i64::MAX), epoch.0, clock)?;
         tracing::info!(
             topic = self.topic(),
@@ -90,6 +135,9 @@ impl Replica {
     fn is_sealed(&self, link: LinkSettings) -> bool {
         if matches!(link.access, TopicAccess::Claiming | TopicAccess::Mirroring) {
             return false;
+        }
+        if self.has_seal() {
+            return true;
         }
         let Some(cutover) = self.cutover_offset(link) else {
             return link.cutover_offset.is_some_and(|recorded| {

@@ -4,10 +4,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use barnabas_metadata::link::{Problem, TopicAccess};
+use barnabas_partitions::Replica;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 
-use super::plan::LedPartition;
+use super::plan::{LedPartition, Plan};
 use super::state::CopierState;
 
 /// Concurrent disk jobs. Other work shares the log directories' queues.
@@ -19,10 +20,11 @@ pub(super) async fn run(state: Arc<CopierState>) {
     let mut plans = state.plans.subscribe();
     loop {
         let plan = Arc::clone(&plans.borrow_and_update());
+        write_seals(&state, &plan).await;
         let mut interval = None;
         let mut jobs = FuturesUnordered::new();
         for led in plan.partitions.values() {
-            if led.topic.access == TopicAccess::Sealing && led.progress().sealed.is_none() {
+            if awaits_seal(led) {
                 interval = Some(SEAL_INTERVAL);
             } else if led.follows_log_start {
                 interval = interval.or(Some(LOG_START_INTERVAL));
@@ -41,6 +43,37 @@ pub(super) async fn run(state: Arc<CopierState>) {
             () = tokio::time::sleep(interval.unwrap_or_default()), if interval.is_some() => {}
         }
     }
+}
+
+fn awaits_seal(led: &LedPartition) -> bool {
+    led.topic.access == TopicAccess::Sealing && led.progress().sealed.is_none()
+}
+
+/// Writes all seals before any is synced, so that they share one sync per volume while the
+/// followers fetch them. [`seal`] repeats what fails here, and reports the cause.
+async fn write_seals(state: &CopierState, plan: &Plan) {
+    let (mut jobs, mut written) = (FuturesUnordered::new(), Vec::new());
+    for led in plan.partitions.values() {
+        if awaits_seal(led) {
+            jobs.push(write_seal(state, led));
+        }
+        if jobs.len() >= JOBS_MAX {
+            written.extend(jobs.next().await.flatten());
+        }
+    }
+    while let Some(replica) = jobs.next().await {
+        written.extend(replica);
+    }
+    state.context.partitions.sync_seals(&written).await;
+}
+
+async fn write_seal(state: &CopierState, led: &LedPartition) -> Option<Arc<Replica>> {
+    let epoch = led.leader_epoch;
+    let writing = state.on_disk(led, move |replica, partitions| {
+        replica.write_seal(epoch, partitions.clock().as_ref())
+    });
+    writing.await.ok()?;
+    state.context.partitions.get(&led.key)
 }
 
 async fn maintain(state: &CopierState, led: &LedPartition) {

@@ -2,6 +2,7 @@ use std::path::Path;
 
 use barnabas_metadata::Image;
 use barnabas_metadata::image::{Delta, ImageChanges, Provenance};
+use barnabas_metadata::link::TopicAccess;
 use barnabas_metadata::record::{MetadataRecord, PartitionRecord, TopicRecord};
 use barnabas_metrics::Metrics;
 use barnabas_records::{BatchBuilder, BatchOptions};
@@ -12,6 +13,7 @@ use barnabas_storage::{Disk, SimDisk};
 use barnabas_wire::Uuid;
 
 use super::*;
+use crate::{LinkSettings, Settings};
 
 const DIR: &str = "/data";
 const PARTITIONS: i32 = 200;
@@ -132,6 +134,31 @@ async fn stop(disk: &SimDisk, partitions: Arc<Partitions>) -> Vec<String> {
     let before = disk.trace().len();
     partitions.close(5).await.unwrap();
     disk.trace().into_iter().skip(before).filter(|line| line.contains("/t-")).collect()
+}
+
+#[tokio::test]
+async fn seals_of_many_copies_survive_power_loss_after_one_sync() {
+    let (disk, count) = (SimDisk::new(0), 40);
+    let partitions = lead(&disk, count, 0).await;
+    fill(&partitions);
+    stop(&disk, partitions).await;
+    let partitions = lead(&disk, count, 1).await;
+    let (replicas, clock) = (partitions.all(), partitions.clock().as_ref());
+    let link = LinkSettings { access: TopicAccess::Sealing, epoch_floor: 1, cutover_offset: None };
+    let before = disk.trace().len();
+    for replica in &replicas {
+        let settings = Settings { link: Some(link), ..Settings::clone(&replica.settings()) };
+        replica.apply_settings(Arc::new(settings), 0);
+        replica.write_seal(1, clock).unwrap();
+    }
+    partitions.sync_seals(&replicas).await;
+    for replica in &replicas {
+        let sealed = replica.seal_copy(1, clock, &partitions.waiters).unwrap();
+        assert_eq!(sealed.map(|it| it.offset), Some(1));
+    }
+    assert_eq!(disk.trace()[before..].iter().filter(|it| it.contains(" sync ")).count(), 1);
+    let restarted = lead(&disk.restart(CrashKind::Power, 0), count, 2).await;
+    assert!(restarted.all().iter().all(|it| it.log.end_offset() == 2));
 }
 
 #[tokio::test]

@@ -130,6 +130,23 @@ async fn repairs_lost_or_partial_seal_before_first_write() {
 }
 
 #[tokio::test]
+async fn caches_seal_until_truncation_or_election() {
+    let target = Target::new(&[1]).await;
+    let is_cached = || target.replica.has_seal();
+    target.copy(&[batch(0, 3, false)]).unwrap();
+    target.seal().unwrap();
+    target.set_access(TopicAccess::Released, Some(2));
+    assert_eq!(target.produce(), Ok(3));
+    assert!(is_cached());
+    target.replica.truncate(2, target.clock()).unwrap();
+    target.replica.core().truncated(2);
+    assert_eq!([target.produce(), target.produce()], [Ok(3); 2]);
+    assert!(is_cached());
+    target.elect(FLOOR + 1, &[2]);
+    assert!(!is_cached());
+}
+
+#[tokio::test]
 async fn copies_across_gaps_up_to_rejected_batch() {
     let target = Target::new(&[1]).await;
     let copied = target.copy(&[batch(0, -1, false), batch(7, 3, false), batch(9, FLOOR, false)]);
