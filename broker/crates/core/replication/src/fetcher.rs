@@ -217,6 +217,13 @@ impl<K: Copy + Ord> Fetcher<K> {
         }
     }
 
+    /// Stops fetching a partition until its position is updated or it is delayed.
+    pub fn set_busy(&mut self, key: K, leader_epoch: LeaderEpoch) {
+        if let Some(followed) = self.current(&key, leader_epoch) {
+            self.set(key, FollowedPartition { state: FetchState::Busy, ..followed });
+        }
+    }
+
     /// Replaces a [`FetchTask::Store`] with a [`FetchTask::Bootstrap`], at most once per leader
     /// epoch, so that replication proceeds without the bucket. Returns whether it did.
     pub fn try_bootstrap(&mut self, key: K, leader_epoch: LeaderEpoch) -> bool {

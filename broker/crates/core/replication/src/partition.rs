@@ -172,6 +172,7 @@ pub struct Partition {
     adding: Vec<NodeId>,
     /// Whether the metadata lists this replica in the ISR.
     is_in_isr: bool,
+    is_log_verified: bool,
     leader: Option<NodeId>,
     leader_epoch: LeaderEpoch,
     partition_epoch: PartitionEpoch,
@@ -193,6 +194,7 @@ impl Partition {
             replicas: Vec::new(),
             adding: Vec::new(),
             is_in_isr: false,
+            is_log_verified: false,
             leader: None,
             leader_epoch: LeaderEpoch(-1),
             partition_epoch: PartitionEpoch(-1),
@@ -222,6 +224,7 @@ impl Partition {
         self.replicas.clone_from(&metadata.replicas);
         self.adding.clone_from(&metadata.adding);
         self.is_in_isr = metadata.isr.contains(&self.config.node);
+        self.is_log_verified = self.is_in_isr || (self.is_log_verified && !new_epoch);
         if new_epoch {
             // After an unclean election the same offsets may hold other records.
             self.leader_removal_bound = UNKNOWN_OFFSET;
@@ -488,6 +491,17 @@ impl Partition {
     #[must_use]
     pub fn is_in_isr(&self) -> bool {
         self.is_in_isr
+    }
+
+    /// Whether the log has been in sync or accepted as a prefix of the leader's in this epoch.
+    #[must_use]
+    pub fn is_log_verified(&self) -> bool {
+        self.is_log_verified
+    }
+
+    /// Accepts the committed log as a prefix of the leader's until the next leader epoch.
+    pub fn set_log_verified(&mut self) {
+        self.is_log_verified = true;
     }
 
     /// Whether a follower at `fetch_offset` is in sync or about to be. Appends wait for such a

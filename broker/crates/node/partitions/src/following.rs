@@ -85,6 +85,7 @@ impl Replica {
         }
         let mut core = self.core();
         core.synced(self.log.recovery_point(), clock.monotonic_ms());
+        core.set_log_verified();
         core.set_leader_removal_bound(sent.removal_bound);
         let advanced = core.update_high_watermark_from_leader(sent.high_watermark);
         if advanced {
@@ -188,7 +189,7 @@ impl Replica {
     }
 
     /// Takes the append lock if this broker follows in `leader_epoch`.
-    fn lock_as_follower(
+    pub(super) fn lock_as_follower(
         &self,
         leader_epoch: LeaderEpoch,
     ) -> Result<MutexGuard<'_, ()>, PartitionError> {
@@ -208,6 +209,9 @@ impl Replica {
         let records = skip_appended(&sent.records, sent.offset, end);
         if records.is_empty() {
             return Ok(None);
+        }
+        if self.may_miss_producer_reset(sent) {
+            self.restart_at(end, clock)?;
         }
         let epoch = sent.leader_epoch.0;
         match self.store(&records, epoch, clock) {
@@ -238,7 +242,7 @@ impl Replica {
         }
     }
 
-    fn truncate_to(&self, offset: i64, clock: &dyn Clock) -> Result<(), PartitionError> {
+    pub(super) fn truncate_to(&self, offset: i64, clock: &dyn Clock) -> Result<(), PartitionError> {
         let before = self.log.end_offset();
         let high_watermark = self.high_watermark();
         let result = self.truncate(self.truncation_point(offset), clock);
@@ -282,11 +286,11 @@ impl Replica {
         Ok(())
     }
 
-    fn position(&self, leader_epoch: LeaderEpoch) -> FetchPosition {
+    pub(super) fn position(&self, leader_epoch: LeaderEpoch) -> FetchPosition {
         let (cleaned_offset, is_in_isr) = self.inspect(|it| (it.cleaned_offset(), it.is_in_isr()));
         // The leader of a copy needs the high watermark for `Replica::unverified_tail`.
         let rejoins_copy = !is_in_isr && self.link().is_some();
-        FetchPosition {
+        let position = FetchPosition {
             leader_epoch,
             offset: self.log.end_offset(),
             last_epoch: LeaderEpoch(self.log.latest_epoch().map_or(-1, |latest| latest.epoch)),
@@ -297,7 +301,8 @@ impl Replica {
                 i64::MAX
             },
             cleaned_offset,
-        }
+        };
+        if rejoins_copy { self.probe(position).unwrap_or(position) } else { position }
     }
 }
 

@@ -12,6 +12,7 @@ mod cold_read;
 mod compaction;
 mod copy;
 mod copy_epochs;
+mod copy_follower;
 mod deletion;
 mod directory;
 mod directory_failure;

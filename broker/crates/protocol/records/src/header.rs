@@ -188,6 +188,23 @@ impl BatchHeader {
         (self.attributes & DELETE_HORIZON_BIT != 0).then_some(self.base_timestamp)
     }
 
+    /// Whether compaction has removed records from the batch.
+    #[must_use]
+    pub fn lacks_records(&self) -> bool {
+        self.records_count <= self.last_offset_delta
+    }
+
+    /// Whether both headers belong to one batch, which either log may have compacted since.
+    #[must_use]
+    pub fn is_same_batch(&self, other: &Self) -> bool {
+        let identity = |it: &Self| {
+            (it.base_offset, it.last_offset_delta, it.partition_leader_epoch, it.producer_id)
+        };
+        let is_rewritten = |it: &Self| it.lacks_records() || it.delete_horizon_ms().is_some();
+        identity(self) == identity(other)
+            && (self.crc == other.crc || is_rewritten(self) || is_rewritten(other))
+    }
+
     /// Written by an idempotent producer.
     #[must_use]
     pub fn has_producer(&self) -> bool {

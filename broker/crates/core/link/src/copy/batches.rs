@@ -22,23 +22,10 @@ impl BatchSummary {
             && let Some(rest) = records.get(header.size()..)
         {
             summary.bytes += header.size() as u64;
-            summary.has_gaps |= header.base_offset > offset || lacks_records(&header);
+            summary.has_gaps |= header.base_offset > offset || header.lacks_records();
             summary.timestamp_ms = (header.max_timestamp >= 0).then_some(header.max_timestamp);
             (records, offset) = (rest, header.next_offset());
         }
         summary
     }
-}
-
-/// Whether both headers belong to one batch, which either cluster may have compacted since.
-pub(super) fn is_same_batch(a: &BatchHeader, b: &BatchHeader) -> bool {
-    let identity = |it: &BatchHeader| {
-        (it.base_offset, it.last_offset_delta, it.partition_leader_epoch, it.producer_id)
-    };
-    let is_rewritten = |it: &BatchHeader| lacks_records(it) || it.delete_horizon_ms().is_some();
-    identity(a) == identity(b) && (a.crc == b.crc || is_rewritten(a) || is_rewritten(b))
-}
-
-fn lacks_records(header: &BatchHeader) -> bool {
-    header.records_count <= header.last_offset_delta
 }

@@ -11,7 +11,6 @@ use barnabas_replication::{FetchPosition, LeaderEpoch, UNKNOWN_OFFSET};
 use barnabas_wire::api::fetch::PartitionData;
 use barnabas_wire::{ErrorCode, Records};
 
-use super::batches::is_same_batch;
 use super::fault::Fault;
 
 /// How long a source leader must lack copied records, and remain the leader, to count as
@@ -175,7 +174,7 @@ impl Cursor {
             // An empty batch has nothing to compare, and may be a restore's filler for a gap.
             let local = local.filter(|it| it.records_count > 0);
             source.next_offset() == log.end
-                && local.map_or(keeps_epoch, |it| is_same_batch(it, source))
+                && local.map_or(keeps_epoch, |it| it.is_same_batch(source))
         };
         if !is_prefix {
             return Err(Fault::Truncated);

@@ -357,6 +357,11 @@ fn execute(
     (task, data): (FetchTask, PartitionData),
 ) {
     match task {
+        FetchTask::Store | FetchTask::Bootstrap | FetchTask::Reset
+            if replica.is_probe(requested.offset, requested.high_watermark) =>
+        {
+            reset::compare(node, source, Arc::clone(replica), requested, &data);
+        }
         FetchTask::Store => {
             if bootstrap::is_worthwhile(node, replica, requested, data.high_watermark)
                 && source.core().try_bootstrap(replica.key, requested.leader_epoch)

@@ -4,9 +4,12 @@ use std::sync::Arc;
 
 use barnabas_partitions::follower::FetchSource;
 use barnabas_partitions::{PartitionError, Replica};
+use barnabas_records::BatchHeader;
 use barnabas_replication::{FetchPosition, LeaderEpoch, OutOfRangeAction};
 use barnabas_runtime::machine;
 use barnabas_storage::EpochEnd;
+use barnabas_wire::api::fetch::PartitionData;
+use barnabas_wire::{ErrorCode, Records};
 
 use super::failure::handle_log_error;
 use super::queries::LeaderLog;
@@ -26,6 +29,30 @@ pub(super) fn truncate(
     let (node, source) = (Arc::clone(node), Arc::clone(source));
     machine::spawn(async move {
         change(&node, &source, replica, requested.leader_epoch, truncation).await;
+    });
+}
+
+/// Handles the response to a [probe](Replica::is_probe).
+pub(super) fn compare(
+    node: &Arc<Node>,
+    source: &Arc<FetchSource>,
+    replica: Arc<Replica>,
+    requested: FetchPosition,
+    data: &PartitionData,
+) {
+    let records = data.records.as_ref().and_then(Records::bytes);
+    let header = records.and_then(|records| BatchHeader::parse(records).ok());
+    if header.is_none() && data.error_code == ErrorCode::NONE {
+        // The response was full or throttled.
+        return;
+    }
+    source.core().set_busy(replica.key, requested.leader_epoch);
+    let clock = Arc::clone(&node.clock);
+    let comparison =
+        move |replica: &Replica| replica.compare_probed(requested, header, clock.as_ref());
+    let (node, source) = (Arc::clone(node), Arc::clone(source));
+    machine::spawn(async move {
+        change(&node, &source, replica, requested.leader_epoch, comparison).await;
     });
 }
 

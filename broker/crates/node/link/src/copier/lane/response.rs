@@ -6,8 +6,8 @@ use std::sync::atomic::Ordering;
 use barnabas_client::cluster::Metadata;
 use barnabas_link::copy::{BatchSummary, CopyStep, Fault, LocalLog, check_topic, rejection};
 use barnabas_metadata::link::Problem;
-use barnabas_partitions::{CopyError, PartitionError, PartitionKey, ReadKind, ReadParams, Replica};
-use barnabas_records::{BatchHeader, HEADER_LEN};
+use barnabas_partitions::{CopyError, PartitionKey};
+use barnabas_records::BatchHeader;
 use barnabas_replication::PartitionFetchOutcome;
 use barnabas_wire::Records;
 use barnabas_wire::api::fetch::{FetchResponse, PartitionData};
@@ -109,7 +109,7 @@ impl Lane {
     ) -> Result<i64, Problem> {
         let (led, offset) = (&partition.route.led, log.end - 1);
         let local = if log.has_tail {
-            self.state.on_disk(led, move |replica, _| read_header(replica, offset)).await?
+            self.state.on_disk(led, move |replica, _| replica.read_header(offset)).await?
         } else {
             None
         };
@@ -166,19 +166,4 @@ fn topic_names(response: &FetchResponse) -> Vec<String> {
 
 fn records(data: &PartitionData) -> Option<&Bytes> {
     data.records.as_ref().and_then(Records::bytes).filter(|bytes| !bytes.is_empty())
-}
-
-fn read_header(replica: &Replica, offset: i64) -> Result<Option<BatchHeader>, PartitionError> {
-    let read = replica.read(&ReadParams {
-        offset,
-        max_bytes: HEADER_LEN,
-        min_one: true,
-        kind: ReadKind::Replica,
-        leader_only: true,
-        current_leader_epoch: -1,
-        last_fetched_epoch: -1,
-    })?;
-    let Some(range) = read.range else { return Ok(None) };
-    let bytes = range.slice(0, HEADER_LEN).read().map_err(|it| PartitionError::Read(it.into()))?;
-    Ok(BatchHeader::parse(&bytes).ok())
 }

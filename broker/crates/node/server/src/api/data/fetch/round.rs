@@ -353,7 +353,9 @@ impl<'a> Fetch<'a> {
             |(mut read, prefetch)| {
                 outcome.prefetch = prefetch;
                 self.check_copied_tail(image, replica, requested, &mut read);
-                if read.diverging.is_none() && !self.is_position_reported {
+                if self.follower.is_some() && replica.is_probe(offset, requested.high_watermark) {
+                    answer_probe(requested, has_room && outcome.prefetch.is_none(), &mut read)?;
+                } else if read.diverging.is_none() && !self.is_position_reported {
                     // A broker that was fenced during a disk read must not join the ISR.
                     self.report_position(
                         &self.node.cluster.image.load(),
@@ -485,4 +487,23 @@ impl<'a> Fetch<'a> {
         }
         topic.map(Arc::as_ref).ok_or(unknown)
     }
+}
+
+/// Keeps a [probe](Replica::is_probe) from waiting for a batch that the leader does not have.
+fn answer_probe(
+    requested: &FetchPartition,
+    has_searched: bool,
+    read: &mut ReadResult,
+) -> Result<(), ErrorCode> {
+    if read.diverging.is_some() || read.range.is_some() {
+        return Ok(());
+    }
+    if requested.fetch_offset == read.end_offset {
+        let (epoch, end_offset) = (requested.last_fetched_epoch.max(0), read.end_offset);
+        read.diverging = Some(barnabas_storage::EpochEnd { epoch, end_offset });
+    } else if has_searched && !read.is_final {
+        // The log ends in a compaction gap.
+        return Err(ErrorCode::OFFSET_OUT_OF_RANGE);
+    }
+    Ok(())
 }
