@@ -76,6 +76,8 @@ impl GroupFinder {
         let mut responses = successes(join_all(calls).await, &mut survey);
         if lacks_coordinator(&responses, offsets_topic.is_some()) {
             survey.problems.extend(unavailable());
+        } else if offsets_topic.is_none() {
+            survey.problems.extend(unverified(definition, &probes, &responses));
         }
         for response in &mut responses {
             response.retain(|id, _| !probes.contains_key(id));
@@ -155,8 +157,10 @@ fn probes(definition: &LinkDefinition, listed: &BTreeSet<String>, partitions: us
     if definition.state != DesiredState::Promoted {
         return Groups::new();
     }
-    // A prefixed ACL that allows an id also allows longer ones.
-    let id = listed.iter().min_by_key(|id| id.len()).or(definition.groups.include.first());
+    // A prefixed ACL that allows an id also allows longer ones. Patterns are likelier to have one.
+    let include = &definition.groups.include;
+    let matched = listed.iter().filter(|id| !include.contains(*id)).min_by_key(|id| id.len());
+    let id = matched.or_else(|| include.iter().min_by_key(|it| (!it.contains('*'), it.len())));
     let prefix = id.and_then(|id| id.split('*').next()).unwrap_or_default();
     // Java hashes strings in base 31, and these ranges have 31 characters.
     let suffixes = ('A'..='_').flat_map(|high| ('A'..='_').map(move |low| (high, low)));
@@ -175,6 +179,32 @@ fn lacks_coordinator(responses: &[BTreeMap<String, Commits>], mut has_topic: boo
         *is_served.entry(id.as_str()).or_default() |= !is_loading && !is_elsewhere;
     }
     has_topic && is_served.into_values().any(|it| !it)
+}
+
+/// Blocks a promotion whose probes are denied, on a source that shows no offsets topic. Groups that
+/// are all selected by name need no probes, provided that a coordinator has responded for each.
+fn unverified(
+    definition: &LinkDefinition,
+    probes: &Groups,
+    responses: &[BTreeMap<String, Commits>],
+) -> Option<Problem> {
+    let is_denied = responses.iter().flatten().any(|(id, (_, code))| {
+        *code == ErrorCode::GROUP_AUTHORIZATION_FAILED && probes.contains_key(id)
+    });
+    if !is_denied {
+        return None;
+    }
+    if definition.groups.include.iter().any(|it| it.contains('*')) {
+        let message = format!(
+            "Cannot check that the source lists all selected groups. Grant the link's user \
+             Describe on topic {OFFSETS_TOPIC}, or select the groups by name, without `*`."
+        );
+        return Some(problem(Reason::SourceAccessDenied, OFFSETS_TOPIC, message));
+    }
+    let message = "No broker of the source coordinates the selected groups. Check its brokers. If \
+                   the source has never had a group, remove the groups from the link.";
+    lacks_coordinator(responses, true)
+        .then(|| problem(Reason::SourceUnreachable, OFFSETS_TOPIC, message))
 }
 
 fn unavailable() -> Option<Problem> {
@@ -234,6 +264,35 @@ mod tests {
             let responses = [response(a, other), response(other, b)];
             assert_eq!(lacks_coordinator(&responses, false), is_lacking, "{a} {b}");
         }
+    }
+
+    #[test]
+    fn denied_probes_block_unless_groups_are_named_and_served() {
+        let (other, none) = (ErrorCode::NOT_COORDINATOR, ErrorCode::NONE);
+        let denied = ErrorCode::GROUP_AUTHORIZATION_FAILED;
+        let mut definition = LinkDefinition { state: DesiredState::Promoted, ..Default::default() };
+        for (pattern, group, probe, expected) in [
+            ("g*", none, denied, Some(Reason::SourceAccessDenied)),
+            ("g", other, denied, Some(Reason::SourceUnreachable)),
+            ("g", none, denied, None),
+            ("g*", none, none, None),
+            ("g*", other, other, None),
+        ] {
+            definition.groups.include = vec![pattern.to_owned()];
+            let ids = probes(&definition, &BTreeSet::new(), 2);
+            let mut response = BTreeMap::from([("g".to_owned(), (SourceGroup::default(), group))]);
+            response.extend(ids.keys().map(|id| (id.clone(), (SourceGroup::default(), probe))));
+            let reason = unverified(&definition, &ids, &[response]).map(|it| it.reason);
+            assert_eq!(reason, expected, "{pattern} {group} {probe}");
+        }
+    }
+
+    #[test]
+    fn probes_prefer_patterns_to_names() {
+        let mut definition = LinkDefinition { state: DesiredState::Promoted, ..Default::default() };
+        definition.groups.include = vec!["g".to_owned(), "shop.*".to_owned()];
+        let ids = probes(&definition, &BTreeSet::from(["g".to_owned()]), 1);
+        assert!(ids.contains_key("shop.-probe-AA"), "{ids:?}");
     }
 
     #[test]
