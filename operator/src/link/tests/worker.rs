@@ -58,14 +58,14 @@ impl World {
         put_secret(&api, "old", "password", "first");
         let worker = LinkReconciler::new(key, Arc::new(context));
         let mut world = Self { api, kafka, clusters, worker };
-        world.request(Extensions::Enabled);
+        world.request(Some(Extensions::Enabled));
         world.start_pod("a", Extensions::Enabled);
         world
     }
 
-    fn request(&mut self, extensions: Extensions) {
+    fn request(&mut self, extensions: Option<Extensions>) {
         let mut cluster = fixtures::resource();
-        cluster.spec.extensions = Some(extensions);
+        cluster.spec.extensions = extensions;
         cluster.status = from_value(json!({"brokers": "1/1", "extensions": "Enabled"})).unwrap();
         self.clusters.apply_watcher_event(&Event::Apply(cluster));
     }
@@ -141,7 +141,7 @@ async fn keeps_finalizer_until_credentials_are_removed() {
 async fn disabling_extensions_waits_for_cutover() {
     let mut world = World::new().await;
     world.reconcile().await;
-    world.request(Extensions::Disabled);
+    world.request(Some(Extensions::Disabled));
     assert_eq!(world.reconcile().await, "ExtensionsDisabled");
     let finished = LinkPhase::Finished(CutoverKind::Failover);
     world.kafka.state().links.get_mut("old").unwrap().phase = finished;
@@ -149,4 +149,19 @@ async fn disabling_extensions_waits_for_cutover() {
     world.reconcile().await;
     assert!(world.kafka.state().links.is_empty());
     assert!(world.api.get(LINKS, ID).unwrap()["metadata"]["finalizers"].is_null());
+}
+
+#[tokio::test]
+async fn stalls_while_extensions_field_is_removed() {
+    let mut world = World::new().await;
+    assert_eq!(world.reconcile().await, "Mirroring");
+    let files = world.files();
+    world.request(None);
+    assert_eq!(world.reconcile().await, "ExtensionsDisabled");
+    let link = world.api.get(LINKS, ID).unwrap();
+    assert_eq!(link["status"]["conditions"].as_array().unwrap().last().unwrap()["type"], "Stalled");
+    assert!(world.kafka.state().links.contains_key("old"));
+    assert_eq!(world.files(), files);
+    world.request(Some(Extensions::Enabled));
+    assert_eq!(world.reconcile().await, "Mirroring");
 }
