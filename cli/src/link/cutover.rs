@@ -99,6 +99,10 @@ pub(super) async fn fail_over(cluster: &Cluster, failover: &Failover) -> Result<
     let mut session = Session::open(cluster, &failover.name).await?;
     let (mut outcome, mut uncounted) = (Ok(()), None);
     if !failover.dry_run {
+        if !failover.yes {
+            // Without a source, only the partitions show what is known to be missing.
+            let _ = timeout(OBSERVATION_TIMEOUT, session.refresh(true)).await;
+        }
         if !has_cut_over(&session.status.link) {
             confirm(&session.status, failover.yes)?;
             uncounted = tables::uncounted_loss(&session.status);

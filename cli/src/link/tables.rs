@@ -82,12 +82,13 @@ pub(super) fn partitions(status: &LinkStatus, is_shown: fn(&PartitionStatus) -> 
     ]);
     for topic in &status.topics {
         for it in topic.partitions.iter().filter(|it| is_shown(it)) {
+            let is_known = topic.lag_records.is_some() || it.cutover.is_some();
             table.push([
                 json!(topic.name),
                 json!(it.partition),
                 json!(it.source_end),
                 json!(it.copied_end),
-                json!(behind(it)),
+                json!(behind(it).filter(|_| is_known)),
                 json!(it.cutover.map(|cutover| cutover.aborted_transactions)),
             ]);
         }
@@ -102,7 +103,9 @@ pub(super) fn is_incomplete(partition: &PartitionStatus) -> bool {
 
 /// Describes what a failover loses. The source can have more than it was last seen with.
 pub(super) fn possible_loss(status: &LinkStatus) -> String {
-    let known = status.missing_records.or(status.lag_records);
+    let gaps = status.topics.iter().flat_map(|it| &it.partitions).map(behind);
+    let last_seen = gaps.reduce(|sum, gap| Some(sum?.saturating_add(gap?))).flatten();
+    let known = status.missing_records.or(status.lag_records).or(last_seen.filter(|it| *it > 0));
     let known = known.map_or_else(|| "unknown".to_owned(), |count| count.to_string());
     let complete = time(status.link.synced_at_ms).map_or_else(
         || "The copy is not known to have caught up".to_owned(),
@@ -163,4 +166,21 @@ fn seconds(ms: Option<i64>) -> Value {
 
 fn time(ms: Option<i64>) -> Option<String> {
     Some(Timestamp::from_second(ms? / 1000).ok()?.to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use barnabas_metadata::link::TopicStatus;
+
+    use super::*;
+
+    #[test]
+    fn loss_counts_last_seen_gap_but_no_outdated_zero() {
+        for (source_end, expected) in [(Some(9), "missing: 4."), (Some(7), "missing: unknown.")] {
+            let seen = PartitionStatus { source_end, copied_end: Some(7), ..Default::default() };
+            let topic = TopicStatus { partitions: vec![seen; 2], ..Default::default() };
+            let text = possible_loss(&LinkStatus { topics: vec![topic], ..Default::default() });
+            assert!(text.contains(expected), "{text}");
+        }
+    }
 }

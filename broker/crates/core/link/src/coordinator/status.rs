@@ -27,7 +27,9 @@ pub(super) fn add_lag(
             partition.copied_end = report.map(|report| report.committed);
         }
         let lags = topic.partitions.iter().map(|it| Some((it.source_end? - it.copied_end?).max(0)));
-        topic.lag_records = total(lags, i64::saturating_add);
+        let observed = source.and_then(|source| copy.source(source));
+        let is_current = observed.is_some_and(|it| it.ends.iter().all(Option::is_some));
+        topic.lag_records = total(lags, i64::saturating_add).filter(|_| is_current);
         let reported = total(copy.partitions.iter().map(|report| (*report)?.lag_ms), i64::max);
         let caught_up_ms = progress.caught_up_ms.or(round.link.synced_at_ms);
         let age_ms = caught_up_ms.map(|at_ms| (round.wall_ms - at_ms).max(0));

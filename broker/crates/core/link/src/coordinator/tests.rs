@@ -344,3 +344,22 @@ fn stopped_copy_reports_growing_lag() {
     let status = it.round().status;
     assert_eq!((status.lag_records, status.topics[0].lag_ms), (Some(15), Some(10_000)));
 }
+
+#[test]
+fn record_lag_is_unknown_without_current_source_ends() {
+    let changes: [Change; 3] = [
+        |it| it.link.definition.state = DesiredState::Paused,
+        |it| it.source.cluster_id = "other".to_owned(),
+        |it| it.source_topic(0).ends[0] = None,
+    ];
+    for change in changes {
+        let mut it = Fixture::new();
+        assert_eq!(it.round().status.lag_records, Some(0));
+        change(&mut it);
+        let status = it.round().status;
+        assert_eq!((status.lag_records, status.topics[0].lag_records), (None, None));
+        // The lag alert and a failover depend on these.
+        assert_eq!(status.lag_ms, Some(10_000));
+        assert_eq!(status.topics[0].partitions[0].source_end, Some(10));
+    }
+}

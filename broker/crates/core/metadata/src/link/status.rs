@@ -18,7 +18,7 @@ pub struct LinkStatus {
     pub link: Link,
     /// If false, the status has only stored state: lag and blockers are unknown.
     pub is_observed: bool,
-    /// The sum over all partitions.
+    /// The sum over all partitions. `None` unless the source's current end offsets are known.
     pub lag_records: Option<i64>,
     /// The maximum over all partitions.
     pub lag_ms: Option<i64>,

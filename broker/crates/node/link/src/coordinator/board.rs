@@ -84,11 +84,40 @@ impl Board {
         if with_topics {
             status.topics.clone_from(&published.topics);
         }
+        let age = published.at.elapsed();
+        if age <= MAX_AGE {
+            return status;
+        }
         // Rounds are slow while the source times out, and their problem must stay visible.
-        let is_healthy = status.problems.iter().all(|it| it.reason == Reason::GroupInUse);
-        if is_healthy && published.at.elapsed() > MAX_AGE {
+        if status.problems.iter().all(|it| it.reason == Reason::GroupInUse) {
             return LinkStatus::stored(image, link, with_topics);
         }
+        expire_lag(&mut status, age);
         status
+    }
+}
+
+/// Drops the record lag. The time lag grows instead, because a gap would reset its alert.
+fn expire_lag(status: &mut LinkStatus, age: Duration) {
+    let age_ms = i64::try_from(age.as_millis()).unwrap_or(i64::MAX);
+    let grow = |lag_ms: i64| lag_ms.saturating_add(age_ms);
+    (status.lag_records, status.lag_ms) = (None, status.lag_ms.map(grow));
+    for topic in &mut status.topics {
+        (topic.lag_records, topic.lag_ms) = (None, topic.lag_ms.map(grow));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn old_status_has_only_time_lag() {
+        let (lag_records, lag_ms) = (Some(0), Some(5));
+        let topics = vec![TopicStatus { lag_records, lag_ms, ..Default::default() }];
+        let mut status = LinkStatus { lag_records, lag_ms, topics, ..Default::default() };
+        expire_lag(&mut status, Duration::from_secs(40));
+        assert_eq!((status.lag_records, status.lag_ms), (None, Some(40_005)));
+        assert_eq!((status.topics[0].lag_records, status.topics[0].lag_ms), (None, Some(40_005)));
     }
 }
