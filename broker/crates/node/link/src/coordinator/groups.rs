@@ -76,7 +76,7 @@ impl GroupFinder {
         let mut responses = successes(join_all(calls).await, &mut survey);
         if lacks_coordinator(&responses, offsets_topic.is_some()) {
             survey.problems.extend(unavailable());
-        } else if offsets_topic.is_none() {
+        } else if offsets_topic.is_none() && !probes.is_empty() && !lacks_topic(client).await {
             survey.problems.extend(unverified(definition, &probes, &responses));
         }
         for response in &mut responses {
@@ -181,8 +181,15 @@ fn lacks_coordinator(responses: &[BTreeMap<String, Commits>], mut has_topic: boo
     has_topic && is_served.into_values().any(|it| !it)
 }
 
-/// Blocks a promotion whose probes are denied, on a source that shows no offsets topic. Groups that
-/// are all selected by name need no probes, provided that a coordinator has responded for each.
+/// Whether the source confirms that it has no offsets topic, and so no groups.
+async fn lacks_topic(client: &Client) -> bool {
+    let metadata = client.metadata(Some(&[OFFSETS_TOPIC.to_owned()])).await;
+    let code = metadata.ok().and_then(|it| Some(it.topics.get(OFFSETS_TOPIC)?.error_code));
+    code == Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)
+}
+
+/// Blocks a promotion from a source that hides its offsets topic, unless coordinators have
+/// responded for all probes, or for all groups if these are selected by name.
 fn unverified(
     definition: &LinkDefinition,
     probes: &Groups,
@@ -191,10 +198,7 @@ fn unverified(
     let is_denied = responses.iter().flatten().any(|(id, (_, code))| {
         *code == ErrorCode::GROUP_AUTHORIZATION_FAILED && probes.contains_key(id)
     });
-    if !is_denied {
-        return None;
-    }
-    if definition.groups.include.iter().any(|it| it.contains('*')) {
+    if is_denied && definition.groups.include.iter().any(|it| it.contains('*')) {
         let message = format!(
             "Cannot check that the source lists all selected groups. Grant the link's user \
              Describe on topic {OFFSETS_TOPIC}, or select the groups by name, without `*`."
@@ -202,7 +206,7 @@ fn unverified(
         return Some(problem(Reason::SourceAccessDenied, OFFSETS_TOPIC, message));
     }
     let message = "No broker of the source coordinates the selected groups. Check its brokers. If \
-                   the source has never had a group, remove the groups from the link.";
+                   it has never had a group, grant the link's user Describe on __consumer_offsets.";
     lacks_coordinator(responses, true)
         .then(|| problem(Reason::SourceUnreachable, OFFSETS_TOPIC, message))
 }
@@ -276,7 +280,7 @@ mod tests {
             ("g", other, denied, Some(Reason::SourceUnreachable)),
             ("g", none, denied, None),
             ("g*", none, none, None),
-            ("g*", other, other, None),
+            ("g*", other, other, Some(Reason::SourceUnreachable)),
         ] {
             definition.groups.include = vec![pattern.to_owned()];
             let ids = probes(&definition, &BTreeSet::new(), 2);
