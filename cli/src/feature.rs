@@ -1,7 +1,7 @@
 //! `barnabas feature`: cluster-wide feature levels (KIP-584).
 
 use barnabas_crds::cluster::{METADATA_VERSION, MetadataVersion};
-use barnabas_metadata::feature::SAFE_DOWNGRADE;
+use barnabas_metadata::feature::{SAFE_DOWNGRADE, UNSAFE_DOWNGRADE};
 use barnabas_wire::api::update_features::FeatureUpdateKey;
 use barnabas_wire::api::{ApiVersionsRequest, ApiVersionsResponse, UpdateFeaturesRequest};
 use clap::Subcommand;
@@ -38,6 +38,9 @@ pub(crate) enum FeatureCommand {
         /// Validate the changes without applying them.
         #[arg(long)]
         dry_run: bool,
+        /// Accept the risk for which the cluster has rejected a safe downgrade.
+        #[arg(long = "unsafe")]
+        is_unsafe: bool,
     },
 }
 
@@ -47,9 +50,11 @@ pub(crate) async fn run(cluster: &Cluster, command: &FeatureCommand) -> Result<R
         FeatureCommand::Upgrade { levels, dry_run } => {
             apply(cluster, levels, "upgraded", *dry_run).await
         }
-        FeatureCommand::Downgrade { levels, dry_run } => {
+        FeatureCommand::Downgrade { levels, dry_run, is_unsafe } => {
+            let kind = if *is_unsafe { UNSAFE_DOWNGRADE } else { SAFE_DOWNGRADE };
             let features = describe(cluster).await?;
-            let levels: Result<Vec<_>> = levels.iter().map(|it| downgrade(&features, it)).collect();
+            let levels: Result<Vec<_>> =
+                levels.iter().map(|it| downgrade(&features, it, kind)).collect();
             apply(cluster, &levels?, "downgraded", *dry_run).await
         }
     }
@@ -92,6 +97,7 @@ fn list(features: &ApiVersionsResponse) -> Report {
 fn downgrade(
     features: &ApiVersionsResponse,
     update: &FeatureUpdateKey,
+    upgrade_type: i8,
 ) -> Result<FeatureUpdateKey> {
     let name = update.feature.as_str();
     let known: Vec<&str> = features.supported_features.iter().map(|it| it.name.as_str()).collect();
@@ -105,7 +111,7 @@ fn downgrade(
         let text = format!("{name} is at level {level}: raise it with `barnabas feature upgrade`");
         return Err(Error::Usage(text));
     }
-    Ok(FeatureUpdateKey { upgrade_type: SAFE_DOWNGRADE, ..update.clone() })
+    Ok(FeatureUpdateKey { upgrade_type, ..update.clone() })
 }
 
 async fn apply(

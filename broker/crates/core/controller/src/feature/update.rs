@@ -137,6 +137,16 @@ impl Controller {
         if name == EXTENSIONS_FEATURE && level == 0 {
             // Every node supports this level, so an unregistered voter must not block a rollback.
             self.check_extensions_unused()?;
+            // Without links, only the entries of released topics remain.
+            let has_copies = !self.state.links.is_empty();
+            if has_copies && level < current && upgrade_type != UpgradeType::UnsafeDowngrade {
+                return Err(format!(
+                    "on topics that a link has copied, older nodes can drop the records of \
+                     producers that predate the cut-over. Restart those producers, transactional \
+                     ones with a new transactional.id, then run `barnabas feature downgrade \
+                     --unsafe {name}=0`"
+                ));
+            }
         } else {
             self.check_supported(name, level)?;
         }

@@ -27,6 +27,8 @@ pub const SHARE_VERSION: &str = "share.version";
 pub const UPGRADE: i8 = 1;
 /// `FeatureUpdate.UpgradeType.SAFE_DOWNGRADE`.
 pub const SAFE_DOWNGRADE: i8 = 2;
+/// `FeatureUpdate.UpgradeType.UNSAFE_DOWNGRADE`.
+pub const UNSAFE_DOWNGRADE: i8 = 3;
 
 /// A feature: its levels and when it is on by default.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -183,5 +183,8 @@ fn extensions_stay_raised_until_links_and_copies_are_gone() {
     cluster.fail_link_over();
     assert_eq!(update(&mut cluster, &lowered, false), REJECTED, "the link exists");
     cluster.send_link(delete());
+    let safely = [(EXTENSIONS_FEATURE, 0, SAFE)];
+    assert_eq!(update(&mut cluster, &safely, false), REJECTED, "a copied topic exists");
     assert_eq!(update(&mut cluster, &lowered, false), ErrorCode::NONE);
+    assert_eq!(update(&mut cluster, &safely, false), ErrorCode::NONE, "nothing changes");
 }
