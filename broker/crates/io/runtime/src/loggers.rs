@@ -15,6 +15,7 @@ const LOGGERS: &[&str] = &[
     "barnabas_broker",
     "barnabas_client",
     "barnabas_cloud_stores",
+    "barnabas_console",
     "barnabas_coordinators",
     "barnabas_http",
     "barnabas_http_api",
