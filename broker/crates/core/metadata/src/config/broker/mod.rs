@@ -1,6 +1,7 @@
 //! Broker configs, one table per subject.
 
 mod bucket;
+mod console;
 mod coordinator;
 mod general;
 mod http_api;
@@ -24,6 +25,7 @@ use super::ConfigDef;
 /// Every broker config.
 pub(super) const TABLES: &[&[ConfigDef]] = &[
     bucket::DEFINITIONS,
+    console::DEFINITIONS,
     coordinator::DEFINITIONS,
     general::DEFINITIONS,
     http_api::DEFINITIONS,
