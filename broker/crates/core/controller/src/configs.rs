@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use barnabas_metadata::config::{self, AlterOp, ClientMetricsConfig, Layers, Scope};
 use barnabas_metadata::image::{
-    ConfigResource, ConfigResourceType, Image, PartitionImage, ResourceConfigs,
+    ConfigResource, ConfigResourceType, Image, PartitionImage, ResourceConfigs, SIGN_OUTS_RESOURCE,
 };
 use barnabas_metadata::record::{
     ClearElrRecord, ConfigRecord, MetadataRecord, PartitionChangeRecord,
@@ -58,6 +58,7 @@ impl Controller {
                 }
                 TENANT_RESOURCE => self.alter_tenant(resource, &mut new_tenants),
                 USER_OWNERS_RESOURCE => self.alter_user_owners(resource),
+                SIGN_OUTS_RESOURCE => self.sign_out(resource),
                 _ => self.alter_incrementally(resource),
             };
             let result = result.and_then(|records| self.protect_copied_configs(records));

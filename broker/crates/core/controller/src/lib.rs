@@ -33,6 +33,7 @@ mod restore;
 mod schedule;
 mod scram;
 mod session;
+mod sign_outs;
 mod space;
 mod tenant_admin;
 mod tenant_policy;

@@ -101,6 +101,8 @@ pub enum StoredEntry {
     Tenant,
     /// A user's owner, by user name.
     UserOwner,
+    /// A user's console sign-outs, by an opaque id of the user.
+    SignOuts,
     /// State of cluster links.
     Link(LinkEntry),
 }
@@ -215,7 +217,7 @@ impl StoredEntry {
         }
         let links =
             [LinkEntry::Link, LinkEntry::Topic, LinkEntry::Cutovers, LinkEntry::ProducerIdFloor];
-        [Self::Tenant, Self::UserOwner]
+        [Self::Tenant, Self::UserOwner, Self::SignOuts]
             .into_iter()
             .chain(links.map(Self::Link))
             .find_map(|kind| Some((kind, record.name.strip_prefix(kind.prefix())?)))
@@ -234,6 +236,7 @@ impl StoredEntry {
         match self {
             Self::Tenant => "barnabas.tenant.",
             Self::UserOwner => "barnabas.owner.",
+            Self::SignOuts => "barnabas.signouts.",
             Self::Link(LinkEntry::Link) => "barnabas.link.state.",
             Self::Link(LinkEntry::Topic) => "barnabas.link.topic.",
             Self::Link(LinkEntry::Cutovers) => "barnabas.link.cutovers.",

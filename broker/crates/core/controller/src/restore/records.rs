@@ -39,6 +39,7 @@ pub(super) fn missing(state: &Image, backup: &Image, is_held: bool) -> Vec<Metad
         MetadataRecord::Config(config) => match StoredEntry::of(config) {
             Some((StoredEntry::Tenant, name)) => state.tenants.get(name).is_none(),
             Some((StoredEntry::UserOwner, user)) => !state.user_owners.contains(user),
+            Some((StoredEntry::SignOuts, user)) => !state.sign_outs.contains(user),
             Some((StoredEntry::Link(_), _)) => false,
             None if config.name == EXTENSIONS_FEATURE => {
                 backup.has_extensions() && !state.has_extensions()

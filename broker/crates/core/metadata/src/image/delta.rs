@@ -121,19 +121,23 @@ impl Delta {
 
     fn replay_config(&mut self, record: &ConfigRecord) -> Result<(), ReplayError> {
         let value = record.value.as_deref();
+        let invalid = |error: Box<dyn std::error::Error>| ReplayError::InvalidField {
+            record: "ConfigRecord",
+            field: "value",
+            value: format!("{}: {error}", record.name),
+        };
         match StoredEntry::of(record) {
             Some((StoredEntry::Tenant, name)) => {
                 self.changes.tenants = true;
                 self.image.tenants.replay(name, value)?;
             }
             Some((StoredEntry::UserOwner, user)) => self.image.user_owners.replay(user, value),
+            Some((StoredEntry::SignOuts, user)) => {
+                self.image.sign_outs.replay(user, value).map_err(|error| invalid(error.into()))?;
+            }
             Some((StoredEntry::Link(entry), name)) => {
                 let changed = self.image.links.replay(entry, name, value, &self.image.topics);
-                let changed = changed.map_err(|error| ReplayError::InvalidField {
-                    record: "ConfigRecord",
-                    field: "value",
-                    value: format!("{}: {error}", record.name),
-                })?;
+                let changed = changed.map_err(invalid)?;
                 self.changes.configs.extend(changed.and_then(|id| topic_resource(&self.image, id)));
             }
             None => {

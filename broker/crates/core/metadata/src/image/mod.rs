@@ -19,6 +19,7 @@ mod producer_ids;
 mod publication;
 mod quotas;
 mod scram;
+mod sign_outs;
 mod snapshot;
 mod tenants;
 mod tokens;
@@ -43,6 +44,7 @@ pub use producer_ids::ProducerIdsImage;
 pub use publication::PublicationQueue;
 pub use quotas::{QuotaEntity, QuotasImage};
 pub use scram::ScramImage;
+pub use sign_outs::{SIGN_OUTS_RESOURCE, SignOut, SignOutsImage};
 pub use tenants::TenantsImage;
 pub use tokens::TokensImage;
 pub use topics::{TopicImage, TopicsImage, is_internal};
@@ -67,6 +69,8 @@ pub struct Image {
     pub user_owners: UserOwnersImage,
     /// Cluster links, stored like tenants.
     pub links: LinksImage,
+    /// Console sign-outs, stored like tenants.
+    pub sign_outs: SignOutsImage,
     /// Client quotas.
     pub quotas: QuotasImage,
     /// The next block of producer ids.

@@ -2,7 +2,7 @@
 //! only names are logged.
 
 use barnabas_controller::{Request, Response, RestoreRequest, TokenPrincipal, acl_filter};
-use barnabas_metadata::image::{AclFilter, ConfigResourceType};
+use barnabas_metadata::image::{AclFilter, ConfigResourceType, SIGN_OUTS_RESOURCE};
 use barnabas_metadata::link::LinkRequest;
 use barnabas_metadata::tenant::{TENANT_RESOURCE, USER_OWNERS_RESOURCE};
 use barnabas_security::ResourceType;
@@ -138,6 +138,7 @@ fn configs(resource_type: i8, resource: &str, names: Option<&str>) -> String {
         Some(value) => format!("{value:?}"),
         None if resource_type == TENANT_RESOURCE => "Tenant".to_owned(),
         None if resource_type == USER_OWNERS_RESOURCE => "UserOwners".to_owned(),
+        None if resource_type == SIGN_OUTS_RESOURCE => "ConsoleSignOuts".to_owned(),
         None => resource_type.to_string(),
     };
     format!("{resource_type} {}: {}", name(resource), names.unwrap_or("none"))

@@ -1,6 +1,6 @@
 //! Authorization of config resources.
 
-use barnabas_metadata::image::ConfigResourceType;
+use barnabas_metadata::image::{ConfigResourceType, SIGN_OUTS_RESOURCE};
 use barnabas_metadata::tenant::{TENANT_RESOURCE, USER_OWNERS_RESOURCE};
 use barnabas_wire::ErrorCode;
 
@@ -46,6 +46,7 @@ fn split_allowed<R>(
         let operation = match id(&resource).0 {
             // The permission that also changes ACLs and credentials.
             TENANT_RESOURCE | USER_OWNERS_RESOURCE => Operation::Alter,
+            SIGN_OUTS_RESOURCE => Operation::ClusterAction,
             _ => Operation::AlterConfigs,
         };
         let authorized = authorize(ctx, operation, id(&resource))
