@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use barnabas_metadata::EXTENSIONS_FEATURE;
-use barnabas_metadata::usage::TenantUsage;
+use barnabas_metadata::usage::{TenantUsage, Usage};
 use clap::Args;
 use futures::FutureExt;
 use kube::api::DynamicObject;
@@ -18,7 +18,6 @@ use crate::feature;
 use crate::kubernetes::{KAFKA_TENANT, items};
 use crate::output::{Format, Report, Table};
 use crate::tenant::MANAGED_PREFIX;
-use crate::tenant::usage::Usage;
 use crate::watch::Watch;
 
 const COLUMNS: &[&str] = &["name", "tenant", "of", "used", "limit", "percent"];

@@ -1,8 +1,10 @@
-//! Decides which requests are served.
+//! Decides which requests the loopback server accepts.
 
 use barnabas_http::client::Url;
 use barnabas_security::sasl::Secret;
 use warp::http::{HeaderMap, StatusCode};
+
+use crate::routes;
 
 /// Which local users may call the API. The static files contain no cluster data and need no token.
 #[derive(Debug)]
@@ -29,6 +31,11 @@ impl Access {
         // Other sites may link to the page, but may not call the API.
         if path != "/" && !matches!(header("sec-fetch-site"), None | Some("same-origin" | "none")) {
             return Some((StatusCode::FORBIDDEN, "Cross-site requests are not allowed.\n"));
+        }
+        // Another origin can only set this header after a CORS preflight, which always fails.
+        let is_post = routes::find(path).is_some_and(|(route, _)| route.method != "GET");
+        if is_post && header("x-barnabas-ui") != Some("1") {
+            return Some((StatusCode::FORBIDDEN, "Set the header x-barnabas-ui: 1.\n"));
         }
         let Self::Token(token) = self else { return None };
         let given = header("authorization").and_then(|value| value.strip_prefix("Bearer "));
@@ -76,6 +83,14 @@ mod tests {
         ] {
             let headers = [HOST, ("sec-fetch-site", site)];
             assert_eq!(status(&Access::Open, path, &headers), expected, "{path} {site}");
+        }
+    }
+
+    #[test]
+    fn post_routes_require_csrf_header() {
+        for path in ["/api/actions/produce", "/api/topics/a/scan"] {
+            assert_eq!(status(&Access::Open, path, &[HOST]), 403);
+            assert_eq!(status(&Access::Open, path, &[HOST, ("x-barnabas-ui", "1")]), 200);
         }
     }
 

@@ -1,7 +1,9 @@
 //! The static files of the front end.
 
 use barnabas_runtime::machine;
-use warp::reply::{Reply, Response, html, with_header};
+use warp::http::HeaderValue;
+
+use crate::message::{Response, content};
 
 const DOCUMENT: &str = include_str!("../web/index.html");
 /// Placeholder in the document for the per-response CSP nonce.
@@ -19,46 +21,62 @@ const FILES: &[(&str, &str)] = embed![
     "/api.js",
     "/app.js",
     "/chart.js",
+    "/diff.js",
     "/dom.js",
     "/format.js",
+    "/forms.js",
     "/history.js",
+    "/router.js",
+    "/scan.js",
     "/search.js",
+    "/session.js",
     "/table.js",
     "/widgets.js",
+    "/views/acls.js",
+    "/views/actions.js",
+    "/views/backups.js",
     "/views/brokers.js",
+    "/views/configs.js",
     "/views/connect.js",
     "/views/groups.js",
+    "/views/links.js",
+    "/views/listing.js",
     "/views/operations.js",
     "/views/overview.js",
+    "/views/record.js",
+    "/views/records.js",
     "/views/schemas.js",
+    "/views/tenants.js",
     "/views/topic.js",
     "/views/topics.js",
 ];
 
 /// Returns the file at a URL path.
-pub(crate) fn find(path: &str) -> Option<Response> {
+#[must_use]
+pub fn asset(path: &str) -> Option<Response> {
     if path == "/" {
-        return Some(document());
+        return document();
     }
-    let (_, content) = FILES.iter().find(|(name, _)| *name == path)?;
+    let (_, file) = FILES.iter().find(|(name, _)| *name == path)?;
     let media_type = match path.rsplit('.').next() {
         Some("css") => "text/css; charset=utf-8",
         Some("svg") => "image/svg+xml",
         _ => "text/javascript; charset=utf-8",
     };
-    Some(with_header(*content, "content-type", media_type).into_response())
+    Some(content(media_type, *file))
 }
 
 /// Renders the page with a new CSP nonce. Trusted Types disable the DOM APIs that parse markup.
-fn document() -> Response {
+fn document() -> Option<Response> {
     let nonce = format!("{:032x}", machine::random::<u128>());
     let policy = format!(
         "default-src 'none'; script-src 'nonce-{nonce}' 'self'; style-src 'self'; img-src 'self'; \
          connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; \
          require-trusted-types-for 'script'; trusted-types 'none'"
     );
-    let page = html(DOCUMENT.replace(NONCE, &nonce));
-    with_header(page, "content-security-policy", policy).into_response()
+    let mut page = content("text/html; charset=utf-8", DOCUMENT.replace(NONCE, &nonce));
+    page.headers_mut().insert("content-security-policy", HeaderValue::from_str(&policy).ok()?);
+    Some(page)
 }
 
 #[cfg(test)]

@@ -1,26 +1,49 @@
-//! The read-only web UI of `barnabas ui` and `barnabas-broker dev`.
+//! The web UI of `barnabas ui`, `barnabas-broker dev` and the shared console.
 //!
-//! A [`Source`] takes snapshots of a cluster. This crate derives rates and totals from them, and
-//! serves those as JSON to the JavaScript modules in `web/`, which are embedded unmodified.
+//! A [`Ui`] serves the JSON [`ROUTES`] through the clients of a [`Backend`], so brokers authorize
+//! every request. The JavaScript modules in `web/` are embedded unmodified. [`serve`] hosts both on
+//! loopback; the shared console has its own listener and sessions.
 //!
-//! The UI is served on loopback only. Kafka clients control the displayed data, so it is rendered
-//! as text, and the content security policy allows only the UI's own scripts.
+//! Kafka clients control the displayed data, so it is rendered as text, and the content security
+//! policy allows only the UI's own scripts.
 
 mod access;
+mod actions;
 mod assets;
+mod backend;
 mod decoding;
 mod excerpt;
+mod filter;
+mod groups;
+mod limits;
+pub mod manifest;
+mod message;
 mod monitor;
+pub mod position;
+mod query;
 mod rates;
+mod reader;
 mod records;
+mod routes;
+mod sampler;
+mod scan;
 mod schemas;
 mod server;
+mod service;
 pub mod snapshot;
 mod source;
 mod summary;
+mod view;
+mod views;
 
 pub use crate::access::Access;
-pub use crate::records::{NewestRecords, RECORDS_MAX};
-pub use crate::schemas::{SubjectDetail, SubjectSummary, VersionSummary, indent_schema};
+pub use crate::assets::asset;
+pub use crate::backend::{Action, Backend, Host, Managed};
+pub use crate::limits::ScanLimits;
+pub use crate::message::{BODY_BYTES_MAX, Request, Response, secure};
+pub use crate::query::timed;
+pub use crate::routes::{ROUTES, Route};
+pub use crate::schemas::{Schemas, indent_schema};
 pub use crate::server::serve;
-pub use crate::source::{Config, Member, Query, SchemaSource, Source, SourceError};
+pub use crate::service::Ui;
+pub use crate::source::{Query, SourceError};

@@ -1,51 +1,32 @@
-//! The HTTP server and its routes.
+//! The loopback HTTP server.
 
 use std::io::{self, ErrorKind};
 use std::net::{Ipv4Addr, SocketAddr};
+use std::pin::pin;
 use std::sync::Arc;
 
+use bytes::{Buf, BufMut, Bytes};
 use futures::future::BoxFuture;
-use serde::{Deserialize, Serialize};
+use futures::{Stream, StreamExt};
 use tokio::net::TcpListener;
-use tokio::sync::Mutex;
 use warp::Filter;
-use warp::http::{HeaderMap, HeaderValue, StatusCode};
+use warp::http::{HeaderMap, Method, StatusCode};
 use warp::path::FullPath;
-use warp::reply::{Reply, Response, with_header, with_status};
 
 use crate::access::Access;
-use crate::monitor::Monitor;
-use crate::schemas::{SubjectDetail, indent_schema};
-use crate::source::{Source, SourceError};
-use crate::{assets, decoding, summary};
+use crate::assets::asset;
+use crate::message::{BODY_BYTES_MAX, Request, Response, failure, secure, wrong_method};
+use crate::service::Ui;
 
 /// The default port.
 const PORT: u16 = 9080;
-/// The headers of every response.
-const HEADERS: [(&str, &str); 4] = [
-    ("cache-control", "no-store"),
-    ("cross-origin-resource-policy", "same-origin"),
-    ("referrer-policy", "no-referrer"),
-    ("x-content-type-options", "nosniff"),
-];
+
+/// A request body that is read when it is awaited. `None` if it is too large or incomplete.
+type Body = BoxFuture<'static, Option<Bytes>>;
 
 struct Server {
-    source: Box<dyn Source>,
+    ui: Ui,
     access: Access,
-    monitor: Monitor,
-    /// Serializes the queries that bypass the monitor, to bound memory and broker load.
-    query_lock: Mutex<()>,
-}
-
-/// The query string.
-#[derive(Deserialize)]
-struct Parameters {
-    /// A group ID, which cannot be a path segment because it may be `..`.
-    #[serde(default)]
-    group: String,
-    #[serde(default)]
-    subject: String,
-    version: Option<i32>,
 }
 
 /// Serves the UI on loopback until `stop` completes. The port defaults to 9080, or to a free port
@@ -56,14 +37,13 @@ struct Parameters {
 /// Fails if the port cannot be bound.
 pub async fn serve(
     port: Option<u16>,
-    source: Box<dyn Source>,
+    ui: Ui,
     access: Access,
     stop: BoxFuture<'static, ()>,
 ) -> io::Result<(SocketAddr, BoxFuture<'static, ()>)> {
     let listener = bind(port).await?;
     let address = listener.local_addr()?;
-    let server =
-        Server { source, access, monitor: Monitor::default(), query_lock: Mutex::default() };
+    let server = Server { ui, access };
     Ok((address, Box::pin(barnabas_http::serve(listener, routes(Arc::new(server)), stop))))
 }
 
@@ -77,95 +57,78 @@ async fn bind(port: Option<u16>) -> io::Result<TcpListener> {
 
 fn routes(
     server: Arc<Server>,
-) -> impl Filter<Extract = (impl Reply,), Error = warp::Rejection> + Clone {
-    warp::get()
+) -> impl Filter<Extract = (Response,), Error = warp::Rejection> + Clone {
+    warp::method()
         .and(warp::path::full())
-        .and(warp::query::<Parameters>())
+        .and(warp::query::raw().or(warp::any().map(String::new)).unify())
         .and(warp::header::headers_cloned())
-        .then(move |path: FullPath, parameters: Parameters, headers: HeaderMap| {
-            let server = Arc::clone(&server);
-            async move {
-                let mut response = server.respond(path.as_str(), &parameters, &headers).await;
-                for (name, value) in HEADERS {
-                    response.headers_mut().insert(name, HeaderValue::from_static(value));
+        .and(warp::body::stream().map(read))
+        .then(
+            move |method: Method, path: FullPath, query: String, headers: HeaderMap, body: Body| {
+                let server = Arc::clone(&server);
+                async move {
+                    let mut response =
+                        server.respond(method, path.as_str(), query, &headers, body).await;
+                    secure(response.headers_mut());
+                    response
                 }
-                response
-            }
-        })
+            },
+        )
+}
+
+fn read<S, B>(chunks: S) -> Body
+where
+    S: Stream<Item = Result<B, warp::Error>> + Send + 'static,
+    B: Buf + Send + 'static,
+{
+    Box::pin(async move {
+        let mut chunks = pin!(chunks);
+        let mut body = Vec::<u8>::new();
+        while let Some(chunk) = chunks.next().await {
+            let chunk = chunk.ok().filter(|it| body.len() + it.remaining() <= BODY_BYTES_MAX)?;
+            body.put(chunk);
+        }
+        Some(Bytes::from(body))
+    })
 }
 
 impl Server {
-    async fn respond(&self, path: &str, parameters: &Parameters, headers: &HeaderMap) -> Response {
+    async fn respond(
+        &self,
+        method: Method,
+        path: &str,
+        query: String,
+        headers: &HeaderMap,
+        body: Body,
+    ) -> Response {
         if let Some((status, reason)) = self.access.rejection(path, headers) {
-            return with_status(reason, status).into_response();
+            return failure(status, reason);
         }
-        let Some(path) = path.strip_prefix("/api/") else {
-            return assets::find(path).unwrap_or_else(|| StatusCode::NOT_FOUND.into_response());
+        if !path.starts_with("/api/") {
+            return match asset(path) {
+                Some(file) if method == Method::GET => file,
+                Some(_) => wrong_method("GET"),
+                None => failure(StatusCode::NOT_FOUND, "Page not found."),
+            };
+        }
+        let Some(body) = body.await else {
+            let message = format!("The request is incomplete or exceeds {BODY_BYTES_MAX} bytes.");
+            return failure(StatusCode::PAYLOAD_TOO_LARGE, &message);
         };
-        let segments: Vec<&str> = path.split('/').collect();
-        let (status, message) = match self.api(&segments, parameters).await {
-            Ok(response) => return response,
-            Err(SourceError::NotFound(message)) => (StatusCode::NOT_FOUND, message),
-            Err(SourceError::Denied(message)) => (StatusCode::FORBIDDEN, message),
-            Err(SourceError::Unavailable(message)) => (StatusCode::BAD_GATEWAY, message),
-        };
-        with_status(message + "\n", status).into_response()
-    }
-
-    async fn api(
-        &self,
-        segments: &[&str],
-        parameters: &Parameters,
-    ) -> Result<Response, SourceError> {
-        let window = || self.monitor.window(self.source.as_ref());
-        Ok(match segments {
-            ["cluster"] => json(&summary::cluster(&window().await?)),
-            ["topics", name, "partitions"] => json(&summary::partitions(&window().await?, name)?),
-            ["offsets"] => json(&summary::offsets(&window().await?.current, &parameters.group)?),
-            _ => self.query(segments, parameters).await?,
-        })
-    }
-
-    async fn query(
-        &self,
-        segments: &[&str],
-        parameters: &Parameters,
-    ) -> Result<Response, SourceError> {
-        let _guard = self.query_lock.lock().await;
-        Ok(match segments {
-            ["topics", name, "records"] => {
-                let mut newest = self.source.records(name).await?;
-                if let Some(schemas) = self.source.schemas() {
-                    decoding::decode(&mut newest, name, schemas).await;
-                }
-                json(&newest)
-            }
-            ["topics", name, "configs"] => json(&self.source.configs(name).await?),
-            ["members"] => json(&self.source.members(&parameters.group).await?),
-            ["subjects"] => {
-                let Some(schemas) = self.source.schemas() else { return Ok(json(&())) };
-                let mut subjects = schemas.subjects().await?;
-                let left_out = subjects.len().saturating_sub(summary::ROWS_MAX);
-                subjects.truncate(summary::ROWS_MAX);
-                json(&serde_json::json!({"subjects": subjects, "left_out": left_out}))
-            }
-            ["subject"] => {
-                let schemas = self
-                    .source
-                    .schemas()
-                    .ok_or_else(|| SourceError::not_found("Schema registry"))?;
-                let found = schemas.subject(&parameters.subject, parameters.version).await?;
-                json(&SubjectDetail { text: indent_schema(&found.text), ..found })
-            }
-            [name] => {
-                let body = self.source.endpoint(name).await?;
-                with_header(body, "content-type", "application/json").into_response()
-            }
-            _ => StatusCode::NOT_FOUND.into_response(),
-        })
+        self.ui.handle(Request { method, path: path.to_owned(), query, body }).await
     }
 }
 
-fn json(body: &impl Serialize) -> Response {
-    warp::reply::json(body).into_response()
+#[cfg(test)]
+mod tests {
+    use futures::stream::repeat_with;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn stops_reading_at_body_limit() {
+        let chunks = || repeat_with(|| Ok(Bytes::from(vec![0_u8; BODY_BYTES_MAX / 2])));
+        assert_eq!(read(chunks().take(2)).await.unwrap().len(), BODY_BYTES_MAX);
+        assert!(read(chunks()).await.is_none());
+    }
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use super::level::Level;
 use crate::tenant::Limit;
 
 const LIMIT_PREFIX: &str = "max.";
@@ -51,6 +52,54 @@ impl TenantUsage {
                 self.remote_bytes = self.remote_bytes.max(Some(number));
             }
         }
+    }
+}
+
+/// A tenant's usage of one resource.
+#[derive(Clone, Copy, Debug)]
+pub struct Usage {
+    /// The key of a limit, or the name of a storage tier's size.
+    pub resource: &'static str,
+    /// `None` if it is not measured yet.
+    pub used: Option<u64>,
+    /// `None` if unlimited.
+    pub limit: Option<u64>,
+}
+
+impl Usage {
+    /// The resources that the brokers measure or limit.
+    #[must_use]
+    pub fn of(tenant: &TenantUsage) -> Vec<Self> {
+        let all = Limit::ALL.into_iter().map(|it| Self {
+            resource: it.key(),
+            used: tenant.used.get(&it).copied(),
+            limit: tenant.limits.get(&it).copied(),
+        });
+        let tiers = [(LOCAL_BYTES, tenant.local_bytes), (REMOTE_BYTES, tenant.remote_bytes)];
+        let all = all.chain(tiers.map(|(resource, used)| Self { resource, used, limit: None }));
+        // Without a limit, the sum of retention configs is meaningless: topics need not set one.
+        let reserved = [Limit::StorageBytes, Limit::RemoteStorageBytes].map(Limit::key);
+        all.filter(|it| {
+            it.limit.is_some() || (it.used.is_some() && !reserved.contains(&it.resource))
+        })
+        .collect()
+    }
+
+    /// The used share of the limit, rounded down.
+    #[must_use]
+    pub fn percent(&self) -> Option<i64> {
+        let percent = (u128::from(self.used?) * 100).checked_div(u128::from(self.limit?))?;
+        i64::try_from(percent).ok()
+    }
+
+    /// The name of the [`Level`].
+    #[must_use]
+    pub fn status(&self) -> Option<&'static str> {
+        Some(match Level::of(self.used?, self.limit?) {
+            Level::Normal => "ok",
+            Level::Near => "near",
+            Level::Reached => "reached",
+        })
     }
 }
 

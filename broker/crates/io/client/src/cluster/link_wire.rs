@@ -21,6 +21,9 @@ use super::tenants::{check_extension, no_result};
 
 /// The config resource type. A link resource must be the only resource of its request.
 pub const LINK_RESOURCE: i8 = 67;
+/// A read-only resource with the same restriction. Its [`reply`] is the broker's `BackupStatus`, or
+/// null without a bucket.
+pub const BACKUP_RESOURCE: i8 = 69;
 
 /// The longest string of the Kafka protocol.
 const PART_BYTES: usize = 32_767;

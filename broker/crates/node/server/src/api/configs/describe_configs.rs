@@ -4,7 +4,8 @@ mod allowance;
 
 use std::collections::BTreeSet;
 
-use barnabas_client::cluster::link_wire::LINK_RESOURCE;
+use barnabas_backups::Backups;
+use barnabas_client::cluster::link_wire::{self, BACKUP_RESOURCE, LINK_RESOURCE};
 use barnabas_controller::validate_topic_name;
 use barnabas_metadata::Image;
 use barnabas_metadata::config::{
@@ -35,11 +36,15 @@ pub(crate) async fn handle(
     request: DescribeConfigsRequest,
 ) -> DescribeConfigsResponse {
     if let [resource] = &request.resources[..]
-        && resource.resource_type == LINK_RESOURCE
+        && matches!(resource.resource_type, LINK_RESOURCE | BACKUP_RESOURCE)
     {
-        let reply = Box::pin(links::describe(ctx, resource)).await;
+        let resource_type = resource.resource_type;
+        let reply = match resource_type {
+            LINK_RESOURCE => Box::pin(links::describe(ctx, resource)).await,
+            _ => backup_status(ctx),
+        };
         // The request's keys are the call, so they must not filter the reply.
-        let all = DescribeConfigsResource { resource_type: LINK_RESOURCE, ..Default::default() };
+        let all = DescribeConfigsResource { resource_type, ..Default::default() };
         return DescribeConfigsResponse { throttle_time_ms: 0, results: vec![result(all, reply)] };
     }
     let image = cluster.image.load_full();
@@ -66,6 +71,13 @@ pub(crate) async fn handle(
         result(resource, described)
     });
     DescribeConfigsResponse { throttle_time_ms: 0, results: results.collect() }
+}
+
+fn backup_status(
+    ctx: &RequestContext,
+) -> Result<Vec<DescribeConfigsResourceResult>, ResourceError> {
+    authorize(ctx, Operation::DescribeConfigs, (BACKUP_RESOURCE, ""))?;
+    Ok(link_wire::reply(&ctx.node().bucket_services.backups.as_deref().map(Backups::status)))
 }
 
 /// Optional details to include in the response.

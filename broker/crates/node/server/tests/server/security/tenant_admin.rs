@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use barnabas_client::cluster::link_wire::BACKUP_RESOURCE;
 use barnabas_metadata::tenant::{
     TENANT_RESOURCE, TENANT_USAGE_RESOURCE, Tenant, TopicPolicy, USER_OWNERS_RESOURCE,
 };
@@ -55,6 +56,23 @@ async fn members_read_only_their_tenant() {
     broker.commit(&[acl.into()]).await;
     assert_eq!(describe(&broker, TENANT_RESOURCE, "").await.unwrap(), "other own");
     assert_eq!(describe(&broker, TENANT_RESOURCE, "x").await, Err(ErrorCode::RESOURCE_NOT_FOUND));
+}
+
+#[tokio::test]
+async fn backup_status_needs_describe_configs_on_cluster() {
+    let broker = start().await;
+    let resource = DescribeConfigsResource { resource_type: BACKUP_RESOURCE, ..Default::default() };
+    let request = DescribeConfigsRequest { resources: vec![resource], ..Default::default() };
+    for (id, operation, expected) in [
+        (1, Operation::Describe, (DENIED, 0)),
+        (2, Operation::DescribeConfigs, (ErrorCode::NONE, 1)),
+    ] {
+        broker.commit(&[records::grant(id, operation, ResourceType::Cluster, "*").into()]).await;
+        let frame = encode_request(4, 1, None, &request).unwrap();
+        let (_, response) =
+            broker.send::<DescribeConfigsRequest>(ListenerRole::Broker, 4, frame).await;
+        assert_eq!((response.results[0].error_code, response.results[0].configs.len()), expected);
+    }
 }
 
 #[tokio::test]

@@ -1,0 +1,8 @@
+//! Read-only views that come from admin requests instead of snapshots.
+
+pub(crate) mod acls;
+pub(crate) mod backups;
+pub(crate) mod configs;
+pub(crate) mod links;
+mod listing;
+pub(crate) mod tenants;

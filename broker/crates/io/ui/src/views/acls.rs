@@ -1,0 +1,69 @@
+//! The cluster's ACLs.
+
+use barnabas_client::cluster::{Client, ClientError, Rejection};
+use barnabas_security::ResourceType;
+use barnabas_security::acl::{AclOperation, PatternType, Permission};
+use barnabas_wire::api::describe_acls::{
+    AclDescription, DescribeAclsRequest, DescribeAclsResource,
+};
+use serde::Serialize;
+
+use super::listing::Listing;
+use crate::query::timed;
+use crate::source::SourceError;
+
+/// The filter wildcard.
+const ANY: i8 = 1;
+
+#[derive(Serialize)]
+pub(crate) struct AclRow {
+    principal: String,
+    host: String,
+    is_allowed: bool,
+    operation: String,
+    resource_type: String,
+    resource: String,
+    is_prefix: bool,
+}
+
+pub(crate) async fn list(client: &Client) -> Result<Listing<AclRow>, SourceError> {
+    match timed(describe(client)).await {
+        Ok(resources) => {
+            let rows = resources.iter().flat_map(|on| on.acls.iter().map(move |acl| row(on, acl)));
+            Ok(Listing::new(rows))
+        }
+        Err(error) => Listing::failed(&error, "Describe on the cluster"),
+    }
+}
+
+async fn describe(client: &Client) -> Result<Vec<DescribeAclsResource>, ClientError> {
+    let request = DescribeAclsRequest {
+        resource_type_filter: ANY,
+        resource_name_filter: None,
+        pattern_type_filter: ANY,
+        principal_filter: None,
+        host_filter: None,
+        operation: ANY,
+        permission_type: ANY,
+    };
+    let response = client.admin(request).await?;
+    Rejection::check("ACLs", response.error_code, response.error_message)?;
+    Ok(response.resources)
+}
+
+fn row(on: &DescribeAclsResource, acl: &AclDescription) -> AclRow {
+    AclRow {
+        principal: acl.principal.clone(),
+        host: acl.host.clone(),
+        is_allowed: Permission::from_code(acl.permission_type) == Some(Permission::Allow),
+        operation: match AclOperation::from_code(acl.operation) {
+            Some(AclOperation::All) => "All".to_owned(),
+            Some(AclOperation::Only(operation)) => format!("{operation:?}"),
+            None => acl.operation.to_string(),
+        },
+        resource_type: ResourceType::from_code(on.resource_type)
+            .map_or_else(|| on.resource_type.to_string(), |kind| format!("{kind:?}")),
+        resource: on.resource_name.clone(),
+        is_prefix: PatternType::from_code(on.pattern_type) == Some(PatternType::Prefixed),
+    }
+}

@@ -1,0 +1,36 @@
+//! The backup status of every broker, because each knows only its own failures.
+
+use barnabas_client::PeerAddress;
+use barnabas_client::cluster::link_wire::{BACKUP_RESOURCE, parse_reply};
+use barnabas_client::cluster::{Client, ClientError};
+use barnabas_wire::api::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
+use futures::future::join_all;
+use serde_json::{Value, json};
+
+use super::listing::{DESCRIBE_CONFIGS, Listing};
+use crate::query::{explain, timed};
+use crate::source::SourceError;
+
+/// Returns a row per live broker, in ID order. Fails only if all brokers fail.
+pub(crate) async fn list(client: &Client) -> Result<Listing<Value>, SourceError> {
+    let metadata = timed(client.metadata(Some(&[]))).await;
+    let brokers = metadata.map_err(|error| explain(&error, DESCRIBE_CONFIGS))?.brokers;
+    let queries: Vec<_> = brokers.values().map(|broker| timed(status(client, broker))).collect();
+    let results = join_all(queries).await;
+    if results.iter().all(Result::is_err) {
+        let error = results.into_iter().find_map(Result::err).unwrap_or(ClientError::NoBrokers);
+        return Listing::failed(&error, DESCRIBE_CONFIGS);
+    }
+    Ok(Listing::new(brokers.keys().zip(results).map(|(id, result)| match result {
+        Ok(status) => json!({"broker": id, "status": status}),
+        // The message of `parse_reply` would name cluster links.
+        Err(ClientError::Rejected(it)) => json!({"broker": id, "error": it.code.to_string()}),
+        Err(error) => json!({"broker": id, "error": error.to_string()}),
+    })))
+}
+
+async fn status(client: &Client, broker: &PeerAddress) -> Result<Value, ClientError> {
+    let resource = DescribeConfigsResource { resource_type: BACKUP_RESOURCE, ..Default::default() };
+    let request = DescribeConfigsRequest { resources: vec![resource], ..Default::default() };
+    parse_reply(client.send(broker, request).await?)
+}

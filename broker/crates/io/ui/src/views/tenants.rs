@@ -1,0 +1,40 @@
+//! Tenants' usage against their limits. Brokers show a member only its own tenant.
+
+use barnabas_client::cluster::Client;
+use barnabas_metadata::usage::{TenantUsage, Usage};
+use serde::Serialize;
+
+use super::listing::{DESCRIBE_CONFIGS, Listing};
+use crate::query::timed;
+use crate::source::SourceError;
+
+#[derive(Serialize)]
+pub(crate) struct TenantRow {
+    name: String,
+    usage: Vec<UsageRow>,
+}
+
+#[derive(Serialize)]
+struct UsageRow {
+    resource: &'static str,
+    used: Option<u64>,
+    limit: Option<u64>,
+    status: Option<&'static str>,
+}
+
+pub(crate) async fn list(client: &Client) -> Result<Listing<TenantRow>, SourceError> {
+    match timed(client.tenant_usage(None)).await {
+        Ok(tenants) => Ok(Listing::new(tenants.iter().map(row))),
+        Err(error) => Listing::failed(&error, DESCRIBE_CONFIGS),
+    }
+}
+
+fn row(tenant: &TenantUsage) -> TenantRow {
+    let usage = Usage::of(tenant).into_iter().map(|it| UsageRow {
+        resource: it.resource,
+        used: it.used,
+        limit: it.limit,
+        status: it.status(),
+    });
+    TenantRow { name: tenant.name.to_string(), usage: usage.collect() }
+}

@@ -1,0 +1,57 @@
+// The effective configs of topics and brokers.
+
+import { el } from "../dom.js";
+import { table } from "../table.js";
+import { card, chip, heading, text, whenLoaded } from "../widgets.js";
+import { slowDetail } from "./listing.js";
+
+/**
+ * @typedef {object} EffectiveConfig
+ * @property {string} name
+ * @property {string | null} value
+ * @property {boolean} is_sensitive
+ * @property {keyof typeof ORIGINS} origin
+ * @property {string | null} inherited_from
+ */
+
+/** In order of precedence. */
+const ORIGINS = {
+  topic: "Topic override",
+  broker: "Broker override",
+  cluster: "Cluster default",
+  file: "Static broker config",
+  default: "Built-in default",
+  unknown: "Unknown",
+};
+
+/** @param {string} topic */
+export const topicConfigs = (topic) =>
+  configTable(`topics/${encodeURIComponent(topic)}/configs?all=true`);
+
+/** @param {string} id */
+export const brokerView = (id) => [
+  heading(`Broker ${id}`),
+  card("Effective configs", configTable(`brokers/${encodeURIComponent(id)}/configs`)),
+];
+
+/** @param {string} path */
+function configTable(path) {
+  return whenLoaded(slowDetail(path), (/** @type {EffectiveConfig[]} */ configs) => {
+    const rows = Object.keys(ORIGINS).flatMap((key) => configs.filter((it) => it.origin === key));
+    return table("configs", rows, [
+      { title: "Config", value: (it) => it.name },
+      {
+        title: "Value",
+        cell: ({ value, is_sensitive }) => value
+          ? el("code", text(value))
+          : el("span.muted", is_sensitive ? "(hidden)" : value === null ? "(not set)" : "(empty)"),
+      },
+      {
+        title: "Origin",
+        value: (it) => ORIGINS[it.origin],
+        cell: (it) => chip(it.origin === "default" ? "neutral" : "accent", ORIGINS[it.origin]),
+      },
+      { title: "Inherited from", value: (it) => it.inherited_from },
+    ], { filterBy: (it) => `${it.name} ${it.value ?? ""} ${ORIGINS[it.origin]}` });
+  });
+}

@@ -1,0 +1,72 @@
+// Tenants' usage against their limits.
+
+import { el } from "../dom.js";
+import { UNKNOWN, byteRate, bytes, integer, percent } from "../format.js";
+import { table } from "../table.js";
+import { badge, bar, empty, heading, text } from "../widgets.js";
+import { whenListed } from "./listing.js";
+
+/**
+ * @typedef {object} Usage
+ * @property {string} resource
+ * @property {Measure} used
+ * @property {Measure} limit
+ * @property {keyof typeof STATUSES | null} status
+ */
+
+/** @type {Record<string, [string, import("../format.js").Format]>} */
+const RESOURCES = {
+  topics: ["Topics", integer],
+  partitions: ["Partitions", integer],
+  storageBytes: ["Reserved local storage", bytes],
+  remoteStorageBytes: ["Reserved remote storage", bytes],
+  storedBytes: ["Stored data", bytes],
+  localBytes: ["Data on volumes", bytes],
+  remoteBytes: ["Data in the bucket", bytes],
+  sharedProducerByteRate: ["Produce rate per broker", byteRate],
+  sharedConsumerByteRate: ["Fetch rate per broker", byteRate],
+  sharedRequestPercentage: ["Request time per broker", (it) => percent(it && it / 100)],
+  connections: ["Connections per broker", integer],
+  producerIdRate: ["Producer ID rate per broker", integer],
+  groups: ["Groups", integer],
+  transactionalIds: ["Transactional IDs", integer],
+  schemas: ["Schemas", integer],
+};
+const STATUSES = /** @type {const} */ ({
+  ok: ["good", "Within limit"],
+  near: ["warning", "Near limit"],
+  reached: ["bad", "Limit reached"],
+});
+
+export const tenantsView = () => [heading("Tenants"), whenListed("tenants", usageTable)];
+
+/** @param {{ name: string, usage: Usage[] }[]} tenants */
+function usageTable(tenants) {
+  if (!tenants.length) return el("div.card", empty("This cluster has no tenants."));
+  const rows = tenants.flatMap(({ name, usage }) => usage.map((it) => {
+    const [label, format] = RESOURCES[it.resource] ?? [it.resource, integer];
+    const share = it.used === null || it.limit === null ? null : it.limit ? it.used / it.limit : 1;
+    return { ...it, name, label, format, share, level: it.status && STATUSES[it.status] };
+  }));
+  rows.sort((a, b) => (b.share ?? -1) - (a.share ?? -1));
+  return el("div.card", table("resources", rows, [
+    { title: "Tenant", value: (it) => it.name, cell: (it) => text(it.name) },
+    { title: "Resource", value: (it) => it.label },
+    { title: "Used", value: (it) => it.used, format: integer, cell: (it) => it.format(it.used) },
+    {
+      title: "Limit",
+      format: integer,
+      cell: (it) => it.limit === null ? "None" : it.format(it.limit),
+    },
+    {
+      title: "Utilization",
+      value: (it) => it.share,
+      format: percent,
+      cell: ({ share, level }) => [el("div", percent(share)), level && bar(share ?? 0, level[0])],
+    },
+    { title: "Status", cell: ({ level }) => level ? badge(level[0], level[1]) : UNKNOWN },
+  ], {
+    filterBy: (it) => `${it.name} ${it.label}`,
+    controls: el("small.muted", "Usage per broker is that of the busiest broker."),
+  }));
+}
