@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use barnabas_client::ResponseBudget;
 use barnabas_client::cluster::Client;
+use barnabas_runtime::{Clock, SystemClock};
 use futures::future::BoxFuture;
 use serde::{Serialize, Serializer};
 use serde_json::Value;
@@ -53,7 +54,12 @@ pub trait Host: Send + Sync {
         Box::pin(async { Err(SourceError::not_found("Endpoint")) })
     }
 
-    /// Records a completed action.
+    /// The timestamp of produced records, in milliseconds since the Unix epoch.
+    fn wall_ms(&self) -> i64 {
+        SystemClock::default().wall_ms()
+    }
+
+    /// Records an action that has completed, or whose outcome is unknown.
     fn audit(&self, _action: &str, _target: &str) {}
 
     /// Runs CPU-intensive work, by default on the calling task.

@@ -11,6 +11,7 @@ mod access;
 mod actions;
 mod assets;
 mod backend;
+mod batches;
 mod decoding;
 mod excerpt;
 mod filter;

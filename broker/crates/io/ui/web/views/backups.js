@@ -21,7 +21,7 @@ import { whenListed } from "./listing.js";
  */
 /** @typedef {{ broker: number, status?: BackupStatus | null, error?: string }} BrokerBackups */
 
-const DISABLED = "Backups are disabled. Set spec.backup in the KafkaCluster, or " +
+const DISABLED = "Backups are disabled. Set spec.tieredStorage.backup in the KafkaCluster, or " +
   "barnabas.backup.enable on standalone brokers.";
 
 export const backupsView = () => [heading("Backups"), whenListed("backups", backups)];

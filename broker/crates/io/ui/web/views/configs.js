@@ -29,7 +29,7 @@ export const topicConfigs = (topic) =>
   configTable(`topics/${encodeURIComponent(topic)}/configs?all=true`);
 
 /** @param {string} id */
-export const brokerView = (id) => [
+export const brokerConfigsView = (id) => [
   heading(`Broker ${id}`),
   card("Effective configs", configTable(`brokers/${encodeURIComponent(id)}/configs`)),
 ];

@@ -2,7 +2,6 @@
 
 import { el } from "../dom.js";
 import { count, duration, integer, words } from "../format.js";
-import { params, withParams } from "../router.js";
 import { table } from "../table.js";
 import { badge, card, facts, heading, href, link, notice, stats, text } from "../widgets.js";
 import { listed, whenListed } from "./listing.js";
@@ -26,8 +25,8 @@ import { listed, whenListed } from "./listing.js";
  * @property {import("./listing.js").Listing<LinkedTopic>} topics
  */
 
-export function linksView() {
-  const name = params().get("link");
+/** @param {string} [name] */
+export function linksView(name) {
   return name
     ? [heading(name), whenListed(`links?link=${encodeURIComponent(name)}`, linkDetail)]
     : [heading("Cluster links"), whenListed("links", linkTable)];
@@ -47,7 +46,7 @@ const linkTable = (links) => el("div.card", table("links", links, [
   {
     title: "Link",
     value: (it) => it.name,
-    cell: (it) => el("a", text(it.name), { href: withParams(href("links"), { link: it.name }) }),
+    cell: (it) => el("a", text(it.name), { href: href("links", it.name) }),
   },
   { title: "State", value: (it) => words(it.state) },
   { title: "Health", cell: health },

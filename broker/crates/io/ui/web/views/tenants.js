@@ -3,7 +3,7 @@
 import { el } from "../dom.js";
 import { UNKNOWN, byteRate, bytes, integer, percent } from "../format.js";
 import { table } from "../table.js";
-import { badge, bar, empty, heading, text } from "../widgets.js";
+import { badge, bar, empty, heading, href, text } from "../widgets.js";
 import { whenListed } from "./listing.js";
 
 /**
@@ -13,6 +13,7 @@ import { whenListed } from "./listing.js";
  * @property {Measure} limit
  * @property {keyof typeof STATUSES | null} status
  */
+/** @typedef {{ name: string, usage: Usage[] }} Tenant */
 
 /** @type {Record<string, [string, import("../format.js").Format]>} */
 const RESOURCES = {
@@ -38,19 +39,30 @@ const STATUSES = /** @type {const} */ ({
   reached: ["bad", "Limit reached"],
 });
 
-export const tenantsView = () => [heading("Tenants"), whenListed("tenants", usageTable)];
+/** @param {string} [name] Shows only this tenant. */
+export const tenantsView = (name) => [
+  heading(name || "Tenants"),
+  whenListed("tenants", (/** @type {Tenant[]} */ all) => {
+    const tenants = all.filter((it) => !name || it.name === name);
+    const absent = name ? "Tenant not found." : "This cluster has no tenants.";
+    return el("div.card", tenants.length ? usageTable(tenants) : empty(absent));
+  }),
+];
 
-/** @param {{ name: string, usage: Usage[] }[]} tenants */
+/** @param {Tenant[]} tenants */
 function usageTable(tenants) {
-  if (!tenants.length) return el("div.card", empty("This cluster has no tenants."));
   const rows = tenants.flatMap(({ name, usage }) => usage.map((it) => {
     const [label, format] = RESOURCES[it.resource] ?? [it.resource, integer];
     const share = it.used === null || it.limit === null ? null : it.limit ? it.used / it.limit : 1;
     return { ...it, name, label, format, share, level: it.status && STATUSES[it.status] };
   }));
   rows.sort((a, b) => (b.share ?? -1) - (a.share ?? -1));
-  return el("div.card", table("resources", rows, [
-    { title: "Tenant", value: (it) => it.name, cell: (it) => text(it.name) },
+  return table("resources", rows, [
+    {
+      title: "Tenant",
+      value: (it) => it.name,
+      cell: (it) => el("a", text(it.name), { href: href("tenants", it.name) }),
+    },
     { title: "Resource", value: (it) => it.label },
     { title: "Used", value: (it) => it.used, format: integer, cell: (it) => it.format(it.used) },
     {
@@ -68,5 +80,5 @@ function usageTable(tenants) {
   ], {
     filterBy: (it) => `${it.name} ${it.label}`,
     controls: el("small.muted", "Usage per broker is that of the busiest broker."),
-  }));
+  });
 }
