@@ -55,10 +55,10 @@ pub(crate) enum Command {
     /// Show topic throughput, consumer lag and tenant usage.
     #[command(subcommand)]
     Top(TopCommand),
-    /// Serve a read-only web UI for the cluster on localhost.
+    /// Serve a web UI for the cluster on localhost.
     ///
     /// Prints a link with an access token, and runs until interrupted. The UI uses your
-    /// credentials and shows only what your ACLs allow.
+    /// credentials and shows only what your ACLs allow. It is read-only without --actions.
     Ui(Ui),
     /// Manage topics.
     #[command(subcommand)]

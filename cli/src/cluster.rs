@@ -32,12 +32,7 @@ impl Cluster {
         bootstrap: &[String],
         security_protocol: SecurityProtocol,
     ) -> Result<Self> {
-        let bootstrap = bootstrap.iter().map(|text| address(text)).collect::<Result<_>>()?;
-        let config = ClientConfig {
-            security_protocol,
-            operation_timeout_ms: OPERATION_TIMEOUT_MS,
-            ..ClientConfig::new("barnabas", bootstrap)
-        };
+        let config = client_config(bootstrap, security_protocol)?;
         Ok(Self(Box::new(Client::new(dialer, config))))
     }
 
@@ -75,6 +70,18 @@ impl Deref for Cluster {
     }
 }
 
+pub(crate) fn client_config(
+    bootstrap: &[String],
+    security_protocol: SecurityProtocol,
+) -> Result<ClientConfig> {
+    let bootstrap = bootstrap.iter().map(|text| address(text)).collect::<Result<_>>()?;
+    Ok(ClientConfig {
+        security_protocol,
+        operation_timeout_ms: OPERATION_TIMEOUT_MS,
+        ..ClientConfig::new("barnabas", bootstrap)
+    })
+}
+
 /// Applies the client's retry policy to an operation that returns a CLI error.
 pub(crate) async fn retry<T, F: Future<Output = Result<T>>>(
     attempt: impl FnMut() -> F,
@@ -96,6 +103,7 @@ mod tests {
     use futures::future::BoxFuture;
     use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex};
 
+    use super::health::cause;
     use super::*;
 
     /// Metadata with brokers 1 and 2 (the controller) and a topic `t` with these partition leaders.
@@ -179,8 +187,8 @@ mod tests {
             let mut response = metadata_response(&[1]);
             response.brokers.truncate(brokers);
             let (cluster, metadata) = (cluster(&[host]), Metadata::from(response));
-            let mut health = Box::pin(cluster.health(&metadata, false)).await;
-            let note = Box::pin(cluster.recheck_sole_broker(&metadata, &mut health)).await;
+            let mut health = Box::pin(cluster.health(&metadata, None, cause)).await;
+            let note = Box::pin(cluster.recheck_sole_broker(&metadata, &mut health, cause)).await;
             assert_eq!((health.unreachable.len(), note.is_some()), (unreachable, unreachable == 0));
         }
     }

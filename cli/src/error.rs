@@ -107,7 +107,7 @@ impl From<ClientError> for Error {
                 "{error}: run `barnabas topic describe {topic}` to list partitions"
             )),
             ClientError::UnknownBroker { .. } => Self::NotFound(error.to_string()),
-            ClientError::NoBrokers | ClientError::InvalidResponse(_) => {
+            ClientError::NoBrokers | ClientError::TimedOut(_) | ClientError::InvalidResponse(_) => {
                 Self::Failed(error.to_string())
             }
         }

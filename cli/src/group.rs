@@ -1,17 +1,13 @@
 //! `barnabas group`.
 
 mod describe;
-mod find;
-mod members;
-mod offsets;
 mod reset;
 mod selection;
-mod share;
-mod streams;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use barnabas_client::PeerAddress;
+use barnabas_ui::position::ensure_empty;
 use barnabas_wire::api::list_groups::ListedGroup;
 use barnabas_wire::api::{DeleteGroupsRequest, ListGroupsRequest};
 use clap::Subcommand;
@@ -19,11 +15,10 @@ use futures::FutureExt;
 use futures::future::try_join_all;
 
 use self::describe::{describe, list};
-use self::members::Group;
 use self::reset::{DeleteOffsets, Reset};
 pub(crate) use self::selection::TopicPartitions;
 use crate::changes::Changes;
-use crate::cluster::{Cluster, Isolation, LATEST, Partition, retry};
+use crate::cluster::{Cluster, Partition, retry};
 use crate::error::{Error, Rejection, Result};
 use crate::output::{Format, Report};
 use crate::undo::Undo;
@@ -101,31 +96,9 @@ async fn coordinated_by(cluster: &Cluster, broker: &PeerAddress) -> Result<Vec<L
     .await
 }
 
-/// Returns the end offsets of the partitions that exist and have a leader.
-pub(crate) async fn end_offsets(
-    cluster: &Cluster,
-    partitions: &BTreeSet<&Partition>,
-) -> Result<BTreeMap<Partition, i64>> {
-    let metadata = cluster.metadata(Some(&topics(partitions.iter().copied()))).await?;
-    let has_leader = |it: &&&Partition| metadata.leader(&it.0, it.1).is_ok();
-    let present = partitions.iter().filter(has_leader);
-    let requested = present.map(|partition| ((*partition).clone(), LATEST)).collect();
-    Ok(cluster.offsets(&metadata, &requested, Isolation::Uncommitted).await?)
-}
-
 fn topics<'a>(partitions: impl Iterator<Item = &'a Partition>) -> Vec<String> {
     let names: BTreeSet<&String> = partitions.map(|(topic, _)| topic).collect();
     names.into_iter().cloned().collect()
-}
-
-/// Fails if the group has members, which would keep consuming from their own positions.
-fn ensure_empty(name: &str, group: &Group) -> Result<()> {
-    let text = match group.members {
-        0 => return Ok(()),
-        1 => format!("{name} has a member: stop it first"),
-        members => format!("{name} has {members} members: stop them first"),
-    };
-    Err(Error::Failed(text))
 }
 
 async fn delete(cluster: &Cluster, names: &[String], dry_run: bool) -> Result<Report> {
@@ -153,7 +126,8 @@ async fn undo_deletion(cluster: &Cluster, name: &str) -> Result<Option<Undo>> {
 async fn delete_one(cluster: &Cluster, name: &str, dry_run: bool) -> Result<()> {
     let coordinator = cluster.coordinator(name).await?;
     if dry_run {
-        return ensure_empty(name, &cluster.group(&coordinator, name).await?);
+        return ensure_empty(name, &cluster.group(&coordinator, name).await?)
+            .map_err(Error::Failed);
     }
     let request = DeleteGroupsRequest { groups_names: vec![name.to_owned()] };
     retry(|| async {

@@ -129,6 +129,15 @@ impl KubernetesArguments {
         Some(ManifestCluster { cluster, namespace: self.namespace.as_deref() })
     }
 
+    /// The name and namespace of the selected KafkaCluster, which a tenant need not be able to get.
+    pub(crate) async fn cluster_ref(&self) -> Result<(String, String)> {
+        let namespace = self.namespace().await?;
+        Ok(match self.tenant_cluster(&namespace).await? {
+            Some((_, name, home)) => (name, home.name),
+            None => (self.cluster_in(&namespace).await?.name_any(), namespace.name.clone()),
+        })
+    }
+
     /// Resolves the connection to the selected KafkaCluster.
     pub(crate) async fn resolve(&self) -> Result<ResolvedConnection> {
         let namespace = self.namespace().await?;

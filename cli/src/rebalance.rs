@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use barnabas_balancer::{Broker, Infeasible, Model, Plan, Scope, Shortage, loads, plan};
+use barnabas_client::cluster::PROBE_TOPIC;
 use clap::Args;
 use indicatif::HumanBytes;
 use serde_json::json;
@@ -12,9 +13,6 @@ use crate::error::{Error, Result};
 use crate::output::{Report, Table};
 use crate::reassignment::{MoveOptions, Snapshot, TenantBrokers, ensure_idle, execute, label};
 use crate::text::print_note;
-
-/// The operator's rollout probe needs one partition on each broker.
-pub(crate) const PROBE_TOPIC: &str = "__barnabas_probe";
 
 #[derive(Debug, Args)]
 pub(crate) struct Rebalance {
@@ -155,6 +153,7 @@ fn brokers(before: &Model, after: &Model) -> Table {
 #[cfg(test)]
 mod tests {
     use barnabas_balancer::Partition;
+    use barnabas_client::cluster::PROBE_TOPIC;
     use clap::{Command, FromArgMatches};
 
     use super::*;

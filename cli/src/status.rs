@@ -15,6 +15,7 @@ use serde_json::json;
 use tokio::time::{Instant, sleep, timeout};
 
 use self::disks::{FreeSpace, disks};
+use crate::cluster::health::cause;
 use crate::cluster::{Cluster, Metadata};
 use crate::connection::ConnectionArguments;
 use crate::error::{Error, Result};
@@ -78,8 +79,9 @@ pub(crate) async fn kafka_status(cluster: &Cluster, wait: Duration) -> Result<Re
     let (metadata, health, note) = loop {
         match cluster.metadata(None).await {
             Ok(metadata) => {
-                let mut health = cluster.health(&metadata, false).await;
-                let note = Box::pin(cluster.recheck_sole_broker(&metadata, &mut health)).await;
+                let mut health = cluster.health(&metadata, None, cause).await;
+                let note =
+                    Box::pin(cluster.recheck_sole_broker(&metadata, &mut health, cause)).await;
                 let is_healthy =
                     health.problems().is_empty() && report(&metadata, &[]).failures.is_empty();
                 if is_healthy || Instant::now() >= deadline {

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use barnabas_client::PeerAddress;
+use barnabas_client::cluster::is_consuming;
 use barnabas_wire::api::list_groups::ListedGroup;
 use clap::{Args, Subcommand};
 use futures::FutureExt;
@@ -15,7 +16,7 @@ use serde_json::json;
 use tokio::time::{Instant, sleep};
 
 use self::tenants::Tenants;
-use crate::cluster::lag::{is_consuming, partition_lags, total_lag};
+use crate::cluster::lag::{partition_lags, total_lag};
 use crate::cluster::{Cluster, Partition};
 use crate::connection::ConnectionArguments;
 use crate::error::{Error, Result};
@@ -164,7 +165,7 @@ async fn group_lags(
     let mut assigned: Vec<Vec<String>> = Vec::new();
     for chunk in groups.chunks(MAX_CONCURRENCY) {
         let queries = chunk.iter().map(|(_, it)| cluster.assigned_topics(&it.0, &it.1));
-        assigned.extend(try_join_all(queries).await?);
+        assigned.extend(try_join_all(queries).await?.into_iter().map(Option::unwrap_or_default));
     }
     let topics = committed.values().flat_map(BTreeMap::keys).map(|it| &it.0);
     let ends = cluster.topic_ends(topics.chain(assigned.iter().flatten()).collect()).await?;
@@ -192,7 +193,8 @@ async fn committed<'a>(
 /// Returns a group's offsets: empty if the group was deleted, `None` if access is denied.
 async fn group_offsets(cluster: &Cluster, listed: &Listed, name: &str) -> Result<Option<Offsets>> {
     let (coordinator, group) = listed;
-    match cluster.consumed_offsets(coordinator, name, &group.group_type).await {
+    match cluster.consumed_offsets(coordinator, name, &group.group_type).await.map_err(Error::from)
+    {
         Err(Error::Rejected(rejection)) if rejection.is_unauthorized() => Ok(None),
         Err(error) if error.exit_code() == 3 => Ok(Some(Offsets::new())),
         found => found.map(Some),

@@ -195,7 +195,7 @@ pub(crate) async fn describe(cluster: &Cluster, names: &[String]) -> Result<Repo
     }
     let offsets = async |timestamp: i64| {
         let requested =
-            online_partitions(&metadata).map(|partition| (partition, timestamp)).collect();
+            metadata.online_partitions().map(|partition| (partition, timestamp)).collect();
         cluster.offsets(&metadata, &requested, Isolation::Uncommitted).await
     };
     let (starts, ends) = (offsets(EARLIEST).await?, offsets(LATEST).await?);
@@ -217,15 +217,6 @@ pub(crate) async fn describe(cluster: &Cluster, names: &[String]) -> Result<Repo
     }
     let report = Report::from_table("partitions", partitions).with_table("configs", configs);
     Ok(link::add_topics(report, cluster, names).await)
-}
-
-/// The partitions that have a leader.
-pub(crate) fn online_partitions(metadata: &Metadata) -> impl Iterator<Item = Partition> {
-    metadata.topics.iter().flat_map(move |(name, topic)| {
-        let online_partitions =
-            topic.partitions.iter().filter(move |it| metadata.brokers.contains_key(&it.leader_id));
-        online_partitions.map(move |partition| (name.clone(), partition.partition_index))
-    })
 }
 
 fn partitions(

@@ -1,54 +1,44 @@
 //! `barnabas ui`: serves the web UI with data from the Kafka protocol.
 
 mod connect;
-mod groups;
-mod query;
-mod records;
-mod schemas;
-mod snapshot;
 
+use std::sync::Arc;
+
+use barnabas_client::ResponseBudget;
+use barnabas_client::cluster::{Client, ClientConfig};
 use barnabas_runtime::machine;
 use barnabas_security::sasl::Secret;
-use barnabas_ui::snapshot::{Section, Snapshot};
-use barnabas_ui::{
-    Access, Config, Member, NewestRecords, Query, SchemaSource, Source, SourceError,
-};
+use barnabas_ui::{Access, Action, Backend, Host, Managed, Query, Schemas, SourceError, timed};
 use clap::Args;
 use futures::FutureExt;
+use futures::future::BoxFuture;
 use kube::ResourceExt;
 use serde_json::{Value, json};
 use tokio::signal;
 
-use self::query::{explain, timed};
-use self::schemas::RemoteSchemas;
-use self::snapshot::Sampler;
-use crate::cluster::{Cluster, Resource, ResourceKind};
+use crate::cluster::client_config;
 use crate::connection::ConnectionArguments;
 use crate::error::{Error, Result};
 use crate::kubernetes::{KAFKA_CLUSTER, KubernetesArguments, Namespace};
 use crate::output::{Format, Report, Table};
-use crate::text::{print_note, print_stdout};
-
-/// `ConfigSource.DYNAMIC_TOPIC_CONFIG`.
-const SET_ON_TOPIC: i8 = 1;
+use crate::text::{print_note, print_stdout, printable};
 
 #[derive(Debug, Args)]
 pub(crate) struct Ui {
     /// Local port; 0 selects a free port (default: 9080, or a free port if 9080 is in use).
     #[arg(short, long)]
     port: Option<u16>,
+    /// Actions to enable, separated by commas: produce, resend, reset-offsets, create-topic.
+    #[arg(long, value_name = "LIST", value_delimiter = ',')]
+    actions: Vec<Action>,
 }
 
-struct RemoteSource {
-    name: String,
-    sampler: Sampler,
-    /// Has its own connections, so that a throttled fetch does not delay snapshots.
-    cluster: Cluster,
+/// Provides the views that need Kubernetes, and reports actions on the terminal.
+struct CliHost {
     /// The KafkaCluster's namespace and name, or why it is unreadable. `None` without Kubernetes.
     resource: Option<Result<(Namespace, String)>>,
     /// The selected namespace, which for a tenant has no KafkaCluster.
     namespace: Option<Namespace>,
-    schemas: Option<RemoteSchemas>,
 }
 
 /// Serves the UI until interrupted.
@@ -57,10 +47,10 @@ pub(crate) async fn run(
     ui: &Ui,
     output: Format,
 ) -> Result<Report> {
-    let source = Box::new(RemoteSource::connect(connection).await?);
+    let routes = barnabas_ui::Ui::new(Box::pin(backend(connection, &ui.actions)).await?);
     let token = format!("{:032x}", machine::random::<u128>());
     let access = Access::Token(Secret::new(&token));
-    let bound = barnabas_ui::serve(ui.port, source, access, Box::pin(std::future::pending())).await;
+    let bound = barnabas_ui::serve(ui.port, routes, access, Box::pin(std::future::pending())).await;
     let (address, server) = bound.map_err(|error| {
         Error::Failed(format!("failed to listen on 127.0.0.1: {error}; choose another --port"))
     })?;
@@ -69,10 +59,11 @@ pub(crate) async fn run(
     let mut table = Table::new(&["url"]);
     table.push([json!(url)]);
     print_stdout(&Report::from_table("ui", table).with_text(url + "\n").render(output))?;
-    print_note(
-        "Open this link in a browser. It gives read access with your permissions until you press \
-         Ctrl+C.",
-    );
+    let scope = if ui.actions.is_empty() { "read" } else { "read and write" };
+    print_note(&format!(
+        "Open this link in a browser. It gives {scope} access with your permissions until you \
+         press Ctrl+C."
+    ));
     tokio::select! {
         () = server => {}
         interrupted = signal::ctrl_c() => interrupted?,
@@ -80,37 +71,41 @@ pub(crate) async fn run(
     Ok(Report::default())
 }
 
-impl RemoteSource {
-    async fn connect(connection: &ConnectionArguments) -> Result<Self> {
-        let mut connector = connection.connector().await?;
-        let metadata = connector.cluster()?.metadata(Some(&[])).await?;
-        // The UI must keep working while the bootstrap broker restarts.
-        let brokers = metadata.brokers.values();
-        connector.bootstrap.extend(brokers.map(|it| snapshot::address(&it.host, it.port.into())));
-        let resource = match connection.in_kubernetes() {
-            Some(kubernetes) => Some(Box::pin(locate(kubernetes)).await),
-            None => None,
-        };
-        let namespace = match connection.in_kubernetes() {
-            Some(kubernetes) => Some(kubernetes.namespace().await?),
-            None => None,
-        };
-        let name = match &resource {
-            Some(Ok((_, name))) => name.clone(),
-            _ => connector.bootstrap.first().cloned().unwrap_or_default(),
-        };
-        let sampler = Sampler::new(connector.cluster()?);
-        let schemas = connection.optional_registry().await.transpose().map(RemoteSchemas::new);
-        Ok(Self { name, sampler, cluster: connector.cluster()?, resource, namespace, schemas })
+async fn backend(connection: &ConnectionArguments, actions: &[Action]) -> Result<Backend> {
+    let connector = connection.connector().await?;
+    let metadata = connector.cluster()?.metadata(Some(&[])).await?;
+    let mut config = client_config(&connector.bootstrap, connector.protocol)?;
+    // The UI must keep working while the bootstrap broker restarts.
+    config.bootstrap.extend(metadata.brokers.into_values().map(|it| (it.host, it.port)));
+    let mut host = CliHost { resource: None, namespace: None };
+    let mut managed = None;
+    if let Some(kubernetes) = connection.in_kubernetes() {
+        let (cluster, namespace) = Box::pin(kubernetes.cluster_ref()).await?;
+        managed = Some(Managed { cluster, namespace });
+        host.resource = Some(Box::pin(locate(kubernetes)).await);
+        host.namespace = Some(kubernetes.namespace().await?);
     }
-
-    async fn status(&self) -> std::result::Result<Option<Value>, String> {
-        let Some(resource) = &self.resource else { return Ok(None) };
-        let (namespace, name) = resource.as_ref().map_err(ToString::to_string)?;
-        let cluster = timed(namespace.get(KAFKA_CLUSTER, name)).await;
-        let cluster = cluster.map_err(|error| error.to_string())?;
-        Ok(Some(cluster.data.get("status").cloned().unwrap_or_else(|| json!({}))))
-    }
+    let name = match &host.resource {
+        Some(Ok((_, name))) => name.clone(),
+        _ => connector.bootstrap.first().cloned().unwrap_or_default(),
+    };
+    let registry = connection.optional_registry().await;
+    let registry = registry.map_err(|error| SourceError::Unavailable(error.to_string()));
+    let dialer = connector.dialer;
+    let connect = move |budget: Option<ResponseBudget>| {
+        Client::new(Arc::clone(&dialer), ClientConfig { budget, ..config.clone() })
+    };
+    Ok(Backend {
+        name,
+        client: connect(None),
+        connect: Box::new(connect),
+        schemas: registry.transpose().map(Schemas::new),
+        host: Arc::new(host),
+        limits: Arc::default(),
+        owner: String::new(),
+        actions: actions.iter().copied().collect(),
+        managed,
+    })
 }
 
 async fn locate(kubernetes: &KubernetesArguments) -> Result<(Namespace, String)> {
@@ -119,39 +114,16 @@ async fn locate(kubernetes: &KubernetesArguments) -> Result<(Namespace, String)>
     Ok((namespace, name))
 }
 
-impl Source for RemoteSource {
-    fn snapshot(&self) -> Query<'_, Snapshot> {
+impl Host for CliHost {
+    fn status(&self) -> BoxFuture<'_, std::result::Result<Option<Value>, String>> {
         Box::pin(async move {
-            let (snapshot, status) = tokio::join!(self.sampler.take(), self.status());
-            let mut snapshot = snapshot.map_err(|it| explain(&it, "Describe on the topics"))?;
-            snapshot.name.clone_from(&self.name);
-            match status {
-                Ok(status) => snapshot.status = status,
-                Err(cause) => drop(snapshot.gaps.insert(Section::Status, cause)),
-            }
-            Ok(snapshot)
+            let Some(resource) = &self.resource else { return Ok(None) };
+            let (namespace, name) = resource.as_ref().map_err(ToString::to_string)?;
+            let cluster = timed(namespace.get(KAFKA_CLUSTER, name).map(Ok)).await;
+            let cluster = cluster.unwrap_or_else(|error| Err(error.into()));
+            let cluster = cluster.map_err(|error| error.to_string())?;
+            Ok(Some(cluster.data.get("status").cloned().unwrap_or_else(|| json!({}))))
         })
-    }
-
-    fn records<'a>(&'a self, topic: &'a str) -> Query<'a, NewestRecords> {
-        Box::pin(async move {
-            let newest = records::newest(&self.cluster, topic).await;
-            newest.map_err(|error| explain(&error, "Read on this topic"))
-        })
-    }
-
-    fn configs<'a>(&'a self, topic: &'a str) -> Query<'a, Vec<Config>> {
-        Box::pin(async move {
-            let resource = Resource { kind: ResourceKind::Topic, name: topic.to_owned() };
-            let all = timed(self.cluster.configs(&resource)).await;
-            let all = all.map_err(|error| explain(&error, "DescribeConfigs on this topic"))?;
-            let set = all.into_iter().filter(|it| it.config_source == SET_ON_TOPIC);
-            Ok(set.map(|it| Config { name: it.name, value: it.value }).collect())
-        })
-    }
-
-    fn schemas(&self) -> Option<&dyn SchemaSource> {
-        self.schemas.as_ref().map(|it| it as _)
     }
 
     fn endpoint<'a>(&'a self, name: &'a str) -> Query<'a, String> {
@@ -159,16 +131,13 @@ impl Source for RemoteSource {
             let namespace = self.namespace.as_ref().filter(|_| name == "connect");
             let namespace = namespace.ok_or_else(|| SourceError::not_found("Endpoint"))?;
             let cluster = self.resource.iter().flatten().next().map(|(_, name)| name.as_str());
-            let found = timed(namespace.connect_resources(cluster).map(Ok::<_, Error>)).await;
+            let found = timed(namespace.connect_resources(cluster).map(Ok)).await;
             let found = found.map_err(|error| SourceError::Unavailable(error.to_string()))?;
             Ok(connect::summary(&found).to_string())
         })
     }
 
-    fn members<'a>(&'a self, group: &'a str) -> Query<'a, Vec<Member>> {
-        Box::pin(async move {
-            let members = timed(groups::members(&self.cluster, group)).await;
-            members.map_err(|error| explain(&error, "Describe on this group and its topics"))
-        })
+    fn audit(&self, action: &str, target: &str) {
+        print_note(&format!("{action}: {}", printable(target)));
     }
 }

@@ -2,60 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use barnabas_client::PeerAddress;
-use barnabas_wire::api::list_groups::ListedGroup;
-
-use super::{Cluster, Isolation, LATEST, Partition};
-use crate::error::{Error, Result};
-
-/// End offsets, which are `None` without a leader.
-pub(crate) type TopicEnds = BTreeMap<Partition, Option<i64>>;
-
-impl Cluster {
-    /// Returns the end offsets of all partitions of `topics`.
-    pub(crate) async fn topic_ends(&self, topics: BTreeSet<&String>) -> Result<TopicEnds> {
-        let topics: Vec<String> = topics.into_iter().cloned().collect();
-        let metadata = self.metadata(Some(&topics)).await?;
-        let mut ends = TopicEnds::new();
-        for (name, topic) in &metadata.topics {
-            ends.extend(
-                topic.partitions.iter().map(|it| ((name.clone(), it.partition_index), None)),
-            );
-        }
-        let online = ends.keys().filter(|it| metadata.leader(&it.0, it.1).is_ok());
-        let requested = online.map(|it| (it.clone(), LATEST)).collect();
-        let found = self.offsets(&metadata, &requested, Isolation::Uncommitted).await?;
-        ends.extend(found.into_iter().map(|(partition, end)| (partition, Some(end))));
-        Ok(ends)
-    }
-
-    /// Returns the topics that are assigned to a group's members, unless ACLs hide them.
-    pub(crate) async fn assigned_topics(
-        &self,
-        coordinator: &PeerAddress,
-        listed: &ListedGroup,
-    ) -> Result<Vec<String>> {
-        if !is_consuming(listed) {
-            return Ok(Vec::new());
-        }
-        let group = match Box::pin(self.group(coordinator, &listed.group_id)).await {
-            Err(Error::Rejected(it)) if it.is_unauthorized() || it.is_not_found() => {
-                return Ok(Vec::new());
-            }
-            found => found?,
-        };
-        let shared = group.share_members.into_iter().flat_map(|(_, partitions)| partitions);
-        let topics: BTreeSet<String> =
-            group.owners.into_keys().chain(shared).map(|it| it.0).collect();
-        Ok(topics.into_iter().collect())
-    }
-}
-
-/// Whether the group should have offsets. Groups such as Kafka Connect's only coordinate workers.
-pub(crate) fn is_consuming(group: &ListedGroup) -> bool {
-    group.group_state != "Empty"
-        && ["consumer", "share", "streams"].contains(&group.protocol_type.as_str())
-}
+use barnabas_client::cluster::{Partition, TopicEnds};
 
 /// The lag in every partition of the topics that a group has committed to or is `assigned`.
 pub(crate) fn partition_lags(

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use barnabas_client::cluster::MemberDescription;
 use jiff::Timestamp;
 use serde_json::json;
 
 use super::list_all;
-use super::members::GroupMember;
 use crate::cluster::lag::{partition_lag, total_lag};
 use crate::cluster::{Cluster, Partition};
 use crate::error::Result;
@@ -76,7 +76,7 @@ pub(super) async fn describe(cluster: &Cluster, names: &[String]) -> Result<Repo
                 json!(owner.map(|owner| &owner.member)),
             ]);
         }
-        for (GroupMember { client, host, member }, partitions) in &group.share_members {
+        for (MemberDescription { client, host, member }, partitions) in &group.share_members {
             let partitions = partitions.iter().map(|(topic, index)| format!("{topic}-{index}"));
             let partitions: Vec<String> = partitions.collect();
             share_members.push([

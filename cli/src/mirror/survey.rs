@@ -154,7 +154,8 @@ async fn positions(clusters: [&Cluster; 2], name: &str) -> Result<Vec<(Partition
 }
 
 async fn committed(cluster: &Cluster, group: &str) -> Result<BTreeMap<Partition, i64>> {
-    match Box::pin(cluster.committed(&cluster.coordinator(group).await?, group)).await {
+    let coordinator = cluster.coordinator(group).await?;
+    match Box::pin(cluster.committed(&coordinator, group)).await.map_err(Error::from) {
         Err(Error::Rejected(rejection)) if rejection.code == ErrorCode::GROUP_ID_NOT_FOUND => {
             Ok(BTreeMap::new())
         }

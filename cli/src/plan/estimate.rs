@@ -4,11 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use barnabas_balancer::{Broker, Infeasible, Model, Move, Plan, Reason, Scope, plan};
+use barnabas_client::cluster::PROBE_TOPIC;
 use barnabas_crds::cluster::{ActionType, BalancingMode, NodePool, PlannedAction, Role};
 use barnabas_crds::config::defaults::{OFFSETS_REPLICAS, internal_factor_config, with_defaults};
 use barnabas_crds::{KafkaCluster, KafkaTopic, Placement, quantity};
-
-use crate::rebalance::PROBE_TOPIC;
 
 /// An edit of a cluster, of its topics or of both.
 pub(super) struct Change<'a> {

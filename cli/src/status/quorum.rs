@@ -1,10 +1,10 @@
 //! KRaft quorum status.
 
+use barnabas_client::cluster::Quorum;
 use barnabas_wire::api::DescribeQuorumResponse;
 use barnabas_wire::api::describe_quorum::ResponsePartitionData;
 use serde_json::json;
 
-use crate::cluster::health::Quorum;
 use crate::output::{Report, Table};
 
 /// Adds the table of voters, which is empty unless the active controller responded.

@@ -10,7 +10,6 @@ use super::{Sampling, per_second, progress};
 use crate::cluster::{Cluster, Isolation, LATEST, Metadata, Partition};
 use crate::error::Result;
 use crate::output::{Format, Report, Table};
-use crate::topic::online_partitions;
 
 const KEYS: &[&str] = &["name", "partitions", "records", "perSecond", "bytes", "bytesPerSecond"];
 /// As a heading, `RECORDS` would be mistaken for the topic's total. Scripts rely on that key.
@@ -48,7 +47,7 @@ pub(super) async fn run(cluster: &Cluster, sampling: Sampling) -> Result<Report>
 
 async fn sample(cluster: &Cluster) -> Result<Sample> {
     let metadata = cluster.metadata(None).await?;
-    let requested = online_partitions(&metadata).map(|partition| (partition, LATEST)).collect();
+    let requested = metadata.online_partitions().map(|partition| (partition, LATEST)).collect();
     let ends = cluster.offsets(&metadata, &requested, Isolation::Uncommitted).await?;
     let request = DescribeLogDirsRequest { topics: None };
     let bytes = bytes(&metadata, cluster.describe_log_dirs(&metadata, &request).await);

@@ -5,15 +5,18 @@
 
 #![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests do not run inside a node"))]
 
+mod cache;
 mod client;
 mod credentials;
 mod error;
 mod http;
 mod message;
 mod model;
+mod queries;
 mod transport;
 mod url;
 
+pub use cache::{SchemaCache, parse};
 pub use client::RegistryClient;
 pub use credentials::Credentials;
 pub use error::RegistryError;
@@ -24,6 +27,7 @@ pub use model::{
     Compatibility, Dependency, Reference, SchemaContent, SubjectConfig, SubjectVersion, Version,
     VersionName,
 };
+pub use queries::{Setting, some_latest_versions};
 pub use transport::Transport;
 pub use url::RegistryUrl;
 

@@ -1,72 +1,108 @@
 //! Takes snapshots on demand and shares them between browser tabs.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
-use crate::rates::Window;
+use crate::backend::Backend;
+use crate::rates::{Counters, Window};
+use crate::sampler::Sampler;
 use crate::snapshot::{Broker, Snapshot};
-use crate::source::{Source, SourceError};
+use crate::source::SourceError;
 
 /// Minimum pause between snapshots. Shorter than the page's polling interval.
 const PAUSE_MIN: Duration = Duration::from_millis(1_500);
+/// Maximum pause, which bounds how long a snapshot outlives a revoked ACL.
+const PAUSE_MAX: Duration = Duration::from_secs(10);
 /// Rates are averaged over this time, which covers two automatic commits of a default consumer.
 const RATE_WINDOW: Duration = Duration::from_secs(10);
 /// Older snapshots say nothing about current rates.
 const AGE_MAX: Duration = Duration::from_secs(120);
 
 #[derive(Default)]
-pub(crate) struct Monitor(Mutex<State>);
+pub(crate) struct Monitor {
+    state: Mutex<State>,
+    sampler: Mutex<Sampler>,
+    is_outdated: AtomicBool,
+    bytes: AtomicUsize,
+}
 
 #[derive(Default)]
 struct State {
-    /// Recent snapshots with their start times, oldest first.
-    samples: VecDeque<(Instant, Arc<Snapshot>)>,
+    /// The brokers of the last snapshot.
+    brokers: BTreeMap<i32, Broker>,
+    /// The counters of recent snapshots with their start times, oldest first.
+    samples: VecDeque<(Instant, Arc<Counters>)>,
     /// The last result and its expiry time.
     cached: Option<(Result<Window, SourceError>, Instant)>,
 }
 
 impl Monitor {
-    /// Returns the latest snapshots. A slow cluster is queried at most a third of the time.
-    pub(crate) async fn window(&self, source: &dyn Source) -> Result<Window, SourceError> {
-        let mut state = self.0.lock().await;
+    /// Returns the latest snapshot. The pause between snapshots grows with their duration.
+    pub(crate) async fn window(&self, backend: &Backend) -> Result<Window, SourceError> {
+        self.cached_or(async { self.sampler.lock().await.take(backend).await }).await
+    }
+
+    /// Ends the pause, so that the next window shows the result of an action.
+    pub(crate) fn invalidate(&self) {
+        self.is_outdated.store(true, Ordering::Relaxed);
+    }
+
+    /// The estimated memory that is kept between requests.
+    pub(crate) fn retained_bytes(&self) -> usize {
+        self.bytes.load(Ordering::Relaxed)
+    }
+
+    async fn cached_or(
+        &self,
+        sampling: impl Future<Output = Result<Snapshot, SourceError>>,
+    ) -> Result<Window, SourceError> {
+        let mut state = self.state.lock().await;
         let started = Instant::now();
-        if let Some((result, expiry)) = &state.cached
+        if !self.is_outdated.swap(false, Ordering::Relaxed)
+            && let Some((result, expiry)) = &state.cached
             && started < *expiry
         {
             return result.clone();
         }
-        let result = source.snapshot().await.map(|snapshot| state.push(started, snapshot));
-        let pause = if result.is_ok() { PAUSE_MIN.max(2 * started.elapsed()) } else { PAUSE_MIN };
-        state.cached = Some((result.clone(), Instant::now() + pause));
+        // Frees the old snapshot before the new one is built.
+        state.cached = None;
+        let result = sampling.await.map(|snapshot| state.push(started, snapshot));
+        let pause = if result.is_ok() { started.elapsed() * 2 } else { PAUSE_MIN };
+        state.cached = Some((result.clone(), Instant::now() + pause.clamp(PAUSE_MIN, PAUSE_MAX)));
+        let counters: usize = state.samples.iter().map(|(_, it)| it.retained_bytes()).sum();
+        let current = result.as_ref().map_or(0, |it| it.current.retained_bytes());
+        self.bytes.store(current + counters, Ordering::Relaxed);
         result
     }
 }
 
 impl State {
     fn push(&mut self, now: Instant, mut snapshot: Snapshot) -> Window {
-        add_offline_brokers(&mut snapshot, self.samples.back().map(|(_, last)| last.as_ref()));
-        self.samples.retain(|(at, _)| now - *at <= AGE_MAX);
+        add_offline_brokers(&mut snapshot, &self.brokers);
+        self.brokers.clone_from(&snapshot.brokers);
+        self.samples.retain(|(at, _)| (PAUSE_MIN..=AGE_MAX).contains(&(now - *at)));
         while self.samples.get(1).is_some_and(|(at, _)| now - *at >= RATE_WINDOW) {
             self.samples.pop_front();
         }
         let earlier = self.samples.iter().map(|(at, it)| (now - *at, Arc::clone(it))).collect();
         let current = Arc::new(snapshot);
-        self.samples.push_back((now, Arc::clone(&current)));
+        self.samples.push_back((now, Arc::new(Counters::new(&current))));
         Window { current, earlier }
     }
 }
 
 /// Metadata responses omit offline brokers, so their racks come from the previous snapshot.
-fn add_offline_brokers(snapshot: &mut Snapshot, previous: Option<&Snapshot>) {
+fn add_offline_brokers(snapshot: &mut Snapshot, previous: &BTreeMap<i32, Broker>) {
     let ids: BTreeSet<i32> =
         snapshot.partitions().flat_map(|(_, _, it)| it.replicas.iter().copied()).collect();
     for id in ids {
         snapshot.brokers.entry(id).or_insert_with(|| {
-            let rack = previous.and_then(|it| it.brokers.get(&id)?.rack.clone());
+            let rack = previous.get(&id).and_then(|it| it.rack.clone());
             Broker { rack, ..Broker::default() }
         });
     }

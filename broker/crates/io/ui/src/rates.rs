@@ -1,44 +1,103 @@
 //! Derives rates from the growth of offsets and log sizes, which any Kafka broker reports.
 
+use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::snapshot::Snapshot;
+use crate::snapshot::{Partition, Snapshot};
 
 /// A snapshot and its recent predecessors.
 #[derive(Clone, Debug)]
 pub(crate) struct Window {
     pub current: Arc<Snapshot>,
-    /// Snapshots with their ages, oldest first.
-    pub earlier: Vec<(Duration, Arc<Snapshot>)>,
+    /// Counters with their ages, oldest first.
+    pub earlier: Vec<(Duration, Arc<Counters>)>,
+}
+
+/// The values of an earlier snapshot that rates need.
+#[derive(Debug)]
+pub(crate) struct Counters {
+    ends: Series,
+    bytes: Series,
+    commits: Series,
+}
+
+/// Values sorted by the hash of their key, which saves storing names. A collision would only
+/// distort a rate.
+#[derive(Debug)]
+struct Series(Box<[(u64, i64)]>);
+
+impl Counters {
+    pub(crate) fn new(snapshot: &Snapshot) -> Self {
+        let series = |value: fn(&Partition) -> Option<i64>| {
+            let all = snapshot.partitions();
+            Series::new(
+                all.filter_map(|(topic, index, it)| Some((hash(&(topic, index)), value(it)?))),
+            )
+        };
+        let commits = snapshot.groups.iter().flat_map(|(name, group)| {
+            let offsets = group.offsets.iter().flatten();
+            offsets.map(move |(partition, offset)| (hash(&(name.as_str(), partition)), *offset))
+        });
+        Self {
+            ends: series(|it| it.end),
+            bytes: series(Partition::bytes),
+            commits: Series::new(commits),
+        }
+    }
+
+    pub(crate) fn retained_bytes(&self) -> usize {
+        [&self.ends, &self.bytes, &self.commits].iter().map(|it| size_of_val(&*it.0)).sum()
+    }
+}
+
+impl Series {
+    fn new(values: impl Iterator<Item = (u64, i64)>) -> Self {
+        let mut values: Box<[(u64, i64)]> = values.collect();
+        values.sort_unstable();
+        Self(values)
+    }
+
+    fn get(&self, key: u64) -> Option<i64> {
+        Some(self.0[self.0.binary_search_by_key(&key, |it| it.0).ok()?].1)
+    }
 }
 
 impl Window {
     /// Records appended per second.
-    pub(crate) fn record_rate(&self, topic: &str, index: i32) -> Option<f64> {
-        Some(self.growth(|it| it.partition(topic, index)?.end)?.max(0.0))
+    pub(crate) fn record_rate(
+        &self,
+        topic: &str,
+        index: i32,
+        partition: &Partition,
+    ) -> Option<f64> {
+        let key = hash(&(topic, index));
+        Some(self.growth(partition.end?, |it| it.ends.get(key))?.max(0.0))
     }
 
     /// Bytes appended per second. Estimated from the mean record size if the log shrank.
-    pub(crate) fn byte_rate(&self, topic: &str, index: i32) -> Option<f64> {
-        let partition = self.current.partition(topic, index)?;
-        let records = self.record_rate(topic, index)?;
-        let growth = self.growth(|it| it.partition(topic, index)?.bytes())?;
+    pub(crate) fn byte_rate(&self, topic: &str, index: i32, partition: &Partition) -> Option<f64> {
+        let (key, bytes) = (hash(&(topic, index)), partition.bytes()?);
+        let records = self.record_rate(topic, index, partition)?;
+        let growth = self.growth(bytes, |it| it.bytes.get(key))?;
         // Without new records, growth comes from a new leader whose log is larger.
         if growth >= 0.0 && records > 0.0 {
             return Some(growth);
         }
-        Some(records * partition.bytes()? as f64 / partition.records()?.max(1) as f64)
+        Some(records * bytes as f64 / partition.records()?.max(1) as f64)
     }
 
     /// Records committed per second. Offsets jump at each commit, so this is the least-squares
     /// slope of all samples, which fluctuates less than the difference between two.
-    pub(crate) fn commit_rate(&self, group: &str, partition: &(String, i32)) -> Option<f64> {
-        let offset =
-            |it: &Snapshot| it.groups.get(group)?.offsets.as_ref()?.get(partition).copied();
-        let latest = offset(&self.current)?;
+    pub(crate) fn commit_rate(
+        &self,
+        group: &str,
+        partition: &(String, i32),
+        latest: i64,
+    ) -> Option<f64> {
+        let key = hash(&(group, partition));
         let points = self.earlier.iter().filter_map(|(age, it)| {
-            Some((age.as_secs_f64(), latest.saturating_sub(offset(it)?) as f64))
+            Some((age.as_secs_f64(), latest.saturating_sub(it.commits.get(key)?) as f64))
         });
         let points: Vec<(f64, f64)> = points.chain([(0.0, 0.0)]).collect();
         let mean = points.iter().map(|(age, _)| age).sum::<f64>() / points.len() as f64;
@@ -48,8 +107,14 @@ impl Window {
     }
 
     /// The change per second since the oldest snapshot that has the value.
-    fn growth(&self, value: impl Fn(&Snapshot) -> Option<i64>) -> Option<f64> {
+    fn growth(&self, current: i64, value: impl Fn(&Counters) -> Option<i64>) -> Option<f64> {
         let (age, before) = self.earlier.iter().find_map(|(age, it)| Some((age, value(it)?)))?;
-        Some(value(&self.current)?.saturating_sub(before) as f64 / age.as_secs_f64())
+        Some(current.saturating_sub(before) as f64 / age.as_secs_f64())
     }
+}
+
+fn hash(key: &impl Hash) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    key.hash(&mut hasher);
+    hasher.finish()
 }

@@ -5,8 +5,12 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 use serde_json::Value;
 
-/// Maximum number of groups whose offsets a source should read.
+/// Maximum number of groups per coordinator whose offsets are read.
 pub const MEASURED_GROUPS_MAX: usize = 2_000;
+/// The estimated overhead of a heap allocation.
+const ALLOCATION_BYTES: usize = 16;
+/// The estimated size of a map entry or a name, without its text.
+const ENTRY_BYTES: usize = 128;
 
 /// Committed offsets by topic and partition index.
 pub type Offsets = BTreeMap<(String, i32), i64>;
@@ -66,8 +70,8 @@ pub struct Broker {
 pub struct Topic {
     /// Whether the topic belongs to Kafka or the operator.
     pub is_internal: bool,
-    /// Partitions by index.
-    pub partitions: BTreeMap<i32, Partition>,
+    /// Partitions, sorted by index. A map would allocate room for eleven in every topic.
+    pub partitions: Vec<(i32, Partition)>,
 }
 
 /// A partition.
@@ -108,17 +112,32 @@ pub struct Group {
 impl Snapshot {
     /// Looks up a partition for modification.
     pub fn partition_mut(&mut self, topic: &str, index: i32) -> Option<&mut Partition> {
-        self.topics.get_mut(topic)?.partitions.get_mut(&index)
+        let partitions = &mut self.topics.get_mut(topic)?.partitions;
+        let at = partitions.binary_search_by_key(&index, |it| it.0).ok()?;
+        Some(&mut partitions[at].1)
     }
 
     pub(crate) fn partition(&self, topic: &str, index: i32) -> Option<&Partition> {
-        self.topics.get(topic)?.partitions.get(&index)
+        let partitions = &self.topics.get(topic)?.partitions;
+        Some(&partitions[partitions.binary_search_by_key(&index, |it| it.0).ok()?].1)
     }
 
     pub(crate) fn partitions(&self) -> impl Iterator<Item = (&str, i32, &Partition)> {
         self.topics.iter().flat_map(|(name, topic)| {
             topic.partitions.iter().map(move |(index, it)| (name.as_str(), *index, it))
         })
+    }
+
+    /// Estimates the memory of the topics and groups.
+    pub(crate) fn retained_bytes(&self) -> usize {
+        let offsets = self.groups.values().flat_map(|it| it.offsets.iter().flatten());
+        let subscribed = self.groups.values().flat_map(|it| &it.subscribed);
+        let names = self.topics.keys().chain(self.groups.keys()).chain(subscribed);
+        let names = names.chain(offsets.map(|((topic, _), _)| topic));
+        names.map(|it| ENTRY_BYTES + it.len()).sum::<usize>()
+            // Each group has a map with at least one node.
+            + self.groups.len() * 4 * ENTRY_BYTES
+            + self.partitions().map(|(_, _, it)| it.retained_bytes()).sum::<usize>()
     }
 
     /// Never negative, although a commit may be newer than the sampled end offset.
@@ -128,6 +147,12 @@ impl Snapshot {
 }
 
 impl Partition {
+    fn retained_bytes(&self) -> usize {
+        let ids = self.replicas.len() + self.isr.len() + self.adding.len() + self.removing.len();
+        let lists = ids * size_of::<i32>() + size_of_val(self.sizes.as_slice());
+        size_of::<(i32, Self)>() + lists + 3 * ALLOCATION_BYTES
+    }
+
     pub(crate) fn size_on(&self, broker: i32) -> Option<i64> {
         self.sizes.iter().find(|(id, _)| *id == broker).map(|(_, bytes)| *bytes)
     }

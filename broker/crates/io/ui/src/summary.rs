@@ -133,9 +133,9 @@ pub(crate) fn partitions<'a>(
     name: &str,
 ) -> Result<Vec<PartitionRow<'a>>, SourceError> {
     let topic = window.current.topics.get(name).ok_or_else(|| SourceError::not_found("Topic"))?;
-    let rows = topic.partitions.iter().map(|(&index, partition)| {
-        let record_rate = window.record_rate(name, index);
-        PartitionRow { index, partition, bytes: partition.bytes(), record_rate }
+    let rows = topic.partitions.iter().map(|(index, partition)| {
+        let record_rate = window.record_rate(name, *index, partition);
+        PartitionRow { index: *index, partition, bytes: partition.bytes(), record_rate }
     });
     Ok(rows.collect())
 }
@@ -179,7 +179,8 @@ fn brokers(window: &Window) -> Vec<BrokerRow<'_>> {
             }
             if partition.leader == Some(id) {
                 load.leaders += 1;
-                load.record_rate = total_rate([load.record_rate, window.record_rate(topic, index)]);
+                load.record_rate =
+                    total_rate([load.record_rate, window.record_rate(topic, index, partition)]);
             }
         }
     }
@@ -198,16 +199,17 @@ fn brokers(window: &Window) -> Vec<BrokerRow<'_>> {
 }
 
 fn topic<'a>(window: &Window, name: &'a str, topic: &Topic) -> TopicRow<'a> {
-    let partitions = &topic.partitions;
+    let indexed = || topic.partitions.iter();
+    let partitions = || indexed().map(|(_, it)| it);
     TopicRow {
         name,
         is_internal: topic.is_internal,
-        health: health(&window.current, partitions.values()),
-        replication_factor: partitions.values().map(Partition::replication_factor).min(),
-        records: total(partitions.values().map(Partition::records)),
-        bytes: total(partitions.values().map(Partition::bytes)),
-        record_rate: total_rate(partitions.keys().map(|index| window.record_rate(name, *index))),
-        byte_rate: total_rate(partitions.keys().map(|index| window.byte_rate(name, *index))),
+        health: health(&window.current, partitions()),
+        replication_factor: partitions().map(Partition::replication_factor).min(),
+        records: total(partitions().map(Partition::records)),
+        bytes: total(partitions().map(Partition::bytes)),
+        record_rate: total_rate(indexed().map(|(index, it)| window.record_rate(name, *index, it))),
+        byte_rate: total_rate(indexed().map(|(index, it)| window.byte_rate(name, *index, it))),
     }
 }
 
@@ -235,7 +237,9 @@ fn group<'a>(window: &Window, name: &'a str, group: &'a Group) -> GroupRow<'a> {
         members: group.members,
         lag,
         topics: topics.into_iter().collect(),
-        commit_rate: total_rate(offsets().map(|(at, _)| window.commit_rate(name, at))),
+        commit_rate: total_rate(
+            offsets().map(|(at, offset)| window.commit_rate(name, at, *offset)),
+        ),
     }
 }
 

@@ -3,6 +3,7 @@
 use std::fmt::Display;
 use std::io;
 use std::sync::Arc;
+use std::time::Duration;
 
 use barnabas_security::SecurityProtocol;
 use barnabas_wire::{ApiKey, ErrorCode};
@@ -26,6 +27,9 @@ pub enum ClientError {
     /// No valid response arrived. The broker may have processed the request.
     #[error("request to {} failed: {}", .0.address, .0.reason())]
     NoResponse(ConnectionError),
+    /// The caller stopped waiting. The broker may have processed the request.
+    #[error("no response within {} s", .0.as_secs())]
+    TimedOut(Duration),
     /// The broker and the client have no version of an API in common.
     #[error("{address} supports no compatible version of {}", key.name())]
     Unsupported {
@@ -76,7 +80,7 @@ impl ClientError {
     #[must_use]
     pub fn may_be_appended(&self) -> bool {
         match self {
-            Self::NoResponse(_) => true,
+            Self::NoResponse(_) | Self::TimedOut(_) => true,
             Self::Rejected(rejection) => rejection.may_be_appended(),
             _ => false,
         }

@@ -9,6 +9,10 @@ use barnabas_wire::api::{MetadataRequest, MetadataResponse};
 use super::error::{ClientError, Rejection, Result};
 use crate::PeerAddress;
 
+/// The topic of the operator's rollout probe, which has one unreplicated partition on each broker.
+pub const PROBE_TOPIC: &str = "__barnabas_probe";
+const OFFSETS_TOPIC: &str = "__consumer_offsets";
+
 /// A topic name and a partition index.
 pub type Partition = (String, i32);
 
@@ -58,6 +62,26 @@ impl Metadata {
     pub fn partitions(&self, topic: &str) -> Result<Vec<Partition>> {
         let partitions = self.topic(topic)?.partitions.iter();
         Ok(partitions.map(|it| (topic.to_owned(), it.partition_index)).collect())
+    }
+
+    /// The partitions that have a leader.
+    pub fn online_partitions(&self) -> impl Iterator<Item = Partition> {
+        self.topics.iter().flat_map(move |(name, topic)| {
+            let online =
+                topic.partitions.iter().filter(move |it| self.brokers.contains_key(&it.leader_id));
+            online.map(move |partition| (name.clone(), partition.partition_index))
+        })
+    }
+
+    /// A warning if some groups have no coordinator. ListGroups omits those without an error.
+    pub fn missing_coordinators(&self) -> Option<String> {
+        let partitions = self.topics.get(OFFSETS_TOPIC)?.partitions.iter();
+        let offline = partitions.filter(|it| !self.brokers.contains_key(&it.leader_id)).count();
+        (offline > 0).then(|| {
+            format!(
+                "groups may be missing: {OFFSETS_TOPIC} has partitions without a leader ({offline})"
+            )
+        })
     }
 
     /// Returns the leader of a partition. A missing leader is a transient error.

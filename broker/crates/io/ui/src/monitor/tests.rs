@@ -1,23 +1,14 @@
-//! Tests from a source's snapshots to the JSON that the page receives.
+//! Tests from snapshots to the JSON that the page receives.
 
 use serde_json::{Value, json};
 
 use super::*;
 use crate::snapshot::{Group, Partition, Topic};
-use crate::{Config, NewestRecords, Query, summary};
+use crate::summary;
 
-impl Source for Snapshot {
-    fn snapshot(&self) -> Query<'_, Snapshot> {
-        Box::pin(async { Ok(self.clone()) })
-    }
-
-    fn records<'a>(&'a self, _: &'a str) -> Query<'a, NewestRecords> {
-        unreachable!("the monitor only takes snapshots")
-    }
-
-    fn configs<'a>(&'a self, _: &'a str) -> Query<'a, Vec<Config>> {
-        unreachable!("the monitor only takes snapshots")
-    }
+async fn show(monitor: &Monitor, snapshot: &Snapshot) -> Value {
+    let window = monitor.cached_or(async { Ok(snapshot.clone()) }).await.unwrap();
+    json!(summary::cluster(&window))
 }
 
 /// One partition on brokers 1 and 2 with 10 bytes per record, and a group that has read half.
@@ -46,7 +37,7 @@ fn cluster(start: i64, end: i64) -> Snapshot {
 async fn poll(seconds: u64, snapshots: &[Snapshot]) -> Value {
     let (monitor, mut last) = (Monitor::default(), Value::Null);
     for snapshot in snapshots {
-        last = json!(summary::cluster(&monitor.window(snapshot).await.unwrap()));
+        last = show(&monitor, snapshot).await;
         tokio::time::advance(Duration::from_secs(seconds)).await;
     }
     last
@@ -126,7 +117,7 @@ async fn partly_committed_group_has_unknown_lag() {
     for (topic, end, lag) in [("t", 0, Some(0)), ("t", 9, None), ("u", 9, None)] {
         let mut snapshot = cluster(0, 0);
         let partition = Partition { end: Some(end), ..Partition::default() };
-        snapshot.topics.entry(topic.into()).or_default().partitions.insert(1, partition);
+        snapshot.topics.entry(topic.into()).or_default().partitions.push((1, partition));
         snapshot.groups.get_mut("g").unwrap().subscribed.push(topic.into());
         assert_eq!(poll(2, &[snapshot]).await["groups"][0]["lag"].as_i64(), lag, "{topic}");
     }
@@ -140,4 +131,27 @@ async fn failed_probe_marks_health_as_stale() {
     for path in ["/health/is_stale", "/topics/0/is_stale"] {
         assert_eq!(shown.pointer(path), Some(&json!(true)), "{path}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn invalidation_refreshes_without_growing_history() {
+    let monitor = Monitor::default();
+    show(&monitor, &cluster(0, 10)).await;
+    let bytes = monitor.retained_bytes();
+    monitor.invalidate();
+    assert_eq!(show(&monitor, &cluster(0, 20)).await["topics"][0]["records"], 20);
+    assert_eq!(monitor.retained_bytes(), bytes);
+}
+
+#[tokio::test(start_paused = true)]
+async fn lists_ten_thousand_topics_within_six_mebibytes() {
+    let (monitor, mut snapshot) = (Monitor::default(), cluster(0, 10));
+    let topic = snapshot.topics["t"].clone();
+    snapshot.topics.extend((1..10_000).map(|it| (format!("t{it}"), topic.clone())));
+    for _ in 0..8 {
+        tokio::time::advance(Duration::from_secs(2)).await;
+        monitor.cached_or(async { Ok(snapshot.clone()) }).await.unwrap();
+    }
+    assert_eq!(show(&monitor, &snapshot).await["topics"][9_999]["name"], "t9999");
+    assert!(((2 << 20)..(6 << 20)).contains(&monitor.retained_bytes()));
 }

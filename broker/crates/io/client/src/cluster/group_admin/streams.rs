@@ -3,22 +3,21 @@
 
 use std::collections::BTreeMap;
 
-use barnabas_client::PeerAddress;
 use barnabas_wire::api::streams_group_describe::{
     DescribedGroup, StreamsGroupDescribeRequest, Subtopology,
 };
 
-use super::members::{Group, GroupMember, not_found};
-use super::topics;
-use crate::cluster::Cluster;
-use crate::error::{Rejection, Result};
+use super::members::{GroupDescription, MemberDescription, not_found};
+use crate::PeerAddress;
+use crate::cluster::Client;
+use crate::cluster::error::{Rejection, Result};
 
-impl Cluster {
+impl Client {
     pub(super) async fn streams_group(
         &self,
         coordinator: &PeerAddress,
         name: &str,
-    ) -> Result<Group> {
+    ) -> Result<GroupDescription> {
         let request = StreamsGroupDescribeRequest {
             group_ids: vec![name.to_owned()],
             ..StreamsGroupDescribeRequest::default()
@@ -28,7 +27,8 @@ impl Cluster {
         Rejection::check(name, group.error_code, group.error_message.clone())?;
         let mut description = from_streams_group(group);
         // The largest topic determines the task count, so drop partitions that do not exist.
-        let metadata = self.metadata(Some(&topics(description.owners.keys()))).await?;
+        let topics = description.topics();
+        let metadata = self.metadata(Some(&topics)).await?;
         description.owners.retain(|(topic, number), _| {
             !metadata.leader(topic, *number).is_err_and(|error| error.is_not_found())
         });
@@ -37,14 +37,15 @@ impl Cluster {
 }
 
 /// Converts a group description. The result may include partitions that do not exist.
-fn from_streams_group(group: DescribedGroup) -> Group {
+fn from_streams_group(group: DescribedGroup) -> GroupDescription {
     let subtopologies = group.topology.and_then(|it| it.subtopologies).unwrap_or_default();
     let read: BTreeMap<String, Vec<String>> =
         subtopologies.into_iter().map(source_topics).collect();
     let (state, members) = (group.group_state, group.members.len());
-    let mut description = Group { kind: "streams", state, members, ..Group::default() };
+    let mut description =
+        GroupDescription { kind: "streams", state, members, ..GroupDescription::default() };
     for member in group.members {
-        let owner = GroupMember {
+        let owner = MemberDescription {
             client: member.client_id,
             host: member.client_host,
             member: member.member_id,

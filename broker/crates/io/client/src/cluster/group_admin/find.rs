@@ -1,16 +1,16 @@
 //! Describes a group of unknown type by trying each type's describe API.
 
-use barnabas_client::PeerAddress;
 use barnabas_wire::ErrorCode;
 
-use super::members::Group;
-use crate::cluster::{Cluster, retry};
-use crate::error::{Error, Result};
+use super::members::GroupDescription;
+use crate::PeerAddress;
+use crate::cluster::error::{ClientError, Result};
+use crate::cluster::{Client, retry};
 
-impl Cluster {
+impl Client {
     /// Fetches a group's description from its coordinator.
-    pub(crate) async fn group(&self, coordinator: &PeerAddress, name: &str) -> Result<Group> {
-        retry(|| async {
+    pub async fn group(&self, coordinator: &PeerAddress, name: &str) -> Result<GroupDescription> {
+        retry(ClientError::is_transient, || async {
             let consumer = self.consumer_group(coordinator, name).await;
             if !is_missing(&consumer) {
                 return consumer;
@@ -33,11 +33,11 @@ impl Cluster {
 
 /// Whether the group does not exist with this type, or the type is unsupported. Some brokers report
 /// an unsupported type only in the response.
-fn is_missing(result: &Result<Group>) -> bool {
+fn is_missing(result: &Result<GroupDescription>) -> bool {
     let missing_codes = [ErrorCode::GROUP_ID_NOT_FOUND, ErrorCode::UNSUPPORTED_VERSION];
     match result {
-        Err(Error::Rejected(rejection)) => missing_codes.contains(&rejection.code),
-        Err(Error::Unsupported(_)) => true,
+        Err(ClientError::Rejected(rejection)) => missing_codes.contains(&rejection.code),
+        Err(ClientError::Unsupported { .. }) => true,
         _ => false,
     }
 }
@@ -56,7 +56,7 @@ mod tests {
     use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex};
 
     use super::*;
-    use crate::error::Rejection;
+    use crate::cluster::{ClientConfig, Rejection};
 
     /// Mock brokers that only support classic groups. The only group is `old`.
     #[derive(Debug)]
@@ -95,12 +95,12 @@ mod tests {
 
     #[tokio::test]
     async fn falls_back_to_classic_groups_on_old_brokers() {
-        let cluster = Cluster::plaintext(Arc::new(OldBrokers), &["b:9092".to_owned()]).unwrap();
+        let cluster = Client::new(Arc::new(OldBrokers), ClientConfig::new("test", Vec::new()));
         let broker = PeerAddress { id: 1, host: "b".to_owned(), port: 9092 };
         let result = cluster.group(&broker, "old").await.unwrap();
         assert_eq!((result.kind, result.state.as_str()), ("classic", "Empty"));
         let error = cluster.group(&broker, "ghost").await.unwrap_err();
-        assert_eq!(error.exit_code(), 3, "{error}");
+        assert_eq!(error.code(), Some(ErrorCode::GROUP_ID_NOT_FOUND), "{error}");
     }
 
     #[test]

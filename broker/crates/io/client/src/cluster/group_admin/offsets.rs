@@ -2,18 +2,17 @@
 
 use std::collections::BTreeMap;
 
-use barnabas_client::PeerAddress;
-use barnabas_client::cluster::ClientError;
 use barnabas_wire::api::offset_commit::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
 use barnabas_wire::api::offset_fetch::OffsetFetchRequestGroup;
 use barnabas_wire::api::{OffsetCommitRequest, OffsetFetchRequest};
 
-use crate::cluster::{Cluster, Partition, retry};
-use crate::error::{Rejection, Result};
+use crate::PeerAddress;
+use crate::cluster::error::{ClientError, Rejection, Result};
+use crate::cluster::{Client, Partition, retry};
 
-impl Cluster {
+impl Client {
     /// Returns the committed offsets by partition.
-    pub(crate) async fn committed(
+    pub async fn committed(
         &self,
         coordinator: &PeerAddress,
         group: &str,
@@ -25,7 +24,7 @@ impl Cluster {
         };
         let request =
             OffsetFetchRequest { groups: vec![request_group], ..OffsetFetchRequest::default() };
-        retry(|| async {
+        retry(ClientError::is_transient, || async {
             // Later versions identify topics by ID.
             let response = match self.send_in(coordinator, 8, 9, request.clone()).await {
                 Err(ClientError::Unsupported { .. }) => {
@@ -74,7 +73,7 @@ impl Cluster {
     }
 
     /// Commits offsets for an empty group.
-    pub(crate) async fn commit(
+    pub async fn commit(
         &self,
         coordinator: &PeerAddress,
         group: &str,

@@ -3,25 +3,28 @@
 
 use std::collections::BTreeMap;
 
-use barnabas_client::PeerAddress;
 use barnabas_wire::api::describe_share_group_offsets::{
     DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsRequestGroup,
 };
 use barnabas_wire::api::share_group_describe::{DescribedGroup, ShareGroupDescribeRequest};
 
-use super::end_offsets;
-use super::members::{Group, GroupMember, not_found};
-use crate::cluster::{Cluster, Partition, retry};
-use crate::error::{Rejection, Result};
+use super::members::{GroupDescription, MemberDescription, not_found};
+use crate::PeerAddress;
+use crate::cluster::error::{ClientError, Rejection, Result};
+use crate::cluster::{Client, Partition, retry};
 
-/// The group type, as in ListGroups.
-pub(super) const KIND: &str = "share";
+/// The type of a share group, as in ListGroups.
+pub const SHARE_GROUP: &str = "share";
 
 /// The start offset and lag of a share partition.
 type ShareOffset = (i64, i64);
 
-impl Cluster {
-    pub(super) async fn share_group(&self, coordinator: &PeerAddress, name: &str) -> Result<Group> {
+impl Client {
+    pub(super) async fn share_group(
+        &self,
+        coordinator: &PeerAddress,
+        name: &str,
+    ) -> Result<GroupDescription> {
         let request = ShareGroupDescribeRequest {
             group_ids: vec![name.to_owned()],
             include_authorized_operations: false,
@@ -34,19 +37,20 @@ impl Cluster {
 
     /// Returns a group's committed offsets. For a share group, returns the end offset minus the
     /// lag, so that callers compute lag the same way for all group types.
-    pub(crate) async fn consumed_offsets(
+    pub async fn consumed_offsets(
         &self,
         coordinator: &PeerAddress,
         name: &str,
         kind: &str,
     ) -> Result<BTreeMap<Partition, i64>> {
-        if !kind.eq_ignore_ascii_case(KIND) {
+        if !kind.eq_ignore_ascii_case(SHARE_GROUP) {
             return self.committed(coordinator, name).await;
         }
         let share_offsets = self.share_offsets(coordinator, name).await?;
-        let ends = end_offsets(self, &share_offsets.keys().collect()).await?;
+        let topics = share_offsets.keys().map(|it| &it.0).collect();
+        let ends = self.topic_ends(topics).await?;
         let offsets = share_offsets.into_iter().map(|(partition, position)| {
-            let end = ends.get(&partition).copied();
+            let end = ends.get(&partition).copied().flatten();
             (partition, offset(position, end))
         });
         Ok(offsets.collect())
@@ -61,7 +65,7 @@ impl Cluster {
         let request_group =
             DescribeShareGroupOffsetsRequestGroup { group_id: name.to_owned(), topics: None };
         let request = DescribeShareGroupOffsetsRequest { groups: vec![request_group] };
-        retry(|| async {
+        retry(ClientError::is_transient, || async {
             let response = self.send(coordinator, request.clone()).await?;
             let mut share_offsets = BTreeMap::new();
             for group in response.groups {
@@ -94,7 +98,7 @@ fn offset((start, lag): ShareOffset, end: Option<i64>) -> i64 {
     end.map_or(start, |end| end.saturating_sub(lag).max(start))
 }
 
-fn from_share_group(group: DescribedGroup) -> Group {
+fn from_share_group(group: DescribedGroup) -> GroupDescription {
     let (state, members) = (group.group_state, group.members.len());
     let share_members = group.members.into_iter().map(|member| {
         let topics = member.assignment.topic_partitions.into_iter();
@@ -103,14 +107,20 @@ fn from_share_group(group: DescribedGroup) -> Group {
             topic.partitions.into_iter().map(move |index| (name.clone(), index))
         });
         let partitions = partitions.collect();
-        let identity = GroupMember {
+        let identity = MemberDescription {
             client: member.client_id,
             host: member.client_host,
             member: member.member_id,
         };
         (identity, partitions)
     });
-    Group { kind: KIND, state, members, share_members: share_members.collect(), ..Group::default() }
+    GroupDescription {
+        kind: SHARE_GROUP,
+        state,
+        members,
+        share_members: share_members.collect(),
+        ..GroupDescription::default()
+    }
 }
 
 #[cfg(test)]

@@ -1,8 +1,7 @@
 //! Describes classic and consumer (KIP-848) groups.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use barnabas_client::PeerAddress;
 use barnabas_wire::api::consumer_group_describe as consumer;
 use barnabas_wire::api::describe_groups as classic;
 use barnabas_wire::api::{ConsumerGroupDescribeRequest, DescribeGroupsRequest};
@@ -10,37 +9,53 @@ use barnabas_wire::consumer_protocol::ConsumerProtocolAssignment;
 use barnabas_wire::{Decoder, ErrorCode, Message};
 use bytes::Bytes;
 
-use crate::cluster::{Cluster, Partition};
-use crate::error::{Error, Rejection, Result};
+use crate::PeerAddress;
+use crate::cluster::error::{ClientError, Rejection, Result};
+use crate::cluster::{Client, Partition};
 
 /// A group description from the coordinator.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Group {
+pub struct GroupDescription {
     /// The group type, as in ListGroups.
     pub kind: &'static str,
+    /// The state, such as `Stable` or `Empty`.
     pub state: String,
+    /// The number of members.
     pub members: usize,
     /// All members, including idle ones. Empty for a share group.
-    pub consumers: Vec<GroupMember>,
+    pub consumers: Vec<MemberDescription>,
     /// The member assigned to each partition.
-    pub owners: BTreeMap<Partition, GroupMember>,
+    pub owners: BTreeMap<Partition, MemberDescription>,
     /// Share group members and their assignments, which may overlap.
-    pub share_members: Vec<(GroupMember, Vec<Partition>)>,
+    pub share_members: Vec<(MemberDescription, Vec<Partition>)>,
 }
 
+/// The identity of a group member.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct GroupMember {
+pub struct MemberDescription {
+    /// `client.id`.
     pub client: String,
+    /// The client's address as the coordinator sees it.
     pub host: String,
+    /// The member ID.
     pub member: String,
 }
 
-impl Cluster {
+impl GroupDescription {
+    /// The topics that are assigned to any member.
+    pub(super) fn topics(&self) -> Vec<String> {
+        let shared = self.share_members.iter().flat_map(|(_, partitions)| partitions);
+        let topics: BTreeSet<&String> = self.owners.keys().chain(shared).map(|it| &it.0).collect();
+        topics.into_iter().cloned().collect()
+    }
+}
+
+impl Client {
     pub(super) async fn consumer_group(
         &self,
         coordinator: &PeerAddress,
         name: &str,
-    ) -> Result<Group> {
+    ) -> Result<GroupDescription> {
         let request = ConsumerGroupDescribeRequest {
             group_ids: vec![name.to_owned()],
             include_authorized_operations: false,
@@ -55,7 +70,7 @@ impl Cluster {
         &self,
         coordinator: &PeerAddress,
         name: &str,
-    ) -> Result<Group> {
+    ) -> Result<GroupDescription> {
         let groups = vec![name.to_owned()];
         let request = DescribeGroupsRequest { groups, ..DescribeGroupsRequest::default() };
         let response = self.send(coordinator, request).await?;
@@ -71,16 +86,17 @@ impl Cluster {
 }
 
 /// Returns a `GROUP_ID_NOT_FOUND` error.
-pub(super) fn not_found(name: &str) -> Error {
+pub(super) fn not_found(name: &str) -> ClientError {
     let code = ErrorCode::GROUP_ID_NOT_FOUND;
     Rejection { resource: name.to_owned(), code, message: String::new() }.into()
 }
 
-fn from_consumer_group(group: consumer::DescribedGroup) -> Group {
+fn from_consumer_group(group: consumer::DescribedGroup) -> GroupDescription {
     let (state, members) = (group.group_state, group.members.len());
-    let mut description = Group { kind: "consumer", state, members, ..Group::default() };
+    let mut description =
+        GroupDescription { kind: "consumer", state, members, ..GroupDescription::default() };
     for member in group.members {
-        let owner = GroupMember {
+        let owner = MemberDescription {
             client: member.client_id,
             host: member.client_host,
             member: member.member_id,
@@ -95,12 +111,13 @@ fn from_consumer_group(group: consumer::DescribedGroup) -> Group {
     description
 }
 
-fn from_classic_group(group: classic::DescribedGroup) -> Group {
+fn from_classic_group(group: classic::DescribedGroup) -> GroupDescription {
     let are_consumers = group.protocol_type == "consumer";
     let (state, members) = (group.group_state, group.members.len());
-    let mut description = Group { kind: "classic", state, members, ..Group::default() };
+    let mut description =
+        GroupDescription { kind: "classic", state, members, ..GroupDescription::default() };
     for member in group.members {
-        let owner = GroupMember {
+        let owner = MemberDescription {
             client: member.client_id,
             host: member.client_host,
             member: member.member_id,
