@@ -1,150 +1,134 @@
-//! Decodes the displayed keys and values that have a schema id.
+//! Decodes keys and values that have a schema id.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
-use std::collections::btree_map::Entry;
+use std::sync::Arc;
 use std::time::Duration;
 
-use barnabas_runtime::machine;
-use barnabas_schema::LogicalTypes;
-use barnabas_schema::framing::SchemaId;
-use tokio::time::{Instant, timeout_at};
+use barnabas_records::Record;
+use barnabas_schema::framing::{self, KEY_HEADER, SchemaId, VALUE_HEADER};
+use barnabas_schema::{Format, LogicalTypes, Schema};
+use tokio::time::{Instant, timeout};
 
-use crate::excerpt::Excerpt;
-use crate::records::{NewestRecords, VALUE_MAX};
-use crate::source::{SchemaSource, SourceError};
+use crate::limits::TREE_BYTES_MAX;
+use crate::source::{Query, SourceError};
 
-/// For all lookups and records of one response.
+/// For all lookups of one request.
 const TIMEOUT: Duration = Duration::from_secs(5);
-const TIMED_OUT: &str = "Decoding timed out.";
+/// Lookups per request and side. Binary data can resemble any number of schema ids.
+const LOOKUPS_MAX: usize = 100;
+/// No further schema is looked up once those of a request use this much memory.
+const SCHEMA_BYTES_MAX: usize = 8 << 20;
+/// Maximum bytes of a key or value to decode.
+const PAYLOAD_MAX: usize = 1 << 20;
 
-/// A failure is attached to its record, so that the raw data is still displayed.
-pub(crate) async fn decode(newest: &mut NewestRecords, topic: &str, source: &dyn SchemaSource) {
-    let deadline = Instant::now() + TIMEOUT;
-    let mut schemas = BTreeMap::new();
-    for (suffix, part) in newest.parts() {
-        for (id, payload) in std::mem::take(&mut part.framed) {
-            if let Entry::Vacant(slot) = schemas.entry((suffix, id))
-                && Instant::now() < deadline
-                && let Ok(found) =
-                    timeout_at(deadline, source.schema(&format!("{topic}-{suffix}"), id)).await
-            {
-                slot.insert(found.map_err(SourceError::into_message));
-            }
-            let decoded = match (schemas.get(&(suffix, id)), payload) {
-                (Some(Err(message)), _) => Err(message.clone()),
-                (_, None) => Err("Too large: use barnabas consume --decode.".to_owned()),
-                (Some(Ok(schema)), Some(payload)) if Instant::now() < deadline => {
-                    part.format = Some(schema.format());
-                    let decode = || schema.decode_as(&payload, LogicalTypes::Readable);
-                    machine::wait_for_disk(|| decode().map(|it| it.value.to_string()))
-                        .map_err(|error| error.to_string())
-                }
-                _ => Err(TIMED_OUT.to_owned()),
-            };
-            if decoded.is_err() && part.error.is_some() {
-                break;
-            }
-            part.schema_id = Some(match id {
-                SchemaId::Id(number) => number.into(),
-                SchemaId::Guid(_) => id.to_string().into(),
-            });
-            match decoded {
-                Ok(json) => {
-                    (part.excerpt, part.error) = (Excerpt::new(json.as_bytes(), VALUE_MAX), None);
-                    break;
-                }
-                Err(message) => part.error = Some(message),
-            }
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Side {
+    Key,
+    Value,
+}
+
+/// A schema that must be [loaded](Decoder::load) before the record is decoded again.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct MissingSchema {
+    side: Side,
+    pub id: SchemaId,
+}
+
+impl MissingSchema {
+    pub(crate) fn subject(self, topic: &str) -> String {
+        match self.side {
+            Side::Key => format!("{topic}-key"),
+            Side::Value => format!("{topic}-value"),
         }
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use std::sync::Arc;
+/// A key or value: JSON if it was decoded, otherwise the raw data.
+pub(crate) struct Data<'a> {
+    pub bytes: Cow<'a, [u8]>,
+    pub schema_id: Option<SchemaId>,
+    pub format: Option<Format>,
+    /// Why decoding failed.
+    pub error: Option<String>,
+}
 
-    use barnabas_records::{BatchBuilder, BatchOptions, Batches};
-    use barnabas_schema::framing::frame;
-    use barnabas_schema::{Format, Schema};
-    use serde_json::{Value, json};
+/// The schemas of one request.
+#[derive(Default)]
+pub(crate) struct Decoder {
+    has_registry: bool,
+    /// Indexed by [`Side`].
+    schemas: [BTreeMap<SchemaId, Result<Arc<Schema>, String>>; 2],
+    schema_bytes: usize,
+    waited: Duration,
+    /// The total size of the decoded trees, as a measure of CPU time.
+    pub decoded_bytes: usize,
+}
 
-    use super::*;
-    use crate::schemas::{SubjectDetail, SubjectSummary};
-    use crate::source::Query;
+impl Decoder {
+    pub(crate) fn new(has_registry: bool) -> Self {
+        Self { has_registry, ..Self::default() }
+    }
 
-    const DECIMAL: &str = r#"{"type":"bytes","logicalType":"decimal","precision":6,"scale":2}"#;
+    /// Stores the result of `lookup`, even a failure.
+    pub(crate) async fn load(&mut self, missing: MissingSchema, lookup: Query<'_, Arc<Schema>>) {
+        let started = Instant::now();
+        let found = match timeout(TIMEOUT.saturating_sub(self.waited), lookup).await {
+            Ok(found) => found.map_err(SourceError::into_message),
+            Err(_) => Err("The schema registry did not respond in time.".to_owned()),
+        };
+        self.waited += started.elapsed();
+        self.schema_bytes += found.as_deref().map_or(0, Schema::retained_bytes);
+        self.schemas[missing.side as usize].insert(missing.id, found);
+    }
 
-    /// Has schemas 1 and 4, and never responds for schema 3.
-    struct OneSchema;
-
-    impl SchemaSource for OneSchema {
-        fn subjects(&self) -> Query<'_, Vec<SubjectSummary>> {
-            unreachable!("decoding only looks up ids")
-        }
-
-        fn subject<'a>(&'a self, _: &'a str, _: Option<i32>) -> Query<'a, SubjectDetail> {
-            unreachable!("decoding only looks up ids")
-        }
-
-        fn schema<'a>(&'a self, _: &'a str, id: SchemaId) -> Query<'a, Arc<Schema>> {
-            let text = "syntax = \"proto3\"; message A { int32 n = 1; }";
-            Box::pin(async move {
-                match id {
-                    SchemaId::Id(1) => {
-                        Ok(Arc::new(Schema::parse(Format::Protobuf, text, &[]).unwrap()))
-                    }
-                    SchemaId::Id(4) => {
-                        Ok(Arc::new(Schema::parse(Format::Avro, DECIMAL, &[]).unwrap()))
-                    }
-                    SchemaId::Id(3) => std::future::pending().await,
-                    _ => Err(SourceError::not_found("Schema")),
+    /// Returns `None` for a null key or value.
+    pub(crate) fn decode<'a>(
+        &mut self,
+        record: &Record<'a>,
+        side: Side,
+    ) -> Result<Option<Data<'a>>, MissingSchema> {
+        let (raw, header) = match side {
+            Side::Key => (record.key, KEY_HEADER),
+            Side::Value => (record.value, VALUE_HEADER),
+        };
+        let Some(raw) = raw else { return Ok(None) };
+        let mut data = Data { bytes: raw.into(), schema_id: None, format: None, error: None };
+        let header = framing::last_header(record.headers().map(|it| (it.key, it.value)), header);
+        for (id, payload) in framing::candidates(header, raw) {
+            // A small big-endian integer would pass for schema 0.
+            if matches!(id, SchemaId::Id(..=0)) {
+                continue;
+            }
+            let schemas = &self.schemas[side as usize];
+            let is_full = schemas.len() >= LOOKUPS_MAX || self.schema_bytes >= SCHEMA_BYTES_MAX;
+            let schema = match schemas.get(&id) {
+                Some(found) => found.clone(),
+                None if !self.has_registry => Err("No schema registry is configured.".to_owned()),
+                None if is_full => Err("Too many schemas: open the record.".to_owned()),
+                None => return Err(MissingSchema { side, id }),
+            };
+            let (schema_id, format) = (Some(id), schema.as_deref().ok().map(Schema::format));
+            match schema.and_then(|schema| self.json(&schema, &payload)) {
+                Ok(json) => {
+                    return Ok(Some(Data { bytes: json.into(), schema_id, format, error: None }));
                 }
-            })
+                Err(error) if data.error.is_none() => {
+                    (data.schema_id, data.format, data.error) = (schema_id, format, Some(error));
+                }
+                Err(_) => {}
+            }
         }
+        Ok(Some(data))
     }
 
-    async fn shown(value: &[u8]) -> Value {
-        shown_with(None, value).await
-    }
-
-    async fn shown_with(header: Option<&[u8]>, value: &[u8]) -> Value {
-        let mut batch = BatchBuilder::new(BatchOptions::default());
-        batch.append_with_headers(
-            0,
-            None,
-            Some(value),
-            &[(b"__value_schema_id".as_slice(), header)],
-        );
-        let batch = Batches::new(batch.build().to_bytes()).next().unwrap().unwrap();
-        let mut newest = NewestRecords::default();
-        let bytes = batch.decompress(4 << 20).unwrap();
-        newest.add(0, &batch.records(&bytes).next().unwrap().unwrap());
-        decode(&mut newest, "t", &OneSchema).await;
-        json!(newest)["records"][0]["value"].take()
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn decodes_only_data_with_schema_id() {
-        assert_eq!(shown(&frame(1, b"\0\x08\x07")).await["text"], r#"{"n":7}"#);
-        assert_eq!(shown(&frame(4, b"\x07\xcf")).await["text"], "19.99");
-        assert_eq!(shown(b"plain").await, json!({"text": "plain", "is_hex": false, "left_out": 0}));
-        assert!(shown(&7_i64.to_be_bytes()).await["schema_id"].is_null());
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn uses_prefix_beside_stale_header() {
-        let value = shown_with(Some(&[1; 17]), &frame(4, b"\x07\xcf")).await;
-        assert!(value["text"] == "19.99" && value["error"].is_null(), "{value}");
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn keeps_raw_data_when_decoding_fails() {
-        for id in 1..=3 {
-            let value = shown(&frame(id, b"\xff")).await;
-            assert_eq!(value["text"], format!("000000000{id}ff"));
-            assert!(value["error"].is_string(), "{value}");
+    fn json(&mut self, schema: &Schema, payload: &[u8]) -> Result<Vec<u8>, String> {
+        let bytes = (payload.len() <= PAYLOAD_MAX).then(|| schema.decoding_bytes(payload));
+        self.decoded_bytes += bytes.unwrap_or(0);
+        if bytes.is_none_or(|bytes| bytes > TREE_BYTES_MAX) {
+            return Err("Too large: use barnabas consume --decode.".to_owned());
         }
-        let large = shown(&frame(1, &vec![0; 2 << 20])).await;
-        assert!(large["error"].as_str().unwrap().starts_with("Too large"));
+        let decoded = schema.decode_as(payload, LogicalTypes::Readable);
+        decoded.map(|it| it.value.to_string().into_bytes()).map_err(|error| error.to_string())
     }
 }

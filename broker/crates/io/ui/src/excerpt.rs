@@ -8,7 +8,7 @@ use serde::Serialize;
 #[derive(Debug, PartialEq, Eq, Serialize)]
 pub(super) struct Excerpt {
     /// UTF-8 text, or hexadecimal digits for binary data.
-    text: String,
+    pub text: String,
     is_hex: bool,
     /// The number of omitted bytes.
     left_out: usize,

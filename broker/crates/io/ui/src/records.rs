@@ -1,109 +1,197 @@
-//! Selects and truncates the newest records of a topic.
+//! Reads the newest records of a topic, or the record at an offset.
 
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use barnabas_client::cluster::{EARLIEST, LATEST};
 use barnabas_records::Record;
-use barnabas_schema::Format;
-use barnabas_schema::framing::{self, KEY_HEADER, SchemaId, VALUE_HEADER};
 use serde::Serialize;
-use serde_json::Value;
+use tokio::time::Instant;
 
-use crate::excerpt::Excerpt;
+use crate::backend::Backend;
+use crate::batches::{Span, Visitor};
+use crate::decoding::{Decoder, MissingSchema};
+use crate::query::TIMEOUT;
+use crate::reader::{Reader, Readers};
+use crate::source::SourceError;
+use crate::view::{PREVIEW, RecordView, WHOLE};
 
-/// Maximum number of records to display.
-pub const RECORDS_MAX: usize = 50;
-/// Maximum displayed bytes of a value.
-pub(crate) const VALUE_MAX: usize = 64 << 10;
-/// Maximum displayed bytes of a key, header name or header value.
-const KEY_MAX: usize = 1_000;
-/// Maximum displayed headers per record.
-const HEADERS_MAX: usize = 10;
-/// Maximum bytes of a key or value to decode.
-const PAYLOAD_MAX: usize = 1 << 20;
+/// The number of newest records.
+const RECORDS_MAX: usize = 50;
+/// Maximum bytes of keys and values to read for the newest records.
+const BYTES_MAX: usize = 32 << 20;
+/// Factor by which the range of offsets grows in each round.
+const GROWTH: i64 = 4;
 
 /// The newest records of a topic by their timestamps.
 #[derive(Debug, Default, Serialize)]
-pub struct NewestRecords {
+pub(crate) struct NewestRecords {
     records: Vec<RecordView>,
     /// Whether newer records may be missing because they are too large or unreadable.
-    pub is_partial: bool,
+    is_partial: bool,
+    #[serde(skip)]
+    bytes: usize,
+    /// Records read, by partition.
+    #[serde(skip)]
+    counts: BTreeMap<i32, usize>,
 }
 
-#[derive(Debug, Serialize)]
-struct RecordView {
+/// A record as it was produced.
+#[derive(Debug)]
+pub(crate) struct RawRecord {
+    pub key: Option<Vec<u8>>,
+    pub value: Option<Vec<u8>>,
+    pub headers: Vec<(Vec<u8>, Option<Vec<u8>>)>,
+}
+
+/// Reads the last offsets, and earlier ones where compaction or markers have left gaps.
+pub(crate) async fn newest(
+    backend: &Backend,
+    readers: &Readers,
+    topic: &str,
+) -> Result<NewestRecords, SourceError> {
+    let mut reader = Reader::<NewestRecords>::open(backend, readers, topic, None).await?;
+    let mut unread = logs(&mut reader).await;
+    let deadline = Instant::now() + TIMEOUT;
+    let (mut length, mut is_partial) = (RECORDS_MAX as i64, false);
+    while !unread.is_empty() {
+        for (partition, log) in &mut unread {
+            let start = log.end.saturating_sub(length).max(log.start);
+            reader.traversal.spans.push(Span::new(*partition, start..log.end));
+            log.end = start;
+        }
+        reader.read(deadline).await?;
+        for span in reader.traversal.spans.drain(..).filter(|span| !span.offsets.is_empty()) {
+            unread.remove(&span.partition);
+            is_partial = true;
+        }
+        let counts = &reader.traversal.visitor.counts;
+        unread.retain(|it, log| {
+            log.start < log.end && counts.get(it).is_none_or(|read| *read < RECORDS_MAX)
+        });
+        length = length.saturating_mul(GROWTH);
+    }
+    is_partial |= !reader.unavailable.is_empty() || !reader.traversal.skipped.is_empty();
+    Ok(NewestRecords { is_partial, ..reader.traversal.visitor })
+}
+
+/// Reads and decodes a whole record.
+pub(crate) async fn one(
+    backend: &Backend,
+    readers: &Readers,
+    topic: &str,
     partition: i32,
     offset: i64,
-    timestamp_ms: i64,
-    key: Option<Part>,
-    value: Option<Part>,
-    headers: Vec<(Excerpt, Option<Excerpt>)>,
-    headers_left_out: usize,
+) -> Result<RecordView, SourceError> {
+    let reader = Reader::open(backend, readers, topic, Some(partition)).await?;
+    read_at::<RecordView>(reader, partition, offset).await
 }
 
-/// A key or value.
-#[derive(Debug, Serialize)]
-pub(crate) struct Part {
-    #[serde(flatten)]
-    pub excerpt: Excerpt,
-    /// Each possible schema id and, unless it is too large, the payload to decode.
-    #[serde(skip)]
-    pub framed: Vec<(SchemaId, Option<Vec<u8>>)>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub schema_id: Option<Value>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub format: Option<Format>,
-    /// Why decoding failed.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub error: Option<String>,
+/// Reads a record without decoding it.
+pub(crate) async fn read_raw(
+    backend: &Backend,
+    topic: &str,
+    partition: i32,
+    offset: i64,
+) -> Result<RawRecord, SourceError> {
+    let readers = Readers::default();
+    let reader = Reader::open(backend, &readers, topic, Some(partition)).await?;
+    let record = read_at::<RawRecord>(reader, partition, offset).await?;
+    if record.headers.len() > WHOLE.headers {
+        let message = format!("The record has over {} headers: use a Kafka client.", WHOLE.headers);
+        return Err(SourceError::Invalid(message));
+    }
+    Ok(record)
 }
 
-impl Part {
-    fn new(record: &Record<'_>, id_header: &str, bytes: &[u8], max: usize) -> Self {
-        let header = framing::last_header(record.headers().map(|it| (it.key, it.value)), id_header);
-        let framed = framing::candidates(header, bytes).into_iter();
-        // A small big-endian integer would pass for schema 0.
-        let framed = framed.filter(|(id, _)| !matches!(id, SchemaId::Id(..=0)));
-        let framed =
-            framed.map(|(id, it)| (id, (it.len() <= PAYLOAD_MAX).then(|| it.into_owned())));
-        Self {
-            excerpt: Excerpt::new(bytes, max),
-            framed: framed.collect(),
-            schema_id: None,
-            format: None,
-            error: None,
-        }
+async fn read_at<T>(
+    mut reader: Reader<'_, Option<T>>,
+    partition: i32,
+    offset: i64,
+) -> Result<T, SourceError>
+where
+    Option<T>: Visitor,
+{
+    if logs(&mut reader).await.get(&partition).is_some_and(|log| log.contains(&offset)) {
+        reader.traversal.spans.push(Span::new(partition, offset..offset + 1));
+        reader.read(Instant::now() + TIMEOUT).await?;
+    }
+    if let Some(record) = reader.traversal.visitor {
+        Ok(record)
+    } else if let Some(skipped) = reader.traversal.skipped.pop() {
+        Err(SourceError::Invalid(skipped.reason))
+    } else if let Some(cause) = reader.unavailable.remove(&partition) {
+        Err(SourceError::Unavailable(cause))
+    } else if reader.traversal.spans.iter().any(|span| !span.offsets.is_empty()) {
+        Err(SourceError::Busy("A quota or slow storage delays the record. Try again.".to_owned()))
+    } else {
+        Err(SourceError::NotFound(format!(
+            "Partition {partition} has no record at offset {offset}. The record was deleted or is \
+             not written yet, or the offset belongs to a transaction marker."
+        )))
     }
 }
 
-impl NewestRecords {
-    /// Keeps the record if it is among the newest [`RECORDS_MAX`].
-    pub fn add(&mut self, partition: i32, record: &Record<'_>) {
+/// The offsets of the available partitions.
+async fn logs<V: Visitor>(reader: &mut Reader<'_, V>) -> BTreeMap<i32, Range<i64>> {
+    let partitions = reader.partitions.clone();
+    let starts = reader.offsets(&partitions, EARLIEST).await;
+    let ends = reader.offsets(&partitions, LATEST).await;
+    ends.into_iter().filter_map(|(it, end)| Some((it, *starts.get(&it)?..end))).collect()
+}
+
+impl Visitor for NewestRecords {
+    fn wants(&self, _: i32) -> bool {
+        self.bytes <= BYTES_MAX
+    }
+
+    fn visit(
+        &mut self,
+        partition: i32,
+        record: &Record<'_>,
+        decoder: &mut Decoder,
+    ) -> Result<(), MissingSchema> {
         let key = (record.timestamp, partition, record.offset);
         let at =
             self.records.partition_point(|it| (it.timestamp_ms, it.partition, it.offset) > key);
         if at < RECORDS_MAX {
-            self.records.insert(at, record_view(partition, record));
+            self.records.insert(at, RecordView::new(partition, record, decoder, PREVIEW)?);
             self.records.truncate(RECORDS_MAX);
         }
-    }
-
-    /// All keys and values, each with the suffix of its subject.
-    pub(crate) fn parts(&mut self) -> Vec<(&'static str, &mut Part)> {
-        let all =
-            self.records.iter_mut().flat_map(|it| [("value", &mut it.value), ("key", &mut it.key)]);
-        all.filter_map(|(suffix, part)| Some((suffix, part.as_mut()?))).collect()
+        *self.counts.entry(partition).or_default() += 1;
+        self.bytes += record.key.map_or(0, <[u8]>::len) + record.value.map_or(0, <[u8]>::len);
+        Ok(())
     }
 }
 
-fn record_view(partition: i32, record: &Record<'_>) -> RecordView {
-    let key = |bytes: &[u8]| Excerpt::new(bytes, KEY_MAX);
-    let mut headers = record.headers();
-    let some = headers.by_ref().take(HEADERS_MAX).map(|it| (key(it.key), it.value.map(key)));
-    RecordView {
-        partition,
-        offset: record.offset,
-        timestamp_ms: record.timestamp,
-        key: record.key.map(|bytes| Part::new(record, KEY_HEADER, bytes, KEY_MAX)),
-        value: record.value.map(|bytes| Part::new(record, VALUE_HEADER, bytes, VALUE_MAX)),
-        headers: some.collect(),
-        headers_left_out: headers.count(),
+impl Visitor for Option<RecordView> {
+    fn wants(&self, _: i32) -> bool {
+        self.is_none()
+    }
+
+    fn visit(
+        &mut self,
+        partition: i32,
+        record: &Record<'_>,
+        decoder: &mut Decoder,
+    ) -> Result<(), MissingSchema> {
+        *self = Some(RecordView::new(partition, record, decoder, WHOLE)?);
+        Ok(())
+    }
+}
+
+impl Visitor for Option<RawRecord> {
+    fn wants(&self, _: i32) -> bool {
+        self.is_none()
+    }
+
+    fn visit(&mut self, _: i32, record: &Record<'_>, _: &mut Decoder) -> Result<(), MissingSchema> {
+        let headers = record.headers().take(WHOLE.headers + 1);
+        *self = Some(RawRecord {
+            key: record.key.map(<[u8]>::to_vec),
+            value: record.value.map(<[u8]>::to_vec),
+            headers: headers.map(|it| (it.key.to_vec(), it.value.map(<[u8]>::to_vec))).collect(),
+        });
+        Ok(())
     }
 }

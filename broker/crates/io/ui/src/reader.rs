@@ -1,0 +1,308 @@
+//! Fetches records within the [`ScanLimits`](crate::ScanLimits).
+//!
+//! Unlike the client's `Fetcher`, a reader has one response in memory, processes it off the I/O
+//! threads, and continues with the other partitions if one fails.
+
+use std::collections::BTreeMap;
+use std::mem;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use barnabas_client::cluster::{
+    Client, ClientError, EARLIEST, Isolation, Metadata, Partition, Rejection,
+};
+use barnabas_client::{PeerAddress, PeerError, ResponseBudget};
+use barnabas_runtime::Unpoisoned;
+use barnabas_wire::api::fetch::{FetchPartition, FetchTopic};
+use barnabas_wire::api::{FetchRequest, FetchResponse};
+use barnabas_wire::{ErrorCode, FrameError, Records, VersionRange};
+use bytes::Bytes;
+use futures::future::join_all;
+use tokio::sync::oneshot;
+use tokio::time::{Instant, sleep_until};
+
+use crate::backend::Backend;
+use crate::batches::{TOO_LARGE, Traversal, Visitor};
+use crate::decoding::Decoder;
+use crate::limits::{RESPONSE_BYTES_MAX, Slot};
+use crate::query::{TIMEOUT, explain, timed};
+use crate::source::SourceError;
+
+/// `fetch.max.bytes`.
+pub(crate) const FETCH_BYTES: i32 = 1 << 20;
+const FETCH_PARTITIONS_MAX: usize = 200;
+/// Only existing offsets are fetched, so a broker waits only for its storage.
+const FETCH_WAIT_MS: i32 = 500;
+/// Later versions identify topics by ID.
+const FETCH_VERSIONS: VersionRange = VersionRange { min: 4, max: 12 };
+const EMPTY_BACKOFF: Duration = Duration::from_millis(50);
+const PERMISSION: &str = "Read on this topic";
+
+/// Keeps a user's connections between fetches. One client suffices, because an owner has one slot.
+#[derive(Debug, Default)]
+pub(crate) struct Readers(Mutex<Option<Box<Client>>>);
+
+/// Reads one topic for one request.
+pub(crate) struct Reader<'a, V> {
+    backend: &'a Backend,
+    readers: &'a Readers,
+    topic: &'a str,
+    metadata: Metadata,
+    pub partitions: Vec<i32>,
+    /// `max.partition.fetch.bytes`.
+    pub partition_bytes: i32,
+    pub traversal: Traversal<V>,
+    /// The partitions that failed, with the cause. A later request may succeed.
+    pub unavailable: BTreeMap<i32, String>,
+    pub throttled_until: Option<Instant>,
+}
+
+/// Indexes of spans by partition.
+type Requested = BTreeMap<i32, usize>;
+
+impl<'a, V: Visitor> Reader<'a, V> {
+    /// Selects one partition, or all.
+    pub(crate) async fn open(
+        backend: &'a Backend,
+        readers: &'a Readers,
+        topic: &'a str,
+        partition: Option<i32>,
+    ) -> Result<Self, SourceError> {
+        let topics = [topic.to_owned()];
+        let metadata = timed(backend.client.metadata(Some(&topics))).await;
+        let metadata = metadata.map_err(|error| explain(&error, PERMISSION))?;
+        let found = metadata.topic(topic).map_err(|error| explain(&error, PERMISSION))?;
+        let mut partitions: Vec<i32> =
+            found.partitions.iter().map(|it| it.partition_index).collect();
+        partitions.retain(|it| partition.is_none_or(|wanted| wanted == *it));
+        if partitions.is_empty() {
+            return Err(SourceError::not_found("Partition"));
+        }
+        let decoder = Decoder::new(backend.schemas.is_some());
+        Ok(Self {
+            backend,
+            readers,
+            topic,
+            metadata,
+            partitions,
+            partition_bytes: FETCH_BYTES / 8,
+            traversal: Traversal { decoder, ..Traversal::default() },
+            unavailable: BTreeMap::new(),
+            throttled_until: None,
+        })
+    }
+
+    /// Looks up a timestamp as `Client::offsets` does. Omits the unavailable partitions.
+    pub(crate) async fn offsets(&mut self, partitions: &[i32], time: i64) -> BTreeMap<i32, i64> {
+        let mut by_leader: BTreeMap<i32, BTreeMap<Partition, i64>> = BTreeMap::new();
+        for partition in partitions {
+            if let Some(leader) = self.leader(*partition) {
+                let times = by_leader.entry(leader.id).or_default();
+                times.insert((self.topic.to_owned(), *partition), time);
+            }
+        }
+        let (client, mut lookups) = (&self.backend.client, Vec::new());
+        for times in by_leader.values() {
+            lookups.push(timed(client.offsets(&self.metadata, times, Isolation::Uncommitted)));
+        }
+        let results = join_all(lookups).await;
+        let mut offsets = BTreeMap::new();
+        for (times, result) in by_leader.values().zip(results) {
+            match result {
+                Ok(found) => offsets.extend(found.into_iter().map(|(it, offset)| (it.1, offset))),
+                Err(error) => {
+                    self.unavailable.extend(times.keys().map(|it| (it.1, error.to_string())))
+                }
+            }
+        }
+        offsets
+    }
+
+    /// Reads the spans until the visitor needs no more. Starts no fetch after `deadline`.
+    pub(crate) async fn read(&mut self, deadline: Instant) -> Result<(), SourceError> {
+        while let Some((leader, requested)) = self.select() {
+            // A throttled user waits without a slot.
+            let now = Instant::now();
+            let start = self.throttled_until.map_or(now, |until| until.max(now));
+            if start >= deadline {
+                break;
+            }
+            if start > now {
+                sleep_until(start).await;
+            }
+            let slot = self.backend.limits.slot(&self.backend.owner).await?;
+            let Some(response) = Box::pin(self.fetch(&leader, &requested)).await else { continue };
+            let out_of_range = self.accept(response, &requested)?;
+            let is_empty = !self.traversal.has_fetched();
+            Box::pin(self.process(Arc::new(slot), deadline)).await?;
+            if !out_of_range.is_empty() {
+                self.skip_deleted(&out_of_range, &requested).await;
+            } else if is_empty {
+                sleep_until(now + EMPTY_BACKOFF).await;
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns `None` if the partition is unavailable.
+    fn leader(&mut self, partition: i32) -> Option<&PeerAddress> {
+        match self.metadata.leader(self.topic, partition) {
+            Ok(leader) => (!self.unavailable.contains_key(&partition)).then_some(leader),
+            Err(error) => {
+                self.unavailable.insert(partition, error.to_string());
+                None
+            }
+        }
+    }
+
+    /// Selects the span that has waited longest, and others with the same leader.
+    fn select(&mut self) -> Option<(PeerAddress, Requested)> {
+        self.traversal.spans.sort_by_key(|span| span.turns);
+        let mut selected: Option<PeerAddress> = None;
+        let mut requested = Requested::new();
+        for index in 0..self.traversal.spans.len() {
+            let partition = self.traversal.spans[index].partition;
+            if requested.len() < FETCH_PARTITIONS_MAX
+                && self.traversal.wants(&self.traversal.spans[index])
+                && let Some(leader) = self.leader(partition)
+                && selected.get_or_insert_with(|| leader.clone()).id == leader.id
+            {
+                requested.insert(partition, index);
+            }
+        }
+        Some((selected?, requested))
+    }
+
+    fn request(&self, requested: &Requested) -> FetchRequest {
+        let spans = self.traversal.spans.iter().filter(|it| requested.contains_key(&it.partition));
+        let partitions = spans.map(|span| FetchPartition {
+            partition: span.partition,
+            fetch_offset: span.offsets.start,
+            partition_max_bytes: self.partition_bytes,
+            ..FetchPartition::default()
+        });
+        let (topic, partitions) = (self.topic.to_owned(), partitions.collect());
+        FetchRequest {
+            max_wait_ms: FETCH_WAIT_MS,
+            min_bytes: 1,
+            max_bytes: FETCH_BYTES,
+            topics: vec![FetchTopic { topic, partitions, ..FetchTopic::default() }],
+            ..FetchRequest::default()
+        }
+    }
+
+    /// Returns `None` after recording a throttle or a failure. Cancellation drops the client.
+    async fn fetch(
+        &mut self,
+        leader: &PeerAddress,
+        requested: &Requested,
+    ) -> Option<FetchResponse> {
+        let first = *requested.values().min()?;
+        let idle = self.readers.0.lock().unpoisoned().take();
+        let client = idle.unwrap_or_else(|| {
+            let budget = ResponseBudget::new(RESPONSE_BYTES_MAX, 4 * TIMEOUT);
+            Box::new((self.backend.connect)(Some(budget)))
+        });
+        let mut result = None;
+        if client.throttled_until().is_none_or(|until| until <= Instant::now()) {
+            let request = self.request(requested);
+            result = Some(client.send_with_timeout(leader, FETCH_VERSIONS, request, TIMEOUT).await);
+        }
+        self.throttled_until = client.throttled_until();
+        *self.readers.0.lock().unpoisoned() = Some(client);
+        let result = result?.and_then(|response| {
+            Rejection::check(self.topic, response.error_code, None)?;
+            Ok(response)
+        });
+        self.traversal.spans[first].turns += 1;
+        match result {
+            Ok(response) => return Some(response),
+            // Only the first batch of a response may exceed the requested size.
+            Err(ClientError::NoResponse(error))
+                if matches!(error.kind, PeerError::Frame(FrameError::TooLarge { .. })) =>
+            {
+                let next = self.traversal.spans[first].offsets.start + 1;
+                self.traversal.skip(first, next, TOO_LARGE);
+            }
+            Err(error) => {
+                for (partition, index) in requested {
+                    self.unavailable.insert(*partition, error.to_string());
+                    self.traversal.spans[*index].turns = usize::MAX;
+                }
+            }
+        }
+        None
+    }
+
+    /// Moves the batches to their spans, and returns the partitions whose offset is out of range.
+    fn accept(
+        &mut self,
+        response: FetchResponse,
+        requested: &Requested,
+    ) -> Result<Vec<i32>, SourceError> {
+        let mut out_of_range = Vec::new();
+        for data in response.responses.into_iter().flat_map(|topic| topic.partitions) {
+            let partition = data.partition_index;
+            let Some(index) = requested.get(&partition) else { continue };
+            match Rejection::check(self.topic, data.error_code, None) {
+                Ok(()) => {
+                    let records = data.records.as_ref().and_then(Records::bytes);
+                    self.traversal.spans[*index].fetched = records.cloned().unwrap_or_default();
+                }
+                Err(it) if it.is_unauthorized() => return Err(explain(&it.into(), PERMISSION)),
+                Err(it) if it.code == ErrorCode::OFFSET_OUT_OF_RANGE => {
+                    out_of_range.push(partition)
+                }
+                Err(it) => {
+                    self.unavailable.insert(partition, it.to_string());
+                }
+            }
+        }
+        Ok(out_of_range)
+    }
+
+    /// Visits the fetched batches. Completes a step even after `deadline`, to ensure progress.
+    async fn process(&mut self, slot: Arc<Slot>, deadline: Instant) -> Result<(), SourceError> {
+        let backend = self.backend;
+        while self.traversal.has_fetched() {
+            // The job owns the permits, because it outlives a cancelled request.
+            let permits = (backend.limits.processor().await?, Arc::clone(&slot));
+            let mut traversal = mem::take(&mut self.traversal);
+            let (sender, receiver) = oneshot::channel();
+            let job: Box<dyn FnOnce() + Send> = Box::new(move || {
+                let missing = traversal.step().err();
+                drop(permits);
+                let _ = sender.send((traversal, missing));
+            });
+            backend.host.compute(job).await;
+            let (traversal, missing) = receiver.await.map_err(|_| {
+                SourceError::Unavailable("Reading was interrupted. Try again.".to_owned())
+            })?;
+            self.traversal = traversal;
+            if let Some((missing, schemas)) = missing.zip(backend.schemas.as_ref()) {
+                let subject = missing.subject(self.topic);
+                let lookup = Box::pin(schemas.schema(&subject, missing.id));
+                self.traversal.decoder.load(missing, lookup).await;
+            } else if Instant::now() >= deadline {
+                break;
+            }
+        }
+        for span in &mut self.traversal.spans {
+            span.fetched = Bytes::new();
+        }
+        Ok(())
+    }
+
+    /// Advances to the log start offsets, because retention may delete records during a search.
+    async fn skip_deleted(&mut self, partitions: &[i32], requested: &Requested) {
+        for (partition, start) in self.offsets(partitions, EARLIEST).await {
+            let Some(&index) = requested.get(&partition) else { continue };
+            if self.traversal.spans[index].offsets.start < start {
+                self.traversal.skip(index, start, "The records have been deleted.");
+            } else {
+                self.unavailable
+                    .insert(partition, "The log was truncated. Start again.".to_owned());
+            }
+        }
+    }
+}
