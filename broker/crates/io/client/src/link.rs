@@ -239,15 +239,19 @@ impl Link {
                 LinkEvent::TimedOut(timeout) => PeerError::Timeout(timeout.limit),
                 LinkEvent::Broken(error) => error,
             };
-            self.fail_in_flight(progress);
+            self.fail_in_flight(progress, error);
             return Some(error);
         }
     }
 
-    fn fail_in_flight(&mut self, progress: &TransferProgress) {
+    fn fail_in_flight(&mut self, progress: &TransferProgress, cause: PeerError) {
+        // An invalid frame is the response to the oldest request.
+        let mut invalid_frame = matches!(cause, PeerError::Frame(_)).then_some(cause);
         for InFlightRequest { timeout, reply, .. } in self.in_flight.drain(..) {
             let is_expired = progress.deadline(timeout) <= Instant::now();
-            let error = if is_expired {
+            let error = if let Some(error) = invalid_frame.take() {
+                error
+            } else if is_expired {
                 PeerError::Timeout(timeout.limit)
             } else {
                 PeerError::Disconnected
