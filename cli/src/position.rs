@@ -1,39 +1,16 @@
-//! Parses position arguments and resolves them to offsets.
+//! Resolves position arguments to offsets, and waits for open transactions.
 
 use std::collections::BTreeMap;
-use std::ops::Range;
 use std::time::Duration;
 
+use barnabas_ui::position;
+pub(crate) use barnabas_ui::position::{OffsetRange, Position};
 use jiff::Timestamp;
 use tokio::time::{Instant, sleep};
 
-use crate::cluster::{Cluster, EARLIEST, Isolation, LATEST, Metadata, Partition};
+use crate::cluster::{Cluster, Isolation, LATEST, Metadata, Partition};
 use crate::error::Result;
 use crate::text::print_note;
-
-/// A position to consume from, reset to or trim to.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Position {
-    /// The log start offset.
-    Start,
-    /// After the last record.
-    End,
-    Offset(i64),
-    /// A number of records before the end.
-    BeforeEnd(i64),
-    /// The first record at or after this Unix timestamp, in ms.
-    Time(i64),
-    /// The first record within this many ms before now.
-    Last(i64),
-}
-
-/// A position resolved to the offset `at` in one partition.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct OffsetRange {
-    pub start: i64,
-    /// The offset after the last record.
-    pub end: i64,
-}
 
 /// Where a read stops.
 #[derive(Debug)]
@@ -44,97 +21,7 @@ pub(crate) struct Ends {
     pub blocked: BTreeMap<Partition, String>,
 }
 
-const FORMS: &str = "expected start, end, an offset, -10 (last 10 records), @-5m (last 5 \
-     minutes), or a timestamp with a time zone such as @2026-12-31T23:59:59Z";
-/// Timestamps that are probably in seconds (years 2001 to 2286) rather than ms (early 1970).
-const LIKE_SECONDS: Range<i64> = 1_000_000_000..10_000_000_000;
-/// The same years in ms. Dates written as digits, and microseconds, lie outside.
-const PLAUSIBLE_MS: Range<i64> = 1_000_000_000_000..10_000_000_000_000;
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
-
-impl Position {
-    pub(crate) fn parse(text: &str) -> std::result::Result<Self, String> {
-        let parsed = match text {
-            "start" | "beginning" | "earliest" => Some(Self::Start),
-            "end" | "latest" => Some(Self::End),
-            _ => match text.strip_prefix('@') {
-                Some(time) => parse_time(time),
-                None => text.parse().ok().and_then(|number: i64| match number {
-                    0 if text.starts_with('-') => None,
-                    0.. => Some(Self::Offset(number)),
-                    _ => number.checked_neg().map(Self::BeforeEnd),
-                }),
-            },
-        };
-        match parsed {
-            Some(Self::Time(number)) if LIKE_SECONDS.contains(&number) => Err(format!(
-                "timestamp looks like seconds: expected milliseconds, e.g. @{number}000"
-            )),
-            parsed => parsed.ok_or_else(|| FORMS.to_owned()),
-        }
-    }
-
-    /// Also rejects a plus sign, and a number that is unlikely to be a time in ms. For commands in
-    /// which a misread position loses records.
-    pub(crate) fn parse_strict(text: &str) -> std::result::Result<Self, String> {
-        if text.trim_start_matches(['@', '-']).starts_with('+') {
-            return Err("a plus sign is ambiguous: omit it for an absolute position, or move a \
-                        group forward with `group reset --shift`"
-                .to_owned());
-        }
-        match Self::parse(text)? {
-            Self::Time(ms) if ms != 0 && !PLAUSIBLE_MS.contains(&ms) && !text.contains('-') => {
-                Err("as milliseconds, this is not between the years 2001 and 2286: write a date \
-                     such as @2026-12-31 or @2026-12-31T23:59:59Z"
-                    .to_owned())
-            }
-            position => Ok(position),
-        }
-    }
-
-    /// Returns the ListOffsets timestamp of a time-based position.
-    fn timestamp(self, now_ms: i64) -> Option<i64> {
-        match self {
-            // Negative timestamps are sentinels.
-            Self::Time(time_ms) => Some(time_ms.max(0)),
-            Self::Last(duration_ms) => Some(now_ms.saturating_sub(duration_ms).max(0)),
-            Self::Start | Self::End | Self::Offset(_) | Self::BeforeEnd(_) => None,
-        }
-    }
-
-    /// Resolves to an offset. `found` is the timestamp lookup's result, negative if none matched.
-    fn resolve(self, start: i64, end: i64, found: Option<i64>) -> i64 {
-        match self {
-            Self::Start => start,
-            Self::End => end,
-            Self::Offset(offset) => offset.clamp(start, end),
-            Self::BeforeEnd(count) => end.saturating_sub(count).max(start),
-            Self::Time(_) | Self::Last(_) => found.filter(|offset| *offset >= 0).unwrap_or(end),
-        }
-    }
-}
-
-fn parse_time(text: &str) -> Option<Position> {
-    if let Some(ago) = text.strip_prefix('-') {
-        let (number, unit) = ago.split_at_checked(ago.len().checked_sub(1)?)?;
-        let unit_ms = match unit {
-            "s" => 1_000,
-            "m" => 60_000,
-            "h" => 3_600_000,
-            "d" => 86_400_000,
-            _ => return None,
-        };
-        return number
-            .parse::<u32>()
-            .ok()
-            .map(|number| Position::Last(i64::from(number) * unit_ms));
-    }
-    if let Ok(time_ms) = text.parse::<i64>() {
-        return Some(Position::Time(time_ms));
-    }
-    let time = text.parse::<Timestamp>().or_else(|_| format!("{text}T00:00:00Z").parse());
-    time.ok().map(|time: Timestamp| Position::Time(time.as_millisecond()))
-}
 
 /// Resolves `position` to an offset in each partition.
 pub(crate) async fn locate(
@@ -144,21 +31,8 @@ pub(crate) async fn locate(
     position: Position,
     isolation: Isolation,
 ) -> Result<BTreeMap<Partition, OffsetRange>> {
-    let list_offsets = async |timestamp: i64| {
-        let requested = partitions.iter().map(|partition| (partition.clone(), timestamp)).collect();
-        cluster.offsets(metadata, &requested, isolation).await
-    };
-    let (starts, ends) = (list_offsets(EARLIEST).await?, list_offsets(LATEST).await?);
-    let found = match position.timestamp(Timestamp::now().as_millisecond()) {
-        Some(timestamp) => list_offsets(timestamp).await?,
-        None => BTreeMap::new(),
-    };
-    let resolve = |(partition, end): (Partition, i64)| {
-        let start = starts.get(&partition).copied().unwrap_or_default().min(end);
-        let at = position.resolve(start, end, found.get(&partition).copied());
-        (partition, OffsetRange { start: at, end })
-    };
-    Ok(ends.into_iter().map(resolve).collect())
+    let now_ms = Timestamp::now().as_millisecond();
+    Ok(position::locate(cluster, metadata, partitions, position, isolation, now_ms).await?)
 }
 
 /// Resolves `until`, then waits up to `wait` for the transactions before it to end. An open
@@ -211,64 +85,5 @@ pub(crate) async fn await_stable(
             print_note(&format!("waiting up to {} s for open transactions", wait.as_secs()));
         }
         sleep(POLL_INTERVAL).await;
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn parses_all_position_forms() {
-        let parse = |text| Position::parse(text).ok();
-        assert_eq!(parse("start"), Some(Position::Start));
-        assert_eq!(parse("end"), Some(Position::End));
-        assert_eq!(parse("17"), Some(Position::Offset(17)));
-        assert_eq!(parse("-10"), Some(Position::BeforeEnd(10)));
-        assert_eq!(parse("@-5m"), Some(Position::Last(300_000)));
-        assert_eq!(parse("@1766188800000"), Some(Position::Time(1_766_188_800_000)));
-        assert_eq!(parse("@2025-12-20"), Some(Position::Time(1_766_188_800_000)));
-        assert_eq!(parse("@2025-12-20T01:00:00+01:00"), Some(Position::Time(1_766_188_800_000)));
-        for wrong in ["", "@", "@-", "@-5", "@-5y", "@-m", "later", "@yesterday", "@-é"] {
-            assert_eq!(parse(wrong), None, "{wrong}");
-        }
-    }
-
-    #[test]
-    fn rejects_timestamps_in_seconds() {
-        assert!(Position::parse("@1766188800").unwrap_err().ends_with("e.g. @1766188800000"));
-        assert_eq!(Position::parse("@0"), Ok(Position::Time(0)));
-    }
-
-    #[test]
-    fn rejects_ambiguous_numbers() {
-        for text in ["+1", "-0", "-00", "@+5", "@-+5m"] {
-            assert!(Position::parse_strict(text).is_err(), "{text}");
-        }
-        assert_eq!(Position::parse("+1"), Ok(Position::Offset(1)));
-        for text in ["@2026", "@20261230", "@202612301413", "@20261230141317", "@1766188800000000"]
-        {
-            assert!(
-                Position::parse(text).is_ok() && Position::parse_strict(text).is_err(),
-                "{text}"
-            );
-        }
-        for text in ["0", "@0", "@1999-01-01", "@1766188800000", "@-5m"] {
-            assert!(Position::parse_strict(text).is_ok(), "{text}");
-        }
-        assert_eq!(Position::Time(LATEST).timestamp(0), Some(0));
-    }
-
-    #[test]
-    fn clamps_offsets_to_the_log() {
-        let resolve = |position: Position, found| position.resolve(10, 100, found);
-        assert_eq!(resolve(Position::Start, None), 10);
-        assert_eq!(resolve(Position::Offset(5), None), 10);
-        assert_eq!(resolve(Position::Offset(500), None), 100);
-        assert_eq!(resolve(Position::BeforeEnd(7), None), 93);
-        assert_eq!(resolve(Position::BeforeEnd(1000), None), 10);
-        assert_eq!(resolve(Position::Time(1), Some(42)), 42);
-        assert_eq!(resolve(Position::Time(1), Some(-1)), 100);
-        assert_eq!(Position::Last(5).timestamp(3), Some(0));
     }
 }

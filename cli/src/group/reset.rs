@@ -2,14 +2,15 @@
 
 use std::path::PathBuf;
 
+use barnabas_ui::position::ensure_resettable;
 use barnabas_wire::api::OffsetDeleteRequest;
 use barnabas_wire::api::offset_delete::{OffsetDeleteRequestPartition, OffsetDeleteRequestTopic};
 use clap::{ArgGroup, Args};
 use serde_json::json;
 
 use super::selection::{Offsets, TopicPartitions, from_csv, select, to_csv};
-use super::{ensure_empty, share, topics};
-use crate::cluster::{Cluster, Isolation, Partition, retry};
+use super::topics;
+use crate::cluster::{Cluster, Isolation, retry};
 use crate::error::{Error, Rejection, Result};
 use crate::input;
 use crate::output::{Report, Table};
@@ -70,15 +71,10 @@ impl Reset {
         let may_create = !self.topics.is_empty() || self.file.is_some() || self.to_group.is_some();
         let coordinator = cluster.coordinator(name).await?;
         match cluster.group(&coordinator, name).await {
-            Ok(group) if group.kind == share::KIND => {
-                let text =
-                    format!("{name} is a share group: use `kafka-share-groups.sh --reset-offsets`");
-                return Err(Error::Failed(text));
-            }
-            Ok(group) => ensure_empty(name, &group)?,
+            Ok(group) => ensure_resettable(name, &group).map_err(Error::Failed)?,
             // Offsets can be committed before the group exists.
-            Err(error) if error.exit_code() == 3 && may_create => {}
-            Err(error) => return Err(error),
+            Err(error) if error.is_not_found() && may_create => {}
+            Err(error) => return Err(error.into()),
         }
         let before = cluster.committed(&coordinator, name).await?;
         let mut after = match self.to {
@@ -94,7 +90,7 @@ impl Reset {
             return Ok(report);
         }
         if let Err(error) = cluster.commit(&coordinator, name, &after).await {
-            report = Report::failed(error);
+            report = Report::failed(Error::from(error));
             // Partitions succeed or fail independently.
             if let Ok(now) = cluster.committed(&coordinator, name).await {
                 after.retain(|partition, offset| now.get(partition) == Some(&*offset));
@@ -215,20 +211,9 @@ fn undo(group: &str, mut before: Offsets, after: &Offsets) -> Vec<Undo> {
     restore(group, &before).into_iter().chain(deletion).collect()
 }
 
-/// Limits offsets to their logs. Outside them, `auto.offset.reset` could skip or repeat everything.
 async fn clamp(cluster: &Cluster, mut offsets: Offsets) -> Result<Offsets> {
-    let metadata = cluster.metadata(Some(&topics(offsets.keys()))).await?;
-    let all: Vec<Partition> = offsets.keys().cloned().collect();
-    let logs = locate(cluster, &metadata, &all, Position::Start, Isolation::Uncommitted).await?;
-    for (partition, offset) in &mut offsets {
-        let name = format!("{}-{}", partition.0, partition.1);
-        let unknown = || Error::Failed(format!("{name}: the broker reported no offsets: retry"));
-        let log = logs.get(partition).ok_or_else(unknown)?;
-        let nearest = i64::clamp(*offset, log.start, log.end);
-        if nearest != *offset {
-            print_note(&format!("{name}: offset {offset} is outside the log: using {nearest}"));
-            *offset = nearest;
-        }
+    for note in barnabas_ui::position::clamp(cluster, &mut offsets).await? {
+        print_note(&note);
     }
     Ok(offsets)
 }

@@ -1,5 +1,6 @@
 //! `barnabas topic create --yaml`.
 
+use barnabas_ui::manifest::check_topic_name;
 use serde_json::{Map, Value, json};
 
 use super::Create;
@@ -7,18 +8,11 @@ use crate::error::{Error, Result};
 use crate::manifest::{ManifestCluster, document};
 use crate::output::Report;
 
-/// Maximum topic name length.
-const NAME_MAX: usize = 249;
-
 impl Create {
     /// Renders a KafkaTopic manifest for each topic.
     pub(crate) fn manifests(&self, manifest_cluster: ManifestCluster<'_>) -> Result<Report> {
         let documents = self.topics.iter().map(|name| {
-            if name.len() > NAME_MAX || name.starts_with("__") || matches!(&name[..], "." | "..") {
-                let text = "must be at most 249 characters, must not start with __, and must not \
-                     be . or ..";
-                return Err(Error::Usage(format!("invalid topic name {name}: {text}")));
-            }
+            check_topic_name(name).map_err(Error::Usage)?;
             document(manifest_cluster, "KafkaTopic", ("topicName", name), self.spec())
         });
         let documents: Vec<String> = documents.collect::<Result<_>>()?;

@@ -1,0 +1,15 @@
+//! The actions that change a cluster. Dispatch rejects those that are not enabled.
+//!
+//! A success is acknowledged by the cluster. After `SourceError::Unavailable`, the change may have
+//! been applied. After any other error, nothing has changed.
+
+mod attempt;
+mod dead_letter;
+mod offsets;
+mod record;
+mod topic;
+
+pub(crate) use self::dead_letter::{preview_resend, resend};
+pub(crate) use self::offsets::{preview_reset, reset};
+pub(crate) use self::record::produce;
+pub(crate) use self::topic::create_topic;

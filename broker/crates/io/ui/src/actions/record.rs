@@ -1,0 +1,166 @@
+//! Produces one record.
+
+use barnabas_client::cluster::Partitioner;
+use barnabas_records::{BatchBuilder, BatchOptions};
+use barnabas_runtime::machine;
+use barnabas_schema::framing::{self, KEY_HEADER, SchemaId, VALUE_HEADER};
+use barnabas_schema::{Format, Json, Schema};
+use bytes::Bytes;
+use futures::channel::oneshot;
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use super::attempt::{Attempt, rejection};
+use crate::backend::{Action, Backend};
+use crate::query::timed;
+use crate::records::RawRecord;
+use crate::source::SourceError;
+
+const PERMISSION: &str = "Write on the topic";
+const HEADERS_MAX: usize = 1_000;
+/// Maximum JSON text to encode, whose tree takes many times its size.
+const JSON_BYTES_MAX: usize = 256 << 10;
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Produce {
+    topic: String,
+    partition: Option<i32>,
+    key: Option<Input>,
+    /// Required, so that only an explicit null writes a tombstone.
+    #[serde(deserialize_with = "Option::deserialize")]
+    value: Option<Input>,
+    #[serde(default)]
+    headers: Vec<(String, Option<String>)>,
+}
+
+/// A key or value.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Input {
+    text: String,
+    /// If set, `text` is JSON to encode with the latest schema of this subject.
+    subject: Option<String>,
+    /// The Protobuf message; by default the first.
+    message: Option<String>,
+}
+
+pub(crate) async fn produce(backend: &Backend, request: Produce) -> Result<Value, SourceError> {
+    let Produce { topic, partition, key, value, mut headers } = request;
+    if headers.len() > HEADERS_MAX {
+        return Err(SourceError::Invalid(format!("Use at most {HEADERS_MAX} headers.")));
+    }
+    for (input, header) in [(&key, KEY_HEADER), (&value, VALUE_HEADER)] {
+        // Consumers would prefer this header to the id in the encoded data.
+        if input.as_ref().is_some_and(|it| it.subject.is_some()) {
+            headers.retain(|it| it.0 != header);
+        }
+    }
+    let key = Box::pin(serialize(backend, "key", key)).await?;
+    let value = Box::pin(serialize(backend, "value", value)).await?;
+    let partition = choose_partition(backend, &topic, partition, key.as_deref()).await?;
+    let headers = headers.into_iter().map(|it| (it.0.into_bytes(), it.1.map(String::into_bytes)));
+    let record = RawRecord { key, value, headers: headers.collect() };
+    append(backend, Action::Produce, (&topic, partition), record, "").await
+}
+
+/// Checks the requested partition, or chooses one as the Java producer does. The topic must exist.
+pub(super) async fn choose_partition(
+    backend: &Backend,
+    topic: &str,
+    requested: Option<i32>,
+    key: Option<&[u8]>,
+) -> Result<i32, SourceError> {
+    let names = [topic.to_owned()];
+    let metadata = timed(backend.client.metadata(Some(&names))).await;
+    let count = metadata.and_then(|it| Ok(it.topic(topic)?.partitions.len()));
+    let count = i32::try_from(count.map_err(|it| rejection(&it, PERMISSION))?).unwrap_or(i32::MAX);
+    match requested {
+        None => Ok(Partitioner::new(count, machine::random()).choose(key)),
+        Some(index) if (0..count).contains(&index) => Ok(index),
+        Some(index) => Err(SourceError::Invalid(format!(
+            "{topic} has no partition {index}: choose one below {count}."
+        ))),
+    }
+}
+
+/// Writes the record at most once. `note` ends the audit entry.
+pub(super) async fn append(
+    backend: &Backend,
+    action: Action,
+    (topic, partition): (&str, i32),
+    record: RawRecord,
+    note: &str,
+) -> Result<Value, SourceError> {
+    let batch = batch(&record, backend.host.wall_ms());
+    drop(record);
+    let client = (backend.connect)(None);
+    let attempt = Attempt::start(&*backend.host, action, &format!("{topic}-{partition}{note}"));
+    let offset = match Box::pin(client.produce_idempotent(topic, partition, &batch)).await {
+        Ok(appended) => appended.base_offset,
+        Err(error) => return Err(attempt.fail(&error, PERMISSION)),
+    };
+    attempt.complete(format!("{topic}-{partition}@{offset}{note}"));
+    Ok(json!({"topic": topic, "partition": partition, "offset": offset}))
+}
+
+pub(super) fn batch(record: &RawRecord, timestamp_ms: i64) -> Bytes {
+    let RawRecord { key, value, headers } = record;
+    let headers: Vec<_> = headers.iter().map(|it| (it.0.as_slice(), it.1.as_deref())).collect();
+    let mut builder = BatchBuilder::new(BatchOptions::default());
+    builder.append_with_headers(timestamp_ms, key.as_deref(), value.as_deref(), &headers);
+    builder.build().to_bytes()
+}
+
+async fn serialize(
+    backend: &Backend,
+    part: &str,
+    input: Option<Input>,
+) -> Result<Option<Vec<u8>>, SourceError> {
+    let Some(Input { text, subject, message }) = input else { return Ok(None) };
+    let Some(subject) = subject else { return Ok(Some(text.into_bytes())) };
+    let schemas = backend.schemas.as_ref().ok_or_else(|| SourceError::not_found("Registry"))?;
+    let id = Box::pin(schemas.subject(&subject, None)).await?.selected.id;
+    let schema = Box::pin(schemas.schema(&subject, SchemaId::Id(id))).await?;
+    let (sender, receiver) = oneshot::channel();
+    let job = move || drop(sender.send(encode(&schema, text.as_bytes(), message.as_deref())));
+    backend.host.compute(Box::new(job)).await;
+    match receiver.await {
+        Ok(Ok(payload)) => Ok(Some(framing::frame(id, &payload))),
+        Ok(Err(cause)) => {
+            Err(SourceError::Invalid(format!("Cannot encode the {part} with schema {id}: {cause}")))
+        }
+        Err(_) => Err(SourceError::Busy("Encoding was interrupted. Try again.".to_owned())),
+    }
+}
+
+fn encode(schema: &Schema, text: &[u8], message: Option<&str>) -> Result<Vec<u8>, String> {
+    if text.len() > JSON_BYTES_MAX {
+        return Err(format!("the JSON exceeds {JSON_BYTES_MAX} bytes: use `barnabas produce`"));
+    }
+    if message.is_some() && schema.format() != Format::Protobuf {
+        return Err("the schema is not Protobuf: omit the message name".to_owned());
+    }
+    let json = Json::from_slice(text).map_err(|error| error.to_string())?;
+    schema.encode_typed(&json, message, Some(text)).map_err(|error| error.to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn tombstone_needs_explicit_null() {
+        let parse = serde_json::from_value::<Produce>;
+        assert!(parse(json!({"topic": "t"})).is_err());
+        assert!(parse(json!({"topic": "t", "value": null})).unwrap().value.is_none());
+    }
+
+    #[test]
+    fn rejects_quoted_decimals() {
+        let text = r#"{"type":"bytes","logicalType":"decimal","precision":18,"scale":2}"#;
+        let schema = Schema::parse(Format::Avro, text, &[]).unwrap();
+        assert_eq!(encode(&schema, b"19.99", None).unwrap(), b"\x07\xcf");
+        assert!(encode(&schema, br#""19.99""#, None).is_err());
+    }
+}
