@@ -85,7 +85,7 @@ pub(crate) async fn resend(backend: &Backend, plan: Plan) -> Result<Value, Sourc
         return Err(SourceError::Invalid("The record has changed. Preview it again.".to_owned()));
     }
     let note = format!(" from {}", plan.letter.name());
-    append(backend, Action::Resend, (&plan.topic, partition), record, &note).await
+    append(backend, Action::Resend, (plan.topic.as_str(), partition), record, &note).await
 }
 
 impl Location {

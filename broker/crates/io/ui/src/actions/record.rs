@@ -61,7 +61,7 @@ pub(crate) async fn produce(backend: &Backend, request: Produce) -> Result<Value
     let partition = choose_partition(backend, &topic, partition, key.as_deref()).await?;
     let headers = headers.into_iter().map(|it| (it.0.into_bytes(), it.1.map(String::into_bytes)));
     let record = RawRecord { key, value, headers: headers.collect() };
-    append(backend, Action::Produce, (&topic, partition), record, "").await
+    append(backend, Action::Produce, (topic.as_str(), partition), record, "").await
 }
 
 /// Checks the requested partition, or chooses one as the Java producer does. The topic must exist.

@@ -6,7 +6,7 @@ import { count } from "../format.js";
 import {
   button, download, form, selectField, submitButton, textArea, textField,
 } from "../forms.js";
-import { params, viewState, withParams } from "../router.js";
+import { params, viewState } from "../router.js";
 import { table } from "../table.js";
 import {
   card, codeBlock, errorNotice, heading, href, link, live, notice, text,
@@ -14,7 +14,7 @@ import {
 
 /** @import { Loaded } from "../api.js" */
 /** @typedef {Record<string, string>} Fields */
-/** @typedef {Loaded<any> & { isBusy?: boolean, input?: string }} Call A request's progress. */
+/** @typedef {Loaded<any> & { isBusy?: boolean, input?: string }} Call */
 /** @typedef {{ fields: Fields, preview: Call, write: Call }} State */
 /** @typedef {{ topic: string, partition: number, before: number | null, after: number }} Change */
 
@@ -37,7 +37,7 @@ export function produceTab(topic) {
     headers: pairs(fields.headers),
   });
   return [
-    form("Produce a record", el("div.stack", [
+    form("Produce a record", [
       partFields("Key", key, "No key"),
       partFields("Value", value, "Tombstone (null)"),
       textArea("Headers", fields, "headers", { hint: "One name=value per line.", rows: 2 }),
@@ -45,14 +45,15 @@ export function produceTab(topic) {
         textField("Partition", fields, "partition", { ...PARTITION, placeholder: "Automatic" }),
         submitButton(value.encoding === "null" ? "Produce tombstone" : "Produce", write.isBusy),
       ]),
-    ]), submit),
+    ], submit),
     live([failure(write, true), write.data && written(write.data)]),
   ];
 }
 
 /** @param {string} topic @param {{ partition: number, offset: number }} record */
-export function resendCard(topic, { partition, offset }) {
+export function resendCard(topic, record) {
   if (!can("resend")) return null;
+  const { partition, offset } = record;
   const state = formState(`resend ${partition} ${offset}`, { topic: "", partition: "" });
   const { fields } = state;
   return card("Resend", withPreview("resend", state, {
@@ -141,7 +142,7 @@ export function createTopicView() {
   };
   const { yaml, unvalidated } = current(write, request) ?? {};
   return [title, card("Settings", el("div.stack", [
-    form("Create a topic", el("div.stack", [
+    form("Create a topic", [
       el("div.fields", [
         textField("Name", fields, "name", { required: true }),
         textField("Partitions", fields, "partitions", amount),
@@ -149,7 +150,7 @@ export function createTopicView() {
       ]),
       textArea("Configs", fields, "configs", { hint: "One name=value per line." }),
       el("div.row", submitButton(managed ? "Show YAML" : "Create topic", write.isBusy)),
-    ]), () => send(write, "create-topic", request)),
+    ], () => send(write, "create-topic", request)),
     live([
       failure(write, !managed),
       write.data?.topic && notice("good", "Topic created.", link("topics", write.data.topic)),
@@ -231,7 +232,7 @@ const disabled = (action) =>
 
 /** @param {{ topic: string, partition: number, offset: number }} result */
 function written({ topic, partition, offset }) {
-  const url = withParams(href("topics", topic, "record"), { partition, offset });
+  const url = href("topics", topic, "records", String(partition), String(offset));
   return notice("good", "Record written.", offset < 0
     ? link("topics", topic)
     : el("a", `${topic}, partition ${partition}, offset ${offset}`, { href: url }));
