@@ -6,7 +6,7 @@ import { count } from "../format.js";
 import {
   button, download, form, selectField, submitButton, textArea, textField,
 } from "../forms.js";
-import { params, viewState } from "../router.js";
+import { params, viewState, withParams } from "../router.js";
 import { table } from "../table.js";
 import {
   card, codeBlock, errorNotice, heading, href, link, live, notice, text,
@@ -232,7 +232,7 @@ const disabled = (action) =>
 
 /** @param {{ topic: string, partition: number, offset: number }} result */
 function written({ topic, partition, offset }) {
-  const url = href("topics", topic, "records", String(partition), String(offset));
+  const url = withParams(href("topics", topic, "record"), { partition, offset });
   return notice("good", "Record written.", offset < 0
     ? link("topics", topic)
     : el("a", `${topic}, partition ${partition}, offset ${offset}`, { href: url }));
