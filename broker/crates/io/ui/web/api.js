@@ -1,8 +1,12 @@
 // Requests to the server, and a cache for the details of the current view.
 
 import { redraw } from "./dom.js";
+import { viewSignal } from "./router.js";
 
 const TIMEOUT_MS = 60_000;
+const UNREACHABLE = location.protocol === "https:"
+  ? "The broker did not respond. It may be restarting."
+  : "Check that the command serving this page is running.";
 
 /** @template T @typedef {{ data?: T, error?: RequestError }} Loaded */
 
@@ -12,12 +16,17 @@ const details = new Map();
 let generation = 0;
 /** @type {string | undefined} Used if the browser blocks storage. */
 let token;
+/** @type {Features | undefined} */
+let enabled;
+/** @type {(rejection: RequestError) => Promise<RequestError | undefined>} */
+let recover = async (rejection) => rejection;
 
 export class RequestError extends Error {
   /** @param {string} message @param {number} status The HTTP status, or 0 without a response. */
   constructor(message, status) {
     super(message);
     this.status = status;
+    this.isTransient = [0, 429, 502, 503, 504].includes(status);
   }
 }
 
@@ -40,16 +49,24 @@ export function storage() {
   }
 }
 
+/** @returns {Features} */
+export const features = () => enabled ?? { actions: [], managed: null, registry: false };
+
+/** Whether an action is enabled. ACLs may still deny it. @param {string} action */
+export const can = (action) => features().actions.includes(action);
+
 /** @returns {Promise<Loaded<Cluster>>} */
 export async function loadCluster() {
-  const loaded = await request("cluster");
+  const [loaded, offered] = await Promise.all([get("cluster"), enabled ? null : get("features")]);
+  enabled ??= offered?.data;
+  if (offered?.error) return { error: offered.error };
   if (loaded.data) generation += 1;
   return loaded;
 }
 
 /**
  * Returns the cached response, and reloads it in the background if `version` has changed. Denied
- * requests are not repeated, because brokers log every denial.
+ * requests are not repeated, because brokers log every denial. A transient error keeps the data.
  * @param {string} path
  * @param {unknown} [version] By default, changes with every poll.
  * @returns {Loaded<any>}
@@ -59,8 +76,9 @@ export function detail(path, version = generation) {
   const wanted = entry.error ? generation : version;
   if (!entry.isLoading && entry.version !== wanted && entry.error?.status !== 403) {
     details.set(path, Object.assign(entry, { isLoading: true }));
-    request(path).then(({ data, error }) => {
-      Object.assign(entry, { data, error, isLoading: false });
+    get(path, viewSignal()).then(({ data, error }) => {
+      if (!error?.isTransient) entry.data = data;
+      Object.assign(entry, { error, isLoading: false });
       entry.version = error ? generation : version;
       redraw();
     });
@@ -70,17 +88,57 @@ export function detail(path, version = generation) {
 
 export const clearDetails = () => details.clear();
 
-/** @param {string} path @returns {Promise<Loaded<any>>} */
-async function request(path) {
+/** @param {string} path @param {AbortSignal} [signal] */
+export const get = (path, signal) => request(path, undefined, signal);
+
+/** @param {string} path @param {object} body @param {AbortSignal} [signal] */
+export const post = (path, body, signal) => request(path, body, signal);
+
+/** @param {typeof recover} handler Returns the error to report, or nothing to retry once. */
+export function onUnauthenticated(handler) {
+  recover = handler;
+}
+
+/** A request that got a 401 had no effect, so repeating it is safe. @type {typeof send} */
+async function request(path, body, signal) {
+  const attempt = () => send(`/api/${path}`, body, signal);
+  const first = await attempt();
+  if (first.error?.status !== 401) return first;
+  const error = await recover(first.error);
+  return error ? { error } : attempt();
+}
+
+/**
+ * @param {string} url
+ * @param {object} [body] Makes the request a POST.
+ * @param {AbortSignal} [signal]
+ * @returns {Promise<Loaded<any>>}
+ */
+export async function send(url, body, signal) {
   const bearer = storage()?.getItem("token") ?? token;
+  const timeout = AbortSignal.timeout(TIMEOUT_MS);
   try {
-    const response = await fetch(`/api/${path}`, {
-      headers: bearer ? { authorization: `Bearer ${bearer}` } : {},
-      signal: AbortSignal.timeout(TIMEOUT_MS),
+    const response = await fetch(url, {
+      method: body ? "POST" : "GET",
+      headers: {
+        ...bearer && { authorization: `Bearer ${bearer}` },
+        ...body && { "content-type": "application/json", "x-barnabas-ui": "1" },
+      },
+      body: JSON.stringify(body),
+      // A refreshed cookie must arrive even if the tab closes.
+      keepalive: url.startsWith("/auth/"),
+      signal: signal ? AbortSignal.any([signal, timeout]) : timeout,
     });
-    if (response.ok) return { data: await response.json() };
-    return { error: new RequestError(await response.text(), response.status) };
+    const content = await response.text();
+    if (response.ok) return { data: content ? JSON.parse(content) : null };
+    return { error: new RequestError(explain(response, content), response.status) };
   } catch {
-    return { error: new RequestError("Check that the command serving this page is running.", 0) };
+    return { error: new RequestError(timeout.aborted ? "The request timed out." : UNREACHABLE, 0) };
   }
+}
+
+/** An Ingress reports errors as HTML. @param {Response} response @param {string} content */
+function explain({ status, headers }, content) {
+  if (content && !headers.get("content-type")?.includes("html")) return content;
+  return status > 500 ? UNREACHABLE : `The server responded with HTTP status ${status}.`;
 }

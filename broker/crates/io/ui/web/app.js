@@ -1,16 +1,29 @@
 // The entry point: polling, routing and the page frame.
 
-import { adoptToken, clearDetails, loadCluster, storage } from "./api.js";
+import {
+  adoptToken, clearDetails, features, loadCluster, onUnauthenticated, storage,
+} from "./api.js";
 import { byId, el, update } from "./dom.js";
 import { clock, compact } from "./format.js";
 import { record, totals } from "./history.js";
+import { leaveView, route } from "./router.js";
 import { installSearch } from "./search.js";
+import {
+  isSignedOut, loadSession, renewSession, session, sessionNotice, signInView, userMenu,
+} from "./session.js";
+import { aclsView } from "./views/acls.js";
+import { createTopicView, resendCard, resetView } from "./views/actions.js";
+import { backupsView } from "./views/backups.js";
 import { brokersView } from "./views/brokers.js";
+import { brokerConfigsView } from "./views/configs.js";
 import { connectView, inKubernetes } from "./views/connect.js";
 import { groupView, groupsView } from "./views/groups.js";
+import { linksView } from "./views/links.js";
 import { operationsView } from "./views/operations.js";
 import { overview } from "./views/overview.js";
+import { recordView } from "./views/record.js";
 import { schemasView, subjectView } from "./views/schemas.js";
+import { tenantsView } from "./views/tenants.js";
 import { topicView } from "./views/topic.js";
 import { topicsView } from "./views/topics.js";
 import { badge, empty, heading, href, icon, notice } from "./widgets.js";
@@ -24,7 +37,13 @@ const SECTIONS = /** @type {const} */ ([
   ["groups", "Consumer groups"],
   ["connect", "Connect"],
   ["operations", "Operations"],
+  ["acls", "ACLs"],
+  ["tenants", "Tenants"],
+  ["links", "Cluster links"],
+  ["backups", "Backups"],
 ]);
+const NO_QUORUM = "Data may be out of date, and changes fail until a majority of the controllers " +
+  "is running.";
 
 /** @type {Cluster | undefined} The last successful response. */
 let cluster;
@@ -35,27 +54,25 @@ let isPaused = false;
 /** Ends the wait for the next poll. */
 let wake = () => {};
 
-/** Returns the section, name and tab in the address. `#NAME` is short for a topic. */
-function route() {
-  const path = location.hash.slice(1);
-  if (path.length && !path.startsWith("/")) return ["topics", path];
-  try {
-    return (path.slice(1) || "overview").split("/").map(decodeURIComponent);
-  } catch {
-    return [path];
-  }
-}
-
 /** @param {Cluster} data @param {string[]} route @returns {Content} */
-function view(data, [section, name, tab]) {
+function view(data, [section, name, tab, partition, offset]) {
   switch (section) {
     case "overview": return overview(data);
-    case "brokers": return brokersView(data);
-    case "topics": return name ? topicView(data, name, tab) : topicsView(data);
+    case "brokers": return name ? brokerConfigsView(name) : brokersView(data);
+    case "create-topic": return createTopicView();
+    case "topics":
+      if (offset) return recordView(name, partition, offset, (it) => resendCard(name, it));
+      return name ? topicView(data, name, tab) : topicsView(data);
     case "schemas": return name ? subjectView(name, tab) : schemasView(data);
-    case "groups": return name === undefined ? groupsView(data) : groupView(data, name);
+    case "groups":
+      if (tab === "reset") return resetView(name);
+      return name === undefined ? groupsView(data) : groupView(data, name);
     case "connect": return connectView(data, name, tab);
     case "operations": return operationsView(data);
+    case "acls": return aclsView();
+    case "tenants": return tenantsView(name);
+    case "links": return linksView(name);
+    case "backups": return backupsView();
     default: return heading("Page not found");
   }
 }
@@ -63,21 +80,42 @@ function view(data, [section, name, tab]) {
 function render() {
   update(byId("navigation"), navigation());
   update(byId("controls"), controls());
-  update(byId("connection"), cluster && [el("small.muted", "Read-only view of"), cluster.name]);
-  update(byId("alert"), failureNotice());
-  update(byId("view"), cluster ? [
-    cluster.is_truncated && notice(
-      "warning", "Lists and totals are truncated.", "There are too many topics, groups or moves."),
-    view(cluster, route()),
-  ] : !failure && empty("Connecting…"));
+  const mode = features().actions.length ? "Connected to" : "Read-only view of";
+  update(byId("connection"), cluster && [el("small.muted", mode), cluster.name]);
+  update(byId("alert"), [
+    sessionNotice(),
+    !isSignedOut() && failureNotice(),
+    cluster?.problems.some((it) => it.startsWith("no active controller")) &&
+      notice("bad", "The cluster has no quorum.", NO_QUORUM),
+  ]);
+  update(byId("view"), isSignedOut() ? signInView() : page());
+  const wasSignedOut = document.body.classList.contains("signed-out");
+  if (document.body.classList.toggle("signed-out", isSignedOut()) && !wasSignedOut) {
+    /** @type {HTMLElement | null} */ (byId("view").querySelector("a, input"))?.focus();
+  }
   const title = document.querySelector("h1")?.textContent;
   document.title = title ? `${title} · Barnabas` : "Barnabas";
 }
 
+function page() {
+  if (!cluster) return failure ? heading("Not connected") : empty("Connecting…");
+  return [
+    cluster.is_truncated && notice(
+      "warning", "Lists and totals are truncated.", "There are too many topics, groups or moves."),
+    view(cluster, route()),
+  ];
+}
+
 function failureNotice() {
-  const title = failure?.status === 401 ? "A valid token is required." : "Connection lost.";
+  if (!failure) return null;
+  const title = {
+    401: session ? "The session was rejected." : "A valid token is required.",
+    403: "Access denied.",
+    429: "Too many requests.",
+  }[failure.status] ?? "Connection lost.";
+  const retry = failure.isTransient && !isPaused && " Retrying automatically.";
   const age = cluster && ` Showing data from ${clock(updatedAt)}.`;
-  return failure && notice("bad", title, [failure.message, age]);
+  return notice("bad", title, [failure.message.replace(/\.?\s*$/, "."), retry, age]);
 }
 
 function navigation() {
@@ -110,7 +148,8 @@ function controls() {
     render();
     wake();
   };
-  const state = failure ? badge("bad", "Disconnected") : cluster && badge("good", "Live");
+  const problem = failure?.status === 429 ? "Throttled" : "Disconnected";
+  const state = failure ? badge("bad", problem) : cluster && badge("good", "Live");
   const title = `Switch to ${other} theme`;
   return [
     isPaused ? badge("neutral", "Paused") : state,
@@ -118,13 +157,16 @@ function controls() {
       onclick: togglePause,
     }),
     el("button", icon("theme"), { title, "aria-label": title, onclick: switchTheme }),
+    userMenu(),
   ];
 }
 
 async function poll() {
   if (cluster && (isPaused || document.hidden)) return;
+  if (session === undefined) failure = await loadSession();
+  if (session === undefined || isSignedOut()) return render();
   const { data, error } = await loadCluster();
-  if (cluster && isPaused) return;
+  if (isSignedOut() || cluster && isPaused) return;
   failure = error;
   if (data) {
     [cluster, updatedAt] = [data, Date.now()];
@@ -144,13 +186,23 @@ async function pollForever() {
 }
 
 adoptToken();
+onUnauthenticated(renewSession);
 installSearch(() => cluster);
 byId("skip").onclick = () => byId("main").focus();
 addEventListener("redraw", render);
+addEventListener("signedout", () => {
+  cluster = undefined;
+  leaveView();
+  clearDetails();
+  render();
+});
+// The user may have signed in or out in another tab.
+addEventListener("focus", () => session && loadSession());
 document.addEventListener("visibilitychange", () => wake());
 addEventListener("hashchange", () => {
   if (adoptToken()) wake();
   const previous = document.title;
+  leaveView();
   clearDetails();
   render();
   // Switching between the tabs of one page keeps the focus and the scroll position.

@@ -6,7 +6,7 @@ const SVG_TAGS = new Set(["svg", "path", "rect", "line", "text"]);
 /** Properties that `update` copies, because attributes do not reflect them. */
 const PROPERTIES = [
   "onclick", "oninput", "onkeydown", "onblur", "onpointermove", "onpointerleave",
-  "value", "checked",
+  "onchange", "onsubmit", "value", "checked",
 ];
 
 /**
@@ -21,11 +21,12 @@ export function el(selector, content, attributes = {}) {
     ? document.createElementNS("http://www.w3.org/2000/svg", tag)
     : document.createElement(tag);
   element.classList.add(...classes);
+  // A `select` needs its options before its value.
+  for (const node of nodes(content)) element.append(node);
   for (const [name, value] of Object.entries(attributes)) {
     if (PROPERTIES.includes(name)) Reflect.set(element, name, value);
     else if (value !== false && value !== undefined) element.setAttribute(name, String(value));
   }
-  element.append(...nodes(content));
   return element;
 }
 
@@ -37,19 +38,41 @@ export const redraw = () => dispatchEvent(new Event("redraw"));
 
 /**
  * Changes only what differs, which preserves focus, text selection and a screen reader's position.
+ * Nodes are matched by index, and replaced if their `data-key` differs.
  * @param {Element} parent
  * @param {Content} content
  */
 export function update(parent, content) {
   const wanted = nodes(content);
+  alignFocus(parent, wanted);
   wanted.forEach((next, index) => {
     const node = parent.childNodes[index];
     if (!node) parent.append(next);
-    else if (node.nodeName !== next.nodeName) node.replaceWith(next);
+    else if (node.nodeName !== next.nodeName || keyOf(node) !== keyOf(next)) node.replaceWith(next);
     else if (node instanceof Element && next instanceof Element) updateElement(node, next);
     else if (node.nodeValue !== next.nodeValue) node.nodeValue = next.nodeValue;
   });
   while (parent.childNodes.length > wanted.length) parent.lastChild?.remove();
+}
+
+/** @param {Node | undefined} node */
+const keyOf = (node) => node instanceof Element ? node.getAttribute("data-key") : null;
+
+/**
+ * Shifts the keyed child with the focus to its new index. Moving the child itself would blur it.
+ * @param {Element} parent
+ * @param {Node[]} wanted
+ */
+function alignFocus(parent, wanted) {
+  if (!parent.contains(document.activeElement)) return;
+  let index = [...parent.childNodes].findIndex((it) => it.contains(document.activeElement));
+  const focused = parent.childNodes[index];
+  const key = keyOf(focused);
+  if (!key || key === keyOf(wanted[index])) return;
+  const target = wanted.findIndex((it) => keyOf(it) === key);
+  if (target < 0) return;
+  for (; index < target; index += 1) focused.before("");
+  for (; index > target; index -= 1) focused.previousSibling?.remove();
 }
 
 /** @param {Element} element @param {Element} next */
@@ -60,11 +83,12 @@ function updateElement(element, next) {
   for (const { name, value } of next.attributes) {
     if (element.getAttribute(name) !== value) element.setAttribute(name, value);
   }
-  for (const name of PROPERTIES) {
-    const value = Reflect.get(next, name);
-    if (Reflect.get(element, name) !== value) Reflect.set(element, name, value);
-  }
+  // Read first: moving the options out of a `select` changes its value.
+  const values = PROPERTIES.map((name) => Reflect.get(next, name));
   update(element, [...next.childNodes]);
+  PROPERTIES.forEach((name, index) => {
+    if (Reflect.get(element, name) !== values[index]) Reflect.set(element, name, values[index]);
+  });
 }
 
 /**

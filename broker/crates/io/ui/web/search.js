@@ -52,7 +52,7 @@ export function installSearch(cluster) {
   // Otherwise the field would lose the focus and hide the list before the click.
   list.onmousedown = (event) => event.preventDefault();
   addEventListener("keydown", (event) => {
-    if (event.key !== "/" || event.target instanceof HTMLInputElement) return;
+    if (event.key !== "/" || document.activeElement?.matches("input, textarea, select")) return;
     event.preventDefault();
     input.focus();
   });

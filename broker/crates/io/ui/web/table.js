@@ -1,7 +1,9 @@
-// Sortable, filterable tables. Only one page of rows is in the DOM.
+// Sortable, filterable tables. Only one page of rows is in the DOM, and the state is in the URL.
 
-import { el, redraw } from "./dom.js";
+import { el } from "./dom.js";
 import { UNKNOWN, integer } from "./format.js";
+import { button } from "./forms.js";
+import { params, setParams } from "./router.js";
 import { empty } from "./widgets.js";
 
 /**
@@ -13,13 +15,10 @@ import { empty } from "./widgets.js";
  * @property {(row: T) => Content} [cell] By default, the formatted value.
  * @property {string} [style] A CSS class.
  */
-/** @typedef {{ filter: string, page: number, sort?: string, isDescending?: boolean }} State */
+/** @typedef {ReturnType<typeof readState>} State */
 
 const PAGE_ROWS = 50;
 const COLLATOR = new Intl.Collator("en", { numeric: true });
-
-/** @type {Map<string, State>} By route and label, so that going back restores a table. */
-const states = new Map();
 
 /**
  * @template T
@@ -30,9 +29,7 @@ const states = new Map();
  * @returns {Content}
  */
 export function table(label, rows, columns, { filterBy, controls, ifEmpty } = {}) {
-  const key = `${location.hash} ${label}`;
-  const state = states.get(key) ?? { filter: "", page: 0 };
-  states.set(key, state);
+  const state = readState(label);
   const needle = state.filter.trim().toLowerCase();
   const matches = rows.filter((row) => !needle || filterBy?.(row).toLowerCase().includes(needle));
   const value = columns.find((column) => column.title === state.sort)?.value;
@@ -41,7 +38,7 @@ export function table(label, rows, columns, { filterBy, controls, ifEmpty } = {}
   const page = matches.slice(state.page * PAGE_ROWS, (state.page + 1) * PAGE_ROWS);
   const grid = el("table", [
     el("thead", el("tr", columns.map((column) => header(column, state)))),
-    el("tbody", page.map((row) => el("tr", columns.map((it, index) => cell(it, row, !index))))),
+    el("tbody", page.map((row) => tableRow(columns, row))),
   ], { "aria-label": label });
   return [
     filterBy && el("div.row.spread", [filterField(label, state), controls]),
@@ -58,11 +55,22 @@ function compare(a, b) {
   return Number(a ?? -1) - Number(b ?? -1);
 }
 
-/** @param {State} state @param {Partial<State>} changes */
-function change(state, changes) {
-  Object.assign(state, { page: 0 }, changes);
-  redraw();
+/** @param {string} label */
+function readState(label) {
+  const query = params();
+  const [filter, sort, page] = ["filter", "sort", "page"].map((it) => query.get(`${label}.${it}`));
+  return {
+    label,
+    filter: filter ?? "",
+    sort: sort?.replace(/^-/, ""),
+    isDescending: sort?.startsWith("-"),
+    page: (parseInt(page ?? "") || 1) - 1,
+  };
 }
+
+/** @param {State} state @param {"filter" | "sort" | "page"} name @param {string | number} value */
+const change = ({ label }, name, value) =>
+  setParams({ [`${label}.page`]: null, [`${label}.${name}`]: value }, { replace: true });
 
 /** @param {string} label @param {State} state */
 const filterField = (label, state) => el("input", null, {
@@ -71,18 +79,30 @@ const filterField = (label, state) => el("input", null, {
   placeholder: `Filter ${label}`,
   "aria-label": `Filter ${label}`,
   value: state.filter,
-  oninput: (event) => change(state, { filter: event.target.value }),
+  oninput: (event) => change(state, "filter", event.target.value),
 });
 
 /** @template T @param {Column<T>} column @param {State} state */
 function header({ title, value, format }, state) {
   const isSorted = state.sort === title;
   const isDescending = isSorted ? !state.isDescending : Boolean(format);
-  const onclick = () => change(state, { sort: title, isDescending });
-  return el(format ? "th.number" : "th", value ? el("button", title, { onclick }) : title, {
+  const onclick = () => change(state, "sort", isDescending ? `-${title}` : title);
+  return el(format ? "th.number" : "th", value ? button(title, onclick) : title, {
     scope: "col",
     "aria-sort": isSorted && (state.isDescending ? "descending" : "ascending"),
   });
+}
+
+/**
+ * A row's first link identifies it, so the focus follows the row when a poll changes the order.
+ * @template T
+ * @param {Column<T>[]} columns
+ * @param {T} row
+ */
+function tableRow(columns, row) {
+  const element = el("tr", columns.map((it, index) => cell(it, row, !index)));
+  element.setAttribute("data-key", element.querySelector("a")?.hash ?? "");
+  return element;
 }
 
 /** @template T @param {Column<T>} column @param {T} row @param {boolean} isHeader */
@@ -100,14 +120,11 @@ function pager(total, state) {
   const first = state.page * PAGE_ROWS;
   const last = Math.min(first + PAGE_ROWS, total);
   /** @param {string} label @param {number} step @param {boolean} isDisabled */
-  const button = (label, step, isDisabled) => el("button", label, {
-    // Unlike `disabled`, this keeps the keyboard focus.
-    "aria-disabled": isDisabled,
-    onclick: () => change(state, { page: state.page + step }),
-  });
+  const turn = (label, step, isDisabled) => button(
+    label, () => change(state, "page", state.page + 1 + step), { "aria-disabled": isDisabled });
   const range = `${integer(first + 1)}–${integer(last)} of ${integer(total)}`;
   return el("div.row.spread", [
     el("span.muted", range, { role: "status" }),
-    el("div.row", [button("Previous", -1, first === 0), button("Next", 1, last === total)]),
+    el("div.row", [turn("Previous", -1, first === 0), turn("Next", 1, last === total)]),
   ]);
 }

@@ -6,6 +6,14 @@ type Section = "offsets" | "sizes" | "groups" | "moves" | "status" | "quorum";
 type Tone = "accent" | "teal" | "orange" | "good" | "warning" | "bad" | "neutral";
 type Content = Node | string | false | null | undefined | Content[];
 
+interface Session { user: string | null; password: boolean; oidc: boolean; message?: string }
+
+interface Features {
+  actions: string[];
+  managed: { cluster: string; namespace: string } | null;
+  registry: boolean;
+}
+
 interface Health { partitions: number; offline: number; under_replicated: number; is_stale?: true }
 
 interface Cluster {
@@ -67,7 +75,6 @@ interface Partition extends Placement { start: Measure; end: Measure; record_rat
 interface Move extends Placement { topic: string; bytes_copied: Measure }
 interface Offset { topic: string; index: number; committed: number; end: Measure; lag: Measure }
 interface Member { id: string; client: string; host: string; partitions: [string, number][] }
-interface Config { name: string; value: string | null }
 interface SchemaVersion { version: number; id: number; format: string }
 
 interface SubjectList {

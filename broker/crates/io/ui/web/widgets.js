@@ -3,7 +3,7 @@
 import { el } from "./dom.js";
 import { count } from "./format.js";
 
-/** @import { Loaded } from "./api.js" */
+/** @import { Loaded, RequestError } from "./api.js" */
 
 const ICONS = {
   overview: "M4 4h6v9H4zM14 4h6v4h-6zM4 17h6v3H4zM14 12h6v8h-6z",
@@ -13,6 +13,11 @@ const ICONS = {
   groups: "M3 12h6M9 12l5-7h3M9 12h8M9 12l5 7h3M20 5h1M20 12h1M20 19h1",
   connect: "M9 3v5M15 3v5M6 8h12v4a6 6 0 0 1-12 0zM12 18v3",
   operations: "M4 8h15l-4-4M20 16H5l4 4",
+  acls: "M12 3l7 3v6c0 4-3 7-7 9-4-2-7-5-7-9V6zM9 12l2 2 4-4",
+  tenants: "M5 20V4h9v16M14 10h5v10M3 20h18M9 8h1M9 12h1M9 16h1",
+  links: "M9 7H8a5 5 0 0 0 0 10h1M15 7h1a5 5 0 0 1 0 10h-1M8 12h8",
+  backups: "M3 5h18v4H3zM5 9v11h14V9M10 13h4",
+  user: "M12 4a4 4 0 0 0 0 8 4 4 0 0 0 0-8M5 20c1-6 13-6 14 0",
   pause: "M9 6v12M15 6v12",
   resume: "M8 6v12l10-6z",
   theme: "M12 4a8 8 0 0 0 0 16 8 8 0 0 0 0-16v16M15 5v14M17.5 7v10",
@@ -64,6 +69,21 @@ export const chip = (tone, label) => el(`span.chip.${tone}`, label);
 export const notice = (tone, title, message) =>
   el(`p.notice.${tone}`, [el("strong", title), " ", message]);
 
+/** @param {RequestError} error @param {string} [title] For a status without its own title. */
+export function errorNotice({ status, message }, title = "The request failed.") {
+  if (status === 403) return notice("neutral", "Access denied.", text(message));
+  return notice("warning", status === 429 ? "Too many requests." : title, text(message));
+}
+
+/** Screen readers announce changes only if this was rendered before. @param {Content} content */
+export const live = (content) => el("div.stack", content, { role: "status" });
+
+/** @param {string} value */
+export const codeBlock = (value) => el("pre", el("code", text(value)));
+
+/** @param {string} label @param {string} url */
+export const buttonLink = (label, url) => el("a.button", label, { href: url });
+
 /** @param {string} message */
 export const empty = (message) => el("p.empty", message);
 
@@ -109,7 +129,8 @@ export const notFound = (kind, name) => [
  * @param {(data: T) => Content} render
  */
 export function whenLoaded({ data, error }, render) {
-  if (error?.status === 403) return notice("neutral", "Access denied.", error.message);
-  if (error) return notice("warning", "Failed to load.", error.message);
-  return data === undefined ? empty("Loading…") : render(data);
+  return [
+    error && errorNotice(error, data === undefined ? "Failed to load." : "Failed to refresh."),
+    data === undefined ? !error && empty("Loading…") : render(data),
+  ];
 }

@@ -20,7 +20,7 @@ export async function withPage(url, check) {
   const problems = [];
   page.on("pageerror", (error) => problems.push(error.stack));
   page.on("console", (message) => {
-    const isApiError = message.location().url.includes("/api/");
+    const isApiError = /\/(api|auth)\//.test(message.location().url);
     if (message.type() === "error" && !isApiError) problems.push(message.text());
   });
   page.on("request", (request) => {

@@ -3,7 +3,7 @@
 import { el } from "../dom.js";
 import { UNKNOWN, bytes, compact, count, integer, percent } from "../format.js";
 import { table } from "../table.js";
-import { badge, bar, card, chip, gaps, heading, text } from "../widgets.js";
+import { badge, bar, card, chip, gaps, heading, href, text } from "../widgets.js";
 
 const LOADS = /** @type {const} */ ([
   { title: "Replicas", field: "replicas", format: integer, tone: "accent" },
@@ -24,6 +24,10 @@ export const brokersView = (cluster) => [
     { title: "Rack", value: (it) => rackOf(cluster, it) || UNKNOWN },
     ...LOADS.map((load) => ({ ...load, value: (/** @type {Broker} */ it) => it[load.field] })),
     { title: "Volume used", value: (it) => it.volume_used, format: percent },
+    {
+      title: "Configuration",
+      cell: ({ id }) => el("a", `Broker ${id}`, { href: href("brokers", String(id)) }),
+    },
   ])),
 ];
 

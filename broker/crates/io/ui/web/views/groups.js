@@ -1,12 +1,14 @@
 // The consumer group list, and one group with its offsets and members.
 
-import { detail } from "../api.js";
+import { can, detail } from "../api.js";
 import { chart, sparkline } from "../chart.js";
 import { el } from "../dom.js";
 import { UNKNOWN, compact, count, integer, words } from "../format.js";
 import { series } from "../history.js";
 import { table } from "../table.js";
-import { badge, card, gaps, heading, link, notFound, text, whenLoaded } from "../widgets.js";
+import {
+  badge, buttonLink, card, gaps, heading, href, link, notFound, text, whenLoaded,
+} from "../widgets.js";
 
 const TOPICS_SHOWN = 3;
 /** @type {Record<string, Tone>} The other states occur during a rebalance. */
@@ -40,7 +42,10 @@ export function groupView(cluster, name) {
   // The development broker reports only the number of members.
   const size = group.members !== null && el("span.muted", count(group.members, "member"));
   return [
-    heading(name, state(group), size),
+    el("div.row.spread", [
+      heading(name, state(group), size),
+      can("reset-offsets") && buttonLink("Reset offsets", href("groups", name, "reset")),
+    ]),
     gaps(cluster, "groups", "offsets"),
     el("div.columns", [
       chart("Lag", "records", [{ label: "Total", tone: "orange", points: series("lag", name) }]),

@@ -1,15 +1,22 @@
 // The schema registry's subjects and their versions.
 
 import { detail } from "../api.js";
+import { diff } from "../diff.js";
 import { el } from "../dom.js";
-import { UNKNOWN, integer, schemaType } from "../format.js";
+import { UNKNOWN, count, integer, schemaType } from "../format.js";
+import { selectField } from "../forms.js";
+import { params, setParams } from "../router.js";
+import { session } from "../session.js";
 import { table } from "../table.js";
-import { card, chip, empty, facts, heading, href, link, text, whenLoaded } from "../widgets.js";
+import {
+  card, chip, codeBlock, empty, facts, heading, href, link, text, whenLoaded,
+} from "../widgets.js";
 
 const REFRESH_MS = 10_000;
 /** Links to versions on each side of the selected one. */
 const NEIGHBORS = 5;
-const NO_REGISTRY = "No schema registry is configured. Restart the command with --registry.";
+/** Unchanged lines on each side of a change. */
+const CONTEXT = 5;
 
 /** @param {string} path */
 const load = (path) => detail(path, Math.floor(Date.now() / REFRESH_MS));
@@ -23,7 +30,8 @@ export const schemasView = (cluster) => [heading("Schemas"), el("div.card", subj
 /** @param {Cluster} cluster @param {string} [topic] Shows only this topic's subjects. */
 export function subjectTable(cluster, topic) {
   return whenLoaded(load("subjects"), (/** @type {SubjectList | null} */ list) => {
-    if (!list) return empty(NO_REGISTRY);
+    const remedy = session ? "" : " Restart the command with --registry.";
+    if (!list) return empty(`No schema registry is configured.${remedy}`);
     const topics = new Set(cluster.topics.map((it) => it.name));
     const rows = list.subjects.filter((it) => !topic || topicOf(it.name) === topic);
     return table("subjects", rows, [
@@ -60,10 +68,51 @@ export function subjectView(name, version) {
     ]),
     whenLoaded(loaded, (subject) => [
       versionTabs(name, subject),
-      card("Schema", el("pre", el("code", text(subject.text)))),
+      schemaCard(name, subject),
       subject.references.length > 0 && card("References", referenceTable(name, subject)),
     ]),
   ];
+}
+
+/** @param {string} name @param {SubjectDetail} subject */
+function schemaCard(name, subject) {
+  const state = {
+    get compare() { return params().get("compare") ?? ""; },
+    set compare(compare) { setParams({ compare }); },
+  };
+  const others = subject.versions.filter((it) => it !== subject.version).reverse();
+  const choices = [["", "None"], ...others.map((it) => [String(it), `Version ${it}`])];
+  const query = new URLSearchParams({ subject: name, version: state.compare });
+  const content = state.compare
+    ? whenLoaded(load(`subject?${query}`), (other) => changes([other, subject]))
+    : codeBlock(subject.text);
+  const picker = others.length > 0 && selectField("Compare with", state, "compare", choices);
+  return card("Schema", content, picker);
+}
+
+/** @param {SubjectDetail[]} pair */
+function changes(pair) {
+  const [older, newer] = pair.toSorted((a, b) => a.version - b.version);
+  // Two versions may differ only in their references.
+  const [before, after] = [older, newer].map((it) => [
+    it.text,
+    ...it.references.map(([name, subject, version]) => `Reference ${name}: ${subject} v${version}`),
+  ].join("\n"));
+  if (before === after) return empty("The versions are identical.");
+  return [
+    el("p.muted", `Changes from version ${older.version} to version ${newer.version}`),
+    el("pre.diff", el("code", diff(before, after).map(diffRun))),
+  ];
+}
+
+/** @param {import("../diff.js").Run} run */
+function diffRun({ sign, lines }) {
+  const tag = { " ": "span", "-": "del.bad", "+": "ins.good" }[sign];
+  const block = (/** @type {string[]} */ part) =>
+    el(tag, text(part.map((line) => `${sign} ${line}`).join("\n")));
+  if (sign !== " " || lines.length <= 3 * CONTEXT) return block(lines);
+  const fold = el("span.divider", count(lines.length - 2 * CONTEXT, "unchanged line"));
+  return [block(lines.slice(0, CONTEXT)), fold, block(lines.slice(-CONTEXT))];
 }
 
 /** @param {string} name @param {SubjectDetail} subject */

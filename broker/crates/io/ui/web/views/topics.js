@@ -1,11 +1,13 @@
 // The topic list.
 
+import { can } from "../api.js";
 import { sparkline } from "../chart.js";
-import { el, redraw } from "../dom.js";
+import { el } from "../dom.js";
 import { bytes, compact, integer } from "../format.js";
 import { series } from "../history.js";
+import { params, setParams } from "../router.js";
 import { table } from "../table.js";
-import { gaps, heading, healthBadge, link } from "../widgets.js";
+import { buttonLink, gaps, heading, healthBadge, href, link } from "../widgets.js";
 
 export const NO_TOPICS = "No topics yet, or none that your ACLs allow you to describe.";
 
@@ -25,18 +27,17 @@ export const TOPIC_COLUMNS = {
   size: { title: "Size", value: (it) => it.bytes, format: bytes },
 };
 
-let showsInternal = false;
-
 /** @param {Cluster} cluster */
 export function topicsView(cluster) {
-  const oninput = () => {
-    showsInternal = !showsInternal;
-    redraw();
-  };
+  const showsInternal = params().has("internal");
+  const oninput = () => setParams({ internal: showsInternal ? null : 1 }, { replace: true });
   const checkbox = el("input", null, { type: "checkbox", checked: showsInternal, oninput });
   const topics = cluster.topics.filter((topic) => showsInternal || !topic.is_internal);
   return [
-    heading("Topics"),
+    el("div.row.spread", [
+      heading("Topics"),
+      can("create-topic") && buttonLink("Create topic", href("create-topic")),
+    ]),
     gaps(cluster, "offsets", "sizes"),
     el("div.card", table("topics", topics, Object.values(TOPIC_COLUMNS), {
       filterBy: (topic) => topic.name,
