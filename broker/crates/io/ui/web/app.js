@@ -12,7 +12,7 @@ import {
   isSignedOut, loadSession, renewSession, session, sessionNotice, signInView, userMenu,
 } from "./session.js";
 import { aclsView } from "./views/acls.js";
-import { createTopicView, resendCard, resetView } from "./views/actions.js";
+import { createTopicView, resetView } from "./views/actions.js";
 import { backupsView } from "./views/backups.js";
 import { brokersView } from "./views/brokers.js";
 import { brokerConfigsView } from "./views/configs.js";
@@ -55,13 +55,13 @@ let isPaused = false;
 let wake = () => {};
 
 /** @param {Cluster} data @param {string[]} route @returns {Content} */
-function view(data, [section, name, tab, partition, offset]) {
+function view(data, [section, name, tab]) {
   switch (section) {
     case "overview": return overview(data);
     case "brokers": return name ? brokerConfigsView(name) : brokersView(data);
     case "create-topic": return createTopicView();
     case "topics":
-      if (offset) return recordView(name, partition, offset, (it) => resendCard(name, it));
+      if (tab === "record") return recordView(name);
       return name ? topicView(data, name, tab) : topicsView(data);
     case "schemas": return name ? subjectView(name, tab) : schemasView(data);
     case "groups":

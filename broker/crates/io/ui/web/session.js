@@ -27,7 +27,8 @@ export const isSignedOut = () => session?.user === null;
  */
 async function auth(path, body) {
   const attempt = () => send(`/auth/${path}`, body);
-  return isSecureContext ? await navigator.locks.request("barnabas-session", attempt) : attempt();
+  const isShared = location.protocol === "https:" || session && isSecureContext;
+  return isShared ? await navigator.locks.request("barnabas-session", attempt) : attempt();
 }
 
 /**

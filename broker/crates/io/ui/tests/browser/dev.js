@@ -79,6 +79,36 @@ test("pages, sorts and searches 20,000 topics", () => withPage(`${url}#/topics`,
   await see(page, "h1", "t-12340");
 }));
 
+test("the focus follows a row that moves", () => withPage(`${url}#/topics`, async (page) => {
+  const { topics } = await get("cluster");
+  await page.getByRole("link", { name: "markup" }).focus();
+  await override(page, { topics: [{ ...topics.at(-1), name: "earlier" }, ...topics] });
+  await see(page, "tbody tr:first-child", "earlier");
+  assert.equal(await page.innerText(":focus"), "markup");
+}));
+
+test("a sign-in returns to the deep link", () => withPage(`${url}#/topics`, async (page) => {
+  await page.getByRole("searchbox").fill("mark");
+  const json = { user: null, password: true, oidc: true };
+  await page.route("**/auth/session", (route) => route.fulfill({ json }));
+  await page.route("**/api/**", (it) => json.user ? it.continue() : it.fulfill({ status: 401 }));
+  await page.route("**/auth/login", (route) => {
+    json.user = route.request().postDataJSON().username;
+    return route.fulfill({ json });
+  });
+  await page.reload();
+  await page.getByLabel("Username").fill("alice");
+  await audit(page, "sign-in");
+  await page.getByLabel("Password").fill("secret");
+  await page.keyboard.press("Enter");
+  assert.equal(await page.getByRole("searchbox").inputValue(), "mark");
+  await page.getByRole("button", { name: "alice" }).press("Enter");
+  await audit(page, "user-menu");
+  json.user = null;
+  await see(page, "[role=alert]", "Your session has expired");
+  assert.equal(await page.locator("table").count(), 0);
+}));
+
 const STATUS = {
   conditions: [{ type: "Reconciling", status: "True", reason: "Rolling", message: MARKUP }],
   nodePools: [{ replicas: 3, updatedReplicas: 1 }],

@@ -63,6 +63,11 @@ for (const [server, url] of [
     await see(page, "pre", '"name": "note"');
     await see(page, ".facts", "BACKWARD");
     await audit(page, `subject-${server}`);
+    await page.getByLabel("Compare with").selectOption("1");
+    await page.reload();
+    await see(page, "ins", '"name": "note"');
+    assert.equal(await page.locator("del").count(), 0);
+    await audit(page, `diff-${server}`);
     await follow(page, "Version 1");
     await see(page, "[aria-current]", "Version 1");
     assert.doesNotMatch(await page.innerText("pre"), /note/);
