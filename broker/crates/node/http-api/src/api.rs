@@ -36,11 +36,13 @@ pub enum ApiKind {
     SchemaRegistry,
     /// The REST proxy.
     RestProxy,
+    /// The web console.
+    Console,
 }
 
 impl ApiKind {
     /// Every API.
-    pub const ALL: [Self; 2] = [Self::SchemaRegistry, Self::RestProxy];
+    pub const ALL: [Self; 3] = [Self::SchemaRegistry, Self::RestProxy, Self::Console];
 
     /// The name in logs and metrics, and the client id for quotas.
     #[must_use]
@@ -48,6 +50,7 @@ impl ApiKind {
         match self {
             Self::SchemaRegistry => SCHEMA_REGISTRY,
             Self::RestProxy => "rest-proxy",
+            Self::Console => "console",
         }
     }
 }

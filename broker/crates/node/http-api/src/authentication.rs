@@ -76,25 +76,63 @@ impl HttpAuthenticator {
             let message = "Authentication required. Send the credentials of a Kafka user.";
             return Err(ApiError::new(40101, message));
         };
-        let failure = match self.check(connection, mechanisms, header).await {
-            Ok(principal) => return Ok(principal),
-            Err(failure) => failure,
+        match self.check(connection, mechanisms, header).await {
+            Ok(principal) => Ok(principal),
+            Err(failure) => Err(self.reject(connection, failure).await),
+        }
+    }
+
+    pub(crate) fn accepts_passwords(&self, connection: &ConnectionContext) -> bool {
+        has_passwords(self.mechanisms(connection))
+    }
+
+    /// Authenticates a password that was not sent in a header.
+    pub(crate) async fn sign_in(
+        &self,
+        connection: &ConnectionContext,
+        user: &str,
+        password: &str,
+    ) -> Result<Principal, ApiError> {
+        match self.check_password(connection, user, password).await {
+            Ok(principal) => Ok(principal),
+            Err(failure) => Err(self.reject(connection, failure).await),
+        }
+    }
+
+    pub(crate) fn credentials<'a>(
+        &'a self,
+        connection: &ConnectionContext,
+        user: &'a str,
+    ) -> UserCredentials<'a> {
+        let mechanisms = self.mechanisms(connection);
+        let plain = self.users.password(user).filter(|_| mechanisms.contains(&Mechanism::Plain));
+        let credential = |mechanism: &Mechanism| match *mechanism {
+            Mechanism::Scram(scram) => Some((scram, self.users.credential(scram, user))),
+            _ => None,
         };
+        UserCredentials { user, plain, scram: mechanisms.iter().filter_map(credential).collect() }
+    }
+
+    fn mechanisms(&self, connection: &ConnectionContext) -> &[Mechanism] {
+        self.users.mechanisms(connection.is_encrypted).unwrap_or_default()
+    }
+
+    async fn reject(&self, connection: &ConnectionContext, failure: Failure) -> ApiError {
         self.events.authentication_failed(connection, &failure);
         tokio::time::sleep(self.users.failure_delay()).await;
-        Err(match failure {
+        match failure {
             Failure::Overloaded => ApiError::unavailable(format!("Retry later: {failure}.")),
             Failure::Token(_) => ApiError::new(
                 40101,
                 "Authentication failed: invalid token. The broker's audit log has the reason.",
             ),
             _ => ApiError::new(40101, format!("Authentication failed: {failure}.")),
-        })
+        }
     }
 
     /// The `WWW-Authenticate` values of a 401 response.
     pub(crate) fn challenges(&self, connection: &ConnectionContext) -> Vec<HeaderValue> {
-        let mechanisms = self.users.mechanisms(connection.is_encrypted).unwrap_or_default();
+        let mechanisms = self.mechanisms(connection);
         let basic = has_passwords(mechanisms).then_some(r#"Basic realm="kafka", charset="UTF-8""#);
         let bearer = has_tokens(mechanisms).then_some(r#"Bearer realm="kafka""#);
         basic.into_iter().chain(bearer).map(HeaderValue::from_static).collect()
@@ -116,20 +154,21 @@ impl HttpAuthenticator {
         }
         let text = decode_basic(value.trim()).ok_or(Failure::Malformed)?;
         let (user, password) = text.split_once(':').ok_or(Failure::Malformed)?;
+        self.check_password(connection, user, password).await
+    }
+
+    async fn check_password(
+        &self,
+        connection: &ConnectionContext,
+        user: &str,
+        password: &str,
+    ) -> Result<Principal, Failure> {
         if user.is_empty() || password.is_empty() {
             return Err(Failure::Password);
         }
-        let has_plain = mechanisms.contains(&Mechanism::Plain);
-        let plain = self.users.password(user).filter(|_| has_plain);
+        let has_plain = self.mechanisms(connection).contains(&Mechanism::Plain);
         let delay = if has_plain { self.users.failure_delay() } else { Duration::ZERO };
-        let lookup = || {
-            let credential = |mechanism: &Mechanism| match *mechanism {
-                Mechanism::Scram(scram) => Some((scram, self.users.credential(scram, user))),
-                _ => None,
-            };
-            let scram = mechanisms.iter().filter_map(credential).collect();
-            UserCredentials { user, plain, scram }
-        };
+        let lookup = || self.credentials(connection, user);
         let pending = PendingCheck { events: &*self.events, connection };
         let verified = self.passwords.verify(password, connection.peer.ip(), delay, lookup).await;
         std::mem::forget(pending);

@@ -9,7 +9,6 @@ use hyper::HeaderMap;
 use hyper::header::{CONTENT_ENCODING, CONTENT_LENGTH, EXPECT};
 use tokio::time::timeout;
 
-use crate::memory::Reservation;
 use crate::{ApiError, HttpLimits};
 
 /// Limits on discarding the body of a rejected request.
@@ -29,10 +28,11 @@ impl RequestBody {
         Self { chunks: Box::pin(chunks.fuse()), has_started: false }
     }
 
+    /// Calls `reserve` with the total size before it buffers each chunk.
     pub(crate) async fn read(
         &mut self,
         limits: &HttpLimits,
-        reservation: &mut Reservation,
+        mut reserve: impl FnMut(usize) -> Result<(), ApiError>,
     ) -> Result<Bytes, ApiError> {
         self.has_started = true;
         let collect = async {
@@ -41,7 +41,7 @@ impl RequestBody {
                 let malformed =
                     |_| ApiError::new(400, "The request body is truncated or malformed.");
                 let chunk = chunk.map_err(malformed)?;
-                reservation.grow_to(check_length(body.len() + chunk.len(), limits)?)?;
+                reserve(check_length(body.len() + chunk.len(), limits)?)?;
                 body.extend_from_slice(&chunk);
             }
             Ok(body.into_boxed_slice().into())

@@ -29,7 +29,9 @@ impl EnvelopePayload {
             Payload::Forward(message) => (message, true),
             Payload::Submit(message) => (message, false),
         };
-        let api = ApiKind::ALL.into_iter().find(|api| api.name() == message.api)?;
+        // A forwarded console request would bypass the session checks.
+        let mut apis = ApiKind::ALL.into_iter().filter(|api| *api != ApiKind::Console);
+        let api = apis.find(|api| api.name() == message.api)?;
         let request = ApiRequest {
             method: message.method.parse().ok()?,
             path: message.path,

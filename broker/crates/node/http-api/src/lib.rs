@@ -1,4 +1,4 @@
-//! The HTTP listener of the Schema Registry and the REST proxy.
+//! The HTTP listener of the Schema Registry, the REST proxy and the console.
 //!
 //! The listener authenticates a request, applies limits and quotas, buffers the body and passes it
 //! to an [`Api`]. An API reaches the rest of the cluster through [`ClusterAccess`].
@@ -24,6 +24,7 @@ mod passwords;
 mod request;
 mod response;
 mod service;
+mod sessions;
 mod slots;
 mod throttles;
 mod transfer;
@@ -46,5 +47,6 @@ pub use meter::ConnectionMeter;
 pub use request::{Abandonment, ApiRequest, Query, encode_segment};
 pub use response::ApiResponse;
 pub use service::ApiService;
+pub use sessions::{Revocations, SessionLayer, SessionRef, Visitor};
 pub use throttles::Throttles;
 pub use transfer::Transfer;

@@ -1,14 +1,17 @@
 //! Accepts connections and turns their HTTP/1.1 requests into calls of an [`ApiService`].
 
 use std::fmt;
+use std::net::IpAddr;
 use std::pin::pin;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use barnabas_http::with_path;
 use barnabas_net::{ConnectionContext, Connections, Encryption, Listening, stopped};
 use barnabas_runtime::cpu::CpuPool;
 use barnabas_runtime::network::Stream;
+use barnabas_security::Principal;
 use futures::FutureExt;
+use futures::future::BoxFuture;
 use hyper::header::{
     AUTHORIZATION, CACHE_CONTROL, COOKIE, HeaderValue, PROXY_AUTHORIZATION, WWW_AUTHENTICATE,
     X_CONTENT_TYPE_OPTIONS,
@@ -32,15 +35,21 @@ use crate::meter::ConnectionMeter;
 use crate::slots::{ConnectionSlot, ConnectionSlots};
 use crate::transfer::{Transfer, Unsent};
 use crate::write_deadline::WriteDeadline;
-use crate::{ApiError, ApiRequest, ApiService, Caller, ListenerEvents, UserStore, browsers};
+use crate::{
+    ApiError, ApiRequest, ApiResponse, ApiService, Caller, ListenerEvents, SessionLayer, UserStore,
+    Visitor, browsers,
+};
 
 /// Maximum size of the request line and headers.
 const HEAD_BYTES_MAX: usize = 32 << 10;
+/// Maximum body of a request without a principal, which the memory pool does not count.
+const PUBLIC_BODY_BYTES_MAX: usize = 8 << 10;
 
 /// The HTTP listener of one API.
 pub struct HttpListener {
     service: Arc<ApiService>,
     authenticator: HttpAuthenticator,
+    sessions: OnceLock<Arc<dyn SessionLayer>>,
     events: Arc<dyn ListenerEvents>,
     allowed_hosts: Vec<String>,
     slots: Arc<ConnectionSlots>,
@@ -69,7 +78,15 @@ impl HttpListener {
     ) -> Arc<Self> {
         let authenticator = HttpAuthenticator::new(users, Arc::clone(&events), cpu);
         let slots = ConnectionSlots::new(service.limits.max_connections);
-        Arc::new(Self { service, authenticator, events, allowed_hosts, slots, connections })
+        Arc::new(Self {
+            service,
+            authenticator,
+            sessions: OnceLock::new(),
+            events,
+            allowed_hosts,
+            slots,
+            connections,
+        })
     }
 
     /// Accepts connections until `stop` becomes true. Each connection then finishes its request and
@@ -79,6 +96,17 @@ impl HttpListener {
             Arc::clone(&self).serve(stream, context, socket.encryption().cloned(), stop.clone())
         };
         socket.accept(&self.connections, handler, stop.clone()).await;
+    }
+
+    /// As [`HttpListener::run`], with `sessions` in place of the `Authorization` header.
+    pub async fn run_with_sessions(
+        self: Arc<Self>,
+        sessions: Arc<dyn SessionLayer>,
+        socket: Listening,
+        stop: watch::Receiver<bool>,
+    ) {
+        self.sessions.get_or_init(|| sessions);
+        self.run(socket, stop).await;
     }
 
     async fn serve(
@@ -171,23 +199,19 @@ impl HttpConnection {
     }
 
     async fn respond(self: Arc<Self>, mut request: ApiRequest, mut body: RequestBody) -> Response {
-        let HttpListener { service, authenticator, events, .. } = &*self.listener;
+        let HttpListener { authenticator, events, sessions, .. } = &*self.listener;
         let (started, method) = (Instant::now(), request.method.clone());
-        let mut reply = match self.receive(&mut request, &mut body).await {
-            Ok((caller, reservation)) => {
-                let (outcome, transfer) = Transfer::start();
-                request.transfer = transfer;
-                let reply = service.run(caller, request, Some(reservation)).await;
-                self.unsent.push(outcome);
-                reply
-            }
+        let mut reply = match self.dispatch(&mut request, &mut body).await {
+            Ok(reply) => reply,
             Err(error) => {
                 body.discard(&request.headers).await;
                 error.into()
             }
         };
         events.request_completed(&method, reply.status, started.elapsed());
-        if reply.status == StatusCode::UNAUTHORIZED {
+        if let Some(sessions) = sessions.get() {
+            sessions.finish(&mut reply);
+        } else if reply.status == StatusCode::UNAUTHORIZED {
             for challenge in authenticator.challenges(&self.context) {
                 reply.headers.append(WWW_AUTHENTICATE, challenge);
             }
@@ -200,18 +224,42 @@ impl HttpConnection {
         response
     }
 
-    /// Authenticates and admits a request, and only then buffers its body.
-    async fn receive(
+    /// Authenticates a request and runs it.
+    async fn dispatch(
         &self,
         request: &mut ApiRequest,
         body: &mut RequestBody,
+    ) -> Result<ApiResponse, ApiError> {
+        let HttpListener { service, authenticator, allowed_hosts, sessions, .. } = &*self.listener;
+        let principal = if let Some(sessions) = sessions.get() {
+            let Some(principal) = sessions.admit(self, request)? else {
+                request.body = body.read(&service.limits, check_public_length).await?;
+                return Ok(sessions.serve(self, request).await);
+            };
+            principal
+        } else {
+            browsers::check_origin(&request.headers)?;
+            if authenticator.is_open(&self.context) {
+                browsers::check_host(&request.headers, allowed_hosts)?;
+            }
+            authenticator.authenticate(&self.context, &request.headers).await?
+        };
+        let (caller, reservation) = self.receive(principal, request, body).await?;
+        let (outcome, transfer) = Transfer::start();
+        request.transfer = transfer;
+        let reply = service.run(caller, std::mem::take(request), Some(reservation)).await;
+        self.unsent.push(outcome);
+        Ok(reply)
+    }
+
+    /// Admits a request, and only then buffers its body.
+    async fn receive(
+        &self,
+        principal: Principal,
+        request: &mut ApiRequest,
+        body: &mut RequestBody,
     ) -> Result<(Caller, Reservation), ApiError> {
-        let HttpListener { service, authenticator, allowed_hosts, .. } = &*self.listener;
-        browsers::check_origin(&request.headers)?;
-        if authenticator.is_open(&self.context) {
-            browsers::check_host(&request.headers, allowed_hosts)?;
-        }
-        let principal = authenticator.authenticate(&self.context, &request.headers).await?;
+        let service = &self.listener.service;
         self.meter.admit(&principal)?;
         let caller = service.caller(principal, self.context.peer.ip());
         self.slot.mark_authenticated(caller.principal());
@@ -220,8 +268,41 @@ impl HttpConnection {
         }
         let length = declared_length(&request.headers, &service.limits)?;
         let mut reservation = service.admit(&caller, length)?;
-        request.body = body.read(&service.limits, &mut reservation).await?;
+        request.body = body.read(&service.limits, |bytes| reservation.grow_to(bytes)).await?;
         Ok((caller, reservation))
+    }
+}
+
+impl Visitor for HttpConnection {
+    fn address(&self) -> IpAddr {
+        self.context.peer.ip().to_canonical()
+    }
+
+    fn accepts_passwords(&self) -> bool {
+        self.listener.authenticator.accepts_passwords(&self.context)
+    }
+
+    fn verify_password<'a>(
+        &'a self,
+        user: &'a str,
+        password: &'a str,
+    ) -> BoxFuture<'a, Result<Principal, ApiError>> {
+        Box::pin(self.listener.authenticator.sign_in(&self.context, user, password))
+    }
+
+    fn stored_credentials(&self, user: &str) -> Vec<Vec<u8>> {
+        let stored = self.listener.authenticator.credentials(&self.context, user);
+        let plain = stored.plain.map(|password| password.reveal().as_bytes().to_vec());
+        let scram = stored.scram.into_iter().filter_map(|(_, it)| it.map(|it| it.stored_key));
+        scram.chain(plain).collect()
+    }
+
+    fn audit(&self, principal: Principal, action: &str, target: &str) {
+        self.listener.service.caller(principal, self.address()).audit_change(action, target);
+    }
+
+    fn audit_failure(&self, reason: &str) {
+        self.listener.events.authentication_failed(&self.context, &reason);
     }
 }
 
@@ -229,6 +310,14 @@ impl fmt::Debug for HttpListener {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("HttpListener").field("service", &self.service).finish_non_exhaustive()
     }
+}
+
+fn check_public_length(bytes: usize) -> Result<(), ApiError> {
+    if bytes <= PUBLIC_BODY_BYTES_MAX {
+        return Ok(());
+    }
+    let message = format!("A sign-in request is limited to {PUBLIC_BODY_BYTES_MAX} bytes.");
+    Err(ApiError::new(413, message))
 }
 
 #[cfg(test)]

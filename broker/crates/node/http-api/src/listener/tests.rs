@@ -1,6 +1,7 @@
 //! Tests over HTTP, with a paused clock.
 
 mod fixture;
+mod sessions;
 
 use std::time::Duration;
 

@@ -37,7 +37,7 @@ struct FakeBroker {
 
 pub(super) struct Server {
     broker: Arc<FakeBroker>,
-    listener: Arc<HttpListener>,
+    pub listener: Arc<HttpListener>,
     pub stop: watch::Sender<bool>,
 }
 
