@@ -199,7 +199,7 @@ where
 }
 
 /// Posts a form with the given `authorization` header and returns a JSON body of at most
-/// `max_bytes`. The caller applies the timeout.
+/// `max_bytes`. An empty `authorization` is omitted. The caller applies the timeout.
 ///
 /// # Errors
 ///
@@ -219,7 +219,9 @@ where
     let headers = request.headers_mut();
     headers.insert(ACCEPT, HeaderValue::from_static("application/json"));
     headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/x-www-form-urlencoded"));
-    headers.insert(AUTHORIZATION, sensitive_header(authorization)?);
+    if !authorization.is_empty() {
+        headers.insert(AUTHORIZATION, sensitive_header(authorization)?);
+    }
     receive(stream, url, request, max_bytes).await
 }
 

@@ -127,7 +127,23 @@ impl IssuerClient {
         request: IssuerRequest<'_>,
         max_bytes: usize,
     ) -> Result<Bytes, IssuerError> {
-        let mut url = self.url.clone();
+        self.request_at(&self.url, request, max_bytes).await
+    }
+
+    /// Whether the issuer may name `url` as one of its endpoints.
+    pub(crate) fn allows(&self, url: &Url) -> bool {
+        let is_listed = self.allowed_urls.iter().any(|allowed| allowed.is_same_as(url));
+        url.has_origin_of(&self.url) || (is_listed && url.is_encrypted == self.url.is_encrypted)
+    }
+
+    /// As [`Self::request`], for an endpoint that the client [allows](Self::allows).
+    pub(crate) async fn request_at(
+        &self,
+        endpoint: &Url,
+        request: IssuerRequest<'_>,
+        max_bytes: usize,
+    ) -> Result<Bytes, IssuerError> {
+        let mut url = endpoint.clone();
         let mut redirects = 0;
         loop {
             let stream = self.connect(&url).await?;
@@ -145,7 +161,7 @@ impl IssuerClient {
                 response => return Ok(response?),
             };
             redirects += 1;
-            if let Err(reason) = self.check_redirect(request, &to, redirects) {
+            if let Err(reason) = self.check_redirect(request, endpoint, &to, redirects) {
                 return Err(IssuerError::Redirect { to, reason });
             }
             url = *to;
@@ -155,13 +171,14 @@ impl IssuerClient {
     fn check_redirect(
         &self,
         request: IssuerRequest<'_>,
+        endpoint: &Url,
         to: &Url,
         redirects: usize,
     ) -> Result<(), BadRedirect> {
         if to.is_encrypted != self.url.is_encrypted {
             return Err(BadRedirect::Scheme);
         }
-        if matches!(request, IssuerRequest::Form { .. }) && !to.has_origin_of(&self.url) {
+        if matches!(request, IssuerRequest::Form { .. }) && !to.has_origin_of(endpoint) {
             return Err(BadRedirect::Origin);
         }
         if self.allowed_urls.is_empty() {
