@@ -1,0 +1,186 @@
+//! Sessions as a browser sees them.
+
+mod fixture;
+
+use aws_lc_rs::digest::{SHA256, digest};
+use barnabas_http_api::Method;
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+
+use fixture::World;
+
+#[tokio::test]
+async fn serves_only_assets_without_session() {
+    let (_, mut browser) = World::start();
+    assert!(browser.get("/").await.headers.contains_key("content-security-policy"));
+    assert!(browser.user().await.unwrap_err().starts_with("You are not signed in"));
+    for path in ["//api/topics", "/%61pi/topics", "/openapi.json", "/auth/logout"] {
+        assert_eq!(browser.get(path).await.status, 404, "{path}");
+    }
+}
+
+#[tokio::test]
+async fn works_on_any_broker_until_expiry() {
+    for (timeout_s, end_ms) in [(60, 60_000), (7200, 3_600_000)] {
+        let (world, mut browser) = World::start();
+        assert_eq!(browser.login("alice", "right").await, 200);
+        browser.broker = world.broker(timeout_s);
+        world.state().now_ms = end_ms - 1;
+        assert_eq!(browser.user().await.unwrap(), "alice");
+        world.state().now_ms = end_ms;
+        assert!(browser.user().await.unwrap_err().contains("expired"));
+        for _ in 0..2 {
+            assert!(browser.session("message").await.contains("expired"));
+        }
+    }
+}
+
+#[tokio::test]
+async fn ends_when_password_changes_or_user_is_deleted() {
+    for password in [Some("new"), None] {
+        let (world, mut browser) = World::start();
+        browser.login("alice", "right").await;
+        world.state().password = password;
+        assert!(browser.user().await.unwrap_err().contains("password was changed"));
+    }
+}
+
+#[tokio::test]
+async fn ends_when_key_is_replaced() {
+    let (_, mut browser) = World::start();
+    browser.login("alice", "right").await;
+    assert!(browser.broker.set_key(b"short").is_err());
+    assert_eq!(browser.user().await.unwrap(), "alice");
+    browser.broker.set_key(&[2; 32]).unwrap();
+    assert!(browser.user().await.is_err());
+}
+
+#[tokio::test]
+async fn sign_out_ends_copies_but_not_other_sessions() {
+    let (world, mut browser) = World::start();
+    browser.login("alice", "right").await;
+    let (mut copy, mut other) = (browser.clone(), browser.clone());
+    other.login("alice", "right").await;
+    for (lacks_quorum, status) in [(true, 503_u16), (false, 204)] {
+        world.state().lacks_quorum = lacks_quorum;
+        assert_eq!(browser.send(Method::POST, "/auth/logout", "{}").await.status, status);
+        assert_eq!(browser.cookies.len(), usize::from(lacks_quorum));
+    }
+    copy.broker = world.broker(3600);
+    assert!(copy.user().await.unwrap_err().contains("signed out"));
+    assert_eq!(other.user().await.unwrap(), "alice");
+    assert_eq!(world.state().audit, ["SignIn alice", "SignIn alice", "SignOut alice"]);
+}
+
+#[tokio::test]
+async fn throttles_one_user_of_shared_address() {
+    let (world, mut browser) = World::start();
+    for _ in 0..5 {
+        assert_eq!(browser.login("alice", "wrong").await, 401);
+    }
+    assert_eq!(browser.login("alice", "right").await, 429);
+    assert!(browser.cookies.is_empty());
+    assert_eq!(browser.login("bob", "right").await, 200);
+    world.state().now_ms += 1000;
+    assert_eq!(browser.login("alice", "right").await, 200);
+}
+
+#[tokio::test]
+async fn completes_code_flow_with_pkce_on_another_broker() {
+    let (world, mut browser) = World::start();
+    let (callback, challenge) = browser.authorize("%23/topics/a").await;
+    browser.broker = world.broker(3600);
+    assert_eq!(browser.get(&callback).await.headers["location"], "/#/topics/a");
+    assert_eq!(browser.user().await.unwrap(), "carol");
+    let form = world.state().grants[0].clone();
+    let verifier = form.split('&').find_map(|it| it.strip_prefix("code_verifier=")).unwrap();
+    assert_eq!(URL_SAFE_NO_PAD.encode(digest(&SHA256, verifier.as_bytes())), challenge);
+    assert_eq!(world.state().audit, ["SignIn carol"]);
+    for next in ["/other.test", "%5Cother.test", "%23%0d%0a"] {
+        assert_eq!(browser.single_sign_on(next).await.headers["location"], "/");
+    }
+}
+
+#[tokio::test]
+async fn rejects_foreign_denied_and_late_callbacks() {
+    let (world, mut browser) = World::start();
+    let (foreign, _) = browser.clone().authorize("").await;
+    let (own, _) = browser.authorize("").await;
+    let denied = own.replace("code=c", "error=access_denied");
+    for (callback, now_ms, message) in
+        [(foreign, 0, "elsewhere"), (denied, 0, "access_denied"), (own, 900_000, "expired")]
+    {
+        world.state().now_ms = now_ms;
+        assert_eq!(browser.get(&callback).await.headers["location"], "/");
+        assert!(browser.session("message").await.contains(message));
+    }
+    assert!(world.state().grants.is_empty());
+}
+
+#[tokio::test]
+async fn sends_no_code_to_unlisted_origin() {
+    let (world, mut browser) = World::start();
+    world.state().token_endpoint = Some("http://localhost:81/token");
+    browser.single_sign_on("").await;
+    assert!(world.state().grants.is_empty());
+    assert!(world.state().audit[0].contains("allowed.urls"));
+}
+
+#[tokio::test]
+async fn splits_large_tokens_and_rejects_unusable_ones() {
+    let (world, mut browser) = World::start();
+    let token = |bytes| format!("carol.{}", "x".repeat(bytes));
+    for (token, message) in [(token(12_000), "too large"), ("opaque".into(), "not accepted")] {
+        world.state().token = token;
+        browser.single_sign_on("").await;
+        assert!(browser.session("message").await.contains(message));
+    }
+    for (bytes, cookies) in [(11_000, 4), (1, 1)] {
+        world.state().token = token(bytes);
+        browser.single_sign_on("").await;
+        assert_eq!(browser.user().await.unwrap(), "carol");
+        assert_eq!(browser.cookies.len(), cookies);
+    }
+}
+
+#[tokio::test]
+async fn uses_each_refresh_token_once() {
+    let (world, mut browser) = World::start();
+    browser.single_sign_on("").await;
+    for round in 1..=2_usize {
+        world.state().token.push('x');
+        assert!(browser.user().await.is_err());
+        let (mut concurrent, mut late) = (browser.clone(), browser.clone());
+        let (first, second) = tokio::join!(browser.session("user"), concurrent.session("user"));
+        assert_eq!([first, second, late.session("user").await], ["carol"; 3]);
+        assert_eq!(late.user().await.unwrap(), "carol");
+        assert_eq!(world.state().grants.len(), round + 1);
+        assert!(world.state().grants[round].contains(&format!("refresh_token=r{round}")));
+    }
+}
+
+#[tokio::test]
+async fn survives_provider_outage_and_missing_keys() {
+    let (world, mut browser) = World::start();
+    browser.single_sign_on("").await;
+    world.state().token.push('x');
+    world.state().token_status = Some(502);
+    assert_eq!(browser.get("/auth/session").await.status, 503);
+    world.state().token_status = None;
+    world.state().lacks_keys = true;
+    assert_eq!(browser.get("/auth/session").await.status, 503);
+    world.state().lacks_keys = false;
+    assert_eq!(browser.user().await.unwrap(), "carol");
+}
+
+#[tokio::test]
+async fn ends_when_refresh_is_rejected_or_changes_user() {
+    for (token, status) in [("carol.2", 400), ("dave.1", 200)] {
+        let (world, mut browser) = World::start();
+        browser.single_sign_on("").await;
+        world.state().token = token.into();
+        world.state().token_status = Some(status);
+        assert!(browser.session("message").await.contains("not refreshed"));
+        assert!(browser.user().await.is_err());
+    }
+}

@@ -1,0 +1,275 @@
+//! A browser, a cluster and an identity provider in memory: no test opens a socket.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::net::IpAddr;
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
+
+use barnabas_http::client::Url;
+use barnabas_http_api::{
+    ApiError, ApiRequest, ApiResponse, Method, Principal, Revocations, SessionLayer, SessionRef,
+    UserStore, Visitor,
+};
+use barnabas_oauth::IssuerPolicy;
+use barnabas_oauth::code_flow::{CodeFlow, CodeFlowConfig};
+use barnabas_runtime::network::{Dialer, PeerStream};
+use barnabas_runtime::{Clock, Machine, machine};
+use barnabas_security::sasl::{InvalidToken, Mechanism, ScramCredential, ScramMechanism, Secret};
+use futures::future::{BoxFuture, ready};
+use serde_json::{Value, json};
+use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream};
+
+use crate::sessions::{OidcSignIn, SessionConfig, Sessions};
+
+#[derive(Debug, Default)]
+pub(super) struct State {
+    pub now_ms: i64,
+    /// The password of every user.
+    pub password: Option<&'static str>,
+    pub audit: Vec<String>,
+    pub revoked: Vec<SessionRef>,
+    pub lacks_quorum: bool,
+    pub lacks_keys: bool,
+    /// The only valid access token, which the provider also issues: `USER.ANYTHING`.
+    pub token: String,
+    pub token_endpoint: Option<&'static str>,
+    pub token_status: Option<u16>,
+    /// The bodies of the token requests. The nth is issued the refresh token `rN`.
+    pub grants: Vec<String>,
+}
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct World(Arc<Mutex<State>>);
+
+#[derive(Clone)]
+pub(super) struct Browser {
+    world: World,
+    pub broker: Arc<Sessions>,
+    pub cookies: BTreeMap<String, String>,
+}
+
+impl World {
+    pub(super) fn start() -> (Self, Browser) {
+        let world = Self::default();
+        world.state().password = Some("right");
+        world.state().token = "carol.1".into();
+        let broker = world.broker(3600);
+        (world.clone(), Browser { world, broker, cookies: BTreeMap::new() })
+    }
+
+    pub(super) fn state(&self) -> MutexGuard<'_, State> {
+        self.0.lock().unwrap()
+    }
+
+    pub(super) fn broker(&self, timeout_s: u64) -> Arc<Sessions> {
+        let config = CodeFlowConfig {
+            issuer: Url::parse("http://localhost/realm/").unwrap(),
+            client_id: "console".into(),
+            client_secret_file: None,
+            scopes: vec!["openid".into()],
+            tls: None,
+            policy: IssuerPolicy::default(),
+        };
+        let machine = Machine { dialer: Arc::new(self.clone()), ..Machine::real() };
+        let flow = CodeFlow::new(config, "https://console.test/auth/callback", &machine).unwrap();
+        let sessions = Sessions::new(SessionConfig {
+            key: vec![1; 32],
+            cluster_id: "cluster".into(),
+            timeout: Duration::from_secs(timeout_s),
+            url: None,
+            oidc: Some(OidcSignIn { flow, users: Arc::new(self.clone()) }),
+            revocations: Arc::new(self.clone()),
+            clock: Arc::new(self.clone()),
+        });
+        Arc::new(sessions.unwrap())
+    }
+
+    async fn serve_provider(self, mut stream: DuplexStream) {
+        let mut head = String::new();
+        while !head.ends_with("\r\n\r\n") {
+            head.push(stream.read_u8().await.unwrap().into());
+        }
+        let length = head.lines().find_map(|line| line.strip_prefix("content-length: "));
+        let mut form = vec![0; length.map_or(0, |length| length.parse().unwrap())];
+        stream.read_exact(&mut form).await.unwrap();
+        let (status, body) = self.respond(&head, String::from_utf8(form).unwrap());
+        let body = body.to_string();
+        let text = format!("HTTP/1.1 {status} X\r\ncontent-length: {}\r\n\r\n{body}", body.len());
+        stream.write_all(text.as_bytes()).await.unwrap();
+    }
+
+    fn respond(&self, head: &str, form: String) -> (u16, Value) {
+        let mut state = self.state();
+        if head.starts_with("GET /realm/.well-known/openid-configuration ") {
+            let document = json!({
+                "authorization_endpoint": "https://provider.test/authorize",
+                "token_endpoint": state.token_endpoint.unwrap_or("http://localhost/token"),
+            });
+            return (200, document);
+        }
+        assert!(head.starts_with("POST /token ") && !head.contains("authorization"));
+        state.grants.push(form);
+        let tokens = json!({
+            "token_type": "Bearer",
+            "access_token": state.token,
+            "refresh_token": format!("r{}", state.grants.len()),
+        });
+        (state.token_status.unwrap_or(200), tokens)
+    }
+}
+
+impl Browser {
+    /// Sends a request as the listener would. The API responds with the name of its caller.
+    pub(super) async fn send(&mut self, method: Method, target: &str, body: &str) -> ApiResponse {
+        let mut request = ApiRequest::new(method, target, body.to_owned());
+        request.is_encrypted = true;
+        let pairs: Vec<_> = self.cookies.iter().map(|(name, it)| format!("{name}={it}")).collect();
+        request.headers.insert("cookie", pairs.join("; ").parse().unwrap());
+        request.headers.insert("x-barnabas-ui", 1_u16.into());
+        let mut response = match self.broker.admit(&self.world, &request) {
+            Ok(Some(principal)) => ApiResponse::ok("text/plain", principal.name().to_owned()),
+            Ok(None) => self.broker.serve(&self.world, &request).await,
+            Err(error) => error.into(),
+        };
+        self.broker.finish(&mut response);
+        for line in response.headers.get_all("set-cookie") {
+            let line = line.to_str().unwrap();
+            assert!(line.starts_with("__Host-") && line.len() <= 4096);
+            let (pair, _) = line.split_once("; Path=/; Secure; HttpOnly; SameSite=").unwrap();
+            let (name, value) = pair.split_once('=').unwrap();
+            self.cookies.insert(name.into(), value.into());
+            if line.ends_with("Max-Age=0") {
+                self.cookies.remove(name);
+            }
+        }
+        response
+    }
+
+    pub(super) async fn get(&mut self, target: &str) -> ApiResponse {
+        self.send(Method::GET, target, "").await
+    }
+
+    /// The caller of an API request, or the message of its 401 response.
+    pub(super) async fn user(&mut self) -> Result<String, String> {
+        let response = self.get("/api/topics").await;
+        let text = String::from_utf8(response.body.to_vec()).unwrap();
+        if response.status == 401 { Err(text) } else { Ok(text) }
+    }
+
+    /// A field of `/auth/session`, or the empty string.
+    pub(super) async fn session(&mut self, field: &str) -> String {
+        let status: Value = serde_json::from_slice(&self.get("/auth/session").await.body).unwrap();
+        status[field].as_str().unwrap_or_default().to_owned()
+    }
+
+    pub(super) async fn login(&mut self, username: &str, password: &str) -> u16 {
+        let body = json!({ "username": username, "password": password }).to_string();
+        self.send(Method::POST, "/auth/login", &body).await.status.as_u16()
+    }
+
+    /// Starts a sign-in. Returns the URL of the callback and the PKCE challenge.
+    pub(super) async fn authorize(&mut self, next: &str) -> (String, String) {
+        let response = self.get(&format!("/auth/oidc?next={next}")).await;
+        let request =
+            ApiRequest::new(Method::GET, response.headers["location"].to_str().unwrap(), "");
+        assert_eq!(request.path, "https://provider.test/authorize");
+        let query = request.parameters().unwrap();
+        let callback = format!("/auth/callback?code=c&state={}", query.get("state").unwrap());
+        (callback, query.get("code_challenge").unwrap().to_owned())
+    }
+
+    pub(super) async fn single_sign_on(&mut self, next: &str) -> ApiResponse {
+        let (callback, _) = self.authorize(next).await;
+        self.get(&callback).await
+    }
+}
+
+impl Dialer for World {
+    fn dial(&self, _: &str, _: u16) -> BoxFuture<'_, io::Result<Box<dyn PeerStream>>> {
+        let (near, far) = tokio::io::duplex(1 << 16);
+        machine::spawn(self.clone().serve_provider(far));
+        Box::pin(async { Ok(Box::new(near) as Box<dyn PeerStream>) })
+    }
+}
+
+impl Clock for World {
+    fn wall_ms(&self) -> i64 {
+        self.state().now_ms
+    }
+
+    fn monotonic_ms(&self) -> i64 {
+        self.state().now_ms
+    }
+}
+
+impl Revocations for World {
+    fn is_revoked(&self, session: &SessionRef) -> bool {
+        self.state().revoked.contains(session)
+    }
+
+    fn revoke<'a>(&'a self, session: &'a SessionRef) -> BoxFuture<'a, Result<(), String>> {
+        if self.state().lacks_quorum {
+            return Box::pin(ready(Err("no quorum".to_owned())));
+        }
+        self.state().revoked.push(session.clone());
+        Box::pin(ready(Ok(())))
+    }
+}
+
+impl Visitor for World {
+    fn address(&self) -> IpAddr {
+        [127, 0, 0, 1].into()
+    }
+
+    fn accepts_passwords(&self) -> bool {
+        true
+    }
+
+    fn verify_password<'a>(
+        &'a self,
+        user: &'a str,
+        password: &'a str,
+    ) -> BoxFuture<'a, Result<Principal, ApiError>> {
+        let principal = (self.state().password == Some(password)).then(|| Principal::user(user));
+        Box::pin(ready(principal.ok_or_else(|| ApiError::new(40101, "invalid"))))
+    }
+
+    fn stored_credentials(&self, _: &str) -> Vec<Vec<u8>> {
+        self.state().password.into_iter().map(Vec::from).collect()
+    }
+
+    fn audit(&self, principal: Principal, action: &str, _: &str) {
+        self.state().audit.push(format!("{action} {}", principal.name()));
+    }
+
+    fn audit_failure(&self, reason: &str) {
+        self.state().audit.push(reason.to_owned());
+    }
+}
+
+impl UserStore for World {
+    fn mechanisms(&self, _: bool) -> Option<&[Mechanism]> {
+        None
+    }
+
+    fn password(&self, _: &str) -> Option<&Secret> {
+        None
+    }
+
+    fn credential(&self, _: ScramMechanism, _: &str) -> Option<ScramCredential> {
+        None
+    }
+
+    fn token_user(&self, token: &str) -> Result<Principal, InvalidToken> {
+        if self.state().lacks_keys {
+            return Err(InvalidToken::Key);
+        }
+        let (user, _) = token.split_once('.').ok_or(InvalidToken::Malformed)?;
+        (self.state().token == token).then(|| Principal::user(user)).ok_or(InvalidToken::Expired)
+    }
+
+    fn failure_delay(&self) -> Duration {
+        Duration::ZERO
+    }
+}
