@@ -4,11 +4,16 @@ mod access;
 mod cluster;
 mod gate;
 mod host;
+mod revocations;
 
+use std::net::Ipv4Addr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use barnabas_http_api::{Api, ApiService, ClusterAccess, HttpListener, Throttles};
+use barnabas_http_api::{
+    Api, ApiKind, ApiService, Caller, ClusterAccess, HttpListener, Principal, Revocations,
+    SessionLayer, Throttles, UserStore,
+};
 use barnabas_net::Listening;
 use barnabas_runtime::machine;
 use futures::future::join_all;
@@ -18,6 +23,7 @@ use self::access::NodeAccess;
 use self::cluster::NodeClusterAccess;
 use self::gate::GatedApi;
 use self::host::ListenerHost;
+use self::revocations::StoredRevocations;
 use crate::config::HttpApiConfig;
 use crate::node::Node;
 
@@ -51,20 +57,62 @@ impl HttpListeners {
         Arc::clone(&self.cluster)
     }
 
+    /// The users of a Kafka listener, for signing in to the console.
+    #[must_use]
+    pub fn console_users(&self, listener: &str) -> Arc<dyn UserStore> {
+        Arc::new(ListenerHost::new(&self.node, ApiKind::Console, listener))
+    }
+
+    /// The console sessions that were signed out on any broker.
+    #[must_use]
+    pub fn revocations(&self) -> Arc<dyn Revocations> {
+        let image = Arc::clone(&self.node.cluster.image);
+        Arc::new(StoredRevocations { image, controller: self.node.cluster.controller.clone() })
+    }
+
+    /// The user of the developer page: an anonymous client on this machine.
+    #[must_use]
+    pub fn dev_page_caller(&self) -> Caller {
+        let node = Arc::clone(&self.node);
+        let access = NodeAccess { node, kind: ApiKind::Console, throttles: Arc::default() };
+        Caller::new(Principal::anonymous(), Ipv4Addr::LOCALHOST.into(), Arc::new(access))
+    }
+
     /// Serves `api` on `socket`, and to other brokers.
     pub fn serve(&mut self, config: &HttpApiConfig, socket: Listening, api: Arc<dyn Api>) {
+        let (listener, service) = self.listener(config, api);
+        self.node.http_apis.install(config.kind, &service);
+        machine::spawn(listener.run(socket, self.stop.subscribe()));
+    }
+
+    /// Serves `api` on `socket` to the users of `sessions`, and not to other brokers.
+    pub fn serve_with_sessions(
+        &mut self,
+        config: &HttpApiConfig,
+        socket: Listening,
+        api: Arc<dyn Api>,
+        sessions: Arc<dyn SessionLayer>,
+    ) {
+        let (listener, _) = self.listener(config, api);
+        machine::spawn(listener.run_with_sessions(sessions, socket, self.stop.subscribe()));
+    }
+
+    fn listener(
+        &mut self,
+        config: &HttpApiConfig,
+        api: Arc<dyn Api>,
+    ) -> (Arc<HttpListener>, Arc<ApiService>) {
         let (node, kind, throttles) = (&self.node, config.kind, Arc::<Throttles>::default());
         let access = NodeAccess { node: Arc::clone(node), kind, throttles: Arc::clone(&throttles) };
         let api = Arc::new(GatedApi { api, gate: Arc::clone(&node.bucket_services.listener_gate) });
         let service = Arc::new(ApiService::new(api, Arc::new(access), throttles, config.limits));
-        node.http_apis.install(kind, &service);
-        let host = Arc::new(ListenerHost::new(node, config));
+        let host = Arc::new(ListenerHost::new(node, kind, &config.security.name));
         let (hosts, connections) = (config.allowed_hosts.clone(), Arc::clone(&node.connections));
         let cpu = node.cpu.clone();
         let listener =
             HttpListener::new(Arc::clone(&service), host.clone(), host, hosts, connections, cpu);
-        machine::spawn(listener.run(socket, self.stop.subscribe()));
-        self.services.push(service);
+        self.services.push(Arc::clone(&service));
+        (listener, service)
     }
 
     /// Stops accepting connections and waits for running requests. Forwarded requests are still

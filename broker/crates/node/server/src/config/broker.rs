@@ -14,6 +14,7 @@ use barnabas_security::acl::AccessRules;
 
 use super::access::access;
 use super::bucket::BucketConfig;
+use super::console::ConsoleConfig;
 use super::error::SettingsError;
 use super::groups::check_groups;
 use super::http_api::{HttpApiConfig, http_apis};
@@ -65,6 +66,8 @@ pub struct BrokerConfig {
     pub http: Option<SocketAddr>,
     /// Applies if the REST proxy is enabled.
     pub rest_proxy: RestProxyConfig,
+    /// `console.*`, if the console is enabled.
+    pub console: Option<ConsoleConfig>,
     /// The enabled HTTP APIs.
     pub http_apis: Vec<HttpApiConfig>,
     /// `schema.registry.*`, except the listener.
@@ -114,6 +117,7 @@ impl BrokerConfig {
             Some(dir) => PathBuf::from(dir),
             None => log_dirs.first().cloned().unwrap_or_default(),
         };
+        let http_apis = http_apis(&settings, &listeners, roles)?;
         let mut config = Self {
             node_id,
             roles,
@@ -121,7 +125,8 @@ impl BrokerConfig {
             log_dirs,
             metadata_log_dir,
             rest_proxy: RestProxyConfig::read(&settings)?,
-            http_apis: http_apis(&settings, &listeners, roles)?,
+            console: ConsoleConfig::read(&settings, &http_apis, &sasl)?,
+            http_apis,
             schema_registry: barnabas_registry_api::Settings {
                 takeover: settings.boolean("schema.registry.takeover")?,
                 max_bytes: settings.number("schema.registry.max.bytes")?,

@@ -1,4 +1,4 @@
-//! `schema.registry.listener`, `rest.proxy.listener` and `http.api.*`.
+//! `schema.registry.listener`, `rest.proxy.listener`, `console.listener` and `http.api.*`.
 
 use std::net::IpAddr;
 use std::time::Duration;
@@ -40,6 +40,7 @@ pub(super) fn http_apis(
     for (kind, setting) in [
         (ApiKind::SchemaRegistry, "schema.registry.listener"),
         (ApiKind::RestProxy, "rest.proxy.listener"),
+        (ApiKind::Console, "console.listener"),
     ] {
         let Some(text) = settings.text(setting)?.filter(|_| roles.broker) else { continue };
         let invalid = |reason| SettingsError::invalid(setting, reason);

@@ -20,6 +20,7 @@ use super::settings::Settings;
 use tokens::TokenSource;
 
 pub use tokens::TokenValidation;
+pub(super) use tokens::issuer_trust;
 
 const ENABLED: &str = "sasl.enabled.mechanisms";
 const JAAS: &str = "sasl.jaas.config";

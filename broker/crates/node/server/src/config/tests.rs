@@ -380,6 +380,49 @@ fn validates_http_api_listeners() {
     }
 }
 
+const CONSOLE: &str = "\
+listeners=PLAINTEXT://:9092,CONTROLLER://localhost:9093,SSL://:1,SASL_PLAINTEXT://:2,SASL_SSL://:3
+listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SSL:SSL,\
+SASL_PLAINTEXT:SASL_PLAINTEXT,SASL_SSL:SASL_SSL
+sasl.enabled.mechanisms=SCRAM-SHA-512,OAUTHBEARER
+sasl.oauthbearer.jwks.endpoint.url=file:///keys.json
+sasl.oauthbearer.expected.issuer=https://sso.example/realm
+console.listener=SASL_SSL://:8083
+console.session.key.file=/key
+console.url=https://Kafka.example:443/
+console.oidc.client.id=console
+";
+
+#[test]
+fn console_takes_oidc_defaults_from_its_listener() {
+    assert!(config("").unwrap().console.is_none());
+    let oidc = config(CONSOLE).unwrap().console.unwrap().oidc.unwrap();
+    assert_eq!(oidc.listener, "SASL_SSL");
+    assert_eq!(oidc.redirect_url, "https://kafka.example/auth/callback");
+    assert!(oidc.flow.issuer.to_string().ends_with("/realm"));
+}
+
+#[test]
+fn rejects_insecure_or_incomplete_console() {
+    for (line, expected) in [
+        ("console.listener=PLAINTEXT://:8083", "name a SASL_SSL listener"),
+        ("console.listener=SSL://:8083", "name a SASL_SSL listener"),
+        ("console.listener=SASL_PLAINTEXT://:8083", "name a SASL_SSL listener"),
+        ("console.oidc.client.id=\nsasl.enabled.mechanisms=OAUTHBEARER", "has no passwords"),
+        ("console.oidc.client.id=\nconsole.oauth.listener=SASL_SSL", "client id"),
+        ("console.oauth.listener=ssl", "SSL accepts no tokens"),
+        ("console.oidc.issuer=http://sso.example", "https:// issuer"),
+        ("console.session.key.file=", "needs a key"),
+        ("console.url=", "OIDC needs the address"),
+        ("console.url=http://kafka.example", "expected https://"),
+        ("console.url=https://kafka.example/ui", "without a path"),
+        ("console.kubernetes.cluster=main", "NAMESPACE/NAME"),
+    ] {
+        let error = config_error(&format!("{CONSOLE}{line}"));
+        assert!(error.contains(expected), "{line}: {error}");
+    }
+}
+
 #[test]
 fn wildcard_voter_advertises_its_configured_address() {
     for (bound, voters, advertised, expected) in [

@@ -12,7 +12,7 @@ use barnabas_security::sasl::{
 };
 
 use crate::api::ListenerUsers;
-use crate::config::{HttpApiConfig, SaslListener};
+use crate::config::SaslListener;
 use crate::node::Node;
 
 #[derive(Debug)]
@@ -24,11 +24,11 @@ pub(super) struct ListenerHost {
 }
 
 impl ListenerHost {
-    pub(super) fn new(node: &Arc<Node>, config: &HttpApiConfig) -> Self {
-        let sasl = node.security.sasl.listeners.get(&config.security.name).cloned();
+    pub(super) fn new(node: &Arc<Node>, kind: ApiKind, listener: &str) -> Self {
+        let sasl = node.security.sasl.listeners.get(listener).cloned();
         let enabled = sasl.iter().flat_map(|sasl| sasl.mechanisms.iter());
         let mechanisms = enabled.map(|(mechanism, _)| *mechanism).collect();
-        Self { node: Arc::clone(node), kind: config.kind, sasl, mechanisms }
+        Self { node: Arc::clone(node), kind, sasl, mechanisms }
     }
 
     fn with_users<T>(&self, read: impl FnOnce(ListenerUsers<'_>) -> T) -> Option<T> {

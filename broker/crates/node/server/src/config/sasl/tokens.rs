@@ -99,6 +99,21 @@ pub(super) fn token_source(settings: &Settings, to: &str) -> Result<TokenSource,
     Ok(TokenSource::Endpoint(Box::new(endpoint)))
 }
 
+/// How `listener` trusts its identity provider at `url`, the value of the config `name`.
+pub(in crate::config) fn issuer_trust(
+    settings: &Settings,
+    listener: &str,
+    name: &'static str,
+    url: &Url,
+) -> Result<(Option<TlsSettings>, IssuerPolicy), SettingsError> {
+    let configs = Configs { settings, listener };
+    let module = login_module(settings, listener, Mechanism::OauthBearer)?;
+    let options = module.map(|module| module.options).unwrap_or_default();
+    let tls = configs.tls(name, url, &options)?;
+    let policy = configs.policy(tls.as_ref(), &options)?;
+    Ok((tls, policy))
+}
+
 /// The path in `file:/path`, `file:///path` or `file://localhost/path` (RFC 8089). As in Apache
 /// Kafka, percent-encoding is not decoded.
 fn file(url: &str) -> Option<PathBuf> {

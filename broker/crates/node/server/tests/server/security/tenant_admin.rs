@@ -1,7 +1,8 @@
-//! The permissions to read and change tenants and user owners.
+//! The permissions to read and change tenants, user owners and console sign-outs.
 
 use std::sync::Arc;
 
+use barnabas_metadata::image::SIGN_OUTS_RESOURCE;
 use barnabas_metadata::tenant::{
     TENANT_RESOURCE, TENANT_USAGE_RESOURCE, Tenant, TopicPolicy, USER_OWNERS_RESOURCE,
 };
@@ -71,6 +72,22 @@ async fn changes_need_alter_on_cluster() {
             broker.send::<IncrementalAlterConfigsRequest>(ListenerRole::Broker, 1, frame).await;
         assert_eq!(response.responses.iter().filter(|it| it.error_code == DENIED).count(), denied);
     }
+}
+
+#[tokio::test]
+async fn sign_outs_need_cluster_action_and_cannot_be_read() {
+    use Operation::{Alter, AlterConfigs, ClusterAction};
+    let broker = start().await;
+    let resource = AlterConfigsResource { resource_type: SIGN_OUTS_RESOURCE, ..Default::default() };
+    let request = IncrementalAlterConfigsRequest { resources: vec![resource], validate_only: true };
+    for (id, operation) in [(1, AlterConfigs), (2, Alter), (3, ClusterAction)] {
+        broker.commit(&[records::grant(id, operation, ResourceType::Cluster, "*").into()]).await;
+        let frame = encode_request(1, 1, None, &request).unwrap();
+        let (_, response) =
+            broker.send::<IncrementalAlterConfigsRequest>(ListenerRole::Broker, 1, frame).await;
+        assert_eq!(response.responses[0].error_code == DENIED, operation != ClusterAction);
+    }
+    assert!(describe(&broker, SIGN_OUTS_RESOURCE, "").await.is_err());
 }
 
 #[tokio::test]
