@@ -4,6 +4,7 @@ use std::convert::Infallible;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 
+use barnabas_console::Action;
 use barnabas_security::sasl::Secret;
 use barnabas_wire::Uuid;
 use clap::{Args, Parser, Subcommand, ValueEnum};
@@ -215,6 +216,10 @@ pub(crate) struct DevArguments {
     /// Port of the local web UI. Defaults to 9080, or to a free port if 9080 is in use.
     #[arg(long, value_name = "PORT")]
     pub(crate) page_port: Option<u16>,
+    /// Actions to enable in the web UI, separated by commas: produce, resend, reset-offsets,
+    /// create-topic. The UI is read-only by default.
+    #[arg(long, value_name = "LIST", value_delimiter = ',')]
+    pub(crate) page_actions: Vec<Action>,
     #[command(flatten)]
     pub(crate) apis: DevApiArguments,
     /// Override a property. Can be repeated.

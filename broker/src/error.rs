@@ -117,6 +117,8 @@ pub enum StartError {
          --rest-port with `dev`"
     )]
     HttpApi { setting: &'static str, address: String, source: io::Error },
+    #[error("failed to start the console: {0}")]
+    Console(String),
     #[error("failed to start the runtime: {0}")]
     Runtime(io::Error),
 }

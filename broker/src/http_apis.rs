@@ -1,13 +1,15 @@
-//! Starts the Schema Registry and the REST proxy.
+//! Starts the Schema Registry, the REST proxy and the console.
 
 use std::collections::BTreeMap;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use barnabas_console::Sessions;
 use barnabas_http_api::{Api, ApiKind};
 use barnabas_net::{BoundListener, Listening};
 use barnabas_rest_proxy::{ProxyConfig, RestProxy, Services};
+use barnabas_runtime::Machine;
 use barnabas_runtime::network::Network;
 use barnabas_security::SecurityProtocol;
 use barnabas_server::Node;
@@ -16,6 +18,7 @@ use barnabas_server::http_api::HttpListeners;
 use barnabas_server::tls::NodeTls;
 use tokio::sync::watch;
 
+use crate::console;
 use crate::error::StartError;
 use crate::sockets::{bind_one, encrypted, reachable};
 
@@ -23,6 +26,8 @@ use crate::sockets::{bind_one, encrypted, reachable};
 pub(crate) struct PreparedApis {
     listeners: HttpListeners,
     apis: BTreeMap<ApiKind, Arc<dyn Api>>,
+    /// Set if the console is enabled.
+    sessions: Option<Arc<Sessions>>,
     sockets: Vec<(HttpApiConfig, SocketAddr, Listening)>,
 }
 
@@ -38,10 +43,11 @@ impl PreparedApis {
     /// Does everything that can fail. Connections wait in the backlog until [`Self::start`].
     pub(crate) fn new(
         config: &BrokerConfig,
-        network: &dyn Network,
+        machine: &Machine,
         node: &Arc<Node>,
         stopped: &watch::Receiver<bool>,
     ) -> Result<Self, StartError> {
+        let network = machine.network.as_ref();
         let mut sockets = Vec::new();
         for api in &config.http_apis {
             let failed = |source| StartError::HttpApi {
@@ -62,18 +68,31 @@ impl PreparedApis {
         if config.http_apis.iter().any(|api| api.kind == ApiKind::RestProxy) {
             apis.insert(ApiKind::RestProxy, rest_proxy(config.rest_proxy, node, &listeners));
         }
-        Ok(Self { listeners, apis, sockets })
+        let mut sessions = None;
+        if let Some(config) = &config.console {
+            let layer = console::sessions(config, machine, node, &listeners);
+            sessions = Some(layer.map_err(StartError::Console)?);
+            let api = console::api(config, node, &listeners).map_err(StartError::Console)?;
+            apis.insert(ApiKind::Console, api);
+        }
+        Ok(Self { listeners, apis, sessions, sockets })
     }
 
     pub(crate) fn start(self) -> RunningApis {
-        let Self { mut listeners, mut apis, sockets } = self;
+        let Self { mut listeners, mut apis, sessions, sockets } = self;
         let mut urls = BTreeMap::new();
         for (config, address, socket) in sockets {
             let Some(api) = apis.remove(&config.kind) else { continue };
-            listeners.serve(&config, socket, api);
+            let is_console = config.kind == ApiKind::Console;
+            match sessions.clone().filter(|_| is_console) {
+                Some(sessions) => listeners.serve_with_sessions(&config, socket, api, sessions),
+                None => listeners.serve(&config, socket, api),
+            }
             let (api, protocol) = (config.kind.name(), config.security.protocol);
             tracing::info!(api, %address, %protocol, "serving HTTP");
-            if config.security.protocols().any(|it| it == SecurityProtocol::SaslPlaintext) {
+            if !is_console
+                && config.security.protocols().any(|it| it == SecurityProtocol::SaslPlaintext)
+            {
                 tracing::warn!(api, "HTTP clients send credentials unencrypted; use SASL_SSL");
             }
             let scheme = if protocol.has_tls() { "https" } else { "http" };

@@ -5,6 +5,7 @@ mod bootstrap;
 mod check_bucket;
 mod check_restore;
 mod cli;
+mod console;
 mod environment;
 mod error;
 mod format;

@@ -102,6 +102,7 @@ mod tests {
             port: 9092,
             http: None,
             page_port: None,
+            page_actions: Vec::new(),
             apis: DevApiArguments::default(),
             overrides: overrides.iter().map(|text| (*text).to_owned()).collect(),
         };
@@ -119,6 +120,7 @@ mod tests {
                 port: 9092,
                 http: None,
                 page_port: None,
+                page_actions: Vec::new(),
                 apis: DevApiArguments::default(),
                 overrides,
             };
@@ -136,6 +138,7 @@ mod tests {
             port: 9999,
             http: Some(([127, 0, 0, 1], 8080).into()),
             page_port: None,
+            page_actions: Vec::new(),
             apis: DevApiArguments::default(),
             overrides: vec!["num.partitions=3".to_owned()],
         };

@@ -103,7 +103,7 @@ pub(crate) fn dev(
         if let Some(url) = service.api_url(ApiKind::RestProxy) {
             print_line(&format!("REST proxy: curl {url}/topics"));
         }
-        print_line(&page(service, &config, arguments.page_port).await);
+        print_line(&page(service, &config, arguments).await);
         if let Some(address) = service.http() {
             print_line(&format!("Metrics: curl http://{address}/metrics"));
         }
@@ -152,11 +152,11 @@ fn announce_ready(arguments: &LogArguments, config: &BrokerConfig) {
 }
 
 /// Starts the developer page and returns a status line. A failure is not fatal.
-async fn page(service: &mut Service, config: &BrokerConfig, port: Option<u16>) -> String {
+async fn page(service: &mut Service, config: &BrokerConfig, arguments: &DevArguments) -> String {
     if !preset::is_open(config) {
         return "Web page disabled: this broker uses SASL, TLS or ACLs.".to_owned();
     }
-    match service.serve_page(port).await {
+    match service.serve_page(arguments.page_port, &arguments.page_actions).await {
         Ok(address) => format!("Topics, records and groups: http://{address}/"),
         Err(error) => format!("Failed to start the web page: {error}. See --page-port."),
     }

@@ -8,6 +8,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use barnabas_client::{ConfiguredDialer, LoggingDialer, SaslDialer};
+use barnabas_console::Action;
 use barnabas_http_api::ApiKind;
 use barnabas_metadata::LiveConfig;
 use barnabas_net::{BoundListener, ListenerRole, Listening};
@@ -37,7 +38,7 @@ use crate::format::{FormattedDir, skip_failed_dir};
 use crate::http_apis::{PreparedApis, RunningApis};
 use crate::peers::{MonitoredNode, PeerMonitor};
 use crate::sockets::{bind_all, listen, reachable};
-use crate::{host, options};
+use crate::{console, host, options};
 
 /// Time allowed for in-flight requests to complete at shutdown.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(10);
@@ -144,7 +145,7 @@ impl Service {
         let clients = bound.iter().map(|(bound, _)| reachable(bound.address())).collect();
         let listening: Vec<Listening> =
             bound.into_iter().map(|(bound, _)| listen(bound)).collect::<Result<_, _>>()?;
-        let http_apis = PreparedApis::new(config, machine.network.as_ref(), node, &stopped)?;
+        let http_apis = PreparedApis::new(config, machine, node, &stopped)?;
         let lifecycle = joining.start_serving().await?;
         // Startup cannot fail after this point, so it is safe to accept records.
         let replication = machine::spawn(replicate(Arc::clone(node)));
@@ -199,10 +200,16 @@ impl Service {
     }
 
     /// Serves the developer page until the node stops. Returns its address.
-    pub(crate) async fn serve_page(&mut self, port: Option<u16>) -> io::Result<SocketAddr> {
-        let stopped = self.stop.subscribe();
-        let (address, served) =
-            barnabas_dev_page::serve(port, Arc::clone(&self.node) as _, stopped).await?;
+    pub(crate) async fn serve_page(
+        &mut self,
+        port: Option<u16>,
+        actions: &[Action],
+    ) -> io::Result<SocketAddr> {
+        let (node, listeners) = (Arc::clone(&self.node), &self.http_apis.listeners);
+        let actions = actions.iter().copied().collect();
+        let services = console::services("Development broker", actions, &node, listeners);
+        let (caller, stopped) = (listeners.dev_page_caller(), self.stop.subscribe());
+        let (address, served) = services.serve_dev_page(port, caller, node, stopped).await?;
         self.tasks.spawn(served);
         Ok(address)
     }

@@ -29,6 +29,8 @@ const FORBIDDEN: &[(&str, &[&str])] = &[
     ("client", &["storage"]),
     ("crds", &["io", "checks"]),
     ("operator", &["node", "storage", "cli", "checks"]),
+    // A change to the front end must not rebuild the request handlers.
+    ("server", &["ui", "console"]),
     // `make up` starts Kubernetes as soon as this crate is compiled.
     ("testkit", &["node", "storage", "crds"]),
     ("xtask", &["node", "operator", "cli"]),

@@ -91,6 +91,8 @@ fn serves_developer_page_unless_secured() {
     let page = dev.page.expect("broker should print the web UI address");
     assert!(dev::get(page, "/").contains("<title>Barnabas</title>"));
     assert!(dev::get(page, "/api/topics").contains("\"topics\":[]"));
+    assert!(dev::get(page, "/api/cluster").contains(&dev.kafka.to_string()));
+    assert!(dev::get(page, "/api/features").contains("\"actions\":[]"));
     drop(dev);
     let authorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
     let authorizer = format!("authorizer.class.name={authorizer}");

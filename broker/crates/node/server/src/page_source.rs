@@ -6,7 +6,6 @@ use barnabas_dev_page::PageSource;
 use barnabas_metadata::Image;
 use barnabas_metrics::GroupLag;
 use barnabas_partitions::{PartitionKey, Replica};
-use barnabas_registry_api::SchemaRegistry;
 use futures::future::BoxFuture;
 
 use crate::lag::measure_some;
@@ -19,10 +18,6 @@ impl PageSource for Node {
 
     fn replica(&self, key: &PartitionKey) -> Option<Arc<Replica>> {
         self.replicas.partitions.get(key)
-    }
-
-    fn registry(&self) -> Option<SchemaRegistry> {
-        self.schema_registry().cloned()
     }
 
     fn group_lags(self: Arc<Self>, groups_max: usize) -> BoxFuture<'static, Vec<GroupLag>> {

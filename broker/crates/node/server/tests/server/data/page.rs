@@ -55,13 +55,14 @@ async fn limits_record_count_and_size() {
         produce(&server, Codec::None, &[&large]).await;
     }
     let newest = page.json(RECORDS).await;
-    assert_eq!(offsets(&newest), [62]);
+    let readable: Vec<i64> = (13..63).rev().collect();
+    assert_eq!(offsets(&newest), readable);
     assert_eq!(newest["records"][0]["value"]["left_out"], 1_000_000 - 65_536);
-    assert_eq!(newest["is_partial"], true);
+    assert_eq!(newest["is_partial"], false);
     // Small on disk, but exceeds the page's decompression limit.
     produce(&server, Codec::Gzip, &[&vec![0; 20 << 20]]).await;
     let newest = page.json(RECORDS).await;
-    assert_eq!((offsets(&newest), &newest["is_partial"]), (vec![62, 61], &json!(true)));
+    assert_eq!((offsets(&newest), &newest["is_partial"]), (readable, &json!(true)));
 }
 
 #[tokio::test]

@@ -10,7 +10,7 @@ use barnabas_partitions::LogDir;
 use barnabas_records::{BatchBuilder, BatchOptions};
 use barnabas_runtime::{Clock, SystemClock};
 use barnabas_server::Node;
-use barnabas_server::node::NodeParts;
+use barnabas_server::node::{HttpApis, NodeParts};
 use barnabas_storage::RealDisk;
 use barnabas_wire::api::fetch::{FetchPartition, FetchRequest, FetchTopic};
 use barnabas_wire::api::produce::{
@@ -53,12 +53,13 @@ impl Server {
         let dir = tempfile::tempdir().unwrap();
         let clock = Arc::new(SystemClock::default());
         let log_dir = LogDir::open(Arc::new(RealDisk), dir.path(), Uuid([7; 16]), 1).unwrap();
-        let node = Node::new(NodeParts {
+        let mut node = Node::new(NodeParts {
             clock: Arc::clone(&clock) as Arc<dyn Clock>,
             limits,
             dirs: vec![Arc::new(log_dir)],
             ..parts()
         });
+        node.http_apis = HttpApis::new("PLAINTEXT", []);
         let quorum = Quorum::start().await;
         let member = Member::join(node, &quorum).await;
         let broker = records::broker(BROKER, "127.0.0.1", 9092);

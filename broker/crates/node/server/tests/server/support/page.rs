@@ -1,9 +1,12 @@
 //! An HTTP client for the developer page.
 
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use barnabas_console::Services;
 use barnabas_server::Node;
+use barnabas_server::http_api::HttpListeners;
 use serde_json::Value;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -17,8 +20,19 @@ pub(crate) struct Page {
 impl Page {
     pub(crate) async fn for_node(node: &Arc<Node>) -> Self {
         let stop = watch::Sender::new(false);
-        let served =
-            barnabas_dev_page::serve(Some(0), Arc::clone(node) as _, stop.subscribe()).await;
+        let listeners = HttpListeners::new(node, stop.subscribe());
+        let services = Services {
+            name: "test".to_owned(),
+            actions: BTreeSet::new(),
+            managed: None,
+            cluster: listeners.cluster_access(),
+            registry: None,
+            clock: Arc::clone(&node.clock),
+            cpu: node.cpu.clone(),
+            has_controller: Arc::new(|| true),
+        };
+        let (caller, node) = (listeners.dev_page_caller(), Arc::clone(node));
+        let served = services.serve_dev_page(Some(0), caller, node, stop.subscribe()).await;
         let (address, served) = served.unwrap();
         tokio::spawn(served);
         Self { address, _stop: stop }
