@@ -13,6 +13,7 @@ use crate::config::{self, Configs};
 
 mod balancing;
 mod certificates;
+mod console;
 mod http_api;
 mod listener;
 mod maintenance;
@@ -32,6 +33,7 @@ mod tiered_storage;
 pub use crate::resources::Resources;
 pub use balancing::{Balancing, BalancingMode, BalancingStatus, Imbalance, MovesStatus};
 pub use certificates::Certificates;
+pub use console::{ClientSecretRef, Console, ConsoleAction, ConsoleOidc};
 pub(crate) use http_api::declare_http_api_rules;
 pub use http_api::{HttpApi, HttpApiKind, HttpApiStatus, RestProxy, SchemaRegistry};
 pub(crate) use listener::declare_listener_rules;
@@ -278,6 +280,11 @@ pub struct KafkaClusterSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rest_proxy: Option<RestProxy>,
 
+    /// Enables the web console at `<cluster>-bootstrap.<namespace>.svc:8083`. Users sign in, and
+    /// see what their ACLs allow. A change restarts the brokers.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub console: Option<Box<Console>>,
+
     /// The bucket for backups and for topics with `remote.storage.enable`. A change is checked
     /// against the bucket, and then restarts the brokers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -409,7 +416,10 @@ impl KafkaClusterSpec {
     /// The enabled HTTP APIs.
     #[must_use]
     pub fn http_apis(&self) -> Vec<HttpApi> {
-        HttpApi::all(self.schema_registry.as_ref(), self.rest_proxy.as_ref(), &self.listeners)
+        let mut all =
+            HttpApi::all(self.schema_registry.as_ref(), self.rest_proxy.as_ref(), &self.listeners);
+        all.extend(self.console.as_deref().map(HttpApi::for_console));
+        all
     }
 
     /// Returns `config` as text, with the entry that `dnsDomain` implies.
@@ -530,6 +540,10 @@ pub struct KafkaClusterStatus {
     /// The address of the REST proxy, once all brokers are configured to serve it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rest_proxy: Option<HttpApiStatus>,
+
+    /// The address of the console, once all brokers are configured to serve it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub console: Option<HttpApiStatus>,
 
     /// The bucket in use, and the last backup.
     #[serde(default, skip_serializing_if = "Option::is_none")]

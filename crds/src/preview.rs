@@ -131,7 +131,7 @@ fn pod_settings(cluster: &KafkaCluster, pool: &NodePool) -> BTreeMap<String, Val
     ];
     let configs = configs(spec).into_iter().filter(|(name, _)| !is_dynamic(name));
     let apis = spec.http_apis().into_iter().filter(|_| pool.roles.contains(&Role::Broker));
-    let apis = apis.map(|it| (it.kind.field, json!([it.listener, it.takeover])));
+    let apis = apis.map(|it| (it.kind.field, json!([it.listener, it.takeover, it.console])));
     let fields = fields.into_iter().chain(apis).map(|(name, value)| (name.to_owned(), value));
     fields.chain(configs.map(|(name, value)| (name, json!(value)))).collect()
 }

@@ -1,9 +1,10 @@
-//! The brokers' HTTP APIs: the Schema Registry and the REST proxy.
+//! The brokers' HTTP APIs: the Schema Registry, the REST proxy and the console.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
+use super::console::{Console, listener_rules};
 use super::listener::{Listener, ListenerType};
 
 /// Configures the Schema Registry.
@@ -69,8 +70,13 @@ impl HttpApiKind {
         port_name: "rest-proxy",
         config: "rest.proxy.listener",
     };
-    /// Both APIs.
-    pub const ALL: [Self; 2] = [Self::REGISTRY, Self::PROXY];
+    /// The web console.
+    pub const CONSOLE: Self =
+        Self { field: "console", port: 8083, port_name: "console", config: "console.listener" };
+    /// The APIs that applications use.
+    pub const FOR_CLIENTS: [Self; 2] = [Self::REGISTRY, Self::PROXY];
+    /// All APIs.
+    pub const ALL: [Self; 3] = [Self::REGISTRY, Self::PROXY, Self::CONSOLE];
 
     /// The base URL inside Kubernetes. Broker certificates already cover the bootstrap Service.
     #[must_use]
@@ -89,6 +95,8 @@ pub struct HttpApi {
     pub listener: String,
     /// `schemaRegistry.takeover`.
     pub takeover: bool,
+    /// The settings of the console, if this is the console.
+    pub console: Option<Console>,
 }
 
 impl HttpApi {
@@ -105,6 +113,7 @@ impl HttpApi {
                 kind,
                 listener: listener.or(default.map(|it| &it.name))?.clone(),
                 takeover,
+                console: None,
             })
         };
         let registry = registry.and_then(|it| {
@@ -114,6 +123,24 @@ impl HttpApi {
         registry.into_iter().chain(proxy).collect()
     }
 
+    /// The API that serves `console`.
+    #[must_use]
+    pub fn for_console(console: &Console) -> Self {
+        Self {
+            kind: HttpApiKind::CONSOLE,
+            listener: console.listeners().next().cloned().unwrap_or_default(),
+            takeover: false,
+            console: Some(console.normalized()),
+        }
+    }
+
+    /// Whether the users of `listener` can authenticate to the API.
+    #[must_use]
+    pub fn uses(&self, listener: &Listener) -> bool {
+        self.listener == listener.name
+            || self.console.iter().flat_map(Console::listeners).any(|it| *it == listener.name)
+    }
+
     /// Finds the API's listener. Without one, the API must not be served.
     #[must_use]
     pub fn listener_in<'a>(&self, listeners: &'a [Listener]) -> Option<&'a Listener> {
@@ -121,15 +148,28 @@ impl HttpApi {
     }
 }
 
-/// Adds the rules for both APIs to the schema of a KafkaCluster's spec.
+/// Adds the rules for all APIs to the schema of a KafkaCluster's spec.
 pub(crate) fn declare_http_api_rules(spec: &mut Value) {
     let validations = &mut spec["x-kubernetes-validations"];
     let existing = validations.as_array().cloned().unwrap_or_default();
-    *validations =
-        existing.into_iter().chain(HttpApiKind::ALL.into_iter().flat_map(rules)).collect();
+    let apis = HttpApiKind::FOR_CLIENTS.into_iter().flat_map(rules);
+    let console = listener_rules().into_iter().chain([port_rule(HttpApiKind::CONSOLE)]);
+    *validations = existing.into_iter().chain(apis).chain(console).collect();
 }
 
-fn rules(HttpApiKind { field, port, port_name, .. }: HttpApiKind) -> [Value; 3] {
+fn port_rule(HttpApiKind { field, port, port_name, .. }: HttpApiKind) -> Value {
+    let rule = format!(
+        "!has(self.{field}) || self.listeners.all(l, l.port != {port} && l.name != '{port_name}')"
+    );
+    let message = format!(
+        "{field} uses the port {port} and the name {port_name}: replace the listener that has \
+         either"
+    );
+    json!({"rule": rule, "message": message})
+}
+
+fn rules(kind: HttpApiKind) -> [Value; 3] {
+    let field = kind.field;
     let rule = |test: String, message: String| {
         let rule = format!("!has(self.{field}) || {test}");
         json!({"rule": rule, "message": message})
@@ -143,13 +183,7 @@ fn rules(HttpApiKind { field, port, port_name, .. }: HttpApiKind) -> [Value; 3] 
             ),
             format!("{field}.listener must be the name of one of the listeners"),
         ),
-        rule(
-            format!("self.listeners.all(l, l.port != {port} && l.name != '{port_name}')"),
-            format!(
-                "{field} uses the port {port} and the name {port_name}: replace the listener that \
-                 has either"
-            ),
-        ),
+        port_rule(kind),
         rule(
             format!(
                 "has(self.{field}.listener) || !has(oldSelf.{field}) || \

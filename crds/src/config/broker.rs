@@ -54,8 +54,13 @@ pub const REJECTED: &[(&[&str], &str)] = &[
          listener",
     ),
     (
-        &["rest.proxy.listener", "schema.registry.listener", "schema.registry.takeover"],
-        "is set by the operator: use schemaRegistry or restProxy",
+        &[
+            "console.",
+            "rest.proxy.listener",
+            "schema.registry.listener",
+            "schema.registry.takeover",
+        ],
+        "is set by the operator: use console, schemaRegistry or restProxy",
     ),
     (
         &["remote.log.metadata.", "remote.log.storage.", "rlmm.config.", "rsm.config."],

@@ -1,4 +1,4 @@
-# rejected: use schemaRegistry or restProxy
+# rejected: use console, schemaRegistry or restProxy
 apiVersion: kafka.barnabas.dev/v1alpha1
 kind: KafkaCluster
 metadata: {name: events}

@@ -15,6 +15,7 @@ const FIELDS: &[(&str, &str)] = &[
     ("balancing", "cluster"),
     ("caSecretName", "cluster"),
     ("config", "cluster"),
+    ("console", "cluster"),
     ("groupConfigs", "user"),
     ("listeners", "cluster"),
     ("nodePools", "cluster"),
@@ -24,9 +25,10 @@ const FIELDS: &[(&str, &str)] = &[
     ("selfHealing", "cluster"),
     ("tieredStorage", "cluster"),
 ];
-/// Kinds and fields that mark YAML blocks to skip: cert-manager and kind manifests, chart values,
-/// and fragments of a pod.
-const SKIPPED: [&str; 5] = ["Certificate", "Cluster", "env", "monitoring", "serviceAccountName"];
+/// Kinds and fields that mark YAML blocks to skip: cert-manager, kind and Ingress manifests, chart
+/// values, and fragments of a pod.
+const SKIPPED: [&str; 6] =
+    ["Certificate", "Cluster", "Ingress", "env", "monitoring", "serviceAccountName"];
 
 #[test]
 fn accepts_manifests_in_docs() {
@@ -89,6 +91,8 @@ fn complete(part: Value, location: &str) -> Option<Value> {
     let field = FIELDS.iter().find(|(field, _)| field == name);
     let (_, owner) = field.unwrap_or_else(|| panic!("{location}: no sample for field {name}"));
     let mut object = sample(owner);
+    // The sample's console names a listener that the fragment may replace.
+    object["spec"].as_object_mut().unwrap().remove("console");
     object["spec"][name] = value.clone();
     Some(object)
 }

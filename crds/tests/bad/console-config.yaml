@@ -1,0 +1,9 @@
+# rejected: use console
+apiVersion: kafka.barnabas.dev/v1alpha1
+kind: KafkaCluster
+metadata: {name: events}
+spec:
+  nodePools: [{name: brokers, storage: {size: 1Gi}}]
+  listeners:
+  - {name: secure, port: 9093, tls: true, authentication: {type: scram-sha-512}}
+  config: {console.actions: produce}
