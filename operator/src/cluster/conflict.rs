@@ -90,6 +90,12 @@ pub(crate) enum Conflict {
         /// The validation error.
         why: CertificateError,
     },
+    /// The console's OIDC client secret is missing, and the nodes have no earlier copy.
+    #[error(
+        "console.oidc.clientSecret needs Secret {secret} with a value for the key {key}: create \
+         it. Until then, changes are not applied and no broker is restarted"
+    )]
+    ClientSecret { secret: String, key: String },
     /// The user-provided parent CA is unusable.
     #[error(
         "Secret {secret} (cluster CA) {why}. Until then, certificates chain to the previous CA"
@@ -139,15 +145,17 @@ impl Conflict {
     /// A missing Secret stalls only after a grace period, because it may be applied later.
     pub(crate) fn health(&self, resource: &KafkaCluster, now: Timestamp) -> Health {
         let stalled = Health::stalled(self.reason(), self.to_string());
-        match self {
+        let is_missing = match self {
             Self::Certificate { why, .. }
             | Self::IssuerCa { why, .. }
-            | Self::ParentCa { why, .. }
-                if *why == CertificateError::Missing =>
-            {
-                stalled.with_grace(resource.status.as_ref().map_or(&[], |it| &it.conditions), now)
-            }
-            _ => stalled,
+            | Self::ParentCa { why, .. } => *why == CertificateError::Missing,
+            Self::ClientSecret { .. } => true,
+            _ => false,
+        };
+        if is_missing {
+            stalled.with_grace(resource.status.as_ref().map_or(&[], |it| &it.conditions), now)
+        } else {
+            stalled
         }
     }
 
@@ -161,6 +169,7 @@ impl Conflict {
             Self::Certificate { .. } | Self::IssuerCa { .. } | Self::ParentCa { .. } => {
                 "CertificateUnusable"
             }
+            Self::ClientSecret { .. } => "ClientSecretMissing",
             Self::ClusterId { .. } => "ClusterIdMismatch",
             Self::MissingVolume { .. } => "VolumeMissing",
             Self::OldImage { .. } => "ImageTooOld",

@@ -223,7 +223,7 @@ async fn advance(
         return Ok(Ok(Next::requeue(REQUEUE_CHANGING)));
     }
     // After the early steps, which a rescheduled pod needs to start.
-    if let Some(conflict @ Conflict::IssuerCa { .. }) = conflict {
+    if let Some(conflict @ (Conflict::IssuerCa { .. } | Conflict::ClientSecret { .. })) = conflict {
         return Ok(Err(conflict));
     }
     let admin = context.admins.get(&key_of(cluster));

@@ -18,6 +18,7 @@ mod broker_services;
 pub(crate) mod bucket;
 pub(crate) mod bucket_check;
 mod config_map;
+pub(crate) mod console;
 pub(crate) mod custom_certificates;
 pub(crate) mod egress;
 pub(crate) mod endpoints;

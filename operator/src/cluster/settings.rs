@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use barnabas_crds::cluster::{HttpApi, HttpApiKind, Listener, PodTemplate, Resources};
+use barnabas_crds::cluster::{Console, HttpApi, HttpApiKind, Listener, PodTemplate, Resources};
 use barnabas_crds::config::Configs;
 use k8s_openapi::api::core::v1::LocalObjectReference;
 use serde::{Deserialize, Serialize};
@@ -27,8 +27,10 @@ struct Shared {
     pull_secrets: Vec<LocalObjectReference>,
     config: BTreeMap<String, String>,
     listeners: Vec<Listener>,
-    /// The port, listener and `takeover` of each.
+    /// The port, listener and `takeover` of each, except for the console.
     http_apis: Vec<(i32, String, bool)>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    console: Option<Console>,
     bucket: Option<Box<BucketSettings>>,
     topology_key: String,
     plaintext_nodes: bool,
@@ -47,7 +49,8 @@ struct PoolSettings {
 
 impl NodeSettings {
     pub(crate) fn of(spec: &Spec) -> Self {
-        let apis = spec.http_apis.iter().map(|it| (it.kind.port, it.listener.clone(), it.takeover));
+        let apis = spec.http_apis.iter().filter(|it| it.console.is_none());
+        let apis = apis.map(|it| (it.kind.port, it.listener.clone(), it.takeover));
         let shared = Shared {
             image: spec.image.clone(),
             image_given: spec.image_given,
@@ -56,6 +59,7 @@ impl NodeSettings {
             config: spec.config.clone(),
             listeners: spec.listeners.clone(),
             http_apis: apis.collect(),
+            console: spec.console().cloned(),
             bucket: spec.bucket.clone(),
             topology_key: spec.topology_key.clone(),
             plaintext_nodes: spec.plaintext_nodes,
@@ -95,9 +99,10 @@ impl NodeSettings {
     pub(crate) fn restore(mut self, spec: &Spec) -> Spec {
         let old = *self.shared;
         let api = |(port, listener, takeover)| {
-            let kind = HttpApiKind::ALL.into_iter().find(|it| it.port == port)?;
-            Some(HttpApi { kind, listener, takeover })
+            let kind = HttpApiKind::FOR_CLIENTS.into_iter().find(|it| it.port == port)?;
+            Some(HttpApi { kind, listener, takeover, console: None })
         };
+        let console = old.console.as_ref().map(HttpApi::for_console);
         let mut spec = Spec {
             image: old.image,
             image_given: old.image_given,
@@ -105,7 +110,7 @@ impl NodeSettings {
             image_pull_secrets: old.pull_secrets,
             config: old.config,
             listeners: old.listeners,
-            http_apis: old.http_apis.into_iter().filter_map(api).collect(),
+            http_apis: old.http_apis.into_iter().filter_map(api).chain(console).collect(),
             topology_key: old.topology_key,
             plaintext_nodes: old.plaintext_nodes,
             runs_links: old.runs_links,

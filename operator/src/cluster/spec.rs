@@ -12,10 +12,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use barnabas_crds::KafkaCluster;
 use barnabas_crds::cluster::{
-    APPROVE, AutoExpand, BalancingMode, DefaultUserQuotas, Extensions, HttpApi, ImagePullPolicy,
-    Listener, ListenerAuthentication, ListenerType, Maintenance, NetworkPolicyMode, NodePool,
-    PLAINTEXT_NODES, PodMetadata, PodTemplate, Resources, RestorePhase, Role, Rollout, SelfHealing,
-    ServiceMetadata, ZONE,
+    APPROVE, AutoExpand, BalancingMode, Console, DefaultUserQuotas, Extensions, HttpApi,
+    ImagePullPolicy, Listener, ListenerAuthentication, ListenerType, Maintenance,
+    NetworkPolicyMode, NodePool, PLAINTEXT_NODES, PodMetadata, PodTemplate, Resources,
+    RestorePhase, Role, Rollout, SelfHealing, ServiceMetadata, ZONE,
 };
 use barnabas_crds::config::Configs;
 use jiff::SignedDuration;
@@ -45,6 +45,8 @@ pub(super) enum SpecError {
     NoBrokers,
     #[error("config {name} of pool {pool} {why}")]
     PoolConfig { pool: String, name: String, why: &'static str },
+    #[error("{0}")]
+    Console(&'static str),
     /// No client could complete a handshake.
     #[error(
         "ssl.cipher.suites has no suite that listener {listener} can use with its certificate and \
@@ -67,6 +69,7 @@ impl SpecError {
             Self::NoControllers => "UnsupportedControllers",
             Self::NoBrokers => "NoBrokers",
             Self::PoolConfig { .. } => "ConfigRejected",
+            Self::Console(_) => "InvalidConsole",
             Self::CipherSuites { .. } => "NoCipherSuite",
         }
     }
@@ -321,6 +324,26 @@ impl Spec {
         self.http_apis.iter().filter_map(|api| Some((api, api.listener_in(&self.listeners)?)))
     }
 
+    pub(crate) fn console(&self) -> Option<&Console> {
+        self.http_apis.iter().find_map(|api| api.console.as_ref())
+    }
+
+    /// The listener that validates the console's access tokens.
+    pub(crate) fn console_oauth_listener(&self) -> Option<&Listener> {
+        let oidc = self.console()?.oidc.as_ref()?;
+        self.listeners.iter().find(|it| it.name == oidc.listener)
+    }
+
+    /// The token endpoint that the console may use, even outside the issuer's origin.
+    pub(crate) fn console_token_url(&self) -> Option<&str> {
+        self.console_oauth_listener()?.oauth()?.token_url.as_deref()
+    }
+
+    /// Leaves the console out, for an image that may reject its configs.
+    pub(crate) fn remove_console(&mut self) {
+        self.http_apis.retain(|api| api.console.is_none());
+    }
+
     /// Returns the listeners without authentication.
     pub(crate) fn open_listeners(&self) -> impl Iterator<Item = &Listener> {
         self.listeners.iter().filter(|listener| listener.authentication.is_none())
@@ -479,6 +502,9 @@ pub(super) fn check(cluster: &Spec) -> Result<(), SpecError> {
     tls_configs::check(&cluster.config, &cluster.listeners).map_err(|(listener, usable)| {
         SpecError::CipherSuites { listener, usable: usable.join(", ") }
     })?;
+    if let Some(message) = cluster.console().and_then(|it| it.violation(&cluster.listeners)) {
+        return Err(SpecError::Console(message));
+    }
     for pool in &cluster.pools {
         if let Some((name, why)) = pool_configs::find_invalid(&pool.config, &cluster.config) {
             return Err(SpecError::PoolConfig {

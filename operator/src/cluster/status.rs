@@ -88,6 +88,7 @@ pub(crate) fn status(cluster: &Target, inputs: &StatusInputs<'_>) -> KafkaCluste
         listeners: listeners.collect(),
         schema_registry: http_apis::status(cluster, inputs.observed, HttpApiKind::REGISTRY),
         rest_proxy: http_apis::status(cluster, inputs.observed, HttpApiKind::PROXY),
+        console: http_apis::status(cluster, inputs.observed, HttpApiKind::CONSOLE),
         metadata_version: metadata_version::status(inputs.live),
         format_version: inputs
             .live

@@ -131,7 +131,7 @@ pub(super) fn access(
         |it: &Listener| trust.listeners.get(&it.name).is_some_and(|ca| ca.trim().is_empty());
     let mut private = listeners(cluster, method);
     let mut http_apis = Vec::new();
-    for api in cluster.spec.http_apis() {
+    for api in cluster.spec.http_apis().into_iter().filter(|it| it.kind != HttpApiKind::CONSOLE) {
         let Some(listener) = api.listener_in(&cluster.spec.listeners) else { continue };
         let needs_credentials = listener.authentication.is_some();
         if !needs_credentials || private.contains(&listener) {

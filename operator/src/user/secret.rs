@@ -359,7 +359,8 @@ mod tests {
                 needs_credentials: is_secure,
                 needs_ca: is_secure,
             };
-            let (ca_bundle, http_apis) = ("A\nB\n".to_owned(), HttpApiKind::ALL.map(api).into());
+            let (ca_bundle, http_apis) =
+                ("A\nB\n".to_owned(), HttpApiKind::FOR_CLIENTS.map(api).into());
             entries(
                 "app",
                 &ClientConnection { ca_bundle, http_apis, ..Default::default() },

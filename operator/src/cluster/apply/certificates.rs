@@ -12,7 +12,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use barnabas_crds::cluster::{Listener, ListenerType};
+use barnabas_crds::cluster::{HttpApi, Listener, ListenerType};
+use barnabas_security::sasl;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use k8s_openapi::api::core::v1::Secret;
@@ -29,7 +30,7 @@ use crate::cluster::plan::tls_migration::MigrationState;
 use crate::cluster::resources::custom_certificates::{
     self, CertificateError, CustomTls, IssuerCa, OperatorTls,
 };
-use crate::cluster::resources::{CLIENTS_CA, NODE, NODES_CA, metadata};
+use crate::cluster::resources::{CLIENTS_CA, NODE, NODES_CA, console, metadata};
 use crate::cluster::retry::is_final;
 use crate::cluster::spec::Spec;
 use crate::connections::{ClusterTrust, Connections};
@@ -84,6 +85,7 @@ struct CertificateCheck {
     uid: String,
     progress: MigrationState,
     listeners: Vec<Listener>,
+    http_apis: Vec<HttpApi>,
     parent_ca_secret: Option<String>,
     /// The lifetimes, the DNS domain, and whether the CAs are deleted with the cluster.
     options: (Lifetimes, Option<String>, bool),
@@ -162,6 +164,7 @@ impl Certificates {
         let unusable = custom
             .missing_issuer_ca(&listener_data)
             .map(|(listener, secret, why)| Conflict::IssuerCa { listener, secret, why })
+            .or_else(|| missing_client_secret(cluster, &listener_data))
             .or(unusable);
         trust.listeners = custom_certificates::ca_bundle(&listener_data);
         let mut expires = Expiry::new(cluster, (&leaf, &listener_data), &trust, now);
@@ -179,6 +182,7 @@ impl Certificates {
             uid: cluster.owner.uid.clone(),
             progress,
             listeners: cluster.listeners.clone(),
+            http_apis: cluster.http_apis.clone(),
             parent_ca_secret: cluster.parent_ca_secret.clone(),
             options: options(cluster),
             external,
@@ -226,6 +230,7 @@ impl Certificates {
             it.uid == cluster.owner.uid
                 && it.progress == progress
                 && it.listeners == cluster.listeners
+                && it.http_apis == cluster.http_apis
                 && it.parent_ca_secret == cluster.parent_ca_secret
                 && it.external == *external
                 && it.options == options(cluster)
@@ -465,7 +470,17 @@ async fn load_user_provided(
             all.issuers.insert(name.clone(), IssuerCa { secret, certificates });
         }
     }
+    if let Some((source, _)) = console::client_secret(cluster) {
+        let found = api.get_opt(&source.name).await?.map(secret_data).unwrap_or_default();
+        let value = found.get(&source.key).map(|it| it.trim().to_owned());
+        all.client_secret = value.filter(|it| !it.is_empty()).map(sasl::Secret::new);
+    }
     Ok((all, unusable))
+}
+
+fn missing_client_secret(cluster: &Spec, entries: &SecretData) -> Option<Conflict> {
+    let (source, _) = console::client_secret(cluster).filter(|it| !entries.contains_key(&it.1))?;
+    Some(Conflict::ClientSecret { secret: source.name.clone(), key: source.key.clone() })
 }
 
 /// Converts a result to an option, recording the first conflict.
@@ -480,7 +495,7 @@ fn ok_or_record<T>(custom: Result<T, Conflict>, first: &mut Option<Conflict>) ->
 }
 
 /// Writes the node Secret with the certificates and trusted CAs, which nodes reload at runtime.
-/// Returns the node identity and the Secret's listener entries.
+/// Returns the node identity and the Secret's listener and console entries.
 async fn reconcile_node_secret(
     client: &Client,
     cluster: &Spec,
@@ -495,7 +510,11 @@ async fn reconcile_node_secret(
     };
     let leaf = found.as_ref().and_then(|entries| Identity::parse(entries.get(NODE)?));
     let before = leaf.as_ref().map(Identity::hosts).unwrap_or_default();
-    let (subject, hosts) = (cluster.node_subject(), all_hosts(cluster, external, before));
+    let (none, found) = (SecretData::new(), found.as_ref());
+    let (current, provided) = (found.unwrap_or(&none), custom.client_secret.as_ref());
+    let mut listener_data = console::secret_entries(cluster, current, provided, &rand::random());
+    let external = external | &console::hosts(cluster, &listener_data, &before);
+    let (subject, hosts) = (cluster.node_subject(), all_hosts(cluster, &external, before));
     let leaf = leaf.filter(|leaf| trust.nodes.is_current(leaf, &subject, &hosts, now));
     let leaf = match leaf {
         Some(leaf) => leaf,
@@ -507,10 +526,8 @@ async fn reconcile_node_secret(
     let leaf = trust.nodes.append_chain(leaf);
     let served = format!("{}{}", leaf.key.reveal(), leaf.certificate);
     let trusted = trust.clients.certificates();
-    let (none, found) = (SecretData::new(), found.as_ref());
     let defaults = OperatorTls { served: &served, trusted: &trusted };
-    let listener_data =
-        custom_certificates::listener_entries(found.unwrap_or(&none), defaults, custom);
+    listener_data.extend(custom_certificates::listener_entries(current, defaults, custom));
     let entries = [(NODE, served), (NODES_CA, trust.nodes.certificates()), (CLIENTS_CA, trusted)];
     let more = listener_data.iter().map(|(key, text)| (key.as_str(), text.clone()));
     let desired: BTreeMap<&str, String> = entries.into_iter().chain(more).collect();
@@ -571,7 +588,9 @@ fn all_hosts(cluster: &Spec, external: &BTreeSet<String>, before: Vec<String>) -
     }
     qualified.retain(|host| !all.contains(host));
     all.extend(qualified);
+    // The console's names stay even after it is disabled: see `hosts`.
     if cluster.listeners.iter().all(|listener| listener.effective_type() == ListenerType::Internal)
+        && !external.contains(console::LOCALHOST)
     {
         return all;
     }
@@ -637,6 +656,13 @@ mod tests {
             "stale hosts are dropped at the limit"
         );
         assert_eq!(all_hosts(&internal_only, &BTreeSet::new(), third), internal_hosts);
+    }
+
+    #[test]
+    fn keeps_names_of_earlier_console_urls() {
+        let external = BTreeSet::from([console::LOCALHOST.to_owned()]);
+        let all = all_hosts(&cluster(|_| {}), &external, vec!["old.test".to_owned()]);
+        assert_eq!(all[all.len() - 2..], ["localhost", "old.test"]);
     }
 
     #[test]

@@ -6,17 +6,21 @@ use barnabas_crds::cluster::{HttpApiKind, HttpApiStatus};
 use kube::ResourceExt;
 
 use crate::cluster::resources::pod::CONFIG;
-use crate::cluster::resources::{http_apis, listeners};
+use crate::cluster::resources::{console, http_apis, listeners};
 use crate::cluster::state::observed::Observed;
 use crate::cluster::target::Target;
 
 /// The ports of APIs that are moving to a listener with other peers. A NetworkPolicy changes before
 /// the pods do, so the new peers could otherwise use the old listener's authentication.
 pub(super) fn closed_ports(cluster: &Target, observed: &Observed) -> BTreeSet<i32> {
-    let moving = cluster.served_apis().filter(|(api, new)| {
-        running_listeners(cluster, observed, api.kind).flatten().any(|name| {
+    let moving = cluster.served_apis().filter(|(api, _)| {
+        let oauth = api.console.is_some().then_some(console::OAUTH_LISTENER);
+        let configs = oauth.into_iter().chain([api.kind.config]);
+        configs.flat_map(|it| running_listeners(cluster, observed, it)).flatten().any(|name| {
             listeners::for_clients(cluster, name).is_none_or(|old| {
-                !old.network_policy.is_empty() && old.network_policy != new.network_policy
+                let mut new = cluster.listeners.iter().filter(|it| api.uses(it));
+                !old.network_policy.is_empty()
+                    && new.all(|it| it.network_policy != old.network_policy)
             })
         })
     });
@@ -31,21 +35,23 @@ pub(crate) fn status(
 ) -> Option<HttpApiStatus> {
     let (_, listener) = cluster.served_apis().find(|(api, _)| api.kind == kind)?;
     let name = listeners::name_of(listener);
-    running_listeners(cluster, observed, kind).all(|it| it == Some(&name)).then(|| HttpApiStatus {
-        url: kind.url(&cluster.namespace, &cluster.name, listener),
-        listener: listener.name.clone(),
+    running_listeners(cluster, observed, kind.config).all(|it| it == Some(&name)).then(|| {
+        HttpApiStatus {
+            url: kind.url(&cluster.namespace, &cluster.name, listener),
+            listener: listener.name.clone(),
+        }
     })
 }
 
-/// The API's listener on each existing broker pod.
+/// The listener that `config` names on each existing broker pod.
 fn running_listeners<'a>(
     cluster: &'a Target,
     observed: &'a Observed,
-    kind: HttpApiKind,
+    config: &'static str,
 ) -> impl Iterator<Item = Option<&'a str>> {
     let brokers = cluster.nodes().filter(|(_, pool)| pool.broker);
     let pods = brokers.filter_map(|(id, pool)| observed.pods.get(&pool.pod(id)));
-    pods.map(move |pod| http_apis::listener_in(pod.annotations().get(CONFIG)?, kind))
+    pods.map(move |pod| http_apis::listener_in(pod.annotations().get(CONFIG)?, config))
 }
 
 #[cfg(test)]
@@ -58,7 +64,9 @@ mod tests {
     use super::super::revocation;
     use super::*;
     use crate::cluster::fixtures::{cluster, dedicated_controller_cluster};
+    use crate::cluster::resources::console::tests::{BOTH, PASSWORDS, with_console};
     use crate::cluster::resources::{build, pod};
+    use crate::cluster::settings::NodeSettings;
 
     const LISTENERS: &str = "[{name: open, port: 9092, networkPolicy: [shop]}, \
         {name: my-tls, port: 9093, tls: true, authentication: {type: tls}}]";
@@ -135,6 +143,40 @@ mod tests {
             new.closed_ports = closed_ports(&new, &observed);
             let is_open = spec_of(&new, "NetworkPolicy", "events").to_string().contains("8082");
             assert_eq!(is_open, !closes && !new.http_apis.is_empty());
+        }
+    }
+
+    #[test]
+    fn console_admits_only_peers_of_both_listeners() {
+        let peers = |cluster: &Target| {
+            let policy = spec_of(cluster, "NetworkPolicy", "events");
+            let mut rules = policy["ingress"].as_array().unwrap().iter();
+            let rule = rules.find(|it| it["ports"].to_string().contains("8083"))?;
+            Some(["shop", "ingress", "billing"].map(|it| rule["from"].to_string().contains(it)))
+        };
+        let mut both = with_console(BOTH);
+        assert_eq!(peers(&both), Some([false, true, false]));
+        both.spec.listeners[0].network_policy.pop();
+        assert_eq!(peers(&both), None);
+        both.spec.listeners[0].network_policy.clear();
+        assert_eq!(peers(&both), Some([false, true, true]));
+    }
+
+    #[test]
+    fn removing_console_action_or_sign_in_is_revocation() {
+        let produces = "{listener: scram, actions: [produce]}";
+        for (old, new, revokes, closes) in [
+            (PASSWORDS, produces, false, false),
+            (PASSWORDS, BOTH, false, false),
+            (PASSWORDS, "null", true, false),
+            (produces, PASSWORDS, true, false),
+            (BOTH, PASSWORDS, true, true),
+        ] {
+            let (old, new) = (with_console(old), with_console(new));
+            let observed = before_roll(&old, &new);
+            assert_eq!(revocation::is_due(&new, &observed), revokes, "{:?}", new.http_apis);
+            assert_eq!(closed_ports(&new, &observed).contains(&8083), closes);
+            assert_eq!(NodeSettings::of(&old).restore(&new).http_apis, old.http_apis);
         }
     }
 }

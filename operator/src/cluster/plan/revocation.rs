@@ -6,6 +6,7 @@
 use barnabas_crds::cluster::HttpApiKind;
 
 use super::pod_change::{PodChange, Properties};
+use crate::cluster::resources::console;
 use crate::cluster::resources::listeners::{CONTROLLER, REPLICATION};
 use crate::cluster::state::observed::Observed;
 use crate::cluster::target::Target;
@@ -27,11 +28,14 @@ pub(super) fn revokes(old: &Properties<'_>, new: &Properties<'_>) -> bool {
         !client_listeners(new).any(|other| other == name)
             || !required.is_empty() && required != authentication(old, name)
     };
-    let is_withdrawn = |api: HttpApiKind| {
-        old.get(api.config).is_some_and(|socket| new.get(api.config) != Some(socket))
+    let is_withdrawn = |config: &str| {
+        let kept = new.get(config).copied().unwrap_or_default();
+        let mut before = old.get(config).into_iter().flat_map(|list| list.split(','));
+        before.any(|item| kept.split(',').all(|it| it != item))
     };
     client_listeners(old).any(is_restricted)
-        || HttpApiKind::ALL.into_iter().any(is_withdrawn)
+        || HttpApiKind::ALL.into_iter().any(|api| is_withdrawn(api.config))
+        || [console::OAUTH_LISTENER, console::ACTIONS].into_iter().any(is_withdrawn)
         || trusts_anonymous(old) && !trusts_anonymous(new)
 }
 

@@ -142,6 +142,9 @@ fn withhold(cause: Option<String>, spec: &mut Spec, observed: &Observed) -> Heal
         let message = format!("pod {} is checking image {image}", pod_name(spec));
         return Health::reconciling("CheckingImage", message);
     };
+    if old.console().is_none() {
+        spec.remove_console();
+    }
     (spec.image, spec.image_given) = (old.image, old.image_given);
     spec.image_pull_policy = old.image_pull_policy;
     spec.image_pull_secrets = old.image_pull_secrets;

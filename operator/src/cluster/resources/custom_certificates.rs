@@ -84,6 +84,8 @@ pub(crate) struct CustomTls {
     pub trusted: BTreeMap<String, Option<String>>,
     /// CAs of OAuth issuers.
     pub issuers: BTreeMap<String, IssuerCa>,
+    /// The console's OIDC client secret.
+    pub client_secret: Option<sasl::Secret>,
 }
 
 /// The CAs that verify the JWKS endpoint of an OAuth issuer.

@@ -27,8 +27,13 @@ use crate::cluster::spec::TlsStage;
 use crate::cluster::target::Target;
 
 /// Suffixes of the broker configs whose values are URLs that brokers connect to.
-const URL_CONFIGS: [&str; 4] =
-    [".jwks.endpoint.url", ".otlp.endpoint", ".bucket.endpoint", ".restore.endpoint"];
+const URL_CONFIGS: [&str; 5] = [
+    ".jwks.endpoint.url",
+    ".otlp.endpoint",
+    ".bucket.endpoint",
+    ".restore.endpoint",
+    ".oidc.issuer",
+];
 /// The port of the cloud providers' storage and token services.
 const HTTPS_PORT: i32 = 443;
 /// The usual API server ports, in case its Service is unreadable.
@@ -137,6 +142,7 @@ fn endpoints(cluster: &Spec) -> BTreeSet<(String, i32)> {
     configs
         .filter(|(name, _)| URL_CONFIGS.iter().any(|suffix| name.ends_with(suffix)))
         .filter_map(|(_, value)| endpoint(&value))
+        .chain(cluster.console_token_url().and_then(endpoint))
         .collect()
 }
 

@@ -1,12 +1,12 @@
-//! The configs and ports of the Schema Registry and the REST proxy.
+//! The configs and ports of the Schema Registry, the REST proxy and the console.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use barnabas_crds::cluster::{HttpApi, HttpApiKind, Listener};
+use barnabas_crds::cluster::{HttpApi, Listener};
 use k8s_openapi::api::core::v1::ServicePort;
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
-use super::{headless_service, listeners};
+use super::{console, headless_service, listeners};
 use crate::cluster::spec::Pool;
 use crate::cluster::target::Target;
 
@@ -25,6 +25,9 @@ pub(super) fn properties(cluster: &Target, pool: &Pool) -> BTreeMap<String, Stri
         properties.insert(api.kind.config.to_owned(), socket);
         if api.takeover {
             properties.insert("schema.registry.takeover".to_owned(), true.to_string());
+        }
+        if let Some(settings) = &api.console {
+            properties.extend(console::properties(cluster, settings));
         }
         if !listener.has_tls() {
             properties.insert(ALLOWED_HOSTS.to_owned(), allowed_hosts(cluster));
@@ -50,15 +53,16 @@ pub(super) fn service_ports(cluster: &Target) -> impl Iterator<Item = ServicePor
     })
 }
 
-/// The ports that the NetworkPolicy opens to a listener's peers.
+/// The ports that the NetworkPolicy opens to a listener's peers. The console has its own rule.
 pub(super) fn admitted_ports(cluster: &Target, listener: &Listener) -> Vec<i32> {
-    let apis = cluster.served_apis().filter(|(_, it)| it.name == listener.name);
+    let apis =
+        cluster.served_apis().filter(|(api, it)| api.console.is_none() && it.name == listener.name);
     let ports = apis.map(|(api, _)| api.kind.port).filter(|it| !cluster.closed_ports.contains(it));
     [listener.port].into_iter().chain(ports).collect()
 }
 
-/// The Kafka name of an API's listener in a `server.properties` file.
-pub(crate) fn listener_in(config: &str, kind: HttpApiKind) -> Option<&str> {
-    let socket = config.lines().find_map(|line| line.strip_prefix(kind.config)?.strip_prefix('='));
+/// The Kafka name of the listener that the config `name` refers to in a `server.properties` file.
+pub(crate) fn listener_in<'a>(config: &'a str, name: &str) -> Option<&'a str> {
+    let socket = config.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix('='));
     socket?.split(':').next()
 }

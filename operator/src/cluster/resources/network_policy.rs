@@ -29,6 +29,7 @@ pub(super) fn build(cluster: &Target) -> NetworkPolicy {
     let prober = (probes && cluster.operator_namespace.is_some()).then(|| operator(cluster));
     let peers = |listener| clients(listener).into_iter().chain(prober.clone()).collect();
     rules.extend(limited.into_iter().map(|it| rule(&admitted_ports(cluster, it), Some(peers(it)))));
+    rules.extend(console_rule(cluster));
     rules.extend([
         rule(&[HTTP_PORT], Some(vec![any_pod()])),
         rule(&[REPLICATION_PORT], Some(vec![brokers.clone(), operator(cluster)])),
@@ -45,6 +46,22 @@ pub(super) fn build(cluster: &Target) -> NetworkPolicy {
             egress: cluster.egress.clone(),
         }),
     }
+}
+
+/// Admits the peers that all of the console's listeners admit, since the port accepts the
+/// credentials of each.
+fn console_rule(cluster: &Target) -> Option<NetworkPolicyIngressRule> {
+    let (api, _) = cluster.served_apis().find(|(api, _)| api.console.is_some())?;
+    let limited =
+        cluster.listeners.iter().filter(|it| api.uses(it) && !it.network_policy.is_empty());
+    let peers = limited.map(clients).reduce(|mut common, other| {
+        common.retain(|peer| other.contains(peer));
+        common
+    });
+    // An empty list would admit all sources.
+    let is_closed =
+        peers.as_ref().is_some_and(Vec::is_empty) || cluster.closed_ports.contains(&api.kind.port);
+    (!is_closed).then(|| rule(&[api.kind.port], peers))
 }
 
 /// The IP ranges that may connect to a listener.

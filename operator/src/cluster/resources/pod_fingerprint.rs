@@ -42,6 +42,7 @@ pub(super) fn compute(cluster: &Target, pool: &Pool, topology_key: Option<&str>)
     }
     for (api, _) in http_apis::of_pool(cluster, pool) {
         text.push_str(&json!([api.kind.port, api.listener, api.takeover]).to_string());
+        text.extend(api.console.as_ref().map(|console| json!(console).to_string()));
     }
     // This JSON is persisted, so its names are stable.
     text.extend(cluster.bucket.as_ref().map(|settings| json!(settings).to_string()));

@@ -131,9 +131,10 @@ pub(super) fn properties(cluster: &Target, pool: &Pool) -> BTreeMap<String, Stri
             set(listener_config(&name, config), value);
         }
     }
-    let jwks_urls: BTreeSet<&str> = cluster.listeners.iter().filter_map(jwks_url).collect();
-    if pool.broker && !jwks_urls.is_empty() {
-        set(ALLOWED_URLS.to_owned(), Vec::from_iter(jwks_urls).join(","));
+    let urls: BTreeSet<&str> =
+        cluster.listeners.iter().filter_map(jwks_url).chain(cluster.console_token_url()).collect();
+    if pool.broker && !urls.is_empty() {
+        set(ALLOWED_URLS.to_owned(), Vec::from_iter(urls).join(","));
     }
     // Without an authorizer, restored ACLs cannot be revoked, and would apply once there is one.
     if cluster.has_users() || cluster.has_restore_source() {

@@ -258,6 +258,7 @@ fn deployed(
     });
     let has_certificates = tls_migration::have_certificates(&state.observed);
     Some(GoodRevision {
+        has_console: cluster.console().is_some(),
         supports_tls: has_certificates || state.live.as_ref().is_some_and(|live| !live.lacks_tls),
         revision,
         own_architecture: templates.into_keys().collect(),

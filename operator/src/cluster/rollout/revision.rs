@@ -46,6 +46,9 @@ pub(super) struct GoodRevision {
     /// The pools that were restricted to the operator's CPU architecture.
     pub own_architecture: BTreeSet<String>,
     pub supports_tls: bool,
+    /// Whether the brokers served the console, which shows that the image has it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_console: bool,
 }
 
 impl Revision {
@@ -115,6 +118,9 @@ impl GoodRevision {
     /// Replaces the reversible settings of `cluster`.
     pub(super) fn restore(&self, cluster: &mut Spec) {
         let Revision { image, pull_policy, pull_secrets, config, pools } = &self.revision;
+        if cluster.image != *image && !self.has_console {
+            cluster.remove_console();
+        }
         // Keeps a restored image out of the history of default images.
         cluster.image_given |= cluster.image != *image;
         cluster.image.clone_from(image);

@@ -5,6 +5,7 @@ use super::revision::GoodRevision;
 use super::*;
 use crate::cluster::fixtures::{cluster, resource, running, spec};
 use crate::cluster::plan::desired::desired_state;
+use crate::cluster::resources::console::tests::{PASSWORDS, with_console};
 use crate::cluster::resources::{build, pod};
 use crate::cluster::spec::Spec;
 use crate::cluster::spec::rollout::RolloutGate;
@@ -12,7 +13,12 @@ use crate::cluster::target::Target;
 
 fn good(cluster: &Target) -> GoodRevision {
     let own_architecture = ["brokers".to_owned()].into();
-    GoodRevision { revision: Revision::of(cluster), own_architecture, supports_tls: true }
+    GoodRevision {
+        revision: Revision::of(cluster),
+        own_architecture,
+        supports_tls: true,
+        has_console: cluster.console().is_some(),
+    }
 }
 
 fn set(raw: &mut KafkaCluster, name: &str, value: &str) {
@@ -30,6 +36,20 @@ fn facts_for(desired: &Spec) -> facts::Facts {
     let rollout = Rollout::load(&resource(), desired, &observed);
     let state = ClusterState { observed, ..ClusterState::default() };
     facts::gather(&rollout.request, &desired_state(desired, &state).unwrap(), &state)
+}
+
+#[test]
+fn rollback_omits_console_if_previous_image_never_served_it() {
+    for (before, changes_image, is_kept) in
+        [("null", true, false), ("null", false, true), (PASSWORDS, true, true)]
+    {
+        let mut spec = with_console(PASSWORDS).spec;
+        if changes_image {
+            spec.image.push_str("-new");
+        }
+        good(&with_console(before)).restore(&mut spec);
+        assert_eq!(spec.console().is_some(), is_kept);
+    }
 }
 
 #[test]

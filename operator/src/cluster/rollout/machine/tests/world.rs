@@ -229,6 +229,7 @@ impl World {
             revision: facts.request.revision.clone(),
             own_architecture: BTreeSet::new(),
             supports_tls: false,
+            has_console: false,
         });
     }
 

@@ -1,0 +1,89 @@
+//! The console's configs, its entries in the node Secret and its certificate names. No I/O.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use barnabas_crds::cluster::{ClientSecretRef, Console, ConsoleOidc};
+use barnabas_security::sasl::{Secret, random_text};
+use serde_json::json;
+
+use super::listeners::name_of;
+use super::security::MOUNT;
+use crate::cluster::spec::Spec;
+use crate::fingerprint;
+
+pub(crate) const ACTIONS: &str = "console.actions";
+pub(crate) const OAUTH_LISTENER: &str = "console.oauth.listener";
+/// The host of a port-forward.
+pub(crate) const LOCALHOST: &str = "localhost";
+/// Prefix of the console's entries in the node Secret.
+const PREFIX: &str = "console-";
+const SESSION_KEY: &str = "console-session-key";
+/// Brokers reject a shorter key.
+const KEY_BYTES_MIN: usize = 32;
+
+type SecretData = BTreeMap<String, String>;
+
+/// The configs other than `console.listener`.
+pub(super) fn properties(cluster: &Spec, console: &Console) -> BTreeMap<String, String> {
+    let (oidc, listener) = (console.oidc.as_ref(), cluster.console_oauth_listener());
+    let actions: Vec<&str> = console.actions.iter().map(|it| it.name()).collect();
+    let timeout_ms = console.session_timeout_minutes.map(|it| i64::from(it) * 60_000);
+    let secret_file = client_secret(cluster).map(|(_, entry)| format!("{MOUNT}/{entry}"));
+    let all = [
+        ("console.kubernetes.cluster", Some(format!("{}/{}", cluster.namespace, cluster.name))),
+        ("console.session.key.file", Some(format!("{MOUNT}/{SESSION_KEY}"))),
+        ("console.session.timeout.ms", timeout_ms.map(|it| it.to_string())),
+        ("console.url", console.url.clone()),
+        (ACTIONS, Some(actions.join(","))),
+        (OAUTH_LISTENER, listener.map(name_of)),
+        ("console.oidc.issuer", listener.and_then(|it| Some(it.oauth()?.issuer.clone()))),
+        ("console.oidc.client.id", oidc.map(|it| it.client_id.clone())),
+        ("console.oidc.client.secret.file", secret_file),
+        ("console.oidc.scopes", oidc.map(|it| it.scopes.join(","))),
+    ];
+    all.into_iter()
+        .filter_map(|(name, value)| Some((name.to_owned(), value.filter(|it| !it.is_empty())?)))
+        .collect()
+}
+
+/// The source of the OIDC client secret, and the entry of its copy. Each client has its own entry,
+/// so that during a rolling update no broker sends one provider's secret to another.
+pub(crate) fn client_secret(cluster: &Spec) -> Option<(&ClientSecretRef, String)> {
+    let ConsoleOidc { client_id, client_secret, .. } = cluster.console()?.oidc.as_ref()?;
+    let (source, oauth) = (client_secret.as_ref()?, cluster.console_oauth_listener()?.oauth()?);
+    let client = json!([oauth.issuer, client_id, source.name, source.key]).to_string();
+    Some((source, format!("{PREFIX}client-{}", fingerprint::compute(&client))))
+}
+
+/// Builds the console's entries of the node Secret from its `current` data. No entry is removed,
+/// because brokers that have not restarted yet still read it.
+pub(crate) fn secret_entries(
+    cluster: &Spec,
+    current: &SecretData,
+    provided: Option<&Secret>,
+    random: &[u8; 64],
+) -> SecretData {
+    let mut entries = current.clone();
+    entries.retain(|name, _| name.starts_with(PREFIX));
+    let lacks_key = entries.get(SESSION_KEY).is_none_or(|it| it.trim().len() < KEY_BYTES_MIN);
+    if lacks_key && cluster.console().is_some() {
+        entries.insert(SESSION_KEY.to_owned(), random_text(random));
+    }
+    if let Some(((_, entry), secret)) = client_secret(cluster).zip(provided) {
+        entries.insert(entry, secret.reveal().to_owned());
+    }
+    entries
+}
+
+/// The certificate names for browsers, once a console has been enabled. A user-provided CA gets
+/// none: a name outside its constraints would invalidate the certificate for Kafka clients too.
+pub(crate) fn hosts(cluster: &Spec, entries: &SecretData, before: &[String]) -> BTreeSet<String> {
+    let is_own_ca = cluster.parent_ca_secret.is_none();
+    let has_localhost =
+        entries.contains_key(SESSION_KEY) && (is_own_ca || before.iter().any(|it| it == LOCALHOST));
+    let public = cluster.console().and_then(Console::host).filter(|_| is_own_ca);
+    has_localhost.then_some(LOCALHOST).into_iter().chain(public).map(str::to_owned).collect()
+}
+
+#[cfg(test)]
+pub(crate) mod tests;
