@@ -17,6 +17,7 @@ pub(crate) mod cli_ui;
 mod cluster_link;
 mod cluster_recreation;
 mod connect;
+mod console;
 mod container_images;
 mod context;
 mod controller_scaling;
@@ -189,6 +190,7 @@ const QUEUE: &[Scenario] = &[
         isolation: Isolation::SHARED,
         run: encryption_in_transit::run,
     },
+    Scenario { name: "console", isolation: Isolation::SHARED, run: console::run },
     Scenario { name: "schema-registry", isolation: Isolation::SHARED, run: schema_registry::run },
     Scenario { name: "topic-lifecycle", isolation: Isolation::SHARED, run: topic_lifecycle::run },
     Scenario {

@@ -51,6 +51,22 @@ describe_build() {
 	fi
 }
 
+# An existing cluster keeps its spec, which may have no console.
+describe_console() {
+	if [ -z "$(in_kafka get kafkacluster/events -o 'jsonpath={.spec.console.listener}')" ]; then
+		echo 'Enable the console, and wait for the brokers to restart:'
+		echo "  kubectl -n kafka patch kafkacluster events --type merge \\"
+		echo "    -p '{\"spec\":{\"console\":{\"listener\":\"laptop\"}}}'"
+	fi
+	cat <<'END'
+Open the console. Show the password, and forward the port:
+  kubectl -n kafka get secret orders-app \
+    -o go-template='{{.data.password | base64decode | println}}'
+  kubectl -n kafka port-forward service/events-bootstrap 8083
+Then go to https://localhost:8083, accept the cluster's own certificate and sign in as orders-app.
+END
+}
+
 print_next_steps() {
 	local quoted
 	quoted=$(printf %q "$STATE")
@@ -77,6 +93,8 @@ To send an Avro record with curl, see docs/getting-started/first-cluster.md.
 Try next:
   kubectl -n kafka delete pod events-brokers-1
   kubectl -n kafka patch kafkatopic orders --type merge -p '{"spec":{"partitions":6}}'
+
+$(describe_console)
 
 Deploy changed code as a rolling upgrade: make $PLATFORM
 Delete the cluster and its data: make $PLATFORM-down

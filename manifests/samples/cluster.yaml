@@ -22,3 +22,6 @@ spec:
   extensions: Enabled
   schemaRegistry: {}
   restProxy: {}
+  console:
+    listener: secure
+    actions: [produce, resend, reset-offsets, create-topic]

@@ -171,7 +171,9 @@ fn deploy(
         round_trip(kubernetes, &user, "orders")
     })?;
     println!("    {sent} bytes came back identical");
-    next_steps(local, &user, schema_id)
+    let cluster = kubernetes.get(NAMESPACE, "kafkacluster/events")?;
+    let has_console = cluster.is_some_and(|it| it["spec"]["console"]["listener"].is_string());
+    next_steps(local, &user, schema_id, has_console)
 }
 
 /// The ID of the sample schema, or `None` if the user's edits keep it from being registered.
@@ -303,6 +305,7 @@ fn next_steps(
     local: Option<&LocalCluster>,
     user: &UserFiles,
     schema_id: Option<i64>,
+    has_console: bool,
 ) -> Result<String> {
     let first = match local {
         Some(local) => {
@@ -324,6 +327,7 @@ Produce and consume as the KafkaUser {USER}, in a pod with its Secret and Kafka'
     --consumer.config /user/client.properties --topic orders --from-beginning"
         ),
     };
+    let console = if has_console { console_next_steps() } else { String::new() };
     let target = if local.is_some() { "" } else { " TARGET=current" };
     Ok(format!(
         "{first}
@@ -335,8 +339,21 @@ Produce and consume as the KafkaUser {USER}, in a pod with its Secret and Kafka'
     -p '{{\"spec\":{{\"config\":{{\"num.partitions\":3}}}}}}'
   kubectl -n {NAMESPACE} get kafkacluster events -o yaml
 
-Stop: make down{target}"
+{console}Stop: make down{target}"
     ))
+}
+
+fn console_next_steps() -> String {
+    format!(
+        "\
+Open the console. Show the password, and forward the port:
+  kubectl -n {NAMESPACE} get secret {USER} \\
+    -o go-template='{{{{.data.password | base64decode | println}}}}'
+  kubectl -n {NAMESPACE} port-forward service/events-bootstrap 8083
+Then go to https://localhost:8083, accept the cluster's own certificate and sign in as {USER}.
+
+"
+    )
 }
 
 fn local_next_steps(local: &LocalCluster, user: &UserFiles) -> Result<String> {

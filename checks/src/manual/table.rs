@@ -113,6 +113,13 @@ const HOW_TO: Section = &[
     ),
     ("docs/how-to/client-metrics.md", &[("kafka-client-metrics.sh", RunBy(Configuration))]),
     (
+        "docs/how-to/console.md",
+        &[
+            ("port-forward", Skipped("it runs until interrupted: see the scenario `console`")),
+            ("console-session-key", Skipped("the scenario `console` sends this patch")),
+        ],
+    ),
+    (
         "docs/how-to/connect-a-client.md",
         &[
             ("--user orders-app forward", RunBy(Kubernetes)),

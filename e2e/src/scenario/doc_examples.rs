@@ -27,6 +27,7 @@ metadata: {name: events}
 spec:
   schemaRegistry: {}
   restProxy: {}
+  console: {listener: secure, actions: [produce, resend, reset-offsets, create-topic]}
   listeners:
   - {name: secure, port: 9093, tls: true, authentication: {type: scram-sha-512}}
 ";

@@ -15,3 +15,5 @@ spec:
   # Lets the brokers enforce KafkaTenants.
   extensions: Enabled
   schemaRegistry: {}
+  # Teams sign in as their KafkaUsers. create-topic shows the KafkaTopic to commit.
+  console: {listener: secure, actions: [create-topic]}

@@ -61,6 +61,7 @@ helm*brokerImage=*) echo "${last#*=}" >deployed ;;
 *'get -f'*) [ ! -f record ] || echo sample ;;
 *'-f -') cat >>applied ;;
 *'{.spec.listeners'*) echo secure laptop ;;
+*'{.spec.console.listener'*) echo secure ;;
 *'get pods --selector'*) next_response pods | sed "s|new|$(cat deployed)|g" ;;
 *kafkacluster/*observedGeneration*) next_response status ;;
 *observedGeneration*) echo '1|1|True||' ;;
