@@ -2,11 +2,8 @@
 
 use std::sync::Arc;
 
-<<<<<<< HEAD
 use barnabas_client::cluster::link_wire::BACKUP_RESOURCE;
-=======
 use barnabas_metadata::image::SIGN_OUTS_RESOURCE;
->>>>>>> c-wiring
 use barnabas_metadata::tenant::{
     TENANT_RESOURCE, TENANT_USAGE_RESOURCE, Tenant, TopicPolicy, USER_OWNERS_RESOURCE,
 };
