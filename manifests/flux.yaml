@@ -86,7 +86,3 @@ spec:
     kind: KafkaMirror
     failed: *failed
     current: *current
-  - apiVersion: kafka.barnabas.dev/v1alpha1
-    kind: KafkaClusterLink
-    failed: *failed
-    current: *current

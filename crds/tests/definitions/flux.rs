@@ -92,3 +92,12 @@ fn example() -> Vec<Value> {
     let objects = serde_yaml::Deserializer::from_str(&text);
     objects.map(|it| Value::deserialize(it).unwrap()).collect()
 }
+
+#[test]
+fn example_checks_each_kind_once() {
+    let objects = example();
+    let checks = objects.iter().find_map(|it| it["spec"]["healthCheckExprs"].as_array()).unwrap();
+    for check in checks {
+        assert_eq!(checks.iter().filter(|it| it["kind"] == check["kind"]).count(), 1, "{check}");
+    }
+}
