@@ -9,6 +9,7 @@ mod cookies;
 mod cross_site;
 mod oidc;
 mod session;
+mod sign_outs;
 
 use std::fmt;
 use std::sync::{Arc, Mutex};
@@ -27,6 +28,7 @@ use attempts::Attempts;
 use cookies::{Cookie, CookieKey};
 use oidc::{PendingSignIn, Provider};
 use session::{Ended, Proof, Session};
+use sign_outs::SignOuts;
 
 pub use oidc::OidcSignIn;
 
@@ -55,7 +57,7 @@ pub struct Sessions {
     timeout_ms: i64,
     url: Option<String>,
     provider: Option<Provider>,
-    revocations: Arc<dyn Revocations>,
+    sign_outs: Arc<SignOuts>,
     clock: Arc<dyn Clock>,
     attempts: Mutex<Attempts>,
 }
@@ -78,6 +80,7 @@ impl SessionLayer for Sessions {
         if !request.path.starts_with("/api/") {
             return Ok(None);
         }
+        self.sign_outs.check_current()?;
         Ok(Some(self.principal(visitor, &self.session(request)?)?))
     }
 
@@ -127,7 +130,7 @@ impl Sessions {
             timeout_ms: i64::try_from(config.timeout.as_millis()).unwrap_or(i64::MAX),
             url: config.url,
             provider: config.oidc.map(Provider::new),
-            revocations: config.revocations,
+            sign_outs: SignOuts::new(config.revocations, Arc::clone(&config.clock)),
             clock: config.clock,
             attempts: Mutex::default(),
         })
@@ -153,7 +156,7 @@ impl Sessions {
         if session.has_expired(self.clock.wall_ms(), self.timeout_ms) {
             return Err(Ended::Expired);
         }
-        if self.revocations.is_revoked(&session.reference(&self.key())) {
+        if self.sign_outs.contains(&session.reference(&self.key())) {
             return Err(Ended::SignedOut);
         }
         Ok(session)
@@ -173,6 +176,7 @@ impl Sessions {
     }
 
     async fn resume(&self, visitor: &dyn Visitor, request: &ApiRequest) -> Reply {
+        self.sign_outs.check_current()?;
         match self.session(request) {
             Ok(session) => match self.principal(visitor, &session) {
                 Ok(_) => Ok(self.status(visitor, Some(&session.user), None)),
@@ -209,6 +213,7 @@ impl Sessions {
         if !visitor.accepts_passwords() {
             return Err(ApiError::new(403, "Passwords are not enabled. Use single sign-on."));
         }
+        self.sign_outs.check_current()?;
         // The parser's message could quote the password.
         let malformed = |_| ApiError::new(400, "Send a JSON object with username and password.");
         let Login { username, password } = request.json::<Login>().map_err(malformed)?;
@@ -227,22 +232,35 @@ impl Sessions {
         self.begin(visitor, principal, proof.ok_or(Ended::PasswordChanged)?, response)
     }
 
+    /// Always signs the browser out, because its user may walk away.
     async fn sign_out(&self, visitor: &dyn Visitor, request: &ApiRequest) -> Reply {
-        if let Ok(session) = self.session(request) {
-            self.revocations.revoke(&session.reference(&self.key())).await.map_err(|cause| {
-                ApiError::unavailable(format!("You are still signed in: {cause}"))
-            })?;
+        let mut response = self.key().clear(ApiResponse::no_content(), Cookie::Session);
+        let session = self.session(request);
+        let has_password = matches!(session, Ok(Session { proof: Proof::Password(_), .. }));
+        if self.provider.is_some() && !has_password {
+            response = self.store(response, Cookie::Reauthenticate, &true)?;
+        }
+        if let Ok(session) = session {
+            if let Err(cause) = self.sign_outs.store(session.reference(&self.key())).await {
+                tracing::warn!(session = %session.id, %cause, "failed to store a console sign-out");
+                let notice = format!(
+                    "A copy of this browser's session may still work, because the cluster has not \
+                     stored the sign-out: {cause:.500}"
+                );
+                response = self.store(response, Cookie::Notice, &notice)?;
+            }
             let principal = self.principal(visitor, &session);
             let principal = principal.unwrap_or_else(|_| Principal::user(&session.user));
             visitor.audit(principal, "SignOut", &session.id);
         }
-        Ok(self.key().clear(ApiResponse::no_content(), Cookie::Session))
+        Ok(response)
     }
 
     async fn start_oidc(&self, visitor: &dyn Visitor, request: &ApiRequest) -> Reply {
         let pending = PendingSignIn::new(request.parameters()?.get("next"), self.clock.wall_ms());
         let provider = self.provider()?;
-        let url = provider.authorize(visitor, &pending).await?;
+        let reauthenticate = self.key().open(Cookie::Reauthenticate, request).unwrap_or(false);
+        let url = provider.authorize(visitor, &pending, reauthenticate).await?;
         self.store(redirect(&url)?, Cookie::Pending, &pending)
     }
 
@@ -257,6 +275,7 @@ impl Sessions {
         let tokens = provider.exchange(visitor, &pending, &query).await?;
         let principal = provider.validate(visitor, &tokens)?;
         let response = self.key().clear(redirect(&pending.location)?, Cookie::Pending);
+        let response = self.key().clear(response, Cookie::Reauthenticate);
         self.begin(visitor, principal, Proof::tokens(&tokens), response)
     }
 

@@ -73,6 +73,9 @@ pub struct SessionRef {
 
 /// The sessions that were signed out, shared by all brokers.
 pub trait Revocations: Debug + Send + Sync {
+    /// Why this broker may have missed sign-outs and password changes, if it knows of a reason.
+    fn staleness(&self) -> Option<&'static str>;
+
     /// Whether the session was signed out.
     fn is_revoked(&self, session: &SessionRef) -> bool;
 

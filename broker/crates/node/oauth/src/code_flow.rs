@@ -1,7 +1,6 @@
 //! The authorization code flow (RFC 6749 4.1) with PKCE (RFC 7636) and OIDC discovery.
 //!
-//! The ID token is ignored. The caller validates the access token, including its issuer, so
-//! discovery may use an internal address of the provider.
+//! The ID token is ignored. The caller validates the access token.
 
 use std::fmt::Display;
 use std::path::PathBuf;
@@ -38,6 +37,8 @@ type Client = BasicClient<EndpointSet, EndpointNotSet, EndpointNotSet, EndpointN
 pub struct CodeFlowConfig {
     /// The URL below which the discovery document is published.
     pub issuer: Url,
+    /// The issuer of valid tokens. The document names this one if `issuer` is an internal address.
+    pub token_issuer: Option<String>,
     /// The client id.
     pub client_id: String,
     /// Read at each use, so the secret can be rotated. `None` for a public client.
@@ -54,13 +55,22 @@ pub struct CodeFlowConfig {
 #[derive(Debug)]
 pub struct CodeFlow {
     transport: Transport,
+    token_issuer: Option<String>,
     client_id: String,
     client_secret_file: Option<PathBuf>,
     scopes: Vec<String>,
     redirect_url: RedirectUrl,
-    /// The client without its secret, once discovery has succeeded.
-    discovered: OnceCell<Client>,
+    discovered: OnceCell<Discovered>,
     exchanges: Semaphore,
+}
+
+#[derive(Debug)]
+struct Discovered {
+    /// The client without its secret.
+    client: Client,
+    issuer: String,
+    /// Whether every authorization response has the `iss` parameter.
+    sends_issuer: bool,
 }
 
 /// A user's tokens, not yet validated.
@@ -97,10 +107,11 @@ impl CodeFlow {
         redirect_url: &str,
         machine: &Machine,
     ) -> Result<Self, String> {
-        let CodeFlowConfig { issuer, client_id, client_secret_file, scopes, tls, policy } = config;
+        let CodeFlowConfig { issuer, client_id, client_secret_file, scopes, tls, policy, .. } =
+            config;
         let issuer = issuer.to_string();
-        let url = format!("{}/.well-known/openid-configuration", issuer.trim_end_matches('/'));
-        let url = secure_url(&url).ok_or_else(|| format!("{issuer} is not an https:// URL"))?;
+        let url =
+            discovery_url(&issuer).ok_or_else(|| format!("{issuer} is not an https:// URL"))?;
         let client = IssuerClient::new(url, tls, policy, machine)
             .map_err(|error| format!("invalid TLS settings for {issuer}: {error}"))?;
         if let Some(path) = &client_secret_file {
@@ -108,6 +119,7 @@ impl CodeFlow {
         }
         Ok(Self {
             transport: Transport(client),
+            token_issuer: config.token_issuer,
             client_id,
             client_secret_file,
             scopes,
@@ -118,19 +130,37 @@ impl CodeFlow {
         })
     }
 
-    /// The URL of the provider's sign-in page. `state` and `verifier` must be random.
+    /// The URL of the provider's sign-in page. `state` and `verifier` must be random. With
+    /// `reauthenticate`, the provider asks for credentials even if it has a session.
     ///
     /// # Errors
     ///
     /// Fails if discovery does.
-    pub async fn authorize(&self, state: &str, verifier: [u64; 4]) -> Result<String, FlowError> {
-        let client = self.discovered().await?;
-        let (url, _) = client
+    pub async fn authorize(
+        &self,
+        state: &str,
+        verifier: [u64; 4],
+        reauthenticate: bool,
+    ) -> Result<String, FlowError> {
+        let client = &self.discovered().await?.client;
+        let mut request = client
             .authorize_url(|| CsrfToken::new(state.to_owned()))
             .add_scopes(self.scopes.iter().cloned().map(Scope::new))
-            .set_pkce_challenge(PkceCodeChallenge::from_code_verifier_sha256(&pkce(verifier)))
-            .url();
-        Ok(url.into())
+            .set_pkce_challenge(PkceCodeChallenge::from_code_verifier_sha256(&pkce(verifier)));
+        if reauthenticate {
+            request = request.add_extra_param("prompt", "login");
+        }
+        Ok(request.url().0.into())
+    }
+
+    /// Whether an authorization response with this `iss` parameter is the provider's (RFC 9207).
+    ///
+    /// # Errors
+    ///
+    /// Fails if discovery does.
+    pub async fn accepts_issuer(&self, issuer: Option<&str>) -> Result<bool, FlowError> {
+        let provider = self.discovered().await?;
+        Ok(issuer.map_or(!provider.sends_issuer, |it| it == provider.issuer))
     }
 
     /// Redeems an authorization code.
@@ -160,24 +190,32 @@ impl CodeFlow {
     }
 
     async fn client(&self) -> Result<Client, FlowError> {
-        let client = self.discovered().await?.clone();
+        let client = self.discovered().await?.client.clone();
         let Some(path) = &self.client_secret_file else { return Ok(client) };
         let secret = read_token(path).map_err(unavailable)?;
         Ok(client.set_client_secret(ClientSecret::new(secret.reveal().to_owned())))
     }
 
-    async fn discovered(&self) -> Result<&Client, FlowError> {
+    async fn discovered(&self) -> Result<&Discovered, FlowError> {
         let discovery = self.discovered.get_or_try_init(|| Box::pin(self.discover()));
         let result = timeout(REQUEST_TIMEOUT, discovery).await;
         let result = result.unwrap_or_else(|_| Err(IssuerError::Timeout.to_string()));
         result.map_err(|error| unavailable(format!("{}: {error}", self.transport.0.url())))
     }
 
-    async fn discover(&self) -> Result<Client, String> {
+    async fn discover(&self) -> Result<Discovered, String> {
         let request = IssuerRequest::Document { token: None };
         let body = self.transport.0.request(request, RESPONSE_BYTES_MAX).await;
         let body = body.map_err(|error| error.to_string())?;
         let document: Value = serde_json::from_slice(&body).unwrap_or_default();
+        let issuer = document["issuer"].as_str().unwrap_or_default();
+        let is_own = discovery_url(issuer).is_some_and(|it| it.is_same_as(self.transport.0.url()));
+        if !is_own && self.token_issuer.as_deref() != Some(issuer) {
+            return Err(format!(
+                "the document names the issuer \"{issuer:.200}\": check console.oidc.issuer and \
+                 sasl.oauthbearer.expected.issuer"
+            ));
+        }
         let endpoint = |name: &str| {
             let text = document[name].as_str().filter(|text| secure_url(text).is_some());
             let url = text.and_then(|text| oauth2::url::Url::parse(text).ok());
@@ -185,11 +223,14 @@ impl CodeFlow {
         };
         let methods = document["token_endpoint_auth_methods_supported"].as_array();
         let has_basic = methods.is_none_or(|it| it.contains(&Value::from("client_secret_basic")));
-        Ok(BasicClient::new(ClientId::new(self.client_id.clone()))
+        let client = BasicClient::new(ClientId::new(self.client_id.clone()))
             .set_auth_uri(AuthUrl::from_url(endpoint("authorization_endpoint")?))
             .set_token_uri(TokenUrl::from_url(endpoint("token_endpoint")?))
             .set_auth_type(if has_basic { AuthType::BasicAuth } else { AuthType::RequestBody })
-            .set_redirect_uri(self.redirect_url.clone()))
+            .set_redirect_uri(self.redirect_url.clone());
+        let sends_issuer =
+            document["authorization_response_iss_parameter_supported"].as_bool().unwrap_or(false);
+        Ok(Discovered { client, issuer: issuer.to_owned(), sends_issuer })
     }
 }
 
@@ -241,6 +282,10 @@ fn tokens(
 
 fn pkce(random: [u64; 4]) -> PkceCodeVerifier {
     PkceCodeVerifier::new(random.map(|part| format!("{part:016x}")).concat())
+}
+
+fn discovery_url(issuer: &str) -> Option<Url> {
+    secure_url(&format!("{}/.well-known/openid-configuration", issuer.trim_end_matches('/')))
 }
 
 fn secure_url(text: &str) -> Option<Url> {

@@ -66,8 +66,11 @@ impl HttpListeners {
     /// The console sessions that were signed out on any broker.
     #[must_use]
     pub fn revocations(&self) -> Arc<dyn Revocations> {
-        let image = Arc::clone(&self.node.cluster.image);
-        Arc::new(StoredRevocations { image, controller: self.node.cluster.controller.clone() })
+        Arc::new(StoredRevocations {
+            image: Arc::clone(&self.node.cluster.image),
+            controller: self.node.cluster.controller.clone(),
+            health: Arc::clone(&self.node.monitoring.health),
+        })
     }
 
     /// The user of the developer page: an anonymous client on this machine.

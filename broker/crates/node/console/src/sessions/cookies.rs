@@ -21,6 +21,8 @@ pub(super) enum Cookie {
     Pending,
     /// A message for the sign-in page.
     Notice,
+    /// Set at sign-out, so that the provider's session does not sign the next person in.
+    Reauthenticate,
 }
 
 impl Cookie {
@@ -29,6 +31,7 @@ impl Cookie {
             Self::Session => "session",
             Self::Pending => "pending",
             Self::Notice => "notice",
+            Self::Reauthenticate => "reauthenticate",
         }
     }
 
@@ -43,6 +46,8 @@ impl Cookie {
             // The callback is a cross-site navigation.
             Self::Pending => "SameSite=Lax",
             Self::Notice => "SameSite=Strict; Max-Age=30",
+            // 90 days: the provider may remember a user after the browser closes.
+            Self::Reauthenticate => "SameSite=Strict; Max-Age=7776000",
         }
     }
 }

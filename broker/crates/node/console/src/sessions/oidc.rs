@@ -86,8 +86,9 @@ impl Provider {
         &self,
         visitor: &dyn Visitor,
         pending: &PendingSignIn,
+        reauthenticate: bool,
     ) -> Result<String, ApiError> {
-        let url = self.flow.authorize(&pending.state, pending.verifier).await;
+        let url = self.flow.authorize(&pending.state, pending.verifier, reauthenticate).await;
         url.map_err(|error| report(visitor, &error))
     }
 
@@ -97,6 +98,12 @@ impl Provider {
         pending: &PendingSignIn,
         callback: &Query,
     ) -> Result<UserTokens, ApiError> {
+        let accepted = self.flow.accepts_issuer(callback.get("iss")).await;
+        if !accepted.map_err(|error| report(visitor, &error))? {
+            visitor.audit_failure("the iss parameter of the OIDC callback is missing or wrong");
+            let message = "The response is not from the configured issuer. Ask an administrator.";
+            return Err(ApiError::new(401, message));
+        }
         let Some(code) = callback.get("code") else {
             let error = callback.get("error").filter(|it| {
                 it.len() <= 64 && it.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'_')

@@ -2,10 +2,13 @@
 
 mod fixture;
 
+use std::sync::Arc;
+use std::time::Duration;
+
 use aws_lc_rs::digest::{SHA256, digest};
 use barnabas_http_api::Method;
 use base64::Engine;
-use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use base64::engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD};
 
 use fixture::World;
 
@@ -45,14 +48,21 @@ async fn ends_when_password_changes_or_user_is_deleted() {
     }
 }
 
-#[tokio::test]
-async fn ends_when_key_is_replaced() {
+#[tokio::test(start_paused = true)]
+async fn ends_when_key_file_gets_valid_new_key() {
     let (_, mut browser) = World::start();
     browser.login("alice", "right").await;
-    assert!(browser.broker.set_key(b"short").is_err());
-    assert_eq!(browser.user().await.unwrap(), "alice");
-    browser.broker.set_key(&[2; 32]).unwrap();
-    assert!(browser.user().await.is_err());
+    let file = tempfile::NamedTempFile::new().unwrap();
+    tokio::spawn(crate::watch_key(
+        file.path().into(),
+        vec![1; 32],
+        Arc::downgrade(&browser.broker),
+    ));
+    for (key, survives) in [(vec![2_u8; 5], true), (vec![1; 32], true), (vec![2; 32], false)] {
+        std::fs::write(file.path(), key).unwrap();
+        tokio::time::sleep(Duration::from_secs(25)).await;
+        assert_eq!(browser.user().await.is_ok(), survives);
+    }
 }
 
 #[tokio::test]
@@ -61,11 +71,8 @@ async fn sign_out_ends_copies_but_not_other_sessions() {
     browser.login("alice", "right").await;
     let (mut copy, mut other) = (browser.clone(), browser.clone());
     other.login("alice", "right").await;
-    for (lacks_quorum, status) in [(true, 503_u16), (false, 204)] {
-        world.state().lacks_quorum = lacks_quorum;
-        assert_eq!(browser.send(Method::POST, "/auth/logout", "{}").await.status, status);
-        assert_eq!(browser.cookies.len(), usize::from(lacks_quorum));
-    }
+    assert_eq!(browser.send(Method::POST, "/auth/logout", "{}").await.status, 204);
+    assert!(browser.cookies.is_empty());
     copy.broker = world.broker(3600);
     assert!(copy.user().await.unwrap_err().contains("signed out"));
     assert_eq!(other.user().await.unwrap(), "alice");
@@ -182,5 +189,83 @@ async fn ends_when_refresh_is_rejected_or_changes_user() {
         world.state().token_status = Some(status);
         assert!(browser.session("message").await.contains("not refreshed"));
         assert!(browser.user().await.is_err());
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn signs_out_without_quorum_and_stores_it_later() {
+    let (world, mut browser) = World::start();
+    browser.login("alice", "right").await;
+    let mut copy = browser.clone();
+    world.state().lacks_quorum = true;
+    assert_eq!(browser.send(Method::POST, "/auth/logout", "{}").await.status, 204);
+    assert!(browser.user().await.unwrap_err().contains("not signed in"));
+    assert!(browser.session("message").await.contains("no quorum"));
+    tokio::time::sleep(Duration::from_secs(25)).await;
+    assert!(copy.user().await.unwrap_err().contains("signed out"));
+    world.state().lacks_quorum = false;
+    tokio::time::sleep(Duration::from_secs(25)).await;
+    copy.broker = world.broker(3600);
+    assert!(copy.user().await.unwrap_err().contains("signed out"));
+    assert_eq!(world.state().revoked.len(), 1);
+}
+
+#[tokio::test]
+async fn stale_broker_neither_accepts_nor_ends_sessions() {
+    let (world, mut browser) = World::start();
+    browser.login("alice", "right").await;
+    world.state().staleness = Some("fenced");
+    for password in [None, Some("right")] {
+        world.state().password = password;
+        assert_eq!(browser.get("/api/topics").await.status, 503);
+        assert_eq!(browser.get("/auth/session").await.status, 503);
+        assert_eq!(browser.login("alice", "right").await, 503);
+    }
+    world.state().staleness = None;
+    assert_eq!(browser.user().await.unwrap(), "alice");
+}
+
+#[tokio::test]
+async fn asks_for_credentials_from_sign_out_until_next_sign_in() {
+    let (_, mut browser) = World::start();
+    browser.single_sign_on("").await;
+    browser.send(Method::POST, "/auth/logout", "{}").await;
+    for prompts in [true, false] {
+        browser.authorize("").await;
+        let response = browser.get("/auth/oidc").await;
+        let location = response.headers["location"].to_str().unwrap();
+        assert_eq!(location.contains("prompt=login"), prompts);
+        browser.single_sign_on("").await;
+    }
+}
+
+#[tokio::test]
+async fn checks_issuer_of_discovery_and_callback() {
+    let (world, mut browser) = World::start();
+    world.state().issuer = Some("http://localhost/other");
+    assert_eq!(browser.get("/auth/oidc").await.headers["location"], "/");
+    assert!(world.state().audit[0].contains("names the issuer"));
+    world.state().issuer = Some("https://provider.test");
+    let (callback, _) = browser.authorize("").await;
+    for suffix in ["", "&iss=https://other.test"] {
+        browser.get(&format!("{callback}{suffix}")).await;
+        assert!(browser.session("message").await.contains("configured issuer"));
+    }
+    assert!(world.state().grants.is_empty());
+    browser.get(&format!("{callback}&iss=https%3A%2F%2Fprovider.test")).await;
+    assert_eq!(browser.user().await.unwrap(), "carol");
+}
+
+#[tokio::test]
+async fn sends_current_client_secret() {
+    let (world, mut browser) = World::start();
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(file.path(), "initial").unwrap();
+    world.state().client_secret_file = Some(file.path().into());
+    browser.broker = world.broker(3600);
+    for (secret, sent) in [("first\n", "console:first"), ("a+b", "console:a%2Bb")] {
+        std::fs::write(file.path(), secret).unwrap();
+        browser.single_sign_on("").await;
+        assert_eq!(world.state().authorization, Some(format!("Basic {}", STANDARD.encode(sent))));
     }
 }

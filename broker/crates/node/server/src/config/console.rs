@@ -116,6 +116,7 @@ fn oidc(
     let (tls, policy) = issuer_trust(settings, &listener, ISSUER, &issuer)?;
     let flow = CodeFlowConfig {
         issuer,
+        token_issuer: tokens.rules.issuer.clone(),
         client_id: client_id.to_owned(),
         client_secret_file: text(settings, "console.oidc.client.secret.file")?.map(PathBuf::from),
         scopes: settings.list("console.oidc.scopes")?,

@@ -13,6 +13,7 @@ use barnabas_wire::api::incremental_alter_configs::{
 use futures::future::BoxFuture;
 
 use crate::controller_link::{ControllerHandle, ControllerUnavailable};
+use crate::http::Health;
 
 const TIMEOUT: Duration = Duration::from_secs(10);
 /// `AlterConfigOp.OpType.SET`.
@@ -22,9 +23,15 @@ const SET: i8 = 0;
 pub(super) struct StoredRevocations {
     pub image: Arc<ArcSwap<Image>>,
     pub controller: ControllerHandle,
+    pub health: Arc<Health>,
 }
 
 impl Revocations for StoredRevocations {
+    /// A broker stays ready during a controller outage, in which nothing is committed.
+    fn staleness(&self) -> Option<&'static str> {
+        (!self.health.is_ready()).then(|| self.health.description())
+    }
+
     fn is_revoked(&self, session: &SessionRef) -> bool {
         self.image.load().sign_outs.has_ended(&sign_out(session))
     }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::net::IpAddr;
+use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
@@ -31,6 +32,12 @@ pub(super) struct State {
     pub revoked: Vec<SessionRef>,
     pub lacks_quorum: bool,
     pub lacks_keys: bool,
+    pub staleness: Option<&'static str>,
+    /// Overrides the discovered issuer, and makes the provider advertise RFC 9207.
+    pub issuer: Option<&'static str>,
+    pub client_secret_file: Option<PathBuf>,
+    /// The `Authorization` header of the last token request.
+    pub authorization: Option<String>,
     /// The only valid access token, which the provider also issues: `USER.ANYTHING`.
     pub token: String,
     pub token_endpoint: Option<&'static str>,
@@ -66,7 +73,8 @@ impl World {
         let config = CodeFlowConfig {
             issuer: Url::parse("http://localhost/realm/").unwrap(),
             client_id: "console".into(),
-            client_secret_file: None,
+            token_issuer: Some("https://provider.test".into()),
+            client_secret_file: self.state().client_secret_file.clone(),
             scopes: vec!["openid".into()],
             tls: None,
             policy: IssuerPolicy::default(),
@@ -103,12 +111,17 @@ impl World {
         let mut state = self.state();
         if head.starts_with("GET /realm/.well-known/openid-configuration ") {
             let document = json!({
+                "issuer": state.issuer.unwrap_or("http://localhost/realm"),
+                "authorization_response_iss_parameter_supported": state.issuer.is_some(),
                 "authorization_endpoint": "https://provider.test/authorize",
                 "token_endpoint": state.token_endpoint.unwrap_or("http://localhost/token"),
             });
             return (200, document);
         }
-        assert!(head.starts_with("POST /token ") && !head.contains("authorization"));
+        assert!(head.starts_with("POST /token "));
+        assert_eq!(head.contains("authorization"), state.client_secret_file.is_some());
+        state.authorization =
+            head.lines().find_map(|it| it.strip_prefix("authorization: ")).map(str::to_owned);
         state.grants.push(form);
         let tokens = json!({
             "token_type": "Bearer",
@@ -204,6 +217,10 @@ impl Clock for World {
 }
 
 impl Revocations for World {
+    fn staleness(&self) -> Option<&'static str> {
+        self.state().staleness
+    }
+
     fn is_revoked(&self, session: &SessionRef) -> bool {
         self.state().revoked.contains(session)
     }
