@@ -90,12 +90,18 @@ pub(crate) enum Conflict {
         /// The validation error.
         why: CertificateError,
     },
-    /// The console's OIDC client secret is missing, and the nodes have no earlier copy.
+    /// The console's OIDC client secret is unusable, and the nodes have no earlier copy.
     #[error(
-        "console.oidc.clientSecret needs Secret {secret} with a value for the key {key}: create \
-         it. Until then, changes are not applied and no broker is restarted"
+        "console.oidc.clientSecret needs Secret {secret} with the key {key}: set it to printable \
+         ASCII without spaces. Until then, changes are not applied and no broker is restarted"
     )]
     ClientSecret { secret: String, key: String },
+    /// The console's OIDC client secret has become unusable.
+    #[error(
+        "console.oidc.clientSecret needs Secret {secret} with the key {key}: set it to printable \
+         ASCII without spaces. Until then, the brokers use the previous value"
+    )]
+    StaleClientSecret { secret: String, key: String },
     /// The user-provided parent CA is unusable.
     #[error(
         "Secret {secret} (cluster CA) {why}. Until then, certificates chain to the previous CA"
@@ -149,7 +155,7 @@ impl Conflict {
             Self::Certificate { why, .. }
             | Self::IssuerCa { why, .. }
             | Self::ParentCa { why, .. } => *why == CertificateError::Missing,
-            Self::ClientSecret { .. } => true,
+            Self::ClientSecret { .. } | Self::StaleClientSecret { .. } => true,
             _ => false,
         };
         if is_missing {
@@ -169,7 +175,7 @@ impl Conflict {
             Self::Certificate { .. } | Self::IssuerCa { .. } | Self::ParentCa { .. } => {
                 "CertificateUnusable"
             }
-            Self::ClientSecret { .. } => "ClientSecretMissing",
+            Self::ClientSecret { .. } | Self::StaleClientSecret { .. } => "ClientSecretMissing",
             Self::ClusterId { .. } => "ClusterIdMismatch",
             Self::MissingVolume { .. } => "VolumeMissing",
             Self::OldImage { .. } => "ImageTooOld",

@@ -16,6 +16,7 @@ use super::client_hold::release_clients;
 use super::conflict::Conflict;
 use super::observe::brokers::query_brokers;
 use super::plan::desired::{DesiredState, desired_state, early_steps, startup_steps};
+use super::plan::http_apis::may_read_old_console_entries;
 use super::plan::removal::removed_pools;
 use super::plan::tls_migration::{
     MigrationState, can_run_without_certificates, have_certificates, progress,
@@ -295,10 +296,11 @@ async fn reconcile_certificates(
     let (client, reach) = (&context.client, context.admins.connections());
     let now = observed.at.as_second();
     let progress = progress(validated, observed, cluster_state.live.as_ref());
-    let nodes = (validated, progress, addresses::hosts(validated, observed));
+    let keeps_old = may_read_old_console_entries(validated, observed);
+    let nodes = (validated, progress, addresses::hosts(validated, observed), keeps_old);
     let result = match context.certificates.reconcile(client, reach, nodes, now).await? {
         Err(conflict) if can_run_without_certificates(validated, observed) => {
-            let as_before = (validated, MigrationState::PLAINTEXT, BTreeSet::new());
+            let as_before = (validated, MigrationState::PLAINTEXT, BTreeSet::new(), keeps_old);
             let result = context.certificates.reconcile(client, reach, as_before, now).await?;
             cluster_state.lacks_certificates = true;
             result.map(|_| Some(conflict))

@@ -53,7 +53,7 @@ pub struct ListenerOauth {
     pub check_access_token_type: Option<bool>,
 
     /// The HTTPS URL from which clients request tokens: `token_endpoint` in the OIDC discovery
-    /// document. Only copied to the Secrets of KafkaUsers.
+    /// document. Copied to the Secrets of KafkaUsers, and allowed for `console.oidc`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "https_url")]
     pub token_url: Option<String>,

@@ -13,7 +13,6 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use barnabas_crds::cluster::{HttpApi, Listener, ListenerType};
-use barnabas_security::sasl;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use k8s_openapi::api::core::v1::Secret;
@@ -101,8 +100,9 @@ struct CertificateCheck {
 
 impl Certificates {
     /// Issues and renews a cluster's certificates and updates the operator's client TLS settings.
-    /// `nodes` includes the hosts that external clients use. An inner `Err` blocks the whole
-    /// cluster; `Some` conflict affects only a listener.
+    /// `nodes` includes the hosts that external clients use, and whether a node may still read old
+    /// console entries. An inner `Err` blocks the whole cluster; `Some` conflict affects only a
+    /// listener or the console.
     ///
     /// # Errors
     ///
@@ -111,7 +111,7 @@ impl Certificates {
         &self,
         client: &Client,
         connections: &Connections,
-        nodes: (&Spec, MigrationState, BTreeSet<String>),
+        nodes: (&Spec, MigrationState, BTreeSet<String>, bool),
         now: i64,
     ) -> Result<Result<Option<Conflict>, Conflict>, Error> {
         match self.renew(client, connections, nodes, now).await {
@@ -128,7 +128,7 @@ impl Certificates {
         &self,
         client: &Client,
         connections: &Connections,
-        (cluster, progress, external): (&Spec, MigrationState, BTreeSet<String>),
+        (cluster, progress, external, keeps_old): (&Spec, MigrationState, BTreeSet<String>, bool),
         now: i64,
     ) -> Result<Result<Option<Conflict>, Conflict>, Error> {
         let key =
@@ -153,7 +153,7 @@ impl Certificates {
             client,
             cluster,
             (&trust, &custom),
-            &external,
+            (&external, keeps_old),
             now,
         )
         .await?
@@ -472,8 +472,11 @@ async fn load_user_provided(
     }
     if let Some((source, _)) = console::client_secret(cluster) {
         let found = api.get_opt(&source.name).await?.map(secret_data).unwrap_or_default();
-        let value = found.get(&source.key).map(|it| it.trim().to_owned());
-        all.client_secret = value.filter(|it| !it.is_empty()).map(sasl::Secret::new);
+        all.client_secret = found.get(&source.key).and_then(|it| console::parse_client_secret(it));
+        if all.client_secret.is_none() && unusable.is_none() {
+            let (secret, key) = (source.name.clone(), source.key.clone());
+            unusable = Some(Conflict::StaleClientSecret { secret, key });
+        }
     }
     Ok((all, unusable))
 }
@@ -500,7 +503,7 @@ async fn reconcile_node_secret(
     client: &Client,
     cluster: &Spec,
     (trust, custom): (&ClusterTrust, &CustomTls),
-    external: &BTreeSet<String>,
+    (external, keeps_old): (&BTreeSet<String>, bool),
     now: i64,
 ) -> Result<Result<(Identity, SecretData), Conflict>, Error> {
     let name = cluster.tls_secret();
@@ -512,8 +515,9 @@ async fn reconcile_node_secret(
     let before = leaf.as_ref().map(Identity::hosts).unwrap_or_default();
     let (none, found) = (SecretData::new(), found.as_ref());
     let (current, provided) = (found.unwrap_or(&none), custom.client_secret.as_ref());
-    let mut listener_data = console::secret_entries(cluster, current, provided, &rand::random());
-    let external = external | &console::hosts(cluster, &listener_data, &before);
+    let mut listener_data =
+        console::secret_entries(cluster, current, keeps_old, provided, &rand::random());
+    let external = external | &console::hosts(cluster, &before);
     let (subject, hosts) = (cluster.node_subject(), all_hosts(cluster, &external, before));
     let leaf = leaf.filter(|leaf| trust.nodes.is_current(leaf, &subject, &hosts, now));
     let leaf = match leaf {

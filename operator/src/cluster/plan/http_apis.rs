@@ -7,6 +7,7 @@ use kube::ResourceExt;
 
 use crate::cluster::resources::pod::CONFIG;
 use crate::cluster::resources::{console, http_apis, listeners};
+use crate::cluster::spec::Spec;
 use crate::cluster::state::observed::Observed;
 use crate::cluster::target::Target;
 
@@ -43,6 +44,18 @@ pub(crate) fn status(
     })
 }
 
+/// Whether a pod or a template names a console entry of the node Secret that `cluster` does not
+/// need. A missing pod may be recreated from an earlier revision.
+pub(crate) fn may_read_old_console_entries(cluster: &Spec, observed: &Observed) -> bool {
+    let sets = observed.stateful_sets.values();
+    let templates = sets.filter_map(|set| set.spec.as_ref()?.template.metadata.as_ref());
+    let all = observed.pods.values().map(|pod| &pod.metadata).chain(templates);
+    let lines = all.filter_map(|it| it.annotations.as_ref()?.get(CONFIG)).flat_map(|it| it.lines());
+    let mut entries = lines.filter_map(|line| console::entry_in(line.split_once('=')?.1));
+    entries.any(|entry| !console::needs_entry(cluster, entry))
+        || cluster.nodes().any(|(id, pool)| !observed.pods.contains_key(&pool.pod(id)))
+}
+
 /// The listener that `config` names on each existing broker pod.
 fn running_listeners<'a>(
     cluster: &'a Target,
@@ -57,7 +70,6 @@ fn running_listeners<'a>(
 #[cfg(test)]
 mod tests {
     use crate::cluster::fixtures::draft;
-    use crate::cluster::spec::Spec;
     use serde_json::{Value, json};
 
     use super::super::pod_change::before_roll;
@@ -160,6 +172,18 @@ mod tests {
         assert_eq!(peers(&both), None);
         both.spec.listeners[0].network_policy.clear();
         assert_eq!(peers(&both), Some([false, true, true]));
+    }
+
+    #[test]
+    fn keeps_console_entries_until_all_pods_are_replaced() {
+        for (old, new) in [(BOTH, PASSWORDS), (PASSWORDS, "null")] {
+            let (old, new) = (with_console(old), with_console(new));
+            assert!(may_read_old_console_entries(&new, &before_roll(&old, &new)));
+            let mut observed = before_roll(&new, &new);
+            assert!(!may_read_old_console_entries(&new, &observed));
+            observed.pods.pop_first();
+            assert!(may_read_old_console_entries(&new, &observed));
+        }
     }
 
     #[test]

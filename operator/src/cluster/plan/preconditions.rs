@@ -5,8 +5,8 @@ use kube::ResourceExt;
 
 use super::addresses;
 use super::pod_change::PodChange;
-use crate::cluster::resources::ADVERTISED;
 use crate::cluster::resources::listeners::has_dynamic_addresses;
+use crate::cluster::resources::{ADVERTISED, console};
 use crate::cluster::state::ClusterState;
 use crate::cluster::target::Target;
 
@@ -28,10 +28,12 @@ fn static_addresses(spec: Option<&PodSpec>) -> Option<&String> {
     arguments.find(|argument| argument.contains("advertised.listeners="))
 }
 
-/// Whether a node would need a new listener certificate or CA while its Secret cannot be updated.
+/// Whether a node would need a new certificate, CA or console key while its Secret cannot be updated.
 pub(super) fn lacks_certificate(cluster: &Target, state: &ClusterState, id: i32) -> bool {
     let needs_new_file = |change: PodChange<'_>| {
-        let mut files = change.new.iter().filter(|(_, value)| value.contains("/listener-"));
+        let mut files = change.new.iter().filter(|(_, value)| {
+            value.contains("/listener-") || console::entry_in(value).is_some()
+        });
         files.any(|(name, value)| change.old.get(name) != Some(value))
     };
     state.has_stale_certificates
@@ -54,6 +56,7 @@ mod tests {
     use super::*;
     use crate::cluster::fixtures::draft;
     use crate::cluster::fixtures::three_node_cluster;
+    use crate::cluster::resources::console::tests::{BOTH, PASSWORDS, with_console};
     use crate::cluster::spec::Spec;
     use crate::cluster::spec::TlsStage;
 
@@ -71,6 +74,19 @@ mod tests {
         let state = ClusterState { observed, live, has_stale_certificates, ..Default::default() };
         let steps = steps_for(&new, &state);
         steps.iter().any(|step| matches!(step, PlanStep::Kubernetes(KubeAction::Restart { .. })))
+    }
+
+    #[test]
+    fn console_waits_for_its_entries_in_node_secret() {
+        for (old, new, waits) in
+            [("null", PASSWORDS, true), (PASSWORDS, BOTH, true), (BOTH, PASSWORDS, false)]
+        {
+            let new = with_console(new);
+            let observed = before_roll(&with_console(old), &new);
+            let state =
+                ClusterState { observed, has_stale_certificates: true, ..Default::default() };
+            assert_eq!(lacks_certificate(&new, &state, 0), waits);
+        }
     }
 
     #[test]

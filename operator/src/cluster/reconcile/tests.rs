@@ -18,6 +18,7 @@ use super::*;
 use crate::cluster::plan::nodes::nodes;
 use crate::cluster::plan::roll::RollAction;
 use crate::cluster::plan::roll::tests::healthy;
+use crate::cluster::resources::console::tests::{BOTH, with_console};
 use crate::cluster::resources::{NO_RACK, RACK, build, labels};
 use crate::cluster::spec::TlsStage;
 use crate::cluster::target::Target;
@@ -507,6 +508,31 @@ async fn listener_does_not_wait_for_custom_certificate() {
     let status = patches.last().unwrap().2["status"].to_string();
     let why = "Secret web (certificate of listener clients) does not exist";
     assert!(status.contains(why), "{status}");
+}
+
+#[tokio::test]
+async fn keeps_and_reports_previous_client_secret_if_new_one_is_invalid() {
+    let raw = with_cluster_id(|raw| {
+        raw.spec.listeners = with_console(BOTH).spec.listeners;
+        raw.spec.console = serde_yaml::from_str(BOTH).unwrap();
+    });
+    let mut objects = BTreeMap::new();
+    for (value, is_reported) in [("valid", false), ("two words", true)] {
+        let data = json!({"secret": ByteString(value.into())});
+        objects
+            .insert("secrets/web".to_owned(), json!({"metadata": {"name": "web"}, "data": data}));
+        let (context, requests) = serve_objects(objects.clone(), written).await;
+        reconcile(Arc::clone(&raw), context).await.unwrap();
+        let requests = requests.lock().unwrap();
+        for (_, _, body) in requests.iter().filter(|it| it.2["kind"] == "Secret") {
+            let name = body["metadata"]["name"].as_str().unwrap();
+            objects.insert(format!("secrets/{name}"), body.clone());
+        }
+        let entries = objects["secrets/events-tls"]["data"].as_object().unwrap();
+        assert!(entries.values().any(|it| *it == json!(ByteString("valid".into()))));
+        let (_, _, status) = requests.iter().rfind(|it| it.1.ends_with("/status")).unwrap();
+        assert_eq!(status.to_string().contains("use the previous value"), is_reported, "{status}");
+    }
 }
 
 #[tokio::test]

@@ -20,6 +20,7 @@ const PREFIX: &str = "console-";
 const SESSION_KEY: &str = "console-session-key";
 /// Brokers reject a shorter key.
 const KEY_BYTES_MIN: usize = 32;
+const CLIENT_SECRET_BYTES_MAX: usize = 4096;
 
 type SecretData = BTreeMap<String, String>;
 
@@ -55,16 +56,36 @@ pub(crate) fn client_secret(cluster: &Spec) -> Option<(&ClientSecretRef, String)
     Some((source, format!("{PREFIX}client-{}", fingerprint::compute(&client))))
 }
 
-/// Builds the console's entries of the node Secret from its `current` data. No entry is removed,
-/// because brokers that have not restarted yet still read it.
+/// Returns `None` for a value with which a broker would fail to start.
+pub(crate) fn parse_client_secret(text: &str) -> Option<Secret> {
+    let text = text.trim();
+    let is_valid = (1..=CLIENT_SECRET_BYTES_MAX).contains(&text.len())
+        && text.bytes().all(|byte| byte.is_ascii_graphic());
+    is_valid.then(|| Secret::new(text))
+}
+
+/// The console's entry of the node Secret that a config value refers to.
+pub(crate) fn entry_in(value: &str) -> Option<&str> {
+    value.strip_prefix(MOUNT)?.strip_prefix('/').filter(|entry| entry.starts_with(PREFIX))
+}
+
+/// Whether brokers with the settings of `cluster` read this entry of the node Secret.
+pub(crate) fn needs_entry(cluster: &Spec, entry: &str) -> bool {
+    entry == SESSION_KEY && cluster.console().is_some()
+        || client_secret(cluster).is_some_and(|(_, own)| own == entry)
+}
+
+/// Builds the console's entries of the node Secret from its `current` data. `keeps_old` preserves
+/// those of earlier settings.
 pub(crate) fn secret_entries(
     cluster: &Spec,
     current: &SecretData,
+    keeps_old: bool,
     provided: Option<&Secret>,
     random: &[u8; 64],
 ) -> SecretData {
     let mut entries = current.clone();
-    entries.retain(|name, _| name.starts_with(PREFIX));
+    entries.retain(|name, _| name.starts_with(PREFIX) && (keeps_old || needs_entry(cluster, name)));
     let lacks_key = entries.get(SESSION_KEY).is_none_or(|it| it.trim().len() < KEY_BYTES_MIN);
     if lacks_key && cluster.console().is_some() {
         entries.insert(SESSION_KEY.to_owned(), random_text(random));
@@ -77,10 +98,10 @@ pub(crate) fn secret_entries(
 
 /// The certificate names for browsers, once a console has been enabled. A user-provided CA gets
 /// none: a name outside its constraints would invalidate the certificate for Kafka clients too.
-pub(crate) fn hosts(cluster: &Spec, entries: &SecretData, before: &[String]) -> BTreeSet<String> {
+pub(crate) fn hosts(cluster: &Spec, before: &[String]) -> BTreeSet<String> {
     let is_own_ca = cluster.parent_ca_secret.is_none();
     let has_localhost =
-        entries.contains_key(SESSION_KEY) && (is_own_ca || before.iter().any(|it| it == LOCALHOST));
+        is_own_ca && cluster.console().is_some() || before.iter().any(|it| it == LOCALHOST);
     let public = cluster.console().and_then(Console::host).filter(|_| is_own_ca);
     has_localhost.then_some(LOCALHOST).into_iter().chain(public).map(str::to_owned).collect()
 }

@@ -44,6 +44,7 @@ pub(super) fn compute(cluster: &Target, pool: &Pool, topology_key: Option<&str>)
         text.push_str(&json!([api.kind.port, api.listener, api.takeover]).to_string());
         text.extend(api.console.as_ref().map(|console| json!(console).to_string()));
     }
+    text.extend(cluster.console_token_url().filter(|_| pool.broker));
     // This JSON is persisted, so its names are stable.
     text.extend(cluster.bucket.as_ref().map(|settings| json!(settings).to_string()));
     text.extend((!pool.config.is_empty()).then(|| json!(pool.config).to_string()));

@@ -1,5 +1,6 @@
 use super::*;
 use crate::cluster::fixtures::cluster;
+use crate::cluster::resources::pod_fingerprint;
 use crate::cluster::resources::properties::text;
 use crate::cluster::spec::{TlsStage, check};
 use crate::cluster::target::Target;
@@ -60,12 +61,12 @@ fn rejects_listener_without_authentication() {
 #[test]
 fn keeps_key_unless_lost_or_too_short() {
     let (enabled, disabled) = (with_console(PASSWORDS), with_console("null"));
-    assert!(secret_entries(&disabled, &SecretData::new(), None, &[1; 64]).is_empty());
-    let first = secret_entries(&enabled, &SecretData::new(), None, &[1; 64]);
-    assert_eq!(secret_entries(&enabled, &first, None, &[2; 64]), first);
-    assert_eq!(secret_entries(&disabled, &first, None, &[2; 64]), first);
+    assert!(secret_entries(&disabled, &SecretData::new(), true, None, &[1; 64]).is_empty());
+    let first = secret_entries(&enabled, &SecretData::new(), true, None, &[1; 64]);
+    assert_eq!(secret_entries(&enabled, &first, true, None, &[2; 64]), first);
+    assert_eq!(secret_entries(&disabled, &first, true, None, &[2; 64]), first);
     let short = SecretData::from([(SESSION_KEY.to_owned(), "short".to_owned())]);
-    assert_eq!(secret_entries(&enabled, &short, None, &[2; 64])[SESSION_KEY], "2".repeat(64));
+    assert_eq!(secret_entries(&enabled, &short, true, None, &[2; 64])[SESSION_KEY], "2".repeat(64));
 }
 
 #[test]
@@ -74,17 +75,40 @@ fn keeps_secret_of_each_client_apart() {
     let mut entries = SecretData::new();
     for (spec, value) in [(&old, Some("a")), (&old, Some("b")), (&old, None), (&new, Some("c"))] {
         let value = value.map(|it| Secret::new(it.to_owned()));
-        entries = secret_entries(spec, &entries, value.as_ref(), &[1; 64]);
+        entries = secret_entries(spec, &entries, true, value.as_ref(), &[1; 64]);
     }
     assert_eq!([&old, &new].map(|it| entries[&client_secret(it).unwrap().1].as_str()), ["b", "c"]);
+    let pruned = secret_entries(&new, &entries, false, None, &[2; 64]);
+    assert_eq!(Vec::from_iter(pruned.into_values()), ["c", entries[SESSION_KEY].as_str()]);
+    assert!(secret_entries(&with_console("null"), &entries, false, None, &[2; 64]).is_empty());
+}
+
+#[test]
+fn rejects_client_secret_that_brokers_cannot_load() {
+    assert_eq!(parse_client_secret("a~B\n").unwrap().reveal(), "a~B");
+    for text in ["\n", "a b", "a\nb", "\u{feff}a", "a".repeat(4097).as_str()] {
+        assert!(parse_client_secret(text).is_none(), "{text}");
+    }
+}
+
+#[test]
+fn token_url_is_pod_setting_only_with_oidc() {
+    for (console, restarts) in [(BOTH, true), (PASSWORDS, false)] {
+        let (old, mut new) = (with_console(console), with_console(console));
+        let authentication = new.spec.listeners[1].authentication.as_mut().unwrap();
+        authentication.oauth.as_mut().unwrap().token_url = None;
+        let [old, new] = [old, new].map(|it| pod_fingerprint::compute(&it, &it.pools[0], None));
+        assert_eq!(old != new, restarts);
+    }
 }
 
 #[test]
 fn adds_names_only_under_own_ca() {
     let mut spec = with_console(BOTH).spec;
-    let entries = secret_entries(&spec, &SecretData::new(), None, &[1; 64]);
-    assert_eq!(Vec::from_iter(hosts(&spec, &entries, &[])), ["kafka.test", LOCALHOST]);
-    assert!(hosts(&with_console("null"), &entries, &[]).contains(LOCALHOST));
+    let before = Vec::from_iter(hosts(&spec, &[]));
+    assert_eq!(before, ["kafka.test", LOCALHOST]);
+    assert!(hosts(&with_console("null"), &before).contains(LOCALHOST));
+    assert!(hosts(&with_console("null"), &[]).is_empty());
     spec.parent_ca_secret = Some("corp".to_owned());
-    assert!(hosts(&spec, &entries, &[]).is_empty());
+    assert!(hosts(&spec, &[]).is_empty());
 }
