@@ -101,7 +101,7 @@ async fn backend(connection: &ConnectionArguments, actions: &[Action]) -> Result
         connect: Box::new(connect),
         schemas: registry.transpose().map(Schemas::new),
         host: Arc::new(host),
-        limits: Arc::default(),
+        limits: Arc::new(barnabas_ui::ScanLimits::single_user()),
         owner: String::new(),
         actions: actions.iter().copied().collect(),
         managed,

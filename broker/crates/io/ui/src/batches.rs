@@ -2,12 +2,12 @@
 
 use std::ops::Range;
 
+use barnabas_client::cluster::AbortedFilter;
 use barnabas_records::{BatchError, Record, RecordBatch};
 use bytes::{Buf, Bytes};
 use serde::Serialize;
 
 use crate::decoding::{Decoder, MissingSchema};
-use crate::limits::BATCH_BYTES_MAX;
 
 pub(crate) const TOO_LARGE: &str = "The batch is too large: use barnabas consume.";
 /// A step starts no further batch after this many decompressed bytes.
@@ -17,6 +17,22 @@ const STEP_DECODED_BYTES: usize = 64 << 20;
 /// Reading ends after this many skipped ranges.
 const SKIPPED_MAX: usize = 100;
 
+/// Why a `read_committed` consumer does not receive a transactional record.
+#[derive(Clone, Copy, Debug, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Uncommitted {
+    Aborted,
+    /// At or after the last stable offset, so the outcome is unknown.
+    Pending,
+}
+
+/// What the records of a batch have in common.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct BatchContext {
+    pub partition: i32,
+    pub transaction: Option<Uncommitted>,
+}
+
 /// Collects the result of a read.
 pub(crate) trait Visitor: Default + Send + Sync + 'static {
     /// Whether more records of the partition are needed.
@@ -25,7 +41,7 @@ pub(crate) trait Visitor: Default + Send + Sync + 'static {
     /// Must have no effect if it fails, because the record is then visited again.
     fn visit(
         &mut self,
-        partition: i32,
+        batch: BatchContext,
         record: &Record<'_>,
         decoder: &mut Decoder,
     ) -> Result<(), MissingSchema>;
@@ -38,6 +54,8 @@ pub(crate) struct Span {
     pub offsets: Range<i64>,
     /// Fetched batches that have not been visited.
     pub fetched: Bytes,
+    /// The aborted transactions in `fetched`, or `None` after a `read_uncommitted` fetch.
+    pub aborted: Option<AbortedFilter>,
     /// Counts fetches and batches. The span with the fewest turns is fetched first.
     pub turns: usize,
 }
@@ -89,7 +107,7 @@ impl<V: Visitor> Traversal<V> {
     }
 
     /// Visits some of the fetched records.
-    pub(crate) fn step(&mut self) -> Result<(), MissingSchema> {
+    pub(crate) fn step(&mut self, batch_bytes_max: usize) -> Result<(), MissingSchema> {
         let bytes_max = self.bytes + STEP_BYTES;
         self.decoder.decoded_bytes = 0;
         for index in 0..self.spans.len() {
@@ -98,7 +116,7 @@ impl<V: Visitor> Traversal<V> {
                     return Ok(());
                 }
                 match RecordBatch::parse(&self.spans[index].fetched) {
-                    Ok(batch) => self.read_batch(index, &batch)?,
+                    Ok(batch) => self.read_batch(index, &batch, batch_bytes_max)?,
                     Err(BatchError::Truncated) => self.spans[index].fetched = Bytes::new(),
                     Err(error) => self.skip(index, i64::MAX, &reason(error)),
                 }
@@ -108,10 +126,19 @@ impl<V: Visitor> Traversal<V> {
     }
 
     /// Leaves the batch in its span if records remain to be visited.
-    fn read_batch(&mut self, index: usize, batch: &RecordBatch) -> Result<(), MissingSchema> {
+    fn read_batch(
+        &mut self,
+        index: usize,
+        batch: &RecordBatch,
+        bytes_max: usize,
+    ) -> Result<(), MissingSchema> {
         let next = batch.header.next_offset();
         self.spans[index].turns += 1;
-        let payload = batch.verify().and_then(|()| batch.decompress(BATCH_BYTES_MAX));
+        let transaction = match &mut self.spans[index].aborted {
+            Some(aborted) => aborted.hides(&batch.header).then_some(Uncommitted::Aborted),
+            None => batch.header.is_transactional().then_some(Uncommitted::Pending),
+        };
+        let payload = batch.verify().and_then(|()| batch.decompress(bytes_max));
         self.bytes += payload.as_ref().map_or(STEP_BYTES, Bytes::len);
         let mut failure = payload.as_ref().err().copied();
         if let Ok(payload) = &payload
@@ -128,7 +155,8 @@ impl<V: Visitor> Traversal<V> {
                 {
                     return Ok(());
                 }
-                self.visitor.visit(*partition, &record, &mut self.decoder)?;
+                let context = BatchContext { partition: *partition, transaction };
+                self.visitor.visit(context, &record, &mut self.decoder)?;
                 offsets.start = record.offset + 1;
             }
         }
@@ -162,7 +190,7 @@ mod tests {
 
         fn visit(
             &mut self,
-            _: i32,
+            _: BatchContext,
             record: &Record<'_>,
             _: &mut Decoder,
         ) -> Result<(), MissingSchema> {
@@ -184,7 +212,7 @@ mod tests {
         let spans = vec![Span { fetched: Bytes::from(batches.concat()), ..Span::new(0, offsets) }];
         let mut traversal: Traversal<Vec<i64>> = Traversal { spans, ..Traversal::default() };
         while traversal.has_fetched() {
-            traversal.step().unwrap();
+            traversal.step(1 << 20).unwrap();
         }
         traversal
     }

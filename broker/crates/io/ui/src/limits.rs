@@ -10,10 +10,6 @@ use tokio::time::timeout;
 
 use crate::source::SourceError;
 
-/// Maximum size of a fetch response, and therefore of a stored batch.
-pub(crate) const RESPONSE_BYTES_MAX: u32 = 6 << 20;
-/// Maximum size of a decompressed batch.
-pub(crate) const BATCH_BYTES_MAX: usize = 16 << 20;
 /// Maximum memory for the JSON tree of a key or value.
 pub(crate) const TREE_BYTES_MAX: usize = 16 << 20;
 /// Fetch responses in memory.
@@ -28,6 +24,10 @@ const QUEUE_TIMEOUT: Duration = Duration::from_secs(10);
 /// searches they run. One response at a time is decompressed and decoded.
 #[derive(Debug)]
 pub struct ScanLimits {
+    /// Maximum size of a fetch response, and therefore of a stored batch.
+    pub(crate) response_bytes: u32,
+    /// Maximum size of a decompressed batch.
+    pub(crate) batch_bytes: usize,
     owners: Mutex<BTreeMap<String, Weak<Semaphore>>>,
     slots: Arc<Semaphore>,
     processor: Arc<Semaphore>,
@@ -41,6 +41,8 @@ pub(crate) struct Slot {
 impl Default for ScanLimits {
     fn default() -> Self {
         Self {
+            response_bytes: 6 << 20,
+            batch_bytes: 16 << 20,
             owners: Mutex::default(),
             slots: Arc::new(Semaphore::new(SLOTS)),
             processor: Arc::new(Semaphore::new(1)),
@@ -49,6 +51,12 @@ impl Default for ScanLimits {
 }
 
 impl ScanLimits {
+    /// Allows the same batch sizes as `barnabas consume`. The defaults protect a shared broker.
+    #[must_use]
+    pub fn single_user() -> Self {
+        Self { response_bytes: 100 << 20, batch_bytes: 256 << 20, ..Self::default() }
+    }
+
     pub(crate) async fn slot(&self, owner: &str) -> Result<Slot, SourceError> {
         let queue = self.queue(owner)?;
         let turn = acquire(queue).await?;

@@ -5,11 +5,12 @@
 
 use std::collections::BTreeMap;
 use std::mem;
+use std::pin::pin;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use barnabas_client::cluster::{
-    Client, ClientError, EARLIEST, Isolation, Metadata, Partition, Rejection,
+    AbortedFilter, Client, ClientError, EARLIEST, Isolation, LATEST, Metadata, Partition, Rejection,
 };
 use barnabas_client::{PeerAddress, PeerError, ResponseBudget};
 use barnabas_runtime::Unpoisoned;
@@ -19,12 +20,12 @@ use barnabas_wire::{ErrorCode, FrameError, Records, VersionRange};
 use bytes::Bytes;
 use futures::future::join_all;
 use tokio::sync::oneshot;
-use tokio::time::{Instant, sleep_until};
+use tokio::time::{Instant, sleep_until, timeout_at};
 
 use crate::backend::Backend;
-use crate::batches::{TOO_LARGE, Traversal, Visitor};
+use crate::batches::{Span, TOO_LARGE, Traversal, Visitor};
 use crate::decoding::Decoder;
-use crate::limits::{RESPONSE_BYTES_MAX, Slot};
+use crate::limits::Slot;
 use crate::query::{TIMEOUT, explain, timed};
 use crate::source::SourceError;
 
@@ -36,6 +37,11 @@ const FETCH_WAIT_MS: i32 = 500;
 /// Later versions identify topics by ID.
 const FETCH_VERSIONS: VersionRange = VersionRange { min: 4, max: 12 };
 const EMPTY_BACKOFF: Duration = Duration::from_millis(50);
+/// How long a response may keep its slot while schemas are looked up.
+const SCHEMA_WAIT: Duration = Duration::from_millis(250);
+/// Metadata refreshes per request, after leader changes.
+const REFRESHES_MAX: usize = 3;
+pub(crate) const TRUNCATED: &str = "The log was truncated. Start again.";
 const PERMISSION: &str = "Read on this topic";
 
 /// Keeps a user's connections between fetches. One client suffices, because an owner has one slot.
@@ -48,6 +54,11 @@ pub(crate) struct Reader<'a, V> {
     readers: &'a Readers,
     topic: &'a str,
     metadata: Metadata,
+    refreshes: usize,
+    /// The last stable offsets by partition.
+    stable: BTreeMap<i32, i64>,
+    fetch_partitions_max: usize,
+    pub topic_id: String,
     pub partitions: Vec<i32>,
     /// `max.partition.fetch.bytes`.
     pub partition_bytes: i32,
@@ -83,7 +94,11 @@ impl<'a, V: Visitor> Reader<'a, V> {
             backend,
             readers,
             topic,
+            topic_id: found.topic_id.to_string(),
             metadata,
+            refreshes: 0,
+            stable: BTreeMap::new(),
+            fetch_partitions_max: FETCH_PARTITIONS_MAX,
             partitions,
             partition_bytes: FETCH_BYTES / 8,
             traversal: Traversal { decoder, ..Traversal::default() },
@@ -94,6 +109,15 @@ impl<'a, V: Visitor> Reader<'a, V> {
 
     /// Looks up a timestamp as `Client::offsets` does. Omits the unavailable partitions.
     pub(crate) async fn offsets(&mut self, partitions: &[i32], time: i64) -> BTreeMap<i32, i64> {
+        self.list_offsets(partitions, time, Isolation::Uncommitted).await
+    }
+
+    async fn list_offsets(
+        &mut self,
+        partitions: &[i32],
+        time: i64,
+        isolation: Isolation,
+    ) -> BTreeMap<i32, i64> {
         let mut by_leader: BTreeMap<i32, BTreeMap<Partition, i64>> = BTreeMap::new();
         for partition in partitions {
             if let Some(leader) = self.leader(*partition) {
@@ -103,7 +127,7 @@ impl<'a, V: Visitor> Reader<'a, V> {
         }
         let (client, mut lookups) = (&self.backend.client, Vec::new());
         for times in by_leader.values() {
-            lookups.push(timed(client.offsets(&self.metadata, times, Isolation::Uncommitted)));
+            lookups.push(timed(client.offsets(&self.metadata, times, isolation)));
         }
         let results = join_all(lookups).await;
         let mut offsets = BTreeMap::new();
@@ -111,15 +135,21 @@ impl<'a, V: Visitor> Reader<'a, V> {
             match result {
                 Ok(found) => offsets.extend(found.into_iter().map(|(it, offset)| (it.1, offset))),
                 Err(error) => {
-                    self.unavailable.extend(times.keys().map(|it| (it.1, error.to_string())))
+                    self.unavailable.extend(times.keys().map(|it| (it.1, error.to_string())));
                 }
             }
         }
         offsets
     }
 
-    /// Reads the spans until the visitor needs no more. Starts no fetch after `deadline`.
-    pub(crate) async fn read(&mut self, deadline: Instant) -> Result<(), SourceError> {
+    /// Reads the spans until the visitor needs no more. Starts no fetch after `deadline`, which
+    /// slow lookups extend, because every request would otherwise end without progress.
+    pub(crate) async fn read(&mut self, mut deadline: Instant) -> Result<(), SourceError> {
+        let started = Instant::now();
+        let partitions = self.lacking_stable_offset();
+        let stable = self.list_offsets(&partitions, LATEST, Isolation::Committed).await;
+        self.stable.extend(stable);
+        deadline += started.elapsed();
         while let Some((leader, requested)) = self.select() {
             // A throttled user waits without a slot.
             let now = Instant::now();
@@ -132,9 +162,16 @@ impl<'a, V: Visitor> Reader<'a, V> {
             }
             let slot = self.backend.limits.slot(&self.backend.owner).await?;
             let Some(response) = Box::pin(self.fetch(&leader, &requested)).await else { continue };
-            let out_of_range = self.accept(response, &requested)?;
+            let (out_of_range, has_moved) = self.accept(response, &requested)?;
             let is_empty = !self.traversal.has_fetched();
-            Box::pin(self.process(Arc::new(slot), deadline)).await?;
+            Box::pin(self.process(Arc::new(slot), &mut deadline)).await?;
+            if has_moved {
+                self.refreshes += 1;
+                let topics = [self.topic.to_owned()];
+                if let Ok(metadata) = timed(self.backend.client.metadata(Some(&topics))).await {
+                    self.metadata = metadata;
+                }
+            }
             if !out_of_range.is_empty() {
                 self.skip_deleted(&out_of_range, &requested).await;
             } else if is_empty {
@@ -142,6 +179,19 @@ impl<'a, V: Visitor> Reader<'a, V> {
             }
         }
         Ok(())
+    }
+
+    fn lacking_stable_offset(&self) -> Vec<i32> {
+        let unread = self.traversal.spans.iter().filter(|span| !span.offsets.is_empty());
+        unread.map(|span| span.partition).filter(|it| !self.stable.contains_key(it)).collect()
+    }
+
+    /// Only `read_committed` lists aborted transactions, but it stops at the last stable offset.
+    fn isolation(&self, span: &Span) -> Isolation {
+        match self.stable.get(&span.partition) {
+            Some(stable) if span.offsets.start < *stable => Isolation::Committed,
+            _ => Isolation::Uncommitted,
+        }
     }
 
     /// Returns `None` if the partition is unavailable.
@@ -155,17 +205,20 @@ impl<'a, V: Visitor> Reader<'a, V> {
         }
     }
 
-    /// Selects the span that has waited longest, and others with the same leader.
+    /// Selects the span that has waited longest, and others with the same leader and isolation.
     fn select(&mut self) -> Option<(PeerAddress, Requested)> {
         self.traversal.spans.sort_by_key(|span| span.turns);
         let mut selected: Option<PeerAddress> = None;
+        let mut first_isolation = None;
         let mut requested = Requested::new();
         for index in 0..self.traversal.spans.len() {
             let partition = self.traversal.spans[index].partition;
-            if requested.len() < FETCH_PARTITIONS_MAX
+            let isolation = self.isolation(&self.traversal.spans[index]);
+            if requested.len() < self.fetch_partitions_max
                 && self.traversal.wants(&self.traversal.spans[index])
                 && let Some(leader) = self.leader(partition)
                 && selected.get_or_insert_with(|| leader.clone()).id == leader.id
+                && *first_isolation.get_or_insert(isolation) == isolation
             {
                 requested.insert(partition, index);
             }
@@ -173,7 +226,7 @@ impl<'a, V: Visitor> Reader<'a, V> {
         Some((selected?, requested))
     }
 
-    fn request(&self, requested: &Requested) -> FetchRequest {
+    fn request(&self, requested: &Requested, isolation: Isolation) -> FetchRequest {
         let spans = self.traversal.spans.iter().filter(|it| requested.contains_key(&it.partition));
         let partitions = spans.map(|span| FetchPartition {
             partition: span.partition,
@@ -186,6 +239,7 @@ impl<'a, V: Visitor> Reader<'a, V> {
             max_wait_ms: FETCH_WAIT_MS,
             min_bytes: 1,
             max_bytes: FETCH_BYTES,
+            isolation_level: isolation.code(),
             topics: vec![FetchTopic { topic, partitions, ..FetchTopic::default() }],
             ..FetchRequest::default()
         }
@@ -200,12 +254,12 @@ impl<'a, V: Visitor> Reader<'a, V> {
         let first = *requested.values().min()?;
         let idle = self.readers.0.lock().unpoisoned().take();
         let client = idle.unwrap_or_else(|| {
-            let budget = ResponseBudget::new(RESPONSE_BYTES_MAX, 4 * TIMEOUT);
+            let budget = ResponseBudget::new(self.backend.limits.response_bytes, 4 * TIMEOUT);
             Box::new((self.backend.connect)(Some(budget)))
         });
         let mut result = None;
         if client.throttled_until().is_none_or(|until| until <= Instant::now()) {
-            let request = self.request(requested);
+            let request = self.request(requested, self.isolation(&self.traversal.spans[first]));
             result = Some(client.send_with_timeout(leader, FETCH_VERSIONS, request, TIMEOUT).await);
         }
         self.throttled_until = client.throttled_until();
@@ -217,12 +271,15 @@ impl<'a, V: Visitor> Reader<'a, V> {
         self.traversal.spans[first].turns += 1;
         match result {
             Ok(response) => return Some(response),
-            // Only the first batch of a response may exceed the requested size.
             Err(ClientError::NoResponse(error))
                 if matches!(error.kind, PeerError::Frame(FrameError::TooLarge { .. })) =>
             {
-                let next = self.traversal.spans[first].offsets.start + 1;
-                self.traversal.skip(first, next, TOO_LARGE);
+                // The batch may belong to any of the partitions, so fetch them one by one.
+                self.fetch_partitions_max = 1;
+                if requested.len() == 1 {
+                    let next = self.traversal.spans[first].offsets.start + 1;
+                    self.traversal.skip(first, next, TOO_LARGE);
+                }
             }
             Err(error) => {
                 for (partition, index) in requested {
@@ -234,43 +291,59 @@ impl<'a, V: Visitor> Reader<'a, V> {
         None
     }
 
-    /// Moves the batches to their spans, and returns the partitions whose offset is out of range.
+    /// Moves the batches to their spans. Returns the partitions whose offset is out of range, and
+    /// whether a leader has moved.
     fn accept(
         &mut self,
         response: FetchResponse,
         requested: &Requested,
-    ) -> Result<Vec<i32>, SourceError> {
-        let mut out_of_range = Vec::new();
+    ) -> Result<(Vec<i32>, bool), SourceError> {
+        let (mut out_of_range, mut has_moved) = (Vec::new(), false);
         for data in response.responses.into_iter().flat_map(|topic| topic.partitions) {
             let partition = data.partition_index;
             let Some(index) = requested.get(&partition) else { continue };
             match Rejection::check(self.topic, data.error_code, None) {
                 Ok(()) => {
                     let records = data.records.as_ref().and_then(Records::bytes);
-                    self.traversal.spans[*index].fetched = records.cloned().unwrap_or_default();
+                    let isolation = self.isolation(&self.traversal.spans[*index]);
+                    let span = &mut self.traversal.spans[*index];
+                    span.fetched = records.cloned().unwrap_or_default();
+                    let aborted = AbortedFilter::new(data.aborted_transactions.unwrap_or_default());
+                    span.aborted = (isolation == Isolation::Committed).then_some(aborted);
+                }
+                Err(it)
+                    if it.code == ErrorCode::NOT_LEADER_OR_FOLLOWER
+                        && self.refreshes < REFRESHES_MAX =>
+                {
+                    has_moved = true;
                 }
                 Err(it) if it.is_unauthorized() => return Err(explain(&it.into(), PERMISSION)),
                 Err(it) if it.code == ErrorCode::OFFSET_OUT_OF_RANGE => {
-                    out_of_range.push(partition)
+                    out_of_range.push(partition);
                 }
                 Err(it) => {
                     self.unavailable.insert(partition, it.to_string());
                 }
             }
         }
-        Ok(out_of_range)
+        Ok((out_of_range, has_moved))
     }
 
     /// Visits the fetched batches. Completes a step even after `deadline`, to ensure progress.
-    async fn process(&mut self, slot: Arc<Slot>, deadline: Instant) -> Result<(), SourceError> {
+    async fn process(
+        &mut self,
+        slot: Arc<Slot>,
+        deadline: &mut Instant,
+    ) -> Result<(), SourceError> {
         let backend = self.backend;
+        let (batch_bytes, release_at) = (backend.limits.batch_bytes, Instant::now() + SCHEMA_WAIT);
         while self.traversal.has_fetched() {
             // The job owns the permits, because it outlives a cancelled request.
             let permits = (backend.limits.processor().await?, Arc::clone(&slot));
             let mut traversal = mem::take(&mut self.traversal);
             let (sender, receiver) = oneshot::channel();
             let job: Box<dyn FnOnce() + Send> = Box::new(move || {
-                let missing = traversal.step().err();
+                let missing = traversal.step(batch_bytes).err();
                 drop(permits);
                 let _ = sender.send((traversal, missing));
             });
@@ -282,14 +355,20 @@ impl<'a, V: Visitor> Reader<'a, V> {
             if let Some((missing, schemas)) = missing.zip(backend.schemas.as_ref()) {
                 let subject = missing.subject(self.topic);
                 let lookup = Box::pin(schemas.schema(&subject, missing.id));
-                self.traversal.decoder.load(missing, lookup).await;
-            } else if Instant::now() >= deadline {
+                let mut load = pin!(self.traversal.decoder.load(missing, lookup));
+                if timeout_at(release_at, load.as_mut()).await.is_err() {
+                    // Other users get the slot, and the batches are fetched again.
+                    discard_fetched(&mut self.traversal.spans);
+                    drop(slot);
+                    load.await;
+                    *deadline = (*deadline).max(Instant::now() + SCHEMA_WAIT);
+                    return Ok(());
+                }
+            } else if Instant::now() >= *deadline {
                 break;
             }
         }
-        for span in &mut self.traversal.spans {
-            span.fetched = Bytes::new();
-        }
+        discard_fetched(&mut self.traversal.spans);
         Ok(())
     }
 
@@ -300,9 +379,17 @@ impl<'a, V: Visitor> Reader<'a, V> {
             if self.traversal.spans[index].offsets.start < start {
                 self.traversal.skip(index, start, "The records have been deleted.");
             } else {
-                self.unavailable
-                    .insert(partition, "The log was truncated. Start again.".to_owned());
+                self.unavailable.insert(partition, TRUNCATED.to_owned());
             }
         }
     }
 }
+
+fn discard_fetched(spans: &mut [Span]) {
+    for span in spans {
+        (span.fetched, span.aborted) = (Bytes::new(), None);
+    }
+}
+
+#[cfg(test)]
+mod tests;

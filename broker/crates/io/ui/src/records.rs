@@ -9,7 +9,7 @@ use serde::Serialize;
 use tokio::time::Instant;
 
 use crate::backend::Backend;
-use crate::batches::{Span, Visitor};
+use crate::batches::{BatchContext, Span, Uncommitted, Visitor};
 use crate::decoding::{Decoder, MissingSchema};
 use crate::query::TIMEOUT;
 use crate::reader::{Reader, Readers};
@@ -39,6 +39,7 @@ pub(crate) struct NewestRecords {
 /// A record as it was produced.
 #[derive(Debug)]
 pub(crate) struct RawRecord {
+    pub timestamp_ms: i64,
     pub key: Option<Vec<u8>>,
     pub value: Option<Vec<u8>>,
     pub headers: Vec<(Vec<u8>, Option<Vec<u8>>)>,
@@ -87,7 +88,7 @@ pub(crate) async fn one(
     read_at::<RecordView>(reader, partition, offset).await
 }
 
-/// Reads a record without decoding it.
+/// Reads a record without decoding it. Fails if its transaction is not known to be committed.
 pub(crate) async fn read_raw(
     backend: &Backend,
     topic: &str,
@@ -96,7 +97,14 @@ pub(crate) async fn read_raw(
 ) -> Result<RawRecord, SourceError> {
     let readers = Readers::default();
     let reader = Reader::open(backend, &readers, topic, Some(partition)).await?;
-    let record = read_at::<RawRecord>(reader, partition, offset).await?;
+    let found = read_at::<Result<RawRecord, Uncommitted>>(reader, partition, offset).await?;
+    let record = found.map_err(|transaction| {
+        let message = match transaction {
+            Uncommitted::Aborted => "The record's transaction was aborted. Choose another record.",
+            Uncommitted::Pending => "A transaction is still open. Try again after it ends.",
+        };
+        SourceError::Invalid(message.to_owned())
+    })?;
     if record.headers.len() > WHOLE.headers {
         let message = format!("The record has over {} headers: use a Kafka client.", WHOLE.headers);
         return Err(SourceError::Invalid(message));
@@ -147,18 +155,18 @@ impl Visitor for NewestRecords {
 
     fn visit(
         &mut self,
-        partition: i32,
+        batch: BatchContext,
         record: &Record<'_>,
         decoder: &mut Decoder,
     ) -> Result<(), MissingSchema> {
-        let key = (record.timestamp, partition, record.offset);
+        let key = (record.timestamp, batch.partition, record.offset);
         let at =
             self.records.partition_point(|it| (it.timestamp_ms, it.partition, it.offset) > key);
         if at < RECORDS_MAX {
-            self.records.insert(at, RecordView::new(partition, record, decoder, PREVIEW)?);
+            self.records.insert(at, RecordView::new(batch, record, decoder, PREVIEW)?);
             self.records.truncate(RECORDS_MAX);
         }
-        *self.counts.entry(partition).or_default() += 1;
+        *self.counts.entry(batch.partition).or_default() += 1;
         self.bytes += record.key.map_or(0, <[u8]>::len) + record.value.map_or(0, <[u8]>::len);
         Ok(())
     }
@@ -171,27 +179,34 @@ impl Visitor for Option<RecordView> {
 
     fn visit(
         &mut self,
-        partition: i32,
+        batch: BatchContext,
         record: &Record<'_>,
         decoder: &mut Decoder,
     ) -> Result<(), MissingSchema> {
-        *self = Some(RecordView::new(partition, record, decoder, WHOLE)?);
+        *self = Some(RecordView::new(batch, record, decoder, WHOLE)?);
         Ok(())
     }
 }
 
-impl Visitor for Option<RawRecord> {
+impl Visitor for Option<Result<RawRecord, Uncommitted>> {
     fn wants(&self, _: i32) -> bool {
         self.is_none()
     }
 
-    fn visit(&mut self, _: i32, record: &Record<'_>, _: &mut Decoder) -> Result<(), MissingSchema> {
+    fn visit(
+        &mut self,
+        batch: BatchContext,
+        record: &Record<'_>,
+        _: &mut Decoder,
+    ) -> Result<(), MissingSchema> {
         let headers = record.headers().take(WHOLE.headers + 1);
-        *self = Some(RawRecord {
+        let raw = RawRecord {
+            timestamp_ms: record.timestamp,
             key: record.key.map(<[u8]>::to_vec),
             value: record.value.map(<[u8]>::to_vec),
             headers: headers.map(|it| (it.key.to_vec(), it.value.map(<[u8]>::to_vec))).collect(),
-        });
+        };
+        *self = Some(batch.transaction.map_or(Ok(raw), Err));
         Ok(())
     }
 }

@@ -9,10 +9,10 @@ use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use crate::backend::Backend;
-use crate::batches::{Skipped, Span, Visitor};
+use crate::batches::{BatchContext, Skipped, Span, Visitor};
 use crate::decoding::{Decoder, MissingSchema};
 use crate::filter::{Filter, Verdict};
-use crate::reader::{FETCH_BYTES, Reader, Readers};
+use crate::reader::{FETCH_BYTES, Reader, Readers, TRUNCATED};
 use crate::source::SourceError;
 use crate::view::{PREVIEW, RecordView};
 
@@ -34,6 +34,15 @@ pub(crate) struct ScanRequest {
     /// Whether to include the records that were appended after the first slice.
     follow: bool,
     cursor: Cursor,
+    /// From the previous slice.
+    topic: Option<InitialTopic>,
+}
+
+/// The topic at the start of a search.
+#[derive(Debug, Deserialize, Serialize)]
+struct InitialTopic {
+    id: String,
+    last_partition: i32,
 }
 
 #[derive(Clone, Copy, Debug, Default, Deserialize)]
@@ -52,6 +61,7 @@ pub(crate) struct Slice {
     #[serde(flatten)]
     matches: Matches,
     cursor: Cursor,
+    topic: InitialTopic,
     /// Decompressed bytes read.
     bytes: usize,
     /// Offsets that this slice has passed.
@@ -89,11 +99,18 @@ pub(crate) async fn scan(
     backend: &Backend,
     readers: &Readers,
     topic: &str,
-    request: ScanRequest,
+    mut request: ScanRequest,
 ) -> Result<Slice, SourceError> {
     request.filter.validate()?;
     let mut reader = Reader::<Matches>::open(backend, readers, topic, request.partition).await?;
-    let spans = locate(&mut reader, &request).await?;
+    let initial = request.topic.take().unwrap_or_else(|| InitialTopic {
+        id: reader.topic_id.clone(),
+        last_partition: reader.partitions.last().copied().unwrap_or(0),
+    });
+    if initial.id != reader.topic_id {
+        return Err(SourceError::Invalid("The topic was recreated. Start again.".to_owned()));
+    }
+    let spans = locate(&mut reader, &request, initial.last_partition).await?;
     if request.filter != Filter::default() {
         reader.partition_bytes = FETCH_BYTES;
     }
@@ -110,6 +127,7 @@ pub(crate) async fn scan(
     Ok(Slice {
         matches: traversal.visitor,
         cursor: cursor.collect(),
+        topic: initial,
         bytes: traversal.bytes,
         advanced: before - remaining,
         remaining,
@@ -124,6 +142,7 @@ pub(crate) async fn scan(
 async fn locate(
     reader: &mut Reader<'_, Matches>,
     request: &ScanRequest,
+    last_partition: i32,
 ) -> Result<Vec<Span>, SourceError> {
     let (time, lowest) = match request.start {
         Start::Earliest => (EARLIEST, 0),
@@ -138,12 +157,18 @@ async fn locate(
     let starts = reader.offsets(&new, time).await;
     let mut spans = Vec::new();
     for (partition, next, end) in &request.cursor {
-        spans.push(Span::new(*partition, *next..*ends.get(partition).unwrap_or(end)));
+        let latest = ends.get(partition).unwrap_or(end);
+        if latest < next.min(end) {
+            return Err(SourceError::Invalid(TRUNCATED.to_owned()));
+        }
+        spans.push(Span::new(*partition, *next..*latest));
     }
     for (partition, start) in starts {
         let Some(&end) = ends.get(&partition) else { continue };
         // A time after the last record yields -1.
         let start = if start < 0 { end } else { start.max(lowest) };
+        // All records of a partition that was added during the search are new.
+        let start = if time == LATEST && partition > last_partition { 0 } else { start };
         spans.push(Span::new(partition, start..end));
     }
     Ok(spans)
@@ -173,20 +198,20 @@ impl Visitor for Matches {
 
     fn visit(
         &mut self,
-        partition: i32,
+        batch: BatchContext,
         record: &Record<'_>,
         decoder: &mut Decoder,
     ) -> Result<(), MissingSchema> {
         match self.filter.check(record, decoder)? {
             Verdict::Match => {
-                let view = RecordView::new(partition, record, decoder, PREVIEW)?;
+                let view = RecordView::new(batch, record, decoder, PREVIEW)?;
                 self.text_bytes += view.text_bytes();
                 self.records.push(view);
-                *self.counts.entry(partition).or_default() += 1;
+                *self.counts.entry(batch.partition).or_default() += 1;
             }
             Verdict::Unknown => {
                 self.undecoded += 1;
-                self.first_undecoded.get_or_insert((partition, record.offset));
+                self.first_undecoded.get_or_insert((batch.partition, record.offset));
             }
             Verdict::Mismatch => {}
         }

@@ -6,6 +6,7 @@ use barnabas_schema::framing::SchemaId;
 use serde::Serialize;
 use serde_json::Value;
 
+use crate::batches::{BatchContext, Uncommitted};
 use crate::decoding::{Data, Decoder, MissingSchema, Side};
 use crate::excerpt::Excerpt;
 
@@ -32,6 +33,8 @@ pub(crate) struct RecordView {
     /// Set if JavaScript would round the number, as with a producer that writes nanoseconds.
     #[serde(skip_serializing_if = "Option::is_none")]
     exact_timestamp: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    transaction: Option<Uncommitted>,
     key: Option<Part>,
     value: Option<Part>,
     headers: Vec<(Excerpt, Option<Excerpt>)>,
@@ -53,7 +56,7 @@ struct Part {
 
 impl RecordView {
     pub(crate) fn new(
-        partition: i32,
+        batch: BatchContext,
         record: &Record<'_>,
         decoder: &mut Decoder,
         extent: Extent,
@@ -62,7 +65,8 @@ impl RecordView {
         let headers = record.headers().take(extent.headers);
         let is_large = record.timestamp.unsigned_abs() > (1_u64 << f64::MANTISSA_DIGITS);
         Ok(Self {
-            partition,
+            partition: batch.partition,
+            transaction: batch.transaction,
             offset: record.offset,
             timestamp_ms: record.timestamp,
             exact_timestamp: is_large.then(|| record.timestamp.to_string()),
@@ -137,7 +141,7 @@ mod tests {
         let bytes = batch.decompress(4 << 20).unwrap();
         let record = batch.records(&bytes).next().unwrap().unwrap();
         loop {
-            match RecordView::new(0, &record, &mut decoder, PREVIEW) {
+            match RecordView::new(BatchContext::default(), &record, &mut decoder, PREVIEW) {
                 Ok(view) => return json!(view)["value"].take(),
                 Err(missing) => decoder.load(missing, lookup(missing.id)).await,
             }

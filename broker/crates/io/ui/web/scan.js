@@ -6,7 +6,7 @@ import { download } from "./forms.js";
 import { viewSignal } from "./router.js";
 
 /** @import { Loaded, RequestError } from "./api.js" */
-/** @typedef {KafkaRecord & { exact_timestamp?: string }} ExactRecord */
+/** @typedef {KafkaRecord & { exact_timestamp?: string, transaction?: string }} ExactRecord */
 /** @typedef {{ start: unknown, partition?: number, filter: object, follow: boolean }} ScanQuery */
 
 /** A search pauses when it has used any of these. The time does not limit following. */
@@ -46,6 +46,8 @@ export class Scan {
   error;
   /** @type {unknown[]} */
   #cursor = [];
+  /** @type {unknown} */
+  #initialTopic;
   #controller = new AbortController();
 
   /** @param {string} topic @param {ScanQuery} query */
@@ -69,7 +71,7 @@ export class Scan {
     const { totals, query } = this;
     const before = { ...totals, ms: Date.now() };
     for (let idle = 0; !signal.aborted;) {
-      const body = { ...query, cursor: this.#cursor };
+      const body = { ...query, cursor: this.#cursor, topic: this.#initialTopic };
       const request = () => post(topicPath(this.topic, "scan"), body, signal);
       const { data, error } = await retry(request, signal);
       if (signal.aborted) return;
@@ -93,6 +95,7 @@ export class Scan {
   /** @param {any} slice */
   #add(slice) {
     this.#cursor = slice.cursor;
+    this.#initialTopic = slice.topic;
     this.records = [...this.records, ...slice.records].slice(-KEPT_MAX);
     this.totals.matches += slice.records.length;
     for (const name of /** @type {const} */ (["scanned", "bytes", "advanced", "undecoded"])) {
@@ -152,6 +155,7 @@ export function jsonLine(topic, record) {
     topic,
     partition: record.partition,
     offset: record.offset,
+    transaction: record.transaction,
     ...fields("key", record.key),
     ...fields("value", record.value),
     headers: record.headers.map(([k, v]) => ({ ...fields("key", k), ...fields("value", v) })),

@@ -25,6 +25,11 @@ export const recordUrl = (topic, partition, offset) =>
 export const recordTime = ({ exact_timestamp, timestamp_ms }) =>
   exact_timestamp ? `${exact_timestamp} ms` : dateTime(timestamp_ms);
 
+/** Marks a record that read_committed consumers do not receive. @param {ExactRecord} record */
+export const transactionChip = ({ transaction }) => transaction && (transaction === "aborted"
+  ? chip("warning", "Aborted")
+  : chip("neutral", "Pending when read"));
+
 /** @param {string} topic @returns {Content} */
 export function recordView(topic) {
   const position = { partition: params().get("partition"), offset: params().get("offset") };
@@ -58,6 +63,7 @@ function recordCards(topic, record) {
     el("div.card", el("div.row.spread", [
       facts([["Partition", `${partition}`], ["Offset", `${offset}`], ["Time", recordTime(record)]]),
       el("div.row", [
+        transactionChip(record),
         button(isRaw ? "Indent JSON" : "Show unformatted", toggle),
         button("Download", save),
       ]),
@@ -70,7 +76,7 @@ function recordCards(topic, record) {
       { title: "Name", cell: ([name]) => excerpt(name) },
       { title: "Value", cell: ([, value]) => excerpt(value), style: "wide" },
     ]), el("small.muted", count(record.headers.length + record.headers_left_out, "header"))),
-    resendCard(topic, record),
+    record.transaction !== "aborted" && resendCard(topic, record),
   ];
 }
 

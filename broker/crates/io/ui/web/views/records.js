@@ -8,7 +8,7 @@ import { params, setParams, viewSignal, viewState } from "../router.js";
 import { KEPT_MAX, Scan, downloadRecords, isTruncated, parts, topicPath } from "../scan.js";
 import { table } from "../table.js";
 import { bar, errorNotice, live, notice, text, whenLoaded } from "../widgets.js";
-import { excerpt, recordTime, recordUrl } from "./record.js";
+import { excerpt, recordTime, recordUrl, transactionChip } from "./record.js";
 
 /**
  * @typedef {object} Panel
@@ -223,7 +223,7 @@ function recordTable(panel, records, caption, ifEmpty) {
     table("records", records, [
       { title: "Time", cell: opener, style: "nowrap" },
       { title: "Key", cell: (it) => preview(it.key) },
-      { title: "Value", cell: (it) => preview(it.value), style: "wide" },
+      { title: "Value", cell: (it) => [transactionChip(it), preview(it.value)], style: "wide" },
       { title: "Headers", cell: headers },
       { title: "Partition", value: (it) => it.partition, format: String },
       { title: "Offset", value: (it) => it.offset, format: String },

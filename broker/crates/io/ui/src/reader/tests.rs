@@ -1,0 +1,285 @@
+//! Reads from a mock broker.
+
+use std::collections::{BTreeSet, VecDeque};
+use std::io;
+
+use barnabas_client::cluster::ClientConfig;
+use barnabas_records::{BatchBuilder, BatchOptions, Codec, ProducerFields};
+use barnabas_registry_client::{RegistryClient, RegistryError, Request, Response, Transport};
+use barnabas_runtime::network::{Dialer, PeerStream};
+use barnabas_wire::api::{self, api_versions, fetch, list_offsets, metadata};
+use barnabas_wire::{ApiKey, Message, RequestHeader, Uuid, encode_response};
+use futures::future::BoxFuture;
+use serde_json::{Value, json};
+use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex};
+
+use super::*;
+use crate::limits::ScanLimits;
+use crate::records::{newest, read_raw};
+use crate::schemas::Schemas;
+
+/// The producer whose transaction is aborted.
+const ABORTED: i64 = 7;
+
+#[derive(Debug, Default)]
+struct Topic {
+    id: u8,
+    /// The batches of each partition, by offset.
+    logs: Vec<BTreeMap<i64, Bytes>>,
+    stable: Option<i64>,
+    /// The next partitions in fetch responses have these codes and no records.
+    faults: VecDeque<ErrorCode>,
+    throttle_ms: i32,
+}
+
+#[derive(Clone, Debug, Default)]
+struct Broker(Arc<Mutex<Topic>>);
+
+impl Topic {
+    fn end(&self, partition: i32, isolation: i8) -> i64 {
+        let log = &self.logs[usize::try_from(partition).unwrap()];
+        let end = log.last_key_value().map_or(0, |it| it.0 + 1);
+        self.stable.filter(|_| isolation == 1).unwrap_or(end)
+    }
+
+    fn metadata(&self) -> api::MetadataResponse {
+        let partitions = (0..).take(self.logs.len()).map(|partition_index| {
+            metadata::MetadataResponsePartition { partition_index, ..Default::default() }
+        });
+        let topics = vec![metadata::MetadataResponseTopic {
+            name: Some("t".to_owned()),
+            topic_id: Uuid([self.id; 16]),
+            partitions: partitions.collect(),
+            ..Default::default()
+        }];
+        let brokers = vec![metadata::MetadataResponseBroker::default()];
+        api::MetadataResponse { brokers, topics, ..Default::default() }
+    }
+
+    fn offsets(&self, request: &api::ListOffsetsRequest) -> api::ListOffsetsResponse {
+        let partitions = request.topics[0].partitions.iter().map(|it| {
+            let end = self.end(it.partition_index, request.isolation_level);
+            list_offsets::ListOffsetsPartitionResponse {
+                partition_index: it.partition_index,
+                offset: if it.timestamp == LATEST { end } else { 0 },
+                ..Default::default()
+            }
+        });
+        let (name, partitions) = ("t".to_owned(), partitions.collect());
+        let topics = vec![list_offsets::ListOffsetsTopicResponse { name, partitions }];
+        api::ListOffsetsResponse { topics, ..Default::default() }
+    }
+
+    fn fetch(&mut self, request: &FetchRequest) -> FetchResponse {
+        let mut partitions = Vec::new();
+        for wanted in &request.topics[0].partitions {
+            let fault = self.faults.pop_front();
+            let end = self.end(wanted.partition, request.isolation_level);
+            let log = &self.logs[usize::try_from(wanted.partition).unwrap()];
+            let batch = log.range(wanted.fetch_offset..end).next().filter(|_| fault.is_none());
+            let aborted = vec![fetch::AbortedTransaction { producer_id: ABORTED, first_offset: 0 }];
+            partitions.push(fetch::PartitionData {
+                partition_index: wanted.partition,
+                error_code: fault.unwrap_or(ErrorCode::NONE),
+                aborted_transactions: (request.isolation_level == 1).then_some(aborted),
+                records: batch.map(|it| Records::Inline(it.1.clone())),
+                ..Default::default()
+            });
+        }
+        let responses = vec![fetch::FetchableTopicResponse { partitions, ..Default::default() }];
+        FetchResponse { throttle_time_ms: self.throttle_ms, responses, ..Default::default() }
+    }
+
+    fn respond(&mut self, frame: Vec<u8>) -> Vec<u8> {
+        let mut body = barnabas_wire::Decoder::new(frame.into());
+        let header = RequestHeader::decode(&mut body).unwrap();
+        let (key, version, id) = (header.api_key, header.api_version, header.correlation_id);
+        let response = match key {
+            ApiKey::ApiVersions => {
+                let api_keys = [(1, 12), (2, 7), (3, 12)].map(|(api_key, max_version)| {
+                    api_versions::ApiVersion { api_key, min_version: 1, max_version }
+                });
+                let versions =
+                    api::ApiVersionsResponse { api_keys: api_keys.into(), ..Default::default() };
+                encode_response(key, version, id, &versions)
+            }
+            ApiKey::Metadata => encode_response(key, version, id, &self.metadata()),
+            ApiKey::ListOffsets => {
+                let request = api::ListOffsetsRequest::decode(&mut body, version).unwrap();
+                encode_response(key, version, id, &self.offsets(&request))
+            }
+            _ => {
+                let request = FetchRequest::decode(&mut body, version).unwrap();
+                encode_response(key, version, id, &self.fetch(&request))
+            }
+        };
+        response.unwrap().bytes[..].to_vec()
+    }
+}
+
+impl Dialer for Broker {
+    fn dial(&self, _: &str, _: u16) -> BoxFuture<'_, io::Result<Box<dyn PeerStream>>> {
+        let (near, far) = duplex(1 << 16);
+        tokio::spawn(self.clone().serve(far));
+        Box::pin(async move { Ok(Box::new(near) as Box<dyn PeerStream>) })
+    }
+}
+
+impl Broker {
+    async fn serve(self, mut stream: DuplexStream) -> io::Result<()> {
+        loop {
+            let size = stream.read_u32().await?;
+            let mut frame = vec![0; usize::try_from(size).unwrap()];
+            stream.read_exact(&mut frame).await?;
+            let response = self.topic().respond(frame);
+            stream.write_all(&response).await?;
+        }
+    }
+
+    fn topic(&self) -> std::sync::MutexGuard<'_, Topic> {
+        self.0.lock().unwrap()
+    }
+
+    fn append(&self, partition: usize, options: BatchOptions, value: &[u8]) {
+        let offset = options.base_offset;
+        let mut batch = BatchBuilder::new(options);
+        batch.append(0, None, Some(value));
+        let mut topic = self.topic();
+        if topic.logs.len() == partition {
+            topic.logs.push(BTreeMap::new());
+        }
+        topic.logs[partition].insert(offset, batch.build().to_bytes());
+    }
+}
+
+fn at(base_offset: i64) -> BatchOptions {
+    BatchOptions { base_offset, ..BatchOptions::default() }
+}
+
+/// A topic with one record.
+fn start() -> (Broker, Backend) {
+    let broker = Broker::default();
+    broker.append(0, at(0), b"a");
+    let dialer = broker.clone();
+    let connect = move |budget: Option<ResponseBudget>| {
+        let config = ClientConfig::new("test", vec![("seed".to_owned(), 9092)]);
+        Client::new(Arc::new(dialer.clone()), ClientConfig { budget, ..config })
+    };
+    let backend = Backend {
+        name: String::new(),
+        client: connect(None),
+        connect: Box::new(connect),
+        schemas: None,
+        host: Arc::new(()),
+        limits: Arc::default(),
+        owner: String::new(),
+        actions: BTreeSet::new(),
+        managed: None,
+    };
+    (broker, backend)
+}
+
+async fn scan(backend: &Backend, request: &Value) -> Result<Value, SourceError> {
+    let (readers, request) = (Readers::default(), serde_json::from_value(request.clone()).unwrap());
+    Box::pin(crate::scan::scan(backend, &readers, "t", request)).await.map(|it| json!(it))
+}
+
+fn column(rows: &Value, name: &str) -> Value {
+    rows.as_array().unwrap().iter().map(|it| it[name].clone()).collect()
+}
+
+#[tokio::test(start_paused = true)]
+async fn marks_uncommitted_records_and_rejects_resending_them() {
+    let (broker, backend) = start();
+    for (offset, id) in [(1, ABORTED), (2, 8), (3, 9)] {
+        let producer = ProducerFields { id, epoch: 0, base_sequence: 0 };
+        broker.append(0, BatchOptions { producer, transactional: true, ..at(offset) }, b"a");
+    }
+    broker.append(0, at(4), b"a");
+    broker.topic().stable = Some(3);
+    let slice = scan(&backend, &json!({})).await.unwrap();
+    let expected = json!([null, "aborted", null, "pending", null]);
+    assert_eq!(column(&slice["records"], "transaction"), expected);
+    for offset in 0..5 {
+        let raw = Box::pin(read_raw(&backend, "t", 0, offset)).await;
+        assert_eq!(raw.is_err(), matches!(offset, 1 | 3), "{offset}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn finds_newest_records_despite_gaps_and_leader_change() {
+    let (broker, backend) = start();
+    broker.append(0, at(500), b"a");
+    broker.append(0, BatchOptions { control: true, ..at(9000) }, b"a");
+    broker.topic().faults.push_back(ErrorCode::NOT_LEADER_OR_FOLLOWER);
+    let found = json!(Box::pin(newest(&backend, &Readers::default(), "t")).await.unwrap());
+    assert_eq!(column(&found["records"], "offset"), json!([500, 0]));
+    assert_eq!(found["is_partial"], false);
+}
+
+#[tokio::test(start_paused = true)]
+async fn skips_only_batches_over_host_limit() {
+    let (broker, mut backend) = start();
+    broker.append(1, BatchOptions { codec: Codec::Lz4, ..at(0) }, &vec![b'a'; 17 << 20]);
+    broker.append(2, at(0), &vec![b'a'; 7 << 20]);
+    // The first partition awaits tiered storage.
+    broker.topic().faults.push_back(ErrorCode::NONE);
+    let slice = scan(&backend, &json!({})).await.unwrap();
+    assert_eq!(column(&slice["records"], "partition"), json!([0]));
+    assert_eq!(column(&slice["skipped"], "partition"), json!([1, 2]));
+    backend.limits = Arc::new(ScanLimits::single_user());
+    let slice = scan(&backend, &json!({})).await.unwrap();
+    assert_eq!(column(&slice["records"], "partition"), json!([0, 1, 2]));
+}
+
+#[tokio::test(start_paused = true)]
+async fn follows_added_partitions_but_not_replaced_logs() {
+    let (broker, backend) = start();
+    let mut request = json!({"start": "latest", "follow": true});
+    let first = scan(&backend, &request).await.unwrap();
+    for name in ["cursor", "topic"] {
+        request[name] = first[name].clone();
+    }
+    broker.append(1, at(0), b"a");
+    let slice = scan(&backend, &request).await.unwrap();
+    assert_eq!(column(&slice["records"], "partition"), json!([1]));
+    broker.topic().logs[0].clear();
+    assert_eq!(scan(&backend, &request).await.unwrap_err().into_message(), TRUNCATED);
+    broker.topic().id = 1;
+    assert!(scan(&backend, &request).await.unwrap_err().into_message().contains("recreated"));
+}
+
+/// Scans, and asserts that the slot is free while the scan waits.
+async fn scan_slowly(backend: &Backend) -> Value {
+    let (request, later) = (json!({}), Instant::now() + 2 * SCHEMA_WAIT);
+    let (slice, ()) = tokio::join!(scan(backend, &request), async {
+        sleep_until(later).await;
+        assert!(timeout_at(later, backend.limits.slot(&backend.owner)).await.unwrap().is_ok());
+    });
+    slice.unwrap()
+}
+
+#[tokio::test(start_paused = true)]
+async fn waits_for_quota_without_slot() {
+    let (broker, backend) = start();
+    broker.append(0, at(1), b"a");
+    broker.topic().throttle_ms = 800;
+    assert_eq!(scan_slowly(&backend).await["scanned"], 2);
+}
+
+#[derive(Debug)]
+struct HungRegistry;
+
+impl Transport for HungRegistry {
+    fn send(&self, _: Request) -> BoxFuture<'_, Result<Response, RegistryError>> {
+        Box::pin(std::future::pending())
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn waits_for_registry_without_slot() {
+    let (broker, mut backend) = start();
+    broker.append(0, at(1), b"\0\0\0\0\x01a");
+    backend.schemas = Some(Schemas::new(Ok(RegistryClient::new(Arc::new(HungRegistry), TIMEOUT))));
+    assert!(scan_slowly(&backend).await["records"][1]["value"]["error"].is_string());
+}
