@@ -3,6 +3,7 @@
 
 #![expect(clippy::expect_used, reason = "a test fails by panicking")]
 
+mod page;
 mod releases;
 
 use std::io::{BufRead, BufReader, Lines, Read, Write};

@@ -1,0 +1,138 @@
+//! The actions and admin views of the web UI, through its HTTP API.
+
+use std::io::{Read, Write};
+use std::net::TcpStream;
+
+use barnabas_wire::ErrorCode;
+use barnabas_wire::api::leave_group::{LeaveGroupRequest, MemberIdentity};
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+use super::{Broker, GROUP, TIMEOUT, TOPIC};
+
+struct Page {
+    broker: Broker,
+    address: String,
+    _dir: TempDir,
+}
+
+impl Page {
+    /// Starts a broker with all actions, and creates [`TOPIC`] with two partitions.
+    fn start() -> Self {
+        let dir = tempfile::tempdir().expect("temp dir should be created");
+        let actions = "--page-actions=produce,resend,reset-offsets,create-topic";
+        let mut broker = Broker::start_with(dir.path(), &["--page-port=0", actions]);
+        let address = broker.stdout.find_map(|line| {
+            let line = line.expect("read should succeed");
+            assert!(!line.starts_with("Failed"), "{line}");
+            let rest = line.strip_prefix("Topics, records and groups: http://")?;
+            Some(rest.trim_end_matches('/').to_owned())
+        });
+        let page = Self { broker, address: address.expect("page should start"), _dir: dir };
+        let topic = json!({"name": TOPIC, "partitions": 2, "configs": {"retention.ms": "-1"}});
+        page.act("create-topic", &topic);
+        page
+    }
+
+    fn request(&self, line: &str, body: &str, status: u16) -> String {
+        let mut stream = TcpStream::connect(&self.address).expect("connect should succeed");
+        stream.set_read_timeout(Some(TIMEOUT)).expect("read timeout should be set");
+        let request = format!(
+            "{line} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nx-barnabas-ui: 1\r\n\
+             Content-Type: application/json\r\nContent-Length: {}\r\n\r\n{body}",
+            body.len()
+        );
+        stream.write_all(request.as_bytes()).expect("request should be sent");
+        let mut response = String::new();
+        stream.read_to_string(&mut response).expect("response should arrive");
+        assert!(response.starts_with(&format!("HTTP/1.1 {status}")), "{line} {body}: {response}");
+        response.split_once("\r\n\r\n").expect("response should have a body").1.to_owned()
+    }
+
+    fn get(&self, path: &str) -> Value {
+        self.request(&format!("GET /api/{path}"), "", 200).parse().expect("body should be JSON")
+    }
+
+    fn post(&self, action: &str, body: &Value, status: u16) -> String {
+        self.request(&format!("POST /api/actions/{action}"), &body.to_string(), status)
+    }
+
+    fn act(&self, action: &str, body: &Value) -> Value {
+        self.post(action, body, 200).parse().expect("body should be JSON")
+    }
+
+    /// Returns the record's topic, partition and offset.
+    fn produce(&self, partition: i32, value: Option<&str>, headers: &[(&str, &str)]) -> Value {
+        let value = value.map(|text| json!({"text": text}));
+        let record =
+            json!({"topic": TOPIC, "partition": partition, "value": value, "headers": headers});
+        self.act("produce", &record)
+    }
+}
+
+#[test]
+fn shows_created_topic_and_admin_views() {
+    let page = Page::start();
+    page.post("create-topic", &json!({"name": TOPIC}), 400);
+    page.post("produce", &json!({"topic": "absent", "value": null}), 404);
+    let configs = page.get(&format!("topics/{TOPIC}/configs?all=true"));
+    let configs = configs.as_array().expect("configs should be a list");
+    for (name, origin) in [("retention.ms", "topic"), ("cleanup.policy", "default")] {
+        assert!(configs.iter().any(|it| it["name"] == name && it["origin"] == origin), "{name}");
+    }
+    assert!(page.get("acls")["unsupported"].is_string());
+    for view in ["tenants", "links"] {
+        assert_eq!(page.get(view), json!({"rows": [], "left_out": 0, "unsupported": null}));
+    }
+    let backups = page.get("backups");
+    let id = &backups["rows"][0]["broker"];
+    assert_eq!(backups["rows"], json!([{"broker": id, "status": null}]));
+    assert!(page.get(&format!("brokers/{id}/configs"))[0]["name"].is_string());
+}
+
+#[test]
+fn resends_dead_letters_to_their_origin() {
+    let page = Page::start();
+    let trace = ("trace", "1");
+    page.produce(1, Some("order"), &[trace]);
+    let read = |offset: i64| {
+        let record = page.get(&format!("topics/{TOPIC}/record?partition=1&offset={offset}"));
+        (record["value"]["text"].clone(), record["headers"].clone())
+    };
+    assert_eq!(read(0).0, "order");
+    let connect = [trace, ("__connect.errors.topic", TOPIC), ("__connect.errors.partition", "1")];
+    let share = [
+        ("__dlq.errors.topic", TOPIC),
+        ("__dlq.errors.partition", "1"),
+        ("__dlq.errors.offset", "0"),
+    ];
+    for (offset, value, headers) in [(1, Some("order"), connect), (2, None, share)] {
+        let letter = page.produce(0, value, &headers);
+        let mut plan = page.act("resend/preview", &json!({"letter": letter}))["plan"].take();
+        let written = page.act("resend", &plan);
+        assert_eq!(written, json!({"topic": TOPIC, "partition": 1, "offset": offset}));
+        assert_eq!(read(offset), read(0));
+        plan["checksum"] = json!(0);
+        assert!(page.post("resend", &plan, 400).contains("has changed"));
+    }
+}
+
+#[test]
+fn resets_only_idle_group_with_current_preview() {
+    let page = Page::start();
+    page.produce(0, Some("order"), &[]);
+    let member_id = page.broker.join().member_id;
+    let to_end = json!({"group": GROUP, "topic": TOPIC, "partition": 0, "to": "end"});
+    assert!(page.post("reset-offsets/preview", &to_end, 400).contains("has a member"));
+    let members = vec![MemberIdentity { member_id, ..MemberIdentity::default() }];
+    let leave = LeaveGroupRequest { group_id: GROUP.into(), members, ..Default::default() };
+    assert_eq!(page.broker.call(&leave).error_code, ErrorCode::NONE);
+
+    let forward = page.act("reset-offsets/preview", &to_end);
+    page.act("reset-offsets", &forward["plan"]);
+    assert!(page.post("reset-offsets", &forward["plan"], 400).contains("have moved"));
+    let back = page.act("reset-offsets/preview", &json!({"group": GROUP, "shift": -5}));
+    assert_eq!(page.broker.committed(), 1);
+    page.act("reset-offsets", &back["plan"]);
+    assert_eq!(page.broker.committed(), 0);
+}
