@@ -1,4 +1,4 @@
-//! Resends the dead letters of share groups, Kafka Connect and Spring for Apache Kafka.
+//! Resends the dead letters of share groups, Kafka Connect, Kafka Streams and Spring.
 //!
 //! Any producer can forge the headers, so they only suggest a target for the user to confirm.
 
@@ -16,13 +16,16 @@ use crate::records::{RawRecord, read_raw};
 use crate::source::SourceError;
 
 /// Prefixes of the headers that describe a failure. They would distort the handling of the next.
-const FAILURE_HEADERS: [&str; 6] = [
+const FAILURE_HEADERS: [&str; 9] = [
     "__dlq.errors.",
     "__connect.errors.",
+    "__streams.errors.",
     "kafka_dlt-",
     "kafka_original-",
     "kafka_exception-",
+    "kafka_key-exception-",
     "retry_topic-",
+    "springDeserializerException",
 ];
 const PREVIEW_BYTES: usize = 1_000;
 
@@ -84,6 +87,7 @@ pub(crate) async fn resend(backend: &Backend, plan: Plan) -> Result<Value, Sourc
     if checksum(&record) != plan.checksum {
         return Err(SourceError::Invalid("The record has changed. Preview it again.".to_owned()));
     }
+    let record = RawRecord { timestamp_ms: backend.host.wall_ms(), ..record };
     let note = format!(" from {}", plan.letter.name());
     append(backend, Action::Resend, (plan.topic.as_str(), partition), record, &note).await
 }
@@ -121,6 +125,14 @@ fn restore(
 ) -> Result<(RawRecord, String), SourceError> {
     let is_copy = letter.key.is_some() || letter.value.is_some();
     let cause = match original {
+        // The headers have no topic ID, so only the time can reveal a recreated topic.
+        Ok(it) if !is_copy && it.timestamp_ms > letter.timestamp_ms => {
+            return Err(SourceError::Invalid(format!(
+                "The record at {name} is newer than the dead letter: the topic was recreated, or \
+                 the producer's clock is ahead. Open that record, and resend it from its own page \
+                 if it is the right one."
+            )));
+        }
         Ok(it) if !is_copy || (it.key == letter.key && it.value == letter.value) => {
             return Ok((it, format!("A copy of the record at {name}, with its headers.")));
         }
@@ -144,8 +156,11 @@ fn share_source(letter: &RawRecord) -> Option<Location> {
 }
 
 fn origin(letter: &RawRecord) -> Origin {
-    if let topic @ Some(_) = last_header(letter, "__connect.errors.topic") {
-        return Origin { topic, partition: last_header(letter, "__connect.errors.partition") };
+    for prefix in ["__connect.errors", "__streams.errors"] {
+        if let topic @ Some(_) = last_header(letter, &format!("{prefix}.topic")) {
+            let partition = last_header(letter, &format!("{prefix}.partition"));
+            return Origin { topic, partition };
+        }
     }
     // Spring may append headers at each retry topic, and writes numbers in binary.
     let spring = |prefix: &str| {
@@ -174,7 +189,7 @@ fn without_failure_headers(mut record: RawRecord) -> RawRecord {
 }
 
 fn checksum(record: &RawRecord) -> u32 {
-    crc32c(&batch(record, 0)[HEADER_LEN..])
+    crc32c(&batch(record)[HEADER_LEN..])
 }
 
 #[cfg(test)]
@@ -183,19 +198,21 @@ mod tests {
 
     fn record(value: Option<&str>, headers: &[(&str, &str)]) -> RawRecord {
         let headers = headers.iter().map(|it| (it.0.into(), Some(it.1.into()))).collect();
-        RawRecord { key: None, value: value.map(Vec::from), headers }
+        RawRecord { timestamp_ms: 0, key: None, value: value.map(Vec::from), headers }
     }
 
     #[test]
     fn finds_origin_and_keeps_only_original_headers() {
         let own = [("trace", "1"), ("trace", "\0")];
         let connect = [("__connect.errors.topic", "t"), ("__connect.errors.partition", "2")];
+        let streams = [("__streams.errors.topic", "t"), ("__streams.errors.partition", "2")];
         let spring = [
+            ("springDeserializerExceptionValue", "x"),
             ("kafka_dlt-original-topic", "t"),
             ("kafka_dlt-original-partition", "\0\0\0\x02"),
             ("kafka_dlt-original-topic", "t-retry"),
         ];
-        for added in [&connect[..], &spring[..]] {
+        for added in [&connect[..], &streams[..], &spring[..]] {
             let letter = record(None, &[&own[..], added].concat());
             assert_eq!(origin(&letter), Origin { topic: Some("t".to_owned()), partition: Some(2) });
             assert_eq!(without_failure_headers(letter).headers, record(None, &own).headers);
@@ -217,5 +234,8 @@ mod tests {
         assert_eq!(sent(Some("a"), Some(original("b"))), Some(copy));
         assert_eq!(sent(Some("a"), None), Some(copy));
         assert_eq!(sent(None, None), None);
+        let newer = || RawRecord { timestamp_ms: 1, ..original("a") };
+        assert_eq!(sent(None, Some(newer())), None);
+        assert_eq!(sent(Some("a"), Some(newer())), Some(whole));
     }
 }

@@ -60,7 +60,8 @@ pub(crate) async fn produce(backend: &Backend, request: Produce) -> Result<Value
     let value = Box::pin(serialize(backend, "value", value)).await?;
     let partition = choose_partition(backend, &topic, partition, key.as_deref()).await?;
     let headers = headers.into_iter().map(|it| (it.0.into_bytes(), it.1.map(String::into_bytes)));
-    let record = RawRecord { key, value, headers: headers.collect() };
+    let timestamp_ms = backend.host.wall_ms();
+    let record = RawRecord { timestamp_ms, key, value, headers: headers.collect() };
     append(backend, Action::Produce, (topic.as_str(), partition), record, "").await
 }
 
@@ -92,7 +93,7 @@ pub(super) async fn append(
     record: RawRecord,
     note: &str,
 ) -> Result<Value, SourceError> {
-    let batch = batch(&record, backend.host.wall_ms());
+    let batch = batch(&record);
     drop(record);
     let client = (backend.connect)(None);
     let attempt = Attempt::start(&*backend.host, action, &format!("{topic}-{partition}{note}"));
@@ -104,11 +105,11 @@ pub(super) async fn append(
     Ok(json!({"topic": topic, "partition": partition, "offset": offset}))
 }
 
-pub(super) fn batch(record: &RawRecord, timestamp_ms: i64) -> Bytes {
-    let RawRecord { key, value, headers } = record;
+pub(super) fn batch(record: &RawRecord) -> Bytes {
+    let RawRecord { timestamp_ms, key, value, headers } = record;
     let headers: Vec<_> = headers.iter().map(|it| (it.0.as_slice(), it.1.as_deref())).collect();
     let mut builder = BatchBuilder::new(BatchOptions::default());
-    builder.append_with_headers(timestamp_ms, key.as_deref(), value.as_deref(), &headers);
+    builder.append_with_headers(*timestamp_ms, key.as_deref(), value.as_deref(), &headers);
     builder.build().to_bytes()
 }
 
