@@ -9,6 +9,7 @@ mod offsets;
 mod record;
 mod topic;
 
+pub(crate) use self::attempt::denial_entry;
 pub(crate) use self::dead_letter::{preview_resend, resend};
 pub(crate) use self::offsets::{preview_reset, reset};
 pub(crate) use self::record::produce;

@@ -59,7 +59,7 @@ pub trait Host: Send + Sync {
         SystemClock::default().wall_ms()
     }
 
-    /// Records an action that has completed, or whose outcome is unknown.
+    /// Records an action that has completed or was denied, or whose outcome is unknown.
     fn audit(&self, _action: &str, _target: &str) {}
 
     /// Runs CPU-intensive work, by default on the calling task.

@@ -70,7 +70,13 @@ impl Ui {
         let (status, message) = match self.call(route, name, &request).await {
             Ok(body) => return content("application/json", body),
             Err(SourceError::Invalid(message)) => (StatusCode::BAD_REQUEST, message),
-            Err(SourceError::Denied(message)) => (StatusCode::FORBIDDEN, message),
+            Err(SourceError::Denied(message)) => {
+                if let Some(action) = route.action {
+                    let entry = actions::denial_entry(&request.body, &message);
+                    self.backend.host.audit(action.name(), &entry);
+                }
+                (StatusCode::FORBIDDEN, message)
+            }
             Err(SourceError::NotFound(message)) => (StatusCode::NOT_FOUND, message),
             Err(SourceError::Busy(message)) => (StatusCode::TOO_MANY_REQUESTS, message),
             Err(SourceError::Unavailable(message)) => (StatusCode::BAD_GATEWAY, message),

@@ -14,6 +14,8 @@ pub(crate) use request::{describe, errors};
 
 /// Maximum logged characters of a client-supplied name.
 const NAME_MAX: usize = 256;
+/// Maximum logged characters of the target of an HTTP request, which may list 20 partitions.
+const TARGET_MAX: usize = 8_192;
 /// Maximum logged characters of a reason, which may quote a certificate or token.
 const REASON_MAX: usize = 512;
 /// Authentication and TLS failures logged per address and window. Lower than for denials, because
@@ -133,9 +135,30 @@ impl Audit {
 
 /// Escapes and truncates a client-supplied name.
 pub(crate) fn name(text: &str) -> String {
-    let mut name: String = text.chars().take(NAME_MAX).flat_map(char::escape_debug).collect();
-    if text.chars().nth(NAME_MAX).is_some() {
+    escaped(text, NAME_MAX)
+}
+
+/// Escapes and truncates the description of what an HTTP request has changed.
+pub(crate) fn target(text: &str) -> String {
+    escaped(text, TARGET_MAX)
+}
+
+fn escaped(text: &str, chars_max: usize) -> String {
+    let mut name: String = text.chars().take(chars_max).flat_map(char::escape_debug).collect();
+    if text.chars().nth(chars_max).is_some() {
         name.push('…');
     }
     name
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn target_fits_offset_reset_and_is_bounded() {
+        let reset = format!("{}-0 from {1} to {1}, ", "t".repeat(249), i64::MAX).repeat(20);
+        assert_eq!(target(&reset), reset);
+        assert!(target(&reset.repeat(2)).ends_with('…'));
+    }
 }

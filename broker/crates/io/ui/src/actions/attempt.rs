@@ -2,6 +2,7 @@
 
 use barnabas_client::cluster::ClientError;
 use barnabas_wire::ErrorCode;
+use serde::Deserialize;
 
 use crate::backend::{Action, Host};
 use crate::query::{explain, is_denied};
@@ -41,6 +42,22 @@ impl Drop for Attempt<'_> {
             self.host.audit(self.action.name(), entry);
         }
     }
+}
+
+/// The fields that name the resource in the requests of all actions.
+#[derive(Default, Deserialize)]
+struct Target {
+    group: Option<String>,
+    topic: Option<String>,
+    name: Option<String>,
+}
+
+/// The audit entry of a denied request. The broker's own entry lacks the action, and a disabled
+/// action reaches no broker.
+pub(crate) fn denial_entry(body: &[u8], reason: &str) -> String {
+    let Target { group, topic, name } = serde_json::from_slice(body).unwrap_or_default();
+    let target = group.or(topic).or(name).unwrap_or_else(|| "no target".to_owned());
+    format!("denied: {target:.256}: {reason}")
 }
 
 pub(super) fn unknown_outcome(error: &ClientError) -> SourceError {

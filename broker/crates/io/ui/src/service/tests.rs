@@ -1,14 +1,14 @@
 //! Dispatch, with a cluster that is unreachable.
 
 use std::io;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 
 use barnabas_client::cluster::{Client, ClientConfig};
 use barnabas_runtime::network::{Dialer, PeerStream};
 use futures::future::BoxFuture;
 
 use super::*;
-use crate::backend::Action;
+use crate::backend::{Action, Host};
 
 #[derive(Debug)]
 struct Unreachable;
@@ -23,18 +23,31 @@ fn client() -> Client {
     Client::new(Arc::new(Unreachable), ClientConfig::new("test", vec![("seed".to_owned(), 9092)]))
 }
 
-async fn status(actions: &[Action], method: &str, target: &str) -> u16 {
-    let ui = Ui::new(Backend {
+#[derive(Default)]
+struct AuditLog(Mutex<Vec<String>>);
+
+impl Host for AuditLog {
+    fn audit(&self, action: &str, target: &str) {
+        self.0.lock().unwrap().push(format!("{action} {target}"));
+    }
+}
+
+fn ui(actions: &[Action], host: Arc<dyn Host>) -> Ui {
+    Ui::new(Backend {
         name: String::new(),
         client: client(),
         connect: Box::new(|_| client()),
         schemas: None,
-        host: Arc::new(()),
+        host,
         limits: Arc::default(),
         owner: String::new(),
         actions: actions.iter().copied().collect(),
         managed: None,
-    });
+    })
+}
+
+async fn status(actions: &[Action], method: &str, target: &str) -> u16 {
+    let ui = ui(actions, Arc::new(()));
     let (path, query) = target.split_once('?').unwrap_or((target, ""));
     let (method, path, query) = (method.parse().unwrap(), path.to_owned(), query.to_owned());
     ui.handle(Request { method, path, query, body: "{".into() }).await.status().as_u16()
@@ -49,6 +62,20 @@ async fn enables_each_action_separately() {
         }
         assert_eq!(status(&Action::ALL, "GET", route.path).await, 405);
     }
+}
+
+#[tokio::test]
+async fn audits_denied_action_without_record_contents() {
+    let log = Arc::new(AuditLog::default());
+    let request = Request {
+        method: "POST".parse().unwrap(),
+        path: "/api/actions/produce".to_owned(),
+        query: String::new(),
+        body: r#"{"topic": "t", "value": {"text": "secret"}}"#.into(),
+    };
+    ui(&[], Arc::<AuditLog>::clone(&log)).handle(request).await;
+    let entries = log.0.lock().unwrap().join("\n");
+    assert!(entries.starts_with("produce denied: t: ") && !entries.contains("secret"), "{entries}");
 }
 
 #[tokio::test]

@@ -42,7 +42,7 @@ impl AccessControl for NodeAccess {
 
     fn audit_change(&self, caller: &Caller, action: &str, target: &str) {
         let context = self.audit_context(caller, action);
-        self.node.security.audit.changed(context, &audit::name(target), "");
+        self.node.security.audit.changed(context, &audit::target(target), "");
     }
 
     fn charge(&self, caller: &Caller, busy: Duration) {
