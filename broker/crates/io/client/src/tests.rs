@@ -155,6 +155,23 @@ async fn reconnects_after_broker_epoch_bump() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn reports_oversized_response_only_to_its_request() {
+    let (peers, _, mut mocks) = peers(1);
+    let to = address();
+    let serve = async {
+        let mock = &mut mocks[0];
+        mock.negotiate(12).await;
+        mock.request().await;
+        mock.request().await;
+        mock.0.write_i32(i32::MAX).await.unwrap();
+    };
+    let call = || peers.call(&to, FetchRequest::default(), LIMIT);
+    let (first, second, ()) = tokio::join!(call(), call(), serve);
+    assert!(matches!(first, Err(PeerError::Frame(_))), "{first:?}");
+    assert_eq!(second, Err(PeerError::Disconnected));
+}
+
+#[tokio::test(start_paused = true)]
 async fn disconnect_fails_pending_requests_and_reconnects() {
     let (peers, _, mut mocks) = peers(2);
     let to = address();
