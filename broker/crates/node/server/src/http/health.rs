@@ -2,9 +2,14 @@
 
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64, Ordering};
+use std::time::Duration;
 
 use barnabas_quorum::Stall;
 use barnabas_runtime::Unpoisoned;
+use tokio::time::Instant;
+
+/// How late a heartbeat may be before the controller counts as lost. Longer than a failover.
+const HEARTBEAT_GRACE: Duration = Duration::from_secs(5);
 
 /// A broker's lifecycle state (Kafka: `BrokerState`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,6 +37,7 @@ pub struct Health {
     is_loading: AtomicBool,
     may_be_stale: AtomicBool,
     heartbeats: AtomicU64,
+    heartbeat_due: Mutex<Option<Instant>>,
     /// The reason why the metadata is stalled, if it is.
     stall: Mutex<Option<&'static str>>,
 }
@@ -98,9 +104,18 @@ impl Health {
         self.is_fenced_in_image.store(is_fenced, Ordering::Release);
     }
 
-    /// Counts a heartbeat that the controller has accepted.
-    pub fn count_heartbeat(&self) {
+    /// Counts a heartbeat that the controller has accepted. The next is due after `interval`.
+    pub fn count_heartbeat(&self, interval: Duration) {
         self.heartbeats.fetch_add(1, Ordering::Relaxed);
+        *self.heartbeat_due.lock().unpoisoned() = Some(Instant::now() + interval);
+    }
+
+    /// Whether an active controller accepts this broker's heartbeats. The Raft state cannot tell,
+    /// because it keeps the last leader until the next epoch.
+    #[must_use]
+    pub fn has_controller(&self) -> bool {
+        let due = *self.heartbeat_due.lock().unpoisoned();
+        due.is_some_and(|due| Instant::now() < due + HEARTBEAT_GRACE)
     }
 
     /// The number of heartbeats that the controller has accepted.
@@ -165,5 +180,22 @@ impl Health {
 
     pub(crate) fn is_fenced(&self) -> bool {
         self.is_fenced.load(Ordering::Acquire) || self.is_fenced_in_image.load(Ordering::Acquire)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn loses_controller_while_heartbeat_is_overdue() {
+        let (health, interval) = (Health::default(), Duration::from_secs(20));
+        for _ in 0..2 {
+            health.count_heartbeat(interval);
+            tokio::time::advance(interval).await;
+            assert!(health.has_controller());
+            tokio::time::advance(HEARTBEAT_GRACE).await;
+            assert!(!health.has_controller());
+        }
     }
 }

@@ -264,7 +264,7 @@ impl HeartbeatSender {
         };
         match self.node.cluster.controller.call(request).await {
             Ok(response) if response.error_code == ErrorCode::NONE => {
-                self.health.count_heartbeat();
+                self.health.count_heartbeat(self.interval);
                 offline.iter().for_each(|dir| dir.set_reported());
                 let (image, now_ms) =
                     (self.node.cluster.image.load(), self.node.clock.monotonic_ms());
