@@ -12,29 +12,47 @@ use barnabas_runtime::{Machine, machine};
 use barnabas_server::Node;
 use barnabas_server::config::ConsoleConfig;
 use barnabas_server::http_api::HttpListeners;
+use tokio::sync::watch;
 
-/// Creates the console's routes. The Schema Registry must be enabled first.
-pub(crate) fn api(
-    config: &ConsoleConfig,
-    node: &Node,
-    listeners: &HttpListeners,
-) -> Result<Arc<Console>, String> {
-    let actions: Result<_, String> = config.actions.iter().map(|it| it.parse::<Action>()).collect();
-    let actions = actions.map_err(|error| format!("console.actions: {error}"))?;
-    let mut services = services(&node.cluster.identity.cluster_id, actions, node, listeners);
-    if let Some((namespace, cluster)) = config.kubernetes_cluster.clone() {
-        services.name = format!("{namespace}/{cluster}");
-        services.managed = Some(Managed { cluster, namespace });
-    }
-    Ok(Console::start(services))
+/// The parts of the console that can fail, created before the node joins the cluster.
+pub(crate) struct PreparedConsole {
+    pub(crate) sessions: Arc<Sessions>,
+    actions: BTreeSet<Action>,
+    kubernetes_cluster: Option<(String, String)>,
 }
 
-pub(crate) fn sessions(
+impl PreparedConsole {
+    pub(crate) fn new(
+        config: &ConsoleConfig,
+        machine: &Machine,
+        node: &Arc<Node>,
+    ) -> Result<Self, String> {
+        let actions: Result<BTreeSet<Action>, String> =
+            config.actions.iter().map(|it| it.parse::<Action>()).collect();
+        let actions = actions.map_err(|error| format!("console.actions: {error}"))?;
+        let sessions = sessions(config, machine, node)?;
+        Ok(Self { sessions, actions, kubernetes_cluster: config.kubernetes_cluster.clone() })
+    }
+
+    /// Creates the console's routes. The Schema Registry must be enabled first.
+    pub(crate) fn start(self, node: &Node, listeners: &HttpListeners) -> Arc<Console> {
+        let name = &node.cluster.identity.cluster_id;
+        let mut services = services(name, self.actions, node, listeners);
+        if let Some((namespace, cluster)) = self.kubernetes_cluster {
+            services.name = format!("{namespace}/{cluster}");
+            services.managed = Some(Managed { cluster, namespace });
+        }
+        Console::start(services)
+    }
+}
+
+fn sessions(
     config: &ConsoleConfig,
     machine: &Machine,
-    node: &Node,
-    listeners: &HttpListeners,
+    node: &Arc<Node>,
 ) -> Result<Arc<Sessions>, String> {
+    // Sessions open no Kafka connections, so they need no stop signal.
+    let listeners = HttpListeners::new(node, watch::channel(false).1);
     let key = read_key(&config.key_file)?;
     let oidc = match &config.oidc {
         Some(oidc) => Some(OidcSignIn {
@@ -62,7 +80,7 @@ pub(crate) fn services(
     node: &Node,
     listeners: &HttpListeners,
 ) -> Services {
-    let controller = node.cluster.controller.clone();
+    let health = Arc::clone(&node.monitoring.health);
     Services {
         name: name.to_owned(),
         actions,
@@ -71,8 +89,6 @@ pub(crate) fn services(
         registry: node.schema_registry().map(|it| Arc::new(it.clone()) as Arc<dyn Api>),
         clock: Arc::clone(&node.clock),
         cpu: node.cpu.clone(),
-        has_controller: Arc::new(move || {
-            controller.get().is_some_and(|it| it.quorum_state().leader.is_some())
-        }),
+        has_controller: Arc::new(move || health.has_controller()),
     }
 }

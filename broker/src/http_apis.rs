@@ -9,7 +9,6 @@ use barnabas_console::Sessions;
 use barnabas_http_api::{Api, ApiKind};
 use barnabas_net::{BoundListener, Listening};
 use barnabas_rest_proxy::{ProxyConfig, RestProxy, Services};
-use barnabas_runtime::Machine;
 use barnabas_runtime::network::Network;
 use barnabas_security::SecurityProtocol;
 use barnabas_server::Node;
@@ -18,7 +17,7 @@ use barnabas_server::http_api::HttpListeners;
 use barnabas_server::tls::NodeTls;
 use tokio::sync::watch;
 
-use crate::console;
+use crate::console::PreparedConsole;
 use crate::error::StartError;
 use crate::sockets::{bind_one, encrypted, reachable};
 
@@ -43,11 +42,11 @@ impl PreparedApis {
     /// Does everything that can fail. Connections wait in the backlog until [`Self::start`].
     pub(crate) fn new(
         config: &BrokerConfig,
-        machine: &Machine,
+        network: &dyn Network,
+        console: Option<PreparedConsole>,
         node: &Arc<Node>,
         stopped: &watch::Receiver<bool>,
     ) -> Result<Self, StartError> {
-        let network = machine.network.as_ref();
         let mut sockets = Vec::new();
         for api in &config.http_apis {
             let failed = |source| StartError::HttpApi {
@@ -68,12 +67,9 @@ impl PreparedApis {
         if config.http_apis.iter().any(|api| api.kind == ApiKind::RestProxy) {
             apis.insert(ApiKind::RestProxy, rest_proxy(config.rest_proxy, node, &listeners));
         }
-        let mut sessions = None;
-        if let Some(config) = &config.console {
-            let layer = console::sessions(config, machine, node, &listeners);
-            sessions = Some(layer.map_err(StartError::Console)?);
-            let api = console::api(config, node, &listeners).map_err(StartError::Console)?;
-            apis.insert(ApiKind::Console, api);
+        let sessions = console.as_ref().map(|it| Arc::clone(&it.sessions));
+        if let Some(console) = console {
+            apis.insert(ApiKind::Console, console.start(node, &listeners));
         }
         Ok(Self { listeners, apis, sessions, sockets })
     }

@@ -33,6 +33,7 @@ use barnabas_wire::api::controller_registration::Listener as ControllerListener;
 use tokio::sync::watch;
 use tokio::task::{JoinHandle, JoinSet};
 
+use crate::console::PreparedConsole;
 use crate::error::StartError;
 use crate::format::{FormattedDir, skip_failed_dir};
 use crate::http_apis::{PreparedApis, RunningApis};
@@ -86,11 +87,14 @@ impl Service {
         let bound = bind_all(machine.network.as_ref(), &config.listeners, config.buffers, &tls)?;
         let peers = PeerMonitor::new(Arc::clone(&machine.dialer));
         let node = Arc::new(node(config, &dirs, machine, tls, &peers)?);
+        let console = config.console.as_ref().map(|it| PreparedConsole::new(it, machine, &node));
+        let joining = async {
+            let console = console.transpose().map_err(StartError::Console)?;
+            Self::join(config, &dirs, machine, (&node, &peers), (bound, console), tokens).await
+        };
         let started = tokio::select! {
             biased;
-            started = Self::join(config, &dirs, machine, (&node, &peers), bound, tokens) => {
-                started.map(Some)
-            }
+            started = Box::pin(joining) => started.map(Some),
             () = stop => Ok(None),
         };
         if !matches!(started, Ok(Some(_))) {
@@ -110,7 +114,7 @@ impl Service {
         dirs: &[FormattedDir],
         machine: &Machine,
         (node, peers): (&Arc<Node>, &Arc<PeerMonitor>),
-        bound: Vec<(BoundListener, ListenerRole)>,
+        (bound, console): (Vec<(BoundListener, ListenerRole)>, Option<PreparedConsole>),
         tokens: (TokenKeysReader, OwnTokens),
     ) -> Result<Self, StartError> {
         let ((stop, stopped), (stop_http, http_stopped)) =
@@ -145,7 +149,7 @@ impl Service {
         let clients = bound.iter().map(|(bound, _)| reachable(bound.address())).collect();
         let listening: Vec<Listening> =
             bound.into_iter().map(|(bound, _)| listen(bound)).collect::<Result<_, _>>()?;
-        let http_apis = PreparedApis::new(config, machine, node, &stopped)?;
+        let http_apis = PreparedApis::new(config, &*machine.network, console, node, &stopped)?;
         let lifecycle = joining.start_serving().await?;
         // Startup cannot fail after this point, so it is safe to accept records.
         let replication = machine::spawn(replicate(Arc::clone(node)));

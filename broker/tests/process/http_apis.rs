@@ -85,6 +85,34 @@ fn reports_port_in_use() {
     assert!(error.contains("change rest.proxy.listener"), "{error}");
 }
 
+#[test]
+fn rejects_invalid_console_before_joining_cluster() {
+    // The other voter never responds, so the node cannot register.
+    let (dir, voter) = (TempDir::new().unwrap(), TcpListener::bind("127.0.0.1:0").unwrap());
+    write_certificates(dir.path()).unwrap();
+    fs::write(dir.path().join("short"), "key").unwrap();
+    for (key, action, expected) in [
+        ("absent", "produce", "cannot read console.session.key.file"),
+        ("short", "produce", "shorter than 32 bytes"),
+        ("app.pem", "delete", "unknown action delete"),
+    ] {
+        let settings = format!(
+            "listeners=PLAINTEXT://127.0.0.1:0,SASL_SSL://127.0.0.1:0,CONTROLLER://127.0.0.1:0\n\
+             listener.security.protocol.map=\
+             PLAINTEXT:PLAINTEXT,SASL_SSL:SASL_SSL,CONTROLLER:PLAINTEXT\n\
+             sasl.enabled.mechanisms=SCRAM-SHA-512\nssl.keystore.location={0}/app.pem\n\
+             controller.quorum.voters=1@127.0.0.1:0,2@{1}\nconsole.listener=SASL_SSL://{2}\n\
+             console.session.key.file={0}/{key}\nconsole.actions={action}",
+            dir.path().display(),
+            voter.local_addr().unwrap(),
+            reserved_address()
+        );
+        let config = properties(dir.path(), &settings);
+        let error = expect_failure(&["run", "--config", &config, "--cluster-id", CLUSTER]);
+        assert!(error.contains(expected), "{error}");
+    }
+}
+
 #[tokio::test]
 async fn maps_client_certificate_to_principal() {
     let dir = TempDir::new().unwrap();
