@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use barnabas_http_api::Principal;
-use barnabas_runtime::fair::Account;
+use barnabas_runtime::fair::{Account, Party};
 use tokio::time::Instant;
 
 const ENTRIES_MAX: usize = 256;
@@ -49,8 +49,16 @@ impl<T> CallerCache<T> {
     pub(crate) fn evict(&mut self, now: Instant, size: impl Fn(&T) -> usize) -> Vec<Arc<T>> {
         let mut entries: Vec<_> = self.entries.iter().collect();
         entries.sort_by_key(|(_, (used, _))| Reverse(*used));
+        // Tenants take turns, so that one with many users or addresses evicts only its own values.
+        let (mut turns, mut ordered) = (BTreeMap::<&Party, usize>::new(), Vec::new());
+        for (key, entry) in entries {
+            let turn = turns.entry(&key.account.party).or_default();
+            *turn += 1;
+            ordered.push((*turn, key, entry));
+        }
+        ordered.sort_by_key(|it| it.0);
         let (mut count, mut bytes, mut evicted) = (0, 0, Vec::<CallerKey>::new());
-        for (key, (used, value)) in entries {
+        for (_, key, (used, value)) in ordered {
             let total = bytes + size(value);
             let fits = count == 0 || (count < ENTRIES_MAX && total <= BYTES_MAX);
             if Arc::strong_count(value) > 1 || (fits && now < *used + IDLE_TIMEOUT) {
@@ -85,6 +93,18 @@ mod tests {
             assert_eq!(*cache.get(key, now, || index), index);
         }
         assert_eq!(*cache.get(key(&ann, 1), now, || 9), 0);
+    }
+
+    #[test]
+    fn evicts_from_tenant_with_most_callers() {
+        let (mut cache, mut now) = (CallerCache::<Option<u8>>::new(), Instant::now());
+        cache.get(key(&Principal::user("ann"), 1), now, || None);
+        for host in 0..=u8::MAX {
+            now += Duration::from_millis(1);
+            let member = Principal::user(&host.to_string()).with_tenant(Some("shop".into()));
+            cache.get(key(&member, host), now, || Some(host));
+        }
+        assert_eq!(cache.evict(now, |_| 0), [Arc::new(Some(0))]);
     }
 
     #[test]
