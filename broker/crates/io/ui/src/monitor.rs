@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
+use barnabas_runtime::Unpoisoned;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
@@ -27,6 +28,8 @@ const AGE_MAX: Duration = Duration::from_secs(120);
 pub(crate) struct Monitor {
     state: Mutex<State>,
     sampler: Mutex<Sampler>,
+    /// Separate from `sampler`, which is locked for a whole snapshot.
+    allowed_group: std::sync::Mutex<Option<String>>,
     is_outdated: AtomicBool,
     bytes: AtomicUsize,
 }
@@ -44,7 +47,20 @@ struct State {
 impl Monitor {
     /// Returns the latest snapshot. The pause between snapshots grows with their duration.
     pub(crate) async fn window(&self, backend: &Backend) -> Result<Window, SourceError> {
-        self.cached_or(async { self.sampler.lock().await.take(backend).await }).await
+        self.cached_or(async {
+            let mut sampler = self.sampler.lock().await;
+            let allowed = self.allowed_group.lock().unpoisoned().take();
+            if let Some(group) = allowed {
+                sampler.forget_denial(&group);
+            }
+            sampler.take(backend).await
+        })
+        .await
+    }
+
+    /// Records that the user may describe `group`, so that a new ACL applies to the next snapshot.
+    pub(crate) fn allow_group(&self, group: &str) {
+        *self.allowed_group.lock().unpoisoned() = Some(group.to_owned());
     }
 
     /// Ends the pause, so that the next window shows the result of an action.

@@ -56,6 +56,11 @@ impl Sampler {
         Ok(snapshot)
     }
 
+    /// Measures `group` again, even if it was denied.
+    pub(crate) fn forget_denial(&mut self, group: &str) {
+        self.denied_groups.remove(group);
+    }
+
     async fn sample(
         &mut self,
         client: &Client,

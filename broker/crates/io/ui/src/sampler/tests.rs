@@ -81,4 +81,7 @@ async fn reports_quorum_from_host_without_repeating_denied_requests() {
         assert_eq!(snapshot.gaps[&Section::Groups], denial("Describe on each group"));
     }
     assert_eq!(*denials.0.lock().unwrap(), [ApiKey::OffsetFetch]);
+    sampler.forget_denial("g");
+    Box::pin(sampler.sample(&client, None)).await.unwrap();
+    assert_eq!(*denials.0.lock().unwrap(), [ApiKey::OffsetFetch; 2]);
 }
