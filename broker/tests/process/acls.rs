@@ -24,7 +24,7 @@ const SETTINGS: [&str; 3] = [
 
 impl Client {
     /// Allows a principal to read a topic.
-    fn grant(&mut self, principal: &str, topic: &str) -> ErrorCode {
+    pub(crate) fn grant(&mut self, principal: &str, topic: &str) -> ErrorCode {
         let creation = AclCreation {
             resource_type: TOPIC,
             resource_name: topic.to_owned(),

@@ -1,5 +1,7 @@
 //! The HTTP listeners: `dev --registry`, TLS and principals.
 
+mod console;
+
 use std::fs;
 use std::net::{SocketAddr, TcpListener};
 use std::path::Path;
