@@ -20,6 +20,7 @@ jobs:
         - day-2
         - connect
         - links
+        - console
         - gitops
         - installation
         - kind

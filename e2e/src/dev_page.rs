@@ -1,11 +1,13 @@
 //! Runs the linters and browser tests of the web UI, which are npm scripts of its crate.
 
+use std::ffi::OsString;
 use std::fs;
 use std::os::unix::fs::symlink;
-use std::path::{Path, PathBuf, absolute};
+use std::path::{Path, absolute};
 use std::process::Command;
 
 use barnabas_testkit::error::{Context, Result};
+use barnabas_testkit::keycloak::Keycloak;
 use barnabas_testkit::test_cluster::packages;
 use barnabas_testkit::{artifacts, ensure, npm, process, repository};
 
@@ -36,23 +38,51 @@ pub fn lint() -> Result<()> {
 ///
 /// Fails if there is no browser or a test fails.
 pub fn run(broker: &Path) -> Result<()> {
+    run_script("test", &environment(&artifacts::cli()?, broker)?)
+}
+
+/// Tests the shared console of three brokers in headless Chromium, with Keycloak.
+///
+/// # Errors
+///
+/// Fails if the browser or Keycloak cannot be installed, or a test fails.
+pub fn run_console(cli: &Path, broker: &Path) -> Result<()> {
+    install_browser()?;
+    let mut variables = environment(cli, broker)?;
+    let keycloak = Keycloak::start()?;
+    variables.push(("BARNABAS_KEYCLOAK", keycloak.issuer().into()));
+    run_script("console", &variables)
+}
+
+/// Prints the console's page times, and the memory and latency that searches cost.
+///
+/// # Errors
+///
+/// Fails if a measurement cannot be taken, but not if it misses its goal.
+pub fn bench_console(cli: &Path, broker: &Path) -> Result<()> {
+    install_browser()?;
+    run_script("console-bench", &environment(cli, broker)?)
+}
+
+/// Installs the tools of the browser tests, and returns their environment variables.
+fn environment(cli: &Path, broker: &Path) -> Result<Vec<(&'static str, OsString)>> {
     let browser = browser().and_then(process::find).context(
         "nothing was checked: there is no Chromium on the path, install the package chromium",
     )?;
-    packages::ensure(&[("kcat", "kcat")])?;
+    packages::ensure(&[("kcat", "kcat"), ("openssl", "openssl")])?;
     let pictures = absolute(artifacts::target().join("ui"))?;
     println!("      screenshots: {}", pictures.display());
     let variables = [
         ("BARNABAS_BROKER", absolute(broker)?),
         ("BARNABAS_BROWSER", browser),
-        ("BARNABAS_CLI", absolute(artifacts::cli()?)?),
+        ("BARNABAS_CLI", absolute(cli)?),
         ("BARNABAS_PICTURES", pictures),
     ];
-    run_script("test", &variables)
+    Ok(variables.into_iter().map(|(name, path)| (name, path.into_os_string())).collect())
 }
 
 /// Runs an npm script in a copy of the sources, to keep `node_modules` out of the checkout.
-fn run_script(name: &str, variables: &[(&str, PathBuf)]) -> Result<()> {
+fn run_script(name: &str, variables: &[(&str, OsString)]) -> Result<()> {
     let (sources, copy) = (repository().join(CRATE), tempfile::tempdir()?);
     symlink(npm::install("ui-tools", &sources)?, copy.path().join("node_modules"))?;
     let mut cp = Command::new("cp");

@@ -19,7 +19,7 @@ use crate::process::{self, ChildGuard};
 use crate::test_cluster::packages;
 use crate::{cache, clients, ensure, ports, progress, repository};
 
-/// Every client secret and password of the realm.
+/// Every client secret and password of the realm, and the password of Keycloak's user `admin`.
 pub const SECRET: &str = "test-secret";
 
 const SOURCES: &str = "testkit/keycloak";
@@ -54,6 +54,8 @@ impl Keycloak {
             .args(["start", "--optimized", "--import-realm", "--cache=local"])
             .args(["--http-enabled=true", "--http-host=127.0.0.1"])
             .args([format!("--http-port={port}"), format!("--hostname={url}")])
+            .env("KC_BOOTSTRAP_ADMIN_USERNAME", "admin")
+            .env("KC_BOOTSTRAP_ADMIN_PASSWORD", SECRET)
             .stdin(Stdio::null())
             .stdout(log.try_clone()?)
             .stderr(log)

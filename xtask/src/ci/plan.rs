@@ -119,6 +119,7 @@ pub(super) const SHARDS: &[Shard] = &[
             "link-streams",
         ])],
     },
+    Shard { name: "console", phases: &[Phase::alone(&["console"])] },
     Shard { name: "gitops", phases: &[Phase::alone(&["gitops"])] },
     Shard {
         name: "installation",
@@ -162,6 +163,8 @@ mod tests {
         let mut planned: Vec<&str> = phases.flat_map(Phase::stages).collect();
         // These only repeat tests of `unit` and `external`.
         planned.extend(["quick", "tests"]);
+        // This only prints measurements.
+        planned.push("console-bench");
         planned.sort_unstable();
         let mut stage_names: Vec<&str> = stages::ALL.iter().map(|stage| stage.name).collect();
         stage_names.sort_unstable();

@@ -140,6 +140,11 @@ pub(super) const ALL: &[Stage] = &[
     stage("cli", "The CLI against Barnabas and Apache Kafka", command_line),
     stage("cli-verdicts", "Health, lag, copy and verify commands under faults", cli_verdicts),
     stage("dev-page", "The web UI in a browser", dev_page),
+    stage("console", "The shared console, with Keycloak", || with_cli(dev_page::run_console)),
+    stage("console-bench", "Page times and the cost of searches", || {
+        dev_page::bench_console(&artifacts::released_cli()?, &artifacts::released_broker()?)?;
+        Ok(Tally::ONE)
+    }),
     stage("authorization", "ACL matrix, compared with Apache Kafka", access_control),
     stage("keycloak", "OAuth groups with Keycloak", || with_cli(barnabas_e2e::keycloak::run)),
     stage("manifests", "Hardening of the Kubernetes manifests", manifests),

@@ -1,15 +1,15 @@
-// Runs brokers and the CLI on loopback. The stage `dev-page` sets the environment variables.
+// Runs brokers and the CLI on loopback. e2e/src/dev_page.rs sets the environment variables.
 
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
 export const { BARNABAS_BROKER: BROKER, BARNABAS_CLI: CLI } = process.env;
 export const directory = mkdtempSync(join(tmpdir(), "barnabas-ui-"));
-const LIFETIME_MS = 15 * 60_000;
+const LIFETIME_MS = 40 * 60_000;
 const LOGIN_MODULE = "org.apache.kafka.common.security.plain.PlainLoginModule required";
 
 const children = [];
@@ -20,9 +20,10 @@ process.on("exit", () => {
 
 export const stopAll = () => children.forEach((child) => child.kill("SIGKILL"));
 
-/** Starts a process, and waits until its output matches `pattern`. */
-export function start(program, args, pattern) {
-  const child = spawn(program, args, { timeout: LIFETIME_MS });
+/** Starts a process, and waits until its output matches `pattern`. `log` is a file for stderr. */
+export function start(program, args, pattern, log) {
+  const stdio = ["pipe", "pipe", log ? openSync(log, "a") : "pipe"];
+  const child = spawn(program, args, { stdio, timeout: LIFETIME_MS });
   children.push(child);
   return new Promise((resolve, reject) => {
     let output = "";
@@ -32,8 +33,11 @@ export function start(program, args, pattern) {
       if (match) resolve({ child, match: match[0] });
     };
     child.stdout.on("data", read);
-    child.stderr.on("data", read);
-    child.on("close", () => reject(new Error(`${program} exited:\n${output}`)));
+    child.stderr?.on("data", read);
+    child.on("close", () => {
+      if (log) output += readFileSync(log, "utf8").slice(-4000);
+      reject(new Error(`${program} exited:\n${output}`));
+    });
   });
 }
 
@@ -53,12 +57,19 @@ export async function freePorts(count) {
   return ports;
 }
 
-/** Starts three brokers in three racks. `alice` is the properties file of a user without ACLs. */
-export async function startCluster() {
-  const addresses = (await freePorts(9)).map((port) => `127.0.0.1:${port}`);
+/**
+ * Starts three brokers in three racks, on nine `ports`. `configure` returns more properties for the
+ * broker at an index. `alice` is the properties file of a user without ACLs.
+ */
+export async function startCluster({ ports, configure, logDirectory = directory } = {}) {
+  const addresses = (ports ?? await freePorts(9)).map((port) => `127.0.0.1:${port}`);
   const [open, sasl, quorum] = [0, 3, 6].map((at) => addresses.slice(at, at + 3));
   const clusterId = execFileSync(BROKER, ["random-uuid"]).toString().trim();
-  const brokers = await Promise.all(["zone-a", "zone-b", "zone-c"].map(async (rack, at) => {
+  const racks = ["zone-a", "zone-b", "zone-c"];
+  const logs = racks.map((rack) => join(logDirectory, `${rack}.log`));
+  const brokers = [];
+  const run = async (at, overrides) => {
+    const rack = racks[at];
     const config = writeProperties(rack, {
       "node.id": at + 1,
       "process.roles": "broker,controller",
@@ -74,20 +85,32 @@ export async function startCluster() {
       "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
       "super.users": "User:ANONYMOUS",
       "offsets.topic.num.partitions": 3,
+      ...configure?.(at),
+      ...overrides,
     });
-    execFileSync(BROKER, ["format", "-c", config, "-t", clusterId], { stdio: "pipe" });
-    return (await start(BROKER, ["run", "-c", config, "--announce-ready"], /Server started/)).child;
-  }));
+    if (!brokers[at]) {
+      execFileSync(BROKER, ["format", "-c", config, "-t", clusterId], { stdio: "pipe" });
+      writeFileSync(logs[at], "");
+    }
+    const args = ["run", "-c", config, "--announce-ready"];
+    brokers[at] = (await start(BROKER, args, /Server started/, logs[at])).child;
+  };
+  await Promise.all(racks.map((_, at) => run(at)));
+  const restart = async (at, overrides) => {
+    if (!brokers[at].kill()) throw new Error(`a broker has exited: see ${logs[at]}`);
+    await once(brokers[at], "exit");
+    await run(at, overrides);
+  };
   const alice = writeProperties("alice", {
     "bootstrap.servers": sasl,
     "security.protocol": "SASL_PLAINTEXT",
     "sasl.mechanism": "PLAIN",
     "sasl.jaas.config": `${LOGIN_MODULE} username="alice" password="test";`,
   });
-  return { brokers, bootstrap: open[0], alice };
+  return { brokers, bootstrap: open[0], sasl, alice, logs, restart };
 }
 
-function writeProperties(name, properties) {
+export function writeProperties(name, properties) {
   const path = join(directory, `${name}.properties`);
   writeFileSync(path, Object.entries(properties).map((entry) => `${entry.join("=")}\n`).join(""));
   return path;
