@@ -1,7 +1,9 @@
-//! The permissions to read and change tenants and user owners.
+//! The permissions to read and change tenants, user owners and console sign-outs.
 
 use std::sync::Arc;
 
+use barnabas_client::cluster::link_wire::BACKUP_RESOURCE;
+use barnabas_metadata::image::SIGN_OUTS_RESOURCE;
 use barnabas_metadata::tenant::{
     TENANT_RESOURCE, TENANT_USAGE_RESOURCE, Tenant, TopicPolicy, USER_OWNERS_RESOURCE,
 };
@@ -58,6 +60,23 @@ async fn members_read_only_their_tenant() {
 }
 
 #[tokio::test]
+async fn backup_status_needs_describe_configs_on_cluster() {
+    let broker = start().await;
+    let resource = DescribeConfigsResource { resource_type: BACKUP_RESOURCE, ..Default::default() };
+    let request = DescribeConfigsRequest { resources: vec![resource], ..Default::default() };
+    for (id, operation, expected) in [
+        (1, Operation::Describe, (DENIED, 0)),
+        (2, Operation::DescribeConfigs, (ErrorCode::NONE, 1)),
+    ] {
+        broker.commit(&[records::grant(id, operation, ResourceType::Cluster, "*").into()]).await;
+        let frame = encode_request(4, 1, None, &request).unwrap();
+        let (_, response) =
+            broker.send::<DescribeConfigsRequest>(ListenerRole::Broker, 4, frame).await;
+        assert_eq!((response.results[0].error_code, response.results[0].configs.len()), expected);
+    }
+}
+
+#[tokio::test]
 async fn changes_need_alter_on_cluster() {
     let broker = start().await;
     let resources = [TENANT_RESOURCE, USER_OWNERS_RESOURCE]
@@ -71,6 +90,22 @@ async fn changes_need_alter_on_cluster() {
             broker.send::<IncrementalAlterConfigsRequest>(ListenerRole::Broker, 1, frame).await;
         assert_eq!(response.responses.iter().filter(|it| it.error_code == DENIED).count(), denied);
     }
+}
+
+#[tokio::test]
+async fn sign_outs_need_cluster_action_and_cannot_be_read() {
+    use Operation::{Alter, AlterConfigs, ClusterAction};
+    let broker = start().await;
+    let resource = AlterConfigsResource { resource_type: SIGN_OUTS_RESOURCE, ..Default::default() };
+    let request = IncrementalAlterConfigsRequest { resources: vec![resource], validate_only: true };
+    for (id, operation) in [(1, AlterConfigs), (2, Alter), (3, ClusterAction)] {
+        broker.commit(&[records::grant(id, operation, ResourceType::Cluster, "*").into()]).await;
+        let frame = encode_request(1, 1, None, &request).unwrap();
+        let (_, response) =
+            broker.send::<IncrementalAlterConfigsRequest>(ListenerRole::Broker, 1, frame).await;
+        assert_eq!(response.responses[0].error_code == DENIED, operation != ClusterAction);
+    }
+    assert!(describe(&broker, SIGN_OUTS_RESOURCE, "").await.is_err());
 }
 
 #[tokio::test]
