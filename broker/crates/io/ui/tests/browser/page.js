@@ -12,18 +12,26 @@ let browser;
 
 export const closeBrowser = () => browser?.close();
 
-/** Runs `check` in a new profile. Script errors, CSP violations and external requests fail. */
-export async function withPage(url, check) {
-  browser ??= await chromium.launch({ executablePath: process.env.BARNABAS_BROWSER });
+/**
+ * Runs `check` in a new profile. Script errors, CSP violations and external requests fail, except
+ * for requests to the origins in `others`.
+ */
+export async function withPage(url, check, others = []) {
+  // The console's test certificate is self-signed.
+  const args = ["--ignore-certificate-errors"];
+  browser ??= await chromium.launch({ executablePath: process.env.BARNABAS_BROWSER, args });
+  const isOther = (address) => others.some((origin) => address.startsWith(`${origin}/`));
   const page = await browser.newPage({ viewport: { width: 1312, height: 900 } });
   page.setDefaultTimeout(60_000);
   const problems = [];
   page.on("pageerror", (error) => problems.push(error.stack));
   page.on("console", (message) => {
+    if (isOther(message.location().url)) return;
     const isApiError = /\/(api|auth)\//.test(message.location().url);
     if (message.type() === "error" && !isApiError) problems.push(message.text());
   });
   page.on("request", (request) => {
+    if (isOther(request.url())) return;
     if (new URL(request.url()).origin !== new URL(url).origin) problems.push(request.url());
   });
   try {
@@ -31,7 +39,7 @@ export async function withPage(url, check) {
     await check(page);
     assert.deepEqual(problems, []);
   } catch (cause) {
-    throw new Error([...problems, await page.innerText("main")].join("\n"), { cause });
+    throw new Error([...problems, await page.innerText("body")].join("\n"), { cause });
   } finally {
     await page.close();
   }
