@@ -103,6 +103,9 @@ impl Ui {
         if matches!(route.handler, Handler::Reset | Handler::CreateTopic) {
             self.monitor.invalidate();
         }
+        if matches!(route.handler, Handler::Members) {
+            self.monitor.allow_group(&query.group);
+        }
         Ok(body)
     }
 
