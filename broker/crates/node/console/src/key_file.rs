@@ -34,7 +34,7 @@ pub async fn watch_key(path: PathBuf, initial: Vec<u8>, sessions: Weak<Sessions>
         last.clone_from(&current);
         match current.and_then(|key| sessions.set_key(&key)) {
             Ok(()) => {
-                tracing::warn!("reloaded the console session key; a new key ends all sessions")
+                tracing::warn!("reloaded the console session key; a new key ends all sessions");
             }
             Err(error) => tracing::warn!(%error, "keeping the previous console session key"),
         }
