@@ -153,7 +153,6 @@ fn brokers(before: &Model, after: &Model) -> Table {
 #[cfg(test)]
 mod tests {
     use barnabas_balancer::Partition;
-    use barnabas_client::cluster::PROBE_TOPIC;
     use clap::{Command, FromArgMatches};
 
     use super::*;
