@@ -64,7 +64,7 @@ impl CookieKey {
         if secret.len() < KEY_BYTES_MIN {
             return Err(format!(
                 "the session key is shorter than {KEY_BYTES_MIN} bytes: generate one with \
-                 `openssl rand -base64 32`"
+                 `openssl rand -hex 32`"
             ));
         }
         let bound = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, secret), cluster_id.as_bytes());
