@@ -39,6 +39,8 @@ const FETCH_VERSIONS: VersionRange = VersionRange { min: 4, max: 12 };
 const EMPTY_BACKOFF: Duration = Duration::from_millis(50);
 /// How long a response may keep its slot while schemas are looked up.
 const SCHEMA_WAIT: Duration = Duration::from_millis(250);
+/// How long the search for the end of an oversized batch may start new fetches.
+const PROBE_TIME: Duration = Duration::from_secs(1);
 /// Metadata refreshes per request, after leader changes.
 const REFRESHES_MAX: usize = 3;
 pub(crate) const TRUNCATED: &str = "The log was truncated. Start again.";
@@ -258,9 +260,19 @@ impl<'a, V: Visitor> Reader<'a, V> {
             Box::new((self.backend.connect)(Some(budget)))
         });
         let mut result = None;
-        if client.throttled_until().is_none_or(|until| until <= Instant::now()) {
+        if !is_throttled(&client) {
             let request = self.request(requested, self.isolation(&self.traversal.spans[first]));
             result = Some(client.send_with_timeout(leader, FETCH_VERSIONS, request, TIMEOUT).await);
+        }
+        if let Some(size) = result.as_ref().and_then(oversized) {
+            // The batch may belong to any of the partitions, so fetch them one by one.
+            self.fetch_partitions_max = 1;
+            if requested.len() == 1 {
+                let next = Box::pin(self.find_batch_end(&client, leader, first, size)).await;
+                self.traversal.skip(first, next, TOO_LARGE);
+            }
+            self.traversal.spans[first].turns += 1;
+            result = None;
         }
         self.throttled_until = client.throttled_until();
         *self.readers.0.lock().unpoisoned() = Some(client);
@@ -271,16 +283,6 @@ impl<'a, V: Visitor> Reader<'a, V> {
         self.traversal.spans[first].turns += 1;
         match result {
             Ok(response) => return Some(response),
-            Err(ClientError::NoResponse(error))
-                if matches!(error.kind, PeerError::Frame(FrameError::TooLarge { .. })) =>
-            {
-                // The batch may belong to any of the partitions, so fetch them one by one.
-                self.fetch_partitions_max = 1;
-                if requested.len() == 1 {
-                    let next = self.traversal.spans[first].offsets.start + 1;
-                    self.traversal.skip(first, next, TOO_LARGE);
-                }
-            }
             Err(error) => {
                 for (partition, index) in requested {
                     self.unavailable.insert(*partition, error.to_string());
@@ -289,6 +291,34 @@ impl<'a, V: Visitor> Reader<'a, V> {
             }
         }
         None
+    }
+
+    /// Bisects for the end of the oversized batch at the start of a span. Only the response's size
+    /// identifies the batch, so the stride grows slowly: a later batch may have the same size.
+    async fn find_batch_end(
+        &self,
+        client: &Client,
+        leader: &PeerAddress,
+        index: usize,
+        size: usize,
+    ) -> i64 {
+        let span = &self.traversal.spans[index];
+        let requested = Requested::from([(span.partition, index)]);
+        let (mut inside, mut outside) = (span.offsets.start, span.offsets.end);
+        let deadline = Instant::now() + PROBE_TIME;
+        while outside - inside > 1 && Instant::now() < deadline && !is_throttled(client) {
+            let stride = (inside - span.offsets.start) / 4;
+            let offset = inside + stride.clamp(1, (outside - inside) / 2);
+            let mut request = self.request(&requested, self.isolation(span));
+            request.topics[0].partitions[0].fetch_offset = offset;
+            let result = client.send_with_timeout(leader, FETCH_VERSIONS, request, TIMEOUT).await;
+            if oversized(&result) == Some(size) {
+                inside = offset;
+            } else {
+                outside = offset;
+            }
+        }
+        inside + 1
     }
 
     /// Moves the batches to their spans. Returns the partitions whose offset is out of range, and
@@ -383,6 +413,17 @@ impl<'a, V: Visitor> Reader<'a, V> {
             }
         }
     }
+}
+
+fn is_throttled(client: &Client) -> bool {
+    client.throttled_until().is_some_and(|until| until > Instant::now())
+}
+
+/// The size of a response that exceeds the limit.
+fn oversized(result: &Result<FetchResponse, ClientError>) -> Option<usize> {
+    let Err(ClientError::NoResponse(error)) = result else { return None };
+    let PeerError::Frame(FrameError::TooLarge { size, .. }) = &error.kind else { return None };
+    Some(*size)
 }
 
 fn discard_fetched(spans: &mut [Span]) {

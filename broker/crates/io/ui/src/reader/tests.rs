@@ -233,6 +233,20 @@ async fn skips_only_batches_over_host_limit() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn skips_all_offsets_of_oversized_batch_at_once() {
+    let (broker, backend) = start();
+    broker.append(0, at(1), b"a");
+    // The mock returns this batch for the offsets 2 to 999.
+    broker.append(0, at(999), &vec![b'a'; 7 << 20]);
+    for offset in 1000..1003 {
+        broker.append(0, at(offset), b"a");
+    }
+    let slice = scan(&backend, &json!({})).await.unwrap();
+    assert_eq!(column(&slice["skipped"], "offsets"), json!([{"start": 2, "end": 1000}]));
+    assert_eq!(column(&slice["records"], "offset"), json!([0, 1, 1000, 1001, 1002]));
+}
+
+#[tokio::test(start_paused = true)]
 async fn follows_added_partitions_but_not_replaced_logs() {
     let (broker, backend) = start();
     let mut request = json!({"start": "latest", "follow": true});
