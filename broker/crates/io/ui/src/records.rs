@@ -22,6 +22,7 @@ const RECORDS_MAX: usize = 50;
 const BYTES_MAX: usize = 32 << 20;
 /// Factor by which the range of offsets grows in each round.
 const GROWTH: i64 = 4;
+const DELAYED: &str = "A quota or slow storage delays reading. Try again.";
 
 /// The newest records of a topic by their timestamps.
 #[derive(Debug, Default, Serialize)]
@@ -72,7 +73,12 @@ pub(crate) async fn newest(
         });
         length = length.saturating_mul(GROWTH);
     }
-    is_partial |= !reader.unavailable.is_empty() || !reader.traversal.skipped.is_empty();
+    let has_failed = !reader.unavailable.is_empty() || !reader.traversal.skipped.is_empty();
+    // The page retries after an error, but keeps a result until the offsets change.
+    if is_partial && !has_failed && reader.traversal.visitor.records.is_empty() {
+        return Err(SourceError::Busy(DELAYED.to_owned()));
+    }
+    is_partial |= has_failed;
     Ok(NewestRecords { is_partial, ..reader.traversal.visitor })
 }
 
@@ -131,7 +137,7 @@ where
     } else if let Some(cause) = reader.unavailable.remove(&partition) {
         Err(SourceError::Unavailable(cause))
     } else if reader.traversal.spans.iter().any(|span| !span.offsets.is_empty()) {
-        Err(SourceError::Busy("A quota or slow storage delays the record. Try again.".to_owned()))
+        Err(SourceError::Busy(DELAYED.to_owned()))
     } else {
         Err(SourceError::NotFound(format!(
             "Partition {partition} has no record at offset {offset}. The record was deleted or is \

@@ -274,6 +274,15 @@ async fn scan_slowly(backend: &Backend) -> Value {
 }
 
 #[tokio::test(start_paused = true)]
+async fn reports_quota_instead_of_no_newest_records() {
+    let (broker, backend) = start();
+    broker.topic().throttle_ms = 20_000;
+    broker.topic().faults.push_back(ErrorCode::NONE);
+    let result = Box::pin(newest(&backend, &Readers::default(), "t")).await;
+    assert!(matches!(result, Err(SourceError::Busy(_))), "{result:?}");
+}
+
+#[tokio::test(start_paused = true)]
 async fn waits_for_quota_without_slot() {
     let (broker, backend) = start();
     broker.append(0, at(1), b"a");
