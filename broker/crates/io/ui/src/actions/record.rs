@@ -5,6 +5,7 @@ use barnabas_records::{BatchBuilder, BatchOptions};
 use barnabas_runtime::machine;
 use barnabas_schema::framing::{self, KEY_HEADER, SchemaId, VALUE_HEADER};
 use barnabas_schema::{Format, Json, Schema};
+use barnabas_wire::ErrorCode;
 use bytes::Bytes;
 use futures::channel::oneshot;
 use serde::Deserialize;
@@ -93,16 +94,28 @@ pub(super) async fn append(
     record: RawRecord,
     note: &str,
 ) -> Result<Value, SourceError> {
-    let batch = batch(&record);
+    let (batch, has_key) = (batch(&record), record.key.is_some());
     drop(record);
     let client = (backend.connect)(None);
     let attempt = Attempt::start(&*backend.host, action, &format!("{topic}-{partition}{note}"));
     let offset = match Box::pin(client.produce_idempotent(topic, partition, &batch)).await {
         Ok(appended) => appended.base_offset,
-        Err(error) => return Err(attempt.fail(&error, PERMISSION)),
+        Err(error) => {
+            return Err(with_hint(attempt.fail(&error, PERMISSION), error.code(), has_key));
+        }
     };
     attempt.complete(format!("{topic}-{partition}@{offset}{note}"));
     Ok(json!({"topic": topic, "partition": partition, "offset": offset}))
+}
+
+/// Adds the likely cause to the rejections whose message omits it.
+fn with_hint(error: SourceError, code: Option<ErrorCode>, has_key: bool) -> SourceError {
+    let hint = match code {
+        Some(ErrorCode::INVALID_RECORD) if !has_key => "If the topic is compacted, set a key.",
+        Some(ErrorCode::INVALID_TOPIC_EXCEPTION) => "Clients cannot write to internal topics.",
+        _ => return error,
+    };
+    SourceError::Invalid(format!("{}. {hint}", error.into_message().trim_end_matches('.')))
 }
 
 pub(super) fn batch(record: &RawRecord) -> Bytes {
@@ -149,6 +162,16 @@ fn encode(schema: &Schema, text: &[u8], message: Option<&str>) -> Result<Vec<u8>
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn suggests_key_only_for_record_without_one() {
+        let message = |has_key: bool| {
+            let error = SourceError::Invalid("rejected".to_owned());
+            with_hint(error, Some(ErrorCode::INVALID_RECORD), has_key).into_message()
+        };
+        assert_eq!(message(false), "rejected. If the topic is compacted, set a key.");
+        assert_eq!(message(true), "rejected");
+    }
 
     #[test]
     fn tombstone_needs_explicit_null() {
