@@ -81,7 +81,8 @@ function render() {
   update(byId("navigation"), navigation());
   update(byId("controls"), controls());
   const mode = features().actions.length ? "Connected to" : "Read-only view of";
-  update(byId("connection"), cluster && [el("small.muted", mode), cluster.name]);
+  const label = [mode, session && " cluster"];
+  update(byId("connection"), cluster && [el("small.muted", label), cluster.name]);
   update(byId("alert"), [
     sessionNotice(),
     !isSignedOut() && failureNotice(),
@@ -127,10 +128,11 @@ function navigation() {
     operations: cluster?.moves.length,
   };
   const shown = SECTIONS.filter(([name]) => name !== "connect" || cluster && inKubernetes(cluster));
+  const current = route()[0] === "create-topic" ? "topics" : route()[0];
   return shown.map(([name, label]) =>
     el("a", [icon(name), label, counts[name] ? el("small", compact(counts[name])) : null], {
       href: href(name),
-      "aria-current": name === route()[0] && "page",
+      "aria-current": name === current && "page",
     }));
 }
 

@@ -76,8 +76,8 @@ const change = ({ label }, name, value) =>
 const filterField = (label, state) => el("input", null, {
   type: "search",
   size: 32,
-  placeholder: `Filter ${label}`,
-  "aria-label": `Filter ${label}`,
+  placeholder: `Filter these ${label}`,
+  "aria-label": `Filter these ${label}`,
   value: state.filter,
   oninput: (event) => change(state, "filter", event.target.value),
 });

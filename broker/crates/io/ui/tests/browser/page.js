@@ -56,6 +56,7 @@ export const visit = (page, hash) => page.goto(new URL(hash, page.url()).href);
 /** Checks both themes with axe-core and saves screenshots, then checks the layout on a phone. */
 export async function audit(page, name) {
   await page.evaluate(axe.source);
+  await page.evaluate("scrollTo(0, 0)");
   for (const colorScheme of ["dark", "light"]) {
     await page.emulateMedia({ colorScheme });
     const path = join(process.env.BARNABAS_PICTURES, `${name}-${colorScheme}.png`);

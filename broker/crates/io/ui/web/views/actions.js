@@ -6,7 +6,7 @@ import { count } from "../format.js";
 import {
   button, download, form, selectField, submitButton, textArea, textField,
 } from "../forms.js";
-import { params, viewState, withParams } from "../router.js";
+import { params, viewSignal, viewState, withParams } from "../router.js";
 import { table } from "../table.js";
 import {
   card, codeBlock, errorNotice, heading, href, link, live, notice, text,
@@ -20,7 +20,7 @@ import {
 
 /** After any other failure, a write may have been applied. */
 const REJECTED = [400, 401, 403, 404, 413, 429];
-const PARTITION = { type: "number", min: 0, max: 2 ** 31 - 1 };
+const PARTITION = { type: "number", min: 0, max: 2 ** 31 - 1, placeholder: "Automatic" };
 
 /** @param {string} topic @returns {Content} */
 export function produceTab(topic) {
@@ -42,7 +42,7 @@ export function produceTab(topic) {
       partFields("Value", value, "Tombstone (null)"),
       textArea("Headers", fields, "headers", { hint: "One name=value per line.", rows: 2 }),
       el("div.fields", [
-        textField("Partition", fields, "partition", { ...PARTITION, placeholder: "Automatic" }),
+        textField("Partition", fields, "partition", PARTITION),
         submitButton(value.encoding === "null" ? "Produce tombstone" : "Produce", write.isBusy),
       ]),
     ], submit),
@@ -209,11 +209,15 @@ const formState = (key, fields) => viewState(key, () => ({ fields, preview: {}, 
 /** Leaving the page does not abort. @param {Call} call @param {string} path @param {object} body */
 async function send(call, path, body) {
   if (call.isBusy) return;
+  const visit = viewSignal();
   call.data = call.error = undefined;
   Object.assign(call, { isBusy: true, input: JSON.stringify(body) });
   redraw();
   Object.assign(call, await post(`actions/${path}`, body), { isBusy: false });
   redraw();
+  // A user who does not see the outcome would submit again.
+  const outcome = document.querySelector("[role=status] > .notice");
+  if (!visit.aborted) outcome?.scrollIntoView({ block: "nearest" });
 }
 
 /** The response, unless the form has changed since. @param {Call} call @param {object} request */
@@ -248,7 +252,9 @@ function partFields(label, part, nullLabel) {
     el("div.fields", [
       selectField(`${label} format`, part, "encoding", encodings),
       hasSchema && textField(`${label} subject`, part, "subject", { required: true }),
-      hasSchema && textField(`${label} message (Protobuf)`, part, "message"),
+      hasSchema && textField(`${label} message (Protobuf)`, part, "message", {
+        placeholder: "The first in the schema",
+      }),
     ]),
     part.encoding !== "null" && textArea(label, part, "text"),
   ];
@@ -263,7 +269,7 @@ function partInput({ encoding, text, subject, message }) {
 /** @param {Excerpt | null} part @param {string} nullLabel */
 const excerpt = (part, nullLabel) => part
   ? codeBlock(`${part.is_hex ? "0x" : ""}${part.text}${part.left_out ? "…" : ""}`)
-  : el("p", nullLabel);
+  : el("em.muted", nullLabel);
 
 /** @param {Change[]} changes */
 const changeTable = (changes) => table("changes", changes, [

@@ -15,7 +15,7 @@ const LOADS = /** @type {const} */ ([
 /** @param {Cluster} cluster */
 export const brokersView = (cluster) => [
   heading("Brokers"),
-  gaps(cluster, "offsets", "sizes"),
+  gaps(cluster, "offsets"),
   racks(cluster),
   card("Details", table("brokers", cluster.brokers, [
     { title: "ID", value: (it) => it.id },
@@ -29,6 +29,7 @@ export const brokersView = (cluster) => [
       cell: ({ id }) => el("a", `Broker ${id}`, { href: href("brokers", String(id)) }),
     },
   ])),
+  gaps(cluster, "sizes"),
 ];
 
 /** @param {Cluster} cluster */

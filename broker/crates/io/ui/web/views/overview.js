@@ -25,7 +25,7 @@ export function overview(cluster) {
   return [
     heading("Overview", verdict(cluster)),
     cluster.problems.map((problem) => notice("bad", "Health check failed:", text(problem))),
-    gaps(cluster, "quorum", "offsets", "sizes", "groups"),
+    gaps(cluster, "quorum", "offsets", "groups"),
     activity(cluster),
     stats([
       ["Brokers", `${online} / ${brokers.length}`, offline ? `${offline} offline` : "All online"],
@@ -45,6 +45,7 @@ export function overview(cluster) {
     ]),
     racks(cluster),
     el("div.columns", [busiestTopics(topics), laggingGroups(groups)]),
+    gaps(cluster, "sizes"),
   ];
 }
 

@@ -1,7 +1,7 @@
 // Tenants' usage against their limits.
 
 import { el } from "../dom.js";
-import { UNKNOWN, byteRate, bytes, integer, percent } from "../format.js";
+import { byteRate, bytes, integer, percent } from "../format.js";
 import { table } from "../table.js";
 import { badge, bar, empty, heading, href, text } from "../widgets.js";
 import { whenListed } from "./listing.js";
@@ -74,9 +74,10 @@ function usageTable(tenants) {
       title: "Utilization",
       value: (it) => it.share,
       format: percent,
-      cell: ({ share, level }) => [el("div", percent(share)), level && bar(share ?? 0, level[0])],
+      cell: ({ share, level }) =>
+        level && el("div.progress", [bar(share ?? 0, level[0]), percent(share)]),
     },
-    { title: "Status", cell: ({ level }) => level ? badge(level[0], level[1]) : UNKNOWN },
+    { title: "Status", cell: ({ level }) => level && badge(level[0], level[1]) },
   ], {
     filterBy: (it) => `${it.name} ${it.label}`,
     controls: el("small.muted", "Usage per broker is that of the busiest broker."),

@@ -31,6 +31,7 @@ export function topicView(cluster, name, tabId) {
   if (!topic) return notFound("Topic", name);
   const tabs = TABS.filter((tab) => tab.id !== "produce" || can("produce"));
   const current = TABS.find((tab) => tab.id === tabId) ?? TABS[0];
+  const hasSize = topic.bytes !== null || !cluster.gaps.sizes;
   return [
     el("div.row.spread", [
       heading(name, healthBadge(topic), topic.is_internal && chip("neutral", "Internal")),
@@ -41,12 +42,12 @@ export function topicView(cluster, name, tabId) {
         ["Size", bytes(topic.bytes)],
       ]),
     ]),
-    gaps(cluster, "offsets", "sizes"),
-    el("div.columns", [
+    gaps(cluster, "offsets"),
+    el("div.columns.compact", [
       chart("Throughput", "records per second", [
         { label: "Produced", tone: "accent", points: series("produced", name) },
       ]),
-      chart("Data rate", "after compression", [
+      hasSize && chart("Data rate", "after compression", [
         { label: "Written", tone: "teal", points: series("bytes", name) },
       ], byteRate),
     ]),
@@ -55,6 +56,7 @@ export function topicView(cluster, name, tabId) {
       "aria-current": tab === current && "page",
     })), { "aria-label": "Topic" }),
     el("div.card", current.render(name, cluster)),
+    gaps(cluster, "sizes"),
   ];
 }
 

@@ -38,11 +38,12 @@ export function topicsView(cluster) {
       heading("Topics"),
       can("create-topic") && buttonLink("Create topic", href("create-topic")),
     ]),
-    gaps(cluster, "offsets", "sizes"),
+    gaps(cluster, "offsets"),
     el("div.card", table("topics", topics, Object.values(TOPIC_COLUMNS), {
       filterBy: (topic) => topic.name,
       controls: el("label", [checkbox, "Show internal topics"]),
       ifEmpty: NO_TOPICS,
     })),
+    gaps(cluster, "sizes"),
   ];
 }

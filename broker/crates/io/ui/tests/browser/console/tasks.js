@@ -81,8 +81,11 @@ test("goes to an offset or a time, and follows", () => {
 test("produces a record", () => asUser("alice", "#/topics/shop.orders/produce", async (page) => {
   await field(page, "Value format").selectOption("schema");
   await field(page, "Value").fill('{"item": "shop-teapot", "note": ""}');
-  await button(page, "Produce").click();
+  await page.setViewportSize({ width: 1312, height: 700 });
+  await field(page, "Value subject").press("Enter");
   await see(page, STATUS, "Record written.");
+  const { y, height } = await page.locator(`${STATUS} .notice`).boundingBox();
+  assert.ok(y + height <= 700, "the outcome is off the screen");
   await audit(page, "console-produce");
   await follow(page, "shop.orders, partition 0");
   await see(page, "pre", '"item": "shop-teapot"');
