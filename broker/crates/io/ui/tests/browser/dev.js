@@ -49,6 +49,13 @@ test("updates keep the focus and the filter", () => withPage(`${url}#markup`, as
   assert.equal(await page.getByRole("searchbox").inputValue(), "second");
 }));
 
+test("a rejected search shows only the cause", () => withPage(`${url}#markup`, async (page) => {
+  await page.getByLabel("Partition").fill("7");
+  await page.keyboard.press("Enter");
+  await see(page, "[role=status]", "Partition not found");
+  assert.doesNotMatch(await page.innerText("main"), /Found 0|Continue/);
+}));
+
 test("pauses and resumes", () => withPage(`${url}#markup`, async (page) => {
   await see(page, "td", "second");
   await page.getByRole("button", { name: "Pause" }).click();

@@ -48,16 +48,17 @@ export function recordsTab(topic) {
     return begin({ topic, fields, isExpanded: false });
   });
   const { scan, problem, truncated = 0 } = panel;
+  const isRejected = scan?.error && !scan.error.isTransient && !scan.totals.advanced;
   return [
     searchForm(panel),
     live([
       problem && notice("warning", "The search is invalid.", problem),
-      scan && el("strong", summary(scan)),
+      scan && !isRejected && el("strong", summary(scan)),
       scan?.error && errorNotice(scan.error),
       truncated > 0 && notice("warning", `The file has ${count(truncated, "truncated record")}.`,
         "They are marked is_truncated. Use barnabas consume to read them in full."),
     ]),
-    scan ? results(panel, scan) : !problem && newest(panel),
+    scan ? !isRejected && results(panel, scan) : !problem && newest(panel),
   ];
 }
 
