@@ -222,7 +222,7 @@ mod tests {
         for (own_start, leader_start, epoch, producers) in
             [(5_001, 10, FLOOR, 2), (0, 5_001, FLOOR, 2), (5_001, 5_001, 3, 4)]
         {
-            let follower = Follower::new(TopicAccess::Released).await;
+            let follower = Follower::new(TopicAccess::Sealing).await;
             follower.replica.log.increment_start_offset(own_start).unwrap();
             follower.append(5_001, epoch, leader_start);
             follower.append(5_002, epoch, 5_002);
