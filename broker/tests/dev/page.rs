@@ -86,7 +86,7 @@ fn shows_created_topic_and_admin_views() {
     }
     let backups = page.get("backups");
     let id = &backups["rows"][0]["broker"];
-    assert_eq!(backups["rows"], json!([{"broker": id, "status": null}]));
+    assert_eq!(backups["rows"][0]["status"]["enabled"], false, "{backups}");
     assert!(page.get(&format!("brokers/{id}/configs"))[0]["name"].is_string());
 }
 

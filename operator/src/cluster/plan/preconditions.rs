@@ -28,7 +28,7 @@ fn static_addresses(spec: Option<&PodSpec>) -> Option<&String> {
     arguments.find(|argument| argument.contains("advertised.listeners="))
 }
 
-/// Whether a node would need a new certificate, CA or console key while its Secret cannot be updated.
+/// Whether a node needs a new certificate, CA or console key while its Secret cannot be updated.
 pub(super) fn lacks_certificate(cluster: &Target, state: &ClusterState, id: i32) -> bool {
     let needs_new_file = |change: PodChange<'_>| {
         let mut files = change.new.iter().filter(|(_, value)| {

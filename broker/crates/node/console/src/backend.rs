@@ -72,7 +72,7 @@ impl Services {
             // The sender is dropped when the node stops.
             let _ = stop.wait_for(|stop| *stop).await;
         };
-        let ui = self.ui(caller, Arc::new(ScanLimits::single_user()), Some(summaries));
+        let ui = self.ui(caller, Arc::default(), Some(summaries));
         barnabas_ui::serve(port, ui, Access::Open, Box::pin(stopped)).await
     }
 

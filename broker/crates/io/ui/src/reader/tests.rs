@@ -120,7 +120,7 @@ impl Topic {
 impl Dialer for Broker {
     fn dial(&self, _: &str, _: u16) -> BoxFuture<'_, io::Result<Box<dyn PeerStream>>> {
         let (near, far) = duplex(1 << 16);
-        tokio::spawn(self.clone().serve(far));
+        barnabas_runtime::machine::spawn(self.clone().serve(far));
         Box::pin(async move { Ok(Box::new(near) as Box<dyn PeerStream>) })
     }
 }
