@@ -12,7 +12,6 @@ use barnabas_runtime::{Machine, machine};
 use barnabas_server::Node;
 use barnabas_server::config::ConsoleConfig;
 use barnabas_server::http_api::HttpListeners;
-use tokio::sync::watch;
 
 /// The parts of the console that can fail, created before the node joins the cluster.
 pub(crate) struct PreparedConsole {
@@ -25,12 +24,13 @@ impl PreparedConsole {
     pub(crate) fn new(
         config: &ConsoleConfig,
         machine: &Machine,
-        node: &Arc<Node>,
+        node: &Node,
+        listeners: &HttpListeners,
     ) -> Result<Self, String> {
         let actions: Result<BTreeSet<Action>, String> =
             config.actions.iter().map(|it| it.parse::<Action>()).collect();
         let actions = actions.map_err(|error| format!("console.actions: {error}"))?;
-        let sessions = sessions(config, machine, node)?;
+        let sessions = sessions(config, machine, node, listeners)?;
         Ok(Self { sessions, actions, kubernetes_cluster: config.kubernetes_cluster.clone() })
     }
 
@@ -49,10 +49,9 @@ impl PreparedConsole {
 fn sessions(
     config: &ConsoleConfig,
     machine: &Machine,
-    node: &Arc<Node>,
+    node: &Node,
+    listeners: &HttpListeners,
 ) -> Result<Arc<Sessions>, String> {
-    // Sessions open no Kafka connections, so they need no stop signal.
-    let listeners = HttpListeners::new(node, watch::channel(false).1);
     let key = read_key(&config.key_file)?;
     let oidc = match &config.oidc {
         Some(oidc) => Some(OidcSignIn {

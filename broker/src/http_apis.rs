@@ -15,7 +15,6 @@ use barnabas_server::Node;
 use barnabas_server::config::{BrokerConfig, HttpApiConfig, Listener, RestProxyConfig};
 use barnabas_server::http_api::HttpListeners;
 use barnabas_server::tls::NodeTls;
-use tokio::sync::watch;
 
 use crate::console::PreparedConsole;
 use crate::error::StartError;
@@ -45,7 +44,7 @@ impl PreparedApis {
         network: &dyn Network,
         console: Option<PreparedConsole>,
         node: &Arc<Node>,
-        stopped: &watch::Receiver<bool>,
+        listeners: HttpListeners,
     ) -> Result<Self, StartError> {
         let mut sockets = Vec::new();
         for api in &config.http_apis {
@@ -57,7 +56,6 @@ impl PreparedApis {
             let bound = bind(network, config, api, &node.security.tls).map_err(failed)?;
             sockets.push((api.clone(), bound.address(), bound.listen().map_err(failed)?));
         }
-        let listeners = HttpListeners::new(node, stopped.clone());
         let mut apis = BTreeMap::<ApiKind, Arc<dyn Api>>::new();
         if config.http_apis.iter().any(|api| api.kind == ApiKind::SchemaRegistry) {
             let registry =

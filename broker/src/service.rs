@@ -21,6 +21,7 @@ use barnabas_server::access::{AllowAll, Authorizer, StandardAuthorizer};
 use barnabas_server::config::{AdvertisedListener, BrokerConfig};
 use barnabas_server::follower::replicate;
 use barnabas_server::http::BrokerState;
+use barnabas_server::http_api::HttpListeners;
 use barnabas_server::lag::measure_lag;
 use barnabas_server::lifecycle::{self, Lifecycle, LifecycleError, Registration};
 use barnabas_server::node::{HttpApis, Identity, NodeParts};
@@ -87,11 +88,7 @@ impl Service {
         let bound = bind_all(machine.network.as_ref(), &config.listeners, config.buffers, &tls)?;
         let peers = PeerMonitor::new(Arc::clone(&machine.dialer));
         let node = Arc::new(node(config, &dirs, machine, tls, &peers)?);
-        let console = config.console.as_ref().map(|it| PreparedConsole::new(it, machine, &node));
-        let joining = async {
-            let console = console.transpose().map_err(StartError::Console)?;
-            Self::join(config, &dirs, machine, (&node, &peers), (bound, console), tokens).await
-        };
+        let joining = Self::join(config, &dirs, machine, (&node, &peers), bound, tokens);
         let started = tokio::select! {
             biased;
             started = Box::pin(joining) => started.map(Some),
@@ -114,11 +111,15 @@ impl Service {
         dirs: &[FormattedDir],
         machine: &Machine,
         (node, peers): (&Arc<Node>, &Arc<PeerMonitor>),
-        (bound, console): (Vec<(BoundListener, ListenerRole)>, Option<PreparedConsole>),
+        bound: Vec<(BoundListener, ListenerRole)>,
         tokens: (TokenKeysReader, OwnTokens),
     ) -> Result<Self, StartError> {
         let ((stop, stopped), (stop_http, http_stopped)) =
             (watch::channel(false), watch::channel(false));
+        let listeners = HttpListeners::new(node, stopped.clone());
+        let console =
+            config.console.as_ref().map(|it| PreparedConsole::new(it, machine, node, &listeners));
+        let console = console.transpose().map_err(StartError::Console)?;
         let intervals = options::intervals(config)?;
         let dir_failure_timeout = options::dir_failure_timeout(config)?;
         node.monitoring.health.set(BrokerState::Starting);
@@ -149,7 +150,7 @@ impl Service {
         let clients = bound.iter().map(|(bound, _)| reachable(bound.address())).collect();
         let listening: Vec<Listening> =
             bound.into_iter().map(|(bound, _)| listen(bound)).collect::<Result<_, _>>()?;
-        let http_apis = PreparedApis::new(config, &*machine.network, console, node, &stopped)?;
+        let http_apis = PreparedApis::new(config, &*machine.network, console, node, listeners)?;
         let lifecycle = joining.start_serving().await?;
         // Startup cannot fail after this point, so it is safe to accept records.
         let replication = machine::spawn(replicate(Arc::clone(node)));
