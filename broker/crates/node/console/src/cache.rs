@@ -47,6 +47,12 @@ impl<T> CallerCache<T> {
     /// Removes and returns the idle values, and the least recently used ones beyond the limits.
     /// Keeps values in use, whose removal would free nothing, and the newest one at any size.
     pub(crate) fn evict(&mut self, now: Instant, size: impl Fn(&T) -> usize) -> Vec<Arc<T>> {
+        if self.entries.len() <= ENTRIES_MAX
+            && self.entries.values().all(|(used, _)| now < *used + IDLE_TIMEOUT)
+            && self.entries.values().map(|(_, value)| size(value)).sum::<usize>() <= BYTES_MAX
+        {
+            return Vec::new();
+        }
         let mut entries: Vec<_> = self.entries.iter().collect();
         entries.sort_by_key(|(_, (used, _))| Reverse(*used));
         // Tenants take turns, so that one with many users or addresses evicts only its own values.
@@ -115,6 +121,7 @@ mod tests {
             cache.get(key(&Principal::user(&index.to_string()), 1), now, || index);
         }
         assert_eq!(cache.evict(now, |_| 0), [Arc::new(0)]);
+        assert!(cache.evict(now, |_| BYTES_MAX / ENTRIES_MAX).is_empty());
         assert_eq!(cache.evict(now, |_| BYTES_MAX / 2).len(), ENTRIES_MAX - 2);
         let _in_use = cache.get(key(&Principal::user("ann"), 1), now, || 0);
         assert_eq!(cache.evict(now + IDLE_TIMEOUT, |_| 0).len(), 2);
