@@ -4,6 +4,7 @@ use barnabas_http::client::Url;
 use barnabas_security::sasl::Secret;
 use warp::http::{HeaderMap, StatusCode};
 
+use crate::cross_site::RequestKind;
 use crate::routes;
 
 /// Which local users may call the API. The static files contain no cluster data and need no token.
@@ -28,14 +29,13 @@ impl Access {
         if url.is_none_or(|url| !url.is_local()) {
             return Some((StatusCode::FORBIDDEN, "This page is only available on localhost.\n"));
         }
-        // Other sites may link to the page, but may not call the API.
-        if path != "/" && !matches!(header("sec-fetch-site"), None | Some("same-origin" | "none")) {
-            return Some((StatusCode::FORBIDDEN, "Cross-site requests are not allowed.\n"));
-        }
-        // Another origin can only set this header after a CORS preflight, which always fails.
-        let is_post = routes::find(path).is_some_and(|(route, _)| route.method != "GET");
-        if is_post && header("x-barnabas-ui") != Some("1") {
-            return Some((StatusCode::FORBIDDEN, "Set the header x-barnabas-ui: 1.\n"));
+        let kind = match routes::find(path) {
+            Some((route, _)) if route.method != "GET" => RequestKind::Write,
+            None if path == "/" => RequestKind::Navigation,
+            _ => RequestKind::Read,
+        };
+        if let Some(message) = kind.rejection(headers, true) {
+            return Some((StatusCode::FORBIDDEN, message));
         }
         let Self::Token(token) = self else { return None };
         let given = header("authorization").and_then(|value| value.strip_prefix("Bearer "));

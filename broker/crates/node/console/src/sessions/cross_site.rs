@@ -1,32 +1,25 @@
 //! Rejects plaintext requests and those that another site has started. No I/O.
 
 use barnabas_http_api::{ApiError, ApiRequest};
+use barnabas_ui::RequestKind;
 
 /// `url` is the public origin, which differs from the `Host` header behind some proxies.
 pub(super) fn check(request: &ApiRequest, url: Option<&str>) -> Result<(), ApiError> {
-    let is_read = matches!(request.method.as_str(), "GET" | "HEAD");
-    let is_own = match request.header("sec-fetch-site") {
-        Some(site) => site == "same-origin" || site == "none",
-        None => request.headers.get("origin").is_none_or(|origin| {
-            *origin == request.base_url()
-                || url.is_some_and(|it| origin == it.trim_end_matches('/'))
-        }),
-    };
-    let is_page_load = is_read
-        && matches!(request.path.as_str(), "/" | "/auth/callback")
-        && request.header("sec-fetch-dest") == Some("document");
     let reject = |message: &str| Err(ApiError::new(403, message));
     if !request.is_encrypted {
         return reject("The console requires TLS. Use https://, also from a proxy.");
     }
-    if !is_own && !is_page_load {
-        return reject("Requests from other sites are not allowed. Open the console directly.");
-    }
-    // Another origin can set this header only after a CORS preflight, which is never granted.
-    if !is_read && request.header("x-barnabas-ui") != Some("1") {
-        return reject("This request needs the header x-barnabas-ui: 1.");
-    }
-    Ok(())
+    let is_origin_allowed = request.headers.get("origin").is_none_or(|origin| {
+        *origin == request.base_url() || url.is_some_and(|it| origin == it.trim_end_matches('/'))
+    });
+    let is_page_load = matches!(request.path.as_str(), "/" | "/auth/callback")
+        && request.header("sec-fetch-dest") == Some("document");
+    let kind = match request.method.as_str() {
+        "GET" | "HEAD" if is_page_load => RequestKind::Navigation,
+        "GET" | "HEAD" => RequestKind::Read,
+        _ => RequestKind::Write,
+    };
+    kind.rejection(&request.headers, is_origin_allowed).map_or(Ok(()), reject)
 }
 
 #[cfg(test)]
