@@ -86,6 +86,11 @@ async fn throttles_one_user_of_shared_address() {
         assert_eq!(browser.login("alice", "wrong").await, 401);
     }
     assert_eq!(browser.login("alice", "right").await, 429);
+    for _ in 0..100 {
+        assert_eq!(browser.login("alice", "wrong").await, 429);
+    }
+    // All users of an address share the verifier's queue.
+    assert_eq!(world.state().password_checks, 5);
     assert!(browser.cookies.is_empty());
     assert_eq!(browser.login("bob", "right").await, 200);
     world.state().now_ms += 1000;

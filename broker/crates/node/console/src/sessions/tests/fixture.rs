@@ -28,6 +28,7 @@ pub(super) struct State {
     pub now_ms: i64,
     /// The password of every user.
     pub password: Option<&'static str>,
+    pub password_checks: usize,
     pub audit: Vec<String>,
     pub revoked: Vec<SessionRef>,
     pub lacks_quorum: bool,
@@ -248,6 +249,7 @@ impl Visitor for World {
         user: &'a str,
         password: &'a str,
     ) -> BoxFuture<'a, Result<Principal, ApiError>> {
+        self.state().password_checks += 1;
         let principal = (self.state().password == Some(password)).then(|| Principal::user(user));
         Box::pin(ready(principal.ok_or_else(|| ApiError::new(40101, "invalid"))))
     }
