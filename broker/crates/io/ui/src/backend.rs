@@ -49,6 +49,11 @@ pub trait Host: Send + Sync {
         None
     }
 
+    /// Whether to omit the brokers' addresses, because they are not those that clients use.
+    fn hides_addresses(&self) -> bool {
+        false
+    }
+
     /// The JSON of `/api/connect`, `/api/topics` or `/api/groups`, by the last path segment.
     fn endpoint<'a>(&'a self, _name: &'a str) -> Query<'a, String> {
         Box::pin(async { Err(SourceError::not_found("Endpoint")) })

@@ -49,6 +49,11 @@ impl Sampler {
         let (snapshot, status) = join(sampling, backend.host.status()).await;
         let mut snapshot = snapshot.map_err(|it| explain(&it, "Describe on the topics"))?;
         snapshot.name.clone_from(&backend.name);
+        if backend.host.hides_addresses() {
+            for broker in snapshot.brokers.values_mut() {
+                broker.address = None;
+            }
+        }
         match status {
             Ok(status) => snapshot.status = status,
             Err(cause) => drop(snapshot.gaps.insert(Section::Status, cause)),
@@ -192,7 +197,8 @@ fn from_metadata(response: &MetadataResponse) -> Snapshot {
     let mut snapshot = Snapshot::default();
     for it in &response.brokers {
         let (address, rack) = (Some(address(&it.host, it.port)), it.rack.clone());
-        snapshot.brokers.insert(it.node_id, Broker { address, rack, volume_used: None });
+        let broker = Broker { is_online: true, address, rack, volume_used: None };
+        snapshot.brokers.insert(it.node_id, broker);
     }
     for topic in &response.topics {
         let Some(name) = &topic.name else { continue };
@@ -215,7 +221,8 @@ fn from_metadata(response: &MetadataResponse) -> Snapshot {
 fn add_health(snapshot: &mut Snapshot, health: &Health) {
     snapshot.problems = health.problems();
     for id in health.unreachable.keys() {
-        snapshot.brokers.entry(*id).or_default().address = None;
+        let broker = snapshot.brokers.entry(*id).or_default();
+        (broker.is_online, broker.address) = (false, None);
     }
     match &health.quorum {
         // With KRaft, the controller in a Metadata response is an arbitrary broker.

@@ -57,7 +57,9 @@ pub enum Section {
 /// A broker.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Broker {
-    /// The advertised `host:port`; `None` if the broker is offline.
+    /// Whether the broker is in the metadata and responds.
+    pub is_online: bool,
+    /// The advertised `host:port`; `None` if the broker is offline or the host hides it.
     pub address: Option<String>,
     /// `broker.rack`.
     pub rack: Option<String>,

@@ -32,6 +32,7 @@ interface Cluster {
 
 interface Broker {
   id: number;
+  is_online: boolean;
   address: string | null;
   rack: string | null;
   volume_used: Measure;

@@ -136,6 +136,11 @@ impl Host for BrokerHost {
         }))
     }
 
+    /// The shared console sees the inter-broker listener.
+    fn hides_addresses(&self) -> bool {
+        self.summaries.is_none()
+    }
+
     fn wall_ms(&self) -> i64 {
         self.clock.wall_ms()
     }

@@ -22,7 +22,12 @@ fn cluster(start: i64, end: i64) -> Snapshot {
         sizes: vec![(1, 10 * (end - start))],
         ..Partition::default()
     };
-    let broker = Broker { address: Some("b:1".into()), rack: Some("a".into()), volume_used: None };
+    let broker = Broker {
+        is_online: true,
+        address: Some("b:1".into()),
+        rack: Some("a".into()),
+        volume_used: None,
+    };
     let topic = Topic { is_internal: false, partitions: [(0, partition)].into() };
     let group = Group { offsets: Some([(("t".into(), 0), end / 2)].into()), ..Group::default() };
     Snapshot {
@@ -76,6 +81,7 @@ async fn offline_broker_keeps_rack_and_unknown_values_are_null() {
     *partition = Partition { replicas: vec![1, 2], isr: vec![1], ..Partition::default() };
     let shown = poll(2, &[cluster(0, 10), degraded]).await;
     assert_eq!(shown["brokers"][0]["rack"], "a");
+    assert_eq!(shown["brokers"][0]["is_online"], false);
     assert_eq!(shown["health"], json!({"partitions": 1, "offline": 1, "under_replicated": 1}));
     for path in ["/brokers/0/address", "/topics/0/bytes", "/topics/0/records", "/groups/0/lag"] {
         assert_eq!(shown.pointer(path), Some(&Value::Null), "{path}");

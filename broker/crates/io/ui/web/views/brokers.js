@@ -11,6 +11,10 @@ const LOADS = /** @type {const} */ ([
   { title: "Stored", field: "bytes", format: bytes, tone: "teal" },
   { title: "Records/s", field: "record_rate", format: compact, tone: "teal" },
 ]);
+const ADDRESS = {
+  title: "Address",
+  cell: (/** @type {Broker} */ it) => text(it.address ?? UNKNOWN),
+};
 
 /** @param {Cluster} cluster */
 export const brokersView = (cluster) => [
@@ -20,7 +24,7 @@ export const brokersView = (cluster) => [
   card("Details", table("brokers", cluster.brokers, [
     { title: "ID", value: (it) => it.id },
     { title: "Status", cell: status },
-    { title: "Address", cell: (it) => text(it.address ?? UNKNOWN) },
+    ...cluster.brokers.some((it) => it.address) ? [ADDRESS] : [],
     { title: "Rack", value: (it) => rackOf(cluster, it) || UNKNOWN },
     ...LOADS.map((load) => ({ ...load, value: (/** @type {Broker} */ it) => it[load.field] })),
     { title: "Volume used", value: (it) => it.volume_used, format: percent },
@@ -44,7 +48,7 @@ export function racks(cluster) {
     ]),
     LOADS.map(({ title, field, format, tone }, index) => el("div.load", [
       el("span.muted", title),
-      bar((broker[field] ?? 0) / highest[index], broker.address ? tone : "neutral"),
+      bar((broker[field] ?? 0) / highest[index], broker.is_online ? tone : "neutral"),
       el("span.number", format(broker[field])),
     ])),
   ]);
@@ -66,8 +70,8 @@ const rackOf = (cluster, { id, rack }) =>
   rack ?? cluster.status?.nodes?.find((node) => node.id === id)?.rack ?? "";
 
 /** @param {Broker} broker */
-function status({ address, out_of_sync }) {
-  if (!address) return badge("bad", "Offline");
+function status({ is_online, out_of_sync }) {
+  if (!is_online) return badge("bad", "Offline");
   if (out_of_sync) return badge("warning", `${integer(out_of_sync)} out of sync`);
   return badge("good", "Online");
 }

@@ -17,7 +17,7 @@ const TOP_ROWS = 5;
 export function overview(cluster) {
   const { brokers, groups } = cluster;
   const { topics, ...total } = totals(cluster);
-  const online = brokers.filter((broker) => broker.address).length;
+  const online = brokers.filter((broker) => broker.is_online).length;
   const offline = brokers.length - online;
   const partitions = sum(topics.map((topic) => topic.partitions)) ?? 0;
   const unknown = groups.filter((group) => group.lag === null).length;

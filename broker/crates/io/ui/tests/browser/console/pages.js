@@ -54,6 +54,11 @@ async function auditAll(context, page, role, pages) {
 test("shows tenant pages", (context) =>
   asUser("alice", "#/", (page) => auditAll(context, page, "tenant", TENANT_PAGES)));
 
+test("shows no inter-broker address", () => asUser("alice", "#/brokers", async (page) => {
+  await see(page, "tr", /Online.*zone-c/);
+  assert.doesNotMatch(await page.innerText("main"), /Address|127\.0\.0\.1/);
+}));
+
 test("shows admin pages", async (context) => {
   const [port, pagePort] = await freePorts(2);
   const args = ["dev", "--port", port, "--page-port", pagePort, "--dir", `${directory}/source`];
