@@ -12,7 +12,7 @@ use serde::Serialize;
 use tokio::time::Instant;
 
 use crate::backend::Backend;
-use crate::query::{TIMEOUT, denial, explain, is_denied, timed};
+use crate::query::{TIMEOUT, denial, error_text, explain, is_denied, timed};
 use crate::snapshot::{Group, MEASURED_GROUPS_MAX, Offsets};
 use crate::source::SourceError;
 
@@ -64,7 +64,7 @@ pub(crate) async fn list(
                 all.denied.extend(groups.denied);
                 all.gap = all.gap.or(groups.gap);
             }
-            Err(error) => all.gap = Some(error.to_string()),
+            Err(error) => all.gap = Some(error_text(&error)),
         }
     }
     all
@@ -91,7 +91,7 @@ async fn coordinated_by(
     }
     let gap = match results.iter().find_map(|result| result.as_ref().err()) {
         Some(error) if is_denied(error) => Some(denial("Describe on each group")),
-        Some(error) => Some(error.to_string()),
+        Some(error) => Some(error_text(error)),
         None => (results.len() < listed.len())
             .then(|| "There are too many groups to measure the lag of each.".to_owned()),
     };

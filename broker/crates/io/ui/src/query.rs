@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use barnabas_client::cluster::ClientError;
+use barnabas_wire::ErrorCode;
 use futures::FutureExt;
 
 use crate::source::SourceError;
@@ -30,11 +31,58 @@ pub(crate) fn denial(permission: &str) -> String {
 pub(crate) fn explain(error: &ClientError, permission: &str) -> SourceError {
     match error {
         _ if is_denied(error) => SourceError::Denied(denial(permission)),
-        _ if error.is_not_found() => SourceError::NotFound(error.to_string()),
+        _ if error.is_not_found() => SourceError::NotFound(error_text(error)),
         ClientError::TimedOut(limit) => SourceError::Unavailable(format!(
             "No response within {} s. Check the cluster's health on the overview page.",
             limit.as_secs()
         )),
-        _ => SourceError::Unavailable(error.to_string()),
+        _ => SourceError::Unavailable(error_text(error)),
+    }
+}
+
+/// Formats an error for the user. The broker's message, if any, replaces the error code.
+pub(crate) fn error_text(error: &ClientError) -> String {
+    let ClientError::Rejected(it) = error else { return error.to_string() };
+    let cause = if it.message.is_empty() { code_text(it.code) } else { it.message.clone() };
+    format!("{}: {cause}", it.resource)
+}
+
+/// Explains the common codes, and spells the others as words.
+pub(crate) fn code_text(code: ErrorCode) -> String {
+    let text = match code {
+        ErrorCode::UNKNOWN_TOPIC_OR_PARTITION => "the topic or partition does not exist",
+        ErrorCode::NOT_LEADER_OR_FOLLOWER | ErrorCode::LEADER_NOT_AVAILABLE => {
+            "the partition's leader is offline or has changed; retry in a moment"
+        }
+        ErrorCode::NOT_COORDINATOR
+        | ErrorCode::COORDINATOR_NOT_AVAILABLE
+        | ErrorCode::COORDINATOR_LOAD_IN_PROGRESS => {
+            "the group coordinator is not ready; retry in a moment"
+        }
+        ErrorCode::NOT_ENOUGH_REPLICAS => "too few replicas are in sync; check the brokers",
+        ErrorCode::MESSAGE_TOO_LARGE => "the record exceeds the topic's max.message.bytes",
+        _ => {
+            return code.to_string().trim_end_matches("_EXCEPTION").replace('_', " ").to_lowercase();
+        }
+    };
+    text.to_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use barnabas_client::cluster::Rejection;
+
+    use super::*;
+
+    #[test]
+    fn replaces_error_codes_with_words() {
+        for (code, message, expected) in [
+            (ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, "", "t: the topic or partition does not exist"),
+            (ErrorCode::INVALID_TOPIC_EXCEPTION, "", "t: invalid topic"),
+            (ErrorCode::INVALID_RECORD, "No key.", "t: No key."),
+        ] {
+            let error = Rejection::check("t", code, Some(message.to_owned())).unwrap_err();
+            assert_eq!(explain(&error.into(), "Read").into_message(), expected);
+        }
     }
 }

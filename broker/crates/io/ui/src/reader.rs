@@ -26,7 +26,7 @@ use crate::backend::Backend;
 use crate::batches::{Span, TOO_LARGE, Traversal, Visitor};
 use crate::decoding::Decoder;
 use crate::limits::Slot;
-use crate::query::{TIMEOUT, explain, timed};
+use crate::query::{TIMEOUT, error_text, explain, timed};
 use crate::source::SourceError;
 
 /// `fetch.max.bytes`.
@@ -137,7 +137,7 @@ impl<'a, V: Visitor> Reader<'a, V> {
             match result {
                 Ok(found) => offsets.extend(found.into_iter().map(|(it, offset)| (it.1, offset))),
                 Err(error) => {
-                    self.unavailable.extend(times.keys().map(|it| (it.1, error.to_string())));
+                    self.unavailable.extend(times.keys().map(|it| (it.1, error_text(&error))));
                 }
             }
         }
@@ -201,7 +201,7 @@ impl<'a, V: Visitor> Reader<'a, V> {
         match self.metadata.leader(self.topic, partition) {
             Ok(leader) => (!self.unavailable.contains_key(&partition)).then_some(leader),
             Err(error) => {
-                self.unavailable.insert(partition, error.to_string());
+                self.unavailable.insert(partition, error_text(&error));
                 None
             }
         }
@@ -285,7 +285,7 @@ impl<'a, V: Visitor> Reader<'a, V> {
             Ok(response) => return Some(response),
             Err(error) => {
                 for (partition, index) in requested {
-                    self.unavailable.insert(*partition, error.to_string());
+                    self.unavailable.insert(*partition, error_text(&error));
                     self.traversal.spans[*index].turns = usize::MAX;
                 }
             }
@@ -352,7 +352,7 @@ impl<'a, V: Visitor> Reader<'a, V> {
                     out_of_range.push(partition);
                 }
                 Err(it) => {
-                    self.unavailable.insert(partition, it.to_string());
+                    self.unavailable.insert(partition, error_text(&it.into()));
                 }
             }
         }

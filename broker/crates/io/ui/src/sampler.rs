@@ -17,7 +17,7 @@ use tokio::time::Instant;
 
 use crate::backend::Backend;
 use crate::groups::{self, Denial};
-use crate::query::{TIMEOUT, denial, explain, is_denied, timed};
+use crate::query::{TIMEOUT, denial, error_text, explain, is_denied, timed};
 use crate::snapshot::{Broker, Offsets, Partition, Section, Snapshot, Topic};
 use crate::source::SourceError;
 
@@ -82,7 +82,7 @@ impl Sampler {
             Some(false) => Some(Quorum::Missing("this broker cannot reach a quorum".to_owned())),
             _ => (!may_describe).then_some(Quorum::DENIED),
         };
-        let health = client.health(&metadata, known, |error| error.to_string()).await;
+        let health = client.health(&metadata, known, |error| error_text(&error)).await;
         add_health(&mut snapshot, &health);
         if has_controller.is_some() {
             snapshot.gaps.remove(&Section::Quorum);
@@ -98,7 +98,7 @@ impl Sampler {
         (self.is_cluster_denied, self.denied_groups) = (details.is_none(), groups.denied);
         snapshot.groups = groups.by_name;
         snapshot.gaps.extend(groups.gap.map(|cause| (Section::Groups, cause)));
-        snapshot.gaps.extend(offsets.err().map(|error| (Section::Offsets, error.to_string())));
+        snapshot.gaps.extend(offsets.err().map(|error| (Section::Offsets, error_text(&error))));
         if let Some(details) = details {
             add_sizes(&mut snapshot, &details.log_dirs);
             match details.moves {
@@ -174,7 +174,7 @@ async fn details(client: &Client, metadata: &Metadata, quorum: &Quorum) -> Optio
         Quorum::Missing(_) => Err("There is no active controller.".to_owned()),
         _ => match timed(moves(client)).await {
             Err(error) if is_denied(&error) => return None,
-            result => result.map_err(|error| error.to_string()),
+            result => result.map_err(|error| error_text(&error)),
         },
     };
     Some(ClusterDetails { moves, log_dirs })

@@ -5,7 +5,7 @@ use barnabas_wire::ErrorCode;
 use serde::Deserialize;
 
 use crate::backend::{Action, Host};
-use crate::query::{explain, is_denied};
+use crate::query::{error_text, explain, is_denied};
 use crate::source::SourceError;
 
 /// A write in progress. It is audited on drop, which covers a cancelled request too.
@@ -61,17 +61,18 @@ pub(crate) fn denial_entry(body: &[u8], reason: &str) -> String {
 }
 
 pub(super) fn unknown_outcome(error: &ClientError) -> SourceError {
+    let cause = error_text(error);
     SourceError::Unavailable(format!(
-        "The outcome is unknown ({error}). Check whether the change was applied before you retry."
+        "The outcome is unknown ({cause}). Check whether the change was applied before you retry."
     ))
 }
 
 /// Like [`explain`], but attributes a permanent rejection to the input.
 pub(super) fn rejection(error: &ClientError, permission: &str) -> SourceError {
     match error.code() {
-        Some(ErrorCode::THROTTLING_QUOTA_EXCEEDED) => SourceError::Busy(error.to_string()),
+        Some(ErrorCode::THROTTLING_QUOTA_EXCEEDED) => SourceError::Busy(error_text(error)),
         Some(code) if !code.is_retriable() && !is_denied(error) && !error.is_not_found() => {
-            SourceError::Invalid(error.to_string())
+            SourceError::Invalid(error_text(error))
         }
         _ => explain(error, permission),
     }

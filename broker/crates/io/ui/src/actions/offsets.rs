@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use super::attempt::{Attempt, may_be_applied, rejection, unknown_outcome};
 use crate::backend::{Action, Backend};
 use crate::position::{Position, clamp, ensure_resettable, locate};
-use crate::query::timed;
+use crate::query::{error_text, timed};
 use crate::source::SourceError;
 
 const PERMISSION: &str = "Read on the group and its topics";
@@ -105,7 +105,8 @@ pub(crate) async fn reset(backend: &Backend, plan: Plan) -> Result<Value, Source
         return Err(attempt.fail(&error, PERMISSION));
     }
     let target = describe(group, &applied);
-    let text = format!("The reset was only partly applied ({error}). Changed in {target}.");
+    let cause = error_text(&error);
+    let text = format!("The reset was only partly applied ({cause}). Changed in {target}.");
     attempt.complete(target);
     Err(SourceError::Unavailable(text))
 }

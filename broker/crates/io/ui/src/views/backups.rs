@@ -8,7 +8,7 @@ use futures::future::join_all;
 use serde_json::{Value, json};
 
 use super::listing::{DESCRIBE_CONFIGS, Listing};
-use crate::query::{explain, timed};
+use crate::query::{code_text, explain, timed};
 use crate::source::SourceError;
 
 /// Returns a row per live broker, in ID order. Fails only if all brokers fail.
@@ -24,7 +24,7 @@ pub(crate) async fn list(client: &Client) -> Result<Listing<Value>, SourceError>
     Ok(Listing::new(brokers.keys().zip(results).map(|(id, result)| match result {
         Ok(status) => json!({"broker": id, "status": status}),
         // The message of `parse_reply` would name cluster links.
-        Err(ClientError::Rejected(it)) => json!({"broker": id, "error": it.code.to_string()}),
+        Err(ClientError::Rejected(it)) => json!({"broker": id, "error": code_text(it.code)}),
         Err(error) => json!({"broker": id, "error": error.to_string()}),
     })))
 }
