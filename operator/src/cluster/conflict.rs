@@ -79,8 +79,8 @@ pub(crate) enum Conflict {
     },
     /// The CA of a listener's OAuth issuer is unusable, and the brokers have no copy of it.
     #[error(
-        "Secret {secret} (OAuth issuer CA of listener {listener}) {why}. Until then, the spec is \
-         not applied and no broker is restarted"
+        "Secret {secret} (OAuth issuer CA of listener {listener}) {why}. Until then, the brokers \
+         fetch no keys from that issuer"
     )]
     IssuerCa {
         /// Name of the listener.
@@ -93,7 +93,7 @@ pub(crate) enum Conflict {
     /// The console's OIDC client secret is unusable, and the nodes have no earlier copy.
     #[error(
         "console.oidc.clientSecret needs Secret {secret} with the key {key}: set it to printable \
-         ASCII without spaces. Until then, changes are not applied and no broker is restarted"
+         ASCII without spaces. Until then, the console offers no OIDC sign-in"
     )]
     ClientSecret { secret: String, key: String },
     /// The console's OIDC client secret has become unusable.

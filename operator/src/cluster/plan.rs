@@ -20,6 +20,7 @@ pub(crate) mod image_history;
 pub(crate) mod maintenance;
 pub(crate) mod metadata_version;
 mod min_isr;
+pub(crate) mod missing_inputs;
 pub(crate) mod moves;
 pub(crate) mod nodes;
 pub(crate) mod objects;

@@ -21,7 +21,9 @@ use super::plan::removal::removed_pools;
 use super::plan::tls_migration::{
     MigrationState, can_run_without_certificates, have_certificates, progress,
 };
-use super::plan::{addresses, admission, claims, client_hold, hibernation, plan, recovery};
+use super::plan::{
+    addresses, admission, claims, client_hold, hibernation, missing_inputs, plan, recovery,
+};
 use super::remembered::Remembered;
 use super::retry::with_backoff;
 use super::rollout::{Rollout, discard_probe_topic};
@@ -196,25 +198,30 @@ async fn sustain(
         {
             cause = cause.or_failure(conflict.health(cluster, state.observed.at));
         }
-        execute(context, cluster, &startup_steps(spec, state), (spec, &state.observed)).await?;
+        let missing = context.certificates.missing(&key_of(cluster));
+        let usable = missing_inputs::withhold(spec, &missing, &state.observed);
+        execute(context, cluster, &startup_steps(&usable, state), (spec, &state.observed)).await?;
     }
     blocked::report((context, cluster), spec, state, cause).await
 }
 
-/// Reads the Kafka state, and moves the cluster towards `spec`. An inner `Err` blocks all steps.
+/// Reads the Kafka state, and applies what it can of `requested`. An inner `Err` blocks all steps.
 async fn advance(
     (context, cluster): (&Context, &KafkaCluster),
-    spec: &Spec,
+    requested: &Spec,
     state: &mut ClusterState,
     rollout: &mut Rollout,
     earlier: StepFailures,
 ) -> Result<Result<Next, Conflict>, Error> {
-    let conflict = match reconcile_certificates(context, (cluster, spec), state).await? {
+    let conflict = match reconcile_certificates(context, (cluster, requested), state).await? {
         Err(conflict) if !have_certificates(&state.observed) => return Ok(Err(conflict)),
         // Running nodes already have certificates, so nothing else is blocked.
         Err(conflict) => Some(conflict),
         Ok(conflict) => conflict,
     };
+    let missing = context.certificates.missing(&key_of(cluster));
+    let usable = missing_inputs::withhold(requested, &missing, &state.observed);
+    let spec = &*usable;
     let first = early_steps(spec, state);
     if !first.is_empty() && is_outdated(context, cluster, &state.observed) {
         return Ok(Ok(Next::requeue(Duration::ZERO)));
@@ -223,10 +230,6 @@ async fn advance(
     if !first.is_empty() && early_failures.non_blocking.is_none() {
         return Ok(Ok(Next::requeue(REQUEUE_CHANGING)));
     }
-    // After the early steps, which a rescheduled pod needs to start.
-    if let Some(conflict @ (Conflict::IssuerCa { .. } | Conflict::ClientSecret { .. })) = conflict {
-        return Ok(Err(conflict));
-    }
     let admin = context.admins.get(&key_of(cluster));
     state.observed.unresolved = observe::dns::unresolved(&*context.io, spec, state).await;
     query_brokers(&admin, spec, state).await;
@@ -234,7 +237,8 @@ async fn advance(
     state.healing = observe::healing::read(context, spec, &state.observed).await;
     discard_probe_topic(&admin, state).await;
     state.usage = observe::usage::snapshot(context, cluster, spec, state);
-    let conflict = conflict.or(issue_first_certificates(context, (cluster, spec), state).await?);
+    let conflict =
+        conflict.or(issue_first_certificates(context, (cluster, requested), state).await?);
     let non_blocking = conflict.map(|it| it.health(cluster, state.observed.at));
     let target = match desired_state(spec, state) {
         Ok(target) => target,

@@ -339,7 +339,7 @@ impl Spec {
         self.console_oauth_listener()?.oauth()?.token_url.as_deref()
     }
 
-    /// Leaves the console out, for an image that may reject its configs.
+    /// Leaves the console out, for brokers that may fail to start with its configs.
     pub(crate) fn remove_console(&mut self) {
         self.http_apis.retain(|api| api.console.is_none());
     }

@@ -25,6 +25,7 @@ use self::secrets::{
 };
 use crate::cluster::Error;
 use crate::cluster::conflict::Conflict;
+use crate::cluster::plan::missing_inputs;
 use crate::cluster::plan::tls_migration::MigrationState;
 use crate::cluster::resources::custom_certificates::{
     self, CertificateError, CustomTls, IssuerCa, OperatorTls,
@@ -96,6 +97,7 @@ struct CertificateCheck {
     reported: Vec<Notice>,
     /// The reason a user-provided certificate or CA is not used.
     unusable: Option<Conflict>,
+    missing: Vec<Conflict>,
 }
 
 impl Certificates {
@@ -161,11 +163,8 @@ impl Certificates {
             Ok(issued) => issued,
             Err(conflict) => return Ok(Err(conflict)),
         };
-        let unusable = custom
-            .missing_issuer_ca(&listener_data)
-            .map(|(listener, secret, why)| Conflict::IssuerCa { listener, secret, why })
-            .or_else(|| missing_client_secret(cluster, &listener_data))
-            .or(unusable);
+        let missing = missing_inputs::find(cluster, &custom, &listener_data);
+        let unusable = missing.first().cloned().or(unusable);
         trust.listeners = custom_certificates::ca_bundle(&listener_data);
         let mut expires = Expiry::new(cluster, (&leaf, &listener_data), &trust, now);
         expires.unrelated_ca = custom.unrelated_ca_warning();
@@ -190,9 +189,17 @@ impl Certificates {
             expires,
             reported: all.get(&key).map(|before| before.reported.clone()).unwrap_or_default(),
             unusable: unusable.clone(),
+            missing,
         };
         all.insert(key, checked);
         Ok(Ok(unusable))
+    }
+
+    /// Returns the user-provided Secrets of which the nodes had no copy at the last check.
+    #[must_use]
+    pub(crate) fn missing(&self, key: &ClusterKey) -> Vec<Conflict> {
+        let checked = self.0.lock().unpoisoned();
+        checked.get(key).map(|checked| checked.missing.clone()).unwrap_or_default()
     }
 
     /// Returns the expiry times of the cluster's certificates.
@@ -481,11 +488,6 @@ async fn load_user_provided(
     Ok((all, unusable))
 }
 
-fn missing_client_secret(cluster: &Spec, entries: &SecretData) -> Option<Conflict> {
-    let (source, _) = console::client_secret(cluster).filter(|it| !entries.contains_key(&it.1))?;
-    Some(Conflict::ClientSecret { secret: source.name.clone(), key: source.key.clone() })
-}
-
 /// Converts a result to an option, recording the first conflict.
 fn ok_or_record<T>(custom: Result<T, Conflict>, first: &mut Option<Conflict>) -> Option<T> {
     match custom {
@@ -532,6 +534,9 @@ async fn reconcile_node_secret(
     let trusted = trust.clients.certificates();
     let defaults = OperatorTls { served: &served, trusted: &trusted };
     listener_data.extend(custom_certificates::listener_entries(current, defaults, custom));
+    if let Err(error) = custom.add_placeholders(&mut listener_data, now) {
+        return Ok(Err(corrupt(&cluster.ca_secret(), &error)));
+    }
     let entries = [(NODE, served), (NODES_CA, trust.nodes.certificates()), (CLIENTS_CA, trusted)];
     let more = listener_data.iter().map(|(key, text)| (key.as_str(), text.clone()));
     let desired: BTreeMap<&str, String> = entries.into_iter().chain(more).collect();

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use barnabas_crds::cluster::{HttpApiKind, HttpApiStatus};
 use kube::ResourceExt;
 
+use super::pod_change::deployed_configs;
 use crate::cluster::resources::pod::CONFIG;
 use crate::cluster::resources::{console, http_apis, listeners};
 use crate::cluster::spec::Spec;
@@ -47,11 +48,7 @@ pub(crate) fn status(
 /// Whether a pod or a template names a console entry of the node Secret that `cluster` does not
 /// need. A missing pod may be recreated from an earlier revision.
 pub(crate) fn may_read_old_console_entries(cluster: &Spec, observed: &Observed) -> bool {
-    let sets = observed.stateful_sets.values();
-    let templates = sets.filter_map(|set| set.spec.as_ref()?.template.metadata.as_ref());
-    let all = observed.pods.values().map(|pod| &pod.metadata).chain(templates);
-    let lines = all.filter_map(|it| it.annotations.as_ref()?.get(CONFIG)).flat_map(|it| it.lines());
-    let mut entries = lines.filter_map(|line| console::entry_in(line.split_once('=')?.1));
+    let mut entries = deployed_configs(observed).filter_map(|(_, value)| console::entry_in(value));
     entries.any(|entry| !console::needs_entry(cluster, entry))
         || cluster.nodes().any(|(id, pool)| !observed.pods.contains_key(&pool.pod(id)))
 }

@@ -38,6 +38,14 @@ pub(super) fn properties(metadata: &ObjectMeta) -> Option<Properties<'_>> {
     Some(text.lines().filter_map(|line| line.split_once('=')).collect())
 }
 
+/// The configs of all pods and pod templates.
+pub(super) fn deployed_configs(observed: &Observed) -> impl Iterator<Item = (&str, &str)> {
+    let sets = observed.stateful_sets.values();
+    let templates = sets.filter_map(|set| set.spec.as_ref()?.template.metadata.as_ref());
+    let all = observed.pods.values().map(|pod| &pod.metadata).chain(templates);
+    all.filter_map(properties).flatten()
+}
+
 /// The state after the StatefulSets changed from `old` to `new` and before any restart.
 #[cfg(test)]
 pub(crate) fn before_roll(old: &Target, new: &Target) -> Observed {

@@ -512,10 +512,7 @@ async fn listener_does_not_wait_for_custom_certificate() {
 
 #[tokio::test]
 async fn keeps_and_reports_previous_client_secret_if_new_one_is_invalid() {
-    let raw = with_cluster_id(|raw| {
-        raw.spec.listeners = with_console(BOTH).spec.listeners;
-        raw.spec.console = serde_yaml::from_str(BOTH).unwrap();
-    });
+    let raw = with_sign_in(|_| {});
     let mut objects = BTreeMap::new();
     for (value, is_reported) in [("valid", false), ("two words", true)] {
         let data = json!({"secret": ByteString(value.into())});
@@ -532,6 +529,31 @@ async fn keeps_and_reports_previous_client_secret_if_new_one_is_invalid() {
         assert!(entries.values().any(|it| *it == json!(ByteString("valid".into()))));
         let (_, _, status) = requests.iter().rfind(|it| it.1.ends_with("/status")).unwrap();
         assert_eq!(status.to_string().contains("use the previous value"), is_reported, "{status}");
+    }
+}
+
+/// A resource with both ways to sign in to the console.
+fn with_sign_in(edit: impl FnOnce(&mut KafkaCluster)) -> Arc<KafkaCluster> {
+    with_cluster_id(|raw| {
+        raw.spec.listeners = with_console(BOTH).spec.listeners;
+        raw.spec.console = serde_yaml::from_str(BOTH).unwrap();
+        edit(raw);
+    })
+}
+
+#[tokio::test]
+async fn missing_secret_withholds_only_what_needs_it() {
+    for (ca, cause) in [(None, "needs Secret web"), (Some("ca"), "Secret ca (OAuth issuer CA")] {
+        let raw = with_sign_in(|raw| {
+            let authentication = raw.spec.listeners[1].authentication.as_mut().unwrap();
+            authentication.oauth.as_mut().unwrap().ca_secret_name = ca.map(str::to_owned);
+        });
+        let (context, requests) = serve(written).await;
+        reconcile(raw, context).await.unwrap();
+        let (status, template) = status_and_template(&requests);
+        assert!(status.contains(cause), "{status}");
+        assert!(template.contains("SCRAM://") && !template.contains("console.oidc"), "{template}");
+        assert_eq!(template.contains("MY_SSO"), ca.is_none(), "{template}");
     }
 }
 

@@ -17,7 +17,7 @@ use super::security::{ISSUER_SUFFIX, issuer_file};
 use super::{CLIENTS_CA, LISTENER_PREFIX, endpoints, keystore_file, listeners, truststore_file};
 use crate::cluster::spec::Pool;
 use crate::cluster::spec::Spec;
-use crate::pki::{self, CertificateSummary, ChainError, ParentCa, ParentCaError};
+use crate::pki::{self, CaSet, CertificateSummary, ChainError, ParentCa, ParentCaError};
 
 /// The keys of a Secret with a certificate, as Kubernetes and cert-manager name them.
 const CERTIFICATE: &str = "tls.crt";
@@ -26,6 +26,8 @@ const CA_CERTIFICATE: &str = "ca.crt";
 /// Key suffixes in the node Secret for a listener's keystore and its CA certificates.
 const KEYSTORE_SUFFIX: &str = ".pem";
 const CA_SUFFIX: &str = ".crt";
+/// The last line of an issuer CA file that verifies nothing.
+const PLACEHOLDER_LINE: &str = "# Placeholder without a private key\n";
 /// Tolerated clock skew between an issuer and the operator, in seconds.
 const CLOCK_SKEW: i64 = 60;
 
@@ -104,19 +106,41 @@ impl IssuerCa {
 }
 
 impl CustomTls {
-    /// Returns the listener, Secret and error of an unusable issuer CA that has no earlier copy in
-    /// `entries`. A restarted broker would fail to start, or trust the previous issuer's CA.
+    /// Returns the listener, Secret and error of each unusable issuer CA without a copy in `entries`.
     #[must_use]
-    pub(crate) fn missing_issuer_ca(
+    pub(crate) fn missing_issuer_cas(
         &self,
         entries: &SecretData,
-    ) -> Option<(String, String, CertificateError)> {
-        self.issuers.iter().find_map(|(listener, ca)| {
+    ) -> Vec<(String, String, CertificateError)> {
+        let missing = self.issuers.iter().filter_map(|(listener, ca)| {
             let error = ca.certificates.as_ref().err()?;
             let copy = entries.get(&issuer_file(listener));
             let is_copied = copy.is_some_and(|text| text.ends_with(&ca.source_line()));
             (!is_copied).then(|| (listener.clone(), ca.secret.clone(), error.clone()))
-        })
+        });
+        missing.collect()
+    }
+
+    /// Replaces each missing issuer CA with a CA whose key is discarded. A broker would otherwise
+    /// fail to start, or trust the previous issuer's CA.
+    ///
+    /// # Errors
+    ///
+    /// Fails if signing fails.
+    pub(crate) fn add_placeholders(
+        &self,
+        entries: &mut SecretData,
+        now: i64,
+    ) -> Result<(), pki::Error> {
+        for (listener, ..) in self.missing_issuer_cas(entries) {
+            let text = entries.entry(issuer_file(&listener)).or_default();
+            if !text.ends_with(PLACEHOLDER_LINE) {
+                let mut ca = CaSet::default();
+                ca.add("placeholder", now)?;
+                *text = format!("{}{PLACEHOLDER_LINE}", ca.certificates());
+            }
+        }
+        Ok(())
     }
 
     /// Returns a warning if a public certificate's `ca.crt` does not verify it.

@@ -2,7 +2,6 @@ use serde_json::json;
 
 use super::*;
 use crate::cluster::fixtures::cluster;
-use crate::pki::CaSet;
 
 const NOW: i64 = 1_800_000_000;
 const YEAR: i64 = 366 * 24 * 60 * 60;
@@ -188,7 +187,7 @@ fn unusable_issuer_ca_falls_back_only_to_copy_of_same_secret() {
         let ca = IssuerCa { secret: secret.to_owned(), certificates };
         let all = CustomTls { issuers: [("sso".to_owned(), ca)].into(), ..CustomTls::default() };
         let entries = listener_entries(before, defaults, &all);
-        (all.missing_issuer_ca(&entries).is_some(), entries)
+        (!all.missing_issuer_cas(&entries).is_empty(), entries)
     };
     let empty = SecretData::new();
     assert_eq!(next(&empty, "a", None), (true, SecretData::new()));
@@ -199,4 +198,26 @@ fn unusable_issuer_ca_falls_back_only_to_copy_of_same_secret() {
     assert_eq!(next(&copied, "b", None), (true, copied.clone()));
     assert!(next(&copied, "a", Some("B\n")).1["listener-sso.issuer"].starts_with('B'));
     assert_eq!(listener_entries(&copied, defaults, &CustomTls::default()), copied);
+}
+
+#[test]
+fn replaces_every_missing_issuer_ca_with_stable_placeholder() {
+    let issuer = |name: &str| {
+        let certificates = Err(CertificateError::Missing);
+        (name.to_owned(), IssuerCa { secret: name.to_owned(), certificates })
+    };
+    let all = CustomTls { issuers: ["a", "b", "c"].map(issuer).into(), ..CustomTls::default() };
+    let old = ca().certificates();
+    let copy = format!("{old}# Copied from Secret a\n");
+    let mut entries = SecretData::from(["a", "b"].map(|it| (issuer_file(it), copy.clone())));
+    all.add_placeholders(&mut entries, NOW).unwrap();
+    assert_eq!(entries[&issuer_file("a")], copy);
+    for listener in ["b", "c"] {
+        let text = &entries[&issuer_file(listener)];
+        assert!(certificates(text).is_some() && !text.contains(&old), "{text}");
+    }
+    assert_eq!(all.missing_issuer_cas(&entries).len(), 2);
+    let before = entries.clone();
+    all.add_placeholders(&mut entries, NOW).unwrap();
+    assert_eq!(entries, before);
 }

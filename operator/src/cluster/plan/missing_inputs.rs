@@ -1,0 +1,106 @@
+//! Leaves out the parts of a spec that need a Secret of which the nodes have no copy, so that all
+//! other changes proceed. No I/O.
+
+use std::collections::BTreeMap;
+
+use barnabas_crds::cluster::{Console, HttpApi, Listener};
+
+use super::pod_change::deployed_configs;
+use crate::cluster::conflict::Conflict;
+use crate::cluster::resources::custom_certificates::CustomTls;
+use crate::cluster::resources::{console, listeners};
+use crate::cluster::spec::Spec;
+use crate::cluster::state::observed::Observed;
+
+/// Returns the inputs that have no copy in the `entries` of the node Secret.
+pub(crate) fn find(
+    spec: &Spec,
+    custom: &CustomTls,
+    entries: &BTreeMap<String, String>,
+) -> Vec<Conflict> {
+    let issuers = custom.missing_issuer_cas(entries).into_iter();
+    let issuers =
+        issuers.map(|(listener, secret, why)| Conflict::IssuerCa { listener, secret, why });
+    let client = console::client_secret(spec)
+        .filter(|(_, entry)| !entries.contains_key(entry))
+        .map(|(it, _)| Conflict::ClientSecret { secret: it.name.clone(), key: it.key.clone() });
+    issuers.chain(client).collect()
+}
+
+/// Returns `spec` without the parts that need a `missing` input.
+pub(crate) fn withhold(spec: &Spec, missing: &[Conflict], observed: &Observed) -> Box<Spec> {
+    let mut spec = Box::new(spec.clone());
+    for conflict in missing {
+        match conflict {
+            Conflict::ClientSecret { .. } => remove_oidc(&mut spec),
+            Conflict::IssuerCa { listener, .. } if can_omit(&spec, listener, observed) => {
+                if spec.console_oauth_listener().is_some_and(|it| it.name == *listener) {
+                    remove_oidc(&mut spec);
+                }
+                spec.listeners.retain(|it| it.name != *listener);
+            }
+            _ => {}
+        }
+    }
+    spec
+}
+
+/// Removing a deployed listener would release its addresses, and removing the last one with
+/// authentication would disable ACLs. Such a listener runs with a placeholder CA instead.
+fn can_omit(spec: &Spec, name: &str, observed: &Observed) -> bool {
+    let is_deployed = |listener: &Listener| {
+        let prefix = format!("listener.name.{}.", listeners::name_of(listener).to_lowercase());
+        deployed_configs(observed).any(|(config, _)| config.starts_with(&prefix))
+    };
+    spec.listeners.iter().any(|it| it.name == name && !is_deployed(it))
+        && spec.listeners.iter().any(|it| it.name != name && it.authentication.is_some())
+}
+
+/// Keeps password sign-in, unless the console would then admit more peers than the spec allows.
+fn remove_oidc(spec: &mut Spec) {
+    let Some((settings, oauth)) = spec.console().zip(spec.console_oauth_listener()) else { return };
+    let allowed = &oauth.network_policy;
+    let scram = spec.listeners.iter().find(|it| settings.listener.as_ref() == Some(&it.name));
+    let keeps_passwords = scram.is_some_and(|listener| {
+        let peers = &listener.network_policy;
+        allowed.is_empty() || !peers.is_empty() && peers.iter().all(|it| allowed.contains(it))
+    });
+    let passwords = HttpApi::for_console(&Console { oidc: None, ..settings.clone() });
+    spec.remove_console();
+    spec.http_apis.extend(keeps_passwords.then_some(passwords));
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::cluster::fixtures::running;
+    use crate::cluster::resources::console::tests::{BOTH, with_console};
+    use crate::cluster::resources::custom_certificates::CertificateError;
+
+    #[test]
+    fn keeps_password_sign_in_unless_it_admits_more_peers() {
+        for (peers, has_console) in [("[ingress]", true), ("[ingress, shop]", false), ("[]", false)]
+        {
+            let mut spec = with_console(BOTH).spec;
+            spec.listeners[0].network_policy = serde_yaml::from_str(peers).unwrap();
+            let missing = find(&spec, &CustomTls::default(), &BTreeMap::new());
+            let rest = withhold(&spec, &missing, &Observed::default());
+            assert_eq!(rest.console().is_some(), has_console, "{peers}");
+            assert!(rest.console_oauth_listener().is_none());
+            assert_eq!(rest.listeners, spec.listeners);
+        }
+    }
+
+    #[test]
+    fn omits_only_new_listener_and_never_disables_acls() {
+        let (listener, secret) = ("my-sso".to_owned(), "ca".to_owned());
+        let missing = [Conflict::IssuerCa { listener, secret, why: CertificateError::Missing }];
+        let mut cluster = with_console(BOTH);
+        let rest = withhold(&cluster, &missing, &Observed::default());
+        assert_eq!(rest.listeners, cluster.listeners[..1]);
+        assert!(rest.console().is_none());
+        assert_eq!(*withhold(&cluster, &missing, &running(&cluster)), cluster.spec);
+        cluster.spec.listeners[0].authentication = None;
+        assert_eq!(*withhold(&cluster, &missing, &Observed::default()), cluster.spec);
+    }
+}
