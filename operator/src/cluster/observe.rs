@@ -117,11 +117,7 @@ async fn read_state(
     if spec.bucket.is_some() || had_bucket {
         names.extend(bucket_check::names(spec));
     }
-    let extensions = cluster.status.as_ref().and_then(|it| it.extensions);
-    // An outdated CRD has neither field, although the level may be raised.
-    if spec.extensions.is_some() || extensions != Some(Extensions::Disabled) {
-        names.push((api::<Pod>(), image_check::pod_name(spec)));
-    }
+    names.push((api::<Pod>(), image_check::pod_name(spec)));
     // Removed pools are only known by their StatefulSets and PVCs.
     let with_claims: BTreeSet<&str> =
         observed.claims.keys().filter_map(|it| Some(volumes::parse_claim(it)?.0)).collect();

@@ -120,7 +120,8 @@ async fn converge(context: &Context, cluster: &KafkaCluster, spec: &Spec) -> Res
         }
     }
     let held = Box::pin(preflight::image::hold((context, cluster), &mut spec, &state.observed));
-    failures.non_blocking = failures.non_blocking.or(held.await?);
+    let held = held.await?;
+    failures.non_blocking = failures.non_blocking.or_else(|| held.clone());
     // The check must not use an image that was rolled back.
     let restored = Rollout::load(cluster, &spec, &state.observed).restore(&spec);
     let (checked, pending_check) =
@@ -128,7 +129,7 @@ async fn converge(context: &Context, cluster: &KafkaCluster, spec: &Spec) -> Res
             .await?;
     (spec.bucket, spec.account_annotations) = (checked.bucket, checked.account_annotations);
     state.bucket.pending_check.clone_from(&pending_check);
-    let cause = match pending_check {
+    let cause = match pending_check.or(held.filter(|it| it.stalled.is_none())) {
         _ if preflight::has_nodes(&spec, &state.observed) => None,
         None if recovery::is_new(&spec, &state) => {
             let has_claims =
@@ -148,9 +149,8 @@ async fn converge(context: &Context, cluster: &KafkaCluster, spec: &Spec) -> Res
     let mut rollout = Rollout::load(cluster, &spec, &state.observed);
     rollout.constrain(&mut state.remembered);
     let effective = rollout.restore(&spec);
-    match Box::pin(advance((context, cluster), &effective, &mut state, &mut rollout, failures))
-        .await?
-    {
+    let run = Box::pin(advance((context, cluster), &effective, &mut state, &mut rollout, failures));
+    match run.await? {
         Ok(next) => Ok(next),
         Err(conflict) => {
             let cause = conflict.health(cluster, state.observed.at);

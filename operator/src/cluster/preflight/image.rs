@@ -1,4 +1,5 @@
-//! Keeps an image from the nodes until a pod has shown that it supports the cluster's extensions.
+//! Keeps an image from the nodes until a pod has shown that it supports the cluster's extensions
+//! and its console. Both came with the same release, so one check covers them.
 //!
 //! A canary would be too late: an older broker cannot register, and an older controller enforces no
 //! tenant. Tags do not identify a release.
@@ -16,9 +17,10 @@ use tokio::time::timeout;
 use super::decision::{self, CheckStep};
 use super::remove;
 use crate::cluster::plan::admission::last_admitted;
+use crate::cluster::plan::http_apis::is_console_deployed;
 use crate::cluster::plan::quorum::formed_before;
 use crate::cluster::remembered::Remembered;
-use crate::cluster::resources::image_check::{build, pod_name};
+use crate::cluster::resources::image_check::{account, build, pod_name};
 use crate::cluster::retry::is_final;
 use crate::cluster::spec::Spec;
 use crate::cluster::state::observed::Observed;
@@ -34,7 +36,15 @@ const QUERY_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a running check may delay the other changes of the spec.
 const RUNNING_MAX: SignedDuration = SignedDuration::from_secs(300);
 
-/// Replaces an unchecked image in `spec` with the previous one, and returns the reason.
+/// The feature for which an image is checked.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum ImageFeature {
+    Extensions,
+    Console,
+}
+
+/// Replaces an unchecked image in `spec` with the previous one, leaves out a console that the image
+/// may lack, and returns the reason.
 ///
 /// # Errors
 ///
@@ -45,13 +55,19 @@ pub(crate) async fn hold(
     observed: &Observed,
 ) -> kube::Result<Option<Health>> {
     let is_new = observed.admitted(spec).is_some_and(|it| it.image != spec.image);
-    let needs_check = is_new && may_have_extensions((context, raw), observed).await;
-    if !needs_check {
+    let feature = if is_new && may_have_extensions((context, raw), observed).await {
+        ImageFeature::Extensions
+    } else if spec.image_given
+        && spec.console().is_some()
+        && (is_new || !had_console(spec, observed))
+    {
+        ImageFeature::Console
+    } else {
         return discard((context, raw), spec, observed).await.map(|()| None);
-    }
+    };
     // The pod is not watched.
     context.cache.invalidate(&key_of(raw));
-    Box::pin(resolve(&context.client, raw, spec, observed)).await
+    Box::pin(resolve(&context.client, raw, spec, observed, feature)).await
 }
 
 /// Deletes the pod of the check, if there is one.
@@ -68,6 +84,13 @@ pub(crate) async fn discard(
         context.cache.invalidate(&key_of(raw));
     }
     remove(&context.client, spec, observed, (&api::<Pod>(), &pod_name(spec))).await
+}
+
+/// Whether the last admitted settings include the console.
+fn had_console(spec: &Spec, observed: &Observed) -> bool {
+    observed
+        .admitted(spec)
+        .map_or_else(|| is_console_deployed(observed), |it| it.console().is_some())
 }
 
 /// The status lags behind a raise, so the brokers are asked too.
@@ -103,11 +126,17 @@ pub(super) async fn resolve(
     raw: &KafkaCluster,
     spec: &mut Spec,
     observed: &Observed,
+    feature: ImageFeature,
 ) -> kube::Result<Option<Health>> {
     if raw.annotations().get(SKIP) == Some(&spec.image) {
         return Ok(None);
     }
-    let objects = Vec::from_iter(build(&Target::draft(spec, &Remembered::default())));
+    let objects: Vec<_> = {
+        let cluster = Target::draft(spec, &Remembered::default());
+        // A new cluster has no ServiceAccount yet.
+        let absent = account(&cluster).filter(|it| observed.object(it).is_none());
+        absent.into_iter().chain(build(&cluster)).collect()
+    };
     let mut cause = None;
     match decision::next(spec, objects, observed) {
         CheckStep::Accept => return Ok(None),
@@ -130,21 +159,26 @@ pub(super) async fn resolve(
         CheckStep::Failed(text) => cause = Some(text),
         CheckStep::Running => cause = overdue(spec, observed, "creationTimestamp"),
     }
-    Ok(Some(withhold(cause, spec, observed)))
+    Ok(Some(withhold(cause, spec, observed, feature)))
 }
 
 /// A running check holds all node settings, which may need the new image. A check that failed with
-/// `cause` holds only the image, so that it delays no revocation.
-fn withhold(cause: Option<String>, spec: &mut Spec, observed: &Observed) -> Health {
+/// `cause` holds only the image and a new console, so that it delays no revocation.
+fn withhold(
+    cause: Option<String>,
+    spec: &mut Spec,
+    observed: &Observed,
+    feature: ImageFeature,
+) -> Health {
+    if !had_console(spec, observed) {
+        spec.remove_console();
+    }
     let (image, old) = (spec.image.clone(), last_admitted(spec, observed));
     let Some(cause) = cause else {
         *spec = old;
         let message = format!("pod {} is checking image {image}", pod_name(spec));
         return Health::reconciling("CheckingImage", message);
     };
-    if old.console().is_none() {
-        spec.remove_console();
-    }
     (spec.image, spec.image_given) = (old.image, old.image_given);
     spec.image_pull_policy = old.image_pull_policy;
     spec.image_pull_secrets = old.image_pull_secrets;
@@ -152,6 +186,14 @@ fn withhold(cause: Option<String>, spec: &mut Spec, observed: &Observed) -> Heal
         pool.own_architecture = old.own_architecture;
     }
     let skip = format!("If the check cannot run, set the annotation {SKIP} to the image ({cause})");
+    if feature == ImageFeature::Console {
+        let held = if spec.image == image { "spec.console" } else { "spec.image" };
+        let message = format!(
+            "{held} is not applied, because image {image} may lack the console: use Barnabas 0.4 \
+             or later, or remove spec.console. {skip}"
+        );
+        return Health::stalled("ImageCheckFailed", message);
+    }
     if spec.extensions == Some(Extensions::Disabled) {
         let message = format!("image {image} is held until {EXTENSIONS_FEATURE} is 0. {skip}");
         return Health::reconciling("DisablingExtensions", message);

@@ -201,8 +201,11 @@ async fn check_image(
     let World { api, mut raw, mut observed } = World::new(running(&old), edit);
     raw.spec.image = Some("other".to_owned());
     raw.spec.config = from_value(json!({"num.partitions": 7})).unwrap();
+    let feature = image::ImageFeature::Extensions;
     let (client, mut requested) = (api.client(), spec(|it| it.clone_from(&raw)));
-    Box::pin(image::resolve(&client, &raw, &mut requested.clone(), &observed)).await.unwrap();
+    Box::pin(image::resolve(&client, &raw, &mut requested.clone(), &observed, feature))
+        .await
+        .unwrap();
     let name = "events-image-check";
     if let Some((mut pod, code)) = api.get("pods", ("kafka", name)).zip(exit_code) {
         assert_eq!(pod["spec"]["containers"][0]["image"], "other");
@@ -211,7 +214,8 @@ async fn check_image(
         pod["status"] = json!({"containerStatuses": [{"name": "broker", "state": state}]});
         observed.objects.insert(("Pod".to_owned(), name.to_owned()), pod);
     }
-    let held = Box::pin(image::resolve(&client, &raw, &mut requested, &observed)).await.unwrap();
+    let held =
+        Box::pin(image::resolve(&client, &raw, &mut requested, &observed, feature)).await.unwrap();
     (requested, held)
 }
 

@@ -18,7 +18,7 @@ use super::*;
 use crate::cluster::plan::nodes::nodes;
 use crate::cluster::plan::roll::RollAction;
 use crate::cluster::plan::roll::tests::healthy;
-use crate::cluster::resources::console::tests::{BOTH, with_console};
+use crate::cluster::resources::console::tests::{BOTH, PASSWORDS, with_console};
 use crate::cluster::resources::{NO_RACK, RACK, build, labels};
 use crate::cluster::spec::TlsStage;
 use crate::cluster::target::Target;
@@ -554,6 +554,34 @@ async fn missing_secret_withholds_only_what_needs_it() {
         assert!(status.contains(cause), "{status}");
         assert!(template.contains("SCRAM://") && !template.contains("console.oidc"), "{template}");
         assert_eq!(template.contains("MY_SSO"), ca.is_none(), "{template}");
+    }
+}
+
+#[tokio::test]
+async fn pinned_image_gets_console_only_after_check_passes() {
+    let raw = with_sign_in(|raw| {
+        raw.spec.console = serde_yaml::from_str(PASSWORDS).unwrap();
+        raw.spec.image = Some("broker:0.3.0".to_owned());
+    });
+    let (context, first) = serve(written).await;
+    reconcile(Arc::clone(&raw), context).await.unwrap();
+    let created = |kind: &str| {
+        first.lock().unwrap().iter().find(|it| it.2["kind"] == kind).map(|it| it.2.clone())
+    };
+    assert!(created("StatefulSet").is_none());
+    for code in [0, 2] {
+        let mut pod = created("Pod").unwrap();
+        let state = json!({"terminated": {"exitCode": code, "message": "unrecognized"}});
+        pod["status"] = json!({"containerStatuses": [{"name": "broker", "state": state}]});
+        let objects = BTreeMap::from([
+            ("pods/events-image-check".to_owned(), pod),
+            ("serviceaccounts/events-broker".to_owned(), created("ServiceAccount").unwrap()),
+        ]);
+        let (context, requests) = serve_objects(objects, written).await;
+        reconcile(Arc::clone(&raw), context).await.unwrap();
+        let (status, template) = status_and_template(&requests);
+        assert_eq!(template.contains("console.listener"), code == 0, "{template}");
+        assert_eq!(status.contains("or remove spec.console"), code != 0, "{status}");
     }
 }
 

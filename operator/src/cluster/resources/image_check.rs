@@ -13,6 +13,11 @@ pub(crate) fn pod_name(cluster: &Spec) -> String {
     format!("{}-image-check", cluster.name)
 }
 
+/// The pod's ServiceAccount, if the operator manages it.
+pub(crate) fn account(cluster: &Target) -> Option<Rendered> {
+    super::build(cluster).into_iter().find(|it| it.api.kind == "ServiceAccount")
+}
+
 /// Builds the pod, which has no volumes. Releases without the feature also lack its command.
 pub(crate) fn build(cluster: &Target) -> Option<Rendered> {
     let pool = cluster.pools.iter().find(|pool| pool.replicas > 0)?;
