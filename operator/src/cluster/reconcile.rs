@@ -34,7 +34,7 @@ use super::state::live::KafkaState;
 use super::state::observed::Observed;
 use super::status::report::report;
 use super::status::store::store_status;
-use super::status::{bucket, moves};
+use super::status::{bucket, console, moves};
 use super::target::Target;
 use super::{
     Context, Error, REQUEUE_CHANGING, REQUEUE_IDLE, REQUEUE_STALLED, REQUEUE_WAITING,
@@ -284,7 +284,8 @@ async fn plan_and_apply(
     let mut report = report(target, &cluster_state, &plan, failures.blocking.as_ref());
     moves::fill(&mut report.0, cluster.status.as_ref(), (&target.cluster, &cluster_state));
     let report = rollout.report(report, failures.non_blocking.is_some());
-    let (status, health) = bucket::report(report, cluster, (&target.cluster, &cluster_state));
+    let (mut status, health) = bucket::report(report, cluster, (&target.cluster, &cluster_state));
+    console::report(&mut status, cluster, &target.cluster, cluster_state.observed.at);
     let report = (status, client_hold::explain(health, &target.cluster, &cluster_state));
     finish(context, cluster, &target.cluster, report, failures).await
 }

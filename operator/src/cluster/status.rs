@@ -2,6 +2,7 @@
 
 pub(crate) mod bootstrap;
 pub(crate) mod bucket;
+pub(crate) mod console;
 mod crash;
 pub(crate) mod exposure;
 pub(crate) mod moves;

@@ -48,16 +48,21 @@ pub(super) fn build(cluster: &Target) -> NetworkPolicy {
     }
 }
 
-/// Admits the peers that all of the console's listeners admit, since the port accepts the
-/// credentials of each.
-fn console_rule(cluster: &Target) -> Option<NetworkPolicyIngressRule> {
+/// The peers that all of the console's listeners admit, since the port accepts the credentials of
+/// each. `None` if no listener restricts them.
+pub(crate) fn console_peers(cluster: &Target) -> Option<Vec<NetworkPolicyPeer>> {
     let (api, _) = cluster.served_apis().find(|(api, _)| api.console.is_some())?;
     let limited =
         cluster.listeners.iter().filter(|it| api.uses(it) && !it.network_policy.is_empty());
-    let peers = limited.map(clients).reduce(|mut common, other| {
+    limited.map(clients).reduce(|mut common, other| {
         common.retain(|peer| other.contains(peer));
         common
-    });
+    })
+}
+
+fn console_rule(cluster: &Target) -> Option<NetworkPolicyIngressRule> {
+    let (api, _) = cluster.served_apis().find(|(api, _)| api.console.is_some())?;
+    let peers = console_peers(cluster);
     // An empty list would admit all sources.
     let is_closed =
         peers.as_ref().is_some_and(Vec::is_empty) || cluster.closed_ports.contains(&api.kind.port);
