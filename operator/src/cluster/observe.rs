@@ -18,7 +18,6 @@ pub(crate) mod usage;
 use std::collections::{BTreeMap, BTreeSet};
 
 use barnabas_crds::KafkaCluster;
-use barnabas_crds::cluster::Extensions;
 use jiff::Timestamp;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{ConfigMap, Node, Pod, Service};

@@ -134,7 +134,7 @@ pub(super) async fn resolve(
     let objects: Vec<_> = {
         let cluster = Target::draft(spec, &Remembered::default());
         // A new cluster has no ServiceAccount yet.
-        let absent = account(&cluster).filter(|it| observed.object(it).is_none());
+        let absent = Some(account(&cluster)).filter(|it| observed.object(it).is_none());
         absent.into_iter().chain(build(&cluster)).collect()
     };
     let mut cause = None;

@@ -106,7 +106,7 @@ impl IssuerCa {
 }
 
 impl CustomTls {
-    /// Returns the listener, Secret and error of each unusable issuer CA without a copy in `entries`.
+    /// Returns the listener, Secret and error of each unusable issuer CA that `entries` lacks.
     #[must_use]
     pub(crate) fn missing_issuer_cas(
         &self,

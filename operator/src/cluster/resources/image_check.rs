@@ -13,9 +13,9 @@ pub(crate) fn pod_name(cluster: &Spec) -> String {
     format!("{}-image-check", cluster.name)
 }
 
-/// The pod's ServiceAccount, if the operator manages it.
-pub(crate) fn account(cluster: &Target) -> Option<Rendered> {
-    super::build(cluster).into_iter().find(|it| it.api.kind == "ServiceAccount")
+/// The ServiceAccount that the pod shares with the nodes.
+pub(crate) fn account(cluster: &Target) -> Rendered {
+    rendered(super::service_account::build(cluster))
 }
 
 /// Builds the pod, which has no volumes. Releases without the feature also lack its command.
