@@ -18,7 +18,7 @@ use super::*;
 use crate::cluster::plan::nodes::nodes;
 use crate::cluster::plan::roll::RollAction;
 use crate::cluster::plan::roll::tests::healthy;
-use crate::cluster::resources::console::tests::{BOTH, with_console};
+use crate::cluster::resources::console::tests::{BOTH, PASSWORDS, with_console};
 use crate::cluster::resources::{NO_RACK, RACK, build, labels};
 use crate::cluster::spec::TlsStage;
 use crate::cluster::target::Target;
@@ -512,10 +512,7 @@ async fn listener_does_not_wait_for_custom_certificate() {
 
 #[tokio::test]
 async fn keeps_and_reports_previous_client_secret_if_new_one_is_invalid() {
-    let raw = with_cluster_id(|raw| {
-        raw.spec.listeners = with_console(BOTH).spec.listeners;
-        raw.spec.console = serde_yaml::from_str(BOTH).unwrap();
-    });
+    let raw = with_sign_in(|_| {});
     let mut objects = BTreeMap::new();
     for (value, is_reported) in [("valid", false), ("two words", true)] {
         let data = json!({"secret": ByteString(value.into())});
@@ -532,6 +529,59 @@ async fn keeps_and_reports_previous_client_secret_if_new_one_is_invalid() {
         assert!(entries.values().any(|it| *it == json!(ByteString("valid".into()))));
         let (_, _, status) = requests.iter().rfind(|it| it.1.ends_with("/status")).unwrap();
         assert_eq!(status.to_string().contains("use the previous value"), is_reported, "{status}");
+    }
+}
+
+/// A resource with both ways to sign in to the console.
+fn with_sign_in(edit: impl FnOnce(&mut KafkaCluster)) -> Arc<KafkaCluster> {
+    with_cluster_id(|raw| {
+        raw.spec.listeners = with_console(BOTH).spec.listeners;
+        raw.spec.console = serde_yaml::from_str(BOTH).unwrap();
+        edit(raw);
+    })
+}
+
+#[tokio::test]
+async fn missing_secret_withholds_only_what_needs_it() {
+    for (ca, cause) in [(None, "needs Secret web"), (Some("ca"), "Secret ca (OAuth issuer CA")] {
+        let raw = with_sign_in(|raw| {
+            let authentication = raw.spec.listeners[1].authentication.as_mut().unwrap();
+            authentication.oauth.as_mut().unwrap().ca_secret_name = ca.map(str::to_owned);
+        });
+        let (context, requests) = serve(written).await;
+        reconcile(raw, context).await.unwrap();
+        let (status, template) = status_and_template(&requests);
+        assert!(status.contains(cause), "{status}");
+        assert!(template.contains("SCRAM://") && !template.contains("console.oidc"), "{template}");
+        assert_eq!(template.contains("MY_SSO"), ca.is_none(), "{template}");
+    }
+}
+
+#[tokio::test]
+async fn pinned_image_gets_console_only_after_check_passes() {
+    let raw = with_sign_in(|raw| {
+        raw.spec.console = serde_yaml::from_str(PASSWORDS).unwrap();
+        raw.spec.image = Some("broker:0.3.0".to_owned());
+    });
+    let (context, first) = serve(written).await;
+    reconcile(Arc::clone(&raw), context).await.unwrap();
+    let created = |kind: &str| {
+        first.lock().unwrap().iter().find(|it| it.2["kind"] == kind).map(|it| it.2.clone())
+    };
+    assert!(created("StatefulSet").is_none());
+    for code in [0, 2] {
+        let mut pod = created("Pod").unwrap();
+        let state = json!({"terminated": {"exitCode": code, "message": "unrecognized"}});
+        pod["status"] = json!({"containerStatuses": [{"name": "broker", "state": state}]});
+        let objects = BTreeMap::from([
+            ("pods/events-image-check".to_owned(), pod),
+            ("serviceaccounts/events-broker".to_owned(), created("ServiceAccount").unwrap()),
+        ]);
+        let (context, requests) = serve_objects(objects, written).await;
+        reconcile(Arc::clone(&raw), context).await.unwrap();
+        let (status, template) = status_and_template(&requests);
+        assert_eq!(template.contains("console.listener"), code == 0, "{template}");
+        assert_eq!(status.contains("or remove spec.console"), code != 0, "{status}");
     }
 }
 

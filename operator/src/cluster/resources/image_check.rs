@@ -13,6 +13,11 @@ pub(crate) fn pod_name(cluster: &Spec) -> String {
     format!("{}-image-check", cluster.name)
 }
 
+/// The ServiceAccount that the pod shares with the nodes.
+pub(crate) fn account(cluster: &Target) -> Rendered {
+    rendered(super::service_account::build(cluster))
+}
+
 /// Builds the pod, which has no volumes. Releases without the feature also lack its command.
 pub(crate) fn build(cluster: &Target) -> Option<Rendered> {
     let pool = cluster.pools.iter().find(|pool| pool.replicas > 0)?;
