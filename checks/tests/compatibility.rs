@@ -40,6 +40,8 @@ const VERSIONS: &[(&str, (&str, &str))] = &[
     ("Cluster link from Apache Kafka 2", ("e2e/clients/kafka-2/pom.xml", "<kafka.version>")),
     ("Flink with its connector", ("e2e/clients/flink/pom.xml", "<connector.version>")),
     ("Spark Structured Streaming", ("examples/spark/pom.xml", "<spark.version>")),
+    ("Apache Kafka 4.4 nodes", POM),
+    ("Apache Kafka 4.3 nodes", PREVIOUS_POM),
     ("command line tools of Apache Kafka", POM),
     ("three nodes with containerd", ("testkit/kubernetes/go.mod", "k8s.io/kubernetes v")),
     ("the same from conda-forge", ("testkit/src/test_cluster/binaries.rs", "kubernetes-server=")),
