@@ -129,7 +129,9 @@ async fn converge(context: &Context, cluster: &KafkaCluster, spec: &Spec) -> Res
             .await?;
     (spec.bucket, spec.account_annotations) = (checked.bucket, checked.account_annotations);
     state.bucket.pending_check.clone_from(&pending_check);
-    let cause = match pending_check.or(held.filter(|it| it.stalled.is_none())) {
+    // Only a new cluster waits. Others restart with their last image, which may end the hold.
+    let held = held.filter(|it| it.stalled.is_none() && state.observed.admitted(&spec).is_none());
+    let cause = match pending_check.or(held) {
         _ if preflight::has_nodes(&spec, &state.observed) => None,
         None if recovery::is_new(&spec, &state) => {
             let has_claims =
