@@ -55,7 +55,7 @@ pub(crate) async fn hold(
     observed: &Observed,
 ) -> kube::Result<Option<Health>> {
     let is_new = observed.admitted(spec).is_some_and(|it| it.image != spec.image);
-    let feature = if is_new && may_have_extensions((context, raw), observed).await {
+    let feature = if is_new && may_have_extensions((context, raw), spec, observed).await {
         ImageFeature::Extensions
     } else if spec.image_given
         && spec.console().is_some()
@@ -96,6 +96,7 @@ fn had_console(spec: &Spec, observed: &Observed) -> bool {
 /// The status lags behind a raise, so the brokers are asked too.
 async fn may_have_extensions(
     (context, raw): (&Context, &KafkaCluster),
+    spec: &Spec,
     observed: &Observed,
 ) -> bool {
     let (key, known) = (key_of(raw), raw.status.as_ref().and_then(|it| it.extensions));
@@ -109,7 +110,9 @@ async fn may_have_extensions(
     {
         return is_raised;
     }
+    // The edit that changes the image may also withdraw a request that was just carried out.
     may_be_raised_unseen(raw, observed)
+        || formed_before(observed) && observed.admitted(spec).is_some_and(|it| it.runs_links)
 }
 
 /// Whether a cluster that does not respond may have a level that its status does not show.
