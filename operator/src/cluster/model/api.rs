@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
+use super::extensions::has_old_image;
+
 pub(super) const CLUSTERS: &str = "kafkaclusters";
 pub(super) const CLAIMS: &str = "persistentvolumeclaims";
 pub(super) const SETS: &str = "statefulsets";
@@ -174,8 +176,9 @@ impl ApiServer {
         }
 
         if kind == "checks" {
-            let passed = json!({"name": "broker", "state": {"terminated": {"exitCode": 0}}});
-            object["status"] = json!({"containerStatuses": [passed]});
+            let exit = json!({"exitCode": i32::from(has_old_image(&object)), "message": "checked"});
+            let status = json!({"name": "broker", "state": {"terminated": exit}});
+            object["status"] = json!({"containerStatuses": [status]});
         }
         if !request.is_write() {
             return Ok(object);

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::extensions::ExtensionsFeature;
 use crate::kafka::{Configs, Partition};
 
 /// The topic with three replicas. Others have one.
@@ -20,6 +21,8 @@ pub(super) struct Kafka {
     pub targets: BTreeMap<usize, Vec<i32>>,
     /// Dynamic configs by topic or broker ID. The cluster-wide ones have the empty name.
     pub configs: BTreeMap<String, Configs>,
+    /// `None` if the brokers report no supported features.
+    pub extensions: Option<ExtensionsFeature>,
 }
 
 impl Kafka {

@@ -79,8 +79,9 @@ impl Network {
     ) -> Result<Response<Body>, Infallible> {
         let (head, body) = request.into_parts();
         let path = head.uri.path().replace("/namespaces/kafka", "");
-        // The pod of the bucket check is no node, so the kubelets must not see it.
+        // The pod of a check is no node, so the kubelets must not see it.
         let path = path.replace("pods/events-bucket-check", "checks/events-bucket-check");
+        let path = path.replace("pods/events-image-check", "checks/events-image-check");
         let mut path =
             path.split('/').skip_while(|it| !it.starts_with("v1")).skip(1).map(str::to_owned);
         let query = head.uri.query().unwrap_or_default();

@@ -54,7 +54,8 @@ pub(super) fn respond(
     }
     let had_leader = kafka.leader.is_some();
     let frame = match key {
-        ApiKey::ApiVersions => reply!(versions()),
+        ApiKey::ApiVersions => reply!(versions(kafka)),
+        ApiKey::UpdateFeatures => reply!(kafka.extensions.as_mut().unwrap().update(request!())),
         ApiKey::Metadata => reply!(topics(kafka)),
         ApiKey::DescribeCluster => reply!(brokers(kafka)),
         ApiKey::DescribeQuorum => reply!(voters(kafka)),
@@ -90,8 +91,9 @@ pub(super) fn respond(
     Some(frame.unwrap().bytes)
 }
 
-fn versions() -> api_versions::ApiVersionsResponse {
-    let keys = READS.into_iter().chain(WRITES).chain([ApiKey::DeleteTopics]);
+fn versions(kafka: &Kafka) -> api_versions::ApiVersionsResponse {
+    let keys =
+        READS.into_iter().chain(WRITES).chain([ApiKey::DeleteTopics, ApiKey::UpdateFeatures]);
     let api = |key| api_versions::ApiVersion {
         api_key: key as i16,
         min_version: 0,
@@ -103,11 +105,15 @@ fn versions() -> api_versions::ApiVersionsResponse {
         max_version_level: level,
         min_version_level: level,
     };
-    api_versions::ApiVersionsResponse {
+    let mut response = api_versions::ApiVersionsResponse {
         api_keys: keys.map(api).collect(),
         finalized_features: vec![feature],
         ..Default::default()
+    };
+    if let Some(extensions) = &kafka.extensions {
+        extensions.advertise(&mut response);
     }
+    response
 }
 
 fn topics(kafka: &Kafka) -> metadata::MetadataResponse {

@@ -5,6 +5,7 @@ use barnabas_crds::preview::predict;
 use serde_json::{Value, json};
 
 use super::api::{CLAIMS, CLUSTERS, SETS, annotation};
+use super::extensions::OLD_IMAGE;
 use super::network::Interruption;
 use super::operator::Model;
 use super::world::World;
@@ -45,7 +46,38 @@ fn keeps_guarantees() {
 fn keeps_guarantees_for_more_seeds() {
     let seeds = std::env::var("SEEDS").unwrap_or("4..40".to_owned());
     let (first, end) = seeds.split_once("..").unwrap();
-    (first.parse().unwrap()..end.parse().unwrap()).for_each(user::run);
+    for seed in first.parse::<u64>().unwrap()..end.parse().unwrap() {
+        user::run(seed);
+        if seed.is_multiple_of(4) {
+            user::run_with_extensions(seed);
+        }
+    }
+}
+
+#[test]
+fn keeps_guarantees_with_extensions() {
+    (0..2).for_each(user::run_with_extensions);
+}
+
+#[test]
+fn recreates_nodes_while_downgrade_waits_for_them() {
+    let mut model = user::start_with_extensions(0, &pool(1));
+    model.world().api.delete(SETS, "events-a");
+    (0..4).for_each(|_| model.world().tick());
+    model.edit(&format!("extensions: Disabled, image: '{OLD_IMAGE}'"));
+    model.settle();
+}
+
+#[test]
+fn holds_old_image_for_tenants_even_if_status_missed_raise() {
+    let mut model = user::start_with_extensions(0, &pool(1));
+    user::set_in_use(&model, true);
+    model.world().api.patch(CLUSTERS, "events", &json!({"status": {"extensions": "Disabled"}}));
+    model.edit(&format!("extensions: Disabled, image: '{OLD_IMAGE}'"));
+    (0..6).for_each(|_| model.step(None));
+    assert!(restarts(&model).is_empty());
+    user::set_in_use(&model, false);
+    model.settle();
 }
 
 /// Repeats an edit, and kills the operator before another write each time. `stride` skips writes.

@@ -1,5 +1,7 @@
 //! The reconciler between a fake API server and a fake broker.
 
+mod model;
+
 use std::sync::Arc;
 
 use barnabas_crds::cluster::Extensions;
@@ -30,6 +32,7 @@ struct World {
     api: FakeApi,
     kafka: FakeKafka,
     clusters: Writer<KafkaCluster>,
+    context: Arc<WorkerContext<KafkaClusterLink>>,
     worker: LinkReconciler,
 }
 
@@ -56,8 +59,9 @@ impl World {
         (link.metadata.uid, link.metadata.generation) = (Some("1".to_owned()), Some(1));
         api.put(LINKS, ID, json!(link));
         put_secret(&api, "old", "password", "first");
-        let worker = LinkReconciler::new(key, Arc::new(context));
-        let mut world = Self { api, kafka, clusters, worker };
+        let context = Arc::new(context);
+        let worker = LinkReconciler::new(key, Arc::clone(&context));
+        let mut world = Self { api, kafka, clusters, context, worker };
         world.request(Some(Extensions::Enabled));
         world.start_pod("a", Extensions::Enabled);
         world
