@@ -54,7 +54,7 @@ pub use leaving_member::LeavingMember;
 pub use ledger::{LEDGER_COPY, LEDGER_PRODUCER_ID, LEDGER_TOPIC, Ledger, write_entry};
 pub use lineage_reader::LineageReader;
 pub use link_admin::{LINK, LinkAdmin};
-pub use log_reader::{LogContents, StoredRecord, read_log};
+pub use log_reader::{LogContents, StoredRecord, read_log, read_log_with};
 pub use marker_replayer::MarkerReplayer;
 pub use member::Member;
 pub use prober::{probe_transactional_id, write_value};

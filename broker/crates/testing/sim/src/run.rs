@@ -35,6 +35,7 @@ use crate::workload::LONG_TRANSACTION_MS;
 use crate::{compaction, hanging, sharing, stalls, transfers};
 use disruption::DisruptedRun;
 use prelude::Prelude;
+use restore::CopiedLogs;
 use tenants::TenantRun;
 
 /// Time allowed for recovery after the faults end.
@@ -139,7 +140,7 @@ async fn run(scenario: &Scenario, print: bool) -> SimulationResult {
             Some(it) => {
                 Box::pin(DisruptedRun::new(&run, it, &mut cluster, &mut observer).run()).await;
             }
-            None if scenario.has_tenants() => {
+            None if scenario.has_tenants() && !scenario.is_combined() => {
                 Box::pin(TenantRun::new(&run, &mut cluster, &mut observer).check()).await;
             }
             None if scenario.has_link() => Box::pin(run.link(&mut cluster)).await,
@@ -147,9 +148,9 @@ async fn run(scenario: &Scenario, print: bool) -> SimulationResult {
         }
     }
     cluster.stop(STOP_TIMEOUT).await;
-    if scenario.features.restore && history.violations().is_empty() {
+    if scenario.features.restore && !scenario.has_link() && history.violations().is_empty() {
         run.freeze_source();
-        Box::pin(run.restore()).await;
+        Box::pin(run.restore(CopiedLogs::new())).await;
     }
     run.check_leaked_tasks(&cluster).await;
     let (hash, events) = trace.digest();
@@ -189,6 +190,9 @@ impl Run<'_> {
             self.history.unavailable("a first write to tiered topics");
             return false;
         }
+        if !self.scenario.has_link() && self.prepare_tenants(cluster, observer).await.is_none() {
+            return false;
+        }
         if let Some(group) = sharing::group(self.scenario)
             && !sharing::prepare(&group, self.scenario, &mut router, RECOVERY_TIMEOUT).await
         {
@@ -207,6 +211,7 @@ impl Run<'_> {
     async fn run_workload(&self, cluster: &mut Cluster, observer: &mut Observer) {
         let (stop, stopped) = watch::channel(false);
         let mut clients = self.clients(cluster, &stopped);
+        let creations = self.start_creations(cluster, &mut clients.workers);
         if self.scenario.features.stalls {
             stalls::run(self.scenario, cluster, observer, self.history).await;
         }
@@ -243,6 +248,7 @@ impl Run<'_> {
             let probed = Box::pin(self.probe(self.router(cluster), &image, &exempt));
             self.watch_during(cluster, &mut nemesis, observer, probed).await;
             self.history.check_metadata(observer.newest());
+            self.finish_creations(creations, observer.newest());
         }
         clients.background.shutdown().await;
         observer.observe(cluster, self.history);

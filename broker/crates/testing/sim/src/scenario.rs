@@ -328,6 +328,12 @@ impl Scenario {
         .with_features()
     }
 
+    /// Whether the seed is one of the [`COMBINED_SEEDS`].
+    #[must_use]
+    pub fn is_combined(&self) -> bool {
+        Choices(self.seed).is_combined()
+    }
+
     /// The URL of the cluster's bucket, if it has tiered storage or backups.
     #[must_use]
     pub fn bucket(&self) -> Option<&str> {
@@ -479,7 +485,7 @@ impl Scenario {
 }
 
 fn node_count(choices: Choices, requested: Option<i32>) -> i32 {
-    let has_three = TENANT_SEEDS.contains(&choices.0) || LINK_SEEDS.contains(&choices.0);
+    let has_three = choices.features().tenants || choices.features().link;
     let fixed = has_three.then_some(3).or(requested);
     fixed.unwrap_or_else(|| choices.stream("nodes").pick(&[1, 3, 3, 3, 3, 3, 4, 5]))
 }
@@ -549,7 +555,7 @@ fn is_synced(choices: Choices, faults: &Faults) -> bool {
         || choices.features().dead_letters
         || choices.features().has_bucket()
         || choices.is_combined()
-        || LINK_SEEDS.contains(&choices.0)
+        || choices.features().link
 }
 
 fn fault_mix(choices: Choices, faults: &Faults) -> FaultMix {

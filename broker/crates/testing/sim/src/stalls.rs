@@ -48,9 +48,15 @@ pub(crate) async fn run(
             history.violation(ViolationKind::WrongFencing, text);
         }
     }
+    schedule(scenario, cluster, &random);
+}
+
+/// Schedules stalls at random times of the fault phase.
+pub(crate) fn schedule(scenario: &Scenario, cluster: &Cluster, random: &Random) {
+    let brokers = scenario.brokers();
     for _ in 0..6 {
         let delay = random.millis(0..scenario.seconds.max(1) * 1_000);
-        stall(cluster, random.pick(&brokers), &random, delay, random.millis(10..12_000));
+        stall(cluster, random.pick(&brokers), random, delay, random.millis(10..12_000));
     }
 }
 

@@ -40,10 +40,19 @@ pub struct StoredRecord {
 
 /// Reads from offset 0 to the high watermark, and at least to `min_end`. Retries without a limit.
 pub async fn read_log(mut router: Router, partition: &Partition, min_end: i64) -> LogContents {
+    read_log_with(&mut router, partition, min_end).await
+}
+
+/// Like [`read_log`], but keeps the connections.
+pub async fn read_log_with(
+    router: &mut Router,
+    partition: &Partition,
+    min_end: i64,
+) -> LogContents {
     let mut log = LogContents::default();
     loop {
         let offset = log.end;
-        if let Ok(data) = fetch_partition(&mut router, partition, offset, 0, UNCOMMITTED).await {
+        if let Ok(data) = fetch_partition(router, partition, offset, 0, UNCOMMITTED).await {
             let bytes = data.records.as_ref().and_then(|records| records.bytes().cloned());
             let is_intact = log.append(bytes.unwrap_or_default()).is_ok();
             if is_intact && log.end >= data.high_watermark.max(min_end) {

@@ -17,7 +17,7 @@ use crate::client::{
 };
 use crate::cluster::Cluster;
 use crate::history::{Guarantee, Partition};
-use crate::scenario::{COMBINED_SEEDS, KAFKA_4_4_SEEDS, MAIN_BUCKET, SCHEMAS_TOPIC};
+use crate::scenario::{KAFKA_4_4_SEEDS, MAIN_BUCKET, SCHEMAS_TOPIC};
 use crate::{compaction, hanging, sharing, transfers};
 
 /// Lower bound of the mean heartbeat interval, so that heartbeats do not dominate the run time.
@@ -193,8 +193,7 @@ impl Run<'_> {
 
     fn registrars(&self, cluster: &Cluster, clients: &mut Clients, stop: &watch::Receiver<bool>) {
         if self.scenario.has_registry() {
-            let is_combined = COMBINED_SEEDS.contains(&self.scenario.seed);
-            let count = if is_combined { REGISTRARS / 2 } else { REGISTRARS };
+            let count = if self.scenario.is_combined() { REGISTRARS / 2 } else { REGISTRARS };
             for number in 0..count {
                 let (router, history) = (self.router(cluster), Arc::clone(self.history));
                 clients.workers.spawn(Registrar { router, history }.run(number, stop.clone()));

@@ -18,6 +18,8 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
 use super::clients::Clients;
+use super::restore::CopiedLogs;
+use super::tenants::Creations;
 use super::{FOREVER, POLL_INTERVAL, Run, STOP_TIMEOUT};
 use crate::client::{
     LINK, LinkAdmin, TopicSpec, TxnProducer, Upgrader, await_committed, commit_offset,
@@ -28,6 +30,7 @@ use crate::history::History;
 use crate::host::World;
 use crate::network::SimNetwork;
 use crate::scenario::{LINK_TRANSACTION_MS, LinkEnding};
+use crate::stalls;
 use crate::store::SimStore;
 use clients::{IDLE_GROUP, IDLE_OFFSET};
 use pair::{ClusterPair, LinkSide};
@@ -38,7 +41,7 @@ const TARGET_CLUSTER_ID: &str = "dGFyZ2V0LW9mLWEtbGluaw";
 const HANGING_TIME: Duration = Duration::from_secs(32);
 
 impl Run<'_> {
-    /// Runs the target of a link beside `source`, whose topics must be empty.
+    /// Runs the target of a link beside `source`, and restores it if the seed has a restore.
     #[expect(clippy::expect_used, reason = "generated scenarios are valid")]
     pub(super) async fn link(&self, source: &mut Cluster) {
         let World { network, trace, random, .. } = self.world;
@@ -54,12 +57,17 @@ impl Run<'_> {
         target.start();
         let run = Run { scenario: &scenario, world: &world, history: &history };
         let pair = ClusterPair::new(LinkSide::new(self, source), LinkSide::new(&run, &mut target));
-        Box::pin(pair.play()).await;
+        let copies = Box::pin(pair.play()).await;
         if let Some(first) = [self.history.violations(), history.violations()].concat().first() {
             let status = Box::pin(run.link_status(&target)).await;
             self.history.violation(first.kind, format!("the link's status: {status:?}"));
         }
         target.stop(STOP_TIMEOUT).await;
+        if let Some(copies) = copies.filter(|_| scenario.features.restore) {
+            source.stop(STOP_TIMEOUT).await;
+            Box::pin(run.restore(copies)).await;
+            self.history.restored();
+        }
         for violation in history.violations() {
             self.history.violation(violation.kind, format!("target: {}", violation.text));
         }
@@ -76,8 +84,10 @@ impl Run<'_> {
 }
 
 impl ClusterPair<'_> {
-    async fn play(mut self) -> Option<()> {
+    async fn play(mut self) -> Option<CopiedLogs> {
         self.end_faults().await;
+        let target = self.target.run;
+        target.prepare_tenants(self.target.cluster, &mut self.observer).await?;
         Box::pin(self.create_link()).await?;
         Box::pin(self.hold_transaction()).await?;
         let fault = match self.ending {
@@ -89,8 +99,17 @@ impl ClusterPair<'_> {
             Some(fault) => Some(Box::pin(self.damage_source(fault)).await?),
             None => None,
         };
-        Box::pin(self.run_workload()).await?;
-        Box::pin(self.check(damaged)).await
+        let creations = Box::pin(self.run_workload()).await?;
+        Box::pin(self.check(damaged)).await?;
+        target.finish_creations(creations, self.image());
+        if target.scenario.is_combined() {
+            Box::pin(self.probe_source()).await?;
+        }
+        if target.scenario.features.restore {
+            Box::pin(self.back_up_target()).await?;
+        }
+        self.report(None)?;
+        Some(self.copies)
     }
 
     /// Creates the link, and waits until it has copied a record and a group offset.
@@ -134,13 +153,19 @@ impl ClusterPair<'_> {
     }
 
     /// Runs the clients of both clusters, and the cut-over.
-    async fn run_workload(&mut self) -> Option<()> {
+    async fn run_workload(&mut self) -> Option<Creations> {
         let run = self.source.run;
         let (stop_source, stopped) = watch::channel(false);
         let mut clients = run.clients(self.source.cluster, &stopped);
         self.source.start_growth(&mut clients.workers, &stopped);
         let (stop_target, stopped) = watch::channel(false);
         let mut local = self.target.local_clients(&stopped);
+        let creations = self.target.run.start_creations(self.target.cluster, &mut local);
+        if run.scenario.features.stalls {
+            for side in [&self.source, &self.target] {
+                stalls::schedule(side.run.scenario, side.cluster, &side.run.world.random);
+            }
+        }
         let third = Duration::from_secs(run.scenario.seconds) / 3;
         self.start_faults().await;
         self.watch(third).await?;
@@ -166,7 +191,8 @@ impl ClusterPair<'_> {
             self.finish_source(&stop_source, &mut clients).await?;
         }
         let finished = async move { while local.join_next().await.is_some() {} };
-        self.complete("the target's producers", finished.boxed_local()).await
+        self.complete("the target's producers", finished.boxed_local()).await?;
+        Some(creations)
     }
 
     async fn cut_over(&mut self) -> Option<()> {

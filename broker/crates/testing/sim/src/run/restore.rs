@@ -2,6 +2,8 @@
 
 mod expectation;
 
+pub(super) use expectation::CopiedLogs;
+
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -41,10 +43,11 @@ impl Run<'_> {
 
     /// Restores the frozen copy. The first cluster must have stopped.
     #[expect(clippy::expect_used, reason = "generated scenarios are valid")]
-    pub(super) async fn restore(&self) {
+    pub(super) async fn restore(&self, copies: CopiedLogs) {
         let World { store, trace, random, .. } = self.world;
-        let read = store
-            .with_bucket(SOURCE_BUCKET, |it| Expectation::new(it, self.scenario, self.history));
+        let read = store.with_bucket(SOURCE_BUCKET, |it| {
+            Expectation::new(it, self.scenario, self.history, copies)
+        });
         let Some(expected) = read else { return self.history.unavailable("a readable backup") };
         trace.event(|| "the restore begins".to_owned());
         let mut scenario = restored_scenario(self.scenario);

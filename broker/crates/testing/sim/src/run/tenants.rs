@@ -4,23 +4,28 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use barnabas_metadata::EXTENSIONS_FEATURE;
 use barnabas_metadata::tenant::{Limit, Tenant};
+use barnabas_metadata::{EXTENSIONS_FEATURE, Image};
 use barnabas_partitions::Intervals;
 use barnabas_storage::disk::CrashKind;
 use barnabas_wire::ErrorCode;
 use futures::FutureExt;
 use futures::future::{LocalBoxFuture, join_all};
+use tokio::sync::oneshot;
+use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::{FOREVER, POLL_INTERVAL, RECOVERY_TIMEOUT, Run};
 use crate::client::{
-    TenantProducer, Upgrader, create_if_allowed, put_tenant, read_all, write_value,
+    Router, TenantProducer, Upgrader, create_if_allowed, create_topics, put_tenant, read_all,
+    write_entry, write_value,
 };
 use crate::cluster::Cluster;
 use crate::history::ViolationKind;
 use crate::nemesis::Nemesis;
 use crate::observer::{Exemptions, Observer};
+use crate::scenario::Scenario;
+use crate::transfers;
 
 const CREATIONS: usize = 50;
 const PARTITIONS_MAX: usize = 20;
@@ -29,6 +34,67 @@ const STORED_BYTES_MAX: u64 = 4_000;
 const USAGE_DELAY: Duration = Duration::from_secs(5);
 /// Longer than brokers ignore incomplete totals.
 const OUTAGE: Duration = Duration::from_secs(15);
+
+/// Receives the topics whose creation was acknowledged during the workload.
+pub(super) type Creations = oneshot::Receiver<BTreeSet<String>>;
+
+impl Run<'_> {
+    /// Creates the tenants of a combined seed, if it has any, and checks `storedBytes`.
+    pub(super) async fn prepare_tenants(
+        &self,
+        cluster: &mut Cluster,
+        observer: &mut Observer,
+    ) -> Option<()> {
+        if self.scenario.has_tenants() && self.scenario.is_combined() {
+            Box::pin(TenantRun::new(self, cluster, observer).check()).await?;
+        }
+        Some(())
+    }
+
+    /// Has a tenant, if there are any, reach its partition limit during the faults.
+    pub(super) fn start_creations(
+        &self,
+        cluster: &Cluster,
+        workers: &mut JoinSet<()>,
+    ) -> Creations {
+        let (sender, creations) = oneshot::channel();
+        if self.scenario.has_tenants() {
+            let delay = self.world.random.millis(0..self.scenario.seconds * 1_000 + 1);
+            let routers = self.creators(cluster);
+            workers.spawn(async move {
+                sleep(delay).await;
+                let _ = sender.send(create_concurrently(routers, "early").await);
+            });
+        }
+        creations
+    }
+
+    /// Checks the result of [`Self::start_creations`]. The caller reports unfinished workers.
+    pub(super) fn finish_creations(&self, mut creations: Creations, image: &Image) {
+        if let Ok(created) = creations.try_recv() {
+            self.check_created("early", &created, image);
+        }
+    }
+
+    /// Concurrent creations must use up the limit exactly, and every client must get the truth.
+    fn check_created(&self, tenant: &str, created: &BTreeSet<String>, image: &Image) {
+        let names = image.topics.iter().map(|topic| topic.name.to_string());
+        let found: BTreeSet<String> = names.filter(|name| name.starts_with(tenant)).collect();
+        if found.len() != PARTITIONS_MAX || found != *created {
+            let text = format!("{found:?} exist and {created:?} were acknowledged");
+            self.history.violation(ViolationKind::TenantLimit, text);
+        }
+    }
+
+    fn creators(&self, cluster: &Cluster) -> Vec<Router> {
+        (0..CREATIONS).map(|_| self.router(cluster)).collect()
+    }
+
+    fn tenant_nemesis(&self) -> Nemesis {
+        let scenario = self.scenario.clone().with_tenant_faults();
+        Nemesis::new(self.world.random.fork(), &scenario, Arc::clone(self.history))
+    }
+}
 
 /// Steps return `None` after a violation.
 pub(super) struct TenantRun<'a> {
@@ -45,10 +111,11 @@ impl<'a> TenantRun<'a> {
         cluster: &'a mut Cluster,
         observer: &'a mut Observer,
     ) -> Self {
-        Self { run, cluster, observer, nemesis: run.nemesis() }
+        Self { run, cluster, observer, nemesis: run.tenant_nemesis() }
     }
 
-    /// Creates the tenants, checks their limits, and waits for a backup.
+    /// Creates the tenants, checks their limits, and waits for a backup. Combined seeds leave the
+    /// partition limit to their workload.
     pub(super) async fn check(mut self) -> Option<()> {
         let run = self.run;
         self.recover().await?;
@@ -57,14 +124,22 @@ impl<'a> TenantRun<'a> {
         let mut router = run.router(self.cluster);
         let creation = async {
             upgrader.run().await;
-            for tenant in tenants() {
+            for tenant in tenants(run.scenario) {
                 put_tenant(&mut router, &tenant).await;
             }
         };
         self.under_faults("creating tenants", creation.boxed_local()).await?;
-        Box::pin(self.check_stored_bytes()).await?;
-        self.check_creations("early").await?;
+        if run.scenario.is_combined() {
+            Box::pin(self.create_limited_topic()).await?;
+            Box::pin(self.check_stored_bytes()).await?;
+        } else {
+            Box::pin(self.check_stored_bytes()).await?;
+            self.check_creations("early").await?;
+        }
         self.observer.compare(self.cluster, run.history);
+        if run.scenario.bucket().is_none() {
+            return Some(());
+        }
         run.await_quiet_bucket(self.cluster, &mut self.nemesis, self.observer).await.then_some(())
     }
 
@@ -74,10 +149,11 @@ impl<'a> TenantRun<'a> {
         let found: Vec<Tenant> = image.tenants.iter().map(|it| Tenant::clone(it)).collect();
         let is_enabled = image.has_extensions();
         let text = format!("extensions are enabled: {is_enabled}, the tenants are {found:?}");
-        self.require(is_enabled && found == tenants(), text)?;
+        self.require(is_enabled && found == tenants(self.run.scenario), text)?;
         self.check_creations("early").await?;
         self.check_creations("late").await?;
-        let (mut router, partitions) = (self.run.router(self.cluster), self.run.partitions());
+        let mut router = self.run.router(self.cluster);
+        let partitions = transfers::partitions(&self.run.scenario.limited_topic());
         let writes = async {
             while write_value(&mut router, &partitions[0], &[0; 100], Instant::now()).await
                 != Err(ErrorCode::POLICY_VIOLATION)
@@ -88,23 +164,31 @@ impl<'a> TenantRun<'a> {
         self.complete("reaching storedBytes", writes.boxed_local()).await
     }
 
-    /// Concurrent creations must use up the limit exactly, and every client must get the truth.
-    async fn check_creations(&mut self, tenant: &str) -> Option<()> {
-        let names = (0..CREATIONS).map(|number| format!("{tenant}{number}"));
-        let clients =
-            join_all(names.map(|it| create_if_allowed(self.run.router(self.cluster), it)));
-        let results = self.under_faults("creating topics", clients.boxed_local()).await?;
-        let created: BTreeSet<String> = results.into_iter().flatten().collect();
-        let names = self.observer.newest().topics.iter().map(|topic| topic.name.to_string());
-        let found: BTreeSet<String> = names.filter(|name| name.starts_with(tenant)).collect();
-        let text = format!("{found:?} exist and {created:?} were acknowledged");
-        self.require(found.len() == PARTITIONS_MAX && found == created, text)
+    async fn check_creations(&mut self, tenant: &'static str) -> Option<()> {
+        let clients = create_concurrently(self.run.creators(self.cluster), tenant);
+        let created = self.under_faults("creating topics", clients.boxed_local()).await?;
+        self.run.check_created(tenant, &created, self.observer.newest());
+        self.run.history.violations().is_empty().then_some(())
+    }
+
+    async fn create_limited_topic(&mut self) -> Option<()> {
+        let (run, mut router) = (self.run, self.run.router(self.cluster));
+        let topics = [run.scenario.limited_topic()];
+        self.complete("creating a topic", create_topics(&mut router, &topics).boxed_local())
+            .await?;
+        self.recover().await?;
+        for partition in &transfers::partitions(&topics[0]) {
+            let write = write_entry(&mut router, run.history, partition, 0).boxed_local();
+            self.complete("a tenant's first write", write).await?;
+        }
+        Some(())
     }
 
     async fn check_stored_bytes(&mut self) -> Option<()> {
         let (router, history) = (self.run.router(self.cluster), Arc::clone(self.run.history));
-        // `prepare_tiering` has written the first entries.
-        let ends = self.run.partitions().into_iter().map(|it| (it, 1)).collect();
+        let partitions = transfers::partitions(&self.run.scenario.limited_topic());
+        // `prepare_tiering` or `create_limited_topic` has written the first entries.
+        let ends = partitions.into_iter().map(|it| (it, 1)).collect();
         let mut producer = TenantProducer { router, history, ends };
         let filling = producer.fill(STORED_BYTES_MAX).boxed_local();
         self.under_faults("reaching storedBytes", filling).await?;
@@ -172,7 +256,7 @@ impl<'a> TenantRun<'a> {
     async fn under_faults<T>(&mut self, what: &str, work: LocalBoxFuture<'_, T>) -> Option<T> {
         let (run, start) = (self.run, Instant::now());
         let duration = Duration::from_secs(run.scenario.seconds);
-        self.nemesis = run.nemesis();
+        self.nemesis = run.tenant_nemesis();
         let faults = Box::pin(async {
             self.watch(start + run.world.random.millis(10..200)).await;
             self.nemesis.kill_controller(self.cluster);
@@ -226,14 +310,38 @@ impl<'a> TenantRun<'a> {
     }
 }
 
-/// The tenants in name order. Each name is also the prefix; `topic` matches the scenario's topic.
-fn tenants() -> [Tenant; 3] {
+/// Requests one topic of `tenant` per router. Returns the acknowledged ones.
+async fn create_concurrently(routers: Vec<Router>, tenant: &'static str) -> BTreeSet<String> {
+    let mut clients = Vec::new();
+    for (number, router) in routers.into_iter().enumerate() {
+        clients.push(create_if_allowed(router, format!("{tenant}{number}")));
+    }
+    join_all(clients).await.into_iter().flatten().collect()
+}
+
+/// The tenants in name order. Those that reach a limit have their name as the prefix.
+fn tenants(scenario: &Scenario) -> Vec<Tenant> {
     let partitions = (Limit::Partitions, PARTITIONS_MAX as u64);
-    let bytes = (Limit::StoredBytes, STORED_BYTES_MAX);
-    [("early", partitions), ("late", partitions), ("topic", bytes)].map(|(name, limit)| Tenant {
-        name: name.into(),
-        topic_prefixes: vec![name.to_owned()],
-        limits: [limit].into(),
+    let topic = scenario.limited_topic().name;
+    let stored = (topic.trim_end_matches('0'), (Limit::StoredBytes, STORED_BYTES_MAX));
+    let limited =
+        [("early", partitions), ("late", partitions), stored].map(|(name, limit)| Tenant {
+            name: name.into(),
+            topic_prefixes: vec![name.to_owned()],
+            limits: [limit].into(),
+            ..Tenant::default()
+        });
+    limited.into_iter().chain(scenario.is_combined().then(workload_tenant)).collect()
+}
+
+/// Owns all topics, groups and transactional ids, and has limits that no workload reaches.
+fn workload_tenant() -> Tenant {
+    let counts = [Limit::Partitions, Limit::Groups, Limit::TransactionalIds].map(|it| (it, 1_000));
+    Tenant {
+        name: "workload".into(),
+        topic_prefixes: vec![String::new()],
+        group_prefixes: vec![String::new()],
+        limits: counts.into_iter().chain([(Limit::StoredBytes, 1 << 30)]).collect(),
         ..Tenant::default()
-    })
+    }
 }

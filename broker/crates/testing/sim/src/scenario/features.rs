@@ -13,7 +13,7 @@ pub const KAFKA_4_4_SEEDS: Range<u64> = 250..350;
 pub const STALL_SEEDS: Range<u64> = 500_000..600_000;
 /// The seeds whose share group has a dead-letter queue.
 pub const DEAD_LETTER_SEEDS: Range<u64> = 600_000..700_000;
-/// Seeds that draw each of the [`Features`] independently.
+/// Seeds that combine the [`Features`].
 pub const COMBINED_SEEDS: Range<u64> = 800_000..FIRST_REGISTRY_SEED;
 /// Seeds from this one on run the Schema Registry. Its traffic would change the runs of the lower
 /// seeds, which are known to find particular bugs.
@@ -69,6 +69,10 @@ pub struct Features {
     pub old_format: bool,
     /// A client opts in to the latest format during the faults.
     pub opt_in: bool,
+    /// Tenants reach their limits. With a link, they are in the target.
+    pub tenants: bool,
+    /// A second cluster copies the first through a cluster link.
+    pub link: bool,
 }
 
 impl Features {
@@ -76,7 +80,13 @@ impl Features {
         let chance = |name: &str, probability| Random::named(seed, name).chance(probability);
         if TENANT_SEEDS.contains(&seed) {
             let tiering = chance("with tiering", 0.5);
-            return Self { tiering, backups: true, restore: true, ..Self::default() };
+            return Self {
+                tiering,
+                backups: true,
+                restore: true,
+                tenants: true,
+                ..Self::default()
+            };
         }
         if !COMBINED_SEEDS.contains(&seed) {
             let tiering = BUCKET_SEEDS.contains(&seed);
@@ -89,24 +99,31 @@ impl Features {
                 registry: seed >= FIRST_REGISTRY_SEED,
                 dead_letters: DEAD_LETTER_SEEDS.contains(&seed),
                 stalls: STALL_SEEDS.contains(&seed),
+                link: LINK_SEEDS.contains(&seed),
                 ..Self::default()
             };
         }
         let (tiering, backups) = (chance("with tiering", 0.5), chance("with backups", 0.6));
         let old_format = chance("with the old format", 0.35);
+        // These remainders spare the saved seeds. The modulus is coprime to those that vary links.
+        let (tenants, link) = (matches!(seed % 11, 0 | 6 | 7), matches!(seed % 11, 7 | 8));
         Self {
             tiering,
             backups,
             restore: backups && chance("with a restore", 0.6),
             registry: chance("with the registry", 0.3),
-            dead_letters: chance("with dead letters", 0.3),
+            // The share group's checks need the observer, which a link's source lacks.
+            dead_letters: !link && chance("with dead letters", 0.3),
             stalls: chance("with stalls", 0.3),
             retargeting: chance("with retargeting", 0.35),
-            aged: chance("with aged state", 0.5),
+            // A link's checks compare every offset from 0 on.
+            aged: !link && chance("with aged state", 0.5),
             missed_recreation: chance("with a missed recreation", 0.2),
             unknown_topic: tiering && chance("with an unknown topic", 0.4),
             old_format,
             opt_in: old_format && chance("with an opt-in", 0.7),
+            tenants,
+            link,
         }
     }
 
@@ -139,7 +156,7 @@ impl Scenario {
             let Features { tiering, backups, .. } = self.features;
             self.settings.extend(bucket::settings(self.seed, tiering, backups));
         }
-        if self.features.has_bucket() || COMBINED_SEEDS.contains(&self.seed) {
+        if self.features.has_bucket() || self.is_combined() {
             // Segments are tiny and clients are many, so a few records per second are enough.
             self.pause_ms = self.pause_ms.max(300);
         }
@@ -169,6 +186,9 @@ mod tests {
             for first in &names {
                 pairs.extend(names.iter().map(|second| format!("{first} {second}")));
             }
+        }
+        for excluded in ["aged link", "link aged", "dead_letters link", "link dead_letters"] {
+            assert!(pairs.insert(excluded.to_owned()), "{excluded}");
         }
         let count = serde_json::to_value(Features::default()).unwrap().as_object().unwrap().len();
         assert_eq!(pairs.len(), count * count, "{pairs:?}");

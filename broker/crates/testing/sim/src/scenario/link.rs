@@ -7,7 +7,7 @@ use super::{Member, Scenario, bucket};
 use crate::history::Guarantee;
 use crate::workload::Workload;
 
-/// The seeds with a cluster link. Their scenario describes the source.
+/// Seeds with only a cluster link. Their scenario describes the source.
 pub const LINK_SEEDS: Range<u64> = 300_000..400_000;
 /// The target's `transaction.max.timeout.ms`. Longer source transactions look like hanging ones.
 pub const LINK_TRANSACTION_MS: i32 = 5_000;
@@ -49,10 +49,10 @@ impl Scenario {
     /// Whether the seed runs two linked clusters.
     #[must_use]
     pub fn has_link(&self) -> bool {
-        LINK_SEEDS.contains(&self.seed)
+        self.features.link
     }
 
-    /// The target of the link. The configs of its first topic apply to all copies.
+    /// The target, with the source's features. The configs of its first topic apply to all copies.
     pub(crate) fn link_target(&self) -> Self {
         let mut target = self.clone();
         (target.members, target.victim) = (members(FIRST_TARGET_NODE), FIRST_TARGET_NODE);
@@ -60,7 +60,7 @@ impl Scenario {
         let random = self.choice("configs of the copies");
         target.topics[0].set("internal.segment.bytes", &random.within(1_000..8_000));
         // Half of these seeds also have a compacted topic, which the link must leave untiered.
-        if !self.seed.is_multiple_of(3) {
+        if !self.is_combined() && !self.seed.is_multiple_of(3) {
             target.features.tiering = true;
             bucket::tier(&mut target.topics, &random, false);
             target.settings.extend(bucket::settings(self.seed, true, false));

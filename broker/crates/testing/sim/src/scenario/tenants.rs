@@ -4,19 +4,32 @@ use std::ops::Range;
 
 use super::disruption::SHORT_TIMEOUTS;
 use super::{Member, Scenario};
+use crate::client::TopicSpec;
 use crate::workload::Workload;
 
-/// The seeds with tenants. They have three brokers and backups, and end with a restore. Of three
+/// Seeds with only tenants. They have three brokers and backups, and end with a restore. Of three
 /// consecutive seeds, two have a backup key, and one of those restores without it.
 pub const TENANT_SEEDS: Range<u64> = 400_000..500_000;
 
 const BACKUP_KEY_FILE: &str = "barnabas.backup.key.file";
 
 impl Scenario {
-    /// Whether the cluster has tenants instead of the usual clients.
+    /// Whether the cluster has tenants.
     #[must_use]
     pub fn has_tenants(&self) -> bool {
-        TENANT_SEEDS.contains(&self.seed)
+        self.features.tenants
+    }
+
+    /// The topic that reaches `storedBytes`. The usual clients do not write to it.
+    pub(crate) fn limited_topic(&self) -> TopicSpec {
+        let name = if self.is_combined() { "stored0" } else { self.topics[0].name.as_str() };
+        TopicSpec { name: name.to_owned(), partitions: 3, ..self.topics[0].clone() }
+    }
+
+    /// The scenario with only the faults under which tenants approach their limits.
+    pub(crate) fn with_tenant_faults(mut self) -> Self {
+        (self.faults, self.mix.flaky_traffic) = (self.faults.nondestructive(), None);
+        self
     }
 
     /// The path of the backup key on every host, if there is a key.
@@ -31,21 +44,35 @@ impl Scenario {
         Some(("barnabas.restore.key.file".to_owned(), path.to_owned()))
     }
 
-    /// Reduces a scenario with tenants to one topic, in a cluster that tolerates any node's loss.
+    /// Gives tenants a cluster that tolerates any node's loss. The [`TENANT_SEEDS`] keep only one
+    /// topic, and none of the usual clients.
     pub(super) fn with_tenants(mut self) -> Self {
         if !self.has_tenants() {
+            return self;
+        }
+        let owned = |(name, value): (&str, &str)| (name.to_owned(), value.to_owned());
+        self.settings.extend(SHORT_TIMEOUTS.map(owned));
+        if self.is_combined() {
+            if self.controllers().count() == 1 {
+                let controller = |id| Member { id, broker: false, controller: true, rack: None };
+                self.members.extend([5, 6].map(controller));
+            }
+            let faults = &mut self.faults;
+            // A lost checkpoint undoes the deletion that took a tenant below its limit.
+            (faults.data_loss, faults.removed_log_dirs) = (false, false);
+            faults.segment_loss = false;
+            // The bandwidth is sized for records, not for the fetches of many empty partitions.
+            faults.lasting_narrow_link = false;
             return self;
         }
         let nodes = self.choice("nodes with tenants").pick(&[3, 3, 6]);
         let member = |id| Member { id, broker: id <= 3, controller: id > nodes - 3, rack: None };
         (self.members, self.victim) = ((1..=nodes).map(member).collect(), 1);
         (self.workload, self.groups, self.share_consumers) = (Workload::default(), 0, 0);
-        (self.faults, self.mix.flaky_traffic) = (self.faults.nondestructive(), None);
         self.topics.truncate(1);
         self.topics[0].partitions = 3;
         let key = (!self.seed.is_multiple_of(3)).then_some((BACKUP_KEY_FILE, "/backup.key"));
-        let settings = SHORT_TIMEOUTS.into_iter().chain(key);
-        self.settings.extend(settings.map(|(name, value)| (name.to_owned(), value.to_owned())));
-        self
+        self.settings.extend(key.map(owned));
+        self.with_tenant_faults()
     }
 }

@@ -45,6 +45,21 @@ impl ClusterPair<'_> {
         Some(())
     }
 
+    /// Checks that the source still accepts writes, and has its schemas.
+    pub(super) async fn probe_source(&mut self) -> Option<()> {
+        let (run, exempt) = (self.source.run, Exemptions::default());
+        let image = self.source.cluster.newest_image().unwrap_or_default();
+        let probes = run.probe(self.source.router(), &image, &exempt).boxed_local();
+        self.complete("writes to the source", probes).await
+    }
+
+    /// Waits for a backup of everything that was checked, and keeps it for the restore.
+    pub(super) async fn back_up_target(&mut self) -> Option<()> {
+        Box::pin(self.recover_target()).await?;
+        self.target.run.freeze_source();
+        Some(())
+    }
+
     async fn recover_target(&mut self) -> Option<()> {
         self.await_nodes().await?;
         let (run, observer) = (self.target.run, &mut self.observer);
@@ -99,6 +114,9 @@ impl ClusterPair<'_> {
         let copy = self.complete(&what, reading.boxed_local()).await?;
         let logs = LogComparison { source, copy, cutover, is_compacted, is_complete };
         let text = logs.difference().map(|text| format!("{partition}, {cutover:?}: {text}"));
+        if !is_compacted {
+            self.copies.insert(partition.clone(), logs.copy);
+        }
         self.report(text.map(|text| (ViolationKind::WrongCopy, text)))
     }
 
@@ -117,6 +135,11 @@ impl ClusterPair<'_> {
         );
         let (committed, (found, epoch)) = self.complete("offsets", fetches.boxed_local()).await?;
         let expected = committed.min(self.cutover(partition)?.offset);
+        if self.target.run.scenario.features.restore {
+            // The restored cluster must have exactly the synced offset.
+            self.target.run.history.committing(group, partition, found);
+            self.target.run.history.committed(group, partition, found);
+        }
         let may_lag = self.ending != LinkEnding::Promotion && group != IDLE_GROUP;
         let is_wrong = epoch != -1 || found > expected || (found < expected && !may_lag);
         let text = format!("{group}, {partition}: {found} with epoch {epoch}, expected {expected}");

@@ -12,11 +12,12 @@ use futures::future::{LocalBoxFuture, join};
 use tokio::time::Instant;
 
 use super::steps::StepFaults;
-use crate::client::{LINK, LinkAdmin, RECREATED_TOPIC, Router};
+use crate::client::{LEDGER_TOPIC, LINK, LinkAdmin, RECREATED_TOPIC, Router};
 use crate::cluster::Cluster;
 use crate::history::{Partition, ViolationKind};
 use crate::nemesis::Nemesis;
 use crate::observer::{Finding, Observer, tiers};
+use crate::run::restore::CopiedLogs;
 use crate::run::{POLL_INTERVAL, Run};
 use crate::scenario::LinkEnding;
 
@@ -43,6 +44,8 @@ pub(super) struct ClusterPair<'a> {
     pub(super) step_faults: Option<StepFaults>,
     /// The fault that [`RECREATED_TOPIC`] may have.
     pub(super) expected_fault: Option<Reason>,
+    /// The uncompacted copies that have passed their comparison with the source.
+    pub(super) copies: CopiedLogs,
     definition: Option<LinkDefinition>,
     faults_end: Option<Instant>,
 }
@@ -78,6 +81,7 @@ impl<'a> ClusterPair<'a> {
             ending,
             step_faults: None,
             expected_fault: None,
+            copies: CopiedLogs::new(),
             definition: None,
             faults_end: None,
         }
@@ -97,9 +101,14 @@ impl<'a> ClusterPair<'a> {
         let (run, expected) = (self.target.run, self.definition.take());
         run.world.trace.event(|| format!("the link is set to {state:?}"));
         let all = Selection { include: vec!["*".to_owned()], exclude: Vec::new() };
+        let mut topics = all.clone();
+        if self.source.run.scenario.features.tiering {
+            // The ledger's retention would overtake a paused link.
+            topics.exclude.push(format!("{LEDGER_TOPIC}*"));
+        }
         let definition = LinkDefinition {
             bootstrap: self.source.cluster.bootstrap().iter().map(ToString::to_string).collect(),
-            topics: all.clone(),
+            topics,
             groups: all,
             topic_config: run.scenario.topics[0].configs.iter().cloned().collect(),
             replication_factor: Some(3),
@@ -232,6 +241,9 @@ impl<'a> ClusterPair<'a> {
     fn observe(&mut self) -> Option<()> {
         // Updates the quorum leader, which faults can target.
         drop(self.source.run.world.network.take_events());
+        if self.source.run.scenario.bucket().is_some() {
+            self.source.run.observe_bucket(self.source.cluster, &mut Observer::default());
+        }
         let run = self.target.run;
         self.observer.observe(self.target.cluster, run.history);
         if run.scenario.bucket().is_some() {

@@ -9,14 +9,20 @@ use barnabas_metadata::Image;
 use barnabas_metadata::image::ConfigResource;
 use barnabas_records::{ControlType, RecordBatch};
 
-use crate::client::{LEDGER_PRODUCER_ID, Router, await_committed, read_committed, read_range};
+use crate::client::{
+    LEDGER_PRODUCER_ID, LogContents, Router, await_committed, read_committed, read_log_with,
+    read_range,
+};
 use crate::cluster::Cluster;
 use crate::history::{History, Partition, ViolationKind};
 use crate::observer::{tiers, view, view_of_batches};
 use crate::run::FOREVER;
-use crate::scenario::{COMBINED_SEEDS, SCHEMAS_TOPIC, Scenario};
+use crate::scenario::{SCHEMAS_TOPIC, Scenario};
 use crate::store::{AuditedBucket, Backup};
 use crate::{compaction, transfers};
+
+/// The verified logs of a link's target, whose history lacks the copied records.
+pub(in crate::run) type CopiedLogs = BTreeMap<Partition, LogContents>;
 
 /// A backup, and the history of the cluster that made it.
 pub(super) struct Expectation {
@@ -25,6 +31,7 @@ pub(super) struct Expectation {
     backup: Backup,
     image: Image,
     batches: BTreeMap<Partition, Vec<RecordBatch>>,
+    copies: CopiedLogs,
 }
 
 impl Expectation {
@@ -33,6 +40,7 @@ impl Expectation {
         source: &AuditedBucket,
         scenario: &Scenario,
         history: &Arc<History>,
+        copies: CopiedLogs,
     ) -> Option<Self> {
         let backup = chosen_backup(source, scenario)?.clone();
         let image =
@@ -44,6 +52,7 @@ impl Expectation {
             backup,
             image,
             batches,
+            copies,
         })
     }
 
@@ -84,10 +93,19 @@ impl Expectation {
         for (partition, start, end) in logs {
             if transactional.as_deref() == Some(&*partition.topic) {
                 self.read_transactions(&mut router, &partition, start..end).await;
-            } else if self.history.has_acked(&partition) {
+            } else if self.history.has_acked(&partition) && !self.copies.contains_key(&partition) {
                 // Probe writes follow the end of the history.
                 let range = self.history.start(&partition)..end.min(self.history.end(&partition));
                 self.read_records(&mut router, &partition, range).await;
+            }
+        }
+        for (partition, copy) in &self.copies {
+            let restored = read_log_with(&mut router, partition, copy.end).await;
+            for (offset, record) in &copy.records {
+                let found = restored.records.get(offset);
+                if found != Some(record) {
+                    self.report(format!("{partition} has {found:?} at {offset}, not {record:?}"));
+                }
             }
         }
     }
@@ -162,7 +180,9 @@ impl Expectation {
     ) {
         let reads = read_committed(router, partition, range, FOREVER).await.unwrap_or_default();
         let reads: Vec<_> = reads.into_iter().filter(|read| read.value.is_some()).collect();
-        self.history.read_committed(partition, &reads, 0);
+        if !self.copies.contains_key(partition) {
+            self.history.read_committed(partition, &reads, 0);
+        }
         let found: Vec<i64> = reads.iter().map(|read| read.offset).collect();
         let expected = committed_offsets(&self.batches[partition]);
         if found != expected {
@@ -175,16 +195,12 @@ impl Expectation {
     }
 }
 
-/// The backup to restore. Only the [`COMBINED_SEEDS`] choose partial ones.
+/// The backup to restore. Only combined seeds choose partial ones.
 pub(super) fn chosen_backup<'a>(
     source: &'a AuditedBucket,
     scenario: &Scenario,
 ) -> Option<&'a Backup> {
-    if COMBINED_SEEDS.contains(&scenario.seed) {
-        source.newest_backup()
-    } else {
-        source.latest_backup()
-    }
+    if scenario.is_combined() { source.newest_backup() } else { source.latest_backup() }
 }
 
 /// The offsets of the transactional records whose commit marker is in `batches`, ascending.
