@@ -9,6 +9,7 @@ pub mod image;
 pub mod link;
 mod link_state;
 pub mod live;
+pub mod mixed;
 pub mod quota;
 pub mod record;
 pub mod restore;

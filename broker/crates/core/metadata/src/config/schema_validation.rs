@@ -88,7 +88,7 @@ pub enum SubjectStrategy {
 
 impl SchemaValidation {
     /// `None` if validation is off. `config` returns the effective value of a topic config.
-    pub(super) fn resolve(config: impl Fn(&str) -> String) -> Option<Self> {
+    pub(crate) fn resolve(config: impl Fn(&str) -> String) -> Option<Self> {
         let rule = |level, strategy| {
             let checks_payload = match config(level).as_str() {
                 "id" => false,
