@@ -168,6 +168,7 @@ impl Controller {
             config::check_topic(&after, self.layers()).map_err(invalid_config)?;
             config::check_tiering(&resource.name, &stored, &after, self.layers())
                 .map_err(invalid_config)?;
+            self.check_topic_features(&stored, &after)?;
         }
         if resource.resource_type == ConfigResourceType::Group {
             config::check_group(&after, self.layers()).map_err(invalid_config)?;
@@ -319,6 +320,7 @@ impl Controller {
         config::check_topic(&overrides, self.layers()).map_err(invalid_config)?;
         config::check_tiering(topic, &ResourceConfigs::new(), &overrides, self.layers())
             .map_err(invalid_config)?;
+        self.check_topic_features(&ResourceConfigs::new(), &overrides)?;
         let records =
             overrides.iter().map(|(name, value)| record(&resource, name, Some(value.clone())));
         let records = records.collect();

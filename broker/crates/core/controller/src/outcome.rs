@@ -10,17 +10,19 @@ pub struct ControllerResult<T> {
     pub records: Vec<MetadataRecord>,
     /// The new kraft.version, if any. The quorum must set it before the records are appended.
     pub kraft_version: Option<i16>,
+    /// Why a broker is incompatible, for the log: BrokerRegistration has no error message.
+    pub rejection: Option<String>,
     /// The response to send once the records are committed.
     pub response: T,
 }
 
 impl<T> ControllerResult<T> {
     pub(crate) fn new(records: Vec<MetadataRecord>, response: T) -> Self {
-        Self { records, kraft_version: None, response }
+        Self { records, kraft_version: None, rejection: None, response }
     }
 
     pub(crate) fn map<U>(self, wrap: impl FnOnce(T) -> U) -> ControllerResult<U> {
-        let Self { records, kraft_version, response } = self;
-        ControllerResult { records, kraft_version, response: wrap(response) }
+        let Self { records, kraft_version, rejection, response } = self;
+        ControllerResult { records, kraft_version, rejection, response: wrap(response) }
     }
 }

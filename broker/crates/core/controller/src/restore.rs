@@ -112,6 +112,7 @@ impl Controller {
         if phase.is_none_or(|phase| phase > RestorePhase::Metadata) {
             return Ok(Vec::new());
         }
+        self.check_unmixed("restores", ErrorCode::INVALID_REQUEST)?;
         self.check_restorable(backup)?;
         if phase == Some(RestorePhase::Pending) {
             let mut records = backup.source.records();

@@ -269,8 +269,16 @@ impl ThreadState {
         }
         let now_ms = self.driver.now_ms();
         // Only requests that involve features need the quorum description.
-        let concerns_quorum =
-            matches!(request, Request::UpdateFeatures(_) | Request::BrokerRegistration(_));
+        let concerns_quorum = matches!(
+            request,
+            Request::AlterConfigs(_)
+                | Request::BrokerRegistration(_)
+                | Request::CreateTopics(_)
+                | Request::IncrementalAlterConfigs(_)
+                | Request::Link(_)
+                | Request::Restore(_)
+                | Request::UpdateFeatures(_)
+        );
         let quorum = concerns_quorum.then(|| self.quorum());
         let Some(controller) = &mut self.controller else { return Ok(()) };
         controller.set_next_offset(self.driver.log.end().offset);
@@ -282,6 +290,9 @@ impl ThreadState {
             Ok(outcome) => outcome,
             Err(fault) => return self.resign(&fault.into()),
         };
+        if let Some(reason) = &outcome.rejection {
+            tracing::warn!(%reason, "broker registration rejected");
+        }
         let mut end_offset = self.deferred.end_offset();
         if let Some(version) = outcome.kraft_version {
             match self.driver.upgrade(self.epoch, version)? {

@@ -27,7 +27,10 @@ impl Controller {
         if let Err(error) = self.check_registration(now_ms, request) {
             let response =
                 BrokerRegistrationResponse { error_code: error.code, ..Default::default() };
-            return Ok(ControllerResult::new(Vec::new(), response));
+            let rejection = (error.code == ErrorCode::UNSUPPORTED_VERSION)
+                .then(|| format!("broker {}: {}", request.broker_id, error.message));
+            let result = ControllerResult::new(Vec::new(), response);
+            return Ok(ControllerResult { rejection, ..result });
         }
         let id = request.broker_id;
         let existing = self.state.cluster.broker(id).cloned();
@@ -133,6 +136,7 @@ impl Controller {
         }
         self.check_log_dirs(request)?;
         self.check_features(request)?;
+        self.check_kafka_broker(request)?;
         self.check_release(request.features.iter().map(|it| &it.name))
     }
 

@@ -150,6 +150,9 @@ impl Controller {
         } else {
             self.check_supported(name, level)?;
         }
+        if level > current && name == FormatVersion::FEATURE {
+            self.check_format_upgrade()?;
+        }
         if level < current && name == FormatVersion::FEATURE {
             return Err("it cannot be downgraded, because data may use the new formats".to_owned());
         }
@@ -209,6 +212,9 @@ impl Controller {
             }
             Err(match range {
                 Some(_) => format!("{node} only supports levels {min} to {max}"),
+                None if software == NodeSoftware::Kafka => {
+                    format!("{node} runs Apache Kafka: replace it with Barnabas, or remove it")
+                }
                 None => format!("{node} does not support this feature: upgrade or unregister it"),
             })
         };

@@ -395,3 +395,22 @@ fn pauses_link_that_was_backed_up_during_cutover() {
     cluster.put("old", "*", DesiredState::FailedOver);
     assert!(cluster.try_step(stop()));
 }
+
+#[test]
+fn restores_and_kafka_brokers_exclude_each_other() {
+    let mut kafka = registration(5, 1);
+    kafka.features.retain(|feature| !feature.name.starts_with("barnabas."));
+    kafka.features.reverse();
+    let request =
+        RestoreRequest::Topic { topic: saved_topic(1), generation: 4, validate_only: false };
+
+    let mut mixed = Cluster::new(2);
+    mixed.register_with(kafka.clone());
+    assert!(send(&mut mixed, request.clone()).unwrap_err().message.contains("(broker 5)"));
+    let whole = RestoreRequest::Cluster(Arc::new(backup(1)));
+    assert!(send(&mut with_source(mixed), whole).unwrap_err().message.contains("(broker 5)"));
+
+    let mut cluster = Cluster::new(2);
+    send(&mut cluster, request).unwrap();
+    assert_eq!(cluster.register_with(kafka).error_code, ErrorCode::UNSUPPORTED_VERSION);
+}

@@ -60,6 +60,7 @@ impl Controller {
         source: TopicRestore,
     ) -> Result<(Vec<MetadataRecord>, Uuid), ApiError> {
         self.check_not_restoring()?;
+        self.check_unmixed("restores", ErrorCode::INVALID_REQUEST)?;
         self.check_name(&topic.name)?;
         if is_internal(&topic.name) {
             let message = format!("{} is an internal topic: choose another name", topic.name);

@@ -1,17 +1,23 @@
 use barnabas_metadata::FormatVersion::{self, V0_3, V0_4};
 use barnabas_metadata::NodeSoftware::{self, Barnabas, EarlyBarnabas, Kafka};
+use barnabas_metadata::config::AlterOp;
+use barnabas_metadata::image::ConfigResource;
 use barnabas_metadata::link::LinkRequest;
+use barnabas_metadata::record::ConfigRecord;
 use barnabas_metadata::tenant::{DEFINITION_KEY, TENANT_RESOURCE};
 use barnabas_metadata::{EXTENSIONS_FEATURE, MetadataRecord};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::broker_registration::BrokerRegistrationRequest;
 use barnabas_wire::api::controller_registration::{ControllerRegistrationRequest, Feature};
+use barnabas_wire::api::unregister_broker::UnregisterBrokerRequest;
 
 use super::{SAFE, UNSAFE, UPGRADE, update};
-use crate::tests::{Cluster, registration};
+use crate::tests::{Cluster, heartbeat, registration};
 use crate::{Controller, ControllerConfig, Request, Response};
 
 const REJECTED: ErrorCode = ErrorCode::INVALID_UPDATE_VERSION;
+const TIERED: (&str, &str) = ("remote.storage.enable", "true");
+const VALIDATED: (&str, &str) = ("value.schema.validation", "id");
 
 fn broker(id: i32, software: NodeSoftware) -> BrokerRegistrationRequest {
     let mut request = registration(id, 1);
@@ -57,6 +63,29 @@ fn stored(cluster: &Cluster) -> Option<FormatVersion> {
 
 fn raise(cluster: &mut Cluster) -> ErrorCode {
     update(cluster, &[(FormatVersion::FEATURE, 1, UPGRADE)], false)
+}
+
+/// One Barnabas broker with tiered storage and the topic `t`.
+fn with_topic() -> Cluster {
+    let mut cluster = Cluster::new(1);
+    let file = &mut cluster.controller.config.file;
+    file.insert("remote.log.storage.system.enable".to_owned(), "true".to_owned());
+    cluster.create_on("t", &[0]);
+    cluster
+}
+
+/// The error of setting a config, which must be the same for `t` and for a new topic.
+fn config_error(cluster: &Cluster, (name, value): (&str, &str)) -> Option<String> {
+    let operations = [(name, AlterOp::Set, Some(value))];
+    let altered = cluster.controller.alter_resource(&ConfigResource::topic("t"), &operations);
+    let created = cluster.controller.new_topic_configs("new", &[(name, Some(value))]);
+    let message = altered.err().map(|error| error.message);
+    assert_eq!(message, created.err().map(|error| error.message));
+    message
+}
+
+fn unregister(cluster: &mut Cluster, broker_id: i32) {
+    cluster.send(&Request::UnregisterBroker(UnregisterBrokerRequest { broker_id }));
 }
 
 #[test]
@@ -187,4 +216,61 @@ fn extensions_stay_raised_until_links_and_copies_are_gone() {
     assert_eq!(update(&mut cluster, &safely, false), REJECTED, "a copied topic exists");
     assert_eq!(update(&mut cluster, &lowered, false), ErrorCode::NONE);
     assert_eq!(update(&mut cluster, &safely, false), ErrorCode::NONE, "nothing changes");
+}
+
+#[test]
+fn kafka_nodes_block_topic_features_until_removed() {
+    for config in [TIERED, VALIDATED] {
+        let mut cluster = with_topic();
+        cluster.register_with(broker(1, Kafka));
+        register_controller(&mut cluster, 9, Kafka);
+        cluster.controller.config.quorum.voters = vec![0, 9];
+        assert!(config_error(&cluster, config).unwrap().contains("(broker 1, controller 9)"));
+        assert_eq!(config_error(&cluster, (TIERED.0, "false")), None);
+        unregister(&mut cluster, 1);
+        assert!(config_error(&cluster, config).unwrap().contains("(controller 9)"));
+        cluster.controller.config.quorum.voters = vec![0];
+        assert_eq!(config_error(&cluster, config), None);
+    }
+}
+
+#[test]
+fn topic_features_exclude_kafka_until_disabled() {
+    for (name, value) in [TIERED, VALIDATED] {
+        let mut cluster = with_topic();
+        cluster.configure(2, "t", name, Some(value));
+        let outcome = cluster.controller.register_broker(0, &broker(1, Kafka)).unwrap();
+        assert_eq!(outcome.response.error_code, ErrorCode::UNSUPPORTED_VERSION);
+        assert!(outcome.rejection.unwrap().contains(name));
+        cluster.configure(2, "t", "remote.log.delete.on.disable", Some("true"));
+        cluster.configure(2, "t", name, None);
+        assert_eq!(cluster.register_with(broker(1, Kafka)).error_code, ErrorCode::NONE);
+    }
+}
+
+#[test]
+fn kafka_broker_restarts_after_kafka_controller_enabled_tiering() {
+    let mut cluster = with_topic();
+    cluster.register_with(broker(1, Kafka));
+    let (name, value) = (TIERED.0.to_owned(), Some(TIERED.1.to_owned()));
+    let record = ConfigRecord { resource_type: 2, resource_name: "t".to_owned(), name, value };
+    cluster.controller.apply(&[record.into()]).unwrap();
+    assert_eq!(cluster.register_with(broker(1, Kafka)).error_code, ErrorCode::NONE);
+    cluster.configure(2, "t", "retention.ms", Some("5"));
+}
+
+#[test]
+fn stale_kafka_broker_blocks_only_format_upgrade() {
+    let mut cluster = with_topic();
+    cluster.controller.apply(&[V0_3.record()]).unwrap();
+    let epoch = cluster.register_with(broker(1, Kafka)).broker_epoch;
+    cluster.heartbeat(heartbeat(1, epoch));
+    assert!(config_error(&cluster, TIERED).is_some());
+    cluster.expire_session(1);
+    assert!(cluster.controller.state().serving_kafka_nodes().is_empty());
+    cluster.configure(2, "t", TIERED.0, Some(TIERED.1));
+    assert_eq!(cluster.register_with(broker(1, Kafka)).error_code, ErrorCode::UNSUPPORTED_VERSION);
+    assert_eq!(raise(&mut cluster), REJECTED);
+    unregister(&mut cluster, 1);
+    assert_eq!(raise(&mut cluster), ErrorCode::NONE);
 }

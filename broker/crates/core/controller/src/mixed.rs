@@ -1,0 +1,58 @@
+//! Keeps Apache Kafka nodes and the features that only Barnabas has apart.
+
+use barnabas_metadata::NodeSoftware;
+use barnabas_metadata::image::ResourceConfigs;
+use barnabas_metadata::mixed::enabled_feature;
+use barnabas_wire::ErrorCode;
+use barnabas_wire::api::broker_registration::BrokerRegistrationRequest;
+
+use crate::{ApiError, Controller};
+
+impl Controller {
+    /// Fails with `code` if Kafka nodes block `feature`.
+    pub(crate) fn check_unmixed(
+        &self,
+        feature: &'static str,
+        code: ErrorCode,
+    ) -> Result<(), ApiError> {
+        let nodes = self.state.blocking_kafka_nodes(&self.config.quorum.voters);
+        nodes.check(feature).map_err(|error| ApiError::new(code, error.to_string()))
+    }
+
+    /// Checks the features that a change of a topic's overrides enables.
+    pub(crate) fn check_topic_features(
+        &self,
+        before: &ResourceConfigs,
+        after: &ResourceConfigs,
+    ) -> Result<(), ApiError> {
+        let Some(feature) = enabled_feature(before, after) else { return Ok(()) };
+        self.check_unmixed(feature, ErrorCode::INVALID_CONFIG)
+    }
+
+    /// Rejects a Kafka broker that would lose records or skip validation. Controllers are not
+    /// checked: a rejected one would still vote, and its old registration would hide it.
+    pub(crate) fn check_kafka_broker(
+        &self,
+        request: &BrokerRegistrationRequest,
+    ) -> Result<(), ApiError> {
+        // A broker whose registration has kept the features off must be able to restart.
+        if NodeSoftware::of(request.features.iter().map(|it| &it.name)) == NodeSoftware::Kafka
+            && !self.state.blocking_kafka_nodes(&[]).brokers.contains(&request.broker_id)
+            && let Some(conflict) = self.state.kafka_conflict(self.layers())
+        {
+            return Err(ApiError::new(ErrorCode::UNSUPPORTED_VERSION, conflict.to_string()));
+        }
+        Ok(())
+    }
+
+    /// Stale Kafka registrations count from the new format version on, and must not turn off a
+    /// feature that is in use.
+    pub(crate) fn check_format_upgrade(&self) -> Result<(), String> {
+        if self.state.kafka_conflict(self.layers()).is_none() {
+            return Ok(());
+        }
+        let nodes = self.state.kafka_nodes(&self.config.quorum.voters);
+        let feature = "this level with tiered, validated or restored topics";
+        nodes.check(feature).map_err(|error| error.to_string())
+    }
+}
