@@ -50,6 +50,8 @@ async fn step(
     metadata: &dyn Metadata,
     slot: &mut Option<Progress>,
 ) -> Result<Duration> {
+    // Kafka leaders upload nothing. Every broker reports this: Kafka may have the lowest id.
+    metadata.image().serving_kafka_nodes().check("backups")?;
     if !backups.is_coordinator(&metadata.image()) || metadata.is_restoring() {
         *slot = None;
         return Ok(backups.poll());

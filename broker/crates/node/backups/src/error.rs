@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use barnabas_backup::{ContentError, KeyError, KeyFileError};
 use barnabas_backup_store::ReadError;
+use barnabas_metadata::mixed::MixedClusterError;
 use barnabas_objects::StoreError;
 use barnabas_storage::DiskError;
 use barnabas_tiered_storage::BucketError;
@@ -25,6 +26,8 @@ pub(crate) enum BackupError {
     Key(#[from] KeyError),
     #[error(transparent)]
     KeyFile(#[from] KeyFileError),
+    #[error(transparent)]
+    Mixed(#[from] MixedClusterError),
     #[error("cannot read the log: {0}")]
     Log(#[from] barnabas_storage::ReadError),
     #[error("cannot read a secret: {0}")]

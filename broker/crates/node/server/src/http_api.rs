@@ -107,7 +107,8 @@ impl HttpListeners {
     ) -> (Arc<HttpListener>, Arc<ApiService>) {
         let (node, kind, throttles) = (&self.node, config.kind, Arc::<Throttles>::default());
         let access = NodeAccess { node: Arc::clone(node), kind, throttles: Arc::clone(&throttles) };
-        let api = Arc::new(GatedApi { api, gate: Arc::clone(&node.bucket_services.listener_gate) });
+        let gate = Arc::clone(&node.bucket_services.listener_gate);
+        let api = Arc::new(GatedApi { api, gate, image: Arc::clone(&node.cluster.image) });
         let service = Arc::new(ApiService::new(api, Arc::new(access), throttles, config.limits));
         let host = Arc::new(ListenerHost::new(node, kind, &config.security.name));
         let (hosts, connections) = (config.allowed_hosts.clone(), Arc::clone(&node.connections));

@@ -2,6 +2,7 @@
 
 use std::fmt::Display;
 
+use barnabas_metadata::mixed::MixedClusterError;
 use barnabas_objects::StoreError;
 use barnabas_tiering::plan::MissingHistory;
 use barnabas_tiering::{ClaimError, FormatError, ManifestError};
@@ -18,6 +19,8 @@ pub enum BucketError {
     Manifest(#[from] ManifestError),
     #[error(transparent)]
     MissingHistory(#[from] MissingHistory),
+    #[error(transparent)]
+    Mixed(#[from] MixedClusterError),
     #[error("the first check of the bucket has not finished")]
     Connecting,
     #[error("cluster id {0} cannot be part of an object key: it must be URL-safe base64")]

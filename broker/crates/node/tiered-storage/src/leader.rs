@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use arc_swap::ArcSwap;
+use barnabas_metadata::Image;
 use barnabas_metrics::{TieringCounter, TieringMetrics};
 use barnabas_partitions::Replica;
 use barnabas_storage::{ExportRequest, SliceIndex};
@@ -19,6 +21,7 @@ use crate::schedule::{Blocker, StepOutcome};
 /// A replica that leads in `epoch`.
 pub(crate) struct Leader<'a> {
     pub(crate) bucket: &'a ClusterBucket,
+    pub(crate) image: &'a ArcSwap<Image>,
     pub(crate) metrics: &'a TieringMetrics,
     pub(crate) replica: &'a Arc<Replica>,
     pub(crate) epoch: i32,
@@ -148,7 +151,12 @@ impl Leader<'_> {
             );
             return Ok(NextUpload::Until(until));
         }
-        self.on_disk(move |replica| plan_upload(replica, from, now_ms)).await?
+        let next = self.on_disk(move |replica| plan_upload(replica, from, now_ms)).await??;
+        if matches!(next, NextUpload::Until(_)) {
+            // A Kafka controller accepts `remote.storage.enable` in a mixed cluster.
+            self.image.load().blocking_kafka_nodes(&[]).check("tiered storage")?;
+        }
+        Ok(next)
     }
 
     /// Uploads and commits the records from the manifest's end to `until`. Returns `false` if the

@@ -233,8 +233,8 @@ impl TieredStorage {
         let metrics = self.partitions.metrics.tiering();
         let id = partition_id(replica.key);
         let on_expired = &|segments: &[RemoteSegment]| self.schedule().set_expired(id, segments);
-        let result =
-            Leader { bucket: &self.bucket, metrics, replica, epoch, on_expired }.step().await;
+        let (bucket, image) = (&*self.bucket, &*self.image);
+        let result = Leader { bucket, image, metrics, replica, epoch, on_expired }.step().await;
         if leads(replica, epoch) {
             return result;
         }

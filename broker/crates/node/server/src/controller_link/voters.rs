@@ -4,7 +4,10 @@ use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use barnabas_client::{PeerAddress, Peers, Probe};
-use barnabas_metadata::{EXTENSIONS_FEATURE, Image};
+use barnabas_metadata::config::Layers;
+use barnabas_metadata::image::ResourceConfigs;
+use barnabas_metadata::mixed::KafkaConflict;
+use barnabas_metadata::{EXTENSIONS_FEATURE, FormatVersion, Image};
 use barnabas_metadata_log::MetadataLink;
 use barnabas_quorum::{
     AddVoterRequest, Endpoint, NodeId, RemoveVoterRequest, ReplicaKey, Request, Response, Voter,
@@ -111,6 +114,11 @@ async fn prepare_add_voter(
         let message = format!("the new voter does not support {EXTENSIONS_FEATURE}: upgrade it");
         return reject(ErrorCode::INVALID_REQUEST, &message);
     }
+    if voter.feature(FormatVersion::FEATURE).is_none()
+        && let Some(conflict) = voter_conflict(&image.load())
+    {
+        return reject(ErrorCode::INVALID_REQUEST, &conflict.to_string());
+    }
     let probed_ms = i32::try_from(started.elapsed().as_millis()).unwrap_or(i32::MAX);
     let (min, max) = voter.feature(KRAFT_VERSION).map_or((0, 0), |range| (range.min, range.max));
     let endpoints = request.listeners.into_iter().map(|listener| Endpoint {
@@ -129,6 +137,18 @@ async fn prepare_add_voter(
         },
         ack_when_committed: request.ack_when_committed,
     }))
+}
+
+/// A Kafka controller admits Kafka brokers, and drops topic configs that it does not know. While
+/// release 0.3.0 may join, a probe cannot tell it from Kafka.
+fn voter_conflict(image: &Image) -> Option<KafkaConflict> {
+    if image.format_version() == FormatVersion::V0_3 {
+        return None;
+    }
+    // Every tiered topic counts, whichever software tiered it.
+    let tiering = ("remote.log.storage.system.enable".to_owned(), "true".to_owned());
+    let (none, file) = (ResourceConfigs::new(), ResourceConfigs::from([tiering]));
+    image.kafka_conflict(Layers { broker: &none, default_broker: &none, file: &file })
 }
 
 /// Sends a change to a remote leader.

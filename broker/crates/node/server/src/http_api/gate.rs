@@ -1,8 +1,11 @@
-//! Rejects HTTP clients while a restore or a hold keeps the listeners closed.
+//! Rejects HTTP clients while a restore or a hold keeps the listeners closed, and while Apache
+//! Kafka brokers serve: they cannot handle requests on behalf of a caller.
 
 use std::sync::Arc;
 
+use arc_swap::ArcSwap;
 use barnabas_http_api::{Api, ApiError, ApiRequest, ApiResponse, Caller};
+use barnabas_metadata::Image;
 use barnabas_restore::{Admission, ListenerGate};
 use futures::future::{BoxFuture, ready};
 
@@ -10,14 +13,18 @@ use futures::future::{BoxFuture, ready};
 pub(super) struct GatedApi {
     pub(super) api: Arc<dyn Api>,
     pub(super) gate: Arc<ListenerGate>,
+    pub(super) image: Arc<ArcSwap<Image>>,
 }
 
 impl Api for GatedApi {
     fn handle(&self, caller: Caller, request: ApiRequest) -> BoxFuture<'_, ApiResponse> {
-        if self.gate.admission() == Admission::Open {
+        let error = if self.gate.admission() != Admission::Open {
+            ApiError::unavailable("The cluster is starting or being restored. Retry.")
+        } else if let Err(error) = self.image.load().serving_kafka_nodes().check("this API") {
+            ApiError::unavailable(error.to_string())
+        } else {
             return self.api.handle(caller, request);
-        }
-        let error = ApiError::unavailable("The cluster is starting or being restored. Retry.");
+        };
         Box::pin(ready(ApiResponse::from(error)))
     }
 

@@ -62,8 +62,11 @@ impl PartitionLog {
         }
     }
 
-    /// Describes the lack of brokers, if any. The topic is never created with fewer replicas.
-    fn shortage(&self) -> Option<String> {
+    /// Why the topic cannot be created yet. It is never created with fewer replicas.
+    fn blocker(&self) -> Option<String> {
+        if let Err(error) = self.image.load().serving_kafka_nodes().check("the Schema Registry") {
+            return Some(error.to_string());
+        }
         let active = self.image.load().cluster.brokers().filter(|it| it.is_active()).count();
         let needed = usize::try_from(self.topic.replication_factor).unwrap_or(1);
         (active < needed).then(|| {
@@ -121,7 +124,7 @@ impl SchemaLog for PartitionLog {
         let image = self.image.load();
         let topic = image.topics.by_name(TOPIC).ok_or_else(|| {
             let pending = || "the controller has not created it; see the broker log".to_owned();
-            LogError::Missing(self.shortage().unwrap_or_else(pending))
+            LogError::Missing(self.blocker().unwrap_or_else(pending))
         })?;
         let partition = topic.partition(0).filter(|partition| partition.has_leader());
         let partition =
@@ -148,7 +151,7 @@ impl SchemaLog for PartitionLog {
 
     fn create(&self) -> BoxFuture<'_, ()> {
         Box::pin(async {
-            if self.shortage().is_none() {
+            if self.blocker().is_none() {
                 let (topics, now_ms) =
                     (vec![self.topic.clone()], self.partitions.clock().monotonic_ms());
                 self.creations
