@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use barnabas_metadata::Image;
+use barnabas_metadata::record::{BrokerFeature, RegisterBrokerRecord, UnregisterBrokerRecord};
 use barnabas_objects::{Condition, ObjectStore};
 use barnabas_storage::SliceIndex;
 use barnabas_tiering::status::BucketState;
@@ -73,6 +74,29 @@ fn reports_hanging_store_and_resumes() {
             assert!(!broker.metrics().contains("stalled_seconds{"));
         });
     }
+}
+
+#[test]
+fn keeps_records_local_while_kafka_broker_is_registered() {
+    simulate(|store| async move {
+        let broker = tiered(&store).await;
+        let name = "metadata.version".to_owned();
+        let features =
+            vec![BrokerFeature { name, min_supported_version: 7, max_supported_version: 33 }];
+        let (broker_id, broker_epoch) = (2, 1);
+        let kafka =
+            RegisterBrokerRecord { broker_id, broker_epoch, features, ..Default::default() };
+        broker.apply(kafka).await;
+        broker.produce(2);
+        wait(200).await;
+        assert_eq!(broker.extent().await, (0, 5, 5));
+        let stalled = broker.service.status().stalled.remove(0);
+        assert!(stalled.error.unwrap().contains("Apache Kafka nodes (broker 2)"));
+
+        broker.apply(UnregisterBrokerRecord { broker_id, broker_epoch }).await;
+        wait(61).await;
+        assert_eq!(broker.extent().await, (0, 7, 7));
+    });
 }
 
 #[test]
