@@ -386,7 +386,11 @@ fn run(command: Command) -> Result<()> {
         Command::Test { stages, report } => ci::test(&stages, report.as_deref()),
         Command::Qualify { shards } => ci::qualify(&shards),
         Command::Scenarios { names, keep } => scenarios(&names, keep),
-        Command::Upgrade => scenario::upgrade()?.conclude(),
+        Command::Upgrade => {
+            let mut tally = scenario::upgrade_operator()?;
+            tally.add(scenario::upgrade()?);
+            tally.conclude()
+        }
         Command::Bench(arguments) => bench(arguments),
         Command::BenchSchemas { broker, json } => {
             let broker = broker.map_or_else(barnabas_testkit::artifacts::released_broker, Ok)?;

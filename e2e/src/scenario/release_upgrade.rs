@@ -32,8 +32,7 @@ const ROLLOUT_TIMEOUT: Duration = Duration::from_secs(480);
 
 /// Restarts of each 0.1.0 node: for the new image, to start using TLS, and to require it.
 const ROLLS_FROM_0_1_0: usize = 3;
-/// A tag that the checkout's image cannot overwrite, whatever its version.
-const IMAGE_0_3_0: &str = "localhost/barnabas/broker:previous";
+const IMAGE_0_3_0: &str = "localhost/barnabas/broker:0.3.0";
 const RECORD: &str = "a record";
 
 /// Nodes of 0.1.0 have no TLS, and must replicate with upgraded nodes until all use it.
@@ -72,26 +71,32 @@ pub(super) fn from_0_2_0(fixture: &Fixture<'_>) -> Result<()> {
     check_connect_permissions(fixture, CLUSTER)
 }
 
-/// Neither the new operator nor the new brokers change an ACL or a quota.
+/// Neither the new operator nor the new brokers fail a send, or change an ACL or a quota.
 pub(super) fn from_0_3_0(fixture: &Fixture<'_>) -> Result<()> {
     let release = install_earlier(fixture, "0.3.0", V0_3_0)?;
     let cluster = format!("kafkacluster/{CLUSTER}");
     let mut spec = fixture.get(&cluster)?["spec"].take();
-    fixture.local_cluster.tag(&format!("{LOCAL_REGISTRY}/broker:0.3.0"), IMAGE_0_3_0)?;
     spec["image"] = json!(IMAGE_0_3_0);
     spec["nodePools"][0]["storage"]["deleteClaim"] = json!(true);
     fixture.patch_spec(CLUSTER, &spec)?;
     enable_security(fixture)?;
     fixture.await_reconciled(CLUSTER, ROLLOUT_TIMEOUT)?;
     let user = create_user_and_produce(fixture)?;
+    let brokers = Brokers::new(fixture, CLUSTER);
+    brokers.create_topic("")?;
     fixture.in_sibling("shop", |shop| {
         let tenant = Tenant { owner: fixture, shop, cluster: CLUSTER };
         let app = tenant.onboard()?;
         let access = tenant.access()?;
         let image = upgrade_operator(fixture, &release, &user)?;
         tenant.ensure_access(&access).context("the operator's upgrade")?;
+        brokers.await_healthy(3)?;
+        let mut load = brokers.java_load()?;
         fixture.patch_spec(CLUSTER, &json!({"image": image}))?;
-        fixture.await_reconciled(CLUSTER, ROLLOUT_TIMEOUT)?;
+        let status = &fixture.await_reconciled_cluster(CLUSTER, ROLLOUT_TIMEOUT)?["status"];
+        ensure!(status["image"] == image, "the brokers run {}, not {image}", status["image"]);
+        fixture.log(&format!("three nodes upgraded: {}", load.mark()?));
+        load.verify()?;
         tenant.ensure_access(&access).context("the brokers' upgrade")?;
         extensions::enable_and_roll_back(&tenant, &app)
     })
@@ -105,7 +110,7 @@ fn upgrade_operator(
     user: &User<'_>,
 ) -> Result<String> {
     let brokers = Brokers::new(fixture, CLUSTER);
-    let before = brokers.list()?;
+    let (before, load) = (brokers.list()?, brokers.load(ClientTimeout::Default)?);
 
     let await_owner = || {
         let owners = "jsonpath={.items[*].metadata.ownerReferences[*].kind}";
@@ -120,7 +125,6 @@ fn upgrade_operator(
     await_owner()?;
 
     // The rollback of the upgrade guide. Without any value, Helm would reuse the newer ones.
-    load_earlier(fixture, "0.3.0", release)?;
     deployment::install_chart(&fixture.kubernetes, &release.chart(), &["replicas=1"])?;
     fixture.kubernetes.until("0.3.0 has taken over", READY_TIMEOUT, || {
         let set = fixture.get(&format!("statefulset/{CLUSTER}-brokers"))?;
@@ -141,6 +145,7 @@ fn upgrade_operator(
     fixture.await_reconciled(CLUSTER, ROLLOUT_TIMEOUT)?;
     accepts_manifests_of(fixture, release)?;
     ensure!(brokers.list()? == before, "the upgrade restarted a broker");
+    brokers.verify(load)?;
 
     fixture.kubectl(&["delete", "statefulsets", "--all", "--cascade=foreground"])?;
     fixture
@@ -248,19 +253,14 @@ fn install_next(fixture: &Fixture<'_>) -> Result<String> {
 /// Installs the release of `commit` with the chart's defaults, and a cluster of three nodes.
 fn install_earlier(fixture: &Fixture<'_>, version: &str, commit: &str) -> Result<EarlierRelease> {
     let release = EarlierRelease::build(commit)?;
-    load_earlier(fixture, version, &release)?;
-    deployment::install_chart(&fixture.kubernetes, &release.chart(), &[])?;
-    fixture.apply(&cluster_with_pools(CLUSTER, THREE_NODE_POOL))?;
-    fixture.await_reconciled(CLUSTER, ROLLOUT_TIMEOUT)?;
-    Ok(release)
-}
-
-fn load_earlier(fixture: &Fixture<'_>, version: &str, release: &EarlierRelease) -> Result<()> {
     let Binaries { broker, operator } = release.binaries();
     for (name, binary) in [("broker", broker), ("operator", operator)] {
         let (image, program) =
             (format!("{LOCAL_REGISTRY}/{name}:{version}"), format!("barnabas-{name}"));
         fixture.local_cluster.load(&Image::for_binary(&image, &binary, &program))?;
     }
-    Ok(())
+    deployment::install_chart(&fixture.kubernetes, &release.chart(), &[])?;
+    fixture.apply(&cluster_with_pools(CLUSTER, THREE_NODE_POOL))?;
+    fixture.await_reconciled(CLUSTER, ROLLOUT_TIMEOUT)?;
+    Ok(release)
 }
