@@ -33,6 +33,8 @@ mod full_cluster_crash;
 mod gitops;
 mod gitops_example;
 mod hibernation;
+mod lifetime;
+mod link;
 mod maintenance;
 mod manifest_validation;
 mod minikube_storage;
@@ -224,6 +226,7 @@ const QUEUE: &[Scenario] = &[
 const LONG: &[Scenario] = &[
     Scenario { name: "user-scalability", isolation: Isolation::ALONE, run: user_scalability::run },
     Scenario { name: "cluster-link", isolation: Isolation::ALONE, run: cluster_link::run },
+    Scenario { name: "lifetime", isolation: Isolation::ALONE, run: lifetime::run },
 ];
 
 /// Scaling, rebalancing and rollouts under load. They run in the `day-2` stage, or when named.

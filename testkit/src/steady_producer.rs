@@ -3,6 +3,7 @@
 
 use std::fmt;
 use std::io::{BufRead, BufReader, Write};
+use std::path::Path;
 use std::process::{ChildStdout, Command, Stdio};
 use std::time::Duration;
 
@@ -66,10 +67,16 @@ impl SteadyProducer {
         topic: &str,
         configs: &[&str],
     ) -> Result<Self> {
-        let dir = repository().join("e2e/clients/python");
-        command.env("PYTHONPATH", pip::cached("python", &dir.join("requirements.txt"))?);
-        command.arg(dir.join("steady_load.py")).args([servers, topic]).args(configs);
+        add_script(&mut command, "steady_load.py")?.args([servers, topic]).args(configs);
         Self::start(command)
+    }
+
+    /// Starts `transactional_load.py` with a file of librdkafka configs, and does not wait for a
+    /// commit. `command` runs `python3`. Marks count transactions, and there is no
+    /// [`Self::verify`].
+    pub fn transactional(mut command: Command, config: &Path, topic: &str) -> Result<Self> {
+        add_script(&mut command, "transactional_load.py")?.arg(config).arg(topic);
+        Self::spawn(command)
     }
 
     /// The process ID.
@@ -78,13 +85,17 @@ impl SteadyProducer {
     }
 
     /// Waits for the first acknowledgements.
-    fn start(mut command: Command) -> Result<Self> {
+    fn start(command: Command) -> Result<Self> {
+        let mut load = Self::spawn(command)?;
+        ensure!(load.mark()?.acked > 0, "no record of the producer was acknowledged");
+        Ok(load)
+    }
+
+    fn spawn(mut command: Command) -> Result<Self> {
         command.stdin(Stdio::piped()).stdout(Stdio::piped());
         let mut process = command.spawn().context("start the producer")?;
         let output = BufReader::new(process.stdout.take().context("no pipe from the producer")?);
-        let mut load = Self { process: ChildGuard(process), output };
-        ensure!(load.mark()?.acked > 0, "no record of the producer was acknowledged");
-        Ok(load)
+        Ok(Self { process: ChildGuard(process), output })
     }
 
     /// Waits for all pending sends and returns the latencies since the last mark.
@@ -130,4 +141,10 @@ impl SteadyProducer {
         }
         Ok(values)
     }
+}
+
+fn add_script<'a>(python: &'a mut Command, name: &str) -> Result<&'a mut Command> {
+    let dir = repository().join("e2e/clients/python");
+    python.env("PYTHONPATH", pip::cached("python", &dir.join("requirements.txt"))?);
+    Ok(python.arg(dir.join(name)))
 }

@@ -4,7 +4,7 @@
 use std::time::{Duration, Instant};
 
 use barnabas_testkit::ensure;
-use barnabas_testkit::error::Result;
+use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::kafka::{Connection, Partition};
 
 use crate::scenario::brokers::{Broker, Brokers, ClientTimeout, TOPIC};
@@ -29,7 +29,7 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     scale_up(fixture)?;
     let all = brokers.list()?;
     ensure!(before.iter().all(|broker| all.contains(broker)), "an existing broker restarted");
-    let moved = move_leadership(brokers)?.as_secs_f64();
+    let moved = move_leadership(brokers, TOPIC)?.as_secs_f64();
     let wait = load.mark()?.as_secs_f64();
     fixture
         .log(&format!("new broker leads a partition after {moved:.1} s, longest wait {wait:.2} s"));
@@ -66,13 +66,13 @@ fn scale_up(fixture: &Fixture<'_>) -> Result<()> {
 }
 
 /// Reassigns a partition, replacing its leader with the fourth broker.
-fn move_leadership(brokers: Brokers<'_>) -> Result<Duration> {
+pub(super) fn move_leadership(brokers: Brokers<'_>, topic: &str) -> Result<Duration> {
     let started_at = Instant::now();
-    let leader = brokers.leader()?.id;
+    let leader = brokers.topic(topic)?.first().context("no partition")?.leader;
     let mut target = vec![FOURTH];
     target.extend(FIRST.iter().filter(|id| **id != leader));
-    brokers.reassign(TOPIC, &[(0, target.clone())])?;
-    brokers.until(TOPIC, "the new broker leads a partition", MOVE_TIMEOUT, |partition| {
+    brokers.reassign(topic, &[(0, target.clone())])?;
+    brokers.until(topic, "the new broker leads a partition", MOVE_TIMEOUT, |partition| {
         partition.index != 0
             || partition.leader == FOURTH
                 && partition.replicas == target

@@ -8,7 +8,7 @@ use barnabas_testkit::kafka::{Connection, Partition};
 use barnabas_testkit::load::{LoadReport, Remote};
 use barnabas_testkit::{ensure, fail};
 
-use crate::scenario::context::Fixture;
+use crate::scenario::context::{Fixture, READY_TIMEOUT};
 use crate::scenario::steady_load::SteadyLoad;
 use crate::scenario::user::User;
 
@@ -157,6 +157,15 @@ impl<'a> Brokers<'a> {
             None => Ok(true),
         };
         self.fixture.kubernetes.until(&format!("{topic}: {what}"), limit, poll).map(|_| ())
+    }
+
+    /// Deletes a pod with its PVC, and waits for the new PVC.
+    pub(super) fn replace_volume(self, pod: &str) -> Result<()> {
+        let pvc = format!("pvc/data-{pod}");
+        let before = self.fixture.uid(&pvc)?;
+        self.fixture.kubectl(&["delete", &pvc, "--wait=false"])?;
+        self.fixture.kubectl(&["delete", "pod", pod, "--grace-period=0", "--force"])?;
+        self.fixture.await_recreated(&pvc, &before, READY_TIMEOUT)
     }
 
     /// Reassigns partitions to the given replicas.

@@ -105,27 +105,26 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     let machine = User::create(fixture, (CLUSTER, "machine"), "tls", TOPIC)?;
     let before = brokers.list()?;
     let mut load = brokers.load_as(&user)?;
-    let mut connected = connect(fixture, &user)?;
+    let mut connected = connect(fixture, CLUSTER, &user)?;
 
     let all = [Clients::new(&user.files)?, Clients::new(&machine.files)?];
     let mut users = [user, machine];
     let mut advance = |step: &RenewalStep, change: &dyn Fn() -> Result<()>| {
         let old_key = users[1].files.text("user.key")?;
-        run_step(fixture, step, change)?;
+        run_step(fixture, CLUSTER, step, change)?;
         let what = format!("user Secrets reflect {step:?}");
         fixture.kubernetes.until(&what, DETECTION_TIMEOUT, || {
             let mut have_cas = true;
             for (user, clients) in users.iter_mut().zip(&all) {
                 user.renew()?;
                 clients.use_secret(&user.files)?;
-                let trusted = user.files.text("ca.crt")?.matches("BEGIN CERTIFICATE").count();
-                have_cas &= trusted == step.trusted;
+                have_cas &= trusted_cas(user)? == step.trusted;
             }
             let is_renewed = users[1].files.text("user.key")? != old_key;
             Ok(have_cas && (is_renewed || !step.renews_users))
         })?;
         if step.nodes == NodeUpdate::Certificate {
-            await_certificates(fixture, &users[1])?;
+            await_certificates(fixture, CLUSTER, &users[1])?;
         }
         let mut connected = connected.iter_mut();
         connected.try_for_each(|client| client.brokers().map(|_| ())).context("a connected client")
@@ -135,12 +134,8 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
         for (days, step) in &BY_AGE {
             advance(step, &|| expiry::age_by(fixture, *days, step.renews_users))?;
         }
-        let mut value = "true".to_owned();
-        for step in &STEPS {
-            let annotation = format!("{REPLACE}={value}");
-            let annotate = ["annotate", "secret", CA_SECRET, "--overwrite", &annotation];
-            advance(step, &|| kubectl(&annotate))?;
-            value = format!("{}{SINCE}{LONG_AGO}", step.name);
+        for (index, step) in STEPS.iter().enumerate() {
+            advance(step, &|| request_step(fixture, CLUSTER, index))?;
         }
         advance(&FIRST, &|| kubectl(&["delete", "secret", CA_SECRET]))
     };
@@ -155,12 +150,56 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     Ok(())
 }
 
+/// Replaces the CAs of any cluster. After each step, reloads the Secrets of `users` and calls
+/// `update_clients`.
+pub(super) fn replace_cas(
+    fixture: &Fixture<'_>,
+    cluster: &'static str,
+    users: &mut [&mut User<'_>],
+    mut update_clients: impl FnMut() -> Result<()>,
+) -> Result<()> {
+    for (index, step) in STEPS.iter().enumerate() {
+        run_step(fixture, cluster, step, &|| request_step(fixture, cluster, index))?;
+        let what = format!("user Secrets reflect {step:?}");
+        for user in &mut *users {
+            fixture.kubernetes.until(&what, DETECTION_TIMEOUT, || {
+                user.renew()?;
+                Ok(trusted_cas(user)? == step.trusted)
+            })?;
+        }
+        update_clients()?;
+        if step.nodes == NodeUpdate::Certificate {
+            let user = users.first().context("no user")?;
+            await_certificates(fixture, cluster, user)?;
+        }
+    }
+    Ok(())
+}
+
+/// Makes one of the [`STEPS`] due.
+fn request_step(fixture: &Fixture<'_>, cluster: &str, index: usize) -> Result<()> {
+    let annotation = match STEPS[..index].last() {
+        Some(previous) => format!("{REPLACE}={}{SINCE}{LONG_AGO}", previous.name),
+        None => format!("{REPLACE}=true"),
+    };
+    let secret = format!("secret/{cluster}-authorities");
+    fixture.kubectl(&["annotate", &secret, "--overwrite", &annotation]).map(drop)
+}
+
+fn trusted_cas(user: &User<'_>) -> Result<usize> {
+    Ok(user.files.text("ca.crt")?.matches("BEGIN CERTIFICATE").count())
+}
+
 /// Connects clients to all brokers in turn.
-fn connect(fixture: &Fixture<'_>, user: &User<'_>) -> Result<Vec<Connection>> {
+fn connect(
+    fixture: &Fixture<'_>,
+    cluster: &'static str,
+    user: &User<'_>,
+) -> Result<Vec<Connection>> {
     let servers = user.files.text("bootstrap.servers")?;
     let (host, port) = servers.rsplit_once(':').context("bootstrap.servers without a port")?;
     let access = user.files.access()?;
-    let brokers = Brokers::new(fixture, CLUSTER).list()?;
+    let brokers = Brokers::new(fixture, cluster).list()?;
     let brokers = brokers.iter().cycle().take(CLIENTS);
     let open = |address: &str| {
         Connection::open_with_server_name(&format!("{address}:{port}"), host, &access)
@@ -172,15 +211,16 @@ fn connect(fixture: &Fixture<'_>, user: &User<'_>) -> Result<Vec<Connection>> {
 /// changed files.
 fn run_step(
     fixture: &Fixture<'_>,
+    cluster: &'static str,
     step: &RenewalStep,
     change: &dyn Fn() -> Result<()>,
 ) -> Result<()> {
-    let before = reloads(fixture)?;
+    let before = reloads(fixture, cluster)?;
     change()?;
     // A restarted operator checks all certificates immediately.
     operator::restart(fixture)?;
     fixture.kubernetes.until(&format!("{step:?}"), DETECTION_TIMEOUT, || {
-        let secret = fixture.get(&format!("secret/{CA_SECRET}"))?;
+        let secret = fixture.get(&format!("secret/{cluster}-authorities"))?;
         let value = secret["metadata"]["annotations"][REPLACE].as_str().unwrap_or_default();
         let taken = value.split_once(SINCE).map_or("", |(name, _)| name);
         ensure!(taken == step.name, "the annotation is {value:?}");
@@ -190,8 +230,8 @@ fn run_step(
         return Ok(());
     }
     fixture.kubernetes.until("the brokers have read new files", DETECTION_TIMEOUT, || {
-        fixture.refresh_files(CLUSTER)?;
-        let now = reloads(fixture)?;
+        fixture.refresh_files(cluster)?;
+        let now = reloads(fixture, cluster)?;
         ensure!(now.iter().zip(&before).all(|(now, before)| now > before), "{before:?}, {now:?}");
         Ok(true)
     })?;
@@ -200,22 +240,22 @@ fn run_step(
 
 /// Waits until each broker presents a certificate from the newest CA, by trusting only that CA. The
 /// next step restores the user's files.
-fn await_certificates(fixture: &Fixture<'_>, user: &User<'_>) -> Result<()> {
+fn await_certificates(fixture: &Fixture<'_>, cluster: &'static str, user: &User<'_>) -> Result<()> {
     let trusted = user.files.text("ca.crt")?;
     let newest = trusted.rfind("-----BEGIN").context("ca.crt without a certificate")?;
     fs::write(user.files.path("ca.crt"), &trusted[newest..])?;
     fixture.kubernetes.until("the nodes have new certificates", DETECTION_TIMEOUT, || {
-        fixture.refresh_files(CLUSTER)?;
-        connect(fixture, user).map(|_| true)
+        fixture.refresh_files(cluster)?;
+        connect(fixture, cluster, user).map(|_| true)
     })?;
     Ok(())
 }
 
 /// Returns each broker's number of certificate reloads.
-fn reloads(fixture: &Fixture<'_>) -> Result<Vec<usize>> {
+fn reloads(fixture: &Fixture<'_>, cluster: &'static str) -> Result<Vec<usize>> {
     let count = |pod: &str| {
         let log = fixture.kubectl(&["logs", pod])?;
         Ok(log.lines().filter(|line| line.contains(RELOAD_LOG_MESSAGE)).count())
     };
-    Brokers::new(fixture, CLUSTER).list()?.iter().map(|broker| count(&broker.pod)).collect()
+    Brokers::new(fixture, cluster).list()?.iter().map(|broker| count(&broker.pod)).collect()
 }

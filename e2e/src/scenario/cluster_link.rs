@@ -2,19 +2,17 @@
 //! KafkaClusterLink with TLS and SCRAM. Each word's counts must be consecutive across the move.
 
 use std::slice::from_mut;
-use std::thread;
-use std::time::Duration;
 
 use barnabas_testkit::error::{Context, Result};
 use barnabas_testkit::kafka::{self, Connection};
-use barnabas_testkit::kubernetes::condition;
 use barnabas_testkit::{clients, ensure, repository};
-use serde_json::{Value, json};
+use serde_json::json;
 use tempfile::TempDir;
 
 use super::brokers::{Brokers, THREE_NODE_POOL};
-use super::connect::apache::{Apache, USER};
+use super::connect::apache::Apache;
 use super::context::{Fixture, cluster_with_pools, topic_manifest};
+use super::link::{self, LINK, SECRET};
 use super::store::apply_secret;
 use crate::frameworks::jvm::Jvm;
 use crate::frameworks::reader::{END, Reader};
@@ -25,8 +23,6 @@ const CLUSTER: &str = "events";
 const CLUSTER_SPEC: &str = "  extensions: Enabled
   config: {offsets.topic.num.partitions: 3, transaction.state.log.num.partitions: 3}
 ";
-const LINK: &str = "kafkaclusterlink/old";
-const SECRET: &str = "old-cluster";
 /// The source's default, which differs from the target's.
 const RETENTION_MS: &str = "2592000000";
 const SOURCE_CONFIGS: &[(&str, &str)] = &[
@@ -38,7 +34,8 @@ const SOURCE_CONFIGS: &[(&str, &str)] = &[
 ];
 /// Lines per partition in each write to the target.
 const LINES: usize = 500;
-const REFRESH_INTERVAL: Duration = Duration::from_secs(5);
+/// The input, output, repartition and changelog topics.
+const TOPICS: u64 = 4;
 
 pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     fixture.apply(&(cluster_with_pools(CLUSTER, THREE_NODE_POOL) + CLUSTER_SPEC))?;
@@ -64,7 +61,7 @@ impl Migration<'_> {
         let processes = self.processes()?;
         let mut reader = self.count_on_source()?;
         self.apply_link("Promoted")?;
-        self.await_condition(LINK, "Ready", "Promoted")?;
+        self.fixture.await_condition(LINK, "Ready", "Promoted")?;
         self.fixture.log("promoted");
 
         let mut app = self.start_on_target("WordCount", &[self.state_dir().as_str(), "classic"])?;
@@ -94,7 +91,7 @@ impl Migration<'_> {
         let mut app = Jvm::start(self.dir.path(), "on-source", "WordCount", &arguments)?;
         apply_secret(self.fixture, SECRET, &self.source.credentials()?)?;
         self.apply_link("Mirroring")?;
-        self.await_mirroring()?;
+        link::await_mirroring(self.fixture, CLUSTER, TOPICS)?;
         let mut reader = Reader::new(self.start_on_target("Committed", &[OUTPUT])?, OUTPUT);
         reader.await_count(self.lines.len() * WORDS, from_mut(&mut app))?;
         self.fixture.log("the counts are copied");
@@ -121,22 +118,22 @@ impl Migration<'_> {
 
     fn rotate_password(&self) -> Result<()> {
         let credentials = self.source.change_password()?;
-        self.await_condition(LINK, "Reconciling", "CredentialsInvalid")?;
+        self.fixture.await_condition(LINK, "Reconciling", "CredentialsInvalid")?;
         apply_secret(self.fixture, SECRET, &credentials)?;
-        self.await_mirroring()?;
+        link::await_mirroring(self.fixture, CLUSTER, TOPICS)?;
         self.fixture.log("the link uses the new password");
         Ok(())
     }
 
     fn cancel_blocked_promotion(&self) -> Result<()> {
         self.apply_link("Promoted")?;
-        self.await_object(LINK, "waits for the application", |link| {
+        self.fixture.await_object(LINK, "waits for the application", |link| {
             let mut blockers = link["status"]["blockers"].as_array().into_iter().flatten();
             link["status"]["state"] == "Promoting"
                 && blockers.any(|it| it["reason"] == "GroupsActive")
         })?;
         self.apply_link("Mirroring")?;
-        self.await_condition(LINK, "Ready", "Mirroring").map(drop)
+        self.fixture.await_condition(LINK, "Ready", "Mirroring").map(drop)
     }
 
     /// A KafkaTopic without the copied configs stalls, and is Ready with the lines that it names.
@@ -144,7 +141,7 @@ impl Migration<'_> {
         let spec = format!("  partitions: {PARTITIONS}\n");
         self.fixture.apply(&topic_manifest(CLUSTER, topic, &spec))?;
         let object = format!("kafkatopic/{topic}");
-        let message = self.await_condition(&object, "Stalled", "ConfigsNotInSpec")?;
+        let message = self.fixture.await_condition(&object, "Stalled", "ConfigsNotInSpec")?;
         let retention = self.brokers.query(|it| it.topic_config(topic, "retention.ms"))?;
         ensure!(retention.as_deref() == Some(RETENTION_MS), "{topic} retains for {retention:?} ms");
         let (_, configs) = message.split_once("spec.config: ").context(&message)?;
@@ -158,9 +155,9 @@ impl Migration<'_> {
     fn revert(&self) -> Result<()> {
         let before = self.leader(INPUT, 0)?.end_offset(INPUT, 0)?;
         self.apply_link("Mirroring")?;
-        self.await_condition(LINK, "Warning", "AlreadyCutOver")?;
+        self.fixture.await_condition(LINK, "Warning", "AlreadyCutOver")?;
         frameworks::write(&self.source.cluster, INPUT, 0, &["late".to_owned()])?;
-        self.await_object(LINK, "stays promoted and reports the late write", |link| {
+        self.fixture.await_object(LINK, "stays promoted and reports the late write", |link| {
             link["status"]["state"] == "Promoted" && link["status"]["cutover"]["lateRecords"] == 1
         })?;
         let after = self.leader(INPUT, 0)?.end_offset(INPUT, 0)?;
@@ -169,60 +166,11 @@ impl Migration<'_> {
     }
 
     fn apply_link(&self, state: &str) -> Result<()> {
-        let source = json!({
-            "bootstrapServers": self.source.address,
-            "tls": {"ca": {"secretName": SECRET}},
-            "authentication": {"type": "scram-sha-512", "username": USER, "secretName": SECRET},
+        let spec = json!({
+            "topics": [INPUT, OUTPUT, "word-count-*"], "groups": ["word-count"],
+            "followLogStart": ["*-repartition"], "state": state,
         });
-        let link = json!({
-            "apiVersion": "kafka.barnabas.dev/v1alpha1", "kind": "KafkaClusterLink",
-            "metadata": {"name": "old"},
-            "spec": {
-                "clusterRef": {"name": CLUSTER}, "source": source,
-                "topics": [INPUT, OUTPUT, "word-count-*"], "groups": ["word-count"],
-                "followLogStart": ["*-repartition"], "quietPeriodSeconds": 2, "state": state,
-            },
-        });
-        self.fixture.apply(&link.to_string())
-    }
-
-    /// Waits until new credentials are in use, and the link has the input, output, repartition and
-    /// changelog topics.
-    fn await_mirroring(&self) -> Result<()> {
-        self.fixture.kubernetes.until("the link copies four topics", TIMEOUT, || {
-            self.fixture.refresh_files(CLUSTER)?;
-            thread::sleep(REFRESH_INTERVAL);
-            let link = self.fixture.get(LINK)?;
-            let is_ready = has_condition(&link, "Ready", "Mirroring");
-            ensure!(is_ready && link["status"]["topics"] == 4, "{}", link["status"]);
-            Ok(true)
-        })?;
-        Ok(())
-    }
-
-    /// Waits until a condition is true for this reason, and returns its message.
-    fn await_condition(&self, object: &str, kind: &str, reason: &str) -> Result<String> {
-        let what = format!("is {kind}: {reason}");
-        let found = self.await_object(object, &what, |it| has_condition(it, kind, reason))?;
-        Ok(condition(&found, kind)?["message"].as_str().unwrap_or_default().to_owned())
-    }
-
-    /// Waits until an object with a current status satisfies `predicate`, and returns it.
-    fn await_object(
-        &self,
-        object: &str,
-        what: &str,
-        predicate: impl Fn(&Value) -> bool,
-    ) -> Result<Value> {
-        let (fixture, what) = (self.fixture, format!("{object} {what}"));
-        let mut found = Value::Null;
-        fixture.kubernetes.until_object(&fixture.namespace, object, &what, TIMEOUT, |it| {
-            let is_current = it["status"]["observedGeneration"] == it["metadata"]["generation"];
-            ensure!(is_current && predicate(it), "{}", it["status"]);
-            found = it.clone();
-            Ok(true)
-        })?;
-        Ok(found)
+        link::apply(self.fixture, CLUSTER, &self.source, spec)
     }
 
     /// The UID and restart count of each broker pod.
@@ -255,8 +203,4 @@ impl Migration<'_> {
         let leader = found.context(format!("there is no {topic}-{partition}"))?.leader;
         Connection::open(&format!("{}:9092", self.brokers.by_id(leader)?.address))
     }
-}
-
-fn has_condition(object: &Value, kind: &str, reason: &str) -> bool {
-    condition(object, kind).is_ok_and(|it| it["status"] == "True" && it["reason"] == reason)
 }

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use super::context::{Fixture, READY_TIMEOUT, cluster_with};
 use super::user::User;
 
-const CLUSTER: &str = "events";
+pub(super) const CLUSTER: &str = "events";
 const BROKERS: [&str; 3] = ["events-brokers-0", "events-brokers-1", "events-brokers-2"];
 const ROLL_TIMEOUT: Duration = Duration::from_secs(360);
 const KEY: &str = "console-session-key";
@@ -84,22 +84,23 @@ fn replaces_password(browser: &mut Browser<'_>) -> Result<()> {
 }
 
 /// curl with a cookie jar. It opens `localhost`, as through a port-forward, and verifies that name.
-struct Browser<'a> {
-    fixture: &'a Fixture<'a>,
-    user: User<'a>,
+pub(super) struct Browser<'a> {
+    /// The namespace of [`CLUSTER`].
+    pub fixture: &'a Fixture<'a>,
+    pub user: User<'a>,
 }
 
 impl Browser<'_> {
-    fn sign_in(&self) -> Result<()> {
+    pub(super) fn sign_in(&self) -> Result<()> {
+        let name = self.user.files.text("username")?;
         let password = self.user.files.text("password")?;
-        let session =
-            self.post("/auth/login", &json!({"username": "app", "password": password}))?;
-        ensure!(session["user"] == "app", "signing in returned {session}");
+        let session = self.post("/auth/login", &json!({"username": name, "password": password}))?;
+        ensure!(session["user"] == name, "signing in returned {session}");
         self.await_status("200")
     }
 
     /// Waits until each broker responds with `expected` to the cookie of the last sign-in.
-    fn await_status(&self, expected: &str) -> Result<()> {
+    pub(super) fn await_status(&self, expected: &str) -> Result<()> {
         for broker in BROKERS {
             let host = format!("{broker}.events-brokers");
             let options = ["-o", "/dev/null", "-w", "%{http_code}"];

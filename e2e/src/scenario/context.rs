@@ -3,12 +3,12 @@
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use barnabas_testkit::artifacts;
 use barnabas_testkit::error::{Failure, Result};
 use barnabas_testkit::kafka::{self, Connection};
 use barnabas_testkit::kubernetes::{Kubernetes, PortForward, condition};
 use barnabas_testkit::test_cluster::LocalCluster;
-use serde_json::Value;
+use barnabas_testkit::{artifacts, ensure};
+use serde_json::{Value, json};
 
 /// Generous, because the machine is small and other scenarios may restart the operator.
 pub(super) const READY_TIMEOUT: Duration = Duration::from_secs(120);
@@ -41,27 +41,27 @@ impl Fixture<'_> {
     /// # Errors
     ///
     /// Fails if `work` fails or the namespace cannot be deleted.
-    pub(super) fn in_sibling(
+    pub(super) fn in_sibling<T>(
         &self,
         name: &str,
-        work: impl FnOnce(&Fixture<'_>) -> Result<()>,
-    ) -> Result<()> {
+        work: impl FnOnce(&Fixture<'_>) -> Result<T>,
+    ) -> Result<T> {
         self.in_namespace(&self.sibling(name).namespace, work)
     }
 
     /// Like [`Self::in_sibling`], in a namespace with exactly this name.
-    pub(super) fn in_namespace(
+    pub(super) fn in_namespace<T>(
         &self,
         name: &str,
-        work: impl FnOnce(&Fixture<'_>) -> Result<()>,
-    ) -> Result<()> {
+        work: impl FnOnce(&Fixture<'_>) -> Result<T>,
+    ) -> Result<T> {
         let kubernetes = self.kubernetes.clone();
         let other = Fixture { namespace: name.to_owned(), kubernetes, ..*self };
         other.kubernetes.restricted_namespace(&other.namespace)?;
         let outcome = work(&other);
         let arguments = ["delete", "namespace", &other.namespace, "--timeout=120s"];
         let deleted = other.kubernetes.kubectl(&arguments);
-        outcome.and(deleted.map(|_| ()))
+        outcome.and_then(|value| deleted.map(|_| value))
     }
 
     /// Prints a progress line.
@@ -113,7 +113,7 @@ impl Fixture<'_> {
 
     /// Changes the spec of a cluster by a JSON merge patch.
     pub(super) fn patch_spec(&self, cluster: &str, spec: &Value) -> Result<()> {
-        let patch = serde_json::json!({ "spec": spec }).to_string();
+        let patch = json!({ "spec": spec }).to_string();
         self.kubectl(&["patch", "kafkacluster", cluster, "--type=merge", "-p", &patch]).map(|_| ())
     }
 
@@ -170,6 +170,31 @@ impl Fixture<'_> {
             Err(Failure::new(object["status"]["conditions"].to_string()))
         })?;
         Ok(message)
+    }
+
+    /// Like [`Self::until_condition`], for any object.
+    pub(super) fn await_condition(&self, object: &str, kind: &str, reason: &str) -> Result<String> {
+        let what = format!("is {kind}: {reason}");
+        let found = self.await_object(object, &what, |it| has_condition(it, kind, reason))?;
+        Ok(condition(&found, kind)?["message"].as_str().unwrap_or_default().to_owned())
+    }
+
+    /// Waits until an object with a current status satisfies `predicate`, and returns it.
+    pub(super) fn await_object(
+        &self,
+        object: &str,
+        what: &str,
+        predicate: impl Fn(&Value) -> bool,
+    ) -> Result<Value> {
+        let (what, limit) = (format!("{object} {what}"), 2 * READY_TIMEOUT);
+        let mut found = Value::Null;
+        self.kubernetes.until_object(&self.namespace, object, &what, limit, |it| {
+            let is_current = it["status"]["observedGeneration"] == it["metadata"]["generation"];
+            ensure!(is_current && predicate(it), "{}", it["status"]);
+            found = it.clone();
+            Ok(true)
+        })?;
+        Ok(found)
     }
 
     /// Waits until an object is `Stalled` for violating this KafkaTenant rule. A missing grant may
@@ -294,6 +319,18 @@ spec:
     )
 }
 
+/// A Barnabas resource of any kind.
+pub(super) fn manifest(kind: &str, name: &str, spec: &Value) -> String {
+    let version = "kafka.barnabas.dev/v1alpha1";
+    json!({"apiVersion": version, "kind": kind, "metadata": {"name": name}, "spec": spec})
+        .to_string()
+}
+
+/// Whether a condition is true for this reason.
+pub(super) fn has_condition(object: &Value, kind: &str, reason: &str) -> bool {
+    condition(object, kind).is_ok_and(|it| it["status"] == "True" && it["reason"] == reason)
+}
+
 /// Whether an object is fully reconciled according to kstatus.
 fn is_settled(object: &Value) -> bool {
     let is_current = object["status"]["observedGeneration"] == object["metadata"]["generation"];
@@ -303,8 +340,6 @@ fn is_settled(object: &Value) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::*;
 
     #[test]

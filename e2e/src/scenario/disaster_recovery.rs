@@ -65,7 +65,7 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     let next = consume(app, 1)?;
     ensure!(next.trim() == "40", "the group continued at offset {next}");
 
-    await_phase(fixture, &["Independent"])?;
+    await_phase(fixture, RESTORED, &["Independent"])?;
     ensure!(objects(&store, "first")? == source_objects, "the restore changed its source");
     fixture.patch_spec(RESTORED, &json!({"restoreFrom": null}))?;
     fixture.await_reconciled(RESTORED, RESTORE_TIMEOUT)?;
@@ -100,7 +100,7 @@ fn restore(fixture: &Fixture<'_>, store: &Store) -> Result<()> {
     fixture.log(&cause);
     let started_at = Instant::now();
     apply_key(fixture, "right")?;
-    await_phase(fixture, &["Copying", "Independent"])?;
+    await_phase(fixture, RESTORED, &["Copying", "Independent"])?;
     fixture.log(&format!("listeners open after {} s", started_at.elapsed().as_secs()));
     fixture.await_reconciled(RESTORED, RESTORE_TIMEOUT).map(drop)
 }
@@ -120,8 +120,13 @@ fn redirect(fixture: &Fixture<'_>, clients: &Clients<'_>) -> Result<()> {
     Ok(())
 }
 
-fn apply_key(fixture: &Fixture<'_>, word: &str) -> Result<()> {
+pub(super) fn apply_key(fixture: &Fixture<'_>, word: &str) -> Result<()> {
     apply_secret(fixture, "backup-key", &json!({"key": word.repeat(8)}))
+}
+
+/// Frequent backups, with the key of [`apply_key`].
+pub(super) fn backup_spec() -> Value {
+    json!({"intervalSeconds": 5, "encryptionKeySecretName": "backup-key"})
 }
 
 /// Applies everything at once, as GitOps does. `more` has further lines of the cluster's spec.
@@ -132,7 +137,7 @@ fn apply_manifests(
     more: &str,
 ) -> Result<()> {
     apply_secret(fixture, "password", &json!({"password": "kept-in-a-vault"}))?;
-    let backup = json!({"intervalSeconds": 5, "encryptionKeySecretName": "backup-key"});
+    let backup = backup_spec();
     let (manifest, bucket) = (cluster_with(cluster, LISTENERS, POOLS), store.spec(prefix, &backup));
     let mut all = vec![format!("{manifest}  tieredStorage: {bucket}\n{more}")];
     let tiered = json!({
@@ -228,7 +233,7 @@ fn compare(found: &Content, expected: &Content) -> Result<()> {
 }
 
 /// Waits for a backup that started after this call.
-fn await_backup(fixture: &Fixture<'_>, cluster: &str) -> Result<()> {
+pub(super) fn await_backup(fixture: &Fixture<'_>, cluster: &str) -> Result<()> {
     let now = process::output(Command::new("date").args(["-u", "+%FT%TZ"]))?;
     await_status(fixture, cluster, "a new backup is complete", |status| {
         let last = &status["tieredStorage"]["lastBackup"];
@@ -236,8 +241,8 @@ fn await_backup(fixture: &Fixture<'_>, cluster: &str) -> Result<()> {
     })
 }
 
-fn await_phase(fixture: &Fixture<'_>, phases: &[&str]) -> Result<()> {
-    await_status(fixture, RESTORED, &format!("the restore is {}", phases[0]), |status| {
+pub(super) fn await_phase(fixture: &Fixture<'_>, cluster: &str, phases: &[&str]) -> Result<()> {
+    await_status(fixture, cluster, &format!("the restore is {}", phases[0]), |status| {
         phases.iter().any(|phase| status["restore"]["phase"] == *phase)
     })
 }
@@ -270,7 +275,7 @@ fn refuses_shared_prefix(fixture: &Fixture<'_>, store: &Store) -> Result<()> {
 }
 
 /// Deletes the namespace of the running cluster. Kubernetes rechecks it every half grace period.
-fn delete_namespace(fixture: &Fixture<'_>) -> Result<()> {
+pub(super) fn delete_namespace(fixture: &Fixture<'_>) -> Result<()> {
     let Fixture { kubernetes, namespace, .. } = fixture;
     let object = format!("namespace/{namespace}");
     kubernetes.kubectl(&["delete", &object, "--wait=false"])?;

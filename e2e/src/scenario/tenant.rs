@@ -1,4 +1,4 @@
-//! A tenant with the prefix `shop.`, on a cluster with a plaintext and a SCRAM listener.
+//! A tenant, usually with the prefix `shop.`, on a cluster with a plaintext and a SCRAM listener.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +10,7 @@ use barnabas_wire::api::{DescribeAclsRequest, DescribeClientQuotasRequest};
 use serde_json::{Value, json};
 
 use crate::scenario::brokers::Brokers;
-use crate::scenario::context::{Fixture, READY_TIMEOUT};
+use crate::scenario::context::{Fixture, READY_TIMEOUT, manifest};
 use crate::scenario::user::User;
 
 /// The topic that the tenant's user creates.
@@ -29,14 +29,18 @@ pub(super) struct Tenant<'a> {
 impl<'a> Tenant<'a> {
     /// Grants four partitions and creates the user `app`, with only the fields of release 0.3.0.
     pub(super) fn onboard(&self) -> Result<User<'a>> {
-        let labels = json!({"kubernetes.io/metadata.name": self.shop.namespace});
-        let spec = json!({
-            "clusterRef": {"name": self.cluster}, "namespaceSelector": {"matchLabels": labels},
-            "topicPrefixes": ["shop."], "limits": {"partitions": 4},
-        });
-        self.owner.apply(&manifest("KafkaTenant", "shop", &spec))?;
+        self.grant("shop", json!({"limits": {"partitions": 4}}))?;
         self.apply_user("app", &["Read", "Write"])?;
         User::load(self.shop, "app")
+    }
+
+    /// Applies a KafkaTenant that grants the prefix `NAME.`, with the rules of `spec`.
+    pub(super) fn grant(&self, name: &str, mut spec: Value) -> Result<()> {
+        let labels = json!({"kubernetes.io/metadata.name": self.shop.namespace});
+        spec["clusterRef"] = json!({"name": self.cluster});
+        spec["namespaceSelector"] = json!({"matchLabels": labels});
+        spec["topicPrefixes"] = json!([format!("{name}.")]);
+        self.owner.apply(&manifest("KafkaTenant", name, &spec))
     }
 
     /// Applies a resource in the tenant's namespace.
@@ -46,9 +50,13 @@ impl<'a> Tenant<'a> {
     }
 
     pub(super) fn apply_user(&self, name: &str, operations: &[&str]) -> Result<()> {
+        self.apply_user_with(name, &json!([{"topics": ["shop.*"], "operations": operations}]))
+    }
+
+    pub(super) fn apply_user_with(&self, name: &str, acls: &Value) -> Result<()> {
         let spec = json!({
             "authentication": {"type": "scram-sha-512"},
-            "acls": [{"topics": ["shop.*"], "operations": operations}],
+            "acls": acls,
             "quotas": {"producerByteRate": 10_000_000},
         });
         self.apply("KafkaUser", name, spec)
@@ -151,10 +159,4 @@ pub(super) fn ensure_rejected<T>(outcome: Result<T>, code: ErrorCode) -> Result<
     let error = outcome.err().context(format!("expected {code}, but the request succeeded"))?;
     ensure!(error.to_string().contains(&code.to_string()), "expected {code}: {error}");
     Ok(())
-}
-
-fn manifest(kind: &str, name: &str, spec: &Value) -> String {
-    let version = "kafka.barnabas.dev/v1alpha1";
-    json!({"apiVersion": version, "kind": kind, "metadata": {"name": name}, "spec": spec})
-        .to_string()
 }

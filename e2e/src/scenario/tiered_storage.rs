@@ -41,11 +41,7 @@ pub(super) fn volume_loss(fixture: &Fixture<'_>) -> Result<()> {
     await_local_size(fixture, &brokers.list()?, 150 * MB)?;
 
     let (lost, started_at) = (leader(brokers)?, Instant::now());
-    let pvc = format!("pvc/data-{}", lost.pod);
-    let before = fixture.uid(&pvc)?;
-    fixture.kubectl(&["delete", &pvc, "--wait=false"])?;
-    fixture.kubectl(&["delete", "pod", &lost.pod, "--grace-period=0", "--force"])?;
-    fixture.await_recreated(&pvc, &before, READY_TIMEOUT)?;
+    brokers.replace_volume(&lost.pod)?;
     fixture.await_ready(&format!("pod/{}", lost.pod))?;
     brokers.until(HISTORY, "is in sync", READY_TIMEOUT, |it| it.in_sync.len() == 3)?;
     let received_mb = received_bytes(fixture, &brokers.by_id(lost.id)?)? / MB;

@@ -21,13 +21,8 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
 
     let started_at = Instant::now();
     let active = brokers.query(Connection::quorum)?.leader;
-    let pod = brokers.by_id(active)?.pod;
-    let pvc = format!("pvc/data-{pod}");
-    let before = fixture.uid(&pvc)?;
-    fixture.kubectl(&["delete", &pvc, "--wait=false"])?;
-    fixture.kubectl(&["delete", "pod", &pod, "--grace-period=0", "--force"])?;
+    brokers.replace_volume(&brokers.by_id(active)?.pod)?;
     let wait = load.mark()?;
-    fixture.await_recreated(&pvc, &before, READY_TIMEOUT)?;
     brokers.await_healthy(3)?;
     let took = started_at.elapsed().as_secs_f64();
     let wait = load.mark()?.max(wait).as_secs_f64();
