@@ -62,7 +62,11 @@ pub(crate) fn code_text(code: ErrorCode) -> String {
         ErrorCode::NOT_ENOUGH_REPLICAS => "too few replicas are in sync; check the brokers",
         ErrorCode::MESSAGE_TOO_LARGE => "the record exceeds the topic's max.message.bytes",
         _ => {
-            return code.to_string().trim_end_matches("_EXCEPTION").replace('_', " ").to_lowercase();
+            return code
+                .to_string()
+                .trim_end_matches("_EXCEPTION")
+                .replace('_', " ")
+                .to_lowercase();
         }
     };
     text.to_owned()
