@@ -124,7 +124,7 @@ pub(crate) fn check_supported(config: &BrokerConfig) -> Result<(), StartError> {
     Ok(())
 }
 
-fn is_supported(name: &str, level: i16) -> bool {
+pub(crate) fn is_supported(name: &str, level: i16) -> bool {
     match name {
         METADATA_VERSION => MetadataVersion::from_level(level).is_some(),
         KRAFT_VERSION => true,

@@ -33,6 +33,11 @@ pub(crate) enum Command {
     Dev(DevArguments),
     /// Run a node configured by KAFKA_* environment variables, like the apache/kafka image.
     Container(ContainerArguments),
+    /// Check whether Barnabas can replace the Apache Kafka node that runs on this machine.
+    ///
+    /// Reads the properties, the key stores and the node's replica of the metadata log, and changes
+    /// nothing. Use Kafka's user, working directory and KAFKA_OPTS. Exits with 3 on blockers.
+    Preflight(PreflightArguments),
     /// Check that the bucket works with the barnabas.bucket.* settings.
     ///
     /// Writes, reads, lists and deletes one small object, and verifies conditional writes.
@@ -108,6 +113,23 @@ pub(crate) struct RunArguments {
     /// Address for /livez, /readyz and /metrics. Overrides barnabas.http.listener.
     #[arg(long, value_name = "ADDRESS:PORT")]
     pub(crate) http: Option<SocketAddr>,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct PreflightArguments {
+    #[command(flatten)]
+    pub(crate) source: ConfigSource,
+    /// Format of the report.
+    #[arg(short = 'o', long, value_enum, default_value = "text")]
+    pub(crate) output: ReportFormat,
+}
+
+#[derive(Clone, Copy, Debug, ValueEnum)]
+pub(crate) enum ReportFormat {
+    /// Human-readable text.
+    Text,
+    /// One JSON object, with all affected resources.
+    Json,
 }
 
 #[derive(Debug, Args)]

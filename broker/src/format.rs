@@ -79,19 +79,27 @@ fn warn_of_missing_users(dir: &Path) {
 
 /// Reads the config file and applies the overrides.
 pub(crate) fn read(source: &ConfigSource) -> Result<BrokerConfig, StartError> {
+    Ok(BrokerConfig::new(settings(source, Settings::new)?)?)
+}
+
+/// Applies the file, the overrides and the environment to the settings that `empty` creates.
+pub(crate) fn settings(
+    source: &ConfigSource,
+    empty: fn(UnknownConfigPolicy) -> Settings,
+) -> Result<Settings, StartError> {
     let unknown = if source.ignore_unknown {
         UnknownConfigPolicy::Ignore
     } else {
         UnknownConfigPolicy::Reject
     };
-    let mut settings = Settings::read(&source.config, unknown)?;
+    let mut settings = empty(unknown).with_file(&source.config)?;
     for text in &source.overrides {
         settings.apply_override(text)?;
     }
     let variables = environment::variables();
     settings.apply_java_options(&environment::java_options(&variables))?;
     environment::links::apply(&mut settings, &variables)?;
-    Ok(BrokerConfig::new(settings)?)
+    Ok(settings)
 }
 
 /// Returns the node's log directories, formatting empty directories if the cluster ID is known.
@@ -158,6 +166,19 @@ pub(crate) fn prepare_with(
     let order = |dir: &PathBuf| config.log_dirs.iter().position(|path| path == dir);
     formatted.sort_by_key(|(dir, _)| order(dir).unwrap_or(usize::MAX));
     Ok(formatted.into_iter().map(|(path, meta)| FormattedDir { path, meta }).collect())
+}
+
+/// Checks that all directories are formatted for this node. Changes nothing.
+pub(crate) fn check_formatted(disk: &dyn Disk, config: &BrokerConfig) -> Result<(), StartError> {
+    check_metadata_dir(disk, config)?;
+    let mut formatted = Vec::new();
+    for dir in directories(config) {
+        match MetaProperties::load(disk, &dir)? {
+            Some(meta) => formatted.push((dir, meta)),
+            None => return Err(StartError::NotFormatted(dir)),
+        }
+    }
+    Ok(MetaProperties::check(&formatted, None, config.node_id)?)
 }
 
 /// A controller formatted without voters would wait forever for a quorum.

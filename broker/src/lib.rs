@@ -16,6 +16,7 @@ mod log;
 mod options;
 mod peers;
 mod permissions;
+mod preflight;
 mod preset;
 mod purge;
 mod repeats;
@@ -43,7 +44,7 @@ pub use voters::InitialVoters;
 pub fn main() -> ExitCode {
     let cli = Cli::parse();
     match execute(cli) {
-        Ok(()) => ExitCode::SUCCESS,
+        Ok(code) => code,
         Err(error) => {
             let hint = permissions::hint(&error).unwrap_or_default();
             // User-facing output, so bypass the logger.
@@ -53,8 +54,9 @@ pub fn main() -> ExitCode {
     }
 }
 
-fn execute(cli: Cli) -> Result<(), StartError> {
-    match cli.command {
+fn execute(cli: Cli) -> Result<ExitCode, StartError> {
+    let result = match cli.command {
+        Command::Preflight(arguments) => return preflight::command(&arguments, &cli.log),
         Command::Version => {
             println!("barnabas-broker {} (Kafka 4.4)", env!("CARGO_PKG_VERSION"));
             Ok(())
@@ -78,5 +80,6 @@ fn execute(cli: Cli) -> Result<(), StartError> {
         Command::Run(arguments) => run::command(arguments, &cli.log),
         Command::Dev(arguments) => run::dev(&arguments, &cli.log),
         Command::Container(arguments) => run::container(&arguments, &cli.log),
-    }
+    };
+    result.map(|()| ExitCode::SUCCESS)
 }

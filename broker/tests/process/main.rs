@@ -12,6 +12,7 @@ mod http_apis;
 mod metadata;
 #[path = "../support/ports.rs"]
 mod ports;
+mod preflight;
 mod schema_registry;
 
 use std::io::{BufRead, BufReader};

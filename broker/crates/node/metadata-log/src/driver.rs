@@ -535,7 +535,7 @@ fn is_invalid_batch(error: &MetadataError) -> bool {
 }
 
 /// Replays a snapshot so that its last record has the last offset that the snapshot covers.
-fn load_snapshot(
+pub(super) fn load_snapshot(
     loader: &mut Loader,
     id: LogPosition,
     snapshot: &Snapshot,
@@ -546,7 +546,7 @@ fn load_snapshot(
     Ok(loader.publish())
 }
 
-fn load_batch(loader: &mut Loader, batch: &DecodedBatch) -> Result<(), MetadataError> {
+pub(super) fn load_batch(loader: &mut Loader, batch: &DecodedBatch) -> Result<(), MetadataError> {
     match &batch.content {
         BatchContent::Control(_) => {
             loader.advance(batch.last_offset, batch.epoch, batch.timestamp_ms);

@@ -7,7 +7,7 @@ mod failure_detector;
 mod heartbeat;
 mod publish;
 mod registration;
-mod unenforced;
+pub mod unenforced;
 mod usage;
 mod watchdog;
 

@@ -50,13 +50,24 @@ impl NodeTls {
     ///
     /// [`ListenerError`].
     pub fn new(config: &BrokerConfig) -> Result<Self, ListenerError> {
-        let live = LiveConfig::new(config.file());
-        let mut tls = Self::default();
+        let (tls, errors) = Self::load(config, &LiveConfig::new(config.file()));
+        errors.into_iter().next().map_or(Ok(tls), Err)
+    }
+
+    /// The errors of all listeners that cannot use the `ssl.*` configs in `live`. Reads files.
+    #[must_use]
+    pub fn errors(config: &BrokerConfig, live: &LiveConfig) -> Vec<ListenerError> {
+        Self::load(config, live).1
+    }
+
+    fn load(config: &BrokerConfig, live: &LiveConfig) -> (Self, Vec<ListenerError>) {
+        let (mut tls, mut errors) = (Self::default(), Vec::new());
         for listener in &config.listeners {
             let protocol = listener.protocols().find(|protocol| protocol.has_tls());
-            tls.add(&live, &listener.name, protocol.unwrap_or_default(), |settings| {
+            let added = tls.add(live, &listener.name, protocol.unwrap_or_default(), |settings| {
                 Ok(Direction::Incoming(Arc::new(TlsListener::new(settings)?)))
-            })?;
+            });
+            errors.extend(added.err());
         }
         let brokers = &config.inter_broker_listener_name;
         let trusts = |name| live.for_listener(brokers, name).is_some();
@@ -66,11 +77,12 @@ impl NodeTls {
             || trusts("ssl.truststore.certificates");
         let controllers = config.controller_listener_names.first();
         for listener in controllers.into_iter().chain(needs_brokers.then_some(brokers)) {
-            tls.add(&live, listener, config.protocol(listener), |settings| {
+            let added = tls.add(live, listener, config.protocol(listener), |settings| {
                 Ok(Direction::Outgoing(Arc::new(TlsConnector::new(settings)?)))
-            })?;
+            });
+            errors.extend(added.err());
         }
-        Ok(tls)
+        (tls, errors)
     }
 
     fn add(

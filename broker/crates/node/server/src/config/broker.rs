@@ -101,7 +101,7 @@ impl BrokerConfig {
     /// Fails if a required setting is missing or settings conflict.
     pub fn new(settings: Settings) -> Result<Self, SettingsError> {
         let roles = Roles::new(&settings)?;
-        let node_id = node_id(&settings)?;
+        let (node_id, metadata_log_dir) = Self::locate(&settings)?;
         let Listeners {
             listeners,
             advertised,
@@ -113,10 +113,6 @@ impl BrokerConfig {
         let sasl = sasl(&settings, &listeners, &inter_broker, &protocols, &controller_names)?;
         check_groups(&settings)?;
         let log_dirs = log_dirs(&settings)?;
-        let metadata_log_dir = match settings.text("metadata.log.dir")? {
-            Some(dir) => PathBuf::from(dir),
-            None => log_dirs.first().cloned().unwrap_or_default(),
-        };
         let http_apis = http_apis(&settings, &listeners, roles)?;
         let mut config = Self {
             node_id,
@@ -150,6 +146,36 @@ impl BrokerConfig {
         config.check_hold()?;
         config.advertise_voter_address();
         Ok(config)
+    }
+
+    /// The node's id and metadata log directory, whether or not other settings conflict.
+    ///
+    /// # Errors
+    ///
+    /// Fails if either is missing or invalid.
+    pub fn locate(settings: &Settings) -> Result<(i32, PathBuf), SettingsError> {
+        let id = node_id(settings)?;
+        Ok(match settings.text("metadata.log.dir")? {
+            Some(dir) => (id, PathBuf::from(dir)),
+            None => (id, log_dirs(settings)?.first().cloned().unwrap_or_default()),
+        })
+    }
+
+    /// The errors in sections that do not depend on the listeners. [`BrokerConfig::new`] reports
+    /// only its first error.
+    #[must_use]
+    pub fn section_errors(settings: &Settings) -> Vec<SettingsError> {
+        let errors = [
+            Roles::new(settings).and_then(|it| quorum(settings, node_id(settings)?, it)).err(),
+            log_dirs(settings).err(),
+            check_groups(settings).err(),
+            limits(settings).err(),
+            http(settings).err(),
+            collector(settings).err(),
+            BucketConfig::read(settings).err(),
+            access(settings).err(),
+        ];
+        errors.into_iter().flatten().collect()
     }
 
     /// Other nodes may be unable to resolve the machine's name, so a static voter that listens on a

@@ -39,6 +39,8 @@ pub struct Settings {
     /// Configs whose value in the file is UTF-8 outside ASCII.
     utf8: BTreeSet<String>,
     jaas: Option<ServerJaas>,
+    /// Set by [`Settings::collecting`].
+    rejected: Option<BTreeMap<String, (Origin, ConfigError)>>,
 }
 
 /// Omits values, which may be passwords.
@@ -55,15 +57,35 @@ impl Settings {
         Self { unknown, ..Self::default() }
     }
 
+    /// Creates empty settings that skip invalid configs and list them in [`Settings::rejected`].
+    /// A node must not run with them.
+    #[must_use]
+    pub fn collecting(unknown: UnknownConfigPolicy) -> Self {
+        Self { rejected: Some(BTreeMap::new()), ..Self::new(unknown) }
+    }
+
+    /// The skipped configs, by name.
+    pub fn rejected(&self) -> impl Iterator<Item = (&String, &(Origin, ConfigError))> {
+        self.rejected.iter().flatten()
+    }
+
     /// Reads a properties file in UTF-8, ISO 8859-1 or UTF-16.
     ///
     /// # Errors
     /// [`SettingsError`], with file and line.
     pub fn read(path: &Path, unknown: UnknownConfigPolicy) -> Result<Self, SettingsError> {
+        Self::new(unknown).with_file(path)
+    }
+
+    /// Like [`Settings::read`], on top of these settings.
+    ///
+    /// # Errors
+    /// [`SettingsError`], with file and line.
+    pub fn with_file(self, path: &Path) -> Result<Self, SettingsError> {
         let bytes = read_bytes(path)?;
         let encoding = |source| SettingsError::Encoding { path: path.to_owned(), source };
         let text = decode(&bytes).map_err(encoding)?;
-        let mut settings = Self::new(unknown).with(&text, path)?;
+        let mut settings = self.with(&text, path)?;
         let as_java = decode_as_java(&bytes).map_err(encoding)?;
         let [properties, java_properties] =
             [text, as_java].map(|text| barnabas_properties::parse(&text));
@@ -82,6 +104,10 @@ impl Settings {
 
     fn with(self, text: &str, path: &Path) -> Result<Self, SettingsError> {
         let mut settings = Self { file: Some(path.to_owned()), ..self };
+        if broken_continuation(text).is_some() {
+            // The remaining lines of a secret would be listed as unknown names.
+            settings.rejected = None;
+        }
         let properties = barnabas_properties::parse(text)
             .map_err(|source| SettingsError::Syntax { path: path.to_owned(), source })?;
         for property in properties {
@@ -170,7 +196,11 @@ impl Settings {
             Err(source) => source,
         };
         let Some(reason) = self.ignorable(&source) else {
-            return Err(SettingsError::Setting { origin, source });
+            let Some(rejected) = &mut self.rejected else {
+                return Err(SettingsError::Setting { origin, source });
+            };
+            rejected.insert(name.to_owned(), (origin, source));
+            return Ok(());
         };
         self.ignored.insert(name.to_owned(), reason);
         Ok(())

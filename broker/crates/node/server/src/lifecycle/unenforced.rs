@@ -18,20 +18,28 @@ pub(super) fn restrictions(
     has_bucket: bool,
 ) -> Vec<String> {
     let mut warnings = Vec::new();
-    let acls = image.acls.iter().count();
-    if acls > 0 && !authorizer.has_acls() {
-        warnings.push(format!(
-            "{acls} ACLs in the metadata are kept, but not enforced: every client that can connect \
-             may read, write and administer everything. Set authorizer.class.name to enforce them"
-        ));
-    }
+    warnings.extend(acls(image).filter(|_| !authorizer.has_acls()));
     warnings.extend(host_names(image));
     warnings.extend(tiered(image).filter(|_| !has_bucket));
     warnings
 }
 
-/// Apache Kafka allows host names in IP quotas.
-fn host_names(image: &Image) -> Option<String> {
+/// The warning for a node without an authorizer, if there are ACLs.
+#[must_use]
+pub fn acls(image: &Image) -> Option<String> {
+    let count = image.acls.iter().count();
+    (count > 0).then(|| {
+        format!(
+            "{count} ACLs in the metadata are kept, but not enforced: every client that can \
+             connect may read, write and administer everything. Set authorizer.class.name to \
+             enforce them"
+        )
+    })
+}
+
+/// The warning about host names in IP quotas, which Apache Kafka allows.
+#[must_use]
+pub fn host_names(image: &Image) -> Option<String> {
     let addresses = image.quotas.iter().filter_map(|(entity, _)| entity.get(quota::IP)?.as_ref());
     let names: Vec<&str> =
         addresses.filter(|it| it.parse::<IpAddr>().is_err()).map(String::as_str).collect();
