@@ -148,6 +148,7 @@ const HOW_TO: Section = &[
     (
         "docs/how-to/migrate-from-kafka.md",
         &[
+            ("barnabas-broker preflight", Skipped("the stage `rolling-replacement` runs it")),
             (
                 "barnabas-broker run",
                 Skipped("the stage `migration` does it with Kafka's directories"),
