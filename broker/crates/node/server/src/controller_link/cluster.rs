@@ -7,12 +7,13 @@ use std::time::Duration;
 use arc_swap::ArcSwap;
 use barnabas_client::PeerAddress;
 use barnabas_controller::{Request, Response, resend};
-use barnabas_metadata::Image;
+use barnabas_metadata::{Image, NodeSoftware};
 use barnabas_metadata_log::{MetadataLink, MetadataThread};
 use barnabas_quorum::{Leadership, NodeId, QuorumView};
 use barnabas_runtime::network::Dialer;
 use barnabas_wire::ApiKey;
 use barnabas_wire::api::EnvelopeRequest;
+use barnabas_wire::api::envelope::DefaultPrincipalData;
 use futures::future::BoxFuture;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
@@ -179,6 +180,9 @@ impl ClusterController {
                 return ForwardOutcome::Unreachable;
             }
         };
+        if drops_groups(&self.image.load(), id, &envelope) {
+            return ForwardOutcome::Declined;
+        }
         let to = PeerAddress { id, host: endpoint.host, port: endpoint.port };
         let limit = deadline.saturating_duration_since(Instant::now());
         let delivery = tokio::select! {
@@ -260,6 +264,19 @@ impl ClusterController {
         }
         Err(ControllerUnavailable)
     }
+}
+
+/// Whether the controller would ignore the principal's OAuth groups, and with them their deny ACLs.
+/// The broker then authorizes the request itself.
+fn drops_groups(image: &Image, controller: i32, envelope: &EnvelopeRequest) -> bool {
+    let ignores_groups = image.cluster.controller(controller).is_some_and(|registered| {
+        let features = registered.registration.features.iter().map(|it| &it.name);
+        NodeSoftware::of(features) != NodeSoftware::Barnabas
+    });
+    ignores_groups
+        && envelope.request_principal.clone().is_some_and(|bytes| {
+            DefaultPrincipalData::from_bytes(bytes).is_ok_and(|it| !it.groups.is_empty())
+        })
 }
 
 /// Whether clients expect the metadata of the broker that they called to reflect the response. For
@@ -361,5 +378,37 @@ impl ControllerLink for ClusterController {
         request: barnabas_quorum::Request,
     ) -> BoxFuture<'_, Result<barnabas_quorum::Response, ControllerUnavailable>> {
         Box::pin(async move { self.link.peer(request).await.map_err(|_| ControllerUnavailable) })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use barnabas_metadata::FormatVersion;
+    use barnabas_metadata::feature::METADATA_VERSION;
+    use barnabas_metadata::image::Provenance;
+    use barnabas_metadata::record::{ControllerFeature, MetadataRecord, RegisterControllerRecord};
+
+    use super::*;
+
+    #[test]
+    fn forwards_groups_only_to_controllers_that_read_them() {
+        let (kafka, barnabas) = (1, 2);
+        let controllers = [(kafka, METADATA_VERSION), (barnabas, FormatVersion::FEATURE)];
+        let records = controllers.map(|(controller_id, name)| {
+            MetadataRecord::RegisterController(RegisterControllerRecord {
+                controller_id,
+                features: vec![ControllerFeature { name: name.to_owned(), ..Default::default() }],
+                ..Default::default()
+            })
+        });
+        let image = Image::from_records(&records, Provenance::default()).unwrap();
+        let envelope = |groups| {
+            let principal = DefaultPrincipalData { groups, ..Default::default() };
+            EnvelopeRequest { request_principal: principal.to_bytes().ok(), ..Default::default() }
+        };
+        let member = envelope(vec!["oauth:p:a".to_owned()]);
+        assert!(drops_groups(&image, kafka, &member));
+        assert!(!drops_groups(&image, barnabas, &member));
+        assert!(!drops_groups(&image, kafka, &envelope(Vec::new())));
     }
 }
