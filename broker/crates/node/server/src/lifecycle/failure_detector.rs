@@ -9,6 +9,7 @@ use barnabas_client::{PeerAddress, PeerError, Probe};
 use barnabas_controller::{
     BrokerProbe, FailureDetector, ProbeAction, ProbeEvent, Request, Response,
 };
+use barnabas_metadata::{Image, NodeSoftware};
 use barnabas_metadata_log::{MetadataLink, NotController};
 use barnabas_quorum::{Leadership, NodeId};
 use barnabas_runtime::{Unpoisoned, machine};
@@ -45,7 +46,7 @@ pub(super) async fn run(
         let leader = leadership.borrow_and_update().leader.map(|NodeId(id)| id);
         lock(&detector).set_leader(leader);
         let current_targets = if leader == Some(local_id) {
-            targets(&node, &options.listener)
+            targets(&node.cluster.image.load(), local_id, &options.listener)
         } else {
             BTreeMap::new()
         };
@@ -85,13 +86,14 @@ impl Drop for Watched {
     }
 }
 
-/// The other brokers that are not fenced.
-fn targets(node: &Node, listener: &str) -> BTreeMap<i32, ProbeTarget> {
-    let image = node.cluster.image.load();
+/// The other brokers that are not fenced. Apache Kafka brokers are left to the session timeout:
+/// they refuse connections until after they are unfenced, and pause for garbage collection.
+fn targets(image: &Image, local_id: i32, listener: &str) -> BTreeMap<i32, ProbeTarget> {
     let others = image.cluster.brokers().filter(|broker| {
         !broker.fenced
             && !broker.in_controlled_shutdown
-            && broker.id != node.cluster.identity.node_id
+            && broker.id != local_id
+            && NodeSoftware::of(broker.features.iter().map(|it| &it.name)) != NodeSoftware::Kafka
     });
     let targets = others.filter_map(|broker| {
         let endpoint = broker.endpoint(listener).or_else(|| broker.endpoints.first())?;
@@ -166,10 +168,33 @@ async fn report(link: &MetadataLink, target: &ProbeTarget, refused: bool) {
 
 #[cfg(test)]
 mod tests {
+    use barnabas_metadata::FormatVersion;
+    use barnabas_metadata::feature::METADATA_VERSION;
+    use barnabas_metadata::image::Provenance;
+    use barnabas_metadata::record::{
+        BrokerEndpoint, BrokerFeature, MetadataRecord, RegisterBrokerRecord,
+    };
     use barnabas_metadata_log::{Command, ControllerReply};
     use tokio::time::timeout;
 
     use super::*;
+
+    #[test]
+    fn probes_only_other_barnabas_brokers() {
+        let brokers =
+            [(1, FormatVersion::FEATURE), (2, METADATA_VERSION), (3, FormatVersion::FEATURE)];
+        let records = brokers.map(|(broker_id, feature)| {
+            MetadataRecord::RegisterBroker(RegisterBrokerRecord {
+                broker_id,
+                fenced: false,
+                end_points: vec![BrokerEndpoint::default()],
+                features: vec![BrokerFeature { name: feature.to_owned(), ..Default::default() }],
+                ..Default::default()
+            })
+        });
+        let image = Image::from_records(&records, Provenance::default()).unwrap();
+        assert_eq!(targets(&image, 1, "INTERNAL").into_keys().collect::<Vec<_>>(), [3]);
+    }
 
     #[tokio::test(start_paused = true)]
     async fn retries_report_until_controller_is_active() {
