@@ -20,6 +20,8 @@ jobs:
         - day-2
         - connect
         - links
+        - replacement
+        - lifetime
         - console
         - gitops
         - installation

@@ -6,6 +6,7 @@ mod dev;
 mod members;
 mod old_records;
 mod outputs;
+pub mod rolling;
 mod server;
 
 use std::path::Path;

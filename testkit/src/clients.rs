@@ -49,6 +49,8 @@ pub fn jvm(sources: &Path, class: &str) -> Result<Command> {
         "Keycloak.java",
         "Matrix.java",
         "Outputs.java",
+        "Replacement.java",
+        "ReplacementLoad.java",
         "Security.java",
         "Shares.java",
         "Steps.java",

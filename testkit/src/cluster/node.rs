@@ -33,8 +33,12 @@ pub struct Node {
     dir: PathBuf,
     address: Option<String>,
     controller: Option<String>,
-    /// `--initial-controllers`, the same for all nodes.
-    voters: String,
+    /// `--initial-controllers`, the same for all nodes. `None` for a static quorum.
+    voters: Option<String>,
+    /// The values of `--add-scram`.
+    scram_users: Vec<String>,
+    /// False if Apache Kafka formatted the storage.
+    formats_on_start: bool,
     process: Option<Child>,
     is_suspended: bool,
     cgroup: Option<Cgroup>,
@@ -76,7 +80,9 @@ pub(super) fn plan(plan: &ClusterOptions<'_>, dir: &Path) -> Result<Vec<Node>> {
                 dir: dir.join(format!("node{id}")),
                 address: (id < FIRST_CONTROLLER).then(|| format!("127.0.0.1:{}", ports[0])),
                 controller: is_controller(id).then(|| format!("127.0.0.1:{}", ports[1])),
-                voters: voters.join(","),
+                voters: Some(voters.join(",")),
+                scram_users: Vec::new(),
+                formats_on_start: plan.system.is_barnabas(),
                 process: None,
                 is_suspended: false,
                 cgroup: None,
@@ -99,10 +105,13 @@ pub(super) fn format(nodes: &mut [Node]) -> Result<()> {
             let mut format = system::java_from(node.libs.as_deref())?;
             format.args(["-XX:TieredStopAtLevel=1", "kafka.tools.StorageTool", "format"]);
             format.args(["-t", node.cluster_id, "-c"]).arg(node.properties());
-            if node.controller.is_some() {
-                format.args(["--initial-controllers", &node.voters]);
-            } else {
+            if node.controller.is_none() {
                 format.arg("--no-initial-controllers");
+            } else if let Some(voters) = &node.voters {
+                format.arg("--initial-controllers").arg(voters);
+            }
+            for user in &node.scram_users {
+                format.arg("--add-scram").arg(user);
             }
             format.stdin(Stdio::null()).stdout(node.log()?).stderr(node.log()?);
             Ok((node.log_path(), format.spawn()?))
@@ -167,6 +176,36 @@ impl Node {
         Ok(())
     }
 
+    /// Makes a node of Apache Kafka run the previous minor release, before it is formatted.
+    ///
+    /// # Errors
+    ///
+    /// Fails if Maven cannot fetch it.
+    pub fn use_previous_kafka(&mut self) -> Result<()> {
+        self.libs = Some(clients::previous_kafka_libs()?);
+        Ok(())
+    }
+
+    /// Lists the controllers in `controller.quorum.voters`, before the node is formatted.
+    ///
+    /// # Errors
+    ///
+    /// Fails if `server.properties` cannot be written.
+    pub fn use_static_quorum(&mut self) -> Result<()> {
+        let Some(voters) = self.voters.take() else { return Ok(()) };
+        let without_directories: Vec<&str> =
+            voters.split(',').filter_map(|voter| Some(voter.rsplit_once(':')?.0)).collect();
+        self.append_configs(&[
+            "controller.quorum.bootstrap.servers=".to_owned(),
+            format!("controller.quorum.voters={}", without_directories.join(",")),
+        ])
+    }
+
+    /// Adds a SCRAM-SHA-512 user to a node of Apache Kafka, before it is formatted.
+    pub fn add_scram_user(&mut self, name: &str, password: &str) {
+        self.scram_users.push(format!("SCRAM-SHA-512=[name={name},password={password}]"));
+    }
+
     /// Makes a broker of Apache Kafka run the release of `zookeeper` without KRaft, before its
     /// first start. Replaces all of its configs.
     ///
@@ -217,9 +256,12 @@ impl Node {
     pub fn start(&mut self) -> Result<()> {
         let mut command = self.system.broker_from(&self.dir, self.libs.as_deref())?;
         if self.system.is_barnabas() {
-            command.args(["--cluster-id", self.cluster_id]).env("BARNABAS_LOG", LOG);
-            if self.controller.is_some() {
-                command.args(["--initial-controllers", &self.voters]);
+            command.env("BARNABAS_LOG", LOG);
+            if self.formats_on_start {
+                command.args(["--cluster-id", self.cluster_id]);
+                if let (Some(_), Some(voters)) = (&self.controller, &self.voters) {
+                    command.arg("--initial-controllers").arg(voters);
+                }
             }
         } else {
             let level = "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn";

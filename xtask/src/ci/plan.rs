@@ -119,6 +119,11 @@ pub(super) const SHARDS: &[Shard] = &[
             "link-streams",
         ])],
     },
+    Shard {
+        name: "replacement",
+        phases: &[Phase::alone(&["rolling-replacement", "rolling-replacement-previous"])],
+    },
+    Shard { name: "lifetime", phases: &[Phase::alone(&["lifetime"])] },
     Shard { name: "console", phases: &[Phase::alone(&["console"])] },
     Shard { name: "gitops", phases: &[Phase::alone(&["gitops"])] },
     Shard {

@@ -108,6 +108,13 @@ pub(super) const ALL: &[Stage] = &[
     }),
     stage("link-flink", "A Flink job moves with a savepoint", || with_cli(links::flink::run)),
     stage("link-streams", "Kafka Streams moves through a KafkaClusterLink", link_streams),
+    stage("rolling-replacement", "Kafka 4.4 nodes are replaced and restored", || {
+        with_broker(migration::rolling::current)
+    }),
+    stage("rolling-replacement-previous", "Kafka 4.3 nodes are replaced and restored", || {
+        with_broker(migration::rolling::previous)
+    }),
+    stage("lifetime", "A cluster's life with every feature enabled", lifetime),
     stage("drop-in", "The drop-in image, and publishing", drop_in::run),
     stage("alerts", "Alerts under faults and during a roll", alerts),
     stage("scalability", "Many connections, groups and topics", scalability),
@@ -544,6 +551,10 @@ fn gitops() -> Result<Tally> {
 
 fn link_streams() -> Result<Tally> {
     on_new_cluster(&format!("link-{}", scenario::test_cluster_name()), &["cluster-link".to_owned()])
+}
+
+fn lifetime() -> Result<Tally> {
+    on_new_cluster(&format!("life-{}", scenario::test_cluster_name()), &["lifetime".to_owned()])
 }
 
 fn installations() -> Result<Tally> {
