@@ -92,6 +92,18 @@ mod tests {
     }
 
     #[test]
+    fn wrong_reference_keeps_copy_of_same_client() {
+        let (_, entry) = console::client_secret(&with_console(BOTH)).unwrap();
+        let entries = BTreeMap::from([(entry, "copy".to_owned())]);
+        for (old, new, missing) in
+            [("name: web", "name: x", 0), ("key: secret", "key: x", 0), ("Id: web", "Id: x", 1)]
+        {
+            let spec = with_console(&BOTH.replace(old, new)).spec;
+            assert_eq!(find(&spec, &CustomTls::default(), &entries).len(), missing, "{new}");
+        }
+    }
+
+    #[test]
     fn omits_only_new_listener_and_never_disables_acls() {
         let (listener, secret) = ("my-sso".to_owned(), "ca".to_owned());
         let missing = [Conflict::IssuerCa { listener, secret, why: CertificateError::Missing }];

@@ -197,6 +197,8 @@ fn withhold(
         );
         return Health::stalled("ImageCheckFailed", message);
     }
+    // If the brokers do not respond, this is the only sign that the level may be raised.
+    spec.runs_links |= old.runs_links;
     if spec.extensions == Some(Extensions::Disabled) {
         let message = format!("image {image} is held until {EXTENSIONS_FEATURE} is 0. {skip}");
         return Health::reconciling("DisablingExtensions", message);

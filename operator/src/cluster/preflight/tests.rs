@@ -197,6 +197,7 @@ async fn check_image(
     edit: fn(&mut KafkaCluster),
 ) -> (Spec, Option<Health>) {
     let mut old = cluster(|_| {});
+    old.runs_links = true;
     old.admitted = Some(crate::cluster::settings::NodeSettings::of(&old));
     let World { api, mut raw, mut observed } = World::new(running(&old), edit);
     raw.spec.image = Some("other".to_owned());
@@ -228,6 +229,7 @@ async fn nodes_get_image_only_after_check_passes() {
         assert_eq!((spec.image == "other", held.is_none()), (has_image, has_image));
         assert_eq!(spec.config.get("num.partitions").is_some_and(|it| it == "7"), has_config);
         assert_eq!(held.is_some_and(|it| it.stalled.is_some()), is_stalled);
+        assert_eq!(spec.runs_links, !has_image, "keeps the check due if brokers are unreachable");
     }
 }
 

@@ -48,11 +48,12 @@ pub(super) fn properties(cluster: &Spec, console: &Console) -> BTreeMap<String, 
 }
 
 /// The source of the OIDC client secret, and the entry of its copy. Each client has its own entry,
-/// so that during a rolling update no broker sends one provider's secret to another.
+/// so that during a rolling update no broker sends one provider's secret to another. The entry does
+/// not depend on the source, so that a wrong reference leaves the copy in use.
 pub(crate) fn client_secret(cluster: &Spec) -> Option<(&ClientSecretRef, String)> {
     let ConsoleOidc { client_id, client_secret, .. } = cluster.console()?.oidc.as_ref()?;
     let (source, oauth) = (client_secret.as_ref()?, cluster.console_oauth_listener()?.oauth()?);
-    let client = json!([oauth.issuer, client_id, source.name, source.key]).to_string();
+    let client = json!([oauth.issuer, client_id]).to_string();
     Some((source, format!("{PREFIX}client-{}", fingerprint::compute(&client))))
 }
 
