@@ -40,6 +40,8 @@ pub struct MetadataThread {
     pub leadership: watch::Receiver<Leadership>,
     /// The `kraft.version` level in the local log.
     pub kraft_version: watch::Receiver<i16>,
+    /// The ids of the voters in the local log.
+    pub voters: watch::Receiver<Vec<i32>>,
     /// The error that stopped the thread, if any.
     pub failure: watch::Receiver<Option<Arc<MetadataError>>>,
     /// Metadata replication progress.
@@ -79,6 +81,7 @@ pub fn start(mut options: MetadataOptions) -> Result<MetadataThread, MetadataErr
     driver.sync_schedule.awaited();
     let (leader, leadership) = watch::channel(driver.raft.leadership());
     let (version_sender, kraft_version) = watch::channel(driver.raft.history().kraft_version());
+    let (voters_sender, voters) = watch::channel(voter_ids(&driver));
     if let Some(dialer) = options.dialer.as_ref().filter(|_| options.quorum.is_controller) {
         failure_detector::start(
             dialer,
@@ -99,6 +102,7 @@ pub fn start(mut options: MetadataOptions) -> Result<MetadataThread, MetadataErr
         images: PublicationQueue::default(),
         leader,
         kraft_version: version_sender,
+        voters: voters_sender,
         progress: progress_sender,
         published: 0,
         snapshots: DiskThreads::start("metadata-snapshot", 1).map_err(MetadataError::Thread)?,
@@ -121,6 +125,7 @@ pub fn start(mut options: MetadataOptions) -> Result<MetadataThread, MetadataErr
         published,
         leadership,
         kraft_version,
+        voters,
         failure,
         progress,
         last_failure,
@@ -142,6 +147,7 @@ struct ThreadState {
     images: PublicationQueue,
     leader: watch::Sender<Leadership>,
     kraft_version: watch::Sender<i16>,
+    voters: watch::Sender<Vec<i32>>,
     progress: watch::Sender<FetchProgress>,
     /// The end offset of the last image that the broker was given.
     published: i64,
@@ -363,7 +369,7 @@ impl ThreadState {
         let raft = &self.driver.raft;
         Quorum {
             kraft_version: raft.history().kraft_version(),
-            voters: raft.voters().iter().map(|voter| voter.key.id.0).collect(),
+            voters: voter_ids(&self.driver),
             upgrade_blocker: raft
                 .check_upgrade(KRAFT_VERSION_MAX)
                 .err()
@@ -380,6 +386,7 @@ impl ThreadState {
     fn report_leader(&self) {
         send_if_changed(&self.leader, self.driver.raft.leadership());
         send_if_changed(&self.kraft_version, self.driver.raft.history().kraft_version());
+        send_if_changed(&self.voters, voter_ids(&self.driver));
         if let Some(metrics) = &self.options.metrics {
             let state = quorum_state(self.options.quorum.node, &self.driver);
             metrics.quorum.observe(self.driver.now_ms(), state);
@@ -623,4 +630,8 @@ fn send_if_changed<T: PartialEq>(sender: &watch::Sender<T>, now: T) {
         *value = now;
         changed
     });
+}
+
+fn voter_ids(driver: &Driver) -> Vec<i32> {
+    driver.raft.voters().iter().map(|voter| voter.key.id.0).collect()
 }

@@ -28,12 +28,14 @@ use tokio::time::Instant;
 pub struct ControllerUnavailable;
 
 /// A node's local view of the metadata quorum.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct QuorumState {
     /// The active controller, if one is known.
     pub leader: Option<i32>,
     /// The level of `kraft.version`.
     pub kraft_version: i16,
+    /// The ids of the voters.
+    pub voters: Vec<i32>,
 }
 
 /// The controller that a request targets.

@@ -76,7 +76,11 @@ pub fn start(tasks: &mut JoinSet<()>, node: &Arc<Node>) {
         tasks.spawn(inherit(Arc::clone(restorer).run()));
     }
     if let Some(tiered_storage) = &node.bucket_services.tiered_storage {
-        tasks.spawn(inherit(Arc::clone(tiered_storage).run()));
+        let node = Arc::clone(node);
+        let voters = move || {
+            node.cluster.controller.get().map(|link| link.quorum_state().voters).unwrap_or_default()
+        };
+        tasks.spawn(inherit(Arc::clone(tiered_storage).run(Arc::new(voters))));
     }
     if let Some(backups) = &node.bucket_services.backups {
         let metadata: Arc<dyn Metadata> = node.clone();

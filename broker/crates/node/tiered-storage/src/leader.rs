@@ -22,6 +22,7 @@ use crate::schedule::{Blocker, StepOutcome};
 pub(crate) struct Leader<'a> {
     pub(crate) bucket: &'a ClusterBucket,
     pub(crate) image: &'a ArcSwap<Image>,
+    pub(crate) voters: &'a [i32],
     pub(crate) metrics: &'a TieringMetrics,
     pub(crate) replica: &'a Arc<Replica>,
     pub(crate) epoch: i32,
@@ -154,7 +155,7 @@ impl Leader<'_> {
         let next = self.on_disk(move |replica| plan_upload(replica, from, now_ms)).await??;
         if matches!(next, NextUpload::Until(_)) {
             // A Kafka controller accepts `remote.storage.enable` in a mixed cluster.
-            self.image.load().blocking_kafka_nodes(&[]).check("tiered storage")?;
+            self.image.load().blocking_kafka_nodes(self.voters).check("tiered storage")?;
         }
         Ok(next)
     }

@@ -33,6 +33,8 @@ const PAUSE: Duration = Duration::from_millis(500);
 /// Tasks beyond the copier limit, so that leaders which reject clients do not wait for uploads.
 const URGENT_TASKS: usize = 16;
 
+type Voters = Arc<dyn Fn() -> Vec<i32> + Send + Sync>;
+
 /// Tiered storage on one broker.
 #[derive(Debug)]
 pub struct TieredStorage {
@@ -76,13 +78,13 @@ impl TieredStorage {
     }
 
     /// Claims the bucket and runs the partitions' tasks, until the future is dropped. The broker's
-    /// metadata must have caught up.
-    pub async fn run(self: Arc<Self>) {
+    /// metadata must have caught up. `voters` returns the current voters of the metadata quorum.
+    pub async fn run(self: Arc<Self>, voters: Voters) {
         tokio::join!(
             self.keep_claim(),
             self.find_manifests(),
             self.keep_scanning(),
-            self.dispatch()
+            self.dispatch(&voters)
         );
     }
 
@@ -188,14 +190,14 @@ impl TieredStorage {
     }
 
     /// Runs the queued tasks, a limited number at a time.
-    async fn dispatch(self: &Arc<Self>) {
+    async fn dispatch(self: &Arc<Self>, voters: &Voters) {
         self.bucket.claimed().await;
         let mut running = JoinSet::new();
         loop {
             let limit = usize::try_from(self.config().get(&key::REMOTE_COPIERS)).unwrap_or(1);
             while running.len() < limit + URGENT_TASKS {
                 let Some(id) = self.schedule().start_next(running.len() >= limit) else { break };
-                running.spawn(machine::inherit(Arc::clone(self).run_task(id)));
+                running.spawn(machine::inherit(Arc::clone(self).run_task(id, voters())));
             }
             tokio::select! {
                 biased;
@@ -205,11 +207,13 @@ impl TieredStorage {
         }
     }
 
-    async fn run_task(self: Arc<Self>, id: PartitionId) {
+    async fn run_task(self: Arc<Self>, id: PartitionId, voters: Vec<i32>) {
         let PartitionId { topic_id, partition } = id;
         let replica = self.partitions.get(&PartitionKey { topic: topic_id, partition });
         let result = match &replica {
-            Some(replica) => Box::pin(self.step(replica)).await.map_err(|error| error.to_string()),
+            Some(replica) => {
+                Box::pin(self.step(replica, &voters)).await.map_err(|error| error.to_string())
+            }
             None => Ok(StepOutcome::default()),
         };
         if self.schedule().finish(id, result.clone(), self.bucket.clock.monotonic_ms()) {
@@ -226,7 +230,11 @@ impl TieredStorage {
         }
     }
 
-    async fn step(&self, replica: &Arc<Replica>) -> Result<StepOutcome, BucketError> {
+    async fn step(
+        &self,
+        replica: &Arc<Replica>,
+        voters: &[i32],
+    ) -> Result<StepOutcome, BucketError> {
         let Some(epoch) = replica.leading_epoch().map(|epoch| epoch.0) else {
             return follow(&self.bucket, replica).await;
         };
@@ -234,7 +242,8 @@ impl TieredStorage {
         let id = partition_id(replica.key);
         let on_expired = &|segments: &[RemoteSegment]| self.schedule().set_expired(id, segments);
         let (bucket, image) = (&*self.bucket, &*self.image);
-        let result = Leader { bucket, image, metrics, replica, epoch, on_expired }.step().await;
+        let result =
+            Leader { bucket, image, voters, metrics, replica, epoch, on_expired }.step().await;
         if leads(replica, epoch) {
             return result;
         }

@@ -9,7 +9,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use barnabas_metadata::Image;
-use barnabas_metadata::record::{BrokerFeature, RegisterBrokerRecord, UnregisterBrokerRecord};
+use barnabas_metadata::record::{
+    BrokerFeature, ControllerFeature, RegisterBrokerRecord, RegisterControllerRecord,
+    UnregisterBrokerRecord,
+};
 use barnabas_objects::{Condition, ObjectStore};
 use barnabas_storage::SliceIndex;
 use barnabas_tiering::status::BucketState;
@@ -97,6 +100,22 @@ fn keeps_records_local_while_kafka_broker_is_registered() {
         wait(61).await;
         assert_eq!(broker.extent().await, (0, 7, 7));
     });
+}
+
+#[test]
+fn keeps_records_local_only_if_kafka_controller_is_voter() {
+    for (controller_id, end) in [(broker::VOTER, 5), (broker::VOTER + 1, 7)] {
+        simulate(|store| async move {
+            let broker = tiered(&store).await;
+            let name = "metadata.version".to_owned();
+            let features = vec![ControllerFeature { name, ..Default::default() }];
+            let kafka = RegisterControllerRecord { controller_id, features, ..Default::default() };
+            broker.apply(kafka).await;
+            broker.produce(2);
+            wait(200).await;
+            assert_eq!(broker.extent().await, (0, end, end));
+        });
+    }
 }
 
 #[test]

@@ -7,6 +7,7 @@
     reason = "a test fails by panicking"
 )]
 
+mod backups;
 mod configuration_blocks;
 mod connection;
 mod data;

@@ -30,6 +30,7 @@ use crate::{ClusterBucket, TieredStorage, partition_id};
 pub(super) const KEY: PartitionKey = PartitionKey { topic: Uuid([9; 16]), partition: 0 };
 /// From this leader epoch on, the partition looks like a restored one.
 pub(super) const RESTORED_EPOCH: i32 = 10_000;
+pub(super) const VOTER: i32 = 9;
 const DIR_ID: Uuid = Uuid([7; 16]);
 
 #[derive(Debug)]
@@ -104,7 +105,7 @@ impl Broker {
         broker.set("internal.segment.bytes", "1500").await;
         broker.set("local.retention.bytes", "1").await;
         broker.lead(leader_epoch).await;
-        machine::spawn(Arc::clone(&broker.service).run());
+        machine::spawn(Arc::clone(&broker.service).run(Arc::new(|| vec![VOTER])));
         broker
     }
 

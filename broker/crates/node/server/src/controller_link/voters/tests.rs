@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex};
 use barnabas_client::{Credentials, SaslDialer};
 use barnabas_metadata::extensions_record;
 use barnabas_metadata::image::Provenance;
+use barnabas_metadata::record::{ConfigRecord, MetadataRecord, TopicRecord};
 use barnabas_runtime::network::PeerStream;
 use barnabas_security::sasl::{Mechanism, SaslCredentials, Secret};
 use barnabas_wire::api::ApiVersionsResponse;
@@ -32,8 +33,8 @@ impl Dialer for OneShotDialer {
 }
 
 /// Probes a voter that responds after 3 s and supports only `kraft.version`.
-async fn probe(extensions_level: i16) -> Result<Request, VoterChanged> {
-    let image = Image::from_records(&[extensions_record(extensions_level)], Provenance::default());
+async fn probe(records: &[MetadataRecord]) -> Result<Request, VoterChanged> {
+    let image = Image::from_records(records, Provenance::default());
     let image = ArcSwap::from_pointee(image.unwrap());
     let (near, mut far) = tokio::io::duplex(1 << 16);
     let password = Secret::new("pencil");
@@ -75,16 +76,35 @@ async fn probe(extensions_level: i16) -> Result<Request, VoterChanged> {
 
 #[tokio::test(start_paused = true)]
 async fn rejects_voter_without_raised_extensions() {
-    assert_eq!(Box::pin(probe(1)).await.unwrap_err().code, ErrorCode::INVALID_REQUEST);
+    assert_eq!(
+        Box::pin(probe(&[extensions_record(1)])).await.unwrap_err().code,
+        ErrorCode::INVALID_REQUEST
+    );
 }
 
 #[tokio::test(start_paused = true)]
 async fn probes_slow_new_voter_without_credentials() {
-    let requested = Box::pin(probe(0)).await;
+    let requested = Box::pin(probe(&[extensions_record(0)])).await;
     let Ok(Request::AddVoter(requested)) = requested else { panic!("{requested:?}") };
     assert_eq!((requested.voter.kraft_version_min, requested.voter.kraft_version_max), (0, 1));
     assert!(
         (6_000..=7_000).contains(&requested.timeout_ms),
         "the probe counts against the timeout"
     );
+}
+
+#[tokio::test(start_paused = true)]
+async fn rejects_kafka_voter_while_topic_is_tiered() {
+    for (format, tiered, is_rejected) in [
+        (FormatVersion::V0_4, "true", true),
+        (FormatVersion::V0_4, "false", false),
+        (FormatVersion::V0_3, "true", false),
+    ] {
+        let topic = TopicRecord { name: "t".into(), topic_id: Uuid([7; 16]) };
+        let (name, value) = ("remote.storage.enable".to_owned(), Some(tiered.to_owned()));
+        let config = ConfigRecord { resource_type: 2, resource_name: "t".to_owned(), name, value };
+        let result = Box::pin(probe(&[format.record(), topic.into(), config.into()])).await;
+        let expected = is_rejected.then(|| KafkaConflict::Tiered("t".to_owned()).to_string());
+        assert_eq!(result.err().and_then(|it| it.message), expected);
+    }
 }

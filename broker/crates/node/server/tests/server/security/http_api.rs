@@ -285,3 +285,12 @@ async fn meters_http_clients_only_where_they_connect() {
     quorum.commit(&[Tenant { limits: [(Limit::Connections, 0)].into(), ..tenant }.record()]).await;
     assert!(get().await.starts_with("HTTP/1.1 429"));
 }
+
+#[tokio::test]
+async fn is_unavailable_while_kafka_broker_serves() {
+    let brokers = Box::pin(TwoBrokers::start()).await;
+    for (fenced, status) in [(false, 503), (true, 200)] {
+        brokers.running.0.commit(&[records::kafka_broker(5, fenced).into()]).await;
+        assert_eq!(brokers.status(&caller("ann", 9), "/").await, status);
+    }
+}

@@ -1,8 +1,8 @@
 //! Metadata records for test setup.
 
 use barnabas_metadata::record::{
-    AccessControlEntryRecord, BrokerEndpoint, ConfigRecord, MetadataRecord, PartitionRecord,
-    RegisterBrokerRecord, TopicRecord,
+    AccessControlEntryRecord, BrokerEndpoint, BrokerFeature, ConfigRecord, MetadataRecord,
+    PartitionRecord, RegisterBrokerRecord, TopicRecord,
 };
 use barnabas_server::access::{Operation, ResourceType};
 use barnabas_wire::Uuid;
@@ -26,6 +26,14 @@ pub(crate) fn broker(broker_id: i32, host: &str, port: u16) -> RegisterBrokerRec
         fenced: false,
         ..RegisterBrokerRecord::default()
     }
+}
+
+/// Like [`broker`], for Apache Kafka.
+pub(crate) fn kafka_broker(broker_id: i32, fenced: bool) -> RegisterBrokerRecord {
+    let name = "metadata.version".to_owned();
+    let features =
+        vec![BrokerFeature { name, min_supported_version: 7, max_supported_version: 33 }];
+    RegisterBrokerRecord { features, fenced, ..broker(broker_id, "127.0.0.1", 0) }
 }
 
 /// The epoch with which [`broker`] registers a broker.
