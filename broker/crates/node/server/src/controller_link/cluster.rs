@@ -44,6 +44,7 @@ pub struct ClusterController {
     link: MetadataLink,
     leadership: watch::Receiver<Leadership>,
     kraft_version: watch::Receiver<i16>,
+    voters: watch::Receiver<Vec<i32>>,
     /// The end offset of the image applied on this node.
     applied: watch::Receiver<i64>,
     remote: RemoteController,
@@ -70,6 +71,7 @@ impl ClusterController {
             link: MetadataLink::new(thread),
             leadership: thread.leadership.clone(),
             kraft_version: thread.kraft_version.clone(),
+            voters: thread.voters.clone(),
             applied,
             remote: RemoteController::new(dialer, id, short_timeout),
             short_timeout,
@@ -357,6 +359,7 @@ impl ControllerLink for ClusterController {
         QuorumState {
             leader: self.leadership.borrow().leader.map(|NodeId(id)| id),
             kraft_version: *self.kraft_version.borrow(),
+            voters: self.voters.borrow().clone(),
         }
     }
 
