@@ -19,6 +19,7 @@ const OWN_FEATURES: [&str; 6] = [
     "rest.proxy.listener",
     "schema.registry.listener",
 ];
+const HIDDEN: &str = "[hidden]";
 const RESTORE: &str = "barnabas.restore.url";
 const TIERING: &str = "remote.log.storage.system.enable";
 
@@ -29,6 +30,12 @@ pub(super) fn uses_zookeeper(settings: &Settings) -> bool {
 
 pub(super) fn check_static(report: &mut Report, settings: &Settings) {
     for (name, (origin, error)) in settings.rejected() {
+        if may_be_secret(name) {
+            let message = "no config has this name. Correct it, or if the line continues a value, \
+                           end the previous line with a backslash";
+            report.block(Category::Config, HIDDEN, message).push(origin.to_string());
+            continue;
+        }
         let category = category(name);
         let step = match category {
             Category::Plugin => "Replace what the plugin does, then remove the config",
@@ -39,6 +46,7 @@ pub(super) fn check_static(report: &mut Report, settings: &Settings) {
         report.block(category, name, &format!("{cause}{end} {step}")).push(origin.to_string());
     }
     for (name, reason) in settings.inert() {
+        let name = if may_be_secret(name) { HIDDEN } else { name };
         report.warn(Category::Config, name, &no_effect(reason));
     }
     for name in settings.read_differently_by_java() {
@@ -166,6 +174,11 @@ fn check_variables<'a>(
     let message =
         "Barnabas does not resolve the variables of config providers. Set the value itself";
     Some(report.block(Category::Plugin, name, message))
+}
+
+/// The lines of a PEM key that was pasted without backslashes are parsed as config names.
+fn may_be_secret(name: &str) -> bool {
+    !name.contains('.') && !name.bytes().all(|byte| byte.is_ascii_lowercase())
 }
 
 fn no_effect(reason: &str) -> String {

@@ -23,7 +23,8 @@ pub(super) fn check_freshness(report: &mut Report, image: &Image, live: &LiveCon
     } else if age_ms > idle_ms + AGE_MARGIN_MS {
         let message = format!(
             "the last record is {} s from this machine's time, so the replica may be stale. Check \
-             that the node runs and reaches the active controller, and that their clocks agree",
+             that the node runs and reaches the active controller, and that their clocks agree. \
+             If the controllers set metadata.max.idle.interval.ms, pass its value with --override",
             age_ms / 1000
         );
         report.block(Category::Cluster, subject, &message);

@@ -5,7 +5,8 @@ use barnabas_metadata::record::{
     BrokerFeature, ConfigRecord, FeatureLevelRecord, PartitionRecord, RegisterBrokerRecord,
     TopicRecord,
 };
-use barnabas_metadata::{Image, LiveConfig, MetadataRecord};
+use barnabas_metadata::{Image, LiveConfig, MetadataRecord, NodeSoftware};
+use barnabas_server::config::{Settings, UnknownConfigPolicy};
 
 use super::report::{Category, Report};
 use super::{configs, health, versions};
@@ -58,6 +59,34 @@ fn blocks_other_releases_and_feature_levels() {
         "warning feature release: controller 9",
     ];
     assert_eq!(findings(|it| versions::check(it, &image(&records), &[9])), expected);
+}
+
+/// Brokers of Kafka 4.3 and 4.4 iterate a `Map.copyOf`: a fixed cycle, whose start and direction
+/// differ per JVM.
+#[test]
+fn recognizes_kafka_in_every_feature_order() {
+    let cycle = "kraft share metadata eligible.leader.replicas transaction streams group";
+    let mut names: Vec<String> = cycle.split(' ').map(|it| format!("{it}.version")).collect();
+    for _ in 0..names.len() {
+        names.rotate_left(1);
+        assert_eq!(NodeSoftware::of(names.iter()), NodeSoftware::Kafka);
+        assert_eq!(NodeSoftware::of(names.iter().rev()), NodeSoftware::Kafka);
+    }
+}
+
+#[test]
+fn hides_key_pasted_without_backslashes() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(file.path(), "ssl.keystore.key=BEGIN\nMIIsecret+1\nAbsecret/2==\n").unwrap();
+    let cases = [(UnknownConfigPolicy::Reject, false), (UnknownConfigPolicy::Ignore, true)];
+    for (policy, is_ok) in cases {
+        let settings = Settings::collecting(policy).with_file(file.path()).unwrap();
+        let mut report = Report::default();
+        configs::check_static(&mut report, &settings);
+        assert_eq!(report.is_ok(), is_ok);
+        let printed = format!("{report}{}", report.json());
+        assert!(printed.contains("[hidden]") && !printed.contains("secret"), "{printed}");
+    }
 }
 
 #[test]
@@ -141,6 +170,10 @@ fn blocks_empty_or_stale_replica() {
     assert!(check(&written, 1_000).is_empty());
     assert_eq!(check(&written, 60_000), ["blocker cluster metadata log: "]);
     assert_eq!(check(&Image::default(), 0), ["blocker cluster metadata log: "]);
+
+    let idle: LiveConfig = [("metadata.max.idle.interval.ms", "0")].iter().collect();
+    let found = findings(|it| health::check_freshness(it, &written, &idle, 60_000));
+    assert_eq!(found, ["warning cluster metadata log: "]);
 }
 
 #[test]
