@@ -121,7 +121,7 @@ fn operate(platform: &Platform<'_>, store: &mut Store) -> Result<Expected> {
 }
 
 fn create<'a>(platform: &Platform<'a>, store: &Store) -> Result<(Clients<'a>, Load)> {
-    // More than one segment, so that the copy is tiered.
+    // More than the `storedBytes` of the copy's tenant.
     (0..3).try_for_each(|_| platform.write_to_source())?;
     platform.apply(store, "first", 3, "")?;
     let clients = platform.connect()?;
