@@ -201,13 +201,16 @@ pub(crate) async fn note_extensions_level(
     Ok(is_raised)
 }
 
-/// An active controller of 0.3.0 reports the extensions feature like a misspelled one.
+/// An active controller of 0.3.0 or Kafka reports the extensions feature like a misspelled one.
 pub(crate) fn explain_old_controller(mut error: ClientError) -> ClientError {
     if let ClientError::Rejected(rejection) = &mut error
         && rejection.resource == EXTENSIONS_FEATURE
         && rejection.code == ErrorCode::INVALID_UPDATE_VERSION
     {
-        rejection.message.push_str("; upgrade any node that is older than Barnabas 0.4.0");
+        rejection.message = format!(
+            "{}; replace any Apache Kafka node, and upgrade any older than Barnabas 0.4.0",
+            rejection.message.trim_end_matches('.')
+        );
     }
     error
 }

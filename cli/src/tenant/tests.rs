@@ -92,9 +92,10 @@ fn warns_of_unknown_brokers() {
 
 #[test]
 fn suggests_upgrade_of_old_controller() {
-    let message = Some("invalid level 1".to_owned());
+    let message = Some("invalid level 1.".to_owned());
     let result = Rejection::check(EXTENSIONS_FEATURE, ErrorCode::INVALID_UPDATE_VERSION, message);
-    assert!(explain_old_controller(result.unwrap_err().into()).to_string().contains("upgrade"));
+    let error = explain_old_controller(result.unwrap_err().into()).to_string();
+    assert!(error.contains("level 1; replace any Apache Kafka node, and upgrade"), "{error}");
 }
 
 #[test]
