@@ -57,6 +57,7 @@ fn check(settings: &Settings, machine: &Machine) -> Report {
     let live = check_cluster(&mut report, settings, machine);
     match BrokerConfig::new(settings.clone()) {
         Ok(config) => {
+            configs::check_http_port(&mut report, &config);
             check_credentials(&mut report, &config, live, machine);
             check_directories(&mut report, &config, machine);
         }

@@ -5,7 +5,7 @@ use barnabas_metadata::config::{
 };
 use barnabas_metadata::image::{ConfigResource, ConfigResourceType};
 use barnabas_metadata::{Image, LiveConfig};
-use barnabas_server::config::{Settings, SettingsError};
+use barnabas_server::config::{BrokerConfig, Settings, SettingsError};
 use barnabas_server::lifecycle::unenforced;
 
 use super::report::{Category, Report};
@@ -28,6 +28,21 @@ pub(super) fn uses_zookeeper(settings: &Settings) -> bool {
         && settings.inert().any(|(name, _)| name == "zookeeper.connect")
 }
 
+/// `run` finds this only when it binds the port. Host names are not resolved.
+pub(super) fn check_http_port(report: &mut Report, config: &BrokerConfig) {
+    let Some(http) = config.http.filter(|it| it.port() != 0) else { return };
+    let (ip, port) = (http.ip(), http.port());
+    let overlaps = |host: &str| match host {
+        "" | "0.0.0.0" | "::" => true,
+        "localhost" => ip.is_loopback(),
+        _ => ip.is_unspecified() || host == ip.to_string(),
+    };
+    if config.listeners.iter().any(|it| it.port == port && overlaps(&it.host)) {
+        let message = format!("another listener uses port {port}. Choose a free port");
+        report.block(Category::Config, "barnabas.http.listener", &message);
+    }
+}
+
 pub(super) fn check_static(report: &mut Report, settings: &Settings) {
     for (name, (origin, error)) in settings.rejected() {
         if may_be_secret(name) {
@@ -38,6 +53,10 @@ pub(super) fn check_static(report: &mut Report, settings: &Settings) {
         }
         let category = category(name);
         let step = match category {
+            Category::Plugin if name == "authorizer.class.name" => {
+                "Move to StandardAuthorizer on Kafka first: without an authorizer, every client \
+                 has full access"
+            }
             Category::Plugin => "Replace what the plugin does, then remove the config",
             _ => "Correct or remove the config",
         };

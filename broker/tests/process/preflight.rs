@@ -101,6 +101,25 @@ fn reports_all_rejected_configs_at_once() {
 }
 
 #[test]
+fn blocks_http_listener_on_port_of_kafka_listener() {
+    let (dir, _node) = node();
+    for (port, expected) in [(9092, vec!["config barnabas.http.listener"]), (8080, vec![])] {
+        let extra =
+            format!("controller.quorum.voters=\n{STOCK}\nbarnabas.http.listener=127.0.0.1:{port}");
+        assert_eq!(blockers(&properties(dir.path(), &extra), ""), expected);
+    }
+}
+
+#[test]
+fn never_advises_removing_authorizer() {
+    let dir = TempDir::new().expect("temp dir should be created");
+    let config = properties(dir.path(), "authorizer.class.name=com.example.Plugin");
+    let result = output(&["preflight", "--config", &config]);
+    let report = String::from_utf8_lossy(&result.stdout);
+    assert!(report.contains("full access") && !report.contains("remove the config"), "{report}");
+}
+
+#[test]
 fn loads_jaas_file_and_key_stores() {
     let (dir, _node) = node();
     let jaas = dir.path().join("jaas.conf");
