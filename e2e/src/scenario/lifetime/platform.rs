@@ -188,7 +188,7 @@ pub(super) fn pool(nodes: u32) -> Value {
 fn tiered() -> Value {
     json!({
         "remote.storage.enable": "true", "local.retention.bytes": 1,
-        "local.retention.ms": 20_000, "segment.bytes": 1 << 20,
+        "local.retention.ms": 20_000, "segment.bytes": 1 << 20, "segment.ms": 20_000,
     })
 }
 
