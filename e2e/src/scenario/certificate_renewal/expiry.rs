@@ -5,9 +5,10 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::{Map, Value, json};
 
-use super::CA_SECRET;
 use super::backdate::backdate_pem;
+use super::{CA_SECRET, DETECTION_TIMEOUT};
 use crate::scenario::context::Fixture;
+use crate::scenario::operator;
 
 /// For the node CA and the client CA: the Secret keys of the certificates and private keys, then
 /// the Secret and key of a certificate issued by the oldest CA.
@@ -25,10 +26,18 @@ pub(super) fn age_by(fixture: &Fixture<'_>, days: u32, with_signed: bool) -> Res
         let aged = backdate_pem(&text(&ca_secret, certificates)?, &keys, days)?;
         texts.insert(certificates.to_owned(), Value::from(aged));
     }
-    // Write the CAs first: the operator must not see expiring certificates before it sees the CA
-    // that should renew them.
+    let published = || text(&read(fixture, "machine")?, "ca.crt");
+    let before = published()?;
     write(fixture, CA_SECRET, &Value::Object(texts))?;
-    for [_, keys, secret, key] in PURPOSES.into_iter().filter(|_| with_signed) {
+    if !with_signed {
+        return Ok(());
+    }
+    // The operator caches the CAs. Until it has the aged ones, it renews with the oldest.
+    operator::restart(fixture)?;
+    fixture.kubernetes.until("the operator uses the aged CAs", DETECTION_TIMEOUT, || {
+        Ok(published()? != before)
+    })?;
+    for [_, keys, secret, key] in PURPOSES {
         let signed = text(&read(fixture, secret)?, key)?;
         let aged = backdate_pem(&signed, &text(&ca_secret, keys)?, days)?;
         write(fixture, secret, &json!({ key: aged }))?;
