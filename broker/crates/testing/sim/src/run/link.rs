@@ -119,12 +119,15 @@ impl ClusterPair<'_> {
         let (mut source, mut target) = (self.source.router(), self.target.router());
         let upgrader =
             Upgrader { router: self.target.router(), feature: EXTENSIONS_FEATURE, pause_ms: 0 };
+        let link_configs = &self.target.run.scenario.topics[0].configs;
         let preparation = async {
             upgrader.run().await;
             write_entry(&mut source, run.history, &partition, 0).await;
             commit_offset(&mut source, IDLE_GROUP, &partition, IDLE_OFFSET).await;
             if run.scenario.choice("unused target topic").chance(0.3) {
-                let unused = TopicSpec { partitions: 1, ..run.scenario.topics[0].clone() };
+                let mut unused = TopicSpec { partitions: 1, ..run.scenario.topics[0].clone() };
+                // The observer reports a value that the link overrides as lost.
+                unused.configs.retain(|config| link_configs.contains(config));
                 create_topics(&mut target, &[unused]).await;
             }
         };

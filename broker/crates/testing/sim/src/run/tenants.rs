@@ -198,6 +198,9 @@ impl<'a> TenantRun<'a> {
         self.check_records(&mut producer).await?;
         let resuming = producer.delete_and_resume().boxed_local();
         self.under_faults("writing after a deletion", resuming).await?;
+        // Restarted brokers accept writes until they know the usage, even if the records are back.
+        let repeating = producer.repeat_undone_deletions().boxed_local();
+        self.complete("repeating a deletion", repeating).await?;
         self.check_records(&mut producer).await?;
         // As in Kafka, a crash of all replicas undoes a deletion that is in no checkpoint yet.
         let interval = self.run.scenario.setting("log.flush.start.offset.checkpoint.interval.ms");
