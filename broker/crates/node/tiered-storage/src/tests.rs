@@ -113,7 +113,7 @@ fn keeps_records_local_only_if_kafka_controller_is_voter() {
             broker.apply(kafka).await;
             broker.produce(2);
             wait(200).await;
-            assert_eq!(broker.extent().await, (0, end, end));
+            assert_eq!(broker.extent().await, (0, end, usize::try_from(end).unwrap()));
         });
     }
 }
