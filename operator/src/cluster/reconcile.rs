@@ -92,6 +92,7 @@ async fn converge(context: &Context, cluster: &KafkaCluster, spec: &Spec) -> Res
     let Some(observed) = observe::load(context, cluster, spec).await? else {
         return Ok(Next::requeue(REQUEUE_CHANGING));
     };
+    let scope = (context, cluster);
     let mut spec =
         with_removed_pools(spec, cluster, &removed_pools(spec, &observed), &context.defaults);
     let steps = claims::steps(&spec, &observed);
@@ -102,14 +103,13 @@ async fn converge(context: &Context, cluster: &KafkaCluster, spec: &Spec) -> Res
         Ok(rejection) => failures.non_blocking = failures.non_blocking.or(rejection),
         Err(cause) => {
             let cause = failures.non_blocking.into_iter().fold(cause, Health::or_failure);
-            return Box::pin(sustain((context, cluster), &spec, &mut state, cause)).await;
+            return Box::pin(sustain(scope, &spec, &mut state, cause)).await;
         }
     }
     if cluster.spec.hibernate {
         match hibernation::withhold(cluster, &spec, &state) {
             Ok(None) => {
-                return Box::pin(blocked::hibernate((context, cluster), &spec, &state, failures))
-                    .await;
+                return Box::pin(blocked::hibernate(scope, &spec, &state, failures)).await;
             }
             Ok(Some(action)) => state.withheld.push(action),
             Err(rejection) => {
@@ -119,8 +119,7 @@ async fn converge(context: &Context, cluster: &KafkaCluster, spec: &Spec) -> Res
             }
         }
     }
-    let held = Box::pin(preflight::image::hold((context, cluster), &mut spec, &state.observed));
-    let held = held.await?;
+    let held = Box::pin(preflight::image::hold(scope, &mut spec, &state.observed)).await?;
     failures.non_blocking = failures.non_blocking.or_else(|| held.clone());
     // The check must not use an image that was rolled back.
     let restored = Rollout::load(cluster, &spec, &state.observed).restore(&spec);
@@ -141,7 +140,7 @@ async fn converge(context: &Context, cluster: &KafkaCluster, spec: &Spec) -> Res
         pending => pending,
     };
     if let Some(cause) = cause {
-        return Box::pin(blocked::report((context, cluster), &spec, &mut state, cause)).await;
+        return Box::pin(blocked::report(scope, &spec, &mut state, cause)).await;
     }
     if let Some((admitted, actions)) = admission::withhold(&spec, &state) {
         spec = admitted;
@@ -151,12 +150,11 @@ async fn converge(context: &Context, cluster: &KafkaCluster, spec: &Spec) -> Res
     let mut rollout = Rollout::load(cluster, &spec, &state.observed);
     rollout.constrain(&mut state.remembered);
     let effective = rollout.restore(&spec);
-    let run = Box::pin(advance((context, cluster), &effective, &mut state, &mut rollout, failures));
-    match run.await? {
+    match Box::pin(advance(scope, &effective, &mut state, &mut rollout, failures)).await? {
         Ok(next) => Ok(next),
         Err(conflict) => {
             let cause = conflict.health(cluster, state.observed.at);
-            Box::pin(blocked::report((context, cluster), &spec, &mut state, cause)).await
+            Box::pin(blocked::report(scope, &spec, &mut state, cause)).await
         }
     }
 }
