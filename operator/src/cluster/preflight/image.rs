@@ -117,10 +117,9 @@ async fn may_have_extensions(
 
 /// Whether a cluster that does not respond may have a level that its status does not show.
 pub(super) fn may_be_raised_unseen(raw: &KafkaCluster, observed: &Observed) -> bool {
-    let status = raw.status.as_ref();
-    let is_unknown = status.and_then(|it| it.extensions).is_none();
-    (status.is_some_and(|it| it.quorum_formed) || formed_before(observed))
-        && raw.spec.extensions.is_some_and(|it| it == Extensions::Enabled || is_unknown)
+    // `Disabled` counts too: it may follow a raise that never reached the status.
+    raw.spec.extensions.is_some()
+        && (raw.status.as_ref().is_some_and(|it| it.quorum_formed) || formed_before(observed))
 }
 
 /// Advances the check of `spec.image`, and holds the image unless it has passed.

@@ -245,6 +245,16 @@ fn cluster_that_never_started_needs_no_image_check() {
     }
 }
 
+#[test]
+fn disabled_status_of_unreachable_cluster_does_not_skip_image_check() {
+    for (requested, is_checked) in [(json!("Disabled"), true), (json!(null), false)] {
+        let mut raw = resource();
+        raw.spec.extensions = from_value(requested).unwrap();
+        raw.status = from_value(json!({"quorumFormed": true, "extensions": "Disabled"})).unwrap();
+        assert_eq!(image::may_be_raised_unseen(&raw, &Observed::default()), is_checked);
+    }
+}
+
 #[tokio::test]
 async fn annotation_skips_image_check() {
     let skip = |raw: &mut KafkaCluster| {
