@@ -14,6 +14,7 @@ mod certificate_renewal;
 mod chart_lifecycle;
 mod cli_restart_drain;
 pub(crate) mod cli_ui;
+mod client_stalls;
 mod cluster_link;
 mod cluster_recreation;
 mod connect;

@@ -9,27 +9,24 @@ use barnabas_testkit::{ensure, process};
 use k8s_openapi::api::core::v1::Pod;
 use serde_json::json;
 
-use crate::scenario::brokers::{Brokers, TOPIC};
+use crate::scenario::brokers::Brokers;
+use crate::scenario::client_stalls::compare_producers;
 use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_with_pools};
-use crate::scenario::steady_load::SteadyLoad;
 use crate::scenario::watch::{PodHistory, Watch};
 
 const CLUSTER: &str = "moving";
 const CLASS: &str = "fast";
 const OLD_POOL: &str = "  - {name: old, replicas: 3, storage: {size: 1Gi, deleteClaim: true}}\n";
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(360);
-const NO_DNS_CACHE: [&str; 2] = ["-Dsun.net.inetaddr.ttl=0", "-Dsun.net.inetaddr.negative.ttl=0"];
-/// How far a default producer's longest send may exceed that of the control.
-const EXCESS_MAX: Duration = Duration::from_secs(2);
 
 type Step = fn(&Fixture<'_>, Brokers<'_>) -> Result<()>;
 
 const STEPS: [(&str, Step); 5] = [
     ("replaced the pool", replace_pool),
     ("drained every Kubernetes node", |it, brokers| {
-        compare_producers(it, brokers, "drains", drain_nodes)
+        compare_producers(it, CLUSTER, "drains", || drain_nodes(it, brokers))
     }),
-    ("rolled the brokers", |it, brokers| compare_producers(it, brokers, "a rollout", roll)),
+    ("rolled the brokers", |it, _| compare_producers(it, CLUSTER, "a rollout", || roll(it))),
     ("replaced a voter's volume", replace_volume),
     ("scaled to 5, 4 and 5 nodes", scale_onto_retained_claim),
 ];
@@ -68,40 +65,7 @@ fn replace_pool(fixture: &Fixture<'_>, brokers: Brokers<'_>) -> Result<()> {
     Ok(())
 }
 
-/// Runs a step that replaces every pod, with the default DNS wait and newly connected producers.
-/// The control is a Java producer without a DNS cache.
-fn compare_producers(
-    fixture: &Fixture<'_>,
-    brokers: Brokers<'_>,
-    what: &str,
-    step: Step,
-) -> Result<()> {
-    fixture.patch_spec(CLUSTER, &json!({"rollout": {"clientDnsCacheSeconds": 60}}))?;
-    let before = brokers.list()?;
-    let mut control = SteadyLoad::java(fixture, CLUSTER, TOPIC, &NO_DNS_CACHE)?;
-    let mut librdkafka = SteadyLoad::librdkafka(fixture, CLUSTER, TOPIC)?;
-    // Started last, so that its DNS cache is fresh when the first pod stops.
-    let mut java = brokers.java_load()?;
-    let mut mark = || -> Result<[Duration; 3]> {
-        Ok([java.mark()?, librdkafka.mark()?, control.mark()?].map(|it| it.longest))
-    };
-    mark()?;
-    step(fixture, brokers)?;
-    brokers.await_healthy(3)?;
-    let [of_java, of_librdkafka, of_control] = mark()?;
-    let summary = format!(
-        "longest send in {what}: Java {of_java:.2?}, librdkafka {of_librdkafka:.2?}, \
-         control {of_control:.2?}"
-    );
-    fixture.log(&summary);
-    ensure!(of_java.max(of_librdkafka) <= of_control + EXCESS_MAX, "{summary}");
-    java.verify()?;
-    let after = brokers.list()?;
-    ensure!(after.iter().all(|it| !before.contains(it)), "a pod was not replaced: {after:?}");
-    fixture.patch_spec(CLUSTER, &json!({"rollout": null}))
-}
-
-fn roll(fixture: &Fixture<'_>, _: Brokers<'_>) -> Result<()> {
+fn roll(fixture: &Fixture<'_>) -> Result<()> {
     fixture.patch_spec(CLUSTER, &json!({"config": {"num.partitions": 2}}))?;
     fixture.await_reconciled(CLUSTER, CHANGE_TIMEOUT).map(drop)
 }

@@ -18,6 +18,7 @@ use serde_json::json;
 
 use crate::scenario::brokers::{Brokers, ClientTimeout, THREE_NODE_POOL};
 use crate::scenario::chart_lifecycle::check_connect_permissions;
+use crate::scenario::client_stalls::compare_producers;
 use crate::scenario::context::{
     Fixture, NO_DNS_WAIT, READY_TIMEOUT, cluster_with_pools, topic_manifest,
 };
@@ -91,12 +92,12 @@ pub(super) fn from_0_3_0(fixture: &Fixture<'_>) -> Result<()> {
         let image = upgrade_operator(fixture, &release, &user)?;
         tenant.ensure_access(&access).context("the operator's upgrade")?;
         brokers.await_healthy(3)?;
-        let mut load = brokers.java_load()?;
-        fixture.patch_spec(CLUSTER, &json!({"image": image}))?;
-        let status = &fixture.await_reconciled_cluster(CLUSTER, ROLLOUT_TIMEOUT)?["status"];
-        ensure!(status["image"] == image, "the brokers run {}, not {image}", status["image"]);
-        fixture.log(&format!("three nodes upgraded: {}", load.mark()?));
-        load.verify()?;
+        compare_producers(fixture, CLUSTER, "the upgrade", || {
+            fixture.patch_spec(CLUSTER, &json!({"image": image}))?;
+            let status = &fixture.await_reconciled_cluster(CLUSTER, ROLLOUT_TIMEOUT)?["status"];
+            ensure!(status["image"] == image, "the brokers run {}, not {image}", status["image"]);
+            Ok(())
+        })?;
         tenant.ensure_access(&access).context("the brokers' upgrade")?;
         extensions::enable_and_roll_back(&tenant, &app)
     })
