@@ -21,7 +21,11 @@ const PROPERTIES: &[&str] = &[
     "auto.create.topics.enable=true",
     "transaction.state.log.replication.factor=1",
     "transaction.state.log.min.isr=1",
+    // One test writes timestamps of 1970, and waits forever if retention deletes its records.
+    "log.retention.ms=-1",
 ];
+/// Limits each test binary. The tests have no timeouts, and a binary takes under a minute.
+const RUNNER: &str = "target.'cfg(unix)'.runner=['timeout', '--verbose', '10m']";
 
 pub(super) fn run(binary: &Path, dir: &Path, only: &[String]) -> Result<SuiteReport> {
     let mut broker = Broker::start_on(PORT, binary, dir, PROPERTIES)?;
@@ -35,7 +39,7 @@ fn tests(bootstrap: &str, only: &[String]) -> Result<SuiteReport> {
     let skipped = left_out("rdkafka")?;
     let mut cargo = Command::new("cargo");
     cargo
-        .args(["test", "--quiet", "--no-fail-fast", "--test", "*", "--"])
+        .args(["test", "--config", RUNNER, "--quiet", "--no-fail-fast", "--test", "*", "--"])
         .args(["--test-threads", "2", "--format", "pretty"])
         .current_dir(&sources)
         .env("CARGO_TARGET_DIR", cache::root().join("rdkafka-suite-target"))
@@ -56,9 +60,10 @@ fn tests(bootstrap: &str, only: &[String]) -> Result<SuiteReport> {
             _ => {}
         }
     }
-    if report.passed == 0 {
+    // A binary that crashes or times out reports no failed test.
+    if report.passed == 0 || (!output.status.success() && report.failed.is_empty()) {
         let errors = String::from_utf8_lossy(&output.stderr).into_owned();
-        return Err(Failure::new(format!("the tests did not run\n{errors}")));
+        return Err(Failure::new(format!("the tests did not complete\n{printed}\n{errors}")));
     }
     for failure in &report.failed {
         let mark = format!("---- {failure} stdout ----");
