@@ -43,7 +43,8 @@ pub(super) fn compare_producers(
     fixture.log(&summary);
     ensure!(of_java.max(of_librdkafka) <= of_control + EXCESS_MAX, "{summary}");
     java.verify()?;
+    control.verify()?;
     let after = brokers.list()?;
     ensure!(after.iter().all(|it| !before.contains(it)), "a pod was not replaced: {after:?}");
-    fixture.patch_spec(cluster, &json!({"rollout": null}))
+    fixture.patch_spec(cluster, &json!({"rollout": {"clientDnsCacheSeconds": null}}))
 }
