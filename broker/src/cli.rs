@@ -71,7 +71,7 @@ pub(crate) enum Command {
 
 #[derive(Debug, Args)]
 pub(crate) struct ConfigSource {
-    /// Kafka properties file (see docs/reference/configuration-file.md).
+    /// Kafka properties file (see docs/standalone/run.md).
     #[arg(short = 'c', long, value_name = "FILE")]
     pub(crate) config: PathBuf,
     /// Override a property from the file. Can be repeated.

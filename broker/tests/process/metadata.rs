@@ -198,7 +198,7 @@ fn rejects_log_with_newer_metadata_version() {
             .expect("rename should succeed");
         let message = start_failure(&data);
         assert!(message.contains("metadata.version level 34"), "{message}");
-        assert!(message.contains("docs/how-to/migrate-from-kafka.md"), "{message}");
+        assert!(message.contains("docs/data/from-kafka.md"), "{message}");
         let count = |dir: &Path| fs::read_dir(dir).expect("path should exist").count();
         assert_eq!((count(&data), count(&data.join(LOG))), (2, 1), "no file was added");
     }

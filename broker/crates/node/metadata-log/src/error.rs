@@ -89,7 +89,7 @@ pub enum MetadataError {
         "the metadata log in {} has metadata.version level {level}, which this release does not \
          support: it reads those of Apache Kafka 3.3 to 4.4. No file was changed. Start the \
          release that wrote the log again, and copy the data to a new cluster \
-         (docs/how-to/migrate-from-kafka.md)",
+         (docs/data/from-kafka.md)",
         dir.display()
     )]
     UnsupportedVersion {
