@@ -12,6 +12,7 @@ mod follower_checks;
 mod ids;
 mod partition;
 mod purgatory;
+mod restarts;
 mod session;
 mod stall_credit;
 mod throttle;
@@ -33,6 +34,7 @@ pub use partition::{
     RoleChange, UNKNOWN_OFFSET, truncation,
 };
 pub use purgatory::{AckOutcome, FetchBound, WaitingFetch, WaitingProduce};
+pub use restarts::BrokerRestarts;
 pub use session::{
     FetchPartition, FetchPlan, QUIET_RESPONSES, ReadSummary, SESSION_PARTITIONS_MAX, Session,
     SessionCache, SessionError, SessionId, SessionPosition, SessionRequest, SessionResponse,

@@ -165,6 +165,7 @@ impl Node {
         if changes.acls {
             self.replicas.sessions.lock().unpoisoned().acls_changed();
         }
+        self.replicas.observe_restarts(image, self.clock.monotonic_ms());
         // Logs are open and roles known before responses name the new leaders.
         self.replicas.partitions.apply(image, changes).await;
         self.cluster.image.store(Arc::clone(image));

@@ -2,9 +2,11 @@
 
 use std::sync::{Arc, Mutex};
 
+use barnabas_metadata::Image;
 use barnabas_partitions::Partitions;
 use barnabas_partitions::follower::{Fetchers, ReplicaSettings, Throttles};
-use barnabas_runtime::{Clock, machine};
+use barnabas_replication::{BrokerEpoch, BrokerRestarts, NodeId};
+use barnabas_runtime::{Clock, Unpoisoned, machine};
 use tokio::sync::Semaphore;
 
 use crate::fetch_sessions::FetchSessions;
@@ -24,6 +26,7 @@ pub struct ReplicaManager {
     pub throttles: Throttles,
     /// Replication settings.
     pub replication: ReplicaSettings,
+    restarts: Mutex<BrokerRestarts>,
 }
 
 impl ReplicaManager {
@@ -42,6 +45,20 @@ impl ReplicaManager {
             fetchers: Fetchers::new(&replication),
             throttles: Throttles::new(clock),
             replication,
+            restarts: Mutex::default(),
         }
+    }
+
+    /// Records the broker epochs of an image.
+    pub(super) fn observe_restarts(&self, image: &Image, now_ms: i64) {
+        let mut restarts = self.restarts.lock().unpoisoned();
+        for broker in image.cluster.brokers() {
+            restarts.observe(NodeId(broker.id), BrokerEpoch(broker.epoch), now_ms);
+        }
+    }
+
+    /// See [`BrokerRestarts::is_recent`].
+    pub(crate) fn has_just_restarted(&self, node: NodeId, now_ms: i64) -> bool {
+        self.restarts.lock().unpoisoned().is_recent(node, now_ms)
     }
 }

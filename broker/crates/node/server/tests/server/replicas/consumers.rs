@@ -2,11 +2,13 @@
 
 use std::time::{Duration, Instant};
 
+use barnabas_metadata::record::RegisterBrokerRecord;
 use barnabas_records::Batches;
 use barnabas_wire::api::fetch::{FetchPartition, FetchRequest, FetchTopic, PartitionData};
 use barnabas_wire::{ErrorCode, Records};
 
 use super::cluster::{Cluster, TOPIC, TOPIC_ID, batch};
+use crate::support::records;
 
 const RACKS: &[(&str, &str)] =
     &[("replica.selector.class", "org.apache.kafka.common.replica.RackAwareReplicaSelector")];
@@ -67,6 +69,23 @@ async fn redirects_consumer_to_same_rack_replica() {
         let served = fetch(&cluster, 0, 13, 0, rack).await;
         assert_eq!((batches(&served), served.preferred_read_replica), (3, -1), "{rack}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn keeps_consumer_from_restarted_replica() {
+    let cluster = Cluster::start_with(&[], RACKS).await;
+    cluster.produce(0, -1, batch(b"near")).await;
+    cluster.until_same(1).await;
+    let restarted = RegisterBrokerRecord {
+        broker_epoch: records::epoch_of(2) + 100,
+        rack: Some("rack-2".into()),
+        ..records::broker(2, "127.0.0.1", cluster.address(2).port)
+    };
+    cluster.publish(&[restarted.into()]).await;
+    let served = fetch(&cluster, 0, 13, 0, "rack-2").await;
+    assert_eq!((batches(&served), served.preferred_read_replica), (1, -1));
+    assert_eq!(cluster.partition().await.isr, [0, 1, 2]);
+    assert_eq!(fetch(&cluster, 0, 13, 0, "rack-1").await.preferred_read_replica, 1);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -450,7 +450,12 @@ impl<'a> Fetch<'a> {
             return None;
         }
         let listener = &self.ctx.connection.listener;
+        let now_ms = self.node.clock.monotonic_ms();
         let rack_of = |node: NodeId| {
+            let is_follower = node.0 != self.node.cluster.identity.node_id;
+            if is_follower && self.node.replicas.has_just_restarted(node, now_ms) {
+                return None;
+            }
             let broker = image.cluster.broker(node.0).filter(|broker| !broker.fenced)?;
             broker.endpoint(listener)?;
             broker.rack.as_deref()
