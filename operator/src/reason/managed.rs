@@ -1,0 +1,142 @@
+//! The reasons of topics, users and schemas.
+
+use super::table::reasons;
+
+reasons! {
+    "KafkaTopic: Stalled",
+    "A tenant's topic can also [violate a rule](#tenant-rule-violations)." {
+        ConfigsNotInSpec:
+            "The existing topic has configs that the spec omits. A config that a cluster link \
+             copied must be in the spec with the copied value, also after the cut-over.",
+            "Add the configs to `spec.config`, or delete them from the topic. To change copied \
+             configs after the cut-over, list their names, separated by commas, in the annotation \
+             `kafka.barnabas.dev/change-copied-configs`.";
+        InternalTopic:
+            "The topic belongs to Kafka or to the Schema Registry.",
+            "Create a KafkaTopic with another `topicName`.";
+        NotEnoughBrokers:
+            "The topic has more replicas than there are eligible brokers.",
+            "Lower `replicas`, widen `placement`, or add brokers.";
+        PartitionsCannotDecrease, PartitionsLinked:
+            "The topic has more partitions than the spec, or a cluster link decides their number.",
+            "Use the number in the message, or create another topic.";
+        TopicTaken:
+            "An older KafkaTopic manages the same topic.",
+            "Delete one of the two resources.";
+        UnknownPool:
+            "A pool in `placement.pools` does not exist or has no brokers.",
+            "Correct the list.";
+        InvalidConfig, PolicyViolation:
+            "Kafka rejected the change. Any other Kafka error appears under its own name in the \
+             same way.",
+            "Fix the error in the message.";
+    }
+
+    "KafkaTopic: other reasons" {
+        InSync:
+            "The topic matches the spec.";
+        [MovingReplicas]:
+            "A reassignment is waiting or in progress.",
+            "If it lasts, check the KafkaCluster, and that its `replicationThrottle` is high \
+             enough.";
+        [PartitionsOffline], WaitingForBrokers:
+            "Brokers that the topic needs are down or still starting.",
+            "Check the KafkaCluster.";
+        WaitingForRacks:
+            "`placement.racks` is set, but the racks of some brokers are unknown.",
+            "If the operator cannot read Nodes, [set `rack` in the \
+             pools](../operations/availability.md).";
+    }
+
+    "KafkaUser",
+    "The first three reasons belong to `Ready` and `Reconciling`, and the others to `Stalled`. \
+     See also [Warnings](#warnings) and [Tenant rule violations](#tenant-rule-violations)." {
+        [InSync]:
+            "The user matches the spec.";
+        OpenListener:
+            "The user is ready, but **clients can bypass its ACLs** through a listener without \
+             `authentication`.",
+            "[Replace that listener](../security/tls.md).";
+        WaitingForPassword:
+            "The Secret in `passwordFrom` does not exist.",
+            "Create it.";
+        UserExists:
+            "The user already exists in Kafka, with a password or permissions that the spec \
+             omits. A tenant cannot take over any user that its namespace does not own.",
+            "Add them to the spec, delete them in Kafka, or [transfer the \
+             user](../security/teams.md).";
+        UserTaken, GroupTaken:
+            "Another KafkaUser manages the same user or ServiceAccount, or configures the same \
+             group.",
+            "Remove it from one of the two resources.";
+        SecretTaken:
+            "A Secret with the KafkaUser's name has another owner.",
+            "Recreate the KafkaUser under another name, and set `userName`.";
+        NameReserved:
+            "The name is reserved for a [tenant](../security/teams.md).",
+            "Recreate the resource with another `userName`.";
+        InvalidSubject:
+            "The `userName` of a `tls-external` user cannot match any certificate subject.",
+            "Recreate the resource with the spelling in the message.";
+        NoListener:
+            "No listener supports this authentication type or OAuth provider.",
+            "Add a listener, or use another `authentication.type`.";
+        HostRangeUnusable:
+            "An ACL is not applied, because its CIDR range is invalid or `metadata.version` is \
+             below 4.4-IV1. If it is a Deny, **existing grants remain**, but no Allow is added \
+             and no Deny is removed.",
+            "Correct the range, or [raise the version](../operations/upgrade.md).";
+        [ConfigsNotInSpec]:
+            "A group in `groupConfigs` has configs that the spec omits.",
+            "Add them to the spec, or delete them from the group.";
+        GroupNotAllowed:
+            "`acls` does not grant `Read` on a group in `groupConfigs`.",
+            "Add the ACL, or remove the group.";
+        RevocationNotRecorded:
+            "You are deleting the KafkaUser while its cluster is absent or stopped, and the API \
+             server rejects the ConfigMap that records the revocation.",
+            "Allow the ConfigMap. If the cluster's volumes were deleted, remove the finalizer \
+             instead.";
+        CertificateFailed, InvalidPassword, [Refused], SecretRefused:
+            "The certificate cannot be issued, the password is unusable, Kafka rejected the \
+             change, or the operator may not access a Secret.",
+            "Fix the error in the message.";
+    }
+
+    "KafkaSchema",
+    "The first two reasons belong to `Ready`, those that start with `Waiting` to `Reconciling`, \
+     and the others to `Stalled`." {
+        Registered:
+            "The schema is the subject's latest version.";
+        Superseded:
+            "The schema is registered, but the subject has a later version.",
+            "Update the spec, or delete that version if no record uses it.";
+        WaitingForConfigMap, WaitingForReference:
+            "The ConfigMap or a referenced version does not exist.",
+            "Create it.";
+        WaitingForRegistry:
+            "The registry is unavailable.",
+            "Check the topic `_schemas`.";
+        IncompatibleSchema, InvalidSchema:
+            "The change violates the compatibility level, or the schema is malformed or too large.",
+            "Correct what the message names.";
+        InvalidReference:
+            "References without a version form a cycle, or there are too many references.",
+            "Set `version`, or merge schemas.";
+        ConfigMapUnreadable:
+            "The ConfigMap lacks the key, or the operator may not read it.",
+            "Correct `schemaFrom` or the operator's Role.";
+        RegistryDisabled:
+            "The KafkaCluster has no registry.",
+            "Set `spec.schemaRegistry` in the KafkaCluster.";
+        RegistryRejected:
+            "The registry rejects the request, for example because it is read-only or full.",
+            "Follow the message.";
+        SubjectReferenced:
+            "The subject cannot be deleted, because another schema references it.",
+            "Delete that schema, or set `deletionPolicy: Retain`.";
+        SubjectTaken:
+            "An older KafkaSchema has the same subject.",
+            "Delete one of the two resources.";
+    }
+}
