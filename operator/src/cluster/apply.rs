@@ -1,6 +1,7 @@
 //! Executes and reports the steps of a plan.
 
 pub(crate) mod actions;
+mod attempt;
 pub(crate) mod certificates;
 mod configs;
 pub(crate) mod dependencies;
@@ -134,11 +135,10 @@ async fn apply_to_kubernetes(
     observed: &Observed,
 ) -> Result<Result<(), StepError>, Error> {
     let namespace = cluster.namespace().unwrap_or_default();
-    let title = action.title();
     match actions::apply(&context.client, &namespace, action, observed).await {
         Ok(()) => {
             let (reason, related) = event(&namespace, action);
-            report_step(context, cluster, &title, reason, related).await;
+            report_step(context, cluster, &action.title(), reason, related).await;
             Ok(Ok(()))
         }
         Err(error) if is_namespace_terminating(&error) => Ok(Err(StepError::NamespaceTerminating)),
@@ -149,7 +149,8 @@ async fn apply_to_kubernetes(
             Ok(Err(StepError::Modified))
         }
         Err(kube::Error::Api(response)) => {
-            let message = format!("{title}: rejected: {}", response.message);
+            let message =
+                format!("cannot {}: {}", attempt::in_kubernetes(action), response.message);
             let failing_for = context.failures.record(&key_of(cluster), &response);
             let mut health = retry::health(&response, &message, failing_for);
             if let (KubeAction::ResizeClaim { .. }, Some(reason)) = (action, &mut health.stalled) {
@@ -209,7 +210,7 @@ async fn apply_to_kafka(
         }
         AdminRequest::Move(step) => match moves::apply(context, cluster, admin, step).await {
             Ok(()) => (step.describe().0, Ok(Ok(()))),
-            Err(error) => return Err(retryable(&request.title(), &error)),
+            Err(error) => return Err(retryable(&attempt::in_kafka(request), &error)),
         },
         AdminRequest::AddVoter { id, directory, host } => {
             (Some("AddingVoter"), admin.add_voter(*id, *directory, voter_listener(host)).await)
@@ -218,20 +219,20 @@ async fn apply_to_kafka(
             (Some("RemovingVoter"), admin.remove_voter(*id, *directory).await)
         }
     };
-    let title = request.title();
     match result {
-        Ok(Ok(())) => report_step(context, cluster, &title, reason, None).await,
+        Ok(Ok(())) => report_step(context, cluster, &request.title(), reason, None).await,
         // The steps after this one rely on the cordon.
         Ok(Err(rejection)) if matches!(request, AdminRequest::Cordon { .. }) => {
-            return Err(retryable(&title, &rejection));
+            return Err(retryable(&attempt::in_kafka(request), &rejection));
         }
         // The next reconciliation repeats the request if it is still needed.
         Ok(Err(rejection)) => {
+            let title = format!("cannot {}", attempt::in_kafka(request));
             tracing::warn!(cluster = cluster.name_any(), %rejection, title, "rejected by Kafka");
         }
         Err(error) => {
             context.metrics.failures.with_label_values(&["KafkaCluster"]).inc();
-            return Err(retryable(&title, &error));
+            return Err(retryable(&attempt::in_kafka(request), &error));
         }
     }
     Ok(())
@@ -245,14 +246,14 @@ async fn configure(
 ) -> Result<(), StepError> {
     let claims = Api::namespaced(context.client.clone(), &cluster.namespace().unwrap_or_default());
     let result = configs::apply(&claims, admin, update.clone()).await;
-    let applied = result.map_err(|error| retryable("failed to apply spec.config", &error))?;
+    let applied = result.map_err(|error| retryable("apply spec.config", &error))?;
     let reason = (!applied.changes.is_empty()).then_some("Reconfiguring");
     report_step(context, cluster, &applied.title(), reason, None).await;
     Ok(())
 }
 
-fn retryable(title: &str, why: &dyn Display) -> StepError {
-    let message = format!("{title}: {why}; retrying");
+fn retryable(attempt: &str, why: &dyn Display) -> StepError {
+    let message = format!("cannot {attempt}: {why}; retrying");
     StepError::Rejected(Health::reconciling("TryingAgain", message))
 }
 

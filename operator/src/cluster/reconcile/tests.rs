@@ -275,7 +275,7 @@ async fn rejected_object_blocks_only_its_dependents() {
     let (applied, condition) = applied_without("poddisruptionbudgets").await;
     assert!(applied.contains(&set), "{applied:?}");
     let message = condition["message"].as_str().unwrap();
-    assert!(message.ends_with("applied PodDisruptionBudget events: rejected: denied by a policy"));
+    assert!(message.ends_with("cannot apply PodDisruptionBudget events: denied by a policy"));
     assert_eq!(condition["type"], "Reconciling", "the cluster has not failed: {condition}");
     let (applied, condition) = applied_without("networkpolicies").await;
     assert!(!applied.contains(&set), "{applied:?}");
