@@ -341,9 +341,15 @@ spec:
           valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
         - name: NODE_NAME
           valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
-        # Not a flag, which an operator pinned to an earlier image.tag would reject.
+        # Not flags, which an operator pinned to an earlier image.tag would reject.
         - name: BARNABAS_CONNECT_IMAGE
           value: "docker.io/apache/kafka:4.3.1"
+        - name: BARNABAS_LEASE_DURATION_SECONDS
+          value: "15"
+        - name: BARNABAS_LEASE_RENEW_DEADLINE_SECONDS
+          value: "12"
+        - name: BARNABAS_LEASE_RENEW_INTERVAL_SECONDS
+          value: "2"
         ports:
         - name: http
           containerPort: 8080
@@ -365,6 +371,15 @@ spec:
           readOnlyRootFilesystem: true
           capabilities:
             drop: [ALL]
+      tolerations:
+      - effect: NoExecute
+        key: node.kubernetes.io/not-ready
+        operator: Exists
+        tolerationSeconds: 15
+      - effect: NoExecute
+        key: node.kubernetes.io/unreachable
+        operator: Exists
+        tolerationSeconds: 15
       affinity:
         nodeAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:

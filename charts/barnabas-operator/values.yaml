@@ -34,7 +34,8 @@ assignedUsers: false
 # update or node drain waits for clients to forget a broker's old address.
 clientDnsCacheSeconds: 60
 
-# Number of operator pods. One is the leader and the others are on standby.
+# Number of operator pods. One is the leader and the others are on standby. They prefer different
+# nodes, unless affinity has a podAntiAffinity.
 replicas: 1
 
 # Namespaces to watch; empty means all. If set, the operator gets no ClusterRole. Removing a
@@ -60,6 +61,16 @@ aggregateClusterRoles: true
 # stops the old operator pod before starting the new one.
 leaderElection: true
 
+# Timings of leader election. Raise the duration and the deadline if the operator logs "lost the
+# lease" while the API server restarts or the node is busy.
+lease:
+  # Time after the last renewal until another pod may take over.
+  durationSeconds: 15
+  # Time after the last renewal until the leader stops working. Must be less than durationSeconds.
+  renewDeadlineSeconds: 12
+  # Time between renewals. At most half of renewDeadlineSeconds.
+  renewIntervalSeconds: 2
+
 # The CustomResourceDefinitions.
 crds:
   # Install the CRDs. They are kept on uninstall and can belong to only one release, so disable this
@@ -80,7 +91,8 @@ podLabels: {}
 podAnnotations: {}
 # Node selector of the operator pods.
 nodeSelector: {}
-# Tolerations of the operator pods.
+# Tolerations of the operator pods. With leaderElection, a pod leaves a node that is unreachable or
+# not ready after 15 s, unless a toleration here covers that taint.
 tolerations: []
 # Affinity of the operator pods. The default prefers amd64 nodes, because the images may be built
 # only for that architecture.

@@ -83,6 +83,27 @@ fn operator_prefers_nodes_of_its_architecture() {
     assert_eq!(preferred[0]["preference"]["matchExpressions"], json!([expected]));
 }
 
+/// Kubernetes would otherwise wait five minutes.
+#[test]
+fn operator_leaves_lost_node_promptly() {
+    let expected = ["not-ready", "unreachable"].map(|taint| {
+        let key = format!("node.kubernetes.io/{taint}");
+        json!({"key": key, "operator": "Exists", "effect": "NoExecute", "tolerationSeconds": 15})
+    });
+    assert_eq!(operator()["tolerations"], json!(expected));
+}
+
+/// The operator would ignore a misspelled variable.
+#[test]
+fn operator_reads_lease_variables() {
+    let file = barnabas_checks::repository().join("operator/src/lease/timings.rs");
+    let (source, operator) = (std::fs::read_to_string(file).unwrap(), operator());
+    let variables = operator["containers"][0]["env"].as_array().unwrap();
+    let names = variables.iter().map(|variable| variable["name"].as_str().unwrap());
+    let read = names.filter(|name| source.contains(&format!("env = \"{name}\"")));
+    assert_eq!(read.count(), 3, "{variables:?}");
+}
+
 /// A KafkaTenant affects other teams, and a KafkaUser's Secret contains its password.
 #[test]
 fn aggregated_roles_edit_all_kinds_but_clusters_links_and_tenants() {

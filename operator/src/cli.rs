@@ -5,6 +5,8 @@ use std::net::SocketAddr;
 
 use clap::{Args, Parser, Subcommand};
 
+use crate::lease::LeaseTimings;
+
 /// Run Kafka clusters in Kubernetes.
 #[derive(Debug, Parser)]
 #[command(name = "barnabas-operator", version)]
@@ -90,6 +92,8 @@ pub(crate) struct Run {
     /// Name of the lease. Operators that share a lease elect one leader.
     #[arg(long, env = "BARNABAS_LEASE_NAME", default_value = "barnabas-operator")]
     pub lease_name: String,
+    #[command(flatten)]
+    pub lease_timings: LeaseTimings,
     /// Identity of this process in the lease and in Events. Defaults to the hostname.
     #[arg(long, env = "POD_NAME")]
     pub identity: Option<String>,

@@ -12,22 +12,16 @@ use crate::event::error_text;
 use crate::k8s::api_server::within;
 
 mod decision;
+mod timings;
+
+pub(crate) use timings::{LeaseTimings, TimingsError};
 
 use decision::{LeaseAction, ObservedLease, decide, released, renewed};
 
-/// Lease duration, which is also the failover time after a crash.
-const LEASE_SECONDS: i32 = 15;
-/// Interval between renewals.
-const RENEW_EVERY: Duration = Duration::from_secs(2);
 /// Interval between attempts to acquire the lease or retry a renewal.
 const RETRY_PERIOD: Duration = Duration::from_millis(500);
-/// Timeout of a single attempt. On a throttled CPU, its requests queue behind the controllers'
-/// work. A second attempt still fits before the deadline, in case the connection is dead.
-const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(7);
 /// Timeout of the release at shutdown.
 const RELEASE_TIMEOUT: Duration = Duration::from_secs(2);
-/// A leader that fails to renew for this long steps down, before the lease expires.
-const RENEW_DEADLINE: Duration = Duration::from_secs(12);
 
 /// A lease that stays free for this long has no candidates left, since a handover is faster.
 const HANDOVER_MAX: Duration = Duration::from_secs(3);
@@ -49,6 +43,7 @@ pub(crate) struct Election {
     api: Api<Lease>,
     name: String,
     identity: String,
+    timings: LeaseTimings,
 }
 
 impl Election {
@@ -56,7 +51,18 @@ impl Election {
     #[must_use]
     pub(crate) fn new(client: Client, namespace: &str, name: &str, identity: &str) -> Self {
         let api = Api::namespaced(client, namespace);
-        Self { api, name: name.to_owned(), identity: identity.to_owned() }
+        Self {
+            api,
+            name: name.to_owned(),
+            identity: identity.to_owned(),
+            timings: LeaseTimings::DEFAULT,
+        }
+    }
+
+    /// Replaces the default timings.
+    #[must_use]
+    pub(crate) fn with_timings(self, timings: LeaseTimings) -> Self {
+        Self { timings, ..self }
     }
 
     /// Waits until this process holds the lease, and returns the acquisition time.
@@ -73,8 +79,9 @@ impl Election {
     /// Keeps renewing the lease, last renewed at `last`. Returns when the lease is lost or the
     /// renew deadline passes, even during a request.
     pub(crate) async fn hold(&self, mut last: Instant) {
+        let (deadline, interval) = (self.timings.renew_deadline(), self.timings.renew_interval());
         while let Ok((true, renewed)) =
-            timeout_at(last + RENEW_DEADLINE, self.renew(last + RENEW_EVERY)).await
+            timeout_at(last + deadline, self.renew(last + interval)).await
         {
             last = renewed;
         }
@@ -132,10 +139,10 @@ impl Election {
     /// request was sent, since the lease runs from then however late the response is. Retries on
     /// errors and logs each new error once.
     async fn acquire_or_renew(&self, observed: &mut ObservedLease) -> (bool, Instant) {
-        let mut logged = None;
+        let (timeout, mut logged) = (self.timings.attempt_timeout(), None);
         loop {
             let sent_at = Instant::now();
-            let failure = match within(ATTEMPT_TIMEOUT, self.try_acquire(observed)).await {
+            let failure = match within(timeout, self.try_acquire(observed)).await {
                 Ok(Some(held)) => return (held, sent_at),
                 Ok(None) => None,
                 Err(error) => Some(error_text(&error)),
@@ -153,7 +160,8 @@ impl Election {
         let found = self.api.get_opt(&self.name).await?;
         let unchanged = observed.unchanged(found.as_ref(), Instant::now());
         let now = Timestamp::now();
-        let desired = renewed(found.clone(), &self.name, &self.identity, LEASE_SECONDS, now);
+        let seconds = self.timings.duration_seconds();
+        let desired = renewed(found.clone(), &self.name, &self.identity, seconds, now);
         let result = match decide(found.as_ref(), &self.identity, unchanged) {
             LeaseAction::Wait => return Ok(Some(false)),
             LeaseAction::Create => self.api.create(&PostParams::default(), &desired).await,
@@ -181,7 +189,9 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn leader_steps_down_before_expiry_despite_slow_responses() {
-        for silence in [Duration::ZERO, ATTEMPT_TIMEOUT - RETRY_PERIOD, ATTEMPT_TIMEOUT * 10] {
+        let timings = LeaseTimings::DEFAULT;
+        let (attempt, deadline) = (timings.attempt_timeout(), timings.renew_deadline());
+        for silence in [Duration::ZERO, attempt.saturating_sub(RETRY_PERIOD), attempt * 10] {
             let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
             let address = format!("http://{}", listener.local_addr().unwrap());
             let server = tokio::spawn(async move {
@@ -197,7 +207,7 @@ mod tests {
             let start = Instant::now();
             Election::new(client, "kafka", "operator", "a").hold(start).await;
             let held = start.elapsed();
-            assert!(held >= RENEW_DEADLINE && held < RENEW_DEADLINE + RETRY_PERIOD, "{held:?}");
+            assert!(held >= deadline && held < deadline + RETRY_PERIOD, "{held:?}");
             server.abort();
         }
     }
@@ -213,7 +223,7 @@ mod tests {
                 "apiVersion": "coordination.k8s.io/v1", "kind": "Lease",
                 "metadata": {"name": "operator"},
                 "spec": {
-                    "holderIdentity": holder, "leaseDurationSeconds": LEASE_SECONDS,
+                    "holderIdentity": holder, "leaseDurationSeconds": 15,
                     "renewTime": format!("2026-11-21T12:00:{renewed:02}.000000Z"),
                 },
             });

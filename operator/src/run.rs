@@ -60,6 +60,9 @@ pub(crate) enum Error {
     /// An operator is still running.
     #[error("{0}")]
     LeaseHeld(#[from] lease::LeaseHeldError),
+    /// The lease timings are invalid.
+    #[error("{0}")]
+    LeaseTimings(#[from] lease::TimingsError),
     /// A watch ended.
     #[error("{0}")]
     Watch(#[from] watcher::Error),
@@ -98,7 +101,8 @@ async fn operate(
     let own_namespace = || client.default_namespace().to_owned();
     let namespace = options.lease_namespace.clone().unwrap_or_else(own_namespace);
     let identity = options.identity.clone().unwrap_or_else(host_name);
-    let election = Election::new(client.clone(), &namespace, &options.lease_name, &identity);
+    let election = Election::new(client.clone(), &namespace, &options.lease_name, &identity)
+        .with_timings(options.lease_timings.validated()?);
     let events = Events::new(client.clone(), &identity);
     tokio::select! {
         reachable = wait_until_available(client) => {

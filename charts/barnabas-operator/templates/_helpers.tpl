@@ -163,12 +163,57 @@ capabilities:
   drop: [ALL]
 {{- end }}
 
+{{- /* The scheduling fields of a pod. The argument holds their values. */ -}}
 {{- define "operator.scheduling" -}}
 {{- range $field := list "nodeSelector" "tolerations" "affinity" "priorityClassName" }}
-{{- with index $.Values $field }}
+{{- with index $ $field }}
 {{ dict $field . | toYaml }}
 {{- end }}
 {{- end }}
+{{- end }}
+
+{{- /*
+Adds what lets the operator survive its node. These are no defaults in values.yaml, which a user's
+list and `helm upgrade --reuse-values` would replace.
+*/ -}}
+{{- define "operator.deploymentScheduling" -}}
+{{- $tolerations := .Values.tolerations | default list }}
+{{- /* Without a Lease, nothing stops the pod on a lost node from working beside its successor. */ -}}
+{{- if .Values.leaderElection }}
+{{- range $taint := list "node.kubernetes.io/not-ready" "node.kubernetes.io/unreachable" }}
+{{- $isCovered := false }}
+{{- range $.Values.tolerations }}
+{{- if and (eq (.key | default $taint) $taint) (eq (.effect | default "NoExecute") "NoExecute") }}
+{{- $isCovered = true }}
+{{- end }}
+{{- end }}
+{{- if not $isCovered }}
+{{- $tolerations = append $tolerations (dict "key" $taint "operator" "Exists" "effect" "NoExecute" "tolerationSeconds" 15) }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- $affinity := .Values.affinity | default dict | deepCopy }}
+{{- /* A single pod would avoid only its predecessor, at the expense of the node affinity. */ -}}
+{{- if and (gt (int .Values.replicas) 1) (not (hasKey $affinity "podAntiAffinity")) }}
+{{- $selector := dict "matchLabels" (include "operator.selector" . | fromYaml) }}
+{{- $term := dict "weight" 100 "podAffinityTerm" (dict "topologyKey" "kubernetes.io/hostname" "labelSelector" $selector) }}
+{{- $_ := set $affinity "podAntiAffinity" (dict "preferredDuringSchedulingIgnoredDuringExecution" (list $term)) }}
+{{- end }}
+{{- $fields := pick .Values "nodeSelector" "priorityClassName" }}
+{{- include "operator.scheduling" (merge $fields (dict "tolerations" $tolerations "affinity" $affinity)) }}
+{{- end }}
+
+{{- /* `helm upgrade --reuse-values` from an earlier chart leaves .Values.lease unset. */ -}}
+{{- define "operator.lease" -}}
+{{- $defaults := dict "durationSeconds" 15 "renewDeadlineSeconds" 12 "renewIntervalSeconds" 2 }}
+{{- $lease := mergeOverwrite $defaults (.Values.lease | default dict) }}
+{{- if ge (int $lease.renewDeadlineSeconds) (int $lease.durationSeconds) }}
+{{- fail "lease.renewDeadlineSeconds must be less than lease.durationSeconds, or two operators could act at once" }}
+{{- end }}
+{{- if gt (mul 2 $lease.renewIntervalSeconds) (int $lease.renewDeadlineSeconds) }}
+{{- fail "lease.renewIntervalSeconds must be at most half of lease.renewDeadlineSeconds" }}
+{{- end }}
+{{- toYaml $lease }}
 {{- end }}
 
 {{- /* Annotations of a post-delete hook. The argument is the hook weight. */ -}}
@@ -214,7 +259,7 @@ spec:
       {{- toYaml .Values.resources | nindent 6 }}
     securityContext:
       {{- include "operator.containerSecurity" . | nindent 6 }}
-  {{- with include "operator.scheduling" . | trim }}
+  {{- with include "operator.scheduling" .Values | trim }}
   {{- . | nindent 2 }}
   {{- end }}
 {{- end }}

@@ -72,9 +72,13 @@ spec:
           valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
         - name: NODE_NAME
           valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
-        # Not a flag, which an operator pinned to an earlier image.tag would reject.
+        # Not flags, which an operator pinned to an earlier image.tag would reject.
         - name: BARNABAS_CONNECT_IMAGE
           value: {{ include "operator.connectImage" . | quote }}
+        {{- range $name, $seconds := include "operator.lease" . | fromYaml }}
+        - name: BARNABAS_LEASE_{{ snakecase $name | upper }}
+          value: {{ quote $seconds }}
+        {{- end }}
         ports:
         - name: http
           containerPort: 8080
@@ -89,6 +93,6 @@ spec:
           {{- toYaml .Values.resources | nindent 10 }}
         securityContext:
           {{- include "operator.containerSecurity" . | nindent 10 }}
-      {{- with include "operator.scheduling" . | trim }}
+      {{- with include "operator.deploymentScheduling" . | trim }}
       {{- . | nindent 6 }}
       {{- end }}

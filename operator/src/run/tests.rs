@@ -32,6 +32,8 @@ struct Server {
     behavior: Arc<Mutex<Behavior>>,
     lease: Arc<Mutex<Option<Value>>>,
     requests: Arc<Mutex<Vec<String>>>,
+    /// Further arguments of the operator.
+    arguments: &'static [&'static str],
 }
 
 impl Server {
@@ -90,7 +92,10 @@ impl Server {
     /// Runs an operator during `script`, then asserts that it shuts down within the grace period.
     async fn operate(&self, script: impl AsyncFnOnce(&Metrics, &AtomicBool)) -> Result<(), Error> {
         let arguments = ["barnabas-operator", "run", "--identity=a", "--lease-namespace=kafka"];
-        let Command::Run(options) = Cli::parse_from(arguments).command else { panic!() };
+        let Command::Run(options) = Cli::parse_from(arguments.iter().chain(self.arguments)).command
+        else {
+            panic!()
+        };
         let (metrics, ready) = (Metrics::new().unwrap(), AtomicBool::new(false));
         let (end, ended) = oneshot::channel::<()>();
         let stop = ended.map(drop).boxed().shared();
@@ -137,6 +142,31 @@ async fn stops_controllers_until_lease_is_reacquired() {
         };
         server.operate(outages).await.unwrap();
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn longer_lease_outlasts_outage() {
+    let arguments = &["--lease-duration-seconds=60", "--lease-renew-deadline-seconds=50"];
+    let server = Server { arguments, ..Server::default() };
+    let outage = async |metrics: &Metrics, _: &AtomicBool| {
+        seconds(9).await;
+        let lease = server.lease.lock().unwrap().clone().unwrap();
+        assert_eq!(lease["spec"]["leaseDurationSeconds"], 60);
+        server.set(Behavior::Hangs);
+        seconds(45).await;
+        assert_eq!(metrics.leader.get(), 1);
+        seconds(6).await;
+        assert_eq!(metrics.leader.get(), 0);
+    };
+    server.operate(outage).await.unwrap();
+}
+
+#[tokio::test(start_paused = true)]
+async fn exits_if_leader_would_outlast_lease() {
+    let server = Server { arguments: &["--lease-duration-seconds=10"], ..Server::default() };
+    let outcome = server.operate(async |_: &Metrics, _: &AtomicBool| seconds(5).await).await;
+    assert!(matches!(outcome, Err(Error::LeaseTimings(_))), "{outcome:?}");
+    assert!(server.requests().is_empty());
 }
 
 #[tokio::test(start_paused = true)]
