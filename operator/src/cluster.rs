@@ -3,8 +3,8 @@
 //! `reconcile` runs the stages in order. `spec` validates the resource, `observe` reads the current
 //! `state`, `plan` computes the steps that lead to the desired `resources`, `apply` executes them,
 //! and `status` reports the result. Of the stages, only `observe`, `apply` and `status::store` do
-//! I/O. Ahead of them, `preflight`, `plan::admission` and `rollout` decide which parts of the spec
-//! they see.
+//! I/O. Between `observe` and `plan`, `plan::admission` decides from the `history` and the results
+//! of `checks` which of the requested settings the nodes may have.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,11 +21,13 @@ use crate::resource_metrics::CaExpiries;
 mod admin_clients;
 mod apply;
 mod blocked;
+mod checks;
 mod client_hold;
 mod conflict;
 mod controller;
 #[cfg(test)]
 pub(crate) mod fixtures;
+mod history;
 mod io;
 #[cfg(test)]
 mod model;

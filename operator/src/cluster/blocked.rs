@@ -8,35 +8,38 @@ use super::apply::certificates::update_ca_owner;
 use super::apply::{StepFailures, execute};
 use super::client_hold::release_clients;
 use super::observe::brokers::query_brokers;
-use super::plan::desired::as_observed;
+use super::plan::admission::Admitted;
 use super::plan::nodes::nodes;
 use super::plan::quorum::formed_before;
 use super::plan::step::PlanStep;
 use super::plan::{client_hold, hibernation, objects};
-use super::preflight::{has_nodes, image};
+use super::preflight::image;
 use super::retry::with_backoff;
-use super::spec::Spec;
 use super::state::ClusterState;
+use super::state::holds::Held;
 use super::status::store::store_status;
 use super::status::{self, StatusInputs};
 use super::{Context, Error, REQUEUE_WAITING, key_of};
 use crate::condition::Health;
 
-/// Reports `cause`. Readiness and the disruption budget keep following the running nodes.
+/// Reports the holds and the `earlier` failures. Readiness and the disruption budget keep following
+/// the running nodes.
 pub(super) async fn report(
     (context, resource): (&Context, &KafkaCluster),
-    spec: &Spec,
+    spec: &Admitted,
     state: &mut ClusterState,
-    cause: Health,
+    earlier: StepFailures,
 ) -> Result<Next, Error> {
+    let causes = state.holds.problem().into_iter().chain(earlier.non_blocking);
+    let cause = causes.reduce(Health::or_failure).unwrap_or_else(Health::last_known);
     let key = key_of(resource);
     // The cause may be a foreign object or a Secret, which are not watched.
     context.cache.invalidate(&key);
     // A restored KafkaCluster has running nodes, but no status.
-    let is_running = has_nodes(spec, &state.observed) && formed_before(&state.observed);
+    let is_running = state.observed.has_any_nodes(spec) && formed_before(&state.observed);
     if !state.remembered.quorum_formed && !is_running {
         let mut status = resource.status.clone().unwrap_or_default();
-        if state.bucket.pending_check.is_some() {
+        if state.holds.has(Held::Bucket) {
             status.tiered_storage.get_or_insert_default();
         }
         return store(context, resource, status, &Health::last_known().with_failure(cause)).await;
@@ -44,7 +47,7 @@ pub(super) async fn report(
     let admin = context.admins.get(&key);
     query_brokers(&admin, spec, state).await;
     state.released_hold = Box::pin(release_clients((context, resource), spec, state)).await;
-    let budget = objects::budget_change(&as_observed(spec, state), &state.observed);
+    let budget = objects::budget_change(&spec.as_observed(state), &state.observed);
     let steps = Vec::from_iter(budget.map(PlanStep::Kubernetes));
     execute(context, resource, &steps, (spec, &state.observed)).await?;
     let (status, mut health) = availability(resource, spec, state);
@@ -57,7 +60,7 @@ pub(super) async fn report(
 
 pub(super) async fn hibernate(
     (context, resource): (&Context, &KafkaCluster),
-    spec: &Spec,
+    spec: &Admitted,
     state: &ClusterState,
     earlier: StepFailures,
 ) -> Result<Next, Error> {
@@ -65,7 +68,8 @@ pub(super) async fn hibernate(
     Box::pin(image::discard((context, resource), spec, &state.observed)).await?;
     let steps = hibernation::steps(spec, &state.observed);
     let failures = execute(context, resource, &steps, (spec, &state.observed)).await?.or(earlier);
-    let failures = failures.blocking.into_iter().chain(failures.non_blocking);
+    let failures =
+        failures.blocking.into_iter().chain(failures.non_blocking).chain(state.holds.problem());
     let health = failures.fold(hibernation::health(&state.observed), Health::or_failure);
     let status = KafkaClusterStatus { plan: None, ..availability(resource, spec, state).0 };
     store(context, resource, status, &health).await
@@ -74,10 +78,10 @@ pub(super) async fn hibernate(
 /// Updates the parts of the stored status that do not depend on the spec.
 fn availability(
     resource: &KafkaCluster,
-    spec: &Spec,
+    spec: &Admitted,
     state: &ClusterState,
 ) -> (KafkaClusterStatus, Health) {
-    let (target, observed) = (as_observed(spec, state), &state.observed);
+    let (target, observed) = (spec.as_observed(state), &state.observed);
     let inputs =
         StatusInputs { observed, nodes: &nodes(&target, observed), live: state.live.as_ref() };
     let now = status::status(&target, &inputs);

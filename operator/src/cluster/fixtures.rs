@@ -8,6 +8,7 @@ use serde_json::json;
 
 use super::remembered::Remembered;
 use super::resources::{CLUSTER_ID, build, labels};
+use super::spec::settings::SharedSettings;
 use super::spec::{Defaults, Spec, SpecError, check, parse};
 use super::state::observed::Observed;
 use crate::cluster::target::Target;
@@ -51,6 +52,13 @@ pub(crate) fn spec(edit: impl FnOnce(&mut KafkaCluster)) -> Spec {
     let mut raw = resource();
     edit(&mut raw);
     validate(&raw, ID, &defaults()).unwrap()
+}
+
+impl Spec {
+    pub(crate) fn with(mut self, edit: impl FnOnce(&mut SharedSettings)) -> Self {
+        edit(&mut self.settings);
+        self
+    }
 }
 
 pub(crate) fn defaults() -> Defaults {

@@ -7,6 +7,7 @@ mod network;
 mod operator;
 mod protocol;
 mod rules;
+mod secrets;
 mod tests;
 mod user;
 mod world;

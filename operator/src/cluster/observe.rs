@@ -25,6 +25,7 @@ use kube::api::{Api, DynamicObject, ListParams};
 use kube::{Client, Resource, ResourceExt};
 use serde_json::Value;
 
+use super::history::History;
 use super::ownership::is_ours;
 use super::plan::addresses;
 use super::plan::desired::DesiredState;
@@ -160,7 +161,7 @@ async fn read_surroundings(
     spec: &Spec,
     observed: &mut Observed,
 ) -> kube::Result<()> {
-    let (namespace, admitted) = (&spec.namespace, observed.admitted(spec));
+    let (namespace, admitted) = (&spec.namespace, History::read(spec, observed).admitted(spec));
     let running = admitted.as_ref().unwrap_or(spec);
     observed.racks = racks(client, &running.topology_key, observed.pods.values()).await?;
     if [spec, running].into_iter().any(addresses::needs_node_addresses) {

@@ -20,7 +20,6 @@ pub(crate) mod image_history;
 pub(crate) mod maintenance;
 pub(crate) mod metadata_version;
 mod min_isr;
-pub(crate) mod missing_inputs;
 pub(crate) mod moves;
 pub(crate) mod nodes;
 pub(crate) mod objects;
@@ -134,7 +133,7 @@ fn proposals(
 
     let (roll, mut next) = restarts::propose(cluster, state, nodes, &unsettled);
     all.push(roll);
-    all.push(Proposal { actions: state.withheld.clone(), ..Proposal::idle(Operation::Roll) });
+    all.push(Proposal { actions: state.holds.actions(), ..Proposal::idle(Operation::Roll) });
 
     let mut voter_change = VoterChange::Nothing;
     if unsettled.is_empty() {

@@ -1,7 +1,6 @@
 //! Checks new bucket settings and [`image`]s before any node gets them.
 //!
-//! The operator never connects to a bucket: a pod does, with the brokers' identity. Until it has
-//! succeeded, the other stages see the settings in the pools' ConfigMaps instead of the spec's.
+//! The operator never connects to a bucket: a pod does, with the brokers' identity.
 
 mod ca_keys;
 mod decision;
@@ -15,7 +14,9 @@ use kube::api::{Api, DynamicObject, PropagationPolicy};
 use kube::core::ApiResource;
 
 use self::decision::{CheckStep, failed};
+use super::history::History;
 use super::ownership::check_owner;
+use super::plan::admission::bucket;
 use super::remembered::Remembered;
 use super::resources::bucket::user_secrets;
 use super::resources::bucket_check;
@@ -26,32 +27,31 @@ use super::target::Target;
 use crate::condition::Health;
 use crate::k8s::apply::{apply_object, delete};
 
-/// Returns the spec that the reconciliation must use and, if that lacks the requested bucket
-/// settings, the reason.
+/// Advances the check of new bucket settings. Returns why they must not be applied yet.
 ///
 /// # Errors
 ///
 /// Fails if an API request fails with a retriable error.
-pub(super) async fn resolve(
+pub(super) async fn check_bucket(
     client: &Client,
-    (raw, cluster): (&KafkaCluster, &Spec),
+    raw: &KafkaCluster,
+    cluster: &Spec,
+    history: &History,
     observed: &Observed,
-) -> kube::Result<(Spec, Option<Health>)> {
-    let accepted = decision::accepted(cluster, observed);
-    let status = raw.status.as_ref().and_then(|status| status.restore.as_ref());
-    let phase = status.map(|restore| restore.phase).unwrap_or_default();
-    let pending = match (&cluster.bucket, &accepted) {
+) -> kube::Result<Option<Health>> {
+    let phase = bucket::phase(raw);
+    Ok(match (&cluster.bucket, history.checked_bucket(cluster)) {
         (Some(new), Some(old)) if new.storage.url != old.storage.url => {
             let url = &old.storage.url;
             Some(failed(&format!("the brokers already use {url}: restore tieredStorage.url")))
         }
-        (Some(new), old) if old.as_ref().is_none_or(|old| !old.has_same_spec(new)) => {
+        (Some(new), old) if old.is_none_or(|old| !old.has_same_spec(new)) => {
             let mut subject = Box::new(cluster.clone());
             if let Some(bucket) = subject.bucket.as_mut() {
                 // The source may be gone once it is not needed.
                 bucket.source.take_if(|_| phase >= RestorePhase::Independent);
             }
-            subject.keep_annotations(old.as_deref());
+            subject.account_annotations = cluster.annotations_with(old);
             match check(client, &subject, observed).await {
                 Err(kube::Error::Api(status)) if is_final(status.code) => {
                     Some(failed(&format!("Kubernetes rejected the check: {}", status.message)))
@@ -65,10 +65,7 @@ pub(super) async fn resolve(
             }
             None
         }
-    };
-    let mut spec = cluster.clone();
-    decision::select(&mut spec, accepted, pending.is_some(), phase);
-    Ok((spec, pending))
+    })
 }
 
 /// Advances the check of `cluster.bucket`. Returns `None` once it has passed.
@@ -96,17 +93,12 @@ async fn check(
         CheckStep::Conflict(health) => return Ok(Some(health)),
         CheckStep::Running => {}
         CheckStep::Failed(cause) => return Ok(Some(failed(&cause))),
-        CheckStep::Accept if has_nodes(cluster, observed) => return Ok(None),
+        CheckStep::Accept if observed.has_any_nodes(cluster) => return Ok(None),
         CheckStep::Accept => {
             return Ok(ca_keys::restore(client, cluster).await?.err().map(|cause| failed(&cause)));
         }
     }
     Ok(Some(decision::running(cluster)))
-}
-
-/// Whether the cluster runs already. Otherwise it waits for the check.
-pub(super) fn has_nodes(cluster: &Spec, observed: &Observed) -> bool {
-    cluster.pools.iter().any(|pool| observed.has_nodes(pool))
 }
 
 /// Returns the resource versions of the Secrets that the spec names, or what is missing.

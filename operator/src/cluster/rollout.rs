@@ -1,15 +1,12 @@
 //! Canary rollouts and automatic rollbacks.
 //!
-//! A rollout never changes a node itself. It decides which revision the other stages see and which
-//! nodes they may update. Only this file, `probe` and `store` do I/O.
+//! A rollout never changes a node itself. Its record decides which revision is admitted, and which
+//! nodes may be updated. Only this file, `probe` and `store` do I/O.
 
 mod facts;
 mod machine;
 mod probe;
-mod record;
 mod report;
-mod retention;
-mod revision;
 mod round;
 mod store;
 mod verify;
@@ -21,22 +18,21 @@ use barnabas_crds::{KafkaCluster, KafkaClusterStatus};
 use kube::{Resource, ResourceExt};
 use tokio::time::timeout;
 
-use self::record::{Directive, Record, Request};
-use self::revision::Revision;
+use super::history::record::{self, Directive, Record, Request};
+use super::history::{History, revision};
 use super::plan::ClusterPlan;
+use super::plan::admission::Admitted;
 use super::plan::desired::DesiredState;
 use super::plan::dns::cached_by_clients;
 use super::plan::schedule::Operation;
 use super::plan::step::{KubeAction, PlanStep};
 use super::remembered::Remembered;
-use super::spec::Spec;
-use super::spec::rollout::{PROBE_TOPIC, RETRY};
+use super::spec::rollout::PROBE_TOPIC;
 use super::state::ClusterState;
 use super::state::observed::Observed;
 use super::{Context, key_of};
 use crate::cluster::target::Target;
 use crate::condition::Health;
-use crate::fingerprint;
 use crate::kafka::probe::TIMEOUT;
 use crate::kafka::{Admin, Partition};
 
@@ -51,28 +47,13 @@ pub(super) struct Rollout {
 }
 
 impl Rollout {
-    /// Reads the record, and takes the request from `spec`.
-    pub(super) fn load(raw: &KafkaCluster, spec: &Spec, observed: &Observed) -> Box<Self> {
-        let mut revision = Revision::of(spec);
-        revision.pools.retain(|name, _| raw.spec.node_pools.iter().any(|pool| pool.name == *name));
-        let request = Request {
-            revision,
-            retry: raw.annotations().get(RETRY).map(|value| fingerprint::compute(value)),
-            generation: raw.metadata.generation,
-        };
-        let stored = store::read(spec, observed);
-        let unavailable = stored.as_ref().err().map(ToString::to_string);
-        let version = store::version(spec, observed);
-        Box::new(Self { request, record: stored.unwrap_or_default(), version, unavailable })
-    }
-
-    /// Returns `spec`, with the last good revision if it is rolled back.
-    pub(super) fn restore(&self, spec: &Spec) -> Spec {
-        let mut spec = spec.clone();
-        if let Some(record) = self.record.as_ref().filter(|_| self.directive().restores) {
-            record.good.restore(&mut spec);
-        }
-        spec
+    pub(super) fn load(admitted: &Admitted, history: History, observed: &Observed) -> Box<Self> {
+        Box::new(Self {
+            request: admitted.request.clone(),
+            version: store::version(admitted, observed),
+            unavailable: history.rollout.as_ref().err().map(ToString::to_string),
+            record: history.rollout.unwrap_or_default(),
+        })
     }
 
     /// Sets which nodes may be updated.

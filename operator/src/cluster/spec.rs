@@ -1,4 +1,4 @@
-//! Validates the raw spec into a typed cluster. Later stages never read the raw spec.
+//! Validates the raw spec into a typed cluster.
 
 pub(crate) mod bucket;
 
@@ -6,25 +6,25 @@ pub(crate) mod image;
 mod pool_configs;
 pub(crate) mod rollout;
 pub(crate) mod scaling;
+pub(crate) mod settings;
 pub(crate) mod tls_configs;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::{Deref, DerefMut};
 
 use barnabas_crds::KafkaCluster;
 use barnabas_crds::cluster::{
     APPROVE, AutoExpand, BalancingMode, Console, DefaultUserQuotas, Extensions, HttpApi,
     ImagePullPolicy, Listener, ListenerAuthentication, ListenerType, Maintenance,
-    NetworkPolicyMode, NodePool, PLAINTEXT_NODES, PodMetadata, PodTemplate, Resources,
-    RestorePhase, Role, Rollout, SelfHealing, ServiceMetadata, ZONE,
+    NetworkPolicyMode, NodePool, PLAINTEXT_NODES, PodMetadata, RestorePhase, Role, Rollout,
+    SelfHealing, ServiceMetadata, ZONE,
 };
-use barnabas_crds::config::Configs;
 use jiff::SignedDuration;
-use k8s_openapi::api::core::v1::LocalObjectReference;
-
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::{Resource, ResourceExt};
 
+use self::settings::{PoolSettings, SharedSettings};
 use crate::pki::Lifetimes;
 
 /// A spec validation error.
@@ -126,7 +126,7 @@ impl TlsStage {
     }
 }
 
-/// What the user asks for, with defaults applied. Holds and rollbacks substitute earlier settings.
+/// A cluster's spec, with defaults applied. Dereferences to its `settings`.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Spec {
     /// Name of the resource.
@@ -136,30 +136,15 @@ pub(crate) struct Spec {
     pub owner: OwnerReference,
     /// Kafka's cluster id.
     pub id: String,
-    /// Image of the brokers.
-    pub image: String,
-    /// Whether the spec sets the image.
-    pub image_given: bool,
+    pub settings: Box<SharedSettings>,
     /// CPU architecture of the operator's node.
     pub architecture: String,
-    pub image_pull_policy: &'static str,
-    pub image_pull_secrets: Vec<LocalObjectReference>,
     /// Whether the platform assigns pod user IDs.
     pub assigned_users: bool,
-    /// Client listeners.
-    pub listeners: Vec<Listener>,
-    /// The enabled HTTP APIs.
-    pub http_apis: Vec<HttpApi>,
-    /// The bucket for tiered storage and backups, and the source of a restore.
-    pub bucket: Option<Box<bucket::BucketSettings>>,
     /// Annotations of the nodes' ServiceAccount.
     pub account_annotations: BTreeMap<String, String>,
     /// Name of the Secret with the user-provided parent CA.
     pub parent_ca_secret: Option<String>,
-    /// Whether inter-node traffic stays plaintext while no listener has TLS.
-    pub plaintext_nodes: bool,
-    /// Broker configs that the user set.
-    pub config: BTreeMap<String, String>,
     /// Quotas for users without their own.
     pub default_quotas: Option<DefaultUserQuotas>,
     /// Reassignment throttle in bytes per second.
@@ -176,10 +161,6 @@ pub(crate) struct Spec {
     pub format_version: Option<i16>,
     /// The requested state of `barnabas.extensions.version`.
     pub extensions: Option<Extensions>,
-    /// Whether brokers mount the credentials of cluster links.
-    pub runs_links: bool,
-    /// Label of Kubernetes nodes that names the rack of brokers on them.
-    pub topology_key: String,
     /// Whether `spec.rack` is set.
     pub rack_configured: bool,
     /// Whether the operator manages the NetworkPolicy.
@@ -201,7 +182,7 @@ pub(crate) struct Spec {
     pub services: ServiceMetadata,
 }
 
-/// A validated node pool.
+/// A validated node pool. Dereferences to its `settings`.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Pool {
     /// Name of the pool.
@@ -224,20 +205,11 @@ pub(crate) struct Pool {
     /// Whether PVCs are deleted with the resource or their node.
     pub delete_claim: bool,
     pub auto_expand: Option<AutoExpand>,
-    /// Whether pods are restricted to the operator's CPU architecture.
-    pub own_architecture: bool,
     /// The default images that the pool has used, newest first.
     pub default_images: Vec<String>,
     /// The dynamic configs that the pods' config file keeps in place of those in the spec.
     pub pinned_configs: Option<BTreeMap<String, String>>,
-    /// Resources of each container.
-    pub resources: Resources,
-    /// Rack of the nodes.
-    pub rack: Option<String>,
-    /// The user's pod customizations.
-    pub template: PodTemplate,
-    /// Configs that override those of the cluster.
-    pub config: Configs,
+    pub settings: PoolSettings,
     /// The user's labels and annotations for the PVCs.
     pub claim_metadata: Option<PodMetadata>,
 }
@@ -340,8 +312,10 @@ impl Spec {
     }
 
     /// Leaves the console out, for brokers that may fail to start with its configs.
-    pub(crate) fn remove_console(&mut self) {
+    #[must_use]
+    pub(crate) fn without_console(mut self) -> Self {
         self.http_apis.retain(|api| api.console.is_none());
+        self
     }
 
     /// Returns the listeners without authentication.
@@ -379,13 +353,13 @@ impl Spec {
         self.pools.iter().all(|pool| pool.delete_claim)
     }
 
-    /// During a check, the ServiceAccount also needs the annotations of the running brokers.
-    pub(super) fn keep_annotations(&mut self, accepted: Option<&bucket::BucketSettings>) {
-        for (name, value) in
-            accepted.into_iter().flat_map(bucket::BucketSettings::account_annotations)
-        {
-            self.account_annotations.entry(name).or_insert(value);
-        }
+    /// Returns the ServiceAccount's annotations while brokers still use the `running` settings.
+    pub(super) fn annotations_with(
+        &self,
+        running: Option<&bucket::BucketSettings>,
+    ) -> BTreeMap<String, String> {
+        let old = running.into_iter().flat_map(bucket::BucketSettings::account_annotations);
+        old.chain(self.account_annotations.clone()).collect()
     }
 
     /// Number of brokers.
@@ -415,6 +389,34 @@ impl Spec {
     }
 }
 
+impl Deref for Spec {
+    type Target = SharedSettings;
+
+    fn deref(&self) -> &SharedSettings {
+        &self.settings
+    }
+}
+
+impl DerefMut for Spec {
+    fn deref_mut(&mut self) -> &mut SharedSettings {
+        &mut self.settings
+    }
+}
+
+impl Deref for Pool {
+    type Target = PoolSettings;
+
+    fn deref(&self) -> &PoolSettings {
+        &self.settings
+    }
+}
+
+impl DerefMut for Pool {
+    fn deref_mut(&mut self) -> &mut PoolSettings {
+        &mut self.settings
+    }
+}
+
 /// Converts a resource and applies defaults. The result is applied only if it passes [`check`].
 ///
 /// # Errors
@@ -428,27 +430,18 @@ pub(super) fn parse(raw: &KafkaCluster, id: &str, defaults: &Defaults) -> Result
     if let Some(field) = spec.alias_conflict() {
         return Err(SpecError::AliasConflict(field));
     }
-    let image = spec.image.as_ref().unwrap_or(&defaults.broker_image);
-    let bucket = bucket::BucketSettings::of(spec);
+    let settings = shared_settings(raw, defaults);
+    let account_annotations = settings.bucket.iter().flat_map(|it| it.account_annotations());
     let certificates = spec.certificates.clone().unwrap_or_default();
     let dns_cache = spec.rollout.as_ref().and_then(|it| it.client_dns_cache_seconds);
     let mut cluster = Spec {
         namespace,
         owner,
         id: id.to_owned(),
-        image_given: spec.image.is_some(),
-        image: image.clone(),
         architecture: defaults.architecture.clone(),
-        image_pull_policy: pull_policy(spec.image_pull_policy),
-        image_pull_secrets: spec.image_pull_secrets.clone(),
         assigned_users: defaults.assigned_users,
-        listeners: spec.listeners.iter().map(normalize).collect(),
-        http_apis: spec.http_apis(),
-        account_annotations: bucket.iter().flat_map(|it| it.account_annotations()).collect(),
-        bucket,
+        account_annotations: account_annotations.collect(),
         parent_ca_secret: spec.ca_secret().map(str::to_owned),
-        plaintext_nodes: raw.annotations().get(PLAINTEXT_NODES).is_some_and(|it| it == "true"),
-        config: spec.broker_configs(),
         default_quotas: spec.default_user_quotas.clone(),
         replication_throttle: spec.replication_throttle,
         balancing: spec.balancing.as_ref().and_then(|it| it.mode).unwrap_or_default(),
@@ -458,14 +451,12 @@ pub(super) fn parse(raw: &KafkaCluster, id: &str, defaults: &Defaults) -> Result
         self_healing: spec.self_healing.clone().unwrap_or_default(),
         metadata_version: spec.metadata_version.clone(),
         extensions: spec.extensions.filter(|_| !is_restoring(raw)),
-        runs_links: runs_links(raw),
         format_version: spec.format_version.and_then(|level| level.try_into().ok()),
-        topology_key: spec.rack.as_ref().map_or(ZONE, |rack| &rack.topology_key).to_owned(),
         rack_configured: spec.rack.is_some(),
         network_policy: spec.network_policy != Some(NetworkPolicyMode::Unmanaged),
         operator_namespace: defaults.operator_namespace.clone(),
         drained: raw.drained(),
-        pools: pools(raw, &spec.node_pools, image, defaults),
+        pools: pools(raw, &spec.node_pools, &settings.image, defaults),
         removed_pools: BTreeSet::new(),
         requested_id: spec.cluster_id.clone(),
         client_dns_cache: SignedDuration::from_secs(
@@ -474,6 +465,7 @@ pub(super) fn parse(raw: &KafkaCluster, id: &str, defaults: &Defaults) -> Result
         dns_domain: spec.dns_domain.clone(),
         lifetimes: Lifetimes::from_days(certificates.validity_days, certificates.ca_validity_days),
         services: spec.services.clone().unwrap_or_default(),
+        settings: Box::new(settings),
         name,
     };
     // Brokers beyond `replicas` can also be drained.
@@ -481,6 +473,23 @@ pub(super) fn parse(raw: &KafkaCluster, id: &str, defaults: &Defaults) -> Result
     let others: BTreeSet<i32> = others.map(|(id, _)| id).collect();
     cluster.drained.retain(|id| !others.contains(id));
     Ok(cluster)
+}
+
+fn shared_settings(raw: &KafkaCluster, defaults: &Defaults) -> SharedSettings {
+    let spec = &raw.spec;
+    SharedSettings {
+        image: spec.image.as_ref().unwrap_or(&defaults.broker_image).clone(),
+        image_given: spec.image.is_some(),
+        image_pull_policy: pull_policy(spec.image_pull_policy).to_owned(),
+        image_pull_secrets: spec.image_pull_secrets.clone(),
+        config: spec.broker_configs(),
+        listeners: spec.listeners.iter().map(normalize).collect(),
+        http_apis: spec.http_apis(),
+        bucket: bucket::BucketSettings::of(spec),
+        topology_key: spec.rack.as_ref().map_or(ZONE, |rack| &rack.topology_key).to_owned(),
+        plaintext_nodes: raw.annotations().get(PLAINTEXT_NODES).is_some_and(|it| it == "true"),
+        runs_links: runs_links(raw),
+    }
 }
 
 /// Links can exist until the level is lowered. Without the field, a level that the CLI has raised
@@ -557,13 +566,15 @@ fn pools(raw: &KafkaCluster, pools: &[NodePool], image: &str, defaults: &Default
         class: pool.storage.class.clone(),
         delete_claim: pool.storage.delete_claim,
         auto_expand: pool.storage.auto_expand.clone(),
-        own_architecture: image == defaults.broker_image,
         pinned_configs: None,
         default_images: if spec.image.is_none() { vec![image.to_owned()] } else { Vec::new() },
-        resources: pool.effective_resources(),
-        rack: pool.rack.clone(),
-        template: pool.template.clone().unwrap_or_default(),
-        config: pool.config.clone(),
+        settings: PoolSettings {
+            resources: pool.effective_resources(),
+            template: pool.template.clone().unwrap_or_default(),
+            rack: pool.rack.clone(),
+            config: pool.config.clone(),
+            own_architecture: image == defaults.broker_image,
+        },
         claim_metadata: pool.storage.metadata.clone(),
     });
     pools.collect()

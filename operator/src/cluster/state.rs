@@ -3,7 +3,7 @@
 pub(crate) mod bucket;
 pub(crate) mod config_ledger;
 pub(crate) mod healing;
-
+pub(crate) mod holds;
 pub(crate) mod live;
 pub(crate) mod moves;
 pub(crate) mod observed;
@@ -14,9 +14,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use barnabas_crds::cluster::PlannedAction;
-
 use self::healing::HealingState;
+use self::holds::Holds;
 use self::live::KafkaState;
 use self::moves::MoveState;
 use self::observed::Observed;
@@ -37,7 +36,7 @@ pub(crate) struct ClusterState {
     pub healing: HealingState,
     /// Connection failures between nodes. Loaded only for the status of an unhealthy cluster.
     pub peers: PeerReports,
-    /// The bucket check, and what the nodes report about the bucket.
+    /// What the nodes report about the bucket.
     pub bucket: bucket::BucketReports,
     /// Whether nodes must stay on plaintext because certificates cannot be issued.
     pub lacks_certificates: bool,
@@ -52,8 +51,8 @@ pub(crate) struct ClusterState {
     /// The token of the client hold that this reconciliation found released, or released itself.
     pub released_hold: Option<String>,
     pub remembered: Remembered,
-    /// The work that starts once `spec.maintenance` admits the spec.
-    pub withheld: Vec<PlannedAction>,
+    /// The requested settings that were not admitted.
+    pub holds: Holds,
     /// Replica moves. Loaded after the desired state is known.
     pub moves: MoveState,
 }

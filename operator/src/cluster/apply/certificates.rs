@@ -25,7 +25,7 @@ use self::secrets::{
 };
 use crate::cluster::Error;
 use crate::cluster::conflict::Conflict;
-use crate::cluster::plan::missing_inputs;
+use crate::cluster::plan::admission::secrets::find as find_missing;
 use crate::cluster::plan::tls_migration::MigrationState;
 use crate::cluster::resources::custom_certificates::{
     self, CertificateError, CustomTls, IssuerCa, OperatorTls,
@@ -163,7 +163,7 @@ impl Certificates {
             Ok(issued) => issued,
             Err(conflict) => return Ok(Err(conflict)),
         };
-        let missing = missing_inputs::find(cluster, &custom, &listener_data);
+        let missing = find_missing(cluster, &custom, &listener_data);
         let unusable = missing.first().cloned().or(unusable);
         trust.listeners = custom_certificates::ca_bundle(&listener_data);
         let mut expires = Expiry::new(cluster, (&leaf, &listener_data), &trust, now);

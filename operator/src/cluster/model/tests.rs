@@ -40,13 +40,17 @@ fn keeps_guarantees() {
     (0..4).for_each(user::run);
 }
 
-/// `SEEDS=FIRST..END` selects other seeds.
+/// The seeds of the slow tests. `SEEDS=FIRST..END` selects others.
+pub(super) fn seeds() -> std::ops::Range<u64> {
+    let seeds = std::env::var("SEEDS").unwrap_or("4..40".to_owned());
+    let (first, end) = seeds.split_once("..").unwrap();
+    first.parse().unwrap()..end.parse().unwrap()
+}
+
 #[test]
 #[ignore = "slow"]
 fn keeps_guarantees_for_more_seeds() {
-    let seeds = std::env::var("SEEDS").unwrap_or("4..40".to_owned());
-    let (first, end) = seeds.split_once("..").unwrap();
-    for seed in first.parse::<u64>().unwrap()..end.parse().unwrap() {
+    for seed in seeds() {
         user::run(seed);
         if seed.is_multiple_of(4) {
             user::run_with_extensions(seed);

@@ -6,7 +6,7 @@ use std::time::Duration;
 use barnabas_crds::config::dynamic;
 use tokio::time::timeout;
 
-use crate::cluster::plan::desired::pending_changes;
+use crate::cluster::plan::admission::Admitted;
 use crate::cluster::plan::quotas;
 use crate::cluster::spec::Spec;
 use crate::cluster::state::ClusterState;
@@ -24,14 +24,18 @@ const QUORUM_TIMEOUT: Duration = Duration::from_secs(3);
 const ATTEMPTS: usize = 3;
 
 /// Adds the Kafka state to `cluster_state` if any broker is ready.
-pub(crate) async fn query_brokers(admin: &Admin, spec: &Spec, cluster_state: &mut ClusterState) {
+pub(crate) async fn query_brokers(
+    admin: &Admin,
+    spec: &Admitted,
+    cluster_state: &mut ClusterState,
+) {
     if !cluster_state.observed.is_queryable() {
         return;
     }
-    let (restarts, leaving) = pending_changes(spec, cluster_state);
+    let (restarts, leaving) = spec.pending_changes(cluster_state);
     cluster_state.live = read(admin, spec, restarts, &leaving).await;
     // The response may reveal that a restart is needed.
-    if !restarts && pending_changes(spec, cluster_state).0 {
+    if !restarts && spec.pending_changes(cluster_state).0 {
         let refreshed = read(admin, spec, true, &leaving).await;
         cluster_state.live = refreshed.or(cluster_state.live.take());
     }

@@ -9,7 +9,7 @@ use kube::ResourceExt;
 use tokio::time::timeout;
 
 use crate::cluster::io::Io;
-use crate::cluster::plan::desired::pending_changes;
+use crate::cluster::plan::admission::Admitted;
 use crate::cluster::resources::headless_service::host;
 use crate::cluster::spec::Spec;
 use crate::cluster::state::ClusterState;
@@ -22,11 +22,15 @@ const LOOKUPS_MAX: usize = 16;
 
 /// Returns the ready pods with stale DNS records, if restarts are pending. Only new pods are
 /// checked, so an operator without cluster DNS delays a rolling update but does not block it.
-pub(crate) async fn unresolved(io: &dyn Io, spec: &Spec, state: &ClusterState) -> BTreeSet<String> {
+pub(crate) async fn unresolved(
+    io: &dyn Io,
+    spec: &Admitted,
+    state: &ClusterState,
+) -> BTreeSet<String> {
     let is_new = |pod: &&Pod| is_serving(pod) && has_new_address(pod, state.observed.at);
     let pods = state.observed.pods.values().filter(is_new).take(LOOKUPS_MAX);
     let lookups: Vec<_> = pods.map(|pod| name_if_stale(io, spec, pod)).collect();
-    if lookups.is_empty() || !pending_changes(spec, state).0 {
+    if lookups.is_empty() || !spec.pending_changes(state).0 {
         return BTreeSet::new();
     }
     join_all(lookups).await.into_iter().flatten().collect()

@@ -1,151 +1,270 @@
-//! Keeps an edit out of pod templates and Services while `spec.maintenance` holds it. No I/O.
+//! Decides which of the requested settings the nodes may have now. No I/O.
 //!
-//! The later stages see the last admitted settings instead, so a recreated pod starts with those.
+//! [`admit`] is the only place that substitutes earlier settings for requested ones, and the only
+//! source of [`Admitted`], which all planning starts from.
 
-use std::collections::BTreeMap;
+mod addresses;
+pub(crate) mod bucket;
+pub(crate) mod checks;
+pub(crate) mod image;
+mod maintenance;
+mod previous;
+pub(crate) mod secrets;
 
-use barnabas_crds::cluster::{ActionType, Listener, PlannedAction};
-use barnabas_crds::config::dynamic::{NAMES, effective_value};
-use k8s_openapi::api::core::v1::{Pod, PodTemplateSpec};
-use kube::ResourceExt;
+use std::collections::BTreeSet;
+use std::ops::Deref;
 
-use super::config_files::is_same_image;
-use super::desired::desired_state;
-use super::pod_change::properties;
-use super::schedule::action;
-use super::{maintenance, revocation};
-use crate::cluster::resources::pod::{CONFIG, SETTINGS_FINGERPRINT, template};
-use crate::cluster::spec::{Spec, image};
+use barnabas_crds::KafkaCluster;
+
+use self::checks::{CheckKind, Checks, PendingCheck};
+use super::desired::{self, DesiredState};
+use super::step::PlanStep;
+use super::tls_migration::have_certificates;
+use super::{hibernation, recovery};
+use crate::cluster::conflict::Conflict;
+use crate::cluster::history::History;
+use crate::cluster::history::record::Request;
+use crate::cluster::settings::NodeSettings;
+use crate::cluster::spec::{Spec, check};
 use crate::cluster::state::ClusterState;
-use crate::cluster::state::observed::Observed;
+use crate::cluster::state::holds::{Blocks, Cause, Held, Hold, Holds};
 use crate::cluster::target::Target;
-use crate::cluster::target::defaults::MIN_ISR;
+use crate::condition::Health;
 
-/// Returns the spec to apply instead of `spec`, and the work that is withheld. `None` admits it.
-pub(crate) fn withhold(spec: &Spec, state: &ClusterState) -> Option<(Spec, Vec<PlannedAction>)> {
-    if maintenance::allows(spec, state, ActionType::Restart) {
-        return None;
+/// What the user asks for.
+pub(crate) struct Requested<'a> {
+    pub resource: &'a KafkaCluster,
+    /// Includes the removed pools that still exist.
+    pub spec: &'a Spec,
+}
+
+/// The spec that the nodes may have now.
+#[derive(Clone, Debug)]
+pub(crate) struct Admitted {
+    spec: Box<Spec>,
+    /// What the pools record as admitted. Rollbacks and missing Secrets do not change it.
+    pub recorded: NodeSettings,
+    /// What the rollout is for. Rollbacks and missing Secrets do not change it.
+    pub request: Request,
+    /// The spec for certificates, which includes the parts that wait for a Secret.
+    pub certified: Box<Spec>,
+    /// Whether the nodes are to be stopped.
+    pub hibernates: bool,
+}
+
+/// Returns the settings that the nodes may have, and the holds on the others.
+///
+/// # Errors
+///
+/// Fails with the next check that is needed. The caller adds its result and calls again, with
+/// otherwise the same arguments.
+pub(crate) fn admit(
+    requested: &Requested<'_>,
+    history: &History,
+    checks: &Checks,
+    state: &ClusterState,
+) -> Result<(Admitted, Holds), PendingCheck> {
+    let resource = requested.resource;
+    let mut admission = Admission { resource, history, checks, state, holds: Holds::default() };
+    let admitted = admission.run(requested.spec)?;
+    Ok((admitted, admission.holds))
+}
+
+impl Admitted {
+    /// Computes the desired state.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a conflict blocks the whole spec.
+    pub(crate) fn desired_state(&self, state: &ClusterState) -> Result<DesiredState, Conflict> {
+        desired::desired_state(self, state)
     }
-    let admitted = state.observed.admitted(spec).filter(|it| it != spec)?;
-    let old = desired_state(&admitted, state).ok()?.cluster;
-    let new = desired_state(spec, state).ok()?.cluster;
-    // Until the quorum has formed, there are no clients.
-    let restarts = restarts(&old, &new, &state.observed).filter(|_| old.quorum_formed)?;
-    let restarts_all = restarts.values().flatten().count() == new.nodes().count();
-    let changed = NAMES.iter().copied().filter(|name| {
-        (!restarts_all || *name == MIN_ISR)
-            && effective_value(name, &old.config) != effective_value(name, &new.config)
-    });
-    let changed: Vec<&str> = changed.collect();
-    let reconfigure = (!changed.is_empty()).then(|| {
-        action(
-            ActionType::Reconfigure,
-            format!("{} changed", changed.join(", ")),
-            new.nodes().map(|(id, _)| id),
-        )
-    });
-    let restarts = restarts.into_iter().map(|(why, ids)| action(ActionType::Restart, why, ids));
-    Some((with_current_access(admitted, spec), reconfigure.into_iter().chain(restarts).collect()))
-}
 
-/// Returns the last admitted spec, for a reconciliation that applies no edit at all.
-pub(crate) fn last_admitted(spec: &Spec, observed: &Observed) -> Spec {
-    observed.admitted(spec).map_or_else(|| spec.clone(), |it| with_current_access(it, spec))
-}
-
-/// Returns `spec` with the last admitted configs of the cluster and its pools.
-pub(crate) fn with_admitted_configs(spec: &Spec, observed: &Observed) -> Spec {
-    let admitted = last_admitted(spec, observed);
-    let mut spec = Spec { config: admitted.config, ..spec.clone() };
-    for (pool, admitted) in spec.pools.iter_mut().zip(admitted.pools) {
-        pool.config = admitted.config;
+    /// See [`desired::early_steps`].
+    pub(crate) fn early_steps(&self, state: &ClusterState) -> Vec<PlanStep> {
+        desired::early_steps(self, state)
     }
-    spec
-}
 
-/// Returns the nodes that `new` restarts, by reason. `None` if there are none, if the restarts
-/// revoke access, or if `new` reverts an unfinished update, which must reach no further pods.
-fn restarts(
-    old: &Target,
-    new: &Target,
-    observed: &Observed,
-) -> Option<BTreeMap<&'static str, Vec<i32>>> {
-    let mut all: BTreeMap<_, Vec<i32>> = BTreeMap::new();
-    let mut is_revert = true;
-    for (old_pool, pool) in old.pools.iter().zip(&new.pools) {
-        let (before, after) = (template(old, old_pool), template(new, pool));
-        let configs =
-            (properties(before.metadata.as_ref()?)?, properties(after.metadata.as_ref()?)?);
-        if revocation::revokes(&configs.0, &configs.1) {
-            return None;
+    /// See [`desired::startup_steps`].
+    pub(crate) fn startup_steps(&self, state: &ClusterState) -> Vec<PlanStep> {
+        desired::startup_steps(self, state)
+    }
+
+    /// See [`desired::as_observed`].
+    pub(crate) fn as_observed(&self, state: &ClusterState) -> Target {
+        desired::as_observed(self, state)
+    }
+
+    /// See [`desired::pending_changes`].
+    pub(crate) fn pending_changes(&self, state: &ClusterState) -> (bool, BTreeSet<i32>) {
+        desired::pending_changes(self, state)
+    }
+
+    fn of(resource: &KafkaCluster, spec: Spec) -> Self {
+        Self {
+            recorded: NodeSettings::of(&spec),
+            request: Request::of(resource, &spec),
+            certified: Box::new(spec.clone()),
+            spec: Box::new(spec),
+            hibernates: false,
         }
-        let why = match (before == after, old.image == new.image, configs.0 == configs.1) {
-            (true, ..) => continue,
-            (_, false, _) => "its image changed",
-            (.., false) => "its configuration changed",
-            _ => "its pod template changed",
-        };
-        let is_current =
-            |id: &i32| observed.pods.get(&pool.pod(*id)).is_some_and(|pod| runs(pod, &after));
-        for id in pool.node_ids().filter(|id| !is_current(id)) {
-            all.entry(why).or_default().push(id);
+    }
+
+    /// Admits `spec` as it is.
+    #[cfg(test)]
+    pub(crate) fn unchecked(spec: &Spec) -> Self {
+        Self::of(&crate::cluster::fixtures::resource(), spec.clone())
+    }
+}
+
+impl Deref for Admitted {
+    type Target = Spec;
+
+    fn deref(&self) -> &Spec {
+        &self.spec
+    }
+}
+
+struct Admission<'a> {
+    resource: &'a KafkaCluster,
+    history: &'a History,
+    checks: &'a Checks,
+    state: &'a ClusterState,
+    holds: Holds,
+}
+
+impl Admission<'_> {
+    /// Each stage sees what the ones before it have let through.
+    fn run(&mut self, requested: &Spec) -> Result<Admitted, PendingCheck> {
+        let spec = self.validate(requested);
+        if self.holds.blocks() == Blocks::Edits {
+            let admitted = Admitted::of(self.resource, previous::settings(&spec, self.history));
+            let has_nodes = self.state.observed.has_any_nodes(&admitted);
+            return if has_nodes { self.check_secrets(admitted) } else { Ok(admitted) };
         }
-        is_revert &= pool.replicas == 0 || pool.node_ids().any(|id| is_current(&id));
+        if self.hibernates(&spec) {
+            return Ok(Admitted { hibernates: true, ..Admitted::of(self.resource, spec) });
+        }
+        let spec = self.check_image(spec)?;
+        let spec = self.check_bucket(spec)?;
+        self.check_leftover_cas(&spec)?;
+        if self.holds.blocks() == Blocks::Nodes {
+            return Ok(Admitted::of(self.resource, spec));
+        }
+        let spec = self.substitute(addresses::withhold(&spec, self.history, self.state), spec);
+        let spec = self.substitute(maintenance::withhold(&spec, self.history, self.state), spec);
+        let admitted = self.roll_back(Admitted::of(self.resource, spec));
+        self.check_secrets(admitted)
     }
-    (!is_revert).then_some(all)
-}
 
-fn runs(pod: &Pod, template: &PodTemplateSpec) -> bool {
-    let desired = |name: &str| template.metadata.as_ref()?.annotations.as_ref()?.get(name);
-    let [running, requested] =
-        [&pod.spec, &template.spec].map(|it| image::from_pod_spec(it.as_ref()?));
-    running.zip(requested).is_some_and(|(a, b)| is_same_image(a, b))
-        && [CONFIG, SETTINGS_FINGERPRINT].iter().all(|it| pod.annotations().get(*it) == desired(it))
-}
-
-/// Updates the listener fields that need no restart, such as the allowed peers and the client CA.
-fn with_current_access(mut admitted: Spec, spec: &Spec) -> Spec {
-    let identity = |it: &Listener| (it.name.clone(), it.port, it.tls, it.authentication_type());
-    let address = |it: &Listener| {
-        (it.type_, it.host.clone(), it.advertised_host.clone(), it.advertised_port.clone())
-    };
-    for old in &mut admitted.listeners {
-        // A listener that was removed and added again may differ in its immutable fields.
-        let Some(new) = spec.listeners.iter().find(|it| identity(it) == identity(old)) else {
-            continue;
-        };
-        let certificate = old.certificate.clone().map(|it| new.certificate.clone().unwrap_or(it));
-        let routing = if address(old) == address(new) { new.clone() } else { old.clone() };
-        *old = Listener {
-            certificate,
-            authentication: new.authentication.clone(),
-            network_policy: new.network_policy.clone(),
-            ..routing
-        };
+    /// A running cluster ignores invalid configs and a wrong `clusterId`, so that they hold no
+    /// revocation.
+    fn validate(&mut self, requested: &Spec) -> Spec {
+        if self.resource.spec.suspend {
+            let message = "reconciliation is suspended: unset spec.suspend to resume";
+            let hold = Hold::problem(Held::Spec, Health::reconciling("Suspended", message));
+            self.holds.extend([hold.blocking(Blocks::Edits)]);
+            return requested.clone();
+        }
+        let blocks =
+            if self.state.remembered.quorum_formed { Blocks::Nothing } else { Blocks::Edits };
+        let mut spec = requested.clone();
+        if let Err(invalid) = check(requested) {
+            let health = Health::stalled(invalid.reason(), invalid.to_string());
+            spec = previous::configs(requested, self.history);
+            let blocks = if check(&spec).is_ok() { blocks } else { Blocks::Edits };
+            self.holds.extend([Hold::problem(Held::Configs, health).blocking(blocks)]);
+        }
+        let wrong_id = recovery::check_id(&spec, self.state);
+        self.holds.extend(wrong_id.map(|it| self.hold(Held::ClusterId, &it).blocking(blocks)));
+        spec
     }
-    admitted
+
+    fn hibernates(&mut self, spec: &Spec) -> bool {
+        if !self.resource.spec.hibernate {
+            return false;
+        }
+        self.holds.extend(hibernation::withhold(self.resource, spec, self.state));
+        !self.holds.has(Held::Hibernation)
+    }
+
+    fn check_image(&mut self, spec: Spec) -> Result<Spec, PendingCheck> {
+        let result = self.checks.image.as_ref().ok_or_else(|| CheckKind::Image.of(spec.clone()))?;
+        let Some(unverified) = result else { return Ok(spec) };
+        let observed = &self.state.observed;
+        let (spec, health) = image::withhold(spec, unverified, self.history, observed);
+        // Only a new cluster waits. Others restart with their last image, which may end the hold.
+        let waits = health.stalled.is_none() && self.history.admitted(&spec).is_none();
+        let blocks = if waits { self.blocks_new_cluster(&spec) } else { Blocks::Nothing };
+        self.holds.extend([Hold::problem(Held::Image, health).blocking(blocks)]);
+        Ok(spec)
+    }
+
+    fn check_bucket(&mut self, spec: Spec) -> Result<Spec, PendingCheck> {
+        let Some(pending) = &self.checks.bucket else {
+            // The check must not use an image that was rolled back.
+            let restored = self.history.rolled_back(&spec, &Request::of(self.resource, &spec));
+            return Err(CheckKind::Bucket.of(restored.unwrap_or(spec)));
+        };
+        let blocks = self.blocks_new_cluster(&spec);
+        let hold = pending.clone().map(|it| Hold::problem(Held::Bucket, it).blocking(blocks));
+        self.holds.extend(hold);
+        Ok(bucket::select(spec, self.history, pending.is_some(), bucket::phase(self.resource)))
+    }
+
+    fn check_leftover_cas(&mut self, spec: &Spec) -> Result<(), PendingCheck> {
+        if self.holds.blocks() == Blocks::Nodes
+            || self.state.observed.has_any_nodes(spec)
+            || !recovery::is_new(spec, self.state)
+        {
+            return Ok(());
+        }
+        let result = self.checks.leftover_cas.clone();
+        let stall = result.ok_or_else(|| CheckKind::LeftoverCas.of(spec.clone()))?;
+        self.holds
+            .extend(stall.map(|it| Hold::problem(Held::ClusterId, it).blocking(Blocks::Nodes)));
+        Ok(())
+    }
+
+    fn roll_back(&mut self, admitted: Admitted) -> Admitted {
+        let Some(spec) = self.history.rolled_back(&admitted, &admitted.request) else {
+            return admitted;
+        };
+        let (settings, cause) = (Held::Revision, Cause::RolledBack);
+        self.holds.extend([Hold { settings, cause, blocks: Blocks::Nothing }]);
+        Admitted { certified: Box::new(spec.clone()), spec: Box::new(spec), ..admitted }
+    }
+
+    fn check_secrets(&mut self, admitted: Admitted) -> Result<Admitted, PendingCheck> {
+        let Some(result) = &self.checks.certificates else {
+            return Err(CheckKind::Certificates.of(*admitted.certified));
+        };
+        let observed = &self.state.observed;
+        // Running nodes already have certificates, so nothing else is blocked.
+        let is_blocked = result.is_stale
+            && !have_certificates(observed)
+            && self.holds.blocks() == Blocks::Nothing;
+        let blocks = if is_blocked { Blocks::Nodes } else { Blocks::Nothing };
+        let hold = result.conflict.as_ref().map(|it| self.hold(Held::Secrets, it).blocking(blocks));
+        self.holds.extend(hold);
+        let spec = secrets::withhold(*admitted.spec, &result.missing, observed);
+        Ok(Admitted { spec: Box::new(spec), ..admitted })
+    }
+
+    fn substitute(&mut self, held: Option<(Spec, Hold)>, requested: Spec) -> Spec {
+        let Some((spec, hold)) = held else { return requested };
+        self.holds.extend([hold]);
+        spec
+    }
+
+    fn blocks_new_cluster(&self, spec: &Spec) -> Blocks {
+        if self.state.observed.has_any_nodes(spec) { Blocks::Nothing } else { Blocks::Nodes }
+    }
+
+    fn hold(&self, settings: Held, conflict: &Conflict) -> Hold {
+        Hold::problem(settings, conflict.health(self.resource, self.state.observed.at))
+    }
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::cluster::fixtures::spec;
-
-    #[test]
-    fn held_listener_gets_new_peers_but_keeps_its_authentication() {
-        let with = |fields: &str| {
-            spec(|raw| {
-                raw.spec.listeners[0] =
-                    serde_yaml::from_str(&format!("{{name: a, port: 9094, {fields}}}")).unwrap();
-            })
-        };
-        let secure =
-            |more: &str| with(&format!("tls: true, authentication: {{type: tls}}, {more}"));
-        let old = secure("type: nodePort");
-        assert_eq!(with_current_access(old.clone(), &with("")), old);
-        assert_eq!(
-            with_current_access(old, &secure("networkPolicy: [shop]")),
-            secure("type: nodePort, networkPolicy: [shop]")
-        );
-    }
-}
+mod tests;

@@ -41,7 +41,7 @@ pub(crate) struct DesiredState {
 /// # Errors
 ///
 /// Fails if a conflict blocks the whole spec.
-pub(crate) fn desired_state(
+pub(super) fn desired_state(
     spec: &Spec,
     cluster_state: &ClusterState,
 ) -> Result<DesiredState, Conflict> {
@@ -65,20 +65,20 @@ pub(crate) fn desired_state(
 
 /// Returns the steps to run before querying the brokers. Some brokers cannot start without them,
 /// which can delay the others' responses.
-pub(crate) fn early_steps(spec: &Spec, state: &ClusterState) -> Vec<PlanStep> {
+pub(super) fn early_steps(spec: &Spec, state: &ClusterState) -> Vec<PlanStep> {
     let abandoned = feasible(spec, state).map(|it| it.abandoned).unwrap_or_default();
     abandoned.into_iter().map(PlanStep::Kubernetes).chain(startup_steps(spec, state)).collect()
 }
 
 /// Returns the steps that give new pods their racks and addresses.
-pub(crate) fn startup_steps(spec: &Spec, state: &ClusterState) -> Vec<PlanStep> {
+pub(super) fn startup_steps(spec: &Spec, state: &ClusterState) -> Vec<PlanStep> {
     let (cluster, observed) = (as_observed(spec, state), &state.observed);
     let racks = racks::rack_actions(&cluster, observed).into_iter();
     racks.chain(addresses::address_actions(&cluster, observed)).map(PlanStep::Kubernetes).collect()
 }
 
 /// Returns a target with exactly the nodes that exist.
-pub(crate) fn as_observed(spec: &Spec, state: &ClusterState) -> Target {
+pub(super) fn as_observed(spec: &Spec, state: &ClusterState) -> Target {
     let (mut cluster, observed) = (Target::draft(spec, &state.remembered), &state.observed);
     cluster.scaling.auto_join = auto_join::is_enabled(&cluster, observed);
     for pool in &mut cluster.pools {
@@ -91,7 +91,7 @@ pub(crate) fn as_observed(spec: &Spec, state: &ClusterState) -> Target {
 /// Returns whether restarts are pending and which brokers to cordon. Both require extra broker
 /// queries.
 #[must_use]
-pub(crate) fn pending_changes(spec: &Spec, cluster_state: &ClusterState) -> (bool, BTreeSet<i32>) {
+pub(super) fn pending_changes(spec: &Spec, cluster_state: &ClusterState) -> (bool, BTreeSet<i32>) {
     let (observed, live) = (&cluster_state.observed, cluster_state.live.as_ref());
     let Ok(FeasibleSpec { cluster, .. }) = feasible(spec, cluster_state) else {
         return Default::default();

@@ -68,7 +68,7 @@ pub(crate) fn explain(health: Health, cluster: &Target, live: Option<&KafkaState
 pub(crate) fn explain_restart(health: Health, cluster: &Target, state: &ClusterState) -> Health {
     let disabled = Some(Extensions::Disabled);
     let is_lowered = cluster.extensions == disabled && status(state.live.as_ref()) == disabled;
-    if is_lowered && cluster.runs_links && state.withheld.is_empty() {
+    if is_lowered && cluster.runs_links && state.holds.actions().is_empty() {
         let message = "restarting the brokers without the credentials of cluster links";
         return health.or_reconciling("DisablingExtensions", message.to_owned());
     }
@@ -102,6 +102,7 @@ mod tests {
     use crate::cluster::plan::roll::tests::healthy;
     use crate::cluster::plan::schedule::action;
     use crate::cluster::resources::build;
+    use crate::cluster::state::holds::{Held, Hold};
 
     #[test]
     fn preview_predicts_restart() {
@@ -129,8 +130,9 @@ mod tests {
             (cluster.extensions, cluster.runs_links) = (Some(Extensions::Disabled), runs_links);
             let levels = FeatureLevels { current: 0, supported: 1, limit: None };
             let live = Some(KafkaState { extension_levels: Some(levels), ..healthy() });
-            let withheld = Vec::from_iter(is_held.then(|| action(ActionType::Restart, "", [0])));
-            let state = ClusterState { live, withheld, ..ClusterState::default() };
+            let mut state = ClusterState { live, ..ClusterState::default() };
+            let restarts = vec![action(ActionType::Restart, "", [0])];
+            state.holds.extend(is_held.then(|| Hold::waiting(Held::Restarts, restarts)));
             let health = explain_restart(Health::ready("BrokersReady", ""), &cluster, &state);
             assert_eq!(health.reconciling, reason);
         }

@@ -1,7 +1,7 @@
 //! Stops all nodes and keeps everything else. No I/O. A normal reconciliation starts them again.
 
 use barnabas_crds::KafkaCluster;
-use barnabas_crds::cluster::{ActionType, PlannedAction};
+use barnabas_crds::cluster::ActionType;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use kube::ResourceExt;
 use serde_json::json;
@@ -13,30 +13,27 @@ use crate::cluster::remembered::reconciling;
 use crate::cluster::resources::REPLICAS;
 use crate::cluster::spec::{Pool, Spec};
 use crate::cluster::state::ClusterState;
+use crate::cluster::state::holds::{Held, Hold};
 use crate::cluster::state::observed::Observed;
 use crate::condition::Health;
 use crate::k8s::pods::is_lost;
 
 const STOPPING: &str = "Hibernating";
 
-/// Returns the action for `status.plan` if `spec.maintenance` holds the hibernation. Fails if
-/// hibernating could lose records.
-pub(crate) fn withhold(
-    raw: &KafkaCluster,
-    spec: &Spec,
-    state: &ClusterState,
-) -> Result<Option<PlannedAction>, Health> {
+/// Holds the hibernation if it could lose records, or while `spec.maintenance` does not allow it.
+pub(super) fn withhold(raw: &KafkaCluster, spec: &Spec, state: &ClusterState) -> Option<Hold> {
     let is_stopped = |set: &_| size(set) == 0;
     let has_begun = reconciling(raw) == Some(STOPPING)
         || state.observed.pods.is_empty() && state.observed.stateful_sets.values().all(is_stopped);
     if !has_begun && state.remembered.may_elect_unclean && state.observed.is_queryable() {
         let message = "cannot hibernate, because the first broker to wake could lead without the \
             latest records: disable unclean.leader.election.enable for all replicated topics";
-        return Err(Health::stalled("UncleanElectionsEnabled", message));
+        let health = Health::stalled("UncleanElectionsEnabled", message);
+        return Some(Hold::problem(Held::Hibernation, health));
     }
     let is_held = !has_begun && !maintenance::allows(spec, state, ActionType::StopNodes);
-    Ok(is_held
-        .then(|| action(ActionType::StopNodes, "hibernate is set", spec.nodes().map(|it| it.0))))
+    let stop = action(ActionType::StopNodes, "hibernate is set", spec.nodes().map(|it| it.0));
+    is_held.then(|| Hold::waiting(Held::Hibernation, vec![stop]))
 }
 
 /// Dedicated brokers stop first, because a controlled shutdown needs the controllers.

@@ -126,7 +126,7 @@ mod tests {
     fn restarts_only_brokers() {
         let old = dedicated_controller_cluster();
         let enabled = cluster(|raw| raw.spec.schema_registry = Some(Default::default()));
-        let new = draft(&Spec { http_apis: enabled.spec.http_apis, ..old.clone().spec });
+        let new = draft(&old.spec.clone().with(|it| it.http_apis.clone_from(&enabled.http_apis)));
         assert_eq!(pod::template(&old, &old.pools[0]), pod::template(&new, &new.pools[0]));
         let fingerprint = |it: &Target| pod::settings_fingerprint(it, &it.pools[1]);
         assert_ne!(fingerprint(&old), fingerprint(&new));

@@ -3,30 +3,32 @@
 use crate::cluster::spec::Spec;
 use crate::cluster::spec::image::{ARCHITECTURE, defaults, from_pod_spec};
 use crate::cluster::state::observed::Observed;
+use crate::cluster::target::Target;
 
 /// Number of images recorded, since another upgrade may start during a rolling update.
 const DEFAULTS_MAX: usize = 4;
 
 /// Copies the image history and the architecture selector from the existing StatefulSets.
-pub(crate) fn carry_over(cluster: &mut Spec, observed: &Observed) {
-    for pool in &mut cluster.pools {
+pub(crate) fn carry_over(cluster: &mut Target, observed: &Observed) {
+    let Spec { pools, settings, architecture: own, .. } = &mut cluster.spec;
+    for pool in pools {
         let Some(set) = observed.stateful_sets.get(&pool.full_name) else { continue };
         let Some(pod) = set.spec.as_ref().and_then(|set| set.template.spec.as_ref()) else {
             continue;
         };
         let image = from_pod_spec(pod);
-        if image == Some(&cluster.image) {
+        if image == Some(&settings.image) {
             let architecture = pod.node_selector.as_ref().and_then(|nodes| nodes.get(ARCHITECTURE));
-            pool.own_architecture = architecture == Some(&cluster.architecture);
+            pool.own_architecture = architecture == Some(own);
         }
         let mut images = defaults(set);
-        if images.is_empty() && !cluster.image_given {
+        if images.is_empty() && !settings.image_given {
             // Earlier releases recorded no history.
             images.extend(image.cloned());
         }
-        if !cluster.image_given {
-            images.retain(|image| *image != cluster.image);
-            images.insert(0, cluster.image.clone());
+        if !settings.image_given {
+            images.retain(|image| *image != settings.image);
+            images.insert(0, settings.image.clone());
         }
         images.truncate(DEFAULTS_MAX);
         pool.default_images = images;
@@ -36,7 +38,6 @@ pub(crate) fn carry_over(cluster: &mut Spec, observed: &Observed) {
 #[cfg(test)]
 mod tests {
     use crate::cluster::fixtures::draft;
-    use crate::cluster::target::Target;
     use std::process::Command;
 
     use serde::Deserialize;

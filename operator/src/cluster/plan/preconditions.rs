@@ -57,7 +57,6 @@ mod tests {
     use crate::cluster::fixtures::draft;
     use crate::cluster::fixtures::three_node_cluster;
     use crate::cluster::resources::console::tests::{BOTH, PASSWORDS, with_console};
-    use crate::cluster::spec::Spec;
     use crate::cluster::spec::TlsStage;
 
     /// Whether a node restarts after these fields of its listener changed.
@@ -67,7 +66,7 @@ mod tests {
             let listeners = vec![serde_yaml::from_str(&listener).unwrap()];
             Target {
                 stage: TlsStage::TlsOnly,
-                ..draft(&Spec { listeners, ..three_node_cluster().spec })
+                ..draft(&three_node_cluster().spec.with(|it| it.listeners = listeners))
             }
         });
         let (observed, live) = (before_roll(&old, &new), Some(healthy()));

@@ -5,9 +5,10 @@
 
 use barnabas_crds::cluster::HttpApiKind;
 
-use super::pod_change::{PodChange, Properties};
+use super::pod_change::{PodChange, Properties, properties};
 use crate::cluster::resources::console;
 use crate::cluster::resources::listeners::{CONTROLLER, REPLICATION};
+use crate::cluster::resources::pod::template;
 use crate::cluster::state::observed::Observed;
 use crate::cluster::target::Target;
 
@@ -20,6 +21,16 @@ const AUTHENTICATION: [&str; 5] =
 pub(crate) fn is_due(cluster: &Target, observed: &Observed) -> bool {
     let mut changes = cluster.nodes().filter_map(|(id, _)| PodChange::of(cluster, observed, id));
     changes.any(|change| revokes(&change.old, &change.new))
+}
+
+/// Like [`is_due`], but also before the StatefulSets have the templates of `cluster`.
+pub(super) fn is_requested(cluster: &Target, observed: &Observed) -> bool {
+    cluster.pools.iter().any(|pool| {
+        let metadata = template(cluster, pool).metadata.unwrap_or_default();
+        let pods = pool.node_ids().filter_map(|id| observed.pods.get(&pool.pod(id)));
+        let mut running = pods.filter_map(|pod| properties(&pod.metadata));
+        properties(&metadata).is_some_and(|new| running.any(|old| revokes(&old, &new)))
+    })
 }
 
 pub(super) fn revokes(old: &Properties<'_>, new: &Properties<'_>) -> bool {

@@ -250,7 +250,7 @@ pub(crate) mod tests {
 
     #[test]
     fn single_node_migrates_in_one_restart() {
-        let plaintext = draft(&Spec { plaintext_nodes: true, ..cluster(|_| {}).spec });
+        let plaintext = draft(&cluster(|_| {}).spec.with(|it| it.plaintext_nodes = true));
         let tls = cluster(|raw| raw.spec.listeners[0].tls = Some(true));
         let tls = Target { stage: TlsStage::TlsOnly, ..tls };
         for (before, after) in [(&plaintext, &tls), (&tls, &plaintext)] {
@@ -358,14 +358,15 @@ pub(crate) mod tests {
     #[test]
     fn migrates_once_image_is_known_to_support_tls() {
         let of =
-            |image: &str| draft(&Spec { image: image.to_owned(), ..three_node_cluster().spec });
+            |image: &str| draft(&three_node_cluster().spec.with(|it| it.image = image.to_owned()));
         let (ours, other) = (of(crate::BROKER_IMAGE), of("example.com:5000/broker:mine"));
         let new = |cluster: &Target| stage(cluster, &Observed::default(), None);
         assert_eq!((new(&ours), new(&other)), (TlsStage::TlsOnly, TlsStage::Plaintext));
         let pinned = of(&format!("{}@sha256:0a", crate::BROKER_IMAGE));
         assert_eq!(new(&pinned), TlsStage::TlsOnly);
-        let restored =
-            draft(&Spec { bucket: cluster(with_restore).spec.bucket, ..other.clone().spec });
+        let restored = draft(
+            &other.spec.clone().with(|it| it.bucket = cluster(with_restore).spec.settings.bucket),
+        );
         assert_eq!(new(&restored), TlsStage::TlsOnly);
         assert_eq!(stage(&ours, &running(&other), None), TlsStage::AcceptsTls, "an upgrade");
         assert_eq!(
@@ -398,7 +399,7 @@ pub(crate) mod tests {
 
     #[test]
     fn restore_overrides_plaintext_annotation() {
-        let restored = draft(&Spec { plaintext_nodes: true, ..cluster(with_restore).spec });
+        let restored = draft(&cluster(with_restore).spec.with(|it| it.plaintext_nodes = true));
         assert_eq!(stage(&restored, &Observed::default(), None), TlsStage::TlsOnly);
         let started = running(&Target { stage: TlsStage::TlsOnly, ..restored.clone() });
         assert_eq!(stage(&restored, &started, None), TlsStage::TlsOnly);

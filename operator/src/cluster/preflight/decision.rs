@@ -1,16 +1,13 @@
-//! Decides the next step of a check, and which bucket settings the nodes get. No I/O.
+//! Decides the next step of a check. No I/O.
 
-use barnabas_crds::cluster::RestorePhase;
 use k8s_openapi::api::core::v1::Pod;
 use serde::Deserialize;
 use serde_json::Value;
 
 use crate::cluster::ownership::check_owner;
 use crate::cluster::resources::bucket_check::pod_name;
-use crate::cluster::resources::bucket_of;
 use crate::cluster::resources::pod::BROKER_CONTAINER;
 use crate::cluster::spec::Spec;
-use crate::cluster::spec::bucket::BucketSettings;
 use crate::cluster::state::observed::Observed;
 use crate::condition::Health;
 use crate::k8s::pods;
@@ -29,40 +26,6 @@ pub(super) enum CheckStep {
     Failed(String),
     /// The check has passed.
     Accept,
-}
-
-/// Returns the settings that have passed a check. If the pools differ because an update was
-/// interrupted, those that match the spec win.
-pub(super) fn accepted(cluster: &Spec, observed: &Observed) -> Option<Box<BucketSettings>> {
-    let recorded = cluster.pools.iter().filter_map(|pool| {
-        let live = observed.objects.get(&("ConfigMap".to_owned(), pool.full_name.clone()))?;
-        check_owner(cluster, &pool.full_name, live).ok()?;
-        bucket_of(live)
-    });
-    recorded.max_by_key(|old| cluster.bucket.as_ref().is_some_and(|new| new.has_same_spec(old)))
-}
-
-/// Replaces the spec's bucket settings with those that the nodes get.
-pub(super) fn select(
-    cluster: &mut Spec,
-    accepted: Option<Box<BucketSettings>>,
-    is_pending: bool,
-    phase: RestorePhase,
-) {
-    // Once replicas are placed, scaling must not change the configs.
-    let placed = accepted.as_ref().filter(|_| phase > RestorePhase::Restoring);
-    let restore_brokers = placed.map_or_else(|| cluster.brokers(), |it| it.restore_brokers);
-    if is_pending {
-        cluster.keep_annotations(accepted.as_deref());
-        cluster.bucket = accepted;
-    } else if let Some((new, old)) = cluster.bucket.as_mut().zip(accepted)
-        && new.has_same_spec(&old)
-    {
-        new.retains_while_disabled = old.retains_while_disabled;
-    }
-    if let Some(bucket) = cluster.bucket.as_mut().filter(|it| it.source.is_some()) {
-        bucket.restore_brokers = restore_brokers;
-    }
 }
 
 /// Compares the `objects` of a check, which end with the pod, with the observed ones.

@@ -8,6 +8,7 @@ use serde_json::{Value, from_value, json};
 
 use super::*;
 use crate::cluster::fixtures::{cluster, resource, running, spec, with_bucket, with_restore};
+use crate::cluster::plan::admission::image::{ImageFeature, SKIP, withhold};
 use crate::cluster::resources::{build, labels, pod};
 use crate::cluster::target::Target;
 use crate::user::fake::api::{FakeApi, Fault};
@@ -47,8 +48,10 @@ impl World {
             self.observed.objects.insert(key, object);
         }
         let (client, spec) = (self.api.client(), spec(|raw| raw.clone_from(&self.raw)));
-        let resolved = Box::pin(resolve(&client, (&self.raw, &spec), &self.observed));
-        let (spec, pending) = resolved.await.unwrap();
+        let history = History::read(&spec, &self.observed);
+        let check = check_bucket(&client, &self.raw, &spec, &history, &self.observed);
+        let pending = Box::pin(check).await.unwrap();
+        let spec = bucket::select(spec, &history, pending.is_some(), bucket::phase(&self.raw));
         let text = |it: Health| format!("{} {}", it.stalled.unwrap_or_default(), it.message);
         (crate::cluster::fixtures::draft(&spec), pending.map(text).unwrap_or_default())
     }
@@ -202,11 +205,9 @@ async fn check_image(
     let World { api, mut raw, mut observed } = World::new(running(&old), edit);
     raw.spec.image = Some("other".to_owned());
     raw.spec.config = from_value(json!({"num.partitions": 7})).unwrap();
-    let feature = image::ImageFeature::Extensions;
-    let (client, mut requested) = (api.client(), spec(|it| it.clone_from(&raw)));
-    Box::pin(image::resolve(&client, &raw, &mut requested.clone(), &observed, feature))
-        .await
-        .unwrap();
+    let feature = ImageFeature::Extensions;
+    let (client, requested) = (api.client(), spec(|it| it.clone_from(&raw)));
+    Box::pin(image::resolve(&client, &raw, &requested, &observed, feature)).await.unwrap();
     let name = "events-image-check";
     if let Some((mut pod, code)) = api.get("pods", ("kafka", name)).zip(exit_code) {
         assert_eq!(pod["spec"]["containers"][0]["image"], "other");
@@ -215,9 +216,11 @@ async fn check_image(
         pod["status"] = json!({"containerStatuses": [{"name": "broker", "state": state}]});
         observed.objects.insert(("Pod".to_owned(), name.to_owned()), pod);
     }
-    let held =
-        Box::pin(image::resolve(&client, &raw, &mut requested, &observed, feature)).await.unwrap();
-    (requested, held)
+    let check = image::resolve(&client, &raw, &requested, &observed, feature);
+    let Some(unverified) = Box::pin(check).await.unwrap() else { return (requested, None) };
+    let history = History::read(&requested, &observed);
+    let (spec, health) = withhold(requested, &unverified, &history, &observed);
+    (spec, Some(health))
 }
 
 #[tokio::test]
@@ -258,7 +261,7 @@ fn disabled_status_of_unreachable_cluster_does_not_skip_image_check() {
 #[tokio::test]
 async fn annotation_skips_image_check() {
     let skip = |raw: &mut KafkaCluster| {
-        raw.metadata.annotations = Some([(image::SKIP.to_owned(), "other".to_owned())].into());
+        raw.metadata.annotations = Some([(SKIP.to_owned(), "other".to_owned())].into());
     };
     assert_eq!(Box::pin(check_image(Some(2), skip)).await.0.image, "other");
 }

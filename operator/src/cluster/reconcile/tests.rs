@@ -20,6 +20,7 @@ use crate::cluster::plan::roll::RollAction;
 use crate::cluster::plan::roll::tests::healthy;
 use crate::cluster::resources::console::tests::{BOTH, PASSWORDS, with_console};
 use crate::cluster::resources::{NO_RACK, RACK, build, labels};
+use crate::cluster::settings::NodeSettings;
 use crate::cluster::spec::TlsStage;
 use crate::cluster::target::Target;
 use crate::connections::Connections;
@@ -535,7 +536,7 @@ async fn keeps_and_reports_previous_client_secret_if_new_one_is_invalid() {
 /// A resource with both ways to sign in to the console.
 fn with_sign_in(edit: impl FnOnce(&mut KafkaCluster)) -> Arc<KafkaCluster> {
     with_cluster_id(|raw| {
-        raw.spec.listeners = with_console(BOTH).spec.listeners;
+        raw.spec.listeners = with_console(BOTH).spec.settings.listeners;
         raw.spec.console = serde_yaml::from_str(BOTH).unwrap();
         edit(raw);
     })

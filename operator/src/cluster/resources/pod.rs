@@ -226,7 +226,7 @@ fn container(cluster: &Target, pool: &Pool) -> Container {
     Container {
         name: image::CONTAINER.to_owned(),
         image: Some(cluster.image.clone()),
-        image_pull_policy: Some(cluster.image_pull_policy.to_owned()),
+        image_pull_policy: Some(cluster.image_pull_policy.clone()),
         args: Some(arguments(cluster, pool)),
         env: Some(environment(cluster, pool)),
         ports: Some(ports(cluster, pool)),

@@ -20,7 +20,7 @@ use crate::fingerprint;
 pub(super) fn compute(cluster: &Target, pool: &Pool, topology_key: Option<&str>) -> String {
     let listeners: Vec<Value> = cluster.listeners.iter().map(listener).collect();
     let cluster_settings = (
-        cluster.image_pull_policy,
+        cluster.image_pull_policy.as_str(),
         &cluster.image_pull_secrets,
         listeners,
         defaults::for_file(cluster, pool),

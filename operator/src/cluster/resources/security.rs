@@ -429,7 +429,7 @@ mod tests {
     #[test]
     fn omits_client_listener_configs_on_controllers() {
         let mut cluster = Target { stage: TlsStage::TlsOnly, ..dedicated_controller_cluster() };
-        cluster.listeners = secured(TlsStage::TlsOnly, false).spec.listeners;
+        cluster.listeners = secured(TlsStage::TlsOnly, false).spec.settings.listeners;
         let text = text(&cluster, &cluster.pools[0]);
         assert!(
             !text.contains("listener.name.by_") && !text.contains("name.replication"),

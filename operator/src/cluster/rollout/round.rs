@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde::{Deserialize, Serialize};
+pub(super) use crate::cluster::history::record::Check;
 
 /// One probe per ready broker, by node ID.
 pub(super) type Round = BTreeMap<i32, Probe>;
@@ -12,19 +12,6 @@ pub(super) struct Probe {
     /// The duration of the produce and the fetch.
     pub wait_ms: i64,
     pub failures: BTreeMap<Check, CheckFailure>,
-}
-
-/// A part of a probe.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(super) enum Check {
-    /// Produce and fetch.
-    Records,
-    /// A response from this client listener.
-    Listener(String),
-    /// A TCP connection to this client listener, which a NetworkPolicy may prevent.
-    Connect(String),
-    /// The creation of the probe topic.
-    Topic,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -1,10 +1,9 @@
 use barnabas_crds::cluster::RolloutStatus;
 use serde_json::json;
 
-use super::revision::GoodRevision;
+use super::revision::{GoodRevision, Revision};
 use super::*;
-use crate::cluster::fixtures::{cluster, resource, running, spec};
-use crate::cluster::plan::desired::desired_state;
+use crate::cluster::fixtures::{cluster, running, spec};
 use crate::cluster::resources::console::tests::{PASSWORDS, with_console};
 use crate::cluster::resources::{build, pod};
 use crate::cluster::spec::Spec;
@@ -33,9 +32,9 @@ fn facts_for(desired: &Spec) -> facts::Facts {
         let template = pod::template(&old, &old.pools[0]).metadata.unwrap();
         running.metadata.annotations = template.annotations;
     }
-    let rollout = Rollout::load(&resource(), desired, &observed);
+    let admitted = Admitted::unchecked(desired);
     let state = ClusterState { observed, ..ClusterState::default() };
-    facts::gather(&rollout.request, &desired_state(desired, &state).unwrap(), &state)
+    facts::gather(&admitted.request, &admitted.desired_state(&state).unwrap(), &state)
 }
 
 #[test]
@@ -47,7 +46,7 @@ fn rollback_omits_console_if_previous_image_never_served_it() {
         if changes_image {
             spec.image.push_str("-new");
         }
-        good(&with_console(before)).restore(&mut spec);
+        let spec = good(&with_console(before)).restore(spec);
         assert_eq!(spec.console().is_some(), is_kept);
     }
 }
@@ -59,9 +58,9 @@ fn rollback_renders_same_pods_as_before() {
         raw.spec.image = Some("other".to_owned());
         set(raw, "socket.request.max.bytes", "100");
     });
-    after.image_pull_policy = "Never";
+    after.image_pull_policy = "Never".to_owned();
     after.pools[0].resources.requests.clear();
-    good(&before).restore(&mut after);
+    after.spec = good(&before).restore(after.spec);
     assert_eq!(pod::template(&after, &after.pools[0]), pod::template(&before, &before.pools[0]));
 }
 
@@ -77,9 +76,7 @@ fn rollback_keeps_current_listeners_cas_and_security_configs() {
         raw.spec.node_pools[0].replicas = 3;
         set(raw, "ssl.enabled.protocols", "TLSv1.3");
     });
-    let mut restored = current.clone();
-    good(&before).restore(&mut restored);
-    assert_eq!(restored, current);
+    assert_eq!(good(&before).restore(current.spec.clone()), current.spec);
     assert!(!json!(good(&before)).to_string().contains("removed"));
 }
 
@@ -95,8 +92,7 @@ fn rollback_keeps_setting_that_retains_more_data() {
         let lossy = cluster(|raw| set(raw, lossy.0, lossy.1));
         let safe = cluster(|raw| set(raw, safe.0, safe.1));
         for (previous, current) in [(&lossy, &safe), (&safe, &lossy)] {
-            let mut restored = current.clone();
-            good(previous).restore(&mut restored);
+            let restored = good(previous).restore(current.spec.clone());
             assert_eq!(restored.config, safe.config);
         }
     }
@@ -117,7 +113,7 @@ fn first_reconciliation_after_upgrade_records_running_image() {
     let record = machine::observe(None, &same).unwrap();
     assert_eq!(record.directive(&same.request), Directive::default());
 
-    let upgraded = facts_for(&Spec { image: "broker:next".to_owned(), ..spec(|_| {}) });
+    let upgraded = facts_for(&spec(|_| {}).with(|it| it.image = "broker:next".to_owned()));
     assert_eq!(machine::observe(None, &upgraded).as_ref(), Some(&record));
     assert_eq!(record.directive(&upgraded.request).gate, RolloutGate::Closed);
 

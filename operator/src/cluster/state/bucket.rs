@@ -4,13 +4,9 @@ use barnabas_backup::BackupStatus;
 use barnabas_tiering::restore_status::RestoreStatus;
 use barnabas_tiering::status::TieringStatus;
 
-use crate::condition::Health;
-
-/// What the bucket check and the nodes report.
+/// What the nodes report.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct BucketReports {
-    /// Why the spec's bucket settings are not applied yet.
-    pub pending_check: Option<Health>,
     /// One report per ready node, ordered by ID. Loaded only for the status.
     pub nodes: Vec<NodeReport>,
 }

@@ -14,8 +14,7 @@ use serde_json::Value;
 use super::volumes;
 use crate::cluster::resources::egress::EgressInputs;
 use crate::cluster::resources::pod::BROKER_CONTAINER;
-use crate::cluster::resources::{ADMITTED, POOL_SPEC, REPLICAS, REPLICATION_PORT, labels};
-use crate::cluster::settings::NodeSettings;
+use crate::cluster::resources::{POOL_SPEC, REPLICAS, REPLICATION_PORT, labels};
 use crate::cluster::spec::Pool;
 use crate::cluster::spec::Spec;
 use crate::k8s::pods;
@@ -98,16 +97,8 @@ impl Observed {
         self.pool_annotations(set, POOL_SPEC).find_map(|text| serde_json::from_str(text).ok())
     }
 
-    /// Returns `spec` with the last admitted settings, if they are recorded.
-    pub(crate) fn admitted(&self, spec: &Spec) -> Option<Spec> {
-        // The ConfigMap of a pool without nodes may be another cluster's.
-        let pools = spec.pools.iter().filter(|pool| self.replicas(pool).is_some());
-        let records = pools.flat_map(|pool| self.pool_annotations(&pool.full_name, ADMITTED));
-        Some(NodeSettings::merge(spec, records)?.restore(spec))
-    }
-
     /// Returns an annotation of a pool's StatefulSet, and then of its ConfigMap.
-    fn pool_annotations<'a>(
+    pub(crate) fn pool_annotations<'a>(
         &'a self,
         set: &str,
         key: &str,
@@ -125,6 +116,12 @@ impl Observed {
         let mut pods = self.pods.iter().filter(|(_, pod)| is_active(pod));
         self.stateful_sets.contains_key(&pool.full_name)
             || pods.any(|(name, _)| pool.node_id(name).is_some())
+    }
+
+    /// Whether the cluster exists already, as a StatefulSet or a pod.
+    #[must_use]
+    pub(crate) fn has_any_nodes(&self, cluster: &Spec) -> bool {
+        cluster.pools.iter().any(|pool| self.has_nodes(pool))
     }
 
     /// Returns the range that covers a pool's current and desired node IDs.

@@ -14,6 +14,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 
 use crate::cluster::state::ClusterState;
 use crate::cluster::state::bucket::NodeReport;
+use crate::cluster::state::holds::Held;
 use crate::cluster::target::Target;
 use crate::condition::Health;
 use crate::tenant::warn;
@@ -24,9 +25,8 @@ pub(crate) fn report(
     raw: &KafkaCluster,
     (cluster, state): (&Target, &ClusterState),
 ) -> (KafkaClusterStatus, Health) {
-    if let Some(check) = &state.bucket.pending_check {
+    if state.holds.has(Held::Bucket) {
         status.tiered_storage = Some(TieredStorageStatus::default());
-        health = health.or_failure(check.clone());
     }
     let Some(settings) = &cluster.bucket else { return (status, health) };
     let (nodes, now) = (&state.bucket.nodes, state.observed.at);

@@ -119,7 +119,7 @@ mod tests {
 
     use super::*;
     use crate::cluster::fixtures::{running, spec, three_node_cluster};
-    use crate::cluster::plan::desired::desired_state;
+    use crate::cluster::plan::admission::Admitted;
     use crate::cluster::plan::moves::simulation;
     use crate::cluster::plan::plan;
     use crate::cluster::plan::roll::tests::healthy;
@@ -136,7 +136,7 @@ mod tests {
             usage: Usage { brokers, ..Usage::default() }.into(),
             ..ClusterState::default()
         };
-        let target = desired_state(&spec(edit), &cluster_state).unwrap();
+        let target = Admitted::unchecked(&spec(edit)).desired_state(&cluster_state).unwrap();
         cluster_state.moves.requirements = Some(Default::default());
         simulation::observe(&target.cluster, &mut cluster_state);
         add_blocked_changes(Health::ready("BrokersReady", ""), &target, &cluster_state).stalled
@@ -167,7 +167,7 @@ mod tests {
                 live,
                 ..ClusterState::default()
             };
-            let target = desired_state(&spec, &cluster_state).unwrap();
+            let target = Admitted::unchecked(&spec).desired_state(&cluster_state).unwrap();
             report(&target, &cluster_state, &plan(&target, &cluster_state), None).1.message
         };
         let old = KafkaState { lacks_tls: true, ..healthy() };

@@ -11,7 +11,6 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::retention::safer_configs;
-use crate::cluster::settings;
 use crate::cluster::spec::Pool;
 use crate::cluster::spec::Spec;
 use crate::fingerprint;
@@ -23,7 +22,7 @@ const SECURITY: &[&str] =
 /// The reversible part of a spec. Listeners, CAs, credentials, security configs, replicas and
 /// storage are left out, so that they always follow the current spec.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub(super) struct Revision {
+pub(crate) struct Revision {
     pub image: String,
     pull_policy: String,
     pull_secrets: Vec<LocalObjectReference>,
@@ -32,7 +31,7 @@ pub(super) struct Revision {
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub(super) struct PoolRevision {
+pub(crate) struct PoolRevision {
     resources: Resources,
     template: PodTemplate,
     #[serde(default, skip_serializing_if = "Configs::is_empty")]
@@ -41,7 +40,7 @@ pub(super) struct PoolRevision {
 
 /// A revision that all nodes have run, with the properties of its image.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub(super) struct GoodRevision {
+pub(crate) struct GoodRevision {
     pub revision: Revision,
     /// The pools that were restricted to the operator's CPU architecture.
     pub own_architecture: BTreeSet<String>,
@@ -52,7 +51,7 @@ pub(super) struct GoodRevision {
 }
 
 impl Revision {
-    pub(super) fn of(cluster: &Spec) -> Self {
+    pub(crate) fn of(cluster: &Spec) -> Self {
         let pool = |pool: &Pool| {
             let (resources, template) = (pool.resources.clone(), pool.template.clone());
             (pool.name.clone(), PoolRevision { resources, template, config: pool.config.clone() })
@@ -61,24 +60,24 @@ impl Revision {
         config.retain(|name, _| is_reversible(name));
         Self {
             image: cluster.image.clone(),
-            pull_policy: cluster.image_pull_policy.to_owned(),
+            pull_policy: cluster.image_pull_policy.clone(),
             pull_secrets: cluster.image_pull_secrets.clone(),
             config,
             pools: cluster.pools.iter().map(pool).collect(),
         }
     }
 
-    pub(super) fn id(&self) -> String {
+    pub(crate) fn id(&self) -> String {
         fingerprint::compute(&json!(self).to_string())
     }
 
     /// Whether the revisions are equal, apart from added and removed pools.
-    pub(super) fn matches(&self, other: &Self) -> bool {
+    pub(crate) fn matches(&self, other: &Self) -> bool {
         !self.pools.keys().any(|pool| self.differs_for(other, pool))
     }
 
     /// Whether the revisions differ for the nodes of a pool.
-    pub(super) fn differs_for(&self, other: &Self, pool: &str) -> bool {
+    pub(crate) fn differs_for(&self, other: &Self, pool: &str) -> bool {
         self.image != other.image
             || self.pull_policy != other.pull_policy
             || self.pull_secrets != other.pull_secrets
@@ -87,7 +86,7 @@ impl Revision {
     }
 
     /// Whether `other` changes the pod template of a pool that this revision has.
-    pub(super) fn restarts(&self, other: &Self, pool: &str) -> bool {
+    pub(crate) fn restarts(&self, other: &Self, pool: &str) -> bool {
         let [old, new] = [self, other].map(|it| {
             let mut it = it.clone();
             it.config.retain(|name, _| !is_dynamic(name));
@@ -97,7 +96,7 @@ impl Revision {
     }
 
     /// Names the fields that differ, without their values.
-    pub(super) fn changes(&self, other: &Self) -> Vec<String> {
+    pub(crate) fn changes(&self, other: &Self) -> Vec<String> {
         let fields = [
             ("image", self.image != other.image),
             ("imagePullPolicy", self.pull_policy != other.pull_policy),
@@ -115,17 +114,17 @@ impl Revision {
 }
 
 impl GoodRevision {
-    /// Replaces the reversible settings of `cluster`.
-    pub(super) fn restore(&self, cluster: &mut Spec) {
+    /// Returns `cluster` with the reversible settings of this revision.
+    pub(crate) fn restore(&self, mut cluster: Spec) -> Spec {
         let Revision { image, pull_policy, pull_secrets, config, pools } = &self.revision;
         if cluster.image != *image && !self.has_console {
-            cluster.remove_console();
+            cluster = cluster.without_console();
         }
         // Keeps a restored image out of the history of default images.
         cluster.image_given |= cluster.image != *image;
         cluster.image.clone_from(image);
 
-        cluster.image_pull_policy = settings::pull_policy(pull_policy);
+        cluster.image_pull_policy.clone_from(pull_policy);
         cluster.image_pull_secrets.clone_from(pull_secrets);
         let kept = safer_configs(&cluster.config, config);
         let is_restored = |name: &str| is_reversible(name) && kept.iter().all(|it| *it != name);
@@ -139,6 +138,7 @@ impl GoodRevision {
                 pool.own_architecture = self.own_architecture.contains(&pool.name);
             }
         }
+        cluster
     }
 }
 

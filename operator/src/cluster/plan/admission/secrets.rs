@@ -1,12 +1,12 @@
 //! Leaves out the parts of a spec that need a Secret of which the nodes have no copy, so that all
-//! other changes proceed. No I/O.
+//! other changes proceed.
 
 use std::collections::BTreeMap;
 
 use barnabas_crds::cluster::{Console, HttpApi, Listener};
 
-use super::pod_change::deployed_configs;
 use crate::cluster::conflict::Conflict;
+use crate::cluster::plan::pod_change::deployed_configs;
 use crate::cluster::resources::custom_certificates::CustomTls;
 use crate::cluster::resources::{console, listeners};
 use crate::cluster::spec::Spec;
@@ -28,14 +28,13 @@ pub(crate) fn find(
 }
 
 /// Returns `spec` without the parts that need a `missing` input.
-pub(crate) fn withhold(spec: &Spec, missing: &[Conflict], observed: &Observed) -> Box<Spec> {
-    let mut spec = Box::new(spec.clone());
+pub(super) fn withhold(mut spec: Spec, missing: &[Conflict], observed: &Observed) -> Spec {
     for conflict in missing {
         match conflict {
-            Conflict::ClientSecret { .. } => remove_oidc(&mut spec),
+            Conflict::ClientSecret { .. } => spec = without_oidc(spec),
             Conflict::IssuerCa { listener, .. } if can_omit(&spec, listener, observed) => {
                 if spec.console_oauth_listener().is_some_and(|it| it.name == *listener) {
-                    remove_oidc(&mut spec);
+                    spec = without_oidc(spec);
                 }
                 spec.listeners.retain(|it| it.name != *listener);
             }
@@ -57,8 +56,10 @@ fn can_omit(spec: &Spec, name: &str, observed: &Observed) -> bool {
 }
 
 /// Keeps password sign-in, unless the console would then admit more peers than the spec allows.
-fn remove_oidc(spec: &mut Spec) {
-    let Some((settings, oauth)) = spec.console().zip(spec.console_oauth_listener()) else { return };
+fn without_oidc(spec: Spec) -> Spec {
+    let Some((settings, oauth)) = spec.console().zip(spec.console_oauth_listener()) else {
+        return spec;
+    };
     let allowed = &oauth.network_policy;
     let scram = spec.listeners.iter().find(|it| settings.listener.as_ref() == Some(&it.name));
     let keeps_passwords = scram.is_some_and(|listener| {
@@ -66,8 +67,9 @@ fn remove_oidc(spec: &mut Spec) {
         allowed.is_empty() || !peers.is_empty() && peers.iter().all(|it| allowed.contains(it))
     });
     let passwords = HttpApi::for_console(&Console { oidc: None, ..settings.clone() });
-    spec.remove_console();
+    let mut spec = spec.without_console();
     spec.http_apis.extend(keeps_passwords.then_some(passwords));
+    spec
 }
 
 #[cfg(test)]
@@ -84,7 +86,7 @@ mod tests {
             let mut spec = with_console(BOTH).spec;
             spec.listeners[0].network_policy = serde_yaml::from_str(peers).unwrap();
             let missing = find(&spec, &CustomTls::default(), &BTreeMap::new());
-            let rest = withhold(&spec, &missing, &Observed::default());
+            let rest = withhold(spec.clone(), &missing, &Observed::default());
             assert_eq!(rest.console().is_some(), has_console, "{peers}");
             assert!(rest.console_oauth_listener().is_none());
             assert_eq!(rest.listeners, spec.listeners);
@@ -108,11 +110,11 @@ mod tests {
         let (listener, secret) = ("my-sso".to_owned(), "ca".to_owned());
         let missing = [Conflict::IssuerCa { listener, secret, why: CertificateError::Missing }];
         let mut cluster = with_console(BOTH);
-        let rest = withhold(&cluster, &missing, &Observed::default());
+        let rest = withhold(cluster.spec.clone(), &missing, &Observed::default());
         assert_eq!(rest.listeners, cluster.listeners[..1]);
         assert!(rest.console().is_none());
-        assert_eq!(*withhold(&cluster, &missing, &running(&cluster)), cluster.spec);
+        assert_eq!(withhold(cluster.spec.clone(), &missing, &running(&cluster)), cluster.spec);
         cluster.spec.listeners[0].authentication = None;
-        assert_eq!(*withhold(&cluster, &missing, &Observed::default()), cluster.spec);
+        assert_eq!(withhold(cluster.spec.clone(), &missing, &Observed::default()), cluster.spec);
     }
 }

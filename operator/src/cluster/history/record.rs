@@ -4,15 +4,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use barnabas_crds::KafkaCluster;
 use barnabas_crds::cluster::{RolloutPhase, RolloutStatus};
+use kube::ResourceExt;
 use serde::{Deserialize, Serialize};
 
 use super::revision::{GoodRevision, Revision};
-use super::round::Check;
-use crate::cluster::spec::rollout::{RolloutGate, RolloutOutcome};
+use crate::cluster::spec::Spec;
+use crate::cluster::spec::rollout::{RETRY, RolloutGate, RolloutOutcome};
+use crate::fingerprint;
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub(super) struct Record {
+pub(crate) struct Record {
     pub good: GoodRevision,
     /// The current rollout, or the last one.
     pub attempt: Option<Attempt>,
@@ -20,7 +23,7 @@ pub(super) struct Record {
 
 /// What the user asks for.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub(super) struct Request {
+pub(crate) struct Request {
     pub revision: Revision,
     /// The fingerprint of the retry annotation.
     pub retry: Option<String>,
@@ -29,7 +32,7 @@ pub(super) struct Request {
 
 /// One rollout.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub(super) struct Attempt {
+pub(crate) struct Attempt {
     /// `None` once the spec matches the good revision.
     pub request: Option<Request>,
     pub report: RolloutStatus,
@@ -48,7 +51,7 @@ pub(super) struct Attempt {
 /// The progress of one node.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub(super) struct Progress {
+pub(crate) struct Progress {
     pub stage: Stage,
     /// Whether the update replaces the pod.
     pub restarts: bool,
@@ -76,7 +79,7 @@ pub(super) struct Progress {
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(super) enum Stage {
+pub(crate) enum Stage {
     /// Runs the good revision.
     #[default]
     Waiting,
@@ -89,7 +92,7 @@ pub(super) enum Stage {
 
 /// The health of a node, from worst to best.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(super) enum Level {
+pub(crate) enum Level {
     #[default]
     Unready,
     /// The pod is ready, but the node is not known to be in sync.
@@ -97,16 +100,29 @@ pub(super) enum Level {
     InSync,
 }
 
+/// A part of a probe.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) enum Check {
+    /// Produce and fetch.
+    Records,
+    /// A response from this client listener.
+    Listener(String),
+    /// A TCP connection to this client listener, which a NetworkPolicy may prevent.
+    Connect(String),
+    /// The creation of the probe topic.
+    Topic,
+}
+
 /// How a rollout constrains a reconciliation.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct Directive {
+pub(crate) struct Directive {
     pub gate: RolloutGate,
     /// Whether the good revision replaces the requested one.
     pub restores: bool,
 }
 
 impl Record {
-    pub(super) fn directive(&self, request: &Request) -> Directive {
+    pub(crate) fn directive(&self, request: &Request) -> Directive {
         let is_good = self.good.revision.matches(&request.revision);
         let Some(attempt) = self.attempt.as_ref().filter(|it| is_good || it.serves(request)) else {
             let gate = if is_good { RolloutGate::Open } else { RolloutGate::Closed };
@@ -128,12 +144,12 @@ impl Record {
     }
 
     /// The nodes that the current rollout has changed.
-    pub(super) fn exposed(&self) -> impl Iterator<Item = i32> {
+    pub(crate) fn exposed(&self) -> impl Iterator<Item = i32> {
         let nodes = self.attempt.iter().flat_map(|it| &it.nodes);
         nodes.filter(|(_, it)| it.stage > Stage::Waiting).map(|(id, _)| *id)
     }
 
-    pub(super) fn outcome(&self, request: &Request) -> RolloutOutcome {
+    pub(crate) fn outcome(&self, request: &Request) -> RolloutOutcome {
         match &self.attempt {
             _ if self.good.revision.matches(&request.revision) => RolloutOutcome::Verified,
             Some(it) if it.serves(request) && !it.is_advancing() => RolloutOutcome::Failed,
@@ -142,10 +158,20 @@ impl Record {
     }
 }
 
+impl Request {
+    /// Leaves out the pools that `raw` no longer lists.
+    pub(crate) fn of(raw: &KafkaCluster, spec: &Spec) -> Self {
+        let mut revision = Revision::of(spec);
+        revision.pools.retain(|name, _| raw.spec.node_pools.iter().any(|pool| pool.name == *name));
+        let retry = raw.annotations().get(RETRY).map(|value| fingerprint::compute(value));
+        Self { revision, retry, generation: raw.metadata.generation }
+    }
+}
+
 impl Attempt {
     /// Whether this rollout is the one for `request`. Any spec change retries a rollout that failed
     /// without a rollback, because that state blocks all restarts.
-    pub(super) fn serves(&self, request: &Request) -> bool {
+    pub(crate) fn serves(&self, request: &Request) -> bool {
         self.request.as_ref().is_some_and(|own| {
             own.revision.matches(&request.revision)
                 && (request.retry.is_none() || own.retry == request.retry)
@@ -155,30 +181,30 @@ impl Attempt {
     }
 
     /// Whether the candidate is being rolled out.
-    pub(super) fn is_advancing(&self) -> bool {
+    pub(crate) fn is_advancing(&self) -> bool {
         use RolloutPhase::{Canary, Progressing, Soaking};
         matches!(self.report.phase, Canary | Soaking | Progressing)
     }
 
-    pub(super) fn has_failing_probe(&self) -> bool {
+    pub(crate) fn has_failing_probe(&self) -> bool {
         self.nodes.values().any(|node| node.failing_since.is_some())
     }
 
     /// The nodes being verified.
-    pub(super) fn subjects(&self) -> BTreeSet<i32> {
+    pub(crate) fn subjects(&self) -> BTreeSet<i32> {
         self.nodes.iter().filter(|(_, it)| it.stage == Stage::Updated).map(|(id, _)| *id).collect()
     }
 }
 
 impl Progress {
     /// Restarts the verification, keeping what is known from before the first update.
-    pub(super) fn reset(&mut self, stage: Stage) {
+    pub(crate) fn reset(&mut self, stage: Stage) {
         let Self { restarts, before, was_sound, baseline, .. } = std::mem::take(self);
         *self = Self { stage, restarts, before, was_sound, baseline, ..Self::default() };
     }
 
     /// The level that the node must reach after the update.
-    pub(super) fn expected(&self) -> Level {
+    pub(crate) fn expected(&self) -> Level {
         self.before.max(Level::Ready)
     }
 }

@@ -1,0 +1,37 @@
+//! Keeps bucket settings from the nodes until they have passed their check.
+
+use barnabas_crds::KafkaCluster;
+use barnabas_crds::cluster::RestorePhase;
+
+use crate::cluster::history::History;
+use crate::cluster::spec::Spec;
+
+pub(crate) fn phase(resource: &KafkaCluster) -> RestorePhase {
+    let restore = resource.status.as_ref().and_then(|status| status.restore.as_ref());
+    restore.map(|restore| restore.phase).unwrap_or_default()
+}
+
+/// Returns `spec` with the bucket settings that the nodes get.
+pub(crate) fn select(
+    mut spec: Spec,
+    history: &History,
+    is_pending: bool,
+    phase: RestorePhase,
+) -> Spec {
+    let checked = history.checked_bucket(&spec);
+    // Once replicas are placed, scaling must not change the configs.
+    let placed = checked.filter(|_| phase > RestorePhase::Restoring);
+    let restore_brokers = placed.map_or_else(|| spec.brokers(), |it| it.restore_brokers);
+    if is_pending {
+        spec.account_annotations = spec.annotations_with(checked);
+        spec.bucket = checked.cloned().map(Box::new);
+    } else if let Some((new, old)) = spec.bucket.as_mut().zip(checked)
+        && new.has_same_spec(old)
+    {
+        new.retains_while_disabled = old.retains_while_disabled;
+    }
+    if let Some(bucket) = spec.bucket.as_mut().filter(|it| it.source.is_some()) {
+        bucket.restore_brokers = restore_brokers;
+    }
+    spec
+}
