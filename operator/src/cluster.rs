@@ -41,6 +41,7 @@ mod remembered;
 pub(crate) mod resources;
 mod retry;
 mod rollout;
+mod serving;
 mod settings;
 mod spec;
 mod state;

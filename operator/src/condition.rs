@@ -3,10 +3,8 @@
 use std::time::Duration;
 
 use barnabas_crds::condition::{NOT_RECONCILED, READY, RECONCILING, STALLED};
-use barnabas_crds::{KafkaCluster, KafkaClusterStatus};
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
-use kube::ResourceExt;
 
 /// Maximum length of a condition message, in bytes. Quoted pod output is truncated.
 const MESSAGE_MAX: usize = 1024;
@@ -61,23 +59,6 @@ impl Health {
             stalled: None,
             unobserved: None,
         }
-    }
-
-    /// The health of resources that wait for `cluster`, if it was stopped deliberately. GitOps
-    /// engines count these reasons as healthy, so that they can apply the commit that resumes it.
-    pub(crate) fn while_stopped(cluster: &KafkaCluster) -> Option<Self> {
-        let reason = match &cluster.spec {
-            _ if cluster.status.as_ref().is_some_and(KafkaClusterStatus::accepts_changes) => {
-                return None;
-            }
-            spec if spec.suspend => "Suspended",
-            spec if spec.hibernate => "Hibernated",
-            _ => return None,
-        };
-        Some(Self::reconciling(
-            reason,
-            format!("KafkaCluster {} is {}", cluster.name_any(), reason.to_lowercase()),
-        ))
     }
 
     /// User action is required.

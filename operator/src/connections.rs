@@ -11,6 +11,7 @@ use crate::key::ClusterKey;
 use crate::pki::CaSet;
 use crate::placement::requirements::RequirementStore;
 use crate::poison::Unpoisoned;
+use crate::served::Served;
 use crate::usage::UsageCache;
 
 /// The CAs of a cluster. Empty if its nodes have no certificates.
@@ -45,6 +46,7 @@ pub(crate) struct Connections {
 struct ClusterConnection {
     transport: Transport,
     trust: Option<Arc<ClusterTrust>>,
+    served: Option<Arc<Served>>,
     /// The token of the last client hold.
     hold: Option<String>,
     /// The last token for which the user worker has completed its revocations.
@@ -99,7 +101,7 @@ impl Connections {
         self.clusters().entry(key.clone()).or_default().transport.set(tls);
     }
 
-    /// Sets a cluster's CAs. Call this after the TLS config is set.
+    /// Sets a cluster's CAs. Call this last, because the workers start as soon as it is set.
     pub(crate) fn set_trust(&self, key: &ClusterKey, trust: Option<Arc<ClusterTrust>>) {
         self.clusters().entry(key.clone()).or_default().trust = trust;
     }
@@ -108,6 +110,17 @@ impl Connections {
     #[must_use]
     pub(crate) fn trust(&self, key: &ClusterKey) -> Option<Arc<ClusterTrust>> {
         self.clusters().get(key)?.trust.clone()
+    }
+
+    /// Sets what a cluster serves.
+    pub(crate) fn set_served(&self, key: &ClusterKey, served: Served) {
+        self.clusters().entry(key.clone()).or_default().served = Some(Arc::new(served));
+    }
+
+    /// What a cluster serves, or `None` if its objects have not been read yet.
+    #[must_use]
+    pub(crate) fn served(&self, key: &ClusterKey) -> Option<Arc<Served>> {
+        self.clusters().get(key)?.served.clone()
     }
 
     /// Asks the user worker for the revocations that a client hold awaits. Returns whether they are
@@ -139,7 +152,7 @@ impl Connections {
         self.requirements.remove(key);
         let mut clusters = self.clusters();
         if let Some(connection) = clusters.get_mut(key) {
-            connection.trust = None;
+            (connection.trust, connection.served) = (None, None);
             connection.transport.set(None);
             if !connection.transport.is_shared() {
                 clusters.remove(key);

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use barnabas_crds::{KafkaCluster, KafkaClusterStatus};
 use futures::future::BoxFuture;
 use futures::{FutureExt, TryStreamExt};
-use kube::runtime::reflector::{self, ObjectRef};
+use kube::runtime::reflector;
 use kube::runtime::watcher::{self, Event};
 use kube::{Client, ResourceExt};
 use prometheus::IntGauge;
@@ -24,6 +24,7 @@ use crate::key::ClusterKey;
 use crate::managed::{ManagedResource, Name, WorkerContext};
 use crate::metrics::Metrics;
 use crate::tenant::Tenants;
+use crate::view::Clusters;
 use crate::worker::{self, Reconciler};
 
 /// The metadata whose change triggers a reconciliation.
@@ -86,6 +87,8 @@ pub(crate) async fn run<R: Reconciler>(
     let cluster_events = watch(&client, ungated, &clusters, cluster_writer);
     let gated = namespaces.iter().cloned().zip(gates).collect();
     let member_events = watch(&client, gated, &members, member_writer);
+    metrics.resources.watch_clusters(clusters.clone());
+    let clusters = Clusters::new(clusters, Arc::clone(&connections));
     let context = Arc::new(WorkerContext {
         client,
         members,
@@ -95,7 +98,6 @@ pub(crate) async fn run<R: Reconciler>(
         events,
         metrics,
     });
-    context.metrics.resources.watch_clusters(context.clusters.clone());
     context.metrics.resources.watch(context.members.clone());
     let count = R::metrics(&context.metrics).0.clone();
     let work: Work<R::Resource> =
@@ -274,8 +276,7 @@ impl<K: ManagedResource> Workers<K> {
     /// Stops the worker of a deleted cluster once no resource references the cluster. A later
     /// reference starts a new worker.
     fn retire(&mut self, key: &ClusterKey) {
-        let cluster = ObjectRef::new(&key.cluster).within(&key.namespace);
-        if self.context.clusters.get(&cluster).is_none()
+        if self.context.clusters.get(key).is_none()
             && self.context.members.find(|member| member.key() == *key).is_none()
             && let Some((_, task)) = self.running.remove(key)
         {

@@ -32,11 +32,13 @@ mod reason;
 mod resource_metrics;
 mod run;
 mod schema;
+mod served;
 mod tenant;
 mod topic;
 mod uninstall;
 mod usage;
 mod user;
+mod view;
 mod worker;
 
 pub use entry::main;

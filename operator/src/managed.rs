@@ -5,9 +5,7 @@ use std::fmt::Debug;
 use std::sync::Arc;
 
 use barnabas_crds::topic::ClusterRef;
-use barnabas_crds::{
-    KafkaCluster, KafkaClusterLink, KafkaClusterStatus, KafkaSchema, KafkaTopic, KafkaUser,
-};
+use barnabas_crds::{KafkaClusterLink, KafkaSchema, KafkaTopic, KafkaUser};
 use k8s_openapi::api::core::v1::Namespace;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::api::Api;
@@ -23,6 +21,7 @@ use crate::key::ClusterKey;
 use crate::metrics::Metrics;
 use crate::resource_metrics::StatusMetrics;
 use crate::tenant::{Grants, Tenants};
+use crate::view::{ClusterView, Clusters};
 
 /// Namespace and name of a resource.
 pub(crate) type Name = (String, String);
@@ -116,7 +115,7 @@ pub(crate) struct WorkerContext<K: ManagedResource> {
     /// Watch cache of all resources of this kind.
     pub members: Store<K>,
     /// Every KafkaCluster.
-    pub clusters: Store<KafkaCluster>,
+    pub clusters: Clusters,
     /// Connection settings of the clusters.
     pub connections: Arc<Connections>,
     /// Grants for other namespaces.
@@ -166,14 +165,13 @@ impl<K: ManagedResource> WorkerContext<K> {
         self.tenants.grants(&self.client, key, namespaces).await
     }
 
-    /// The KafkaCluster itself.
-    pub(crate) fn cluster(&self, key: &ClusterKey) -> Option<Arc<KafkaCluster>> {
-        self.clusters.get(&ObjectRef::new(&key.cluster).within(&key.namespace))
+    pub(crate) fn cluster(&self, key: &ClusterKey) -> Option<ClusterView> {
+        self.clusters.get(key)
     }
 
     /// Whether the KafkaCluster exists and is not being deleted.
     pub(crate) fn cluster_exists(&self, key: &ClusterKey) -> bool {
-        self.cluster(key).is_some_and(|cluster| cluster.metadata.deletion_timestamp.is_none())
+        self.cluster(key).is_some_and(|cluster| !cluster.is_deleted())
     }
 
     /// Whether the cluster has a bucket and its namespace is being deleted. Kubernetes may delete
@@ -183,7 +181,7 @@ impl<K: ManagedResource> WorkerContext<K> {
     ///
     /// Fails if the namespace cannot be read.
     pub(crate) async fn preserves_data(&self, key: &ClusterKey) -> kube::Result<bool> {
-        if self.cluster(key).is_none_or(|cluster| cluster.spec.tiered_storage.is_none()) {
+        if self.cluster(key).is_none_or(|cluster| !cluster.has_bucket()) {
             return Ok(false);
         }
         // Not cached: a namespace is marked before any of its objects is deleted.
@@ -203,9 +201,6 @@ impl<K: ManagedResource> WorkerContext<K> {
 
     /// Whether the cluster's status accepts changes. Avoids futile requests during startup.
     pub(crate) fn cluster_serves(&self, key: &ClusterKey) -> bool {
-        let serves = |cluster: Arc<KafkaCluster>| {
-            cluster.status.as_ref().is_some_and(KafkaClusterStatus::accepts_changes)
-        };
-        self.cluster(key).is_some_and(serves)
+        self.cluster(key).is_some_and(|cluster| cluster.accepts_changes())
     }
 }

@@ -99,7 +99,7 @@ pub(crate) trait Reconciler: Send + 'static {
     /// The health of a resource whose cluster has no available broker.
     fn waiting(&self) -> Health {
         let (key, context) = self.scope();
-        if let Some(stopped) = context.cluster(key).and_then(|it| Health::while_stopped(&it)) {
+        if let Some(stopped) = context.cluster(key).and_then(|it| it.stopped()) {
             return stopped;
         }
         let message = format!("waiting for the brokers of KafkaCluster {}", key.cluster);

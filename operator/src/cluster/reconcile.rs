@@ -30,7 +30,7 @@ use super::status::{bucket, console, moves};
 use super::target::Target;
 use super::{
     Context, Error, REQUEUE_CHANGING, REQUEUE_IDLE, REQUEUE_STALLED, REQUEUE_WAITING,
-    RESYNC_INTERVAL, blocked, evict, key_of, observe, retry,
+    RESYNC_INTERVAL, blocked, evict, key_of, observe, retry, serving,
 };
 use crate::condition::Health;
 
@@ -87,9 +87,12 @@ async fn converge(context: &Context, cluster: &KafkaCluster, spec: &Spec) -> Res
     let scope = (context, cluster);
     let spec =
         &with_removed_pools(spec, cluster, &removed_pools(spec, &observed), &context.defaults);
+    let history = Box::new(History::read(spec, &observed));
+    // Before any check loads the trust, which lets the workers act.
+    let served = serving::served(spec, &history, &observed);
+    context.admins.connections().set_served(&key_of(cluster), served);
     let steps = claims::steps(spec, &observed);
     let failures = execute(context, cluster, &steps, (spec, &observed)).await?;
-    let history = Box::new(History::read(spec, &observed));
     let mut state =
         ClusterState { observed, remembered: Remembered::of(cluster), ..ClusterState::default() };
     let requested = Requested { resource: cluster, spec };

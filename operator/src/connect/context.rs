@@ -27,9 +27,7 @@ pub(crate) struct Context {
 impl Context {
     /// The health of resources that wait for this cluster, if it was stopped deliberately.
     pub(super) fn hibernation(&self, key: &ClusterKey) -> Option<Health> {
-        let name = ObjectRef::new(&key.cluster).within(&key.namespace);
-        let cluster = self.tenants.clusters()?.get(&name)?;
-        Health::while_stopped(&cluster)
+        self.tenants.clusters()?.get(key)?.stopped()
     }
 }
 

@@ -28,7 +28,7 @@ impl Fixture {
             tenants: Tenants::new().0,
             client,
             members,
-            clusters,
+            clusters: clusters.into(),
         });
         let workers = Workers::new(context, idle, count);
         Self { clusters: cluster_writer, topics: topic_writer, workers }

@@ -287,8 +287,8 @@ impl LinkReconciler {
     /// all managed links without read-only topics.
     async fn sweep(&mut self) -> Result<(), ReconcileError> {
         let Some(cluster) = self.context.cluster(&self.key) else { return Ok(()) };
-        let is_disabling = cluster.spec.extensions == Some(Extensions::Disabled);
-        if cluster.status.as_ref().and_then(|it| it.extensions) != Some(Extensions::Enabled)
+        let is_disabling = cluster.requested_extensions() == Some(Extensions::Disabled);
+        if cluster.status().and_then(|it| it.extensions) != Some(Extensions::Enabled)
             || !self.context.cluster_serves(&self.key)
             || (!is_disabling && self.swept_at.elapsed() < SWEEP_INTERVAL)
         {
@@ -352,6 +352,6 @@ impl LinkReconciler {
     }
 
     fn extensions(&self) -> Option<Extensions> {
-        self.context.cluster(&self.key)?.spec.extensions
+        self.context.cluster(&self.key)?.requested_extensions()
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use barnabas_crds::{KafkaCluster, KafkaClusterLink};
+use barnabas_crds::KafkaClusterLink;
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::Secret;
 use kube::Resource;
@@ -15,6 +15,7 @@ use crate::cluster::resources::pod::links_secret;
 use crate::condition::Health;
 use crate::k8s::ownership::{MANAGED, Owner};
 use crate::k8s::secret::{SecretWrite, apply_secret};
+use crate::view::ClusterView;
 
 /// Maximum size of all links' files. A Secret holds 1 MiB.
 const BYTES_MAX: usize = 1_000_000;
@@ -22,11 +23,11 @@ const BYTES_MAX: usize = 1_000_000;
 /// Makes `text` the link's only file, or removes its files.
 pub(super) async fn store(
     api: &Api<Secret>,
-    cluster: &KafkaCluster,
+    cluster: &ClusterView,
     link: &KafkaClusterLink,
     text: Option<String>,
 ) -> Result<(), Health> {
-    let uid = cluster.metadata.uid.as_deref();
+    let uid = cluster.meta().uid.as_deref();
     let owner = Owner { label: CLUSTER, name: &link.spec.cluster_ref.name, uid };
     let name = links_secret(owner.name);
     let failed = |error: kube::Error| request_failed(&name, &error);

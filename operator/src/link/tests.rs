@@ -142,7 +142,7 @@ async fn escapes_passwords_and_rejects_node_identity() {
 async fn keeps_one_file_per_link_in_owned_secret() {
     let (fake, mut link) = (FakeApi::default(), resource("Mirroring"));
     let api = Api::<Secret>::namespaced(fake.client(), "kafka");
-    let (cluster, id) = (crate::cluster::fixtures::resource(), ("kafka", "events-links"));
+    let (cluster, id) = (crate::cluster::fixtures::resource().into(), ("kafka", "events-links"));
     let store = async |link: &KafkaClusterLink, bytes: Option<usize>| {
         Box::pin(secret::store(&api, &cluster, link, bytes.map(|it| "a".repeat(it)))).await
     };

@@ -3,13 +3,14 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use barnabas_crds::{DeletionPolicy, KafkaCluster, KafkaSchema, KafkaSchemaStatus};
+use barnabas_crds::{DeletionPolicy, KafkaSchema, KafkaSchemaStatus};
 use kube::ResourceExt;
 
 use super::FINALIZER;
 use crate::condition::Health;
 use crate::managed::ManagedResource;
 use crate::tenant::Admissions;
+use crate::view::ClusterView;
 
 /// The next step of a resource.
 #[derive(Debug)]
@@ -29,7 +30,7 @@ pub(super) enum SchemaStep {
 
 /// The state that all steps of one reconciliation are planned from.
 pub(super) struct SchemaPlanner<'a> {
-    cluster: Option<&'a KafkaCluster>,
+    cluster: Option<&'a ClusterView>,
     pub admissions: &'a Admissions,
     owners: BTreeMap<&'a str, &'a KafkaSchema>,
 }
@@ -38,7 +39,7 @@ impl<'a> SchemaPlanner<'a> {
     /// The oldest of `all` resources with a subject owns it. One that is being deleted yields, so
     /// that renaming a resource keeps the subject.
     pub(super) fn new(
-        cluster: Option<&'a KafkaCluster>,
+        cluster: Option<&'a ClusterView>,
         admissions: &'a Admissions,
         all: &'a [Arc<KafkaSchema>],
     ) -> Self {
@@ -49,7 +50,7 @@ impl<'a> SchemaPlanner<'a> {
         for schema in ranked {
             owners.entry(schema.subject()).or_insert(schema);
         }
-        let cluster = cluster.filter(|it| it.metadata.deletion_timestamp.is_none());
+        let cluster = cluster.filter(|it| !it.is_deleted());
         Self { cluster, admissions, owners }
     }
 
@@ -63,7 +64,7 @@ impl<'a> SchemaPlanner<'a> {
                 && schema.finalizers().iter().any(|it| it == FINALIZER)
                 && status.id.is_some()
                 && excluded.is_none()
-                && self.cluster.is_some_and(|it| it.spec.schema_registry.is_some());
+                && self.cluster.is_some_and(ClusterView::has_registry);
             if !deletes {
                 return SchemaStep::Release;
             }
@@ -94,9 +95,9 @@ impl<'a> SchemaPlanner<'a> {
 
     fn unavailable(&self, schema: &KafkaSchema) -> Option<Health> {
         let (name, namespace) = (&schema.spec.cluster_ref.name, schema.cluster_namespace());
-        let message = match self.cluster.map(|it| (&it.spec.schema_registry, &it.status)) {
+        let message = match self.cluster.map(|it| (it.has_registry(), it.status())) {
             None => format!("there is no KafkaCluster {name} in namespace {namespace}"),
-            Some((None, _)) => {
+            Some((false, _)) => {
                 let message = format!(
                     "KafkaCluster {name} has no Schema Registry: set spec.schemaRegistry: {{}}"
                 );
@@ -112,7 +113,7 @@ impl<'a> SchemaPlanner<'a> {
             }
         };
         self.cluster
-            .and_then(Health::while_stopped)
+            .and_then(ClusterView::stopped)
             .or_else(|| Some(Health::reconciling("WaitingForCluster", message)))
     }
 }

@@ -90,7 +90,7 @@ impl Reconciler for SchemaReconciler {
         let deletes = batch.iter().any(|schema| is_leaving(schema));
         let is_gone = deletes && self.context.preserves_data(&self.key).await?;
         let cluster = self.context.cluster(&self.key).filter(|_| !is_gone);
-        let planner = SchemaPlanner::new(cluster.as_deref(), &admissions, &all);
+        let planner = SchemaPlanner::new(cluster.as_ref(), &admissions, &all);
         self.outage = None;
         for schema in batch {
             match self.converge(schema, &planner).await {

@@ -10,7 +10,6 @@ use barnabas_crds::{KafkaTenant, KafkaTenantStatus};
 use futures::{FutureExt, TryStreamExt};
 use jiff::Timestamp;
 use kube::api::Api;
-use kube::runtime::reflector::ObjectRef;
 use kube::runtime::reflector::store::Writer;
 use kube::runtime::watcher::{self, Event};
 use kube::{Client, ResourceExt};
@@ -85,13 +84,12 @@ async fn write_statuses(
     }
     for tenant in &all {
         let (spec, used) = (&tenant.spec, tenants.used(tenant));
-        let namespace = tenant.namespace().unwrap_or_default();
-        let cluster = clusters.get(&ObjectRef::new(&spec.cluster_ref.name).within(&namespace));
+        let key = key_of(tenant);
+        let cluster = clusters.get(&key);
         // A namespace with usage must exist.
         let lacks_namespace =
             used.is_empty() && namespaces.is_missing(client, &spec.namespace_selector).await;
-        let cluster = cluster.as_deref();
-        let key = key_of(tenant);
+        let cluster = cluster.as_ref();
         let warnings = found.get_mut(&key).and_then(|it| it.remove(&tenant.name_any()));
         let mut warnings = warnings.unwrap_or_default();
         let enforced = tenants.enforcement(&key, &tenant.name_any());
@@ -112,6 +110,7 @@ async fn write_statuses(
         if tenant.status.as_ref().is_some_and(|current| is_same(current, &status)) {
             continue;
         }
+        let namespace = key.namespace;
         let api: Api<KafkaTenant> = Api::namespaced(client.clone(), &namespace);
         if let Err(error) = patch::status(&api, &**tenant, &status).await {
             let (name, error) = (tenant.name_any(), error_text(&error));

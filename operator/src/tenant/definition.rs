@@ -2,11 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use barnabas_crds::KafkaCluster;
-use barnabas_crds::cluster::Role;
 use barnabas_metadata::tenant::{Limit, Tenant, TopicPolicy};
 
 use super::grant::{Grant, PrefixScope};
+use crate::view::ClusterView;
 
 /// Starts the names of the tenants that the operator manages.
 pub(crate) const NAME_PREFIX: &str = "namespace/";
@@ -14,7 +13,7 @@ pub(crate) const NAME_PREFIX: &str = "namespace/";
 /// `declared` has the topic and the namespace of each KafkaTopic.
 pub(crate) fn desired(
     (namespace, grant): (&str, &Grant),
-    cluster: &KafkaCluster,
+    cluster: &ClusterView,
     declared: &BTreeSet<(String, String)>,
 ) -> Tenant {
     let spec = &grant.tenant.spec;
@@ -48,11 +47,10 @@ pub(crate) fn desired(
     Tenant { name, principals, topic_prefixes, group_prefixes, limits, policy }
 }
 
-fn broker_ids(cluster: &KafkaCluster, pools: &[String]) -> Option<Vec<i32>> {
-    let all = cluster.spec.node_pools.iter();
-    let named = all.filter(|it| pools.contains(&it.name) && it.roles.contains(&Role::Broker));
-    let ids = named.flat_map(|it| it.first_node_id..it.first_node_id.saturating_add(it.replicas));
-    (!pools.is_empty()).then(|| ids.collect())
+fn broker_ids(cluster: &ClusterView, pools: &[String]) -> Option<Vec<i32>> {
+    let named = cluster.pools().into_iter().filter(|(name, _)| pools.contains(name));
+    let ids: BTreeSet<i32> = named.flat_map(|(_, ids)| ids).collect();
+    (!pools.is_empty()).then(|| ids.into_iter().collect())
 }
 
 /// Extends `desired` to the topics that `stored` governs, for as long as ACLs rely on that.
@@ -101,7 +99,7 @@ mod tests {
         let (mut grant, mut cluster) = (Grant::new(tenant("a", &spec), "shop"), resource());
         grant.withhold(PrefixScope::Topics, "dev-shop.", String::new());
         cluster.spec.node_pools[0].replicas = 2;
-        let found = desired(("shop", &grant), &cluster, &BTreeSet::new());
+        let found = desired(("shop", &grant), &cluster.into(), &BTreeSet::new());
         found.validate().unwrap();
         assert_eq!(found.topic_prefixes, ["mm2-offset-syncs.shop.", "shop."]);
         assert_eq!(found.policy.brokers, Some(vec![0, 1]));
@@ -118,7 +116,7 @@ mod tests {
             let grant = Grant::new(tenant("a", &json!({"allowTopicAdmin": is_admin})), "shop");
             let declared = BTreeSet::from([("shop.a".to_owned(), owner.to_owned())]);
             assert_eq!(
-                desired(("shop", &grant), &resource(), &declared).policy.delegated,
+                desired(("shop", &grant), &resource().into(), &declared).policy.delegated,
                 expected
             );
         }

@@ -2,12 +2,13 @@
 
 use std::sync::Arc;
 
-use barnabas_crds::cluster::{Extensions, Role};
-use barnabas_crds::{KafkaCluster, KafkaTenant};
+use barnabas_crds::KafkaTenant;
+use barnabas_crds::cluster::Extensions;
 
 use super::grant::{assignee, name_list};
 use super::warning::Warning;
 use crate::key::ClusterKey;
+use crate::view::ClusterView;
 
 /// The state of a KafkaTenant's namespaces in the brokers.
 #[derive(Clone, Debug, Default)]
@@ -24,16 +25,16 @@ pub(crate) struct Enforcement {
 
 /// Whether the brokers are expected to enforce tenants. The user worker verifies that before it
 /// grants ACLs.
-pub(crate) fn expects_enforcement(cluster: &KafkaCluster) -> bool {
+pub(crate) fn expects_enforcement(cluster: &ClusterView) -> bool {
     let enabled = Some(Extensions::Enabled);
-    cluster.spec.extensions == enabled
-        && cluster.status.as_ref().is_some_and(|status| status.extensions == enabled)
+    cluster.requested_extensions() == enabled
+        && cluster.status().is_some_and(|status| status.extensions == enabled)
 }
 
 /// `all` are the KafkaTenants of all clusters.
 pub(super) fn warnings(
     (tenant, all): (&KafkaTenant, &[Arc<KafkaTenant>]),
-    (key, cluster): (&ClusterKey, &KafkaCluster),
+    (key, cluster): (&ClusterKey, &ClusterView),
     found: &Enforcement,
 ) -> Vec<Warning> {
     let spec = &tenant.spec;
@@ -44,9 +45,8 @@ pub(super) fn warnings(
         inert.extend(spec.allow_topic_admin.then(|| "allowTopicAdmin".to_owned()));
     }
     let mut pools = [spec.pools.as_slice(), spec.default_pools.as_slice()].concat();
-    for pool in cluster.spec.node_pools.iter().filter(|it| it.roles.contains(&Role::Broker)) {
-        pools.retain(|name| *name != pool.name);
-    }
+    let existing = cluster.pools();
+    pools.retain(|name| !existing.contains_key(name));
     let mut taken = Vec::new();
     for entry in &spec.oauth {
         let is_taken = |it: &String| assignee(all, key, it) != Some(entry.namespace.as_str());
@@ -91,8 +91,11 @@ mod tests {
             let (all, mut cluster) = ([tenant("a", &spec)], resource());
             cluster.spec.extensions = Some(Extensions::Enabled);
             cluster.status = from_value(json!({"extensions": level})).unwrap();
-            let found =
-                warnings((&*all[0], all.as_slice()), (&key(), &cluster), &Enforcement::default());
+            let found = warnings(
+                (&*all[0], all.as_slice()),
+                (&key(), &cluster.into()),
+                &Enforcement::default(),
+            );
             assert_eq!(found.first().map(|it| it.reason), expected, "{spec}");
         }
     }

@@ -7,12 +7,12 @@ use std::time::Duration;
 
 use barnabas_crds::cluster::ListenerAuthenticationType;
 use barnabas_crds::tenant::TenantUsage;
-use barnabas_crds::{KafkaCluster, KafkaTenant, KafkaTopic, KafkaUser};
+use barnabas_crds::{KafkaTenant, KafkaTopic, KafkaUser};
 use futures::StreamExt;
 use k8s_openapi::api::core::v1::Namespace;
 use kube::api::Api;
 use kube::runtime::reflector::store::Writer;
-use kube::runtime::reflector::{self, ObjectRef, Store};
+use kube::runtime::reflector::{self, Store};
 use kube::{Client, ResourceExt};
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout_at};
@@ -26,6 +26,7 @@ use super::{overlap, reserved};
 use crate::event::error_text;
 use crate::key::ClusterKey;
 use crate::poison::Unpoisoned;
+use crate::view::Clusters;
 
 /// How long to wait for the initial KafkaTenant list after startup.
 const LIST_TIMEOUT: Duration = Duration::from_secs(5);
@@ -55,7 +56,7 @@ pub(crate) enum UsageKind {
 pub(crate) struct Tenants {
     /// The watch cache.
     pub store: Store<KafkaTenant>,
-    clusters: OnceLock<Store<KafkaCluster>>,
+    clusters: OnceLock<Clusters>,
     topics: OnceLock<Store<KafkaTopic>>,
     is_listed: watch::Sender<bool>,
     listed_by: Instant,
@@ -129,12 +130,12 @@ impl Tenants {
     }
 
     /// Sets the KafkaCluster store once it is listed. Only the first call has an effect.
-    pub(crate) fn set_clusters(&self, clusters: &Store<KafkaCluster>) {
+    pub(crate) fn set_clusters(&self, clusters: &Clusters) {
         self.clusters.get_or_init(|| clusters.clone());
     }
 
     /// The KafkaCluster store, once listed.
-    pub(crate) fn clusters(&self) -> Option<&Store<KafkaCluster>> {
+    pub(crate) fn clusters(&self) -> Option<&Clusters> {
         self.clusters.get()
     }
 
@@ -275,9 +276,7 @@ impl Tenants {
         if all.insert(key.clone(), found).is_none()
             && let Some(clusters) = self.clusters()
         {
-            all.retain(|it, _| {
-                clusters.get(&ObjectRef::new(&it.cluster).within(&it.namespace)).is_some()
-            });
+            all.retain(|it, _| clusters.get(it).is_some());
         }
     }
 
@@ -322,10 +321,10 @@ impl Tenants {
         namespaces: BTreeSet<String>,
     ) -> BTreeMap<String, bool> {
         let Some(clusters) = self.clusters() else { return BTreeMap::new() };
-        let cluster = clusters.get(&ObjectRef::new(&key.cluster).within(&key.namespace));
-        let has_mtls = cluster.is_some_and(|cluster| {
-            let mut listeners = cluster.spec.listeners.iter();
-            listeners.any(|it| it.authentication_type() == Some(ListenerAuthenticationType::Tls))
+        let has_mtls = clusters.get(key).is_some_and(|cluster| {
+            cluster.may_have_listener(|it| {
+                it.authentication_type() == Some(ListenerAuthenticationType::Tls)
+            })
         });
         if has_mtls && !self.are_listed().await {
             return BTreeMap::new();

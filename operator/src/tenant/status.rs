@@ -1,18 +1,19 @@
 //! Computes a KafkaTenant's status. No I/O.
 
 use barnabas_crds::tenant::TenantUsage;
-use barnabas_crds::{KafkaCluster, KafkaTenant, KafkaTenantStatus};
+use barnabas_crds::{KafkaTenant, KafkaTenantStatus};
 use jiff::Timestamp;
 use kube::ResourceExt;
 
 use super::warning::{Warning, warn};
 use crate::condition::Health;
+use crate::view::ClusterView;
 
 /// The observed state that the status is derived from.
 #[derive(Debug)]
 pub(super) struct ObservedTenant<'a> {
     /// The KafkaCluster, if there is one.
-    pub cluster: Option<&'a KafkaCluster>,
+    pub cluster: Option<&'a ClusterView>,
     /// The watched namespaces. `None` means all.
     pub watched: &'a [Option<String>],
     /// Whether the namespace selected by name is missing or does not match the other labels.
@@ -51,8 +52,7 @@ pub(super) fn status(
 
 fn health(tenant: &KafkaTenant, observed: &ObservedTenant<'_>) -> Health {
     let namespace = tenant.namespace().unwrap_or_default();
-    let exists = |cluster: &&KafkaCluster| cluster.metadata.deletion_timestamp.is_none();
-    let Some(cluster) = observed.cluster.filter(exists) else {
+    let Some(cluster) = observed.cluster.filter(|it| !it.is_deleted()) else {
         let message = format!(
             "there is no KafkaCluster {} in namespace {namespace}: create it, or correct \
              clusterRef",
@@ -84,14 +84,12 @@ fn health(tenant: &KafkaTenant, observed: &ObservedTenant<'_>) -> Health {
         1 => "used by 1 namespace".to_owned(),
         count => format!("used by {count} namespaces"),
     };
-    let mut listeners = cluster.spec.listeners.iter();
-    match listeners.find(|listener| listener.authentication.is_none()) {
+    match cluster.open_listener() {
         None => Health::ready("Granted", used),
         Some(open) => {
             let message = format!(
-                "{used}, but not enforced on listener {}, which has no authentication: move its \
-                 clients to an authenticated listener and remove it",
-                open.name
+                "{used}, but not enforced on listener {open}, which has no authentication: move \
+                 its clients to an authenticated listener and remove it"
             );
             Health::ready("OpenListener", message)
         }
@@ -116,18 +114,19 @@ mod tests {
     use super::super::grant::tests::tenant;
     use super::*;
     use crate::cluster::fixtures::resource;
+    use kube::Resource;
 
     /// A cluster-wide watch scope.
     const ALL: &[Option<String>] = &[None];
 
     /// A cluster whose only listener requires authentication.
-    fn authenticated_cluster() -> KafkaCluster {
+    fn authenticated_cluster() -> ClusterView {
         let mut cluster = resource();
         let listener = json!({
             "name": "secure", "port": 9093, "tls": true, "authentication": {"type": "tls"},
         });
         cluster.spec.listeners = vec![serde_json::from_value(listener).unwrap()];
-        cluster
+        cluster.into()
     }
 
     /// Status, reason and message of `Ready`, and the reason of `Stalled`.
@@ -142,7 +141,7 @@ mod tests {
     }
 
     fn observed<'a>(
-        cluster: Option<&'a KafkaCluster>,
+        cluster: Option<&'a ClusterView>,
         watched: &'a [Option<String>],
     ) -> ObservedTenant<'a> {
         ObservedTenant {
@@ -157,7 +156,7 @@ mod tests {
     #[test]
     fn waits_for_missing_cluster() {
         let mut terminating = authenticated_cluster();
-        terminating.metadata.deletion_timestamp =
+        terminating.meta_mut().deletion_timestamp =
             serde_json::from_value(json!("2026-11-21T12:00:00Z")).unwrap();
         for cluster in [None, Some(&terminating)] {
             let (ready, reason, message, _) = reported(&json!({}), observed(cluster, ALL));
@@ -186,7 +185,7 @@ mod tests {
 
     #[test]
     fn reports_unauthenticated_listener() {
-        let open = resource();
+        let open = resource().into();
         let (ready, reason, message, _) = reported(&json!({}), observed(Some(&open), ALL));
         assert_eq!((ready.as_str(), reason.as_str()), ("True", "OpenListener"));
         assert!(message.contains("listener clients, which has no authentication"), "{message}");

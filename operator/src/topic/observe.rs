@@ -8,6 +8,7 @@ use super::step::TopicStep;
 use super::validate::Topic;
 use crate::kafka::{Admin, Assignment, Configs, Error, Metadata, ResultsByName, TopicState};
 use crate::placement::Brokers;
+use crate::served::{Pools, TopicDefaults};
 
 /// Maximum number of topics per DescribeConfigs request, to bound the response size.
 const CONFIGS_MAX: usize = 500;
@@ -28,22 +29,20 @@ pub(super) struct ObservedTopics {
     pub moves: BTreeMap<String, Assignment>,
     /// Live brokers with their racks.
     pub brokers: Brokers,
-    /// The number of brokers in the cluster's spec.
+    /// The number of brokers in the `layout`, live or not.
     pub brokers_wanted: usize,
     pub layout: Layout,
 }
 
-/// The parts of a cluster's spec that affect replica placement.
+/// The parts of a [`ClusterView`](crate::view::ClusterView) that affect replica placement.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Layout {
-    /// Ids of the brokers of each node pool that has any.
-    pub pools: BTreeMap<String, BTreeSet<i32>>,
+    pub pools: Pools,
+    /// The pools that the cluster's spec empties or removes.
+    pub retiring: BTreeSet<String>,
     /// Ids of the brokers that are drained.
     pub drained: BTreeSet<i32>,
-    /// The brokers' `num.partitions`.
-    pub default_partitions: i32,
-    /// The brokers' `default.replication.factor`.
-    pub default_replicas: i16,
+    pub defaults: TopicDefaults,
 }
 
 impl ObservedTopics {

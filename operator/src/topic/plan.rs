@@ -96,7 +96,7 @@ pub(super) fn rejected(rejection: &ApiError, observed: &ObservedTopics) -> Topic
 
 /// Fills in what a tenant's new topic cannot leave to the controller, which may not know tenants.
 fn with_defaults(topic: &Topic, observed: &ObservedTopics) -> Topic {
-    let partitions = topic.placement.as_ref().map(|_| observed.layout.default_partitions);
+    let partitions = topic.placement.as_ref().map(|_| observed.layout.defaults.partitions);
     Topic {
         partitions: topic.partitions.or(partitions),
         replicas: topic.replicas.or(topic.default_replicas),

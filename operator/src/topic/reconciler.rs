@@ -3,9 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use barnabas_crds::cluster::{NodePool, Role};
 use barnabas_crds::condition::READY;
-use barnabas_crds::config::defaults::{SCHEMAS_TOPIC, with_defaults};
+use barnabas_crds::config::defaults::SCHEMAS_TOPIC;
 use barnabas_crds::{KafkaTopic, KafkaTopicStatus};
 use futures::StreamExt;
 use futures::future::join;
@@ -94,7 +93,10 @@ impl Reconciler for TopicReconciler {
                 topics.iter().filter_map(|topic| topic.resource.uid()).collect();
             self.written.retain(|uid, _| uids.contains(uid));
         }
+        // Read before the first wait, so that no step rests on a cluster that was not observed.
+        let trust = self.context.trust(&self.key).map(drop);
         let is_complete = full
+            && trust.is_ok()
             && self.context.connections.requirements().is_listed(&self.key)
             && !self.context.tenants.is_starting();
         let admissions = self.admissions(&topics, full).await;
@@ -122,6 +124,8 @@ impl Reconciler for TopicReconciler {
             self.report_without_kafka(topics, (&self.waiting(), &admissions), false).await?;
             return Ok(Vec::new());
         }
+        // Wait for the TLS config: nodes with TLS close plaintext connections.
+        trust?;
         let converged = self.converge(topics, &admissions, is_complete).await;
         self.admin.record_observation(!matches!(converged, Err(ReconcileError::Kafka(_))));
         match converged {
@@ -252,25 +256,17 @@ impl TopicReconciler {
     fn reserved(&self, topic: &Topic) -> Option<Health> {
         let message = "the Schema Registry manages this topic: delete this resource, which keeps \
                        the topic";
-        (topic.name == SCHEMAS_TOPIC
-            && self.context.cluster(&self.key)?.spec.schema_registry.is_some())
-        .then(|| Health::stalled("InternalTopic", message))
+        (topic.name == SCHEMAS_TOPIC && self.context.cluster(&self.key)?.has_registry())
+            .then(|| Health::stalled("InternalTopic", message))
     }
 
     fn layout(&self) -> Layout {
         let Some(cluster) = self.context.cluster(&self.key) else { return Layout::default() };
-        let pools = cluster.spec.node_pools.iter();
-        let brokers = pools.filter(|pool| pool.roles.contains(&Role::Broker));
-        let ids = |pool: &NodePool| pool.first_node_id..pool.first_node_id + pool.replicas;
-        let own = cluster.spec.config.iter().map(|(name, value)| (name.clone(), value.to_string()));
-        let configs = with_defaults(&own.collect(), brokers.clone().map(|it| it.replicas).sum());
-        let number =
-            |name: &str| configs.get(name).and_then(|it| it.parse::<i32>().ok()).unwrap_or(1);
         Layout {
-            pools: brokers.map(|pool| (pool.name.clone(), ids(pool).collect())).collect(),
+            pools: cluster.pools(),
+            retiring: cluster.retiring_pools(),
             drained: cluster.drained(),
-            default_partitions: number("num.partitions"),
-            default_replicas: i16::try_from(number("default.replication.factor")).unwrap_or(1),
+            defaults: cluster.topic_defaults(),
         }
     }
 
@@ -290,8 +286,6 @@ impl TopicReconciler {
         admissions: &Admissions,
         is_complete: bool,
     ) -> Result<Vec<TopicReport>, ReconcileError> {
-        // Wait for the TLS config: nodes with TLS close plaintext connections.
-        self.context.trust(&self.key)?;
         let uid = |topic: &KafkaTopic| topic.uid().unwrap_or_default();
         let excluded = |uid: &str| admissions.foreign(uid).or_else(|| admissions.unknown(uid));
         let mut resources = self.resources();

@@ -74,9 +74,9 @@ pub(super) fn confine(topic: &mut Topic, grant: &Grant, layout: &Layout) {
     }
     topic.placement = Some(placement).filter(|it| *it != Placement::default());
     topic.tenant_pools.clone_from(&grant.tenant.spec.pools);
-    let factor = grant.rules().policy.nearest_replicas(layout.default_replicas);
+    let factor = grant.rules().policy.nearest_replicas(layout.defaults.replicas);
     topic.default_replicas =
-        (topic.placement.is_some() || factor != layout.default_replicas).then_some(factor);
+        (topic.placement.is_some() || factor != layout.defaults.replicas).then_some(factor);
 }
 
 /// Keeps the moves of topics without a KafkaTopic within their tenants' pools.
@@ -110,7 +110,10 @@ fn allows_pool(grant: &Grant, pool: &str) -> bool {
 fn default_pools(grant: &Grant, layout: &Layout) -> Vec<String> {
     let spec = &grant.tenant.spec;
     let has_brokers = |name: &str| layout.pools.get(name).is_some_and(|ids| !ids.is_empty());
-    let existing = [&spec.default_pools, &spec.pools]
+    // A default must not pin topics to a pool, or its removal would never become feasible.
+    let stays = |name: &String| has_brokers(name) && !layout.retiring.contains(name);
+    let defaults = if spec.default_pools.iter().any(stays) { &spec.default_pools[..] } else { &[] };
+    let existing = [defaults, &spec.pools]
         .map(|pools| pools.iter().filter(|it| has_brokers(it)).cloned().collect::<Vec<_>>());
     existing.into_iter().find(|pools| !pools.is_empty()).unwrap_or_else(|| spec.pools.clone())
 }
@@ -254,6 +257,19 @@ mod tests {
         tiered["config"]["retention.bytes"] = json!(100);
         assert_eq!(check(&remote, &tiered), (30, ""));
         assert_eq!(request(&remote, &tiered).amounts.remote_storage_bytes, 300);
+    }
+
+    #[test]
+    fn default_pool_does_not_prevent_its_removal() {
+        let pools = [("old".to_owned(), [0].into()), ("new".to_owned(), [1].into())].into();
+        let mut layout = Layout { pools, ..Layout::default() };
+        let grant = |spec: Value| Grant::new(tenant("a", &spec), "shop");
+        let (sole, both) =
+            (json!({"defaultPools": ["old"]}), json!({"defaultPools": ["old", "new"]}));
+        assert_eq!(default_pools(&grant(sole.clone()), &layout), ["old"]);
+        layout.retiring.insert("old".to_owned());
+        assert!(default_pools(&grant(sole), &layout).is_empty());
+        assert_eq!(default_pools(&grant(both), &layout), ["old", "new"]);
     }
 
     #[test]

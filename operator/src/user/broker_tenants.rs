@@ -6,8 +6,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use barnabas_crds::KafkaUser;
 use barnabas_crds::cluster::Extensions;
-use barnabas_crds::{KafkaCluster, KafkaUser};
 use barnabas_metadata::tenant::{Limit, Tenant};
 use barnabas_metadata::usage::Level;
 use barnabas_wire::ErrorCode;
@@ -19,6 +19,7 @@ use crate::key::ClusterKey;
 use crate::managed::{ManagedResource, WorkerContext};
 use crate::tenant::definition::{NAME_PREFIX, covering, desired, governs};
 use crate::tenant::{Enforcement, Grant, Grants};
+use crate::view::ClusterView;
 
 /// How long users wait for a requested feature level before they count as not enforced.
 const RAISE_GRACE: Duration = Duration::from_secs(60);
@@ -63,7 +64,8 @@ impl BrokerTenants {
         full: bool,
     ) {
         let (key, context) = scope;
-        let Some(cluster) = context.cluster(key).filter(|it| it.spec.extensions.is_some()) else {
+        let Some(cluster) = context.cluster(key).filter(|it| it.requested_extensions().is_some())
+        else {
             *self = Self::default();
             context.tenants.record_enforcement(key, BTreeMap::new());
             return;
@@ -74,7 +76,7 @@ impl BrokerTenants {
         let mut all = grants.clone();
         let mut is_known = context.cluster_serves(key) && context.trust(key).is_ok();
         if is_known
-            && let Err(error) = Box::pin(self.converge(scope, (&*cluster, admin), &mut all)).await
+            && let Err(error) = Box::pin(self.converge(scope, (&cluster, admin), &mut all)).await
         {
             if !self.is_pending {
                 let (cluster, namespace) = (&key.cluster, &key.namespace);
@@ -110,11 +112,11 @@ impl BrokerTenants {
     async fn converge(
         &mut self,
         scope: Scope<'_>,
-        (cluster, admin): (&KafkaCluster, &Admin),
+        (cluster, admin): (&ClusterView, &Admin),
         grants: &mut Grants,
     ) -> Result<(), Error> {
         let (key, context) = scope;
-        let is_enabled = cluster.spec.extensions == Some(Extensions::Enabled);
+        let is_enabled = cluster.requested_extensions() == Some(Extensions::Enabled);
         if !admin.has_extensions().await? {
             let since = self.unraised_since.unwrap_or_else(Instant::now);
             *self = Self { unraised_since: is_enabled.then_some(since), ..Self::default() };
@@ -249,10 +251,10 @@ impl BrokerTenants {
 /// The tenants that `grants` call for, by namespace.
 fn wanted(
     (key, context): Scope<'_>,
-    cluster: &KafkaCluster,
+    cluster: &ClusterView,
     grants: &Grants,
 ) -> BTreeMap<String, Tenant> {
-    if grants.is_empty() || cluster.spec.extensions != Some(Extensions::Enabled) {
+    if grants.is_empty() || cluster.requested_extensions() != Some(Extensions::Enabled) {
         return BTreeMap::new();
     }
     let declared = context.tenants.declared_topics(key, grants);

@@ -1,15 +1,16 @@
 //! Selects the listener and CAs for a user's clients. No I/O.
 
-use barnabas_crds::KafkaCluster;
 use barnabas_crds::cluster::{HttpApiKind, Listener, ListenerAuthenticationType, ListenerType};
 use barnabas_crds::user::{Authentication, AuthenticationType};
 use kube::ResourceExt;
 
+use super::step::UserStep;
 use crate::connections::ClusterTrust;
 use crate::fingerprint;
+use crate::view::ClusterView;
 
 /// Condition reason if [`listener`] finds no match.
-pub(super) const NO_LISTENER: &str = "NoListener";
+const NO_LISTENER: &str = "NoListener";
 
 /// Connection settings for a user's clients.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -59,14 +60,19 @@ impl From<AuthenticationType> for LoginMethod<'_> {
 
 /// The listeners that accept a user's credentials, the preferred one first. Listeners for passwords
 /// accept both SCRAM mechanisms.
-fn listeners<'a>(cluster: &'a KafkaCluster, method: LoginMethod<'_>) -> Vec<&'a Listener> {
-    let of_type = |desired: &ListenerAuthenticationType| {
-        let desired = Some(*desired);
-        cluster.spec.listeners.iter().filter(move |it| it.authentication_type() == desired)
-    };
-    let all = accepted_by(method.type_).iter().flat_map(of_type);
-    let all = all.filter(|it| method.type_ != AuthenticationType::OauthGroup || has_groups(it));
-    all.filter(|listener| provider(listener) == method.provider).collect()
+fn listeners<'a>(cluster: &'a ClusterView, method: LoginMethod<'_>) -> Vec<&'a Listener> {
+    let mut all: Vec<&Listener> = cluster.listeners().iter().collect();
+    all.retain(|listener| rank(listener, method).is_some());
+    all.sort_by_key(|listener| rank(listener, method));
+    all
+}
+
+/// How well a listener suits a user's credentials, where 0 is best. `None` if it rejects them.
+fn rank(listener: &Listener, method: LoginMethod<'_>) -> Option<usize> {
+    let type_ = listener.authentication_type()?;
+    let is_usable = provider(listener) == method.provider
+        && (method.type_ != AuthenticationType::OauthGroup || has_groups(listener));
+    accepted_by(method.type_).iter().position(|it| *it == type_).filter(|_| is_usable)
 }
 
 /// Whether the listener reads groups from OAuth tokens.
@@ -93,27 +99,39 @@ fn accepted_by(type_: AuthenticationType) -> &'static [ListenerAuthenticationTyp
 ///
 /// # Errors
 ///
-/// Fails with a status message if no listener accepts the authentication type.
+/// Fails with the user's next step if no served listener accepts the authentication type.
 pub(super) fn listener<'a>(
-    cluster: &'a KafkaCluster,
+    cluster: &'a ClusterView,
     method: LoginMethod<'_>,
-) -> Result<&'a Listener, String> {
+) -> Result<&'a Listener, Box<UserStep>> {
     listeners(cluster, method).first().copied().ok_or_else(|| {
-        let (cluster, name) = (cluster.name_any(), accepted_by(method.type_)[0].name());
-        if let Some(provider) = method.provider {
-            let is_group = method.type_ == AuthenticationType::OauthGroup;
-            let claim = if is_group { " and a groupsClaim" } else { "" };
-            return format!(
-                "no listener of KafkaCluster {cluster} has the OAuth provider {provider}{claim}: \
-                 add one, or recreate the KafkaUser with the provider of an existing listener"
-            );
+        if !cluster.may_have_listener(|it| rank(it, method).is_some()) {
+            let message = no_listener_message(&cluster.name_any(), method);
+            return Box::new(UserStep::stall(NO_LISTENER, message));
         }
-        format!(
-            "no listener of KafkaCluster {cluster} supports this user's authentication type: add \
-             one with tls: true and authentication: {{type: {name}}}, or change the user's \
-             authentication"
-        )
+        let message = format!(
+            "waiting for all brokers of KafkaCluster {} to have a listener for this user: see \
+             the cluster's conditions",
+            cluster.name_any()
+        );
+        Box::new(UserStep::Wait { reason: "WaitingForCluster", message })
     })
+}
+
+fn no_listener_message(cluster: &str, method: LoginMethod<'_>) -> String {
+    if let Some(provider) = method.provider {
+        let is_group = method.type_ == AuthenticationType::OauthGroup;
+        let claim = if is_group { " and a groupsClaim" } else { "" };
+        return format!(
+            "no listener of KafkaCluster {cluster} has the OAuth provider {provider}{claim}: add \
+             one, or recreate the KafkaUser with the provider of an existing listener"
+        );
+    }
+    let name = accepted_by(method.type_)[0].name();
+    format!(
+        "no listener of KafkaCluster {cluster} supports this user's authentication type: add one \
+         with tls: true and authentication: {{type: {name}}}, or change the user's authentication"
+    )
 }
 
 /// The bootstrap address and CAs for a user's clients.
@@ -122,17 +140,17 @@ pub(super) fn listener<'a>(
 ///
 /// See [`listener`].
 pub(super) fn access(
-    cluster: &KafkaCluster,
+    cluster: &ClusterView,
     trust: &ClusterTrust,
     method: LoginMethod<'_>,
-) -> Result<ClientConnection, String> {
+) -> Result<ClientConnection, Box<UserStep>> {
     let preferred = listener(cluster, method)?;
     let is_public =
         |it: &Listener| trust.listeners.get(&it.name).is_some_and(|ca| ca.trim().is_empty());
     let mut private = listeners(cluster, method);
     let mut http_apis = Vec::new();
-    for api in cluster.spec.http_apis().into_iter().filter(|it| it.kind != HttpApiKind::CONSOLE) {
-        let Some(listener) = api.listener_in(&cluster.spec.listeners) else { continue };
+    for api in cluster.http_apis().iter().filter(|it| it.kind != HttpApiKind::CONSOLE) {
+        let Some(listener) = api.listener_in(cluster.listeners()) else { continue };
         let needs_credentials = listener.authentication.is_some();
         if !needs_credentials || private.contains(&listener) {
             let namespace = cluster.namespace().unwrap_or_default();
@@ -161,8 +179,8 @@ pub(super) fn access(
 }
 
 /// Addresses outside of Kubernetes are only known from the status.
-fn bootstrap(cluster: &KafkaCluster, listener: &Listener) -> String {
-    let known = cluster.status.iter().flat_map(|status| &status.listeners);
+fn bootstrap(cluster: &ClusterView, listener: &Listener) -> String {
+    let known = cluster.status().into_iter().flat_map(|status| &status.listeners);
     let mut known = known.filter(|_| listener.effective_type() != ListenerType::Internal);
     if let Some(known) = known.find(|known| known.name == listener.name)
         && !known.bootstrap_servers.is_empty()
@@ -176,7 +194,7 @@ fn bootstrap(cluster: &KafkaCluster, listener: &Listener) -> String {
 /// Returns a fingerprint per login method that changes when user Secrets must be rewritten
 /// for a new address or CA.
 pub(super) fn config_hashes(
-    cluster: &KafkaCluster,
+    cluster: &ClusterView,
     trust: &ClusterTrust,
 ) -> impl Fn(LoginMethod<'_>) -> u64 {
     use AuthenticationType::{
@@ -184,7 +202,7 @@ pub(super) fn config_hashes(
     };
     let clients = trust.clients.certificates() + &trust.clients.chains();
     let types = [ScramSha512, ScramSha256, Tls, TlsExternal, ServiceAccount];
-    let providers = cluster.spec.listeners.iter().filter_map(provider);
+    let providers = cluster.listeners().iter().filter_map(provider);
     let providers = providers.flat_map(|name| {
         [Oauth, OauthGroup].map(|type_| LoginMethod { type_, provider: Some(name) })
     });
@@ -200,6 +218,7 @@ pub(super) fn config_hashes(
 
 #[cfg(test)]
 mod tests {
+    use barnabas_crds::KafkaCluster;
     use serde_json::json;
 
     use super::*;
@@ -231,6 +250,7 @@ mod tests {
         cluster.spec.listeners[2].authentication = None;
         cluster.spec.schema_registry = Some(Default::default());
         cluster.spec.rest_proxy = serde_json::from_value(json!({"listener": "on-9095"})).unwrap();
+        let cluster = cluster.into();
         let offered = |type_: AuthenticationType| {
             let found = access(&cluster, &trust(&[(9095, "A\n")]), type_.into()).unwrap();
             assert_eq!(found.ca_bundle, "A\n");
@@ -247,7 +267,7 @@ mod tests {
     #[test]
     fn fingerprint_changes_with_listener() {
         let hash = |listeners: &[(i32, &str)], listener_cas: &[(i32, &str)]| {
-            config_hashes(&cluster(listeners), &trust(listener_cas))(
+            config_hashes(&cluster(listeners).into(), &trust(listener_cas))(
                 AuthenticationType::ScramSha512.into(),
             )
         };
@@ -260,7 +280,7 @@ mod tests {
     #[test]
     fn matches_listener_for_either_scram_mechanism() {
         let port = |listeners: &[(i32, &str)]| {
-            listener(&cluster(listeners), AuthenticationType::ScramSha256.into())
+            listener(&cluster(listeners).into(), AuthenticationType::ScramSha256.into())
                 .ok()
                 .map(|it| it.port)
         };
@@ -270,9 +290,20 @@ mod tests {
     }
 
     #[test]
+    fn waits_for_requested_listener_instead_of_using_it() {
+        let added = "listeners: [{name: a, port: 9094, tls: true, authentication: {type: tls}}]";
+        let view = crate::view::tests::edited(&cluster(&[(9093, SHA_512)]), added);
+        assert_eq!(listener(&view, AuthenticationType::ScramSha512.into()).unwrap().port, 9093);
+        let step = |type_: AuthenticationType| *listener(&view, type_.into()).unwrap_err();
+        assert!(matches!(step(AuthenticationType::Tls), UserStep::Wait { .. }));
+        assert!(matches!(step(AuthenticationType::ServiceAccount), UserStep::Stall { .. }));
+    }
+
+    #[test]
     fn trusts_only_cas_of_usable_listeners() {
         let cluster =
-            cluster(&[(9093, SHA_512), (9094, "scram-sha-256"), (9095, SHA_512), (9096, "tls")]);
+            cluster(&[(9093, SHA_512), (9094, "scram-sha-256"), (9095, SHA_512), (9096, "tls")])
+                .into();
         let trusted = |listener_cas: &[(i32, &str)]| {
             let found =
                 access(&cluster, &trust(listener_cas), AuthenticationType::ScramSha512.into())
@@ -299,11 +330,13 @@ mod tests {
                 serde_json::from_value(oauth).unwrap();
         }
         let of = |name| LoginMethod { type_: AuthenticationType::Oauth, provider: Some(name) };
-        let trust = trust(&[]);
+        let (cluster, trust) = (cluster.into(), trust(&[]));
         let found = access(&cluster, &trust, of("b")).unwrap();
         assert!(found.bootstrap.ends_with(":9094"));
         assert_eq!(found.token_url.as_deref(), Some("https://b.example"));
-        assert!(access(&cluster, &trust, of("c")).unwrap_err().contains("OAuth provider c"));
+        let missing = *access(&cluster, &trust, of("c")).unwrap_err();
+        let UserStep::Stall { message, .. } = missing else { panic!("{missing:?}") };
+        assert!(message.contains("OAuth provider c"), "{message}");
         let hash = config_hashes(&cluster, &trust);
         assert_ne!(hash(of("a")), hash(of("b")));
     }

@@ -231,7 +231,7 @@ impl UserReconciler {
             loaded?;
             return self.ledger.save().await.map_err(ReconcileError::from);
         }
-        let stopped = self.context.cluster(&self.key).and_then(|it| Health::while_stopped(&it));
+        let stopped = self.context.cluster(&self.key).and_then(|it| it.stopped());
         if stopped.is_some() || !self.context.cluster_exists(&self.key) {
             loaded?;
             return self.report_without_cluster(users, &admissions, stopped).await;

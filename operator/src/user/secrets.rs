@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 use std::time::Duration;
 
+use barnabas_crds::KafkaUser;
 use barnabas_crds::user::{AuthenticationType, PasswordSource, Rotation};
-use barnabas_crds::{KafkaCluster, KafkaUser};
 use barnabas_security::sasl::{self, ScramMechanism};
 use futures::{StreamExt, TryStreamExt};
 use jiff::Timestamp;
@@ -16,7 +16,7 @@ use kube::{Client, Error, ResourceExt};
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
-use super::client_config::{NO_LISTENER, access, config_hashes};
+use super::client_config::{access, config_hashes};
 use super::keystores;
 use super::password::{self, Password};
 use super::plan::{self, ExpectedPassword, ObservedUsers};
@@ -30,6 +30,7 @@ use crate::fingerprint;
 use crate::k8s::patch;
 use crate::k8s::secret::{SecretWrite, apply_secret, has_owner_label};
 use crate::pki::Identity;
+use crate::view::ClusterView;
 
 /// Maximum number of concurrent Secret requests.
 const REQUESTS: usize = 16;
@@ -75,7 +76,7 @@ impl CachedSecret {
 /// The cluster state that user Secrets depend on.
 #[derive(Clone, Copy)]
 pub(super) struct ClusterInfo<'a> {
-    pub cluster: &'a KafkaCluster,
+    pub cluster: &'a ClusterView,
     pub trust: &'a ClusterTrust,
 }
 
@@ -290,7 +291,7 @@ async fn prepare(
         (&resource.spec.authentication).into(),
     ) {
         Ok(access) => access,
-        Err(message) => return Ok(Err(UserStep::stall(NO_LISTENER, message))),
+        Err(step) => return Ok(Err(*step)),
     };
     let name = resource.name_any();
     let api: Api<Secret> =

@@ -63,6 +63,5 @@ pub(super) fn admitted_ports(cluster: &Target, listener: &Listener) -> Vec<i32> 
 
 /// The Kafka name of the listener that the config `name` refers to in a `server.properties` file.
 pub(crate) fn listener_in<'a>(config: &'a str, name: &str) -> Option<&'a str> {
-    let socket = config.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix('='));
-    socket?.split(':').next()
+    listeners::value_in(config, name)?.split(':').next()
 }

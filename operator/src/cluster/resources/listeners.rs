@@ -40,6 +40,23 @@ pub(crate) fn sockets(cluster: &Spec, pool: &Pool) -> String {
     sockets.collect::<Vec<_>>().join(",")
 }
 
+/// Returns the value of a config in a rendered `server.properties`, still escaped.
+pub(crate) fn value_in<'a>(file: &'a str, name: &str) -> Option<&'a str> {
+    file.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix('='))
+}
+
+/// Returns the entries of `listeners` in a rendered `server.properties` that clients connect to.
+pub(crate) fn client_sockets(file: &str) -> impl Iterator<Item = &str> {
+    let sockets = value_in(file, "listeners").into_iter().flat_map(|it| it.split(','));
+    sockets.filter(|it| !matches!(it.split(':').next(), Some(CONTROLLER | REPLICATION)))
+}
+
+/// Whether a broker with this `server.properties` has the listener.
+pub(crate) fn is_in(listener: &Listener, file: &str) -> bool {
+    let socket = format!("{}://:{}", name_of(listener), listener.port);
+    client_sockets(file).any(|it| it == socket)
+}
+
 /// Returns a node's static host and port for a listener. `id` and `pod` may be variables that the
 /// kubelet expands.
 pub(crate) fn address(

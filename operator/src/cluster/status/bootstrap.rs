@@ -71,10 +71,8 @@ fn is_served(cluster: &Target, endpoint: Endpoint<'_>, observed: &Observed) -> b
 
 /// Whether a broker's pod has the listener. A missing pod is about to be created with it.
 fn listens(listener: &Listener, (id, pool): (i32, &Pool), observed: &Observed) -> bool {
-    let socket = format!("{}://:{}", listeners::name_of(listener), listener.port);
     let config = observed.pods.get(&pool.pod(id)).and_then(|pod| pod.annotations().get(CONFIG));
-    let sockets = config.and_then(|it| it.lines().find_map(|line| line.strip_prefix("listeners=")));
-    sockets.is_none_or(|sockets| contains_address(sockets, &socket))
+    config.is_none_or(|file| listeners::is_in(listener, file))
 }
 
 /// Whether a broker fell back to its in-cluster address for lack of an external one.

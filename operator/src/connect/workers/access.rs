@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use barnabas_crds::cluster::{Listener, ListenerAuthenticationType, ListenerType};
 use barnabas_crds::connect::{ConnectNames, ConnectStorage};
 use barnabas_crds::user::{Acl, AclOperation, Authentication, AuthenticationType};
-use barnabas_crds::{KafkaCluster, KafkaConnect, KafkaUser, KafkaUserSpec};
+use barnabas_crds::{KafkaConnect, KafkaUser, KafkaUserSpec};
 use kube::ResourceExt;
 
 use crate::condition::Health;
@@ -13,6 +13,7 @@ use crate::connect::owned::Parent;
 use crate::connect::runtime::{ClientProperties, mirror_alias_prefix};
 use crate::connections::ClusterTrust;
 use crate::tenant::{Grant, PrefixScope};
+use crate::view::ClusterView;
 
 /// How the workers connect.
 #[derive(Debug, PartialEq)]
@@ -25,31 +26,43 @@ pub(super) enum Login<'a> {
 
 /// Prefers authenticated listeners, and internal ones among them. A tenant's workers must
 /// authenticate, or nothing would keep them within its prefixes.
-pub(super) fn login(cluster: &KafkaCluster, is_tenant: bool) -> Result<Login<'_>, Health> {
+pub(super) fn login(cluster: &ClusterView, is_tenant: bool) -> Result<Login<'_>, Health> {
     let is_internal = |listener: &Listener| listener.effective_type() == ListenerType::Internal;
-    let mut listeners: Vec<&Listener> = cluster.spec.listeners.iter().collect();
+    let is_open = |it: &Listener| !is_tenant && it.authentication.is_none() && is_internal(it);
+    let mut listeners: Vec<&Listener> = cluster.listeners().iter().collect();
     listeners.sort_by_key(|listener| !is_internal(listener));
-    let user = listeners.iter().find_map(|listener| match listener.authentication_type()? {
-        ListenerAuthenticationType::ScramSha512 => Some(AuthenticationType::ScramSha512),
-        ListenerAuthenticationType::ScramSha256 => Some(AuthenticationType::ScramSha256),
-        ListenerAuthenticationType::Tls => Some(AuthenticationType::Tls),
-        ListenerAuthenticationType::ServiceAccount | ListenerAuthenticationType::Oauth => None,
-    });
-    let open = listeners.into_iter().find(|it| it.authentication.is_none() && is_internal(it));
-    let login = user.map(Login::User).or(open.filter(|_| !is_tenant).map(Login::Anonymous));
-    login.ok_or_else(|| {
+    let user = listeners.iter().find_map(|listener| user_type(listener));
+    let open = listeners.into_iter().find(|it| is_open(it));
+    user.map(Login::User).or(open.map(Login::Anonymous)).ok_or_else(|| {
+        let name = cluster.name_any();
+        if cluster.may_have_listener(|it| user_type(it).is_some() || is_open(it)) {
+            let message = format!(
+                "waiting for all brokers of KafkaCluster {name} to have a listener for workers: \
+                 see the cluster's conditions"
+            );
+            return Health::reconciling("WaitingForCluster", message);
+        }
         let message = format!(
-            "KafkaCluster {} has no listener for workers: add one with tls: true and \
-             authentication: {{type: scram-sha-512}}",
-            cluster.name_any()
+            "KafkaCluster {name} has no listener for workers: add one with tls: true and \
+             authentication: {{type: scram-sha-512}}"
         );
         Health::stalled("NoListener", message)
     })
 }
 
+/// The type of KafkaUser with which workers can use a listener.
+fn user_type(listener: &Listener) -> Option<AuthenticationType> {
+    match listener.authentication_type()? {
+        ListenerAuthenticationType::ScramSha512 => Some(AuthenticationType::ScramSha512),
+        ListenerAuthenticationType::ScramSha256 => Some(AuthenticationType::ScramSha256),
+        ListenerAuthenticationType::Tls => Some(AuthenticationType::Tls),
+        ListenerAuthenticationType::ServiceAccount | ListenerAuthenticationType::Oauth => None,
+    }
+}
+
 /// The client settings for a listener without authentication.
 pub(super) fn anonymous_properties(
-    cluster: &KafkaCluster,
+    cluster: &ClusterView,
     listener: &Listener,
     trust: &ClusterTrust,
 ) -> ClientProperties {
@@ -69,8 +82,8 @@ pub(super) fn anonymous_properties(
         }
     };
     trust_listener("", listener);
-    let registry = cluster.status.as_ref().and_then(|status| status.schema_registry.as_ref());
-    let mut open = cluster.spec.listeners.iter().filter(|it| it.authentication.is_none());
+    let registry = cluster.status().and_then(|status| status.schema_registry.as_ref());
+    let mut open = cluster.listeners().iter().filter(|it| it.authentication.is_none());
     if let Some(registry) = registry
         && let Some(listener) = open.find(|it| it.name == registry.listener)
     {

@@ -2,10 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use barnabas_crds::cluster::NetworkPolicyMode;
 use barnabas_crds::condition::{READY, STALLED};
 use barnabas_crds::connect::{ConnectNames, ConnectStorage};
-use barnabas_crds::{KafkaCluster, KafkaConnect, KafkaUser};
+use barnabas_crds::{KafkaConnect, KafkaUser};
 use jiff::Timestamp;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{Secret, ServiceAccount};
@@ -26,12 +25,13 @@ use crate::k8s::apply::delete;
 use crate::k8s::secret::has_owner_label;
 use crate::key::ClusterKey;
 use crate::tenant::Grant;
+use crate::view::ClusterView;
 use crate::{MANAGER, java};
 
 /// An admitted KafkaConnect.
 pub(super) struct Target<'a> {
     pub pods: Pods<'a>,
-    pub cluster: (&'a ClusterKey, &'a KafkaCluster),
+    pub cluster: (&'a ClusterKey, &'a ClusterView),
     pub grant: Option<&'a Grant>,
     pub storage: &'a ConnectStorage,
     /// The existing StatefulSet. Its changes do not wait for Kafka to be available.
@@ -219,7 +219,7 @@ async fn network_policy(
     target: &Target<'_>,
 ) -> Result<(), Health> {
     let names = target.pods.names;
-    if target.cluster.1.spec.network_policy != Some(NetworkPolicyMode::Unmanaged) {
+    if target.cluster.1.manages_network_policies() {
         let policy = objects::network_policy(parent, &target.pods);
         return parent.ensure(&context.client, policy).await.map(drop);
     }

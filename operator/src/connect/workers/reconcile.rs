@@ -7,14 +7,13 @@ use barnabas_connect_client::State;
 use barnabas_crds::connect::{
     ConnectNames, ConnectStorage, ConnectorClass, LABEL, PluginMount, REST_PORT,
 };
-use barnabas_crds::{KafkaCluster, KafkaClusterStatus, KafkaConnect, KafkaConnectStatus};
+use barnabas_crds::{KafkaConnect, KafkaConnectStatus};
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt;
 use kube::api::Api;
 use kube::runtime::events::EventType;
-use kube::runtime::reflector::ObjectRef;
 
 use super::converge::{Target, converge, strip_service_account, update_user, waiting_for_cluster};
 use super::observe::{ObservedPod, Prober, list_pods};
@@ -33,6 +32,7 @@ use crate::k8s::apply::restart_pod;
 use crate::k8s::patch;
 use crate::key::ClusterKey;
 use crate::tenant::expects_enforcement;
+use crate::view::ClusterView;
 
 /// Interval between reconciliations at rest, and while stalled.
 const RESYNC: Duration = Duration::from_secs(10);
@@ -143,8 +143,8 @@ impl<'a> Workers<'a> {
         Some(AccessScope::Tenant(grant))
     }
 
-    fn cluster(&self, key: &ClusterKey) -> Option<Arc<KafkaCluster>> {
-        self.context.tenants.clusters()?.get(&ObjectRef::new(&key.cluster).within(&key.namespace))
+    fn cluster(&self, key: &ClusterKey) -> Option<ClusterView> {
+        self.context.tenants.clusters()?.get(key)
     }
 
     fn cluster_key(&self, connect: &KafkaConnect) -> ClusterKey {
@@ -229,9 +229,7 @@ impl<'a> Workers<'a> {
         let has_workers = found.is_some();
         let cluster = self
             .cluster(&key)
-            .filter(|it| {
-                has_workers || it.status.as_ref().is_some_and(KafkaClusterStatus::accepts_changes)
-            })
+            .filter(|it| it.is_observed() && (has_workers || it.accepts_changes()))
             .ok_or_else(|| waiting_for_cluster(&key))?;
         let has_image_volumes = match connect.spec.plugin_mount.unwrap_or_default() {
             PluginMount::Auto => {
@@ -242,7 +240,7 @@ impl<'a> Workers<'a> {
         };
         let (names, defaults) = (&self.names, &self.context.defaults);
         let pods = Pods { connect, names, defaults, has_image_volumes };
-        let (cluster, grant) = ((&key, &*cluster), scope.grant());
+        let (cluster, grant) = ((&key, &cluster), scope.grant());
         converge(self.context, &Target { pods, cluster, grant, storage, found }, now).await
     }
 
@@ -321,9 +319,7 @@ impl<'a> Workers<'a> {
         let availability = storage.map_or(pending, |storage| {
             Availability::Created(Arc::new(Runtime {
                 connect: Arc::clone(connect),
-                cluster_id: self
-                    .cluster(&cluster)
-                    .and_then(|it| it.status.as_ref()?.cluster_id.clone()),
+                cluster_id: self.cluster(&cluster).and_then(|it| it.status()?.cluster_id.clone()),
                 cluster,
                 scope,
                 storage,

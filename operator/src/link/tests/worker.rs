@@ -49,7 +49,7 @@ impl World {
         let context = WorkerContext {
             client: api.client(),
             members: reflector::store().0,
-            clusters: reader,
+            clusters: reader.into(),
             connections,
             tenants: Tenants::new().0,
             events: Events::new(api.client(), "test"),

@@ -50,6 +50,7 @@ impl World {
         let watched = (Arc::clone(&tenants), Tenants::new().1);
         Box::pin(crate::tenant::run(client.clone(), &[None], watched, listed)).await.unwrap();
         let (clusters, cluster_writer) = reflector::store();
+        let clusters = clusters.into();
         let (members, schema_writer) = reflector::store();
         let (events, metrics) = (Events::new(client.clone(), "test"), Metrics::new().unwrap());
         let context =

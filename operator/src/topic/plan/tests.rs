@@ -301,7 +301,7 @@ fn tenant_pools_and_bounds_apply_to_new_topics() {
     let mut absent = two_pools(0, &[]);
     absent.topics.clear();
     absent.layout.pools.entry("empty".to_owned()).or_default();
-    (absent.layout.default_partitions, absent.layout.default_replicas) = (3, 3);
+    (absent.layout.defaults.partitions, absent.layout.defaults.replicas) = (3, 3);
     let withdrawn = placed(|spec| spec["placement"]["pools"] = json!(["small"]));
     for mut topic in [topic(&json!({"clusterRef": {"name": "events"}})), withdrawn] {
         confine(&mut topic, &grant, &absent.layout);

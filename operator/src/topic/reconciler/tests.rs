@@ -64,17 +64,21 @@ async fn worker(topics: Vec<KafkaTopic>) -> (TopicReconciler, Written) {
     (worker, written)
 }
 
-/// Like `worker`, before the cluster's TLS config is loaded.
-async fn early_worker(topics: Vec<KafkaTopic>) -> (TopicReconciler, Written) {
+fn serving_cluster() -> KafkaCluster {
     let mut cluster = crate::cluster::fixtures::resource();
     cluster.spec.schema_registry = Some(Default::default());
+    let status = KafkaClusterStatus { brokers: Some("3/3".to_owned()), ..Default::default() };
+    KafkaCluster { status: Some(status), ..cluster }
+}
+
+/// Like `worker`, before the cluster's TLS config is loaded.
+async fn early_worker(topics: Vec<KafkaTopic>) -> (TopicReconciler, Written) {
+    let cluster = serving_cluster();
     let (client, written) = api_server().await;
     let (clusters, mut cluster_writer) = reflector::store();
     let (store, mut topic_writer) = reflector::store();
-    let status = KafkaClusterStatus { brokers: Some("3/3".to_owned()), ..Default::default() };
     let key = ClusterKey { namespace: cluster.namespace().unwrap(), cluster: cluster.name_any() };
-    cluster_writer
-        .apply_watcher_event(&Event::Apply(KafkaCluster { status: Some(status), ..cluster }));
+    cluster_writer.apply_watcher_event(&Event::Apply(cluster));
     for topic in topics {
         topic_writer.apply_watcher_event(&Event::Apply(topic));
     }
@@ -85,7 +89,7 @@ async fn early_worker(topics: Vec<KafkaTopic>) -> (TopicReconciler, Written) {
         tenants: Tenants::new().0,
         client,
         members: store,
-        clusters,
+        clusters: clusters.into(),
     };
     (TopicReconciler::new(key, Arc::new(context)), written)
 }
@@ -130,18 +134,18 @@ async fn reserves_schemas_topic_only_with_registry() {
     assert_eq!(worker.reserved(&other), None);
     let (clusters, mut writer) = reflector::store();
     writer.apply_watcher_event(&Event::Apply(crate::cluster::fixtures::resource()));
-    Arc::get_mut(&mut worker.context).unwrap().clusters = clusters;
+    Arc::get_mut(&mut worker.context).unwrap().clusters = clusters.into();
     assert_eq!(worker.reserved(&schemas), None);
 }
 
 #[tokio::test]
 async fn creates_no_topic_ahead_of_restore() {
     let (mut worker, written) = worker(vec![topic("new", &json!({}))]).await;
-    let mut cluster = Arc::unwrap_or_clone(worker.context.cluster(&worker.key).unwrap());
+    let mut cluster = serving_cluster();
     cluster.status.as_mut().unwrap().restore = Some(Default::default());
     let (clusters, mut writer) = reflector::store();
     writer.apply_watcher_event(&Event::Apply(cluster));
-    Arc::get_mut(&mut worker.context).unwrap().clusters = clusters;
+    Arc::get_mut(&mut worker.context).unwrap().clusters = clusters.into();
     let topics = worker.next_batch(&mut BTreeSet::new(), true);
     // Succeeds despite unreachable brokers, because no request is sent.
     worker.reconcile(&topics, true).await.unwrap();
@@ -157,12 +161,12 @@ async fn keeps_topic_for_last_backup_of_terminating_namespace() {
     let api = FakeApi::default();
     api.put("kafkatopics", ("kafka", "a"), deleted.clone());
     let (mut worker, _) = worker(vec![serde_json::from_value(deleted).unwrap()]).await;
-    let mut cluster = Arc::unwrap_or_clone(worker.context.cluster(&worker.key).unwrap());
+    let mut cluster = serving_cluster();
     crate::cluster::fixtures::with_bucket(&mut cluster);
     let (clusters, mut writer) = reflector::store();
     writer.apply_watcher_event(&Event::Apply(cluster));
     let context = Arc::get_mut(&mut worker.context).unwrap();
-    (context.clusters, context.client) = (clusters, api.client());
+    (context.clusters, context.client) = (clusters.into(), api.client());
     let topics = worker.next_batch(&mut BTreeSet::new(), true);
     assert!(matches!(worker.reconcile(&topics, true).await, Err(ReconcileError::Kafka(_))));
     assert_eq!(api.list("kafkatopics").len(), 1, "the deletion waits for the brokers");

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use barnabas_crds::{KafkaCluster, KafkaUser};
+use barnabas_crds::KafkaUser;
 use futures::StreamExt;
 use jiff::Timestamp;
 use kube::ResourceExt;
@@ -31,6 +31,7 @@ use crate::tenant::Admissions;
 use crate::user::ownership::{self, Entity};
 use crate::user::password_update::{password_updates, publish_secrets};
 use crate::user::{FINALIZER, adoption, client_config, groups, secrets, status, tenancy, validate};
+use crate::view::ClusterView;
 
 /// Planned steps by Kafka user name.
 type Steps = BTreeMap<String, UserStep>;
@@ -215,12 +216,10 @@ impl UserReconciler {
         users: &[User],
         (steps, restricted): (&Steps, &BTreeSet<String>),
         (observed, admissions): (&ObservedUsers, &Admissions),
-        cluster: &KafkaCluster,
+        cluster: &ClusterView,
     ) -> Vec<UserReport> {
         let now = Timestamp::now();
-        let mut listeners = cluster.spec.listeners.iter();
-        let open = listeners.find(|listener| listener.authentication.is_none());
-        let open = open.map(|listener| listener.name.as_str());
+        let open = cluster.open_listener();
         let report = |user: &User| {
             let rejection = tenancy::rejection(user, admissions);
             // A status that is not `Stalled` would exempt a rejected spec from the limits.
@@ -261,7 +260,7 @@ impl UserReconciler {
         users: &[&User],
         observed: &ObservedUsers,
         prepared: &PreparedSecrets,
-        cluster: &KafkaCluster,
+        cluster: &ClusterView,
     ) -> BTreeMap<String, UserStep> {
         let step = |user: &User| {
             let unadopted =
@@ -272,9 +271,7 @@ impl UserReconciler {
                 client_config::listener(cluster, authentication.into()),
                 prepared.get(&user.name),
             ) {
-                (Err(message), _) if !user.is_leaving => {
-                    UserStep::stall(client_config::NO_LISTENER, message)
-                }
+                (Err(step), _) if !user.is_leaving => *step,
                 (_, Some(Err(step))) => step.clone(),
                 (_, Some(Ok(prepared))) => plan::plan(user, observed, prepared.expected()),
                 (_, None) => plan::plan(user, observed, self.secrets.expected(user)),

@@ -110,7 +110,7 @@ impl UserReconciler {
     /// The ID of the Kafka cluster, while it serves.
     fn cluster_id(&self) -> Option<String> {
         let cluster = self.context.cluster(&self.key)?;
-        cluster.status.as_ref().filter(|status| status.has_ready_broker())?.cluster_id.clone()
+        cluster.status().filter(|status| status.has_ready_broker())?.cluster_id.clone()
     }
 
     /// Placeholders for the resources that no longer exist and still have access.

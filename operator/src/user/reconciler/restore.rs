@@ -5,10 +5,10 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use barnabas_crds::KafkaUser;
 use barnabas_crds::cluster::RestorePhase;
 use barnabas_crds::config::defaults::MIN_ISR;
 use barnabas_crds::config::dynamic::is_dynamic;
-use barnabas_crds::{KafkaCluster, KafkaUser};
 use barnabas_wire::ErrorCode;
 use kube::ResourceExt;
 use kube::runtime::events::EventType;
@@ -21,12 +21,13 @@ use super::super::{client_config, plan, restored, tenancy};
 use super::UserReconciler;
 use crate::failure::ReconcileError;
 use crate::kafka::{ConfigChange, Error, HOLD_LISTENERS};
+use crate::view::ClusterView;
 
 impl UserReconciler {
     /// The cluster, if its status says that its listeners wait for this worker.
-    pub(super) fn held_cluster(&self) -> Option<Arc<KafkaCluster>> {
+    pub(super) fn held_cluster(&self) -> Option<ClusterView> {
         let cluster = self.context.cluster(&self.key)?;
-        let status = cluster.status.as_ref().filter(|status| status.accepts_changes())?;
+        let status = cluster.status().filter(|status| status.accepts_changes())?;
         let is_held = status.restore.as_ref()?.phase == RestorePhase::ReconcilingUsers;
         is_held.then_some(cluster)
     }
@@ -34,7 +35,7 @@ impl UserReconciler {
     /// Revokes restored access, applies all KafkaUsers and releases the listeners.
     pub(super) async fn finish_restore(
         &mut self,
-        cluster: &KafkaCluster,
+        cluster: &ClusterView,
         resources: &[Arc<KafkaUser>],
         full: bool,
     ) -> Result<(), ReconcileError> {
@@ -57,15 +58,15 @@ impl UserReconciler {
     }
 
     /// Returns true if nothing was left to revoke. Otherwise the next resync verifies the result.
-    async fn revoke_restored(&self, cluster: &KafkaCluster) -> Result<bool, Error> {
-        let keep = cluster.spec.restore_from.as_ref().map_or(&[][..], |it| &it.keep_users);
+    async fn revoke_restored(&self, cluster: &ClusterView) -> Result<bool, Error> {
+        let keep = cluster.keep_users();
         let current = self.current_names().await;
         let observed = observe_all(&self.admin).await?;
         if observed.acls.is_none() {
             // A broker without an authorizer hides the restored ACLs, which would apply later.
             return Err(Error::Rejected(ErrorCode::SECURITY_DISABLED));
         }
-        let has_groups = cluster.spec.listeners.iter().any(client_config::has_groups);
+        let has_groups = cluster.may_have_listener(client_config::has_groups);
         let steps = restored::revocations(&observed, keep, &current, has_groups);
         let rejections = apply(&self.admin, plan::gather(&steps), Credentials::new()).await?;
         if let Some(rejection) = rejections.values().next() {
@@ -100,8 +101,9 @@ impl UserReconciler {
 }
 
 /// Opens the listeners, and deletes the restored dynamic configs that would shadow `spec.config`.
-fn release(cluster: &KafkaCluster) -> ConfigChange {
-    let shadowed = cluster.spec.config.keys().filter(|name| is_dynamic(name) && *name != MIN_ISR);
+fn release(cluster: &ClusterView) -> ConfigChange {
+    let shadowed =
+        cluster.config_names().iter().filter(|name| is_dynamic(name) && *name != MIN_ISR);
     let mut change: ConfigChange = shadowed.map(|name| (name.clone(), None)).collect();
     change.insert(HOLD_LISTENERS.to_owned(), Some(false.to_string()));
     change

@@ -194,7 +194,7 @@ async fn worker_of(log: &Log, address: String, users: Vec<Arc<KafkaUser>>) -> Us
         tenants: Tenants::new().0,
         client,
         members,
-        clusters,
+        clusters: clusters.into(),
     };
     UserReconciler::new(key, Arc::new(context))
 }

@@ -1,11 +1,13 @@
+use barnabas_crds::KafkaCluster;
 use serde_json::{Value, json};
 
 use super::*;
 use crate::connect::testing::{connect, grant, resource, storage};
 
-fn cluster(listeners: &Value) -> KafkaCluster {
+fn cluster(listeners: &Value) -> ClusterView {
     let spec = json!({"nodePools": [], "listeners": listeners});
-    resource(("KafkaCluster", "events"), spec, &json!({}))
+    let cluster: KafkaCluster = resource(("KafkaCluster", "events"), spec, &json!({}));
+    cluster.into()
 }
 
 #[test]
@@ -19,8 +21,17 @@ fn prefers_internal_authenticated_listener_and_never_lets_tenant_in_anonymously(
         cluster(&json!([open, secured("scram-sha-512", "nodePort"), secured("tls", "internal")]));
     assert_eq!(login(&all, true), Ok(Login::User(AuthenticationType::Tls)));
     let only_open = cluster(&json!([secured("service-account", "internal"), open]));
-    assert_eq!(login(&only_open, false), Ok(Login::Anonymous(&only_open.spec.listeners[1])));
+    assert_eq!(login(&only_open, false), Ok(Login::Anonymous(&only_open.listeners()[1])));
     assert_eq!(login(&only_open, true).unwrap_err().stalled.unwrap(), "NoListener");
+}
+
+#[test]
+fn keeps_login_until_added_listener_is_served() {
+    let added = "listeners: [{name: clients, port: 9092}, \
+        {name: mtls, port: 9093, tls: true, authentication: {type: tls}}]";
+    let view = crate::view::tests::edited(&crate::cluster::fixtures::resource(), added);
+    assert_eq!(login(&view, false), Ok(Login::Anonymous(&view.listeners()[0])));
+    assert_eq!(login(&view, true).unwrap_err().reconciling, Some("WaitingForCluster"));
 }
 
 #[test]

@@ -21,6 +21,7 @@ use crate::tenant::{Tenants, tenant};
 use crate::user::FINALIZER;
 use crate::user::fake::api::FakeApi;
 use crate::user::fake::kafka::FakeKafka;
+use crate::view::Clusters;
 use crate::worker::Reconciler;
 
 pub(super) const USERS: &str = "kafkausers";
@@ -57,6 +58,7 @@ impl World {
         let watched = (Arc::clone(&tenants), Tenants::new().1);
         Box::pin(crate::tenant::run(client.clone(), &[None], watched, listed)).await.unwrap();
         let (clusters, cluster_writer) = reflector::store();
+        let clusters = Clusters::new(clusters, Arc::clone(&reach));
         tenants.set_clusters(&clusters);
         let (members, user_writer) = reflector::store();
         let (events, metrics) = (Events::new(client.clone(), "test"), Metrics::new().unwrap());

@@ -1,0 +1,220 @@
+//! A KafkaCluster as its topics, users, schemas, tenants, links and Connect workers see it.
+//!
+//! The spec is private, because an edit may be held, rejected or half rolled out. Each method
+//! decides whether it follows what is [`Served`], the request, or the safer of the two.
+
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use barnabas_crds::cluster::{Extensions, HttpApi, Listener, NetworkPolicyMode};
+use barnabas_crds::{KafkaCluster, KafkaClusterStatus};
+use kube::api::ObjectMeta;
+use kube::core::NamespaceResourceScope;
+use kube::runtime::reflector::{ObjectRef, Store};
+use kube::{Resource, ResourceExt};
+
+use crate::condition::Health;
+use crate::connections::Connections;
+use crate::key::ClusterKey;
+use crate::served::{Pools, Served, TopicDefaults, requested_pools};
+
+/// The watch cache of KafkaClusters.
+#[derive(Clone)]
+pub(crate) struct Clusters {
+    store: Store<KafkaCluster>,
+    connections: Arc<Connections>,
+}
+
+impl Clusters {
+    pub(crate) fn new(store: Store<KafkaCluster>, connections: Arc<Connections>) -> Self {
+        Self { store, connections }
+    }
+
+    pub(crate) fn get(&self, key: &ClusterKey) -> Option<ClusterView> {
+        let resource = self.store.get(&ObjectRef::new(&key.cluster).within(&key.namespace))?;
+        Some(ClusterView::new(resource, self.connections.served(key)))
+    }
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct ClusterView {
+    resource: Arc<KafkaCluster>,
+    served: Arc<Served>,
+    is_observed: bool,
+}
+
+impl ClusterView {
+    pub(crate) fn new(resource: Arc<KafkaCluster>, served: Option<Arc<Served>>) -> Self {
+        let is_observed = served.is_some();
+        let served = served.unwrap_or_else(|| Arc::new(Served::requested(&resource)));
+        Self { resource, served, is_observed }
+    }
+
+    /// Whether the cluster controller has read the cluster's objects since the operator started.
+    /// Until then the view shows the request, which must not reach Kafka or a Secret. A cluster
+    /// whose trust is loaded is observed.
+    pub(crate) fn is_observed(&self) -> bool {
+        self.is_observed
+    }
+
+    pub(crate) fn status(&self) -> Option<&KafkaClusterStatus> {
+        self.resource.status.as_ref()
+    }
+
+    pub(crate) fn is_deleted(&self) -> bool {
+        self.resource.metadata.deletion_timestamp.is_some()
+    }
+
+    pub(crate) fn accepts_changes(&self) -> bool {
+        self.status().is_some_and(KafkaClusterStatus::accepts_changes)
+    }
+
+    /// The health of resources that wait for the cluster, if it was stopped deliberately. GitOps
+    /// engines count these reasons as healthy, so that they can apply the commit that resumes it.
+    pub(crate) fn stopped(&self) -> Option<Health> {
+        let reason = match &self.resource.spec {
+            _ if self.accepts_changes() => return None,
+            spec if spec.suspend => "Suspended",
+            spec if spec.hibernate => "Hibernated",
+            _ => return None,
+        };
+        let message = format!("KafkaCluster {} is {}", self.name_any(), reason.to_lowercase());
+        Some(Health::reconciling(reason, message))
+    }
+
+    /// The listeners that clients can be sent to.
+    pub(crate) fn listeners(&self) -> &[Listener] {
+        &self.served.listeners
+    }
+
+    /// Whether a listener that `matches` is on some broker, or may be later. A rule that restricts
+    /// access must already apply then.
+    pub(crate) fn may_have_listener(&self, matches: impl Fn(&Listener) -> bool) -> bool {
+        self.served.admitted.listeners.iter().chain(&self.resource.spec.listeners).any(matches)
+    }
+
+    /// The name of a listener without authentication, even if only some brokers have it.
+    pub(crate) fn open_listener(&self) -> Option<&str> {
+        let mut listeners = self.served.admitted.listeners.iter();
+        listeners.find(|it| it.authentication.is_none()).map(|it| it.name.as_str())
+    }
+
+    pub(crate) fn http_apis(&self) -> &[HttpApi] {
+        &self.served.http_apis
+    }
+
+    /// Whether the Schema Registry runs or is requested.
+    pub(crate) fn has_registry(&self) -> bool {
+        self.served.admitted.has_registry || self.resource.spec.schema_registry.is_some()
+    }
+
+    /// Whether a bucket is in use or requested.
+    pub(crate) fn has_bucket(&self) -> bool {
+        self.served.admitted.has_bucket || self.resource.spec.tiered_storage.is_some()
+    }
+
+    /// The brokers of each pool. A broker counts from the request, because additions are never
+    /// held, until it is cordoned for its removal.
+    pub(crate) fn pools(&self) -> Pools {
+        let mut pools = self.served.pools.clone();
+        if !self.resource.spec.suspend {
+            let taken: BTreeSet<i32> = pools.values().flatten().copied().collect();
+            for (name, ids) in requested_pools(&self.resource) {
+                pools.entry(name).or_default().extend(ids.difference(&taken));
+            }
+        }
+        pools
+    }
+
+    /// The pools that lose all of their brokers once the request runs.
+    pub(crate) fn retiring_pools(&self) -> BTreeSet<String> {
+        let requested = requested_pools(&self.resource);
+        let is_retiring = |name: &&String| requested.get(*name).is_none_or(BTreeSet::is_empty);
+        self.served.pools.keys().filter(is_retiring).cloned().collect()
+    }
+
+    /// The brokers that are cordoned for a drain, or are about to be.
+    pub(crate) fn drained(&self) -> BTreeSet<i32> {
+        let mut drained = self.served.drained.clone();
+        if !self.resource.spec.suspend {
+            drained.extend(self.resource.drained());
+        }
+        drained
+    }
+
+    pub(crate) fn topic_defaults(&self) -> TopicDefaults {
+        self.served.defaults
+    }
+
+    /// The keys of the admitted `spec.config`.
+    pub(crate) fn config_names(&self) -> &[String] {
+        &self.served.admitted.config_names
+    }
+
+    /// The requested state of the extensions. Disabling them revokes ACLs, and the level can only
+    /// be lowered after the workers have removed the tenants and links.
+    pub(crate) fn requested_extensions(&self) -> Option<Extensions> {
+        self.resource.spec.extensions
+    }
+
+    /// `networkPolicy` of the request, which describes the platform and is never held.
+    pub(crate) fn manages_network_policies(&self) -> bool {
+        self.resource.spec.network_policy != Some(NetworkPolicyMode::Unmanaged)
+    }
+
+    /// `restoreFrom.keepUsers` of the request. A name that was taken off the list must be revoked.
+    pub(crate) fn keep_users(&self) -> &[String] {
+        self.resource.spec.restore_from.as_ref().map_or(&[], |it| &it.keep_users)
+    }
+}
+
+/// Lets Events and owner references point to the KafkaCluster.
+impl Resource for ClusterView {
+    type DynamicType = ();
+    type Scope = NamespaceResourceScope;
+
+    fn kind((): &()) -> Cow<'_, str> {
+        KafkaCluster::kind(&())
+    }
+
+    fn group((): &()) -> Cow<'_, str> {
+        KafkaCluster::group(&())
+    }
+
+    fn version((): &()) -> Cow<'_, str> {
+        KafkaCluster::version(&())
+    }
+
+    fn plural((): &()) -> Cow<'_, str> {
+        KafkaCluster::plural(&())
+    }
+
+    fn meta(&self) -> &ObjectMeta {
+        &self.resource.metadata
+    }
+
+    fn meta_mut(&mut self) -> &mut ObjectMeta {
+        &mut Arc::make_mut(&mut self.resource).metadata
+    }
+}
+
+/// A cluster that runs its spec.
+#[cfg(test)]
+impl From<KafkaCluster> for ClusterView {
+    fn from(resource: KafkaCluster) -> Self {
+        let served = Arc::new(Served::requested(&resource));
+        Self::new(Arc::new(resource), Some(served))
+    }
+}
+
+/// Clusters that no controller observes, so that their views follow the spec.
+#[cfg(test)]
+impl From<Store<KafkaCluster>> for Clusters {
+    fn from(store: Store<KafkaCluster>) -> Self {
+        Self::new(store, Arc::new(Connections::new(Box::new(|_| String::new()))))
+    }
+}
+
+#[cfg(test)]
+pub(crate) mod tests;
