@@ -1,7 +1,7 @@
 //! The `KafkaTopic` controller.
 //!
 //! One worker per Kafka cluster manages all of its topics. Changes are reconciled in batches, with
-//! one request of each type per batch. A full resync every few seconds detects drift in Kafka.
+//! one request of each type per batch. A periodic full resync detects drift in Kafka.
 
 mod apply;
 mod finalizer;

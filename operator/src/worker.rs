@@ -3,6 +3,8 @@
 //! Changed resources are reconciled in batches. A periodic resync reconciles all resources to
 //! revert drift. Each kind supplies a [`Reconciler`].
 
+mod pacing;
+
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,14 +15,13 @@ use prometheus::{Histogram, IntGauge};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until, timeout, timeout_at};
 
+use self::pacing::{Pacing, RESYNC_INTERVAL};
 use crate::condition::Health;
 use crate::failure::{Outage, ReconcileError};
 use crate::key::ClusterKey;
 use crate::managed::{ManagedResource, Name, WorkerContext};
 use crate::metrics::Metrics;
 
-/// Minimum time between the end of a resync and the start of the next.
-const RESYNC_INTERVAL: Duration = Duration::from_secs(3);
 /// How long a continuous stream of changes may postpone a resync.
 const RESYNC_DELAY_MAX: Duration = Duration::from_secs(10);
 /// Minimum delay after a failed reconciliation.
@@ -40,8 +41,8 @@ pub(crate) const WRITES: usize = 16;
 
 /// Controls how the resyncs of a kind are paced and retried.
 pub(crate) struct ResyncPolicy {
-    /// The pause after a resync is at least this multiple of its duration.
-    pub pause_factor: u32,
+    /// Whether the pause between resyncs grows with their duration.
+    pub is_paced: bool,
     /// Whether a failed resync requeues its resources as changed, instead of being repeated.
     pub retry_in_batches: bool,
 }
@@ -75,7 +76,7 @@ pub(crate) trait Reconciler: Send + 'static {
     /// Drops the cached state of a changed resource that is about to be reconciled by a resync.
     fn invalidate(&mut self, _resource: &Self::Resource) {}
 
-    /// Whether clients wait for a resync, so that [`ResyncPolicy::pause_factor`] must not apply.
+    /// Whether something waits for a resync, so that [`ResyncPolicy::is_paced`] must not apply.
     fn is_resync_urgent(&self) -> bool {
         false
     }
@@ -115,6 +116,7 @@ pub(crate) async fn run<R: Reconciler>(
     let duration = R::metrics(&reconciler.scope().1.metrics).1.clone();
     let mut dirty = BTreeSet::new();
     let mut resync_at = Instant::now();
+    let mut pacing = Pacing::default();
     let mut outage = Outage::default();
     let mut backoff = REQUEUE_BACKOFF.build();
     while !changed.is_closed() {
@@ -145,7 +147,9 @@ pub(crate) async fn run<R: Reconciler>(
         let result = reconciler.reconcile(&batch, full).await;
         timer.observe_duration();
         if full && (result.is_ok() || R::RESYNC.retry_in_batches) {
-            let pause = RESYNC_INTERVAL.max(started.elapsed() * R::RESYNC.pause_factor);
+            let is_paced = R::RESYNC.is_paced && result.is_ok();
+            let pause =
+                if is_paced { pacing.pause_after(started.elapsed()) } else { RESYNC_INTERVAL };
             resync_at = Instant::now() + pause;
         }
         match result {

@@ -54,7 +54,7 @@ pub(crate) struct LinkReconciler {
 impl Reconciler for LinkReconciler {
     type Resource = KafkaClusterLink;
 
-    const RESYNC: ResyncPolicy = ResyncPolicy { pause_factor: 0, retry_in_batches: false };
+    const RESYNC: ResyncPolicy = ResyncPolicy { is_paced: false, retry_in_batches: false };
 
     fn new(key: ClusterKey, context: Arc<WorkerContext<KafkaClusterLink>>) -> Self {
         let admin = context.connections.admin(&key);

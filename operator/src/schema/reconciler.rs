@@ -47,7 +47,7 @@ pub(crate) struct SchemaReconciler {
 impl Reconciler for SchemaReconciler {
     type Resource = KafkaSchema;
 
-    const RESYNC: ResyncPolicy = ResyncPolicy { pause_factor: 0, retry_in_batches: false };
+    const RESYNC: ResyncPolicy = ResyncPolicy { is_paced: false, retry_in_batches: false };
 
     fn new(key: ClusterKey, context: Arc<WorkerContext<KafkaSchema>>) -> Self {
         let registry = context.connections.registry(&key);

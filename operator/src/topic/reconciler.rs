@@ -53,7 +53,7 @@ pub(crate) struct TopicReconciler {
 impl Reconciler for TopicReconciler {
     type Resource = KafkaTopic;
 
-    const RESYNC: ResyncPolicy = ResyncPolicy { pause_factor: 0, retry_in_batches: true };
+    const RESYNC: ResyncPolicy = ResyncPolicy { is_paced: true, retry_in_batches: true };
 
     fn new(key: ClusterKey, context: Arc<WorkerContext<KafkaTopic>>) -> Self {
         let admin = context.connections.admin(&key);
@@ -79,6 +79,12 @@ impl Reconciler for TopicReconciler {
 
     fn listed(context: &WorkerContext<KafkaTopic>, scope: Option<&str>, scopes: &[Option<String>]) {
         context.connections.requirements().mark_listed(scope, scopes);
+    }
+
+    /// The cluster controller plans no moves until a resync has published the requirements.
+    fn is_resync_urgent(&self) -> bool {
+        self.context.cluster_serves(&self.key)
+            && self.context.connections.requirements().get(&self.key).is_none()
     }
 
     async fn reconcile(

@@ -56,7 +56,7 @@ pub(crate) struct UserReconciler {
 impl Reconciler for UserReconciler {
     type Resource = KafkaUser;
 
-    const RESYNC: ResyncPolicy = ResyncPolicy { pause_factor: 20, retry_in_batches: false };
+    const RESYNC: ResyncPolicy = ResyncPolicy { is_paced: true, retry_in_batches: false };
 
     fn new(key: ClusterKey, context: Arc<WorkerContext<KafkaUser>>) -> Self {
         let admin = context.connections.admin(&key);

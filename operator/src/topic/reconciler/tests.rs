@@ -187,6 +187,15 @@ async fn sends_no_requests_before_tls_config_is_loaded() {
 }
 
 #[tokio::test]
+async fn paces_resyncs_once_requirements_are_published() {
+    let (worker, _) = worker(Vec::new()).await;
+    let is_paced = || TopicReconciler::RESYNC.is_paced && !worker.is_resync_urgent();
+    assert!(!is_paced());
+    worker.publish(Requirements::new(), true);
+    assert!(is_paced());
+}
+
+#[tokio::test]
 async fn ignores_resource_recreated_for_another_cluster() {
     let mut again = topic("a", &json!({}));
     again.metadata.namespace = Some("shop".to_owned());

@@ -53,15 +53,15 @@ impl Reconciler for Slow {
 }
 
 #[tokio::test]
-async fn client_hold_ends_pause_after_slow_resync() {
+async fn client_hold_ends_pause_after_slow_resyncs() {
     let world = World::new().await;
     let UserReconciler { key, context, .. } = &world.worker;
     pause();
     let (_sender, changed) = mpsc::unbounded_channel();
     tokio::spawn(run(Slow::new(key.clone(), Arc::clone(context)), changed));
-    sleep(DURATION * 3).await;
-    assert_eq!(context.metrics.user_duration.get_sample_count(), 1);
+    sleep(DURATION * 5).await;
+    assert_eq!(context.metrics.user_duration.get_sample_count(), 2);
     assert!(!world.admits_clients());
     sleep(DURATION * 2).await;
-    assert_eq!(context.metrics.user_duration.get_sample_count(), 2);
+    assert_eq!(context.metrics.user_duration.get_sample_count(), 3);
 }
