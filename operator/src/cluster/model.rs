@@ -1,6 +1,7 @@
 //! Runs the reconciler against a simulated Kubernetes and Kafka, through [`Io`](super::Io).
 
 mod api;
+mod clients;
 mod extensions;
 mod kafka;
 mod network;

@@ -161,6 +161,11 @@ impl Reconciler for TopicReconciler {
 }
 
 impl TopicReconciler {
+    #[cfg(test)]
+    pub(crate) fn with_admin(self, admin: Admin) -> Self {
+        Self { admin, ..self }
+    }
+
     fn topic(&self, resource: &Arc<KafkaTopic>) -> Topic {
         let mut topic = validate(resource);
         if let Some(written) = resource.uid().and_then(|uid| self.written.get(&uid)) {

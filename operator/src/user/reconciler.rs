@@ -109,6 +109,11 @@ impl Reconciler for UserReconciler {
 }
 
 impl UserReconciler {
+    #[cfg(test)]
+    pub(crate) fn with_admin(self, admin: Admin) -> Self {
+        Self { admin, ..self }
+    }
+
     /// The users of live and deleted resources, marked if another resource owns them.
     async fn users(
         &mut self,

@@ -22,7 +22,7 @@ use crate::event::Events;
 use crate::metrics::Metrics;
 
 /// The number of steps after which any wait must have ended.
-const STEPS_MAX: usize = 400;
+pub(super) const STEPS_MAX: usize = 400;
 /// The number of uninterrupted steps for which `Ready` may lag behind an outage.
 const HIDDEN_MAX: usize = 8;
 
@@ -47,6 +47,7 @@ pub(super) struct Model {
 
 struct Process {
     context: Arc<Context>,
+    connections: Arc<Connections>,
     runtime: Runtime,
     watched: Option<Arc<KafkaCluster>>,
     /// The version of the API server when the cache was last invalidated.
@@ -57,8 +58,9 @@ impl Process {
     fn start(network: &Network) -> Self {
         let runtime =
             Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
+        let connections = Arc::new(Connections::new(Box::new(|_| String::new())));
         let context = runtime.block_on(async {
-            let connections = Arc::new(Connections::new(Box::new(|_| String::new())));
+            let connections = Arc::clone(&connections);
             connections.requirements().publish(
                 &key_of(&fixtures::resource()),
                 Default::default(),
@@ -67,7 +69,7 @@ impl Process {
             let sinks = (Events::new(network.kubernetes(), "model"), Metrics::new().unwrap());
             Context::new(Arc::new(network.clone()), connections, fixtures::defaults(), sinks)
         });
-        Self { context: Arc::new(context), runtime, watched: None, version: 0 }
+        Self { context: Arc::new(context), connections, runtime, watched: None, version: 0 }
     }
 }
 
@@ -114,6 +116,12 @@ impl Model {
 
     pub(super) fn world(&self) -> MutexGuard<'_, World> {
         self.network.world()
+    }
+
+    /// What the workers share with the cluster controller. Starts the operator if it was killed.
+    pub(super) fn process(&mut self) -> (&Arc<Connections>, &Runtime) {
+        let process = self.process.get_or_insert_with(|| Process::start(&self.network));
+        (&process.connections, &process.runtime)
     }
 
     pub(super) fn writes(&self) -> usize {

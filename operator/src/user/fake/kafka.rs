@@ -20,7 +20,7 @@ use tokio::net::{TcpListener, TcpStream};
 
 use crate::kafka::{AclEntry, Configs, Quotas, principal};
 
-const APIS: [ApiKey; 10] = [
+pub(crate) const APIS: [ApiKey; 10] = [
     ApiKey::ApiVersions,
     ApiKey::DescribeAcls,
     ApiKey::CreateAcls,
@@ -106,7 +106,7 @@ impl FakeKafka {
 }
 
 impl State {
-    fn respond(&mut self, frame: Bytes) -> Option<Bytes> {
+    pub(crate) fn respond(&mut self, frame: Bytes) -> Option<Bytes> {
         if let Some(left) = &mut self.fails_after {
             *left = left.checked_sub(1)?;
         }
