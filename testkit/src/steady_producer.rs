@@ -23,8 +23,15 @@ const JVM_OPTIONS: [&str; 4] = [
 
 /// Produces to all partitions of a topic in turn.
 pub struct SteadyProducer {
+    client: Client,
     process: ChildGuard,
     output: BufReader<ChildStdout>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Client {
+    Java,
+    Librdkafka,
 }
 
 /// Produce latencies between two marks, including retries.
@@ -56,11 +63,11 @@ impl SteadyProducer {
     ) -> Result<Self> {
         command.args(system::java()?.get_args()).args(JVM_OPTIONS).args(options);
         command.arg(repository().join("e2e/clients/java/SteadyLoad.java")).args([servers, topic]);
-        Self::start(command)
+        Self::start(Client::Java, command)
     }
 
     /// Starts a librdkafka producer with `configs` of the form `KEY=VALUE`. `command` runs
-    /// `python3`. There is no [`Self::verify`]: a failed send fails the next mark.
+    /// `python3`. A failed send fails the next mark.
     pub fn librdkafka(
         mut command: Command,
         servers: &str,
@@ -68,7 +75,7 @@ impl SteadyProducer {
         configs: &[&str],
     ) -> Result<Self> {
         add_script(&mut command, "steady_load.py")?.args([servers, topic]).args(configs);
-        Self::start(command)
+        Self::start(Client::Librdkafka, command)
     }
 
     /// Starts `transactional_load.py` with a file of librdkafka configs, and does not wait for a
@@ -76,7 +83,7 @@ impl SteadyProducer {
     /// [`Self::verify`].
     pub fn transactional(mut command: Command, config: &Path, topic: &str) -> Result<Self> {
         add_script(&mut command, "transactional_load.py")?.arg(config).arg(topic);
-        Self::spawn(command)
+        Self::spawn(Client::Librdkafka, command)
     }
 
     /// The process ID.
@@ -85,17 +92,17 @@ impl SteadyProducer {
     }
 
     /// Waits for the first acknowledgements.
-    fn start(command: Command) -> Result<Self> {
-        let mut load = Self::spawn(command)?;
+    fn start(client: Client, command: Command) -> Result<Self> {
+        let mut load = Self::spawn(client, command)?;
         ensure!(load.mark()?.acked > 0, "no record of the producer was acknowledged");
         Ok(load)
     }
 
-    fn spawn(mut command: Command) -> Result<Self> {
+    fn spawn(client: Client, mut command: Command) -> Result<Self> {
         command.stdin(Stdio::piped()).stdout(Stdio::piped());
         let mut process = command.spawn().context("start the producer")?;
         let output = BufReader::new(process.stdout.take().context("no pipe from the producer")?);
-        Ok(Self { process: ChildGuard(process), output })
+        Ok(Self { client, process: ChildGuard(process), output })
     }
 
     /// Waits for all pending sends and returns the latencies since the last mark.
@@ -112,17 +119,19 @@ impl SteadyProducer {
         self.read(["age_micros"]).map(|[micros]| Duration::from_micros(micros))
     }
 
-    /// Stops the load and reads it back. Fails on a failed send or a lost or duplicated record.
-    /// Returns a summary.
+    /// Stops the load and reads it back. Fails on a failed send, a lost record, or a duplicate from
+    /// Java, whose producer is idempotent by default. Returns a summary.
     pub fn verify(mut self) -> Result<String> {
         self.process.0.stdin = None;
         let [acked, failed, lost, duplicated] =
             self.read(["acked", "failed", "lost", "duplicated"])?;
         let summary = format!(
-            "Java producer: {acked} acknowledged, {failed} failed, {lost} lost, \
-             {duplicated} duplicated"
+            "{:?} producer: {acked} acknowledged, {failed} failed, {lost} lost, \
+             {duplicated} duplicated",
+            self.client
         );
-        ensure!(failed + lost + duplicated == 0, "{summary}");
+        let may_duplicate = self.client == Client::Librdkafka;
+        ensure!(failed + lost == 0 && (duplicated == 0 || may_duplicate), "{summary}");
         Ok(summary)
     }
 
