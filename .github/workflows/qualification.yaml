@@ -18,6 +18,7 @@ jobs:
         - tiered-storage
         - kubernetes
         - day-2
+        - availability
         - connect
         - links
         - replacement

@@ -3,6 +3,7 @@
 
 mod aliases;
 mod auth_probe;
+mod availability;
 mod broken_image_rollout;
 mod broker_scaling;
 mod brokers;
@@ -12,6 +13,7 @@ mod capture;
 mod certificate;
 mod certificate_renewal;
 mod chart_lifecycle;
+mod chart_values;
 mod cli_restart_drain;
 pub(crate) mod cli_ui;
 mod client_stalls;
@@ -87,7 +89,7 @@ use std::thread::available_parallelism;
 use barnabas_testkit::artifacts::Binaries;
 use barnabas_testkit::cache;
 use barnabas_testkit::deployment;
-use barnabas_testkit::earlier_release::{EarlierRelease, V0_1_0, V0_2_0, V0_3_0};
+use barnabas_testkit::earlier_release::{EarlierRelease, V0_1_0, V0_2_0, V0_3_0, V0_4_0};
 use barnabas_testkit::error::{Failure, Result};
 use barnabas_testkit::kubernetes::Kubernetes;
 use barnabas_testkit::progress::step;
@@ -211,6 +213,7 @@ const QUEUE: &[Scenario] = &[
         isolation: Isolation::TOLERANT,
         run: container_images::run,
     },
+    Scenario { name: "chart-values", isolation: Isolation::TOLERANT, run: chart_values::run },
     Scenario { name: "name-collision", isolation: Isolation::SHARED, run: name_collision::run },
     Scenario {
         name: "password-rotation",
@@ -250,6 +253,21 @@ const DAY_2: &[Scenario] = &[
         run: scale_and_balance::run,
     },
     Scenario { name: "self-healing", isolation: Isolation::ALONE, run: self_healing::run },
+];
+
+/// Drains, lost nodes and rollouts by rack. They run in the `availability` stage, or when named.
+const AVAILABILITY: &[Scenario] = &[
+    Scenario {
+        name: "node-drain",
+        isolation: Isolation::ALONE,
+        run: availability::node_drain::run,
+    },
+    Scenario {
+        name: "rack-rollout",
+        isolation: Isolation::ALONE,
+        run: availability::rack_rollout::run,
+    },
+    Scenario { name: "node-loss", isolation: Isolation::ALONE, run: availability::node_loss::run },
 ];
 
 /// Scenarios with an object store. They run in the `bucket-scenarios` stage, or when named.
@@ -350,6 +368,11 @@ pub fn day_2() -> Vec<String> {
     DAY_2.iter().map(|scenario| scenario.name.to_owned()).collect()
 }
 
+/// Returns the scenarios of the `availability` stage.
+pub fn availability() -> Vec<String> {
+    AVAILABILITY.iter().map(|scenario| scenario.name.to_owned()).collect()
+}
+
 /// Returns the scenarios of the `bucket-scenarios` stage.
 pub fn with_bucket() -> Vec<String> {
     BUCKET.iter().map(|scenario| scenario.name.to_owned()).collect()
@@ -393,10 +416,9 @@ pub fn run(local_cluster: &LocalCluster, names: &[String]) -> Result<Tally> {
         })?;
     }
     let is_chosen = |one: &&Scenario| names.is_empty() || is_named(one);
-    let queued = QUEUE
-        .iter()
-        .filter(is_chosen)
-        .chain([LONG, DAY_2, BUCKET, CONNECT, GITOPS].into_iter().flatten().filter(is_named));
+    let queued = QUEUE.iter().filter(is_chosen).chain(
+        [LONG, DAY_2, AVAILABILITY, BUCKET, CONNECT, GITOPS].into_iter().flatten().filter(is_named),
+    );
     let queued: Vec<&Scenario> = queued.collect();
     let mut tally = run_concurrently(local_cluster, &kubernetes, queued.clone());
     tally.check("removal of their namespaces", || {
@@ -410,7 +432,7 @@ pub fn run(local_cluster: &LocalCluster, names: &[String]) -> Result<Tally> {
 }
 
 fn known_names() -> Vec<&'static str> {
-    let lists = [QUEUE, LONG, DAY_2, BUCKET, CONNECT, GITOPS, LAST, INSTALLATIONS];
+    let lists = [QUEUE, LONG, DAY_2, AVAILABILITY, BUCKET, CONNECT, GITOPS, LAST, INSTALLATIONS];
     lists.into_iter().flatten().map(|scenario| scenario.name).collect()
 }
 
@@ -461,7 +483,7 @@ pub fn upgrade() -> Result<Tally> {
     upgrade_from(&[V0_1_0, V0_2_0], UPGRADES)
 }
 
-/// Like [`upgrade`], from the last release: first only the operator, then the brokers and back.
+/// Like [`upgrade`], from 0.3.0: first only the operator, then the brokers and back.
 ///
 /// # Errors
 ///
@@ -472,6 +494,17 @@ pub fn upgrade_operator() -> Result<Tally> {
         &[V0_3_0],
         &[Scenario { name: "upgrade-from-0-3-0", isolation: Isolation::ALONE, run }],
     )
+}
+
+/// Like [`upgrade`], for only the operator of 0.4.0, and back.
+///
+/// # Errors
+///
+/// See [`upgrade`].
+pub fn roll_back_operator() -> Result<Tally> {
+    EarlierRelease::build_operator(V0_4_0)?;
+    let run = release_upgrade::operator_only::from_0_4_0;
+    upgrade_from(&[], &[Scenario { name: "upgrade-from-0-4-0", isolation: Isolation::ALONE, run }])
 }
 
 fn upgrade_from(releases: &[&str], scenarios: &[Scenario]) -> Result<Tally> {

@@ -14,6 +14,8 @@ pub const V0_1_0: &str = "c0544891e4f86477130f96183547974ec6920500";
 pub const V0_2_0: &str = "52bb32eba238251ec10320d81f4d1fa125578438";
 /// The commit of release 0.3.0.
 pub const V0_3_0: &str = "3374f4dd8fae7a374976d91c6b1ca01aca3fea61";
+/// The commit of release 0.4.0.
+pub const V0_4_0: &str = "c445cfe63427384f04c6e9b42d919ad7b0ff8bab";
 /// The binaries of a release, which are named like their packages.
 const PROGRAMS: [&str; 2] = ["barnabas-broker", "barnabas-operator"];
 /// The directory of the release's source tree.
@@ -34,14 +36,27 @@ impl EarlierRelease {
     ///
     /// Fails if the commit is missing or the build fails.
     pub fn build(commit: &str) -> Result<Self> {
-        let dir = cache::get_or_create("release", &[commit.as_bytes()], |dir| {
+        Self::build_programs("release", commit, &PROGRAMS)
+    }
+
+    /// Like [`Self::build`], without the broker.
+    ///
+    /// # Errors
+    ///
+    /// See [`Self::build`].
+    pub fn build_operator(commit: &str) -> Result<Self> {
+        Self::build_programs("release-operator", commit, &["barnabas-operator"])
+    }
+
+    fn build_programs(entry: &str, commit: &str, programs: &[&str]) -> Result<Self> {
+        let dir = cache::get_or_create(entry, &[commit.as_bytes()], |dir| {
             let what = format!("build the release {commit:.7} (once, many minutes)");
-            progress::step(&what, || build_commit(commit, dir))
+            progress::step(&what, || build_commit(commit, programs, dir))
         })?;
         Ok(Self { dir })
     }
 
-    /// The release's broker and operator.
+    /// The release's broker and operator, as far as they were built.
     pub fn binaries(&self) -> Binaries {
         let [broker, operator] = PROGRAMS.map(|name| self.dir.join(name));
         Binaries { broker, operator }
@@ -70,7 +85,7 @@ impl EarlierRelease {
     }
 }
 
-fn build_commit(commit: &str, dir: &Path) -> Result<()> {
+fn build_commit(commit: &str, programs: &[&str], dir: &Path) -> Result<()> {
     let (sources, archive) = (dir.join(SOURCES), dir.join("sources.tar"));
     let mut git = Command::new("git");
     git.current_dir(crate::repository()).args(["archive", "--output"]).arg(&archive).arg(commit);
@@ -81,8 +96,8 @@ fn build_commit(commit: &str, dir: &Path) -> Result<()> {
     files.set_preserve_mtime(false);
     files.unpack(&sources)?;
     fs::remove_file(&archive)?;
-    let built = artifacts::build_source_tree(&sources, &PROGRAMS)?;
-    for name in PROGRAMS {
+    let built = artifacts::build_source_tree(&sources, programs)?;
+    for name in programs {
         fs::copy(built.join(name), dir.join(name)).context(name)?;
     }
     Ok(())

@@ -387,7 +387,8 @@ fn run(command: Command) -> Result<()> {
         Command::Qualify { shards } => ci::qualify(&shards),
         Command::Scenarios { names, keep } => scenarios(&names, keep),
         Command::Upgrade => {
-            let mut tally = scenario::upgrade_operator()?;
+            let mut tally = scenario::roll_back_operator()?;
+            tally.add(scenario::upgrade_operator()?);
             tally.add(scenario::upgrade()?);
             tally.conclude()
         }

@@ -218,6 +218,18 @@ impl Fixture<'_> {
         self.kubectl(&["annotate", "pods", "-l", &label, &touched, "--overwrite"]).map(|_| ())
     }
 
+    /// Drains a Kubernetes node, runs `work`, and uncordons the node whatever the outcome.
+    pub(super) fn while_drained(
+        &self,
+        node: &str,
+        work: impl FnOnce() -> Result<()>,
+    ) -> Result<()> {
+        let drained = self.kubectl(&["drain", node, "--delete-emptydir-data", "--timeout=300s"]);
+        let outcome = drained.and_then(|_| work());
+        self.kubectl(&["uncordon", node])?;
+        outcome
+    }
+
     /// The only pod of a cluster.
     pub(super) fn pod(&self, cluster: &str) -> Result<String> {
         let label = format!("kafka.barnabas.dev/cluster={cluster}");

@@ -1,6 +1,7 @@
-//! Helpers to scrape, kill and restart the operator.
+//! Helpers to find, scrape, kill and restart the operator.
 
 use barnabas_testkit::deployment::OPERATOR_NAMESPACE;
+use barnabas_testkit::ensure;
 use barnabas_testkit::error::Result;
 use barnabas_testkit::prometheus::ScrapeTarget;
 
@@ -25,6 +26,30 @@ pub(super) fn targets(fixture: &Fixture<'_>) -> Result<Vec<ScrapeTarget>> {
         ..ScrapeTarget::default()
     };
     Ok(listed.split_whitespace().map(target).collect())
+}
+
+/// Returns the Kubernetes node of the pod that holds the Lease.
+pub(super) fn leader_node(fixture: &Fixture<'_>) -> Result<String> {
+    let holder = get(fixture, &["lease", LEASE], "{.spec.holderIdentity}")?;
+    ensure!(!holder.is_empty(), "no operator holds the Lease");
+    get(fixture, &["pod", &holder], "{.spec.nodeName}")
+}
+
+/// Waits until one operator pod is left and holds the Lease. Returns its Kubernetes node.
+pub(super) fn await_leader(fixture: &Fixture<'_>) -> Result<String> {
+    let mut node = String::new();
+    fixture.kubernetes.until("the only operator leads", READY_TIMEOUT, || {
+        let pods = get(fixture, &["pods", "-l", OPERATOR_LABEL], "{.items[*].metadata.name}")?;
+        ensure!(pods.split_whitespace().count() == 1, "the operator's pods are {pods}");
+        node = leader_node(fixture)?;
+        Ok(true)
+    })?;
+    Ok(node)
+}
+
+fn get(fixture: &Fixture<'_>, objects: &[&str], path: &str) -> Result<String> {
+    let output = format!("--output=jsonpath={path}");
+    fixture.kubernetes.kubectl(&[&["get", "-n", OPERATOR_NAMESPACE, &output], objects].concat())
 }
 
 /// Kills the operator and deletes its pod to avoid the restart backoff. The next pod must wait for

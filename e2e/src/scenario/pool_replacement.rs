@@ -74,9 +74,7 @@ fn roll(fixture: &Fixture<'_>) -> Result<()> {
 /// when its node is uncordoned.
 fn drain_nodes(fixture: &Fixture<'_>, brokers: Brokers<'_>) -> Result<()> {
     for node in fixture.kubectl(&["get", "nodes", "-o", "name"])?.lines() {
-        let drained = fixture.kubectl(&["drain", node, "--delete-emptydir-data", "--timeout=300s"]);
-        fixture.kubectl(&["uncordon", node])?;
-        drained?;
+        fixture.while_drained(node, || Ok(()))?;
     }
     brokers.await_healthy(3)?;
     let is_open = "--for=jsonpath={.spec.maxUnavailable}=1";

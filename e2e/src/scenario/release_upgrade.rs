@@ -2,6 +2,7 @@
 //! client, which sees delays but no errors.
 
 mod extensions;
+pub(super) mod operator_only;
 
 use std::ops::RangeInclusive;
 use std::time::Duration;
@@ -14,7 +15,7 @@ use barnabas_testkit::image::Image;
 use barnabas_testkit::release::LOCAL_REGISTRY;
 use barnabas_testkit::{deployment, ensure, release};
 use k8s_openapi::api::core::v1::Pod;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::scenario::brokers::{Brokers, ClientTimeout, THREE_NODE_POOL};
 use crate::scenario::chart_lifecycle::check_connect_permissions;
@@ -183,12 +184,15 @@ fn accepts_manifests_of(fixture: &Fixture<'_>, release: &EarlierRelease) -> Resu
 }
 
 fn enable_security(fixture: &Fixture<'_>) -> Result<()> {
+    fixture.patch_spec(CLUSTER, &json!({"listeners": secure_listeners()}))
+}
+
+fn secure_listeners() -> Value {
     let authentication = json!({"type": "scram-sha-512"});
-    let listeners = json!([
+    json!([
         {"name": "clients", "port": 9092},
         {"name": "users", "port": 9093, "tls": true, "authentication": authentication},
-    ]);
-    fixture.patch_spec(CLUSTER, &json!({"listeners": listeners}))
+    ])
 }
 
 fn create_user_and_produce<'a>(fixture: &'a Fixture<'a>) -> Result<User<'a>> {

@@ -124,6 +124,8 @@ pub(super) struct PodHistory {
     pub replaced: Vec<(Instant, String)>,
     /// The largest set of pods that were unavailable at the same time.
     pub max_unavailable: BTreeSet<String>,
+    /// Every such set.
+    pub unavailable: BTreeSet<BTreeSet<String>>,
 }
 
 impl PodHistory {
@@ -142,8 +144,9 @@ impl PodHistory {
             let unavailable = serving.iter().filter(|(_, serves)| !**serves).map(|(name, _)| name);
             let unavailable: BTreeSet<String> = unavailable.cloned().collect();
             if unavailable.len() > pods.max_unavailable.len() {
-                pods.max_unavailable = unavailable;
+                pods.max_unavailable.clone_from(&unavailable);
             }
+            pods.unavailable.insert(unavailable);
         }
         pods
     }

@@ -57,6 +57,27 @@ impl LocalCluster {
         stored.add(vec![node.start_kubelet()?])
     }
 
+    /// Cuts a node off without notice: its kubelet is suspended, and its pods keep running but reach
+    /// only each other.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the node does not exist or iptables fails.
+    pub fn cut_off_node(&self, name: &str) -> Result<()> {
+        self.signal_kubelet(name, Signal::STOP)?;
+        self.filter_node("-I", name)
+    }
+
+    /// Reverts [`LocalCluster::cut_off_node`].
+    ///
+    /// # Errors
+    ///
+    /// Fails if the node was not cut off.
+    pub fn reconnect_node(&self, name: &str) -> Result<()> {
+        self.filter_node("-D", name)?;
+        self.signal_kubelet(name, Signal::CONT)
+    }
+
     /// Drops all packets between a pod and other pods. The kubelet and external clients still reach
     /// it, so tests can check that an isolated leader acknowledges nothing.
     ///
@@ -94,6 +115,32 @@ impl LocalCluster {
             iptables.args(["-w", action, "FORWARD", direction, address, "-j", "DROP"]);
             process::output(&mut iptables)?;
         }
+        Ok(())
+    }
+
+    fn filter_node(&self, action: &str, name: &str) -> Result<()> {
+        let pods = self.node(name)?.pod_cidr();
+        // The control plane and the test's clients are local to the namespace.
+        let rules = [
+            ("FORWARD", "-s", "-d"),
+            ("FORWARD", "-d", "-s"),
+            ("INPUT", "-s", "-d"),
+            ("OUTPUT", "-d", "-s"),
+        ];
+        for (chain, inside, outside) in rules {
+            let mut iptables = network::in_namespace(self.slot(), "iptables");
+            iptables.args(["-w", action, chain, inside, &pods, "!", outside, &pods, "-j", "DROP"]);
+            process::output(&mut iptables)?;
+        }
+        Ok(())
+    }
+
+    fn signal_kubelet(&self, name: &str, signal: Signal) -> Result<()> {
+        let kubelet = self.node(name)?.kubelet_name();
+        // The node may have been restarted since this value was created.
+        let stored = Self::find(self.name())?.context("the test cluster no longer exists")?;
+        let daemon = stored.daemons().iter().find(|daemon| daemon.name == kubelet);
+        daemon.context(format!("{name} has no kubelet"))?.signal(signal);
         Ok(())
     }
 

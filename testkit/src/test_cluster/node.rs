@@ -33,6 +33,11 @@ impl<'a> Node<'a> {
         format!("node{}", self.number)
     }
 
+    /// The addresses of the node's pods.
+    pub(super) fn pod_cidr(self) -> String {
+        format!("{}/24", self.layout.slot.pod_range(self.number).0)
+    }
+
     /// The daemon name of the node's containerd.
     pub(super) fn runtime_name(self) -> String {
         format!("containerd-{}", self.name())

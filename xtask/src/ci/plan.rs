@@ -107,6 +107,7 @@ pub(super) const SHARDS: &[Shard] = &[
     },
     Shard { name: "kubernetes", phases: &[Phase::alone(&["scenarios"])] },
     Shard { name: "day-2", phases: &[Phase::alone(&["day-2"])] },
+    Shard { name: "availability", phases: &[Phase::alone(&["availability"])] },
     Shard { name: "connect", phases: &[Phase::alone(&["connect-scenarios"])] },
     Shard {
         name: "links",
@@ -132,7 +133,12 @@ pub(super) const SHARDS: &[Shard] = &[
     },
     Shard {
         name: "upgrade",
-        phases: &[Phase::alone(&["upgrade", "operator-upgrade", "bucket-upgrade"])],
+        phases: &[Phase::alone(&[
+            "upgrade",
+            "operator-upgrade",
+            "operator-rollback",
+            "bucket-upgrade",
+        ])],
     },
     Shard { name: "kind", phases: &[Phase::alone(&["kind", "drop-in"])] },
     Shard { name: "docker-kind", phases: &[Phase::alone(&["docker-kind"])] },

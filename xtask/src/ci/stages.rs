@@ -86,11 +86,13 @@ pub(super) const ALL: &[Stage] = &[
     stage("docker-compose", "The Compose guide with Docker", kind::run_compose_guide),
     stage("scenarios", "All scenarios on Kubernetes", scenarios),
     stage("day-2", "Scaling, rebalancing and rollouts under load", day_2),
+    stage("availability", "Drains, lost nodes and rollouts by rack", availability),
     stage("bucket-scenarios", "Tiered storage and restores on Kubernetes", bucket_scenarios),
     stage("connect-scenarios", "Debezium and MirrorMaker 2 on Kubernetes", connect_scenarios),
     stage("gitops", "The sync engines of Argo CD and Flux", gitops),
     stage("upgrade", "Upgrades from earlier releases under load", scenario::upgrade),
     stage("operator-upgrade", "An upgrade from 0.3.0, and back", scenario::upgrade_operator),
+    stage("operator-rollback", "The operator from 0.4.0, and back", scenario::roll_back_operator),
     stage("bucket-upgrade", "Upgrade and rollback with backups", || {
         with_cli(tiered_storage::upgrade::run)
     }),
@@ -535,6 +537,10 @@ fn scenarios() -> Result<Tally> {
 
 fn day_2() -> Result<Tally> {
     on_new_cluster(&format!("day-2-{}", scenario::test_cluster_name()), &scenario::day_2())
+}
+
+fn availability() -> Result<Tally> {
+    on_new_cluster(&format!("avail-{}", scenario::test_cluster_name()), &scenario::availability())
 }
 
 fn bucket_scenarios() -> Result<Tally> {

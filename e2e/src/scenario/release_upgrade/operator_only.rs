@@ -1,0 +1,122 @@
+//! Only the operator is upgraded from 0.4.0, and rolled back while a node is drained.
+//!
+//! The brokers run the checkout's image, which saves building those of 0.4.0. The other upgrades
+//! cover older brokers.
+
+use std::collections::BTreeMap;
+
+use barnabas_testkit::artifacts::Binaries;
+use barnabas_testkit::deployment::{self, BROKER_IMAGE, OPERATOR_NAMESPACE};
+use barnabas_testkit::earlier_release::{EarlierRelease, V0_4_0};
+use barnabas_testkit::error::{Context, Result};
+use barnabas_testkit::image::Image;
+use barnabas_testkit::release::LOCAL_REGISTRY;
+use barnabas_testkit::{ensure, fail, repository};
+use serde_json::{Value, json};
+
+use super::{
+    CLUSTER, ROLLOUT_TIMEOUT, accepts_manifests_of, create_user_and_produce, install_next,
+    secure_listeners, verify_record,
+};
+use crate::scenario::brokers::{Brokers, ClientTimeout};
+use crate::scenario::context::{Fixture, NO_DNS_WAIT, manifest};
+use crate::scenario::operator;
+
+/// The tag of the earlier operator's image. The checkout may still have the same version.
+const TAG: &str = "0.4.0-released";
+
+pub(in crate::scenario) fn from_0_4_0(fixture: &Fixture<'_>) -> Result<()> {
+    let release = EarlierRelease::build_operator(V0_4_0)?;
+    let install_earlier = || {
+        let values = [&format!("image.tag={TAG}"), NO_DNS_WAIT];
+        deployment::install_chart(&fixture.kubernetes, &release.chart(), &values)
+    };
+    load_images(fixture, &release)?;
+    install_earlier()?;
+    let brokers = create_cluster(fixture)?;
+    let user = create_user_and_produce(fixture)?;
+    let load = brokers.load(ClientTimeout::Default)?;
+    let (pods, secrets) = (brokers.list()?, read_secrets(fixture)?);
+
+    upgrade_chart_with_reused_values(fixture)?;
+    install_next(fixture)?;
+    await_takeover(fixture, 1)?;
+    ensure!(brokers.list()? == pods, "the upgrade restarted a broker");
+    ensure_secrets(fixture, &secrets).context("the upgrade")?;
+    accepts_manifests_of(fixture, &release)?;
+
+    // The earlier operator inherits the PodDisruptionBudget of a drain.
+    let [first, second, _] = pods.as_slice() else { fail!("{pods:?}") };
+    fixture.while_drained(&first.node, || {
+        install_earlier()?;
+        operator::await_leader(fixture).map(drop)
+    })?;
+    await_takeover(fixture, 2)?;
+    brokers.await_healthy(3)?;
+    ensure!(brokers.list()?[1..] == pods[1..], "the rollback restarted a broker");
+    ensure_secrets(fixture, &secrets).context("the rollback")?;
+
+    fixture.while_drained(&second.node, || Ok(())).context("a drain after the rollback")?;
+    brokers.await_healthy(3)?;
+    ensure!(brokers.by_id(second.id)?.uid != second.uid, "the drain evicted no broker");
+    brokers.verify(load)?;
+    verify_record(&user)
+}
+
+fn load_images(fixture: &Fixture<'_>, release: &EarlierRelease) -> Result<()> {
+    let name = format!("{LOCAL_REGISTRY}/operator:{TAG}");
+    let operator = Image::for_binary(&name, &release.binaries().operator, "barnabas-operator");
+    fixture.local_cluster.load(&operator)?;
+    fixture.local_cluster.load(&Image::for_broker(BROKER_IMAGE, &Binaries::build()?.broker))
+}
+
+fn create_cluster<'a>(fixture: &'a Fixture<'a>) -> Result<Brokers<'a>> {
+    let pool = json!({"name": "brokers", "replicas": 3, "storage": {"size": "1Gi"}});
+    let spec = json!({"image": BROKER_IMAGE, "listeners": secure_listeners(), "nodePools": [pool]});
+    fixture.apply(&manifest("KafkaCluster", CLUSTER, &spec))?;
+    fixture.await_reconciled(CLUSTER, ROLLOUT_TIMEOUT)?;
+    let brokers = Brokers::new(fixture, CLUSTER);
+    brokers.create_topic("")?;
+    Ok(brokers)
+}
+
+/// The new chart must work without its new values, and with the earlier image.
+fn upgrade_chart_with_reused_values(fixture: &Fixture<'_>) -> Result<()> {
+    let chart = repository().join("charts/barnabas-operator").display().to_string();
+    let upgrade = ["upgrade", "barnabas-operator", &chart, "--namespace", OPERATOR_NAMESPACE];
+    let options = ["--reuse-values", "--wait", "--timeout=120s"];
+    fixture.kubernetes.helm(&[&upgrade[..], &options].concat()).map(drop)
+}
+
+/// Waits until the operator that was just installed has reconciled the cluster and the user. A new
+/// generation shows that, so each `round` makes another harmless edit.
+fn await_takeover(fixture: &Fixture<'_>, round: u32) -> Result<()> {
+    operator::await_leader(fixture)?;
+    fixture.patch_spec(CLUSTER, &json!({"rollout": {"soakSeconds": round}}))?;
+    let patch = json!({"spec": {"quotas": {"producerByteRate": round * 1_000_000}}}).to_string();
+    fixture.kubectl(&["patch", "kafkauser/app", "--type=merge", "-p", &patch])?;
+    fixture.await_reconciled(CLUSTER, ROLLOUT_TIMEOUT)?;
+    fixture.await_object("kafkauser/app", "is reconciled", |_| true)?;
+    fixture.await_ready("kafkauser/app")
+}
+
+/// The Secrets by name, without the API server's bookkeeping.
+fn read_secrets(fixture: &Fixture<'_>) -> Result<BTreeMap<String, Value>> {
+    let mut secrets = BTreeMap::new();
+    for name in fixture.kubectl(&["get", "secrets", "-o", "name"])?.lines() {
+        let mut secret = fixture.get(name)?;
+        secret["metadata"]["resourceVersion"].take();
+        secret["metadata"]["managedFields"].take();
+        secrets.insert(name.to_owned(), secret);
+    }
+    ensure!(secrets.contains_key("secret/app"), "the Secrets are {:?}", secrets.keys());
+    Ok(secrets)
+}
+
+fn ensure_secrets(fixture: &Fixture<'_>, before: &BTreeMap<String, Value>) -> Result<()> {
+    let after = read_secrets(fixture)?;
+    match before.keys().chain(after.keys()).find(|name| before.get(*name) != after.get(*name)) {
+        Some(name) => fail!("{name} has changed"),
+        None => Ok(()),
+    }
+}
