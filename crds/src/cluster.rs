@@ -51,9 +51,9 @@ pub use metadata_version::{
 };
 pub use pool::{AutoExpand, NodePool, Role, Storage};
 pub use quotas::{DefaultUserQuotas, DefaultUserQuotasStatus};
-pub use rack::{Rack, ZONE};
+pub use rack::{CriticalRack, Rack, ZONE};
 pub(crate) use rejected::declare_rejected_fields;
-pub use rollout::{Rollout, RolloutPhase, RolloutStatus};
+pub use rollout::{RestartUnit, Rollout, RolloutPhase, RolloutStatus};
 pub use self_healing::SelfHealing;
 pub use services::ServiceMetadata;
 pub use status::{
@@ -607,6 +607,11 @@ pub struct KafkaClusterStatus {
     /// thirds of its lifetime.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate_expires: Option<String>,
+
+    /// The racks whose loss would stop the controller quorum or `acks=all` writes. Lists at most
+    /// five.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub critical_racks: Vec<CriticalRack>,
 
     /// Whether a topic allowed unclean leader elections when the brokers last responded. If so, the
     /// operator restarts no broker while it cannot see the ISRs.

@@ -87,6 +87,12 @@ impl StatusMetrics for KafkaCluster {
         let nodes = &self.status.as_ref()?.nodes;
         Some(nodes.iter().filter(|node| node.restart.is_some()).count())
     }
+
+    fn kind_series(&self) -> Vec<MetricFamily> {
+        let Some(status) = &self.status else { return Vec::new() };
+        let (namespace, name) = (self.namespace().unwrap_or_default(), self.name_any());
+        CRITICAL_RACKS.series([&namespace, &name], status.critical_racks.len() as f64)
+    }
 }
 
 impl StatusMetrics for KafkaTopic {
@@ -267,6 +273,12 @@ const TO_RESTART: Family<2> = Family {
     labels: ["namespace", "cluster"],
 };
 
+const CRITICAL_RACKS: Family<2> = Family {
+    name: "barnabas_critical_racks",
+    help: "Racks of a cluster whose loss would stop the controller quorum or acks=all writes",
+    labels: ["namespace", "cluster"],
+};
+
 impl<const N: usize> Family<N> {
     /// Builds a single-series family. The registry merges families by name.
     ///
@@ -366,6 +378,7 @@ mod tests {
                 "lastTransitionTime": "2026-01-01T00:00:00Z",
             }],
             "brokers": "1/3",
+            "criticalRacks": [{"name": "a", "stopsQuorum": true, "partitions": 0}],
             "nodes": [
                 {"id": 0, "pod": "events-brokers-0", "state": "Running"},
                 {"id": 1, "pod": "events-brokers-1", "state": "Running", "restart": "why"},
@@ -423,6 +436,7 @@ mod tests {
             format!("barnabas_brokers{{{cluster},state=\"ready\"}} 1"),
             format!("barnabas_brokers{{{cluster},state=\"expected\"}} 3"),
             format!("barnabas_nodes_to_restart{{{cluster}}} 1"),
+            format!("barnabas_critical_racks{{{cluster}}} 1"),
             certificate("clients", "", 3),
             certificate("nodes", "", 2),
         ];
@@ -447,7 +461,7 @@ mod tests {
         }
         let text = metrics.text();
         let exported = |name: &str| text.lines().filter(|line| line.contains(name)).count();
-        assert_eq!((exported("\"bc\""), exported("\"c\"")), (8, 8), "{text}");
+        assert_eq!((exported("\"bc\""), exported("\"c\"")), (9, 9), "{text}");
     }
 
     #[test]
@@ -531,7 +545,7 @@ mod tests {
         resources.watch(store);
         writer.apply_watcher_event(&Event::Apply(stalled()));
         let series = || resources.collect().iter().map(|it| it.get_metric().len()).sum::<usize>();
-        assert_eq!(series(), 6);
+        assert_eq!(series(), 7);
         writer.apply_watcher_event(&Event::Delete(stalled()));
         assert_eq!(series(), 0);
     }
@@ -547,7 +561,7 @@ mod tests {
             metrics.record_certificate(&events(), Some(Timestamp::UNIX_EPOCH));
             let expiry = CaExpiries::from([("nodes", Timestamp::UNIX_EPOCH)]);
             metrics.resources.record_cas(&events(), expiry);
-            assert_eq!(exported(), 8);
+            assert_eq!(exported(), 9);
             metrics.step_down();
             assert_eq!(exported(), 0);
         }

@@ -1,6 +1,7 @@
 //! Rack awareness.
 
 use kube::KubeSchema;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// The well-known Kubernetes label for a node's zone.
@@ -24,4 +25,16 @@ pub struct Rack {
 
 fn zone() -> String {
     ZONE.to_owned()
+}
+
+/// A rack whose loss the cluster would not survive.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct CriticalRack {
+    /// Name of the rack.
+    pub name: String,
+    /// Whether the other racks have no majority of the voters.
+    pub stops_quorum: bool,
+    /// The number of partitions that would reject `acks=all` writes.
+    pub partitions: i32,
 }

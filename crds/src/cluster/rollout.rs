@@ -25,6 +25,19 @@ pub struct Rollout {
     /// stops. Defaults to true.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub auto_rollback: Option<bool>,
+    /// How many nodes restart at once after the canary. With `Rack`, a whole rack does if a
+    /// majority of the voters remains and no partition has two replicas in it. Defaults to `Node`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub restart_by: Option<RestartUnit>,
+}
+
+/// The nodes that restart together.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub enum RestartUnit {
+    /// One node.
+    Node,
+    /// The nodes of one rack where that is safe, and otherwise one node.
+    Rack,
 }
 
 /// The progress of the current rollout, or the report of the last one.

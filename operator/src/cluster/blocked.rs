@@ -47,7 +47,9 @@ pub(super) async fn report(
     let admin = context.admins.get(&key);
     query_brokers(&admin, spec, state).await;
     state.released_hold = Box::pin(release_clients((context, resource), spec, state)).await;
-    let budget = objects::budget_change(&spec.as_observed(state), &state.observed);
+    state.healing = context.cordoned.get();
+    let target = spec.as_observed(state);
+    let budget = objects::budget_change(&target, &target.budget, &state.observed);
     let steps = Vec::from_iter(budget.map(PlanStep::Kubernetes));
     execute(context, resource, &steps, (spec, &state.observed)).await?;
     let (status, mut health) = availability(resource, spec, state);
@@ -55,6 +57,7 @@ pub(super) async fn report(
     let problem = (!health.ready.0).then(|| format!("; {}", health.message));
     let mut health = health.with_failure(cause);
     health.message.extend(problem);
+    let health = status::drains::explain(health, &target, state);
     store(context, resource, status, &health).await
 }
 

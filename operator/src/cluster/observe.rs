@@ -210,8 +210,11 @@ async fn racks(
     pods: impl Iterator<Item = &Pod>,
 ) -> kube::Result<BTreeMap<String, Option<String>>> {
     let api: Api<Node> = Api::all(client.clone());
-    let waiting = pods.filter(|pod| waits_for_rack(pod));
-    let nodes = waiting.filter_map(|pod| pod.spec.as_ref()?.node_name.clone());
+    // A dedicated controller registers no rack with Kafka.
+    let is_controller =
+        |pod: &Pod| pod.labels().get(labels::BROKER).is_some_and(|it| it == "false");
+    let pods = pods.filter(|pod| waits_for_rack(pod) || is_controller(pod));
+    let nodes = pods.filter_map(|pod| pod.spec.as_ref()?.node_name.clone());
     let mut racks = BTreeMap::new();
     for node in nodes.collect::<BTreeSet<_>>() {
         let rack = match api.get_metadata_opt(&node).await {

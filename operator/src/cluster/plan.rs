@@ -3,6 +3,7 @@
 pub(crate) mod addresses;
 pub(crate) mod admission;
 pub(crate) mod auto_join;
+pub(crate) mod budget;
 pub(crate) mod claims;
 pub(crate) mod client_hold;
 mod config_files;
@@ -28,6 +29,7 @@ pub(crate) mod pools;
 mod preconditions;
 pub(crate) mod quorum;
 pub(crate) mod quotas;
+mod rack_roll;
 pub(crate) mod racks;
 pub(crate) mod rebuild_step;
 pub(crate) mod recovery;
@@ -89,7 +91,8 @@ pub(crate) fn plan(target: &DesiredState, state: &ClusterState) -> ClusterPlan {
         Err(conflict) => (Vec::new(), RollAction::Done, Some(conflict)),
     };
     let review = maintenance::review(cluster, state, &proposals, is_complete);
-    let schedule = schedule(&proposals, review.hold.is_some());
+    let mut schedule = schedule(&proposals, review.hold.is_some());
+    budget::close_for_restarts(&mut schedule, cluster, state);
     let next = restarts::as_scheduled(next, &schedule.steps, review.hold.is_some());
     ClusterPlan { steps: schedule.steps, next, conflict, nodes, started: schedule.started, review }
 }

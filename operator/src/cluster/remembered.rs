@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use barnabas_crds::KafkaCluster;
 use barnabas_crds::cluster::{DefaultUserQuotasStatus, PlanStatus};
-use barnabas_crds::condition::RECONCILING;
+use barnabas_crds::condition::{RECONCILING, STALLED};
 use serde_json::json;
 
 use super::settings::NodeSettings;
@@ -27,6 +27,8 @@ pub(crate) struct Remembered {
     pub may_elect_unclean: bool,
     /// Whether a rolling update was in progress after the last reconciliation.
     pub rolling: bool,
+    /// Whether the last reconciliation reported `Stalled`.
+    pub is_stalled: bool,
     pub history: PlanHistory,
     pub admitted: Option<NodeSettings>,
     pub gate: RolloutGate,
@@ -50,6 +52,7 @@ impl Remembered {
             default_quotas: status.default_user_quotas.unwrap_or_default(),
             may_elect_unclean: status.unclean_elections.unwrap_or(status.quorum_formed),
             rolling: is_rolling(raw),
+            is_stalled: status.conditions.iter().any(|it| it.type_ == STALLED),
             history: PlanHistory::of(raw),
             admitted: None,
             gate: RolloutGate::Closed,

@@ -135,7 +135,7 @@ pub(crate) fn build(cluster: &Target) -> Vec<Rendered> {
     objects.extend([
         rendered(headless_service::build(cluster)),
         rendered(bootstrap_service::build(cluster)),
-        rendered(pod_disruption_budget::build(cluster)),
+        rendered(pod_disruption_budget::build(cluster, &cluster.budget)),
     ]);
     for endpoint in endpoints::all(cluster) {
         objects.push(rendered(broker_services::build(cluster, endpoint)));

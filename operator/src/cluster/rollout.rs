@@ -25,7 +25,7 @@ use super::plan::admission::Admitted;
 use super::plan::desired::DesiredState;
 use super::plan::dns::cached_by_clients;
 use super::plan::schedule::Operation;
-use super::plan::step::{KubeAction, PlanStep};
+use super::plan::step::PlanStep;
 use super::remembered::Remembered;
 use super::spec::rollout::PROBE_TOPIC;
 use super::state::ClusterState;
@@ -114,15 +114,12 @@ impl Rollout {
         plan: &ClusterPlan,
     ) -> kube::Result<ControlFlow<()>> {
         let Some(mut next) = self.record.clone() else { return Ok(ControlFlow::Continue(())) };
-        let restarted = plan.steps.iter().find_map(|step| match step {
-            PlanStep::Kubernetes(KubeAction::Restart { pod, .. }) => {
-                cluster.pools.iter().find_map(|pool| pool.node_id(pod))
-            }
-            _ => None,
-        });
+        let pods = plan.steps.iter().filter_map(PlanStep::restarted_pod);
+        let restarted: Vec<i32> =
+            pods.filter_map(|pod| cluster.pools.iter().find_map(|it| it.node_id(pod))).collect();
         let reconfigures = plan.started == Some(Operation::Reconfigure);
         machine::expose(&mut next, context.io.now().as_second(), |id| {
-            restarted == Some(id) || reconfigures && cluster.gate.admits(id)
+            restarted.contains(&id) || reconfigures && cluster.gate.admits(id)
         });
         let is_stored = self.record.as_ref() == Some(&next)
             || self.persist((context, raw), cluster, next).await?;

@@ -1,12 +1,14 @@
 //! The observed state of a cluster, in Kubernetes and in Kafka. No I/O.
 
 pub(crate) mod bucket;
+pub(crate) mod budget;
 pub(crate) mod config_ledger;
 pub(crate) mod healing;
 pub(crate) mod holds;
 pub(crate) mod live;
 pub(crate) mod moves;
 pub(crate) mod observed;
+pub(crate) mod outage;
 pub(crate) mod peers;
 pub(crate) mod volumes;
 

@@ -4,10 +4,12 @@ pub(crate) mod bootstrap;
 pub(crate) mod bucket;
 pub(crate) mod console;
 mod crash;
+pub(crate) mod drains;
 pub(crate) mod exposure;
 pub(crate) mod moves;
 mod peers;
 mod plan;
+mod racks;
 pub(crate) mod report;
 pub(crate) mod store;
 
@@ -46,6 +48,8 @@ const GROWING: &str = "GrowingStorage";
 const POOLS_MAX: usize = 16;
 /// `Reconciling` reason while voters change.
 const VOTERS: &str = "ChangingVoters";
+/// The start of the message of a degraded cluster.
+const SERVED: &str = "clients are served, but ";
 
 /// The state that the status is computed from.
 #[derive(Clone, Copy, Debug)]
@@ -210,7 +214,19 @@ pub(crate) fn availability(cluster: &Target, inputs: &StatusInputs<'_>) -> Healt
     {
         health = serving(health, inputs.nodes, live);
     }
-    health
+    without_bootstrap(health, inputs)
+}
+
+/// Clears readiness while brokers run but none of their pods is ready, since the bootstrap Services
+/// then have no endpoint.
+fn without_bootstrap(health: Health, inputs: &StatusInputs<'_>) -> Health {
+    let mut pods = inputs.nodes.iter().filter(|it| it.broker).filter_map(|it| it.pod.as_ref());
+    if pods.clone().any(|it| it.phase == PodState::Ready) || !pods.any(|it| it.is_serving) {
+        return health;
+    }
+    let cause = health.message.strip_prefix(SERVED).unwrap_or(&health.message);
+    let message = format!("new clients cannot connect, because no broker pod is ready: {cause}");
+    Health { ready: (false, "BootstrapUnavailable"), message, unobserved: None, ..health }
 }
 
 /// Explains why running pods are not replaced with their new template.
@@ -236,7 +252,7 @@ fn blocking_problem(cluster: &Target, inputs: &StatusInputs<'_>) -> Option<Strin
     let awaited = unready(inputs).filter(|node| is_relied_on(node, inputs))?.id;
     let (id, pool) = cluster.nodes().find(|(id, _)| *id == awaited)?;
     let pod = inputs.observed.pods.get(&pool.pod(id))?;
-    problem(id, pod, inputs.observed).map(|(_, message)| message)
+    silent_host_message(id, pod).or_else(|| Some(problem(id, pod, inputs.observed)?.1))
 }
 
 /// Derives a multi-node cluster's health from its partitions. It is ready while each has a leader
@@ -262,7 +278,7 @@ fn serving(mut health: Health, nodes: &[Node], live: &KafkaState) -> Health {
         return Health { stalled, ..Health::reconciling(reason, message) };
     }
     if !health.ready.0 {
-        health.message = format!("clients are served, but {}", health.message);
+        health.message = format!("{SERVED}{}", health.message);
         health.ready = (true, "Degraded");
     } else if live.quorum.leader.is_none() {
         // Brokers keep serving for a while without a controller.
@@ -306,12 +322,17 @@ fn not_serving(cluster: &Target, inputs: &StatusInputs<'_>) -> Option<Health> {
     Some(not_ready(node.id, pod, inputs.observed, *fenced))
 }
 
-/// Returns the first unready node, preferring one that blocks restarts.
+/// Returns the first unready node, preferring one whose Kubernetes node is silent, and then one that
+/// blocks restarts.
 fn unready<'a>(inputs: &StatusInputs<'a>) -> Option<&'a Node> {
     let is_unready =
         |node: &&Node| node.pod.as_ref().is_none_or(|pod| pod.phase != PodState::Ready);
-    let mut unready = inputs.nodes.iter().filter(is_unready);
-    unready.clone().find(|node| is_relied_on(node, inputs)).or_else(|| unready.next())
+    let is_on_silent_host = |node: &Node| {
+        let pod = node.pod.as_ref().and_then(|pod| inputs.observed.pods.get(&pod.name));
+        pod.is_some_and(|pod| silent_host_message(node.id, pod).is_some())
+    };
+    let unready = inputs.nodes.iter().filter(is_unready);
+    unready.min_by_key(|node| (!is_on_silent_host(node), !is_relied_on(node, inputs)))
 }
 
 fn is_relied_on(node: &Node, inputs: &StatusInputs<'_>) -> bool {
@@ -332,6 +353,9 @@ fn not_ready(node_id: i32, pod: &str, observed: &Observed, fenced: bool) -> Heal
     if pods::is_lost(pod, observed.at) {
         return Health::stalled("NodeLost", stuck_terminating_message(node_id, pod));
     }
+    if let Some(message) = silent_host_message(node_id, pod) {
+        return Health::reconciling("NodeNotReady", message);
+    }
     if pod.metadata.deletion_timestamp.is_some() {
         return Health::reconciling("Restarting", format!("broker {node_id} is shutting down"));
     }
@@ -348,7 +372,25 @@ fn not_ready(node_id: i32, pod: &str, observed: &Observed, fenced: bool) -> Heal
         );
         return Health::reconciling("BrokerFenced", message);
     }
+    if pods::is_main_serving(pod, BROKER_CONTAINER) {
+        let message = format!("a sidecar of broker {node_id} is not ready");
+        return Health::reconciling("Starting", message);
+    }
     Health::reconciling("Starting", format!("broker {node_id} is starting"))
+}
+
+/// Names the Kubernetes node of a pod if that node has stopped reporting. Kubernetes then clears
+/// only the pod's `Ready` condition, whereas a kubelet would give a reason.
+fn silent_host_message(node_id: i32, pod: &Pod) -> Option<String> {
+    let conditions = pod.status.as_ref()?.conditions.as_ref()?;
+    let find = |type_: &str| conditions.iter().find(|it| it.type_ == type_);
+    let (ready, host) = (find("Ready")?, pod.spec.as_ref()?.node_name.as_ref()?);
+    let is_silent = ready.status != "True"
+        && matches!(ready.reason.as_deref(), None | Some("" | "NodeNotReady"))
+        && find("ContainersReady")?.status == "True";
+    is_silent.then(|| {
+        format!("Kubernetes node {host} is not ready, and runs broker {node_id}: check the machine")
+    })
 }
 
 /// Returns the condition reason and message for a pod that cannot start.
@@ -406,7 +448,9 @@ fn work_in_progress(
 ) -> Option<(&'static str, String)> {
     match next {
         RollAction::Restart { pod, why, .. } => {
-            return Some((ROLLING, format!("restarting {pod}: {why}")));
+            let others = steps.iter().filter_map(PlanStep::restarted_pod).filter(|it| *it != pod);
+            let pods: Vec<&str> = [pod].into_iter().chain(others).map(String::as_str).collect();
+            return Some((ROLLING, format!("restarting {}: {why}", pods.join(", "))));
         }
         RollAction::Wait(message) => return Some((ROLLING, message.clone())),
         RollAction::Pause(message) => return Some((PAUSED, message.clone())),

@@ -11,6 +11,7 @@ use k8s_openapi::api::networking::v1::NetworkPolicyEgressRule;
 use super::remembered::Remembered;
 use super::settings::NodeSettings;
 use super::spec::{Spec, TlsStage, rollout, scaling};
+use super::state::budget::Budget;
 
 /// The part of a spec that can be applied now, with the decisions of
 /// [`desired_state`](super::plan::desired::desired_state).
@@ -48,8 +49,7 @@ pub(crate) struct Target {
     pub known_voters: BTreeSet<i32>,
     /// `bootstrap.servers` by listener, as last written to the status.
     pub known_addresses: BTreeMap<String, String>,
-    /// `maxUnavailable` of the PodDisruptionBudget.
-    pub disruptions: i32,
+    pub budget: Budget,
     pub client_hold: Option<ClientHold>,
 }
 
@@ -84,7 +84,7 @@ impl Target {
             demoted: BTreeSet::new(),
             known_voters: remembered.voters.clone(),
             known_addresses: remembered.addresses.clone(),
-            disruptions: 1,
+            budget: Budget::UNRESTRICTED,
             client_hold: None,
         }
     }

@@ -2253,6 +2253,12 @@ spec:
                     maximum: 604800.0
                     minimum: 10.0
                     type: integer
+                  restartBy:
+                    description: The nodes that restart together.
+                    enum:
+                    - Node
+                    - Rack
+                    type: string
                   soakSeconds:
                     description: How long the canary must stay healthy before the rollout continues. Defaults to 15.
                     maximum: 604800.0
@@ -2595,6 +2601,27 @@ spec:
                 - listener
                 - url
                 type: object
+              criticalRacks:
+                description: The racks whose loss would stop the controller quorum or `acks=all` writes. Lists at most five.
+                items:
+                  description: A rack whose loss the cluster would not survive.
+                  properties:
+                    name:
+                      description: Name of the rack.
+                      type: string
+                    partitions:
+                      description: The number of partitions that would reject `acks=all` writes.
+                      format: int32
+                      type: integer
+                    stopsQuorum:
+                      description: Whether the other racks have no majority of the voters.
+                      type: boolean
+                  required:
+                  - name
+                  - partitions
+                  - stopsQuorum
+                  type: object
+                type: array
               defaultUserQuotas:
                 description: The quotas that apply to users without their own.
                 properties:

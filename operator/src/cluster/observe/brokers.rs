@@ -124,7 +124,12 @@ async fn query(
     let cordoned = check_cordon && admin.places_on_at_most(remaining).await?;
     let mut partitions = admin.partitions().await?;
     let reassignments = admin.load_reassignments(&mut partitions).await?;
-    let needs_min_isr = |p: &&Partition| restarts || p.under_replicated();
+    let rack = |id: &i32| brokers.get(id)?.rack.as_ref();
+    let has_racks = brokers.keys().filter_map(rack).collect::<BTreeSet<_>>().len() > 1;
+    let shares_rack = |p: &Partition| {
+        has_racks && p.replicas.iter().map(rack).collect::<BTreeSet<_>>().len() < p.replicas.len()
+    };
+    let needs_min_isr = |p: &&Partition| restarts || p.under_replicated() || shares_rack(p);
     let topics: BTreeSet<&str> =
         partitions.iter().filter(needs_min_isr).map(|p| &*p.topic).collect();
     let topics: Vec<String> = topics.into_iter().map(str::to_owned).collect();

@@ -8,18 +8,16 @@ use kube::{Api, Client, ResourceExt};
 
 use crate::cluster::Context;
 use crate::cluster::spec::Spec;
-use crate::cluster::state::healing::HealingState;
+use crate::cluster::state::healing::{HealingState, SELECTED_NODE};
 use crate::cluster::state::observed::Observed;
 use crate::k8s::pods::unschedulable;
 
 const HOSTNAME: &str = "kubernetes.io/hostname";
 const NAME_FIELD: &str = "metadata.name";
-/// The scheduler sets this PVC annotation to the Node for which a volume is provisioned.
-const SELECTED_NODE: &str = "volume.kubernetes.io/selected-node";
 
 /// Sends requests only for unschedulable pods. A failure does not stop the reconciliation.
 pub(crate) async fn read(context: &Context, cluster: &Spec, observed: &Observed) -> HealingState {
-    let mut state = HealingState { cordoned: context.cordoned.get(), ..HealingState::default() };
+    let mut state = context.cordoned.get();
     if !cluster.self_healing.rebuild_lost_brokers {
         return state;
     }

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use super::nodes::nodes;
 use super::step::{KubeAction, PlanStep};
 use super::{
-    addresses, auto_join, client_hold, config_files, cordon, dns, healing, http_apis,
+    addresses, auto_join, budget, client_hold, config_files, cordon, healing, http_apis,
     image_history, metadata_version, pools, quorum, racks, recovery, roll, scale, scaling,
     tls_migration, unbound_claims,
 };
@@ -16,8 +16,6 @@ use crate::cluster::conflict::Conflict;
 use crate::cluster::resources::{build, egress};
 use crate::cluster::spec::{Spec, TlsStage};
 use crate::cluster::state::ClusterState;
-use crate::cluster::state::live::KafkaState;
-use crate::cluster::state::observed::Observed;
 use crate::cluster::target::Target;
 use crate::k8s::rendered::Rendered;
 
@@ -53,7 +51,7 @@ pub(super) fn desired_state(
     let excluded = excluded.or(tls_migration::exclude_conflicting(&mut cluster, observed, live)?);
     cluster.quorum_formed |= quorum::formed_before(observed);
     let scaling::ScalingProgress { waits, blocked } = scaling::adjust(&mut cluster, cluster_state);
-    cluster.disruptions = disruptions(&cluster, observed, live);
+    cluster.budget = budget::desired(&cluster, cluster_state);
     cluster.demoted = healing::demoted(&cluster, cluster_state);
     cluster.egress = egress::rules(&cluster, &observed.egress, &observed.pods);
     cluster.closed_ports = http_apis::closed_ports(&cluster, observed);
@@ -84,7 +82,7 @@ pub(super) fn as_observed(spec: &Spec, state: &ClusterState) -> Target {
     for pool in &mut cluster.pools {
         pool.replicas = observed.replicas(pool).unwrap_or_default();
     }
-    cluster.disruptions = disruptions(&cluster, observed, state.live.as_ref());
+    cluster.budget = budget::desired(&cluster, state);
     cluster
 }
 
@@ -135,46 +133,4 @@ fn feasible(spec: &Spec, state: &ClusterState) -> Result<FeasibleSpec, Conflict>
         left_out => left_out,
     };
     Ok(FeasibleSpec { cluster, abandoned, excluded: excluded.or(abandoned_conflict).or(left_out) })
-}
-
-/// Returns how many pods may be evicted: none while a partition is under-replicated or a voter
-/// is not caught up. Keeps the current value if the Kafka state is unknown.
-fn disruptions(cluster: &Target, observed: &Observed, live: Option<&KafkaState>) -> i32 {
-    match live {
-        _ if cluster.nodes().count() == 1 => 1,
-        _ if !dns::cached_by_clients(cluster, observed).is_empty() => 0,
-        Some(live) => {
-            let mut controllers =
-                cluster.nodes().filter(|(id, pool)| pool.controller && cluster.votes(*id));
-            // Two voters, which occur during a change, have none to spare.
-            let votes = controllers.all(|(id, _)| live.quorum.is_caught_up_voter(id))
-                && live.quorum.voters.len() != 2;
-            i32::from(votes && live.under_replicated().next().is_none())
-        }
-        None => observed.disruptions().unwrap_or(1),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::super::roll::tests::healthy;
-    use super::*;
-    use crate::cluster::fixtures::{running, three_node_cluster};
-
-    #[test]
-    fn allows_no_eviction_while_replica_or_voter_is_missing() {
-        let cluster = three_node_cluster();
-        let observed = running(&cluster);
-        let allowed = |live: &KafkaState| disruptions(&cluster, &observed, Some(live));
-        let in_sync = healthy();
-        assert_eq!(allowed(&in_sync), 1);
-        let mut shrunk_isr = in_sync.clone();
-        shrunk_isr.partitions[0].isr.pop();
-        assert_eq!(allowed(&shrunk_isr), 0);
-        // A ready node with an empty volume that is not a voter yet, and a lagging voter.
-        let (mut joins, mut behind) = (in_sync.clone(), in_sync);
-        joins.quorum.voters.remove(&2);
-        behind.quorum.voters.insert(2, false);
-        assert_eq!((allowed(&joins), allowed(&behind)), (0, 0));
-    }
 }

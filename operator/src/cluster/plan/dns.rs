@@ -10,10 +10,11 @@ use jiff::SignedDuration;
 use kube::ResourceExt;
 
 use super::roll::RollAction;
+use crate::cluster::resources::pod::BROKER_CONTAINER;
 use crate::cluster::spec::Spec;
 use crate::cluster::state::observed::Observed;
 use crate::cluster::state::peers::address_age;
-use crate::k8s::pods::is_serving;
+use crate::k8s::pods::is_main_serving;
 
 /// A pod that is this much newer than its PVC had a predecessor.
 const REPLACED_AFTER: SignedDuration = SignedDuration::from_secs(5);
@@ -58,6 +59,7 @@ fn awaited<'a>(
     observed: &Observed,
     mut pods: impl Iterator<Item = &'a String>,
 ) -> Option<&'a String> {
+    let is_serving = |pod| is_main_serving(pod, BROKER_CONTAINER);
     match next {
         RollAction::Restart { pod, .. } if observed.pods.get(pod).is_some_and(is_serving) => {
             pods.find(|other| *other != pod)

@@ -21,6 +21,7 @@ use self::view::{MoveView, total_bytes};
 use super::schedule::{Operation, Proposal, action};
 use super::step::moves::{MoveRequest, MoveStep};
 use super::step::{AdminRequest, PlanStep};
+use crate::cluster::spec::Pool;
 use crate::cluster::state::ClusterState;
 use crate::cluster::state::moves::{Cause, JournalEdit, MoveRecord};
 use crate::cluster::target::Target;
@@ -57,10 +58,9 @@ pub(crate) fn propose(cluster: &Target, state: &ClusterState) -> Vec<Proposal> {
     if view.live.under_replicated().next().is_some() {
         balance.steps.clear();
     }
-    let mut leadership = leadership(&view);
-    if !super::dns::cached_by_clients(cluster, &state.observed).is_empty() {
-        leadership.steps.clear();
-    }
+    let cached = super::dns::cached_by_clients(cluster, &state.observed);
+    let is_cached = |(id, pool): (i32, &Pool)| cached.contains_key(&pool.pod(id)).then_some(id);
+    let leadership = leadership(&view, &cluster.nodes().filter_map(is_cached).collect());
     let mut all = vec![
         Proposal::housekeeping(upkeep::steps(&view).into_iter().map(plan_step)),
         leadership,
@@ -74,13 +74,21 @@ pub(crate) fn propose(cluster: &Target, state: &ClusterState) -> Vec<Proposal> {
     all
 }
 
-fn leadership(view: &MoveView<'_>) -> Proposal {
-    let mut pending = view.pending(|it| &it.evacuation);
+/// `cached` are the brokers whose previous address clients may still have, and which must not lead.
+fn leadership(view: &MoveView<'_>, cached: &BTreeSet<i32>) -> Proposal {
+    let mut pending = leaders::evacuations(view, cached);
     if pending.is_empty() {
         pending = leaders::restorations(view).0;
     }
-    let mut proposal = proposal(view, Operation::EvacuateLeaders, pending);
-    let mut elections = leaders::elections(view);
+    let is_cached = |replicas: &[i32]| replicas.first().is_some_and(|id| cached.contains(id));
+    let mut proposal = proposal(view, Operation::EvacuateLeaders, pending.clone());
+    if pending.iter().any(|it| is_cached(&it.to)) {
+        pending.retain(|it| !is_cached(&it.to));
+        let step = start(view, Operation::EvacuateLeaders, &view.startable(pending));
+        proposal.steps = step.map(plan_step).into_iter().collect();
+    }
+    let elections = leaders::awaiting_election(view).filter(|it| !is_cached(&it.replicas));
+    let mut elections: Vec<_> = elections.map(|it| (it.topic.to_string(), it.index)).collect();
     elections.truncate(Limits::default().total);
     if proposal.steps.is_empty() && !elections.is_empty() {
         let nodes = view.cluster.demoted.iter().copied();

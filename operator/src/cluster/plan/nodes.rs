@@ -13,7 +13,7 @@ use crate::cluster::state::live::KafkaState;
 use crate::cluster::state::observed::Observed;
 use crate::cluster::target::Target;
 use crate::k8s::pods::PodState;
-use crate::k8s::pods::{has_started, phase};
+use crate::k8s::pods::{has_started, is_main_serving, phase};
 
 /// Returns all desired nodes, ordered by ID.
 #[must_use]
@@ -29,6 +29,7 @@ pub(crate) fn nodes(cluster: &Target, observed: &Observed) -> Vec<Node> {
                 name: pod.name_any(),
                 uid: pod.uid().unwrap_or_default(),
                 phase: phase(pod, BROKER_CONTAINER, observed.at),
+                is_serving: is_main_serving(pod, BROKER_CONTAINER),
                 outdated: outdated
                     .map(|(set, _)| restart_reason(cluster, set, pod))
                     .or(requested_restart(pod))

@@ -23,6 +23,7 @@ use crate::cluster::resources::{CLAIM_METADATA, CLUSTER_ID, pod_disruption_budge
 use crate::cluster::resources::{routes, stage_of};
 use crate::cluster::spec::image;
 use crate::cluster::spec::{Pool, TlsStage};
+use crate::cluster::state::budget::Budget;
 use crate::cluster::state::observed::Observed;
 use crate::cluster::target::Target;
 use crate::k8s::quantity;
@@ -74,11 +75,15 @@ pub(crate) fn changes(
     Ok(actions)
 }
 
-/// Updates an existing PodDisruptionBudget, while no other object may change.
-pub(crate) fn budget_change(cluster: &Target, observed: &Observed) -> Option<KubeAction> {
-    let budget = rendered(pod_disruption_budget::build(cluster));
-    check_owner(cluster, &budget.title(), observed.object(&budget)?).ok()?;
-    (observed.disruptions() != Some(cluster.disruptions)).then_some(KubeAction::Apply(budget))
+/// Updates an existing PodDisruptionBudget, apart from the other objects.
+pub(crate) fn budget_change(
+    cluster: &Target,
+    budget: &Budget,
+    observed: &Observed,
+) -> Option<KubeAction> {
+    let object = rendered(pod_disruption_budget::build(cluster, budget));
+    check_owner(cluster, &object.title(), observed.object(&object)?).ok()?;
+    (observed.budget().as_ref() != Some(budget)).then_some(KubeAction::Apply(object))
 }
 
 /// Deletes the NetworkPolicy if the spec disables it.

@@ -3,6 +3,8 @@
 //! Brokers may not read Nodes. The operator annotates each scheduled pod with its Node's zone, and
 //! the broker waits for the annotation before it registers.
 
+use std::collections::BTreeMap;
+
 use kube::ResourceExt;
 
 use super::roll::Node;
@@ -35,6 +37,28 @@ pub(crate) fn rack_actions(cluster: &Target, observed: &Observed) -> Vec<KubeAct
         })
     };
     waiting.filter_map(|(id, pool)| rack(observed.pods.get(&pool.pod(id))?)).collect()
+}
+
+/// Returns the rack of each node that has one.
+pub(crate) fn of_nodes<'a>(
+    cluster: &'a Target,
+    observed: &'a Observed,
+    live: &'a KafkaState,
+) -> BTreeMap<i32, &'a str> {
+    let of_host = |pod: &str| {
+        let pod = observed.pods.get(pod)?;
+        let label = observed.racks.get(pod.spec.as_ref()?.node_name.as_ref()?)?;
+        label.as_ref().or_else(|| pod.labels().get(&cluster.topology_key))
+    };
+    let racks = cluster.nodes().filter_map(|(id, pool)| {
+        let rack = if pool.broker {
+            live.brokers.get(&id)?.rack.as_ref()
+        } else {
+            pool.rack.as_ref().or_else(|| of_host(&pool.pod(id)))
+        };
+        Some((id, rack?.as_str()))
+    });
+    racks.collect()
 }
 
 /// Returns a message listing the brokers without a rack if `spec.rack` is set.

@@ -18,6 +18,7 @@ use crate::cluster::spec::rollout::RolloutGate;
 use crate::cluster::state::ClusterState;
 use crate::cluster::state::config_ledger::ConfigLedger;
 use crate::cluster::state::live::KafkaState;
+use crate::cluster::state::outage::can_spare_voter;
 use crate::cluster::target::Target;
 use crate::k8s::pods::{PodState, last_ran_for, runs_for};
 use crate::kafka::Partition;
@@ -228,9 +229,7 @@ fn is_ready(node: &Node) -> bool {
 }
 
 fn keeps_majority(node: &Node, live: &KafkaState) -> bool {
-    let voters = &live.quorum.voters;
-    let others = voters.iter().filter(|(id, current)| **id != node.id && **current).count();
-    !voters.contains_key(&node.id) || voters.len() == 1 || others > voters.len() / 2
+    !live.quorum.voters.contains_key(&node.id) || can_spare_voter(live, node.id)
 }
 
 #[cfg(test)]

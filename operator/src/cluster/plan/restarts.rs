@@ -9,7 +9,7 @@ use super::preconditions::{gets_bad_address, is_template_rejected, lacks_certifi
 use super::roll::{self, Node, RollAction};
 use super::schedule::{Operation, Proposal, action};
 use super::step::{AdminRequest, KubeAction, PlanStep};
-use super::{dns, repair, revocation};
+use super::{dns, rack_roll, repair, revocation};
 use crate::cluster::spec::rollout::RolloutGate;
 use crate::cluster::state::ClusterState;
 use crate::cluster::state::observed::Observed;
@@ -105,29 +105,27 @@ pub(crate) fn propose(
             operation = operation.min(Operation::Repair);
         }
         // The status reports these errors as `Stalled`, which a waiting roll would hide.
-        Some(node)
-            if lacks_certificate(cluster, state, node.id)
-                || is_template_rejected(cluster, state, node.id)
-                || operation == Operation::Roll && gets_bad_address(cluster, state, node.id) =>
-        {
-            next = RollAction::Done;
-        }
+        Some(node) if would_break(cluster, state, node, operation) => next = RollAction::Done,
         _ => {}
     }
     if operation == Operation::Roll || matches!(next, RollAction::Elect(_)) {
         next = dns::hold_for_clients(next, cluster, &state.observed);
     }
-    let steps = match next.clone() {
-        RollAction::Restart { pod, uid, why, exposed } => {
-            vec![PlanStep::Kubernetes(KubeAction::Restart { pod, uid, why, exposed })]
-        }
-        // The election completes the last restart, so nothing holds it.
-        RollAction::Elect(partitions) => {
-            let step = PlanStep::Kafka(AdminRequest::Elect(partitions));
-            return (Proposal::housekeeping([step]), next);
-        }
-        _ => Vec::new(),
-    };
+    // The election completes the last restart, so nothing holds it.
+    if let RollAction::Elect(partitions) = &next {
+        let step = PlanStep::Kafka(AdminRequest::Elect(partitions.clone()));
+        return (Proposal::housekeeping([step]), next);
+    }
+    let rack = restarted(nodes, &next)
+        .filter(|_| unsettled.is_empty())
+        .and_then(|node| rack_roll::widen(cluster, state, nodes, node))
+        .filter(|rack| !rack.iter().any(|it| would_break(cluster, state, it, operation)));
+    let mut restarts = vec![next.clone()];
+    if let Some((rack, live)) = rack.zip(state.live.as_ref()) {
+        restarts = rack.iter().map(|it| roll::restart(it, roll::exposed(it.id, live))).collect();
+        next = restarts.first().cloned().unwrap_or(next);
+    }
+    let steps = restarts.into_iter().filter_map(step).collect();
     let actions = actions(nodes);
     let soaks = matches!(cluster.gate, RolloutGate::Canary(_)) && actions.is_empty();
     // A failed rollout waits for the user, which must not block drains.
@@ -140,6 +138,17 @@ pub(crate) fn propose(
     (Proposal { operation, steps, in_progress, actions }, next)
 }
 
+fn would_break(cluster: &Target, state: &ClusterState, node: &Node, operation: Operation) -> bool {
+    lacks_certificate(cluster, state, node.id)
+        || is_template_rejected(cluster, state, node.id)
+        || operation == Operation::Roll && gets_bad_address(cluster, state, node.id)
+}
+
+fn step(action: RollAction) -> Option<PlanStep> {
+    let RollAction::Restart { pod, uid, why, exposed } = action else { return None };
+    Some(PlanStep::Kubernetes(KubeAction::Restart { pod, uid, why, exposed }))
+}
+
 fn restarted<'a>(nodes: &'a [Node], next: &RollAction) -> Option<&'a Node> {
     let RollAction::Restart { pod, .. } = next else { return None };
     nodes.iter().find(|node| node.pod.as_ref().is_some_and(|it| it.name == *pod))
@@ -147,7 +156,7 @@ fn restarted<'a>(nodes: &'a [Node], next: &RollAction) -> Option<&'a Node> {
 
 /// Replaces a restart that the scheduler did not pick, so that the status does not announce it.
 pub(super) fn as_scheduled(next: RollAction, steps: &[PlanStep], is_held: bool) -> RollAction {
-    let is_restart = |it: &PlanStep| matches!(it, PlanStep::Kubernetes(KubeAction::Restart { .. }));
+    let is_restart = |it: &PlanStep| it.restarted_pod().is_some();
     match next {
         RollAction::Restart { .. } if steps.iter().any(is_restart) => next,
         RollAction::Restart { .. } if is_held => RollAction::Done,

@@ -4,12 +4,13 @@
 //! Nodes restart one at a time, and only while all replicas on other nodes are in sync. No
 //! partition then loses more than one replica, and the previous node has caught up. Brokers restart
 //! first, then controllers, the active one last. A controller restarts only while the other
-//! caught-up voters form a majority.
+//! caught-up voters form a majority. `rack_roll` may widen a restart to a rack.
 
 use std::collections::BTreeSet;
 
 use crate::cluster::spec::rollout::RolloutGate;
 use crate::cluster::state::live::KafkaState;
+use crate::cluster::state::outage::can_spare_voter;
 use crate::k8s::pods::PodState;
 use crate::kafka::Partition;
 
@@ -35,6 +36,8 @@ pub(crate) struct NodePod {
     /// UID precondition, which protects a recreated pod.
     pub uid: String,
     pub phase: PodState,
+    /// Whether the Kafka node is ready, even if a sidecar is not.
+    pub is_serving: bool,
     /// The restart reason, if a restart is needed.
     pub outdated: Option<&'static str>,
 }
@@ -172,14 +175,19 @@ fn may_restart_unready(node: &Node, nodes: &[Node], live: Option<&KafkaState>) -
     if nodes.iter().any(|other| other.pod.as_ref().is_none_or(NodePod::is_terminating)) {
         return false;
     }
-    match phase(node) {
-        Some(PodState::Stuck | PodState::Unschedulable | PodState::Delayed) => true,
-        Some(PodState::Starting) => match live {
-            Some(live) => blocked(node, nodes, live).is_none(),
-            // No other node is ready, so none depends on this one.
-            None => !nodes.iter().any(|other| phase(other) == Some(PodState::Ready)),
-        },
-        _ => false,
+    let is_serving = |node: &Node| node.pod.as_ref().is_some_and(|pod| pod.is_serving);
+    match (phase(node), live) {
+        (None | Some(PodState::Ready | PodState::Stopping | PodState::Lost), _) => false,
+        (Some(PodState::Stuck | PodState::Unschedulable | PodState::Delayed), _)
+            if !is_serving(node) =>
+        {
+            true
+        }
+        // If only a sidecar fails, the restart stops a working node.
+        _ if is_serving(node) && !nodes.iter().all(is_serving) && live.is_none() => false,
+        (_, Some(live)) => blocked(node, nodes, live).is_none(),
+        // No other node is ready, so none depends on this one.
+        (_, None) => !nodes.iter().any(|other| phase(other) == Some(PodState::Ready)),
     }
 }
 
@@ -270,12 +278,7 @@ fn blocked(node: &Node, nodes: &[Node], live: &KafkaState) -> Option<Blocker> {
             other.id
         )));
     }
-    if voters.len() <= 1 {
-        return None;
-    }
-    // Only caught-up voters count towards the majority.
-    let others = voters.iter().filter(|(id, current)| **id != node.id && **current).count();
-    (others <= voters.len() / 2).then(|| {
+    (!can_spare_voter(live, node.id)).then(|| {
         let message = "without this controller there would be no majority of the voters";
         Blocker::Unsafe(format!("node {}: {message}", node.id))
     })

@@ -115,6 +115,14 @@ pub(crate) enum KubeAction {
     },
 }
 
+impl PlanStep {
+    /// The pod that the step restarts, if any.
+    pub(crate) fn restarted_pod(&self) -> Option<&String> {
+        let Self::Kubernetes(KubeAction::Restart { pod, .. }) = self else { return None };
+        Some(pod)
+    }
+}
+
 impl KubeAction {
     /// A merge patch that has no effect if `object` has changed since it was read.
     pub(crate) fn patch<K: Resource<DynamicType = ()>>(

@@ -7,10 +7,9 @@ use k8s_openapi::api::core::v1::{Service, ServiceSpec};
 
 use super::endpoints::Endpoint;
 use super::{headless_service, labels, network_policy};
+use crate::cluster::state::budget::POD_NAME;
 use crate::cluster::target::Target;
 
-/// Label that Kubernetes puts on the pods of a StatefulSet.
-const POD: &str = "statefulset.kubernetes.io/pod-name";
 /// The default NodePort range of Kubernetes.
 const NODE_PORTS: std::ops::RangeInclusive<i32> = 30_000..=32_767;
 
@@ -27,7 +26,7 @@ pub(super) fn build(cluster: &Target, endpoint: Endpoint<'_>) -> Service {
         ListenerType::Internal | ListenerType::Sni => {}
     }
     let selector = match broker {
-        Some((id, pool)) => BTreeMap::from([(POD.to_owned(), pool.pod(id))]),
+        Some((id, pool)) => BTreeMap::from([(POD_NAME.to_owned(), pool.pod(id))]),
         None => labels::of_role(cluster, labels::BROKER),
     };
     // Source filtering needs the `Local` policy, which preserves client addresses.
@@ -45,6 +44,8 @@ pub(super) fn build(cluster: &Target, endpoint: Endpoint<'_>) -> Service {
             type_: Some(type_.to_owned()),
             selector: Some(selector),
             ports: Some(vec![port]),
+            // Kafka's metadata decides which brokers clients use, and ignores failing sidecars.
+            publish_not_ready_addresses: broker.map(|_| true),
             load_balancer_class: listener.load_balancer_class.clone(),
             external_traffic_policy: is_limited.then(|| "Local".to_owned()),
             load_balancer_source_ranges: has_ranges.then_some(ranges),

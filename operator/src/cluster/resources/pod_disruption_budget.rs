@@ -1,24 +1,31 @@
 //! The PodDisruptionBudget of a cluster.
 
 use k8s_openapi::api::policy::v1::{PodDisruptionBudget, PodDisruptionBudgetSpec};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, LabelSelectorRequirement};
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
 use super::labels;
-use crate::cluster::target::Target;
+use crate::cluster::spec::Spec;
+use crate::cluster::state::budget::{ALWAYS_ALLOW, Budget, POD_NAME};
 
-/// Allows one eviction at a time, and none while replicas are out of sync. A single-broker cluster
-/// can thus still be evicted. The operator's restarts are not evictions and have their own checks.
+/// Selects every pod that is not exempt, so that a new pod is protected from its start.
 ///
-/// Selects all pods, even those of a new pool that cannot start and so count as unavailable.
-/// Excluded pods would be unprotected until the next apply, which may take long if the operator is
-/// down or the update is rejected.
-pub(crate) fn build(cluster: &Target) -> PodDisruptionBudget {
+/// There is only one budget, with the fields that every release writes. After a rollback, the
+/// earlier operator then replaces all of it, whereas a second budget would fail every eviction.
+pub(crate) fn build(cluster: &Spec, budget: &Budget) -> PodDisruptionBudget {
+    let exclusion = (!budget.exempt.is_empty()).then(|| LabelSelectorRequirement {
+        key: POD_NAME.to_owned(),
+        operator: "NotIn".to_owned(),
+        values: Some(budget.exempt.iter().cloned().collect()),
+    });
+    let match_expressions = exclusion.map(|it| vec![it]);
+    let policy = if budget.exempts_unready { ALWAYS_ALLOW } else { "IfHealthyBudget" };
     PodDisruptionBudget {
         metadata: super::metadata(cluster, &cluster.name, None),
         spec: Some(PodDisruptionBudgetSpec {
-            max_unavailable: Some(IntOrString::Int(cluster.disruptions)),
-            selector: Some(labels::selector(cluster, None)),
-            unhealthy_pod_eviction_policy: Some("AlwaysAllow".to_owned()),
+            max_unavailable: Some(IntOrString::Int(budget.is_open.into())),
+            selector: Some(LabelSelector { match_expressions, ..labels::selector(cluster, None) }),
+            unhealthy_pod_eviction_policy: Some(policy.to_owned()),
             ..PodDisruptionBudgetSpec::default()
         }),
         ..PodDisruptionBudget::default()

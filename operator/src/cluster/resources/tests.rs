@@ -234,15 +234,6 @@ fn supports_hostname_as_rack() {
 }
 
 #[test]
-fn drains_stop_while_replicas_are_missing() {
-    let mut cluster = three_node_cluster();
-    cluster.disruptions = 0;
-    let rendered = build(&cluster);
-    let budget = rendered.iter().find(|object| object.api.kind == "PodDisruptionBudget").unwrap();
-    assert_eq!(budget.value["spec"]["maxUnavailable"], 0);
-}
-
-#[test]
 fn waits_for_rack_unless_set_by_pool() {
     let arguments = |rendered: &[Rendered]| {
         let pod = &stateful_set(rendered)["spec"]["template"]["spec"];

@@ -18,7 +18,7 @@ pub(crate) struct KafkaState {
     /// Ongoing reassignments. Queried only while a replica is out of sync.
     pub reassignments: Reassignments,
     /// `min.insync.replicas` by topic: for all topics before a restart, otherwise only for
-    /// under-replicated ones.
+    /// those that are under-replicated or have two replicas in one of several racks.
     pub min_isr: BTreeMap<String, usize>,
     /// Whether the cordon of leaving and drained brokers has taken effect.
     pub cordoned: bool,

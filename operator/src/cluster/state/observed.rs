@@ -8,13 +8,16 @@ use barnabas_crds::cluster::NodePool;
 use jiff::Timestamp;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod};
+use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use kube::ResourceExt;
+use serde::Deserialize;
 use serde_json::Value;
 
+use super::budget::Budget;
 use super::volumes;
 use crate::cluster::resources::egress::EgressInputs;
 use crate::cluster::resources::pod::BROKER_CONTAINER;
-use crate::cluster::resources::{POOL_SPEC, REPLICAS, REPLICATION_PORT, labels};
+use crate::cluster::resources::{BUDGET, POOL_SPEC, REPLICAS, REPLICATION_PORT, labels};
 use crate::cluster::spec::Pool;
 use crate::cluster::spec::Spec;
 use crate::k8s::pods;
@@ -39,7 +42,8 @@ pub(crate) struct Observed {
     pub claims: BTreeMap<String, PersistentVolumeClaim>,
     /// Pods and PVCs being deleted, including those of an earlier cluster of the same name.
     pub terminating: BTreeSet<String>,
-    /// Racks of the Kubernetes nodes whose pods await a rack, if readable.
+    /// Racks of the Kubernetes nodes whose pods await a rack or are dedicated controllers, if
+    /// readable.
     pub racks: BTreeMap<String, Option<String>>,
     /// Addresses of the brokers' Kubernetes nodes, if needed and readable.
     pub hosts: BTreeMap<String, String>,
@@ -162,10 +166,21 @@ impl Observed {
         any_ready(labels::BROKER) && any_ready(labels::CONTROLLER)
     }
 
-    /// Returns the current `maxUnavailable` of the PodDisruptionBudget.
+    /// Returns what the PodDisruptionBudget allows now.
     #[must_use]
-    pub(crate) fn disruptions(&self) -> Option<i32> {
-        let budget = self.objects.iter().find(|((kind, _), _)| kind == "PodDisruptionBudget")?.1;
-        i32::try_from(budget["spec"]["maxUnavailable"].as_i64()?).ok()
+    pub(crate) fn budget(&self) -> Option<Budget> {
+        self.budget_object().as_ref().map(Budget::of)
+    }
+
+    /// Returns the pods whose eviction was granted, but which may not be terminating yet.
+    #[must_use]
+    pub(crate) fn evicted_pods(&self) -> Vec<String> {
+        let pods = self.budget_object().and_then(|it| it.status?.disrupted_pods);
+        pods.unwrap_or_default().into_keys().collect()
+    }
+
+    fn budget_object(&self) -> Option<PodDisruptionBudget> {
+        let (_, value) = self.objects.iter().find(|((kind, _), _)| kind == BUDGET)?;
+        PodDisruptionBudget::deserialize(value).ok()
     }
 }

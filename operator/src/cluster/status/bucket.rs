@@ -1,4 +1,4 @@
-//! Adds the bucket, the last backup and a restore to the status. No I/O.
+//! Adds the bucket, the last backup and a restore to the status, and sets its `Warning`. No I/O.
 
 mod warnings;
 
@@ -12,6 +12,7 @@ use barnabas_tiering::restore_status::RestorePhase as NodePhase;
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 
+use super::racks;
 use crate::cluster::state::ClusterState;
 use crate::cluster::state::bucket::NodeReport;
 use crate::cluster::state::holds::Held;
@@ -28,9 +29,14 @@ pub(crate) fn report(
     if state.holds.has(Held::Bucket) {
         status.tiered_storage = Some(TieredStorageStatus::default());
     }
-    let Some(settings) = &cluster.bucket else { return (status, health) };
     let (nodes, now) = (&state.bucket.nodes, state.observed.at);
     let before = raw.status.clone().unwrap_or_default();
+    status.critical_racks = racks::critical(cluster, state).unwrap_or(before.critical_racks);
+    let rack_warning = racks::warning(&status);
+    let Some(settings) = &cluster.bucket else {
+        warn(&mut status.conditions, rack_warning.as_slice(), &before.conditions, now);
+        return (status, health);
+    };
     let url = Some(settings.storage.url.clone());
     let known = TieredStorageStatus { url, ..before.tiered_storage.unwrap_or_default() };
     status.tiered_storage = Some(backups(known, nodes));
@@ -39,9 +45,12 @@ pub(crate) fn report(
         health = explain_restore(health, restore.phase, nodes);
         status.restore = Some(restore);
     }
-    let warnings = warnings::all(settings, &status, nodes, now);
-    if warnings.is_empty() && nodes.iter().all(|node| node.tiering.is_none()) {
-        status.conditions.extend(before.conditions.iter().find(|it| it.type_ == WARNING).cloned());
+    let mut warnings = warnings::all(settings, &status, nodes, now);
+    let is_unknown = warnings.is_empty() && nodes.iter().all(|node| node.tiering.is_none());
+    let last = before.conditions.iter().find(|it| it.type_ == WARNING);
+    match last.filter(|it| is_unknown && it.reason != racks::NOT_TOLERATED) {
+        Some(last) => status.conditions.push(last.clone()),
+        None => warnings.extend(rack_warning),
     }
     warn(&mut status.conditions, &warnings, &before.conditions, now);
     (status, health)

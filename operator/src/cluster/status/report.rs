@@ -4,7 +4,7 @@ use std::slice;
 
 use barnabas_crds::KafkaClusterStatus;
 
-use super::{StatusInputs, moves, peers};
+use super::{StatusInputs, drains, moves, peers};
 use crate::cluster::conflict::Conflict;
 use crate::cluster::plan::ClusterPlan;
 use crate::cluster::plan::desired::DesiredState;
@@ -53,7 +53,7 @@ pub(crate) fn report(
         unclean_elections: cluster_state.has_unclean_topic,
         ..super::status(cluster, &inputs)
     };
-    (status, super::plan::explain(health, cluster, plan))
+    (status, drains::explain(super::plan::explain(health, cluster, plan), cluster, cluster_state))
 }
 
 /// Adds cluster-wide diagnostics to `health`.

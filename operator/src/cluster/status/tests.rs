@@ -140,6 +140,54 @@ fn lost_kubernetes_node_stalls_with_remedy() {
     assert!(lost.message.contains("kubectl delete node node-7"), "{}", lost.message);
 }
 
+fn unready_pod(name: &str, reason: Option<&str>) -> k8s_openapi::api::core::v1::Pod {
+    let containers = if reason.is_some() { "False" } else { "True" };
+    let pod = json!({
+        "metadata": {"name": name}, "spec": {"containers": [], "nodeName": "node-7"},
+        "status": {
+            "conditions": [
+                {"type": "Ready", "status": "False", "reason": reason},
+                {"type": "ContainersReady", "status": containers},
+            ],
+            "containerStatuses": [{"name": "broker", "ready": true}],
+        },
+    });
+    serde_json::from_value(pod).unwrap()
+}
+
+#[test]
+fn names_kubernetes_node_once_it_stops_reporting() {
+    let cluster = Target { quorum_formed: true, ..three_node_cluster() };
+    let mut observed = running(&cluster);
+    observed.pods.remove("events-brokers-0");
+    observed.pods.insert("events-brokers-1".to_owned(), unready_pod("events-brokers-1", None));
+    let waits = RollAction::Wait("waiting".to_owned());
+    for (next, reason) in [(RollAction::Done, "NodeNotReady"), (waits, "RollingUpdate")] {
+        let health = health_of(&cluster, &observed, Some(&healthy()), &next);
+        assert_eq!((health.ready.0, health.reconciling), (true, Some(reason)));
+        assert!(health.message.contains("Kubernetes node node-7 is not ready"), "{health:?}");
+    }
+}
+
+#[test]
+fn is_not_ready_once_sidecars_empty_bootstrap_service() {
+    let cluster = Target { quorum_formed: true, ..three_node_cluster() };
+    let mut observed = running(&cluster);
+    let mut fail = |id: i32, live: Option<&KafkaState>| {
+        let name = format!("events-brokers-{id}");
+        observed.pods.insert(name.clone(), unready_pod(&name, Some("ContainersNotReady")));
+        health_of(&cluster, &observed, live, &RollAction::Done)
+    };
+    for id in [0, 1] {
+        assert_eq!(fail(id, Some(&healthy())).ready, (true, "Degraded"));
+    }
+    for live in [Some(&healthy()), None] {
+        let health = fail(2, live);
+        assert_eq!((health.ready, health.unobserved), ((false, "BootstrapUnavailable"), None));
+        assert!(health.message.ends_with("is ready: a sidecar of broker 0 is not ready"));
+    }
+}
+
 #[test]
 fn waits_for_starting_broker() {
     let (_, health) = with_container(&json!({

@@ -2,6 +2,8 @@
 //!
 //! The replicas are reordered, because the controllers periodically elect the first one.
 
+use std::collections::BTreeSet;
+
 use barnabas_balancer::{Move, Reason};
 
 use super::view::MoveView;
@@ -18,10 +20,35 @@ pub(super) fn needs_election(view: &MoveView<'_>, partition: &Partition) -> bool
 }
 
 /// The partitions that a demoted broker leads although another replica is preferred.
-pub(super) fn elections(view: &MoveView<'_>) -> Vec<(String, i32)> {
+pub(super) fn awaiting_election<'a>(view: &'a MoveView<'_>) -> impl Iterator<Item = &'a Partition> {
     let is_demoted = |id: i32| view.cluster.demoted.contains(&id);
-    let led = view.live.partitions.iter().filter(|it| it.leader.is_some_and(is_demoted));
-    led.filter(|it| needs_election(view, it)).map(|it| (it.topic.to_string(), it.index)).collect()
+    let led = view.live.partitions.iter().filter(move |it| it.leader.is_some_and(is_demoted));
+    led.filter(|it| needs_election(view, it))
+}
+
+/// Returns the pending evacuations. Where leadership would go to a broker in `avoided`, another
+/// in-sync replica takes it, if there is one.
+pub(super) fn evacuations(view: &MoveView<'_>, avoided: &BTreeSet<i32>) -> Vec<Move> {
+    let is_avoided = |replicas: &[i32]| replicas.first().is_some_and(|id| avoided.contains(id));
+    let substitute = |partition: &Partition| {
+        let can_lead = |id: &i32| {
+            partition.isr.contains(id)
+                && !avoided.contains(id)
+                && !view.cluster.demoted.contains(id)
+        };
+        let position = partition.replicas.iter().position(can_lead)?;
+        Some(promotion(partition, position, Reason::Demotion))
+    };
+    let mut moves = view.pending(|it| &it.evacuation);
+    for it in moves.iter_mut().filter(|it| is_avoided(&it.to)) {
+        if let Some(other) = view.partition(&it.topic, it.index).and_then(substitute) {
+            *it = other;
+        }
+    }
+    let is_idle = |it: &&Partition| view.moves.target_of(&it.topic, it.index).is_none();
+    let elections = awaiting_election(view).filter(|it| is_avoided(&it.replicas));
+    moves.extend(elections.filter(is_idle).filter_map(substitute));
+    moves
 }
 
 /// Returns the moves that restore displaced leaders, and the partitions with nothing to restore.
@@ -38,21 +65,26 @@ pub(super) fn restorations(view: &MoveView<'_>) -> (Vec<Move>, Vec<(String, i32)
             match found {
                 None | Some((_, 0)) => obsolete.push((topic.clone(), index)),
                 Some((partition, position)) if partition.isr.contains(id) => {
-                    let mut to = partition.replicas.clone();
-                    to[..=position].rotate_right(1);
-                    moves.push(Move {
-                        topic: topic.clone(),
-                        index,
-                        from: partition.replicas.clone(),
-                        to,
-                        leader: partition.leader,
-                        size_bytes: 0,
-                        reason: Reason::Leaders,
-                    });
+                    moves.push(promotion(partition, position, Reason::Leaders));
                 }
                 Some(_) => {}
             }
         }
     }
     (moves, obsolete)
+}
+
+/// Returns the move that makes the replica at `position` the preferred leader.
+fn promotion(partition: &Partition, position: usize, reason: Reason) -> Move {
+    let mut to = partition.replicas.clone();
+    to[..=position].rotate_right(1);
+    Move {
+        topic: partition.topic.to_string(),
+        index: partition.index,
+        from: partition.replicas.clone(),
+        to,
+        leader: partition.leader,
+        size_bytes: 0,
+        reason,
+    }
 }

@@ -71,6 +71,7 @@ fn node(id: i32, phase: PodState, outdated: bool) -> Node {
         name: format!("p-{id}"),
         uid: format!("u-{id}"),
         phase,
+        is_serving: phase == PodState::Ready,
         outdated: outdated.then_some("its image changed"),
     };
     let (pool, rejected) = ("brokers".to_owned(), false);
@@ -270,6 +271,24 @@ fn replaces_node_stuck_on_old_spec() {
     let mut live = healthy();
     live.partitions[0].isr = vec![1];
     assert!(waits(&nodes, Some(&live)).ends_with("waiting for node 0 to start"));
+}
+
+#[test]
+fn node_with_failing_sidecar_restarts_like_working_one() {
+    for phase in [PodState::Starting, PodState::Stuck] {
+        let failing = |id: i32| {
+            let mut node = node(id, phase, true);
+            node.pod.as_mut().unwrap().is_serving = true;
+            node
+        };
+        assert_eq!(restarted(&[0, 1, 2].map(failing), &healthy()).as_deref(), Some("p-0"));
+        let mut live = healthy();
+        live.partitions[0].isr = vec![1, 2];
+        let nodes = [node(0, PodState::Starting, false), failing(1), failing(2)];
+        for live in [Some(&live), None] {
+            assert!(!matches!(next(&nodes, live, true), RollAction::Restart { .. }));
+        }
+    }
 }
 
 #[test]

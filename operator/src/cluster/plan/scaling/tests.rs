@@ -19,7 +19,7 @@ fn scales_between_any_two_sizes() {
         let counts = (model.observed.pods.len(), model.live.brokers.len(), model.voters().len());
         assert_eq!(counts, (to, to, quorum_size(to)), "{from} to {to}");
         assert_eq!(model.observed.claims.len(), from.max(to));
-        assert_eq!(target.cluster.disruptions, 1, "{from} to {to}");
+        assert!(target.cluster.budget.is_open, "{from} to {to}");
         // Below three brokers, the default replication factors change.
         if from.min(to) >= 3 {
             let demoted = usize::from((from, to) == (5, 4));

@@ -130,6 +130,7 @@ impl Model {
                 name: machine.id.to_string(),
                 uid: String::new(),
                 phase,
+                is_serving: machine.serves(),
                 outdated: machine.outdated.then_some("its image changed"),
             };
             let (id, broker, controller) = (machine.id, machine.broker, machine.controller);

@@ -1,0 +1,62 @@
+//! Explains why the pods of a drained Kubernetes node cannot be evicted. No I/O.
+
+use std::collections::BTreeSet;
+
+use kube::ResourceExt;
+
+use crate::cluster::plan::budget::{self, Resident};
+use crate::cluster::plan::nodes::nodes;
+use crate::cluster::state::ClusterState;
+use crate::cluster::state::outage::{Outage, Tolerance};
+use crate::cluster::target::Target;
+use crate::condition::Health;
+use crate::k8s::pods::unschedulable;
+
+/// Maximum number of pods named in a list.
+const PODS_MAX: usize = 4;
+
+/// Adds the blocked evictions, if any, and the way out to the message.
+pub(crate) fn explain(mut health: Health, cluster: &Target, state: &ClusterState) -> Health {
+    if let Some(note) = note(cluster, state) {
+        health.message = format!("{}; {note}", health.message);
+    }
+    health
+}
+
+fn note(cluster: &Target, state: &ClusterState) -> Option<String> {
+    let observed = &state.observed;
+    let live = state.live.as_ref().filter(|it| it.quorum.leader.is_some())?;
+    let awaited = budget::awaited_hosts(cluster, observed);
+    let mut residents = budget::residents(cluster, observed);
+    residents.retain(|it| awaited.contains(it.host) || state.healing.cordoned.contains(it.host));
+    let down = budget::unavailable(cluster, observed, &nodes(cluster, observed), live);
+    let outage =
+        |it: &Resident<'_>| Outage::of(live, &(&down | &[it.id].into()), Tolerance::OneReplica);
+    residents.retain(|it| !down.contains(&it.id) && !outage(it).is_tolerable());
+    residents.sort_by_key(|it| !awaited.contains(it.host));
+    let effect = match outage(residents.first()?).partitions.first() {
+        Some(it) => format!("partition {}-{} would lack two replicas", it.topic, it.index),
+        None => "the controller quorum would lose its majority".to_owned(),
+    };
+    let blocked = list(residents.iter().map(|it| it.pod.name_any()));
+    let down: BTreeSet<String> =
+        cluster.nodes().filter(|(id, _)| down.contains(id)).map(|(id, it)| it.pod(id)).collect();
+    if down.is_empty() {
+        return Some(format!("a drain cannot evict {blocked}: {effect}; run three controllers"));
+    }
+    let mut pods = down.iter().filter_map(|name| observed.pods.get(name));
+    let way_out = if pods.any(|pod| unschedulable(pod).is_some()) {
+        "; uncordon or add a Kubernetes node for the pending pods, or accept the outage and delete \
+         the blocked pods"
+    } else {
+        ""
+    };
+    let down = list(down.iter().cloned());
+    Some(format!("a drain cannot evict {blocked} before the return of {down}: {effect}{way_out}"))
+}
+
+fn list(names: impl ExactSizeIterator<Item = String>) -> String {
+    let rest = names.len().saturating_sub(PODS_MAX);
+    let shown = names.take(PODS_MAX).collect::<Vec<_>>().join(", ");
+    if rest > 0 { format!("{shown} and {rest} more") } else { shown }
+}
