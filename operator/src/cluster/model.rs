@@ -2,6 +2,8 @@
 
 mod api;
 mod clients;
+mod drains;
+mod eviction;
 mod extensions;
 mod kafka;
 mod network;

@@ -8,6 +8,8 @@ use crate::kafka::{Configs, Partition};
 /// The topic with three replicas. Others have one.
 pub(super) const REPLICATED: &str = "replicated";
 pub(super) const MIN_ISR: usize = 2;
+/// Each zone has a Kubernetes node of the same name.
+pub(super) const ZONES: [&str; 3] = ["0", "1", "2"];
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Kafka {
@@ -15,6 +17,8 @@ pub(super) struct Kafka {
     /// The registered brokers.
     pub brokers: BTreeSet<i32>,
     pub voters: BTreeSet<i32>,
+    /// The nodes that are not in the zone of their ID.
+    pub zones: BTreeMap<i32, &'static str>,
     pub leader: Option<i32>,
     pub partitions: Vec<Partition>,
     /// The targets of ongoing reassignments, by position in `partitions`.
@@ -39,6 +43,14 @@ impl Kafka {
     /// Whether a node has a replica or a vote.
     pub(super) fn needs(&self, id: i32) -> bool {
         self.voters.contains(&id) || self.partitions.iter().any(|it| it.replicas.contains(&id))
+    }
+
+    pub(super) fn zone(&self, id: i32) -> &'static str {
+        self.zones.get(&id).unwrap_or(&ZONES[usize::try_from(id).unwrap() % ZONES.len()])
+    }
+
+    pub(super) fn is_lagging(&self, id: i32) -> bool {
+        self.partitions.iter().any(|it| it.out_of_sync_replicas().any(|it| it == id))
     }
 
     pub(super) fn is_cordoned(&self, id: i32) -> bool {

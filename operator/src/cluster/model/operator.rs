@@ -7,6 +7,7 @@ use std::time::Duration;
 use barnabas_crds::KafkaCluster;
 use barnabas_crds::cluster::{APPROVE, ActionType};
 use kube::runtime::controller::Action;
+use kube::runtime::watcher::Event;
 use serde_json::{Map, Value, json};
 use tokio::runtime::{Builder, Runtime};
 
@@ -70,6 +71,17 @@ impl Process {
             Context::new(Arc::new(network.clone()), connections, fixtures::defaults(), sinks)
         });
         Self { context: Arc::new(context), connections, runtime, watched: None, version: 0 }
+    }
+
+    fn list_nodes(&self, world: &World) {
+        if world.hides_cordons {
+            return;
+        }
+        let nodes = world.api.list("nodes").map(|it| serde_json::from_value(it.clone()).unwrap());
+        let mut listed = BTreeSet::new();
+        for event in nodes.map(Event::InitApply).chain([Event::InitDone]) {
+            self.context.cordoned.record(event, &mut listed);
+        }
     }
 }
 
@@ -219,6 +231,7 @@ impl Model {
         }
         let is_hidden = ready["status"] == "True"
             && (world.kafka.partitions.iter().any(|it| it.leader.is_none())
+                || rules::lacks_bootstrap(&world)
                 || rules::awaited_token(&world).is_some());
         self.hidden_for =
             if is_hidden { self.hidden_for + usize::from(interruption.is_none()) } else { 0 };
@@ -231,7 +244,7 @@ impl Model {
         let is_idle = is_quiet
             && version == world.api.version
             && plan.is_null()
-            && conditions[1].is_null()
+            && (conditions[1].is_null() || conditions[1]["type"] == "Warning")
             && ready["status"] == "True";
         self.idle_for = if is_idle { self.idle_for + 1 } else { 0 };
         let actions = plan["actions"].as_array().into_iter().flatten();
@@ -270,6 +283,7 @@ impl Model {
         if std::mem::replace(&mut process.version, version) != version {
             process.context.cache.invalidate(&key_of(&resource));
         }
+        process.list_nodes(&self.network.world());
         let running = Box::pin(reconcile(resource, Arc::clone(&process.context)));
         let result = process.runtime.block_on(async {
             tokio::select! {

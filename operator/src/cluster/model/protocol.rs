@@ -137,7 +137,7 @@ fn topics(kafka: &Kafka) -> metadata::MetadataResponse {
 fn brokers(kafka: &Kafka) -> describe_cluster::DescribeClusterResponse {
     let brokers = kafka.brokers.iter().map(|id| describe_cluster::DescribeClusterBroker {
         broker_id: *id,
-        rack: Some((id % 3).to_string()),
+        rack: Some(kafka.zone(*id).to_owned()),
         is_fenced: !kafka.running.contains(id),
         ..Default::default()
     });

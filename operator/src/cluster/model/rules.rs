@@ -9,12 +9,13 @@ use super::api::{
     CLAIMS, CLUSTERS, Rejection, Request, SETS, admit_pod, annotation, is_terminating, name,
     ordinal, ordinals, uid,
 };
+use super::eviction::is_ready;
 use super::extensions::has_old_image;
 use super::kafka::REPLICATED;
 use super::world::World;
 use crate::cluster::plan::client_hold::HOLD_TOKEN;
-use crate::cluster::resources::ADVERTISED;
 use crate::cluster::resources::pod::{CONFIG, HOLD_VARIABLE, SETTINGS_FINGERPRINT};
+use crate::cluster::resources::{ADVERTISED, labels};
 use crate::cluster::spec::Spec;
 use crate::cluster::spec::scaling::quorum_size;
 
@@ -71,8 +72,29 @@ pub(super) fn assert_invariants(world: &World) {
         {
             let open = service["spec"]["ports"][0]["nodePort"].to_string();
             assert_eq!(open, port, "rule 2: broker {id} advertises a closed port");
+            let has_endpoint = service["spec"]["publishNotReadyAddresses"] == true
+                || !world.failing_sidecars.contains(id);
+            assert!(has_endpoint, "rule 5: a sidecar cuts broker {id} off from its clients");
         }
     }
+}
+
+/// Checks a granted eviction. Only a node that is down by itself may be the sole voter.
+pub(super) fn assert_can_evict(world: &World, id: i32) {
+    let kafka = &world.kafka;
+    if kafka.running.contains(&id) {
+        kafka.assert_can_stop(id);
+        let is_alone = kafka.brokers.is_subset(&kafka.running);
+        let has_majority = kafka.leader.is_some() && kafka.voters != [id].into();
+        assert!(has_majority || is_alone && kafka.leader.is_some(), "rule 5: {id} was needed");
+    }
+}
+
+/// Whether brokers run, but the bootstrap Service has no endpoint.
+pub(super) fn lacks_bootstrap(world: &World) -> bool {
+    let mut brokers =
+        world.api.list("pods").filter(|it| it["metadata"]["labels"][labels::BROKER] == "true");
+    !world.failing_sidecars.is_empty() && !brokers.any(is_ready)
 }
 
 /// The token for which a running broker rejects clients.

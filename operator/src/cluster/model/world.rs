@@ -1,4 +1,4 @@
-//! The garbage collector, the StatefulSet controller and the kubelets.
+//! The garbage collector, the StatefulSet controller, the scheduler and the kubelets.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,9 +9,11 @@ use super::api::{
     ApiServer, CLAIMS, SETS, admit_pod, annotation, is_terminating, name, ordinal, ordinals,
     owners, uid,
 };
-use super::kafka::Kafka;
+use super::kafka::{Kafka, ZONES};
 use crate::cluster::resources::pod::{CONFIG, NO_AUTO_JOIN};
 use crate::cluster::resources::{ADVERTISED, labels, voters_of};
+use crate::cluster::state::budget::POD_NAME;
+use crate::cluster::state::healing::SELECTED_NODE;
 use crate::fingerprint;
 
 pub(super) const TICK: SignedDuration = SignedDuration::from_secs(10);
@@ -28,6 +30,14 @@ pub(super) struct World {
     pub restarted: Vec<i32>,
     /// The kind whose writes an admission webhook rejects.
     pub rejected_kind: Option<&'static str>,
+    /// Whether each zone has a second Kubernetes node. Otherwise its volume pins each pod.
+    pub has_spare_hosts: bool,
+    /// Whether the operator cannot watch Nodes.
+    pub hides_cordons: bool,
+    /// The Kubernetes node that is being drained.
+    pub draining: &'static str,
+    /// The nodes with an injected sidecar that keeps crashing.
+    pub failing_sidecars: BTreeSet<i32>,
     rng: u64,
 }
 
@@ -35,9 +45,11 @@ impl World {
     pub(super) fn new(seed: u64) -> Self {
         let mut world = Self { rng: seed, ..Self::default() };
         world.api.now = "2027-01-04T00:00:00Z".parse().unwrap();
-        for zone in ["0", "1", "2"] {
-            let labels = json!({barnabas_crds::cluster::ZONE: zone});
-            world.api.put("nodes", json!({"metadata": {"name": zone, "labels": labels}}));
+        for zone in ZONES {
+            for name in [zone.to_owned(), format!("spare-{zone}")] {
+                let labels = json!({barnabas_crds::cluster::ZONE: zone});
+                world.api.put("nodes", json!({"metadata": {"name": name, "labels": labels}}));
+            }
         }
         world
     }
@@ -68,7 +80,7 @@ impl World {
         }
         self.api.names(SETS).iter().for_each(|name| self.sync_set(name));
         for pod in self.api.names("pods") {
-            if self.random(4) > 0 {
+            if self.schedule(&pod) && self.random(4) > 0 {
                 self.run_pod(&pod);
             }
         }
@@ -91,6 +103,40 @@ impl World {
             );
             self.kafka.update();
         }
+    }
+
+    pub(super) fn fail_sidecars(&mut self, ids: BTreeSet<i32>) {
+        println!("the sidecars of {ids:?} fail");
+        self.failing_sidecars = ids;
+        for name in self.api.names("pods") {
+            let status = &self.api.get("pods", &name).unwrap()["status"]["containerStatuses"][0];
+            if status["state"]["running"].is_object() {
+                self.set_status(&name, &status["state"].clone(), status["ready"] == true);
+            }
+        }
+    }
+
+    /// Returns whether the pod has a Kubernetes node.
+    fn schedule(&mut self, name: &str) -> bool {
+        if self.api.get("pods", name).unwrap()["spec"]["nodeName"].is_string() {
+            return true;
+        }
+        let zone = self.kafka.zone(ordinal(name));
+        let spare = self.has_spare_hosts.then(|| format!("spare-{zone}"));
+        let is_open =
+            |host: &String| self.api.get("nodes", host).unwrap()["spec"]["unschedulable"] != true;
+        let Some(host) = [zone.to_owned()].into_iter().chain(spare).find(is_open) else {
+            let since = &self.api.get("pods", name).unwrap()["metadata"]["creationTimestamp"];
+            let status = json!({"status": {"phase": "Pending", "conditions": [{
+                "type": "PodScheduled", "status": "False", "reason": "Unschedulable",
+                "message": "volume node affinity conflict", "lastTransitionTime": since,
+            }]}});
+            self.api.patch("pods", name, &status);
+            return false;
+        };
+        self.api.patch("pods", name, &json!({"spec": {"nodeName": host}}));
+        self.set_status(name, &json!({"waiting": {"reason": "ContainerCreating"}}), false);
+        true
     }
 
     fn finish_deletions(&mut self) {
@@ -165,6 +211,7 @@ impl World {
         let mut claim =
             self.api.get(CLAIMS, name).unwrap_or(&set["spec"]["volumeClaimTemplates"][0]).clone();
         claim["metadata"]["name"] = json!(name);
+        claim["metadata"]["annotations"][SELECTED_NODE] = json!(self.kafka.zone(ordinal(name)));
         claim["status"] =
             json!({"phase": "Bound", "capacity": claim["spec"]["resources"]["requests"]});
         self.api.put(CLAIMS, claim);
@@ -183,9 +230,8 @@ impl World {
         }
         pod["metadata"]["name"] = json!(pod_name);
         pod["metadata"]["labels"]["controller-revision-hash"] = json!(revision);
-        pod["spec"]["nodeName"] = json!((ordinal(pod_name) % 3).to_string());
+        pod["metadata"]["labels"][POD_NAME] = json!(pod_name);
         self.api.put("pods", pod);
-        self.set_status(pod_name, &json!({"waiting": {"reason": "ContainerCreating"}}), false);
     }
 
     fn run_pod(&mut self, name: &str) {
@@ -248,6 +294,14 @@ impl World {
             "conditions": conditions,
             "containerStatuses": [{"name": "broker", "state": state, "ready": is_ready}],
         });
+        if has_run && self.failing_sidecars.contains(&ordinal(name)) {
+            let state = json!({"waiting": {"reason": "CrashLoopBackOff"}});
+            let status = &mut pod["status"];
+            let sidecar = json!({"name": "agent", "state": state, "ready": false});
+            status["containerStatuses"].as_array_mut().unwrap().push(sidecar);
+            status["conditions"][2]["status"] = json!("False");
+            status["conditions"][2]["reason"] = json!("ContainersNotReady");
+        }
         self.api.put("pods", pod);
     }
 }
