@@ -320,6 +320,13 @@ groups:
     annotations:
       summary: '{{ $labels.kind }} {{ $labels.name }} is not ready'
       runbook_url: docs/alerts.md#kafkaresourcenotready
+  - alert: KafkaRackLossNotTolerated
+    expr: barnabas_critical_racks > 0
+    for: 30m
+    labels: {severity: warning}
+    annotations:
+      summary: 'Losing one rack would stop the controller quorum or acks=all writes of {{ $labels.cluster }}'
+      runbook_url: docs/alerts.md#kafkaracklossnottolerated
   - alert: KafkaCertificateExpires
     # Listener certificates come from external issuers, which often renew 30 days before expiry.
     expr: |

@@ -19,6 +19,7 @@ pub(crate) fn check() -> Result<Command> {
         "deliberate.yaml",
         "faults.yaml",
         "links.yaml",
+        "racks.yaml",
         "recovered.yaml",
         "roll.yaml",
         "tenants.yaml",

@@ -1,7 +1,7 @@
 //! Maps each alert of the chart to the fault that triggers it.
 
 use self::Cause::{
-    Broker, Certificate, Connect, Consumer, Link, Operator, Producer, Quorum, Standalone,
+    Broker, Certificate, Connect, Consumer, Link, Operator, Placement, Producer, Quorum, Standalone,
 };
 
 /// A fault that triggers alerts.
@@ -28,6 +28,8 @@ pub(super) enum Cause {
     Standalone,
     /// Faults of a cluster link. Only promtool tests these, on synthetic series.
     Link,
+    /// A majority in one rack. Only promtool tests this, on synthetic series.
+    Placement,
 }
 
 /// In the same order as `alerts.yaml`.
@@ -66,6 +68,7 @@ const ALERTS: &[(&str, Cause)] = &[
     ("KafkaLinkLateWrites", Link),
     ("KafkaResourceStalled", Broker),
     ("KafkaResourceNotReady", Broker),
+    ("KafkaRackLossNotTolerated", Placement),
     ("KafkaCertificateExpires", Certificate),
     ("KafkaOperatorFails", Operator),
     ("KafkaOperatorDown", Operator),
