@@ -11,15 +11,18 @@ const SECONDS: std::ops::RangeInclusive<i64> = 1..=3600;
 pub(crate) struct LeaseTimings {
     /// Seconds after its last renewal until another operator may take the lease.
     #[arg(long = "lease-duration-seconds", env = "BARNABAS_LEASE_DURATION_SECONDS")]
-    #[arg(default_value_t = Self::DEFAULT.duration, value_parser = value_parser!(u16).range(SECONDS))]
+    #[arg(default_value_t = Self::DEFAULT.duration)]
+    #[arg(value_parser = value_parser!(u16).range(SECONDS))]
     duration: u16,
     /// Seconds after its last renewal until the leader steps down.
     #[arg(long = "lease-renew-deadline-seconds", env = "BARNABAS_LEASE_RENEW_DEADLINE_SECONDS")]
-    #[arg(default_value_t = Self::DEFAULT.deadline, value_parser = value_parser!(u16).range(SECONDS))]
+    #[arg(default_value_t = Self::DEFAULT.deadline)]
+    #[arg(value_parser = value_parser!(u16).range(SECONDS))]
     deadline: u16,
     /// Seconds between renewals of the lease.
     #[arg(long = "lease-renew-interval-seconds", env = "BARNABAS_LEASE_RENEW_INTERVAL_SECONDS")]
-    #[arg(default_value_t = Self::DEFAULT.interval, value_parser = value_parser!(u16).range(SECONDS))]
+    #[arg(default_value_t = Self::DEFAULT.interval)]
+    #[arg(value_parser = value_parser!(u16).range(SECONDS))]
     interval: u16,
 }
 

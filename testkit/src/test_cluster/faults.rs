@@ -57,8 +57,8 @@ impl LocalCluster {
         stored.add(vec![node.start_kubelet()?])
     }
 
-    /// Cuts a node off without notice: its kubelet is suspended, and its pods keep running but reach
-    /// only each other.
+    /// Cuts a node off without notice: its kubelet is suspended, and its pods keep running but
+    /// reach only each other.
     ///
     /// # Errors
     ///
