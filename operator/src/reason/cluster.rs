@@ -28,7 +28,8 @@ reasons! {
             "Follow the message.";
         VolumeMissing:
             "`spec.clusterId` is set, but a node has no PVC.",
-            "[Create the PVC](../operations/storage.md), or remove the field.";
+            "[Create the PVC](../operations/storage.md#recover-a-cluster-from-its-volumes), or \
+             remove the field.";
         PeerUnreachable:
             "One running node cannot resolve or connect to another.",
             "Check DNS and the [network policies](../security/network.md) between the two nodes \
@@ -36,7 +37,8 @@ reasons! {
         ProbeFailed, OutOfSync, ProgressDeadlineExceeded:
             "A rollout failed: an updated node failed its probes, fell out of sync, or did not \
              become ready in time.",
-            "[Revert, correct or retry](../operations/rollouts.md) the change.";
+            "[Revert, correct or retry](../operations/rollouts.md#recover-from-a-failed-rollout) \
+             the change.";
         Refused:
             "The API server rejects an object, or it or a webhook has been failing for over a \
              minute.",
@@ -44,50 +46,34 @@ reasons! {
         CertificatesDamaged:
             "The cluster's CA Secret was edited and cannot be parsed.",
             "Restore the Secret, or delete it to [replace the CAs](../security/tls.md).";
-        CertificateUnusable:
-            "A Secret with your own certificate or CA is missing or invalid. The current \
-             certificates stay in use.",
+        CertificateUnusable, ClientSecretMissing:
+            "A Secret with your certificate, CA or OIDC client secret is missing or invalid. The \
+             brokers keep what they have.",
             "Fix the Secret as the message describes.";
-        ClientSecretMissing:
-            "The Secret in `console.oidc.clientSecret` is missing or invalid. The brokers keep \
-             their copy, or offer no OIDC sign-in if they have none.",
-            "Set the key to at most 4,096 printable ASCII characters without spaces.";
         InvalidResource, InvalidConsole, InvalidAddress, NoBrokers, NoCipherSuite,
-        UnsupportedControllers, ConfigRejected:
+        UnsupportedControllers, ConfigRejected, InvalidMaintenanceWindow, MetadataVersionUnknown:
             "The spec has a value that the operator cannot apply.",
             "Correct the field or config that the message names.";
-        InvalidMaintenanceWindow:
-            "A maintenance window has an unknown time zone, so restarts and other disruptive \
-             actions wait.",
-            "Use an IANA name, such as `Europe/Berlin`.";
         DuplicateAddress:
             "Two external Services are advertised with the same host and port.",
             "[Give each its own address](../operations/external-access.md).";
-        BucketCheckFailed:
-            "New `tieredStorage` or `restoreFrom` settings failed their \
-             [check](../data/tiered-storage.md), and are not applied.",
+        BucketCheckFailed, ImageCheckFailed:
+            "New [bucket settings](../data/tiered-storage.md) or a [new \
+             image](../operations/upgrade.md#the-image-check) failed a check, and are not \
+             applied.",
             "Fix the error in the message.";
-        ImageCheckFailed:
-            "A new image failed its [check](../operations/upgrade.md), and is not rolled out.",
-            "Correct the image, or disable the feature that the message names.";
-        ImageTooOld:
-            "The image does not support TLS, so listeners with `tls` are left out.",
-            "Use a newer image. If the same tag now points to one, restart the brokers.";
-        ExtensionsUnsupported, FormatVersionUnsupported, MetadataVersionUnsupported:
-            "A node's image does not support `spec.extensions`, the format version or \
-             `spec.metadataVersion`.",
-            "Upgrade the broker image, or undo the change to the field.";
-        FormatVersionDowngrade, MetadataVersionDowngrade:
-            "The spec asks for a lower version than the cluster has.",
-            "Set the field to the current version, or remove it.";
-        MetadataVersionUnknown:
-            "The operator does not know the version in `spec.metadataVersion`.",
-            "Correct it, or upgrade the operator.";
+        ExtensionsUnsupported, FormatVersionUnsupported, MetadataVersionUnsupported, ImageTooOld:
+            "A node's image lacks a feature or version that the spec asks for. With \
+             `ImageTooOld`, listeners with `tls` are left out.",
+            "Upgrade the broker image, or undo the change.";
+        FormatVersionDowngrade, MetadataVersionDowngrade, StorageCannotShrink:
+            "The spec asks for a lower version or smaller volumes than the cluster has.",
+            "Set the field back to the value in the message.";
         BrokersHoldReplicas, DrainImpossible:
             "Brokers that you are removing or draining hold replicas that no other broker can \
              take.",
-            "[Add brokers or change the topic](../operations/scale.md) that the message names, or \
-             undo the scale-down or drain.";
+            "[Add brokers or change the topic](../operations/scale.md#scale-down) that the \
+             message names, or undo the scale-down or drain.";
         ScaleDownImpossible:
             "No controller or no broker would remain, because the new pool cannot be created.",
             "Give the new pool an unused name and node IDs, or restore the old pool.";
@@ -95,9 +81,6 @@ reasons! {
             "A volume expansion failed, or has been pending for five minutes.",
             "Allow expansion in the StorageClass, or set `storage.size` to the size in the \
              message.";
-        StorageCannotShrink:
-            "`storage.size` is smaller than the existing volumes.",
-            "Set it to at least the size in the message.";
         UncleanElectionsEnabled:
             "The cluster does not hibernate, because waking up could lose records.",
             "Disable `unclean.leader.election.enable` for all replicated topics.";
@@ -138,8 +121,8 @@ reasons! {
             "Recover the node or replicas that the message names.";
         AwaitingApproval, Paused, OutsideMaintenanceWindow:
             "Your `spec.maintenance` settings hold back the actions in `status.plan`.",
-            "[Approve the plan](../operations/rollouts.md), remove `paused`, or wait until \
-             `status.plan.nextWindowTime`.";
+            "[Approve the plan](../operations/rollouts.md#require-approval), remove `paused`, or \
+             wait until `status.plan.nextWindowTime`.";
         ChangingBrokers:
             "Brokers are being removed or drained, or a new pool waits for node IDs that are \
              still in use.",
@@ -150,18 +133,15 @@ reasons! {
         MovingReplicas:
             "Replicas are moving between brokers, or are waiting to move.",
             "Check `status.moves` and `status.plan`.";
-        GrowingStorage:
-            "A volume is being expanded.",
-            "Check the PVC.";
-        CheckingBucket, CheckingImage:
-            "A pod is checking new bucket settings or a new image.",
-            "Check the pod that the message names.";
+        CheckingBucket, CheckingImage, GrowingStorage:
+            "A pod is checking new bucket settings or a new image, or a volume is being expanded.",
+            "Check the pod or PVC that the message names.";
         EnablingExtensions, UpgradingFormatVersion, UpgradingMetadataVersion:
             "A feature level is about to be raised.",
             "Check that all nodes are ready and in sync.";
         DisablingExtensions:
             "Extensions stay enabled until no tenant or cluster link needs them.",
-            "See [Upgrade](../operations/upgrade.md).";
+            "See [Disable extensions](../operations/upgrade.md#disable-extensions).";
         Restoring:
             "The cluster is being [restored from a backup](../data/backups.md).",
             "Check that all brokers run, then read the `Warning` condition and the operator's log.";

@@ -13,8 +13,8 @@ reasons! {
             "The operator is making the resource match its spec.",
             "If it lasts, read the message and the operator's log.";
         WaitingForCluster:
-            "The KafkaCluster does not exist, is not serving yet, or must first restart or load a \
-             new CA.",
+            "The KafkaCluster does not exist, is not serving yet, or is still rolling out a \
+             change that the resource needs, such as a new listener.",
             "Check the KafkaCluster and `spec.clusterRef`.";
         Hibernated, Suspended:
             "The KafkaCluster has `spec.hibernate` or `spec.suspend`.",
@@ -50,12 +50,9 @@ reasons! {
             "A container exits with an error, or a Connect worker fails its health check.",
             "Fix the error that the message quotes. The pod's log has more.";
         ErrImagePull, ImagePullBackOff, ImageInspectError, InvalidImageName, RegistryUnavailable,
-        SignatureValidationFailed:
-            "The image cannot be pulled.",
+        SignatureValidationFailed, ErrImageNeverPull:
+            "The image cannot be pulled, or is not on the node while `imagePullPolicy` is `Never`.",
             "Check `spec.image`, `spec.imagePullSecrets` and the registry.";
-        ErrImageNeverPull:
-            "The image is not on the Kubernetes node, and `imagePullPolicy` is `Never`.",
-            "Load the image, or change the policy.";
         ContainerCreating:
             "The container has not started within five minutes.",
             "Fix the kubelet's error in the message, such as a memory limit of `512m` instead of \

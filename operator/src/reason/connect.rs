@@ -22,16 +22,13 @@ reasons! {
         SchedulingNotGranted, SecretNotGranted, StoragePrefix:
             "The spec asks for more than the [KafkaTenant](../security/teams.md) allows.",
             "Correct the field that the message names.";
-        [InvalidConfig], InvalidPlugin, Rejected:
-            "A config is not allowed, a plugin needs image volumes that this Kubernetes cluster \
-             lacks, or the API server rejects an object.",
+        [InvalidConfig], InvalidPlugin, Rejected, PluginFailed:
+            "A config is not allowed, a plugin cannot be installed, or the API server rejects an \
+             object.",
             "Follow the message.";
         [NoListener]:
             "The KafkaCluster has no listener that workers can use.",
             "Add one with SCRAM or mTLS.";
-        PluginFailed:
-            "A plugin's image cannot be pulled or copied.",
-            "Check its `image` and `path`.";
     }
 
     "KafkaConnector" {
@@ -80,12 +77,11 @@ reasons! {
         [WaitingForTopics], [TopicStalled]:
             "One of the mirror's internal KafkaTopics is not ready.",
             "Look up the reason of that KafkaTopic.";
-        SourceIsTarget:
-            "The mirror is stopped, because both sides are the same cluster.",
-            "Correct `source.bootstrapServers`, and check the topics for duplicates.";
-        SourceChanged:
-            "The mirror is stopped, because the source has another cluster ID than before.",
-            "Correct `source.bootstrapServers`.";
+        SourceIsTarget, SourceChanged:
+            "The mirror is stopped, because its source is the target cluster, or another cluster \
+             than before.",
+            "Correct `source.bootstrapServers`. After `SourceIsTarget`, check the topics for \
+             duplicates.";
         OffsetsOutOfRange, TopicRecreated:
             "The mirror is stopped, because a source topic was recreated or truncated, and \
              records would be skipped.",

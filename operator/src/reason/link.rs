@@ -41,12 +41,10 @@ reasons! {
         SourceClusterChanged:
             "Another cluster responds at the source's address.",
             "Correct `bootstrapServers`.";
-        SourceUnsupported, UnsupportedRecords:
-            "A link cannot copy this source or its record format.",
-            "Follow the message, or use a KafkaMirror.";
-        TopicConflict, TopicRejected:
-            "A topic is already in use here, or cannot be created.",
-            "Exclude the topic, or follow the message.";
+        SourceUnsupported, UnsupportedRecords, TopicConflict, TopicRejected:
+            "A link cannot copy this source or record format, or a topic is already in use here \
+             or cannot be created.",
+            "Follow the message, exclude the topic, or use a KafkaMirror.";
         TopicNotSelected:
             "A read-only copy is no longer selected.",
             "Select it in a link, or delete it.";

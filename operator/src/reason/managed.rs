@@ -72,12 +72,10 @@ reasons! {
         SecretTaken:
             "A Secret with the KafkaUser's name has another owner.",
             "Recreate the KafkaUser under another name, and set `userName`.";
-        NameReserved:
-            "The name is reserved for a [tenant](../security/teams.md).",
+        NameReserved, InvalidSubject:
+            "The name is reserved for a [tenant](../security/teams.md), or cannot match any \
+             certificate subject.",
             "Recreate the resource with another `userName`.";
-        InvalidSubject:
-            "The `userName` of a `tls-external` user cannot match any certificate subject.",
-            "Recreate the resource with the spelling in the message.";
         NoListener:
             "No listener supports this authentication type or OAuth provider.",
             "Add a listener, or use another `authentication.type`.";
@@ -85,7 +83,8 @@ reasons! {
             "An ACL is not applied, because its CIDR range is invalid or `metadata.version` is \
              below 4.4-IV1. If it is a Deny, **existing grants remain**, but no Allow is added \
              and no Deny is removed.",
-            "Correct the range, or [raise the version](../operations/upgrade.md).";
+            "Correct the range, or [raise the \
+             version](../operations/upgrade.md#raise-the-metadata-version).";
         [ConfigsNotInSpec]:
             "A group in `groupConfigs` has configs that the spec omits.",
             "Add them to the spec, or delete them from the group.";
@@ -117,21 +116,16 @@ reasons! {
         WaitingForRegistry:
             "The registry is unavailable.",
             "Check the topic `_schemas`.";
-        IncompatibleSchema, InvalidSchema:
-            "The change violates the compatibility level, or the schema is malformed or too large.",
+        IncompatibleSchema, InvalidSchema, InvalidReference, RegistryRejected:
+            "The schema is incompatible, malformed or too large, its references form a cycle, or \
+             the registry is read-only or full.",
             "Correct what the message names.";
-        InvalidReference:
-            "References without a version form a cycle, or there are too many references.",
-            "Set `version`, or merge schemas.";
         ConfigMapUnreadable:
             "The ConfigMap lacks the key, or the operator may not read it.",
             "Correct `schemaFrom` or the operator's Role.";
         RegistryDisabled:
             "The KafkaCluster has no registry.",
             "Set `spec.schemaRegistry` in the KafkaCluster.";
-        RegistryRejected:
-            "The registry rejects the request, for example because it is read-only or full.",
-            "Follow the message.";
         SubjectReferenced:
             "The subject cannot be deleted, because another schema references it.",
             "Delete that schema, or set `deletionPolicy: Retain`.";

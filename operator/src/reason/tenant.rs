@@ -34,15 +34,10 @@ reasons! {
         ReferencePrefix:
             "The schema depends on a subject that the namespace may not read.",
             "Remove the reference, or extend `readOnlyTopicPrefixes`.";
-        TopicConfig:
-            "A config is not listed in the tenant's `topicConfigs`.",
-            "Remove it.";
-        PartitionsRequired, RetentionRequired, QuotaRequired:
-            "The spec omits a value that the tenant limits.",
-            "Set the field that the message names.";
-        ReplicationFactor, TopicPool:
-            "`replicas` or `placement.pools` is outside what the tenant allows.",
-            "Use a value from the message, or omit the field.";
+        TopicConfig, PartitionsRequired, RetentionRequired, QuotaRequired, ReplicationFactor,
+        TopicPool:
+            "The spec sets a value that the tenant does not allow, or omits one that it limits.",
+            "Correct the field that the message names.";
         TopicLimit, PartitionLimit, StorageLimit, RemoteStorageLimit, ProducerLimit, ConsumerLimit,
         RequestLimit:
             "The namespace would exceed a limit.",
