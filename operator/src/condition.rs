@@ -2,9 +2,11 @@
 
 use std::time::Duration;
 
-use barnabas_crds::condition::{NOT_RECONCILED, READY, RECONCILING, STALLED};
+use barnabas_crds::condition::{READY, RECONCILING, STALLED};
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
+
+use crate::reason::Reason;
 
 /// Maximum length of a condition message, in bytes. Quoted pod output is truncated.
 const MESSAGE_MAX: usize = 1024;
@@ -13,26 +15,26 @@ pub(crate) const UNOBSERVED_MAX: Duration = Duration::from_secs(60);
 
 /// How long a missing reference is `Reconciling` before it is `Stalled`.
 const REFERENCE_GRACE: SignedDuration = SignedDuration::from_mins(5);
-/// Reason of a resource whose namespace no KafkaTenant selects.
-pub(crate) const NOT_GRANTED: &str = "NotGranted";
 /// Reasons for a reference to an object that may be applied later.
-const MISSING_REFERENCE: [&str; 5] =
-    ["CertificateUnusable", "ConnectNotFound", "ConnectNotGranted", NOT_GRANTED, "SecretNotFound"];
-
-/// The reason of `Ready` while it keeps its last value.
-const LAST_KNOWN: &str = "LastKnown";
+const MISSING_REFERENCE: [Reason; 5] = [
+    Reason::CertificateUnusable,
+    Reason::ConnectNotFound,
+    Reason::ConnectNotGranted,
+    Reason::NotGranted,
+    Reason::SecretNotFound,
+];
 
 /// The state of a resource, from which its conditions are derived.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Health {
     /// Status and reason of the `Ready` condition.
-    pub ready: (bool, &'static str),
+    pub ready: (bool, Reason),
     /// Human-readable description.
     pub message: String,
     /// Reason of the `Reconciling` condition, if set.
-    pub reconciling: Option<&'static str>,
+    pub reconciling: Option<Reason>,
     /// Reason of the `Stalled` condition, if set.
-    pub stalled: Option<String>,
+    pub stalled: Option<Reason>,
     /// How long readiness has been unobservable. `Ready` keeps its last value and becomes `Unknown`
     /// after [`UNOBSERVED_MAX`].
     pub unobserved: Option<Duration>,
@@ -40,7 +42,7 @@ pub(crate) struct Health {
 
 impl Health {
     /// The resource matches its spec.
-    pub(crate) fn ready(reason: &'static str, message: impl Into<String>) -> Self {
+    pub(crate) fn ready(reason: Reason, message: impl Into<String>) -> Self {
         Self {
             ready: (true, reason),
             message: message.into(),
@@ -51,7 +53,7 @@ impl Health {
     }
 
     /// The operator is making progress or waiting for a transient state to clear.
-    pub(crate) fn reconciling(reason: &'static str, message: impl Into<String>) -> Self {
+    pub(crate) fn reconciling(reason: Reason, message: impl Into<String>) -> Self {
         Self {
             ready: (false, reason),
             message: message.into(),
@@ -62,12 +64,12 @@ impl Health {
     }
 
     /// User action is required.
-    pub(crate) fn stalled(reason: impl Into<String>, message: impl Into<String>) -> Self {
+    pub(crate) fn stalled(reason: Reason, message: impl Into<String>) -> Self {
         Self {
-            ready: (false, "Stalled"),
+            ready: (false, Reason::Stalled),
             message: message.into(),
             reconciling: None,
-            stalled: Some(reason.into()),
+            stalled: Some(reason),
             unobserved: None,
         }
     }
@@ -75,7 +77,7 @@ impl Health {
     /// Keeps the previous readiness, if any, of a resource that was not observed.
     #[must_use]
     pub(crate) fn last_known() -> Self {
-        Self::reconciling(LAST_KNOWN, "").unobserved_for(Duration::ZERO)
+        Self::reconciling(Reason::LastKnown, "").unobserved_for(Duration::ZERO)
     }
 
     /// Marks readiness as unobservable for the given duration.
@@ -104,9 +106,9 @@ impl Health {
 
     /// Sets `Stalled`, unless the resource is already reconciling or stalled.
     #[must_use]
-    pub(crate) fn or_stalled(mut self, reason: &str, message: String) -> Self {
+    pub(crate) fn or_stalled(mut self, reason: Reason, message: String) -> Self {
         if self.reconciling.is_none() && self.stalled.is_none() {
-            self.stalled = Some(reason.to_owned());
+            self.stalled = Some(reason);
             self.message = message;
         }
         self
@@ -114,7 +116,7 @@ impl Health {
 
     /// Sets `Reconciling`, unless the resource is already reconciling or stalled.
     #[must_use]
-    pub(crate) fn or_reconciling(mut self, reason: &'static str, message: String) -> Self {
+    pub(crate) fn or_reconciling(mut self, reason: Reason, message: String) -> Self {
         if self.reconciling.is_none() && self.stalled.is_none() {
             self.reconciling = Some(reason);
             self.message = message;
@@ -126,9 +128,12 @@ impl Health {
     /// that resources can be applied in any order. A revoked grant stalls at once.
     #[must_use]
     pub(crate) fn with_grace(&self, before: &[Condition], now: Timestamp) -> Self {
-        let is_over = |reason: &str| {
+        let is_over = |reason: Reason| {
             before.iter().any(|old| match old.type_.as_str() {
-                READY => old.status == "True" && reason.ends_with(NOT_GRANTED),
+                READY => {
+                    old.status == "True"
+                        && matches!(reason, Reason::NotGranted | Reason::ConnectNotGranted)
+                }
                 RECONCILING => {
                     old.reason == reason
                         && now.duration_since(old.last_transition_time.0) >= REFERENCE_GRACE
@@ -137,9 +142,9 @@ impl Health {
                 _ => false,
             })
         };
-        let missing = MISSING_REFERENCE.into_iter().find(|it| self.stalled.as_deref() == Some(*it));
-        let Some(reason) = missing.filter(|reason| !is_over(reason)) else { return self.clone() };
-        let ready = if self.ready.1 == STALLED { (false, reason) } else { self.ready };
+        let missing = self.stalled.filter(|reason| MISSING_REFERENCE.contains(reason));
+        let Some(reason) = missing.filter(|reason| !is_over(*reason)) else { return self.clone() };
+        let ready = if self.ready.1 == Reason::Stalled { (false, reason) } else { self.ready };
         Self { ready, reconciling: Some(reason), stalled: None, ..self.clone() }
     }
 
@@ -152,7 +157,7 @@ impl Health {
         generation: Option<i64>,
         now: Timestamp,
     ) -> Vec<Condition> {
-        let condition = |type_: &str, status: &str, reason: &str| {
+        let condition = |type_: &str, status: &str, reason: Reason| {
             let is_grace = type_ == RECONCILING && MISSING_REFERENCE.contains(&reason);
             let since = before
                 .iter()
@@ -162,7 +167,7 @@ impl Health {
             Condition {
                 type_: type_.to_owned(),
                 status: status.to_owned(),
-                reason: reason.to_owned(),
+                reason: reason.to_string(),
                 message: truncate(&self.message),
                 observed_generation: generation,
                 last_transition_time: since,
@@ -171,16 +176,17 @@ impl Health {
         let (ready, reason) = self.readiness(before);
         let mut conditions = vec![condition(READY, ready, reason)];
         conditions.extend(self.reconciling.map(|reason| condition(RECONCILING, "True", reason)));
-        conditions.extend(self.stalled.as_ref().map(|reason| condition(STALLED, "True", reason)));
+        conditions.extend(self.stalled.map(|reason| condition(STALLED, "True", reason)));
         conditions
     }
 
     /// Status and reason of `Ready`.
-    fn readiness<'a>(&'a self, before: &'a [Condition]) -> (&'a str, &'a str) {
-        let is_reported = |old: &&Condition| old.type_ == READY && old.reason != NOT_RECONCILED;
+    fn readiness<'a>(&self, before: &'a [Condition]) -> (&'a str, Reason) {
+        let is_reported =
+            |old: &&Condition| old.type_ == READY && old.reason != Reason::NotReconciled;
         match (self.unobserved, before.iter().find(is_reported)) {
-            (Some(duration), _) if duration >= UNOBSERVED_MAX => ("Unknown", "Unreachable"),
-            (Some(_), Some(last)) => (&last.status, LAST_KNOWN),
+            (Some(duration), _) if duration >= UNOBSERVED_MAX => ("Unknown", Reason::Unreachable),
+            (Some(_), Some(last)) => (&last.status, Reason::LastKnown),
             _ => (if self.ready.0 { "True" } else { "False" }, self.ready.1),
         }
     }
@@ -215,18 +221,19 @@ mod tests {
 
     #[test]
     fn keeps_transition_time_while_status_is_unchanged() {
-        let first = Health::reconciling("Starting", "one").conditions(&[], Some(1), at(10));
-        let second = Health::reconciling("Starting", "two").conditions(&first, Some(2), at(20));
+        let first = Health::reconciling(Reason::Starting, "one").conditions(&[], Some(1), at(10));
+        let second =
+            Health::reconciling(Reason::Starting, "two").conditions(&first, Some(2), at(20));
         assert_eq!(second[0].last_transition_time, Time(at(10)));
         assert_eq!((second[0].message.as_str(), second[0].observed_generation), ("two", Some(2)));
-        let third = Health::ready("Ready", "").conditions(&second, Some(2), at(30));
+        let third = Health::ready(Reason::InSync, "").conditions(&second, Some(2), at(30));
         assert_eq!(third[0].last_transition_time, Time(at(30)));
     }
 
     #[test]
     fn unobservable_readiness_is_kept_then_becomes_unknown() {
         let unreachable = |second: u64| {
-            Health::reconciling("Unreachable", "no response")
+            Health::reconciling(Reason::Unreachable, "no response")
                 .unobserved_for(Duration::from_secs(second))
         };
         let ready = |health: &Health, before: &[Condition]| {
@@ -234,8 +241,8 @@ mod tests {
             (conditions[0].status.clone(), conditions)
         };
         for (before, last) in [
-            (Health::ready("BrokersReady", ""), "True"),
-            (Health::reconciling("PartitionsOffline", ""), "False"),
+            (Health::ready(Reason::BrokersReady, ""), "True"),
+            (Health::reconciling(Reason::PartitionsOffline, ""), "False"),
         ] {
             let (_, before) = ready(&before, &[]);
             let (status, now) = ready(&unreachable(0), &before);
@@ -247,7 +254,8 @@ mod tests {
             // A new operator process restarts the timer.
             assert_eq!(ready(&unreachable(0), &later).0, "Unknown");
             assert_eq!(
-                ready(&unreachable(0).with_failure(Health::stalled("No", "")), &before).0,
+                ready(&unreachable(0).with_failure(Health::stalled(Reason::Refused, "")), &before)
+                    .0,
                 last
             );
         }
@@ -260,32 +268,34 @@ mod tests {
         let types = |health: Health| -> Vec<String> {
             health.conditions(&[], None, at(0)).into_iter().map(|c| c.type_).collect()
         };
-        assert_eq!(types(Health::ready("Ready", "")), ["Ready"]);
-        assert_eq!(types(Health::reconciling("Starting", "")), ["Ready", "Reconciling"]);
-        assert_eq!(types(Health::stalled("Refused", "")), ["Ready", "Stalled"]);
+        assert_eq!(types(Health::ready(Reason::InSync, "")), ["Ready"]);
+        assert_eq!(types(Health::reconciling(Reason::Starting, "")), ["Ready", "Reconciling"]);
+        assert_eq!(types(Health::stalled(Reason::Refused, "")), ["Ready", "Stalled"]);
     }
 
     #[test]
     fn failed_step_keeps_resource_ready() {
-        let rejected = || Health::stalled("Refused", "no");
-        let available = Health::ready("BrokersReady", "all brokers serve").with_failure(rejected());
-        assert_eq!(available, Health { ready: (true, "BrokersReady"), ..rejected() });
-        let offline = || Health::reconciling("PartitionsOffline", "no leader");
+        let rejected = || Health::stalled(Reason::Refused, "no");
+        let available =
+            Health::ready(Reason::BrokersReady, "all brokers serve").with_failure(rejected());
+        assert_eq!(available, Health { ready: (true, Reason::BrokersReady), ..rejected() });
+        let offline = || Health::reconciling(Reason::PartitionsOffline, "no leader");
         assert_eq!(offline().with_failure(rejected()), rejected());
-        let retrying = || Health::reconciling("TryingAgain", "no; retrying");
+        let retrying = || Health::reconciling(Reason::TryingAgain, "no; retrying");
         assert_eq!(offline().with_failure(retrying()), retrying());
     }
 
     #[test]
     fn truncates_long_message_at_char_boundary() {
-        let conditions = Health::ready("Ready", "ä".repeat(2000)).conditions(&[], None, at(0));
+        let conditions =
+            Health::ready(Reason::InSync, "ä".repeat(2000)).conditions(&[], None, at(0));
         assert_eq!(conditions[0].message.len(), MESSAGE_MAX);
     }
 
     #[test]
     fn missing_reference_stalls_after_grace_period() {
-        let missing = Health::stalled("SecretNotFound", "");
-        let mut last = Health::reconciling("Starting", "").conditions(&[], None, at(0));
+        let missing = Health::stalled(Reason::SecretNotFound, "");
+        let mut last = Health::reconciling(Reason::Starting, "").conditions(&[], None, at(0));
         for (second, type_) in
             [(900, RECONCILING), (1199, RECONCILING), (1200, STALLED), (1201, STALLED)]
         {
@@ -296,8 +306,10 @@ mod tests {
 
     #[test]
     fn revoked_grant_and_other_reasons_stall_at_once() {
-        let ready = Health::ready("InSync", "").conditions(&[], None, at(0));
-        for health in [NOT_GRANTED, "Refused"].map(|reason| Health::stalled(reason, "")) {
+        let ready = Health::ready(Reason::InSync, "").conditions(&[], None, at(0));
+        for health in
+            [Reason::NotGranted, Reason::Refused].map(|reason| Health::stalled(reason, ""))
+        {
             assert_eq!(health.with_grace(&ready, at(1)), health);
         }
     }

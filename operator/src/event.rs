@@ -7,6 +7,7 @@ use kube::runtime::events::{Event, EventType, Recorder, Reporter};
 use kube::{Client, Resource};
 
 use crate::condition::Health;
+use crate::reason::Reason;
 
 /// Maximum note length that the API server accepts, in bytes.
 const NOTE_MAX: usize = 1000;
@@ -79,12 +80,13 @@ impl Events {
         K: Resource<DynamicType = ()>,
     {
         let was_ready = before.iter().any(|old| old.type_ == READY && old.status == "True");
-        if let Some(reason) = &health.stalled {
-            if is_new_stall(before, reason) {
-                self.publish(resource, EventType::Warning, reason, &health.message).await;
+        if let Some(reason) = health.stalled.map(Reason::name) {
+            if is_new_stall(before, &reason) {
+                self.publish(resource, EventType::Warning, &reason, &health.message).await;
             }
         } else if health.ready.0 && !was_ready {
-            self.publish(resource, EventType::Normal, health.ready.1, &health.message).await;
+            self.publish(resource, EventType::Normal, &health.ready.1.name(), &health.message)
+                .await;
         }
     }
 }

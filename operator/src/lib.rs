@@ -27,7 +27,6 @@ mod pkcs12;
 mod pki;
 mod placement;
 mod poison;
-#[allow(dead_code, reason = "the controllers still name their reasons as strings")]
 mod reason;
 mod resource_metrics;
 mod run;

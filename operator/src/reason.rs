@@ -36,7 +36,8 @@ pub(crate) struct Reason(Name);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Name {
-    Declared(&'static str),
+    /// A thin reference keeps `Health` small, which many functions return as their error.
+    Declared(&'static &'static str),
     Kafka(ErrorCode),
 }
 
@@ -58,7 +59,7 @@ impl Reason {
     #[must_use]
     pub(crate) fn name(self) -> Cow<'static, str> {
         match self.0 {
-            Name::Declared(name) => name.into(),
+            Name::Declared(name) => Cow::Borrowed(*name),
             Name::Kafka(code) => camel_case(&code.to_string()).into(),
         }
     }
@@ -67,7 +68,7 @@ impl Reason {
 /// A test checks that every problem is declared.
 impl From<LinkProblem> for Reason {
     fn from(problem: LinkProblem) -> Self {
-        Self(Name::Declared(problem.as_str()))
+        Self::named(problem.as_str()).unwrap_or(Self::LinkRejected)
     }
 }
 

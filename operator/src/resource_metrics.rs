@@ -17,6 +17,7 @@ use prometheus::{Gauge, Opts};
 use crate::key::ClusterKey;
 use crate::pki::Lifetimes;
 use crate::poison::Unpoisoned;
+use crate::reason::Reason;
 
 /// Maximum number of exported resources per kind, ordered by namespace and name.
 const RESOURCES_MAX: usize = 10_000;
@@ -304,7 +305,7 @@ fn status_series<K: StatusMetrics>(resource: &K, now: Timestamp) -> Vec<MetricFa
         let is_true = condition.status == "True";
         series.extend(CONDITIONS.series(labels, is_true.into()));
     }
-    if resource.conditions().iter().any(|it| it.reason == "Hibernated") {
+    if resource.conditions().iter().any(|it| it.reason == Reason::Hibernated) {
         series.extend(HIBERNATED.series([&*kind, &*namespace, &*name], 1.0));
     }
     for (listener, expires) in resource.certificates() {

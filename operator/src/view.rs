@@ -17,6 +17,7 @@ use kube::{Resource, ResourceExt};
 use crate::condition::Health;
 use crate::connections::Connections;
 use crate::key::ClusterKey;
+use crate::reason::Reason;
 use crate::served::{Pools, Served, TopicDefaults, requested_pools};
 
 /// The watch cache of KafkaClusters.
@@ -75,11 +76,12 @@ impl ClusterView {
     pub(crate) fn stopped(&self) -> Option<Health> {
         let reason = match &self.resource.spec {
             _ if self.accepts_changes() => return None,
-            spec if spec.suspend => "Suspended",
-            spec if spec.hibernate => "Hibernated",
+            spec if spec.suspend => Reason::Suspended,
+            spec if spec.hibernate => Reason::Hibernated,
             _ => return None,
         };
-        let message = format!("KafkaCluster {} is {}", self.name_any(), reason.to_lowercase());
+        let message =
+            format!("KafkaCluster {} is {}", self.name_any(), reason.name().to_lowercase());
         Some(Health::reconciling(reason, message))
     }
 

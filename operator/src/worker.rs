@@ -21,6 +21,7 @@ use crate::failure::{Outage, ReconcileError};
 use crate::key::ClusterKey;
 use crate::managed::{ManagedResource, Name, WorkerContext};
 use crate::metrics::Metrics;
+use crate::reason::Reason;
 
 /// How long a continuous stream of changes may postpone a resync.
 const RESYNC_DELAY_MAX: Duration = Duration::from_secs(10);
@@ -104,7 +105,7 @@ pub(crate) trait Reconciler: Send + 'static {
             return stopped;
         }
         let message = format!("waiting for the brokers of KafkaCluster {}", key.cluster);
-        Health::reconciling("WaitingForCluster", message)
+        Health::reconciling(Reason::WaitingForCluster, message)
     }
 }
 

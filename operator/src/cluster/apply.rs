@@ -21,12 +21,12 @@ use super::plan::step::{AdminRequest, KubeAction, PlanStep};
 use super::remembered::is_rolling;
 use super::resources::voter_listener;
 use super::state::observed::Observed;
-use super::status::ROLLING;
 use super::{Context, Error, key_of, retry};
 use crate::cluster::spec::Spec;
 use crate::condition::Health;
 use crate::event::is_namespace_terminating;
 use crate::kafka::{self, Admin};
+use crate::reason::Reason;
 
 /// The failed steps of one reconciliation.
 #[derive(Debug, Default)]
@@ -123,7 +123,7 @@ pub(super) async fn execute(
 /// the only record that the update is unfinished.
 pub(super) fn still_rolling(cluster: &KafkaCluster, mut blocking: Health) -> Health {
     if is_rolling(cluster) && blocking.reconciling.is_some() {
-        blocking.reconciling = Some(ROLLING);
+        blocking.reconciling = Some(Reason::RollingUpdate);
     }
     blocking
 }
@@ -154,7 +154,7 @@ async fn apply_to_kubernetes(
             let failing_for = context.failures.record(&key_of(cluster), &response);
             let mut health = retry::health(&response, &message, failing_for);
             if let (KubeAction::ResizeClaim { .. }, Some(reason)) = (action, &mut health.stalled) {
-                "StorageCannotGrow".clone_into(reason);
+                *reason = Reason::StorageCannotGrow;
             }
             let is_new = matches!(action, KubeAction::Apply(object) if object.is_new());
             let is_outdated = is_new && response.code == 409;
@@ -254,7 +254,7 @@ async fn configure(
 
 fn retryable(attempt: &str, why: &dyn Display) -> StepError {
     let message = format!("cannot {attempt}: {why}; retrying");
-    StepError::Rejected(Health::reconciling("TryingAgain", message))
+    StepError::Rejected(Health::reconciling(Reason::TryingAgain, message))
 }
 
 /// Logs a completed step, and publishes an Event if `reason` is set.

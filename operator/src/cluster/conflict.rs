@@ -5,6 +5,7 @@ use jiff::Timestamp;
 
 use super::resources::custom_certificates::CertificateError;
 use crate::condition::Health;
+use crate::reason::Reason;
 
 /// A condition that blocks all or part of a plan.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -167,21 +168,23 @@ impl Conflict {
 
     /// Returns the condition reason.
     #[must_use]
-    pub(crate) fn reason(&self) -> &'static str {
+    pub(crate) fn reason(&self) -> Reason {
         match self {
-            Self::Foreign { .. } => "NameTaken",
-            Self::CorruptSecret { .. } => "CertificatesDamaged",
-            Self::SecretRejected { .. } => "Refused",
+            Self::Foreign { .. } => Reason::NameTaken,
+            Self::CorruptSecret { .. } => Reason::CertificatesDamaged,
+            Self::SecretRejected { .. } => Reason::Refused,
             Self::Certificate { .. } | Self::IssuerCa { .. } | Self::ParentCa { .. } => {
-                "CertificateUnusable"
+                Reason::CertificateUnusable
             }
-            Self::ClientSecret { .. } | Self::StaleClientSecret { .. } => "ClientSecretMissing",
-            Self::ClusterId { .. } => "ClusterIdMismatch",
-            Self::MissingVolume { .. } => "VolumeMissing",
-            Self::OldImage { .. } => "ImageTooOld",
-            Self::Moved { .. } => "DisksOfAnotherCluster",
-            Self::Renumbered { .. } => "DisksOfOtherNodes",
-            Self::Abandoned { .. } => "PoolHasDisks",
+            Self::ClientSecret { .. } | Self::StaleClientSecret { .. } => {
+                Reason::ClientSecretMissing
+            }
+            Self::ClusterId { .. } => Reason::ClusterIdMismatch,
+            Self::MissingVolume { .. } => Reason::VolumeMissing,
+            Self::OldImage { .. } => Reason::ImageTooOld,
+            Self::Moved { .. } => Reason::DisksOfAnotherCluster,
+            Self::Renumbered { .. } => Reason::DisksOfOtherNodes,
+            Self::Abandoned { .. } => Reason::PoolHasDisks,
         }
     }
 }

@@ -33,6 +33,7 @@ use super::{
     RESYNC_INTERVAL, blocked, evict, key_of, observe, retry, serving,
 };
 use crate::condition::Health;
+use crate::reason::Reason;
 
 /// Reconciles one cluster.
 ///
@@ -70,7 +71,7 @@ pub(super) async fn reconcile(
             cluster_id: Some(id.clone()),
             ..cluster.status.clone().unwrap_or_default()
         };
-        let health = Health::reconciling("Starting", "creating the cluster's objects");
+        let health = Health::reconciling(Reason::Starting, "creating the cluster's objects");
         let Some(cluster) = store_status(&context, &cluster, status, &health).await? else {
             return Ok(Next::requeue(REQUEUE_WAITING));
         };

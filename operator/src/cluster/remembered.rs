@@ -10,11 +10,7 @@ use serde_json::json;
 use super::settings::NodeSettings;
 use super::spec::rollout::{RolloutGate, RolloutOutcome};
 use crate::fingerprint;
-
-/// `Reconciling` reason during a rolling update.
-pub(crate) const ROLLING: &str = "RollingUpdate";
-/// `Reconciling` reason while a rolling update is paused for safety.
-pub(crate) const PAUSED: &str = "RollPaused";
+use crate::reason::Reason;
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Remembered {
@@ -85,12 +81,13 @@ impl PlanHistory {
 /// Whether the stored status shows a rolling update in progress.
 #[must_use]
 pub(crate) fn is_rolling(cluster: &KafkaCluster) -> bool {
-    reconciling(cluster).is_some_and(|reason| reason == ROLLING || reason == PAUSED)
+    reconciling(cluster)
+        .is_some_and(|reason| reason == Reason::RollingUpdate || reason == Reason::RollPaused)
 }
 
 /// The reason of the stored `Reconciling` condition.
-pub(crate) fn reconciling(cluster: &KafkaCluster) -> Option<&str> {
+pub(crate) fn reconciling(cluster: &KafkaCluster) -> Option<Reason> {
     let conditions = &cluster.status.as_ref()?.conditions;
     let condition = conditions.iter().find(|old| old.type_ == RECONCILING)?;
-    Some(&condition.reason)
+    Reason::named(&condition.reason)
 }

@@ -13,6 +13,7 @@ use crate::condition::Health;
 use crate::k8s::api_server::retry_after_delay;
 use crate::key::ClusterKey;
 use crate::poison::Unpoisoned;
+use crate::reason::Reason;
 
 /// The initial retry delay.
 const MIN_DELAY: Duration = Duration::from_secs(2);
@@ -97,9 +98,9 @@ pub(super) fn repeats(failing_for: Duration) -> bool {
 #[must_use]
 pub(super) fn health(response: &Status, message: &str, failing_for: Duration) -> Health {
     if is_final(response.code) || failing_for > STARTING_MAX {
-        Health::stalled("Refused", message)
+        Health::stalled(Reason::Refused, message)
     } else {
-        Health::reconciling("TryingAgain", format!("{message}; retrying"))
+        Health::reconciling(Reason::TryingAgain, format!("{message}; retrying"))
     }
 }
 

@@ -26,6 +26,7 @@ use kube::{Resource, ResourceExt};
 
 use self::settings::{PoolSettings, SharedSettings};
 use crate::pki::Lifetimes;
+use crate::reason::Reason;
 
 /// A spec validation error.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -63,14 +64,14 @@ pub(super) enum SpecError {
 impl SpecError {
     /// Returns the condition reason.
     #[must_use]
-    pub(super) fn reason(&self) -> &'static str {
+    pub(super) fn reason(&self) -> Reason {
         match self {
-            Self::Incomplete(_) | Self::AliasConflict(_) => "InvalidResource",
-            Self::NoControllers => "UnsupportedControllers",
-            Self::NoBrokers => "NoBrokers",
-            Self::PoolConfig { .. } => "ConfigRejected",
-            Self::Console(_) => "InvalidConsole",
-            Self::CipherSuites { .. } => "NoCipherSuite",
+            Self::Incomplete(_) | Self::AliasConflict(_) => Reason::InvalidResource,
+            Self::NoControllers => Reason::UnsupportedControllers,
+            Self::NoBrokers => Reason::NoBrokers,
+            Self::PoolConfig { .. } => Reason::ConfigRejected,
+            Self::Console(_) => Reason::InvalidConsole,
+            Self::CipherSuites { .. } => Reason::NoCipherSuite,
         }
     }
 }

@@ -37,17 +37,10 @@ use crate::cluster::target::Target;
 use crate::condition::Health;
 use crate::k8s::pods;
 use crate::k8s::pods::PodState;
+use crate::reason::Reason;
 
-pub(crate) use super::remembered::{PAUSED, ROLLING};
-
-/// `Reconciling` reason while Kubernetes objects are applied.
-const APPLYING: &str = "Applying";
-/// `Reconciling` reason during volume expansion.
-const GROWING: &str = "GrowingStorage";
 /// The limit of `status.nodePools` in the CRD. Removed pools, which come last, can exceed it.
 const POOLS_MAX: usize = 16;
-/// `Reconciling` reason while voters change.
-const VOTERS: &str = "ChangingVoters";
 /// The start of the message of a degraded cluster.
 const SERVED: &str = "clients are served, but ";
 
@@ -167,14 +160,16 @@ pub(crate) fn health(
         return health;
     };
     // Keep the reason stable while objects are applied between voter removals.
-    let removes_voters = reason == APPLYING && voters::has_surplus(cluster, inputs.live);
-    let reason = if removes_voters { VOTERS } else { reason };
+    let removes_voters = reason == Reason::Applying && voters::has_surplus(cluster, inputs.live);
+    let reason = if removes_voters { Reason::ChangingVoters } else { reason };
     // An action may fix a stall, but waiting does not.
     let is_waiting =
         matches!(next, RollAction::Wait(_) | RollAction::Pause(_) | RollAction::RemoveVoters(_));
     let blocks = is_waiting && unready(inputs).is_none_or(|node| is_relied_on(node, inputs));
     if health.stalled.is_some()
-        && (blocks || matches!(next, RollAction::RemoveVoters(_)) || reason == GROWING)
+        && (blocks
+            || matches!(next, RollAction::RemoveVoters(_))
+            || reason == Reason::GrowingStorage)
     {
         if blocks {
             health.message.push_str("; no other node is restarted until it is ready");
@@ -197,10 +192,10 @@ pub(crate) fn health(
 #[must_use]
 pub(crate) fn availability(cluster: &Target, inputs: &StatusInputs<'_>) -> Health {
     if inputs.nodes.is_empty() {
-        return Health::reconciling("Starting", "the cluster has no nodes");
+        return Health::reconciling(Reason::Starting, "the cluster has no nodes");
     }
     let mut health = not_serving(cluster, inputs)
-        .unwrap_or_else(|| Health::ready("BrokersReady", "all brokers are ready"));
+        .unwrap_or_else(|| Health::ready(Reason::BrokersReady, "all brokers are ready"));
     if cluster.quorum_formed && inputs.nodes.len() > 1 {
         health = match inputs.live {
             Some(live) => serving(health, inputs.nodes, live),
@@ -208,7 +203,7 @@ pub(crate) fn availability(cluster: &Target, inputs: &StatusInputs<'_>) -> Healt
             None => health,
         };
     } else if inputs.nodes.len() > 1 && health.ready.0 && !formed(inputs) {
-        health = Health::reconciling("Starting", "the nodes are forming a cluster");
+        health = Health::reconciling(Reason::Starting, "the nodes are forming a cluster");
     } else if let Some(live) =
         inputs.live.filter(|it| health.ready.0 && it.partitions_status().offline > 0)
     {
@@ -226,7 +221,7 @@ fn without_bootstrap(health: Health, inputs: &StatusInputs<'_>) -> Health {
     }
     let cause = health.message.strip_prefix(SERVED).unwrap_or(&health.message);
     let message = format!("new clients cannot connect, because no broker pod is ready: {cause}");
-    Health { ready: (false, "BootstrapUnavailable"), message, unobserved: None, ..health }
+    Health { ready: (false, Reason::BootstrapUnavailable), message, unobserved: None, ..health }
 }
 
 /// Explains why running pods are not replaced with their new template.
@@ -240,7 +235,7 @@ fn unreachable(health: Health) -> Health {
     let health = if health.ready.0 {
         let message = "the brokers do not respond to the operator, but clients may still reach \
              them: check whether a NetworkPolicy blocks the operator from port 9091";
-        Health::reconciling("Unreachable", message)
+        Health::reconciling(Reason::Unreachable, message)
     } else {
         health
     };
@@ -262,13 +257,13 @@ fn serving(mut health: Health, nodes: &[Node], live: &KafkaState) -> Health {
     let problem = if partitions.offline > 0 {
         let text =
             format!("{} of {} partitions have no leader", partitions.offline, partitions.total);
-        Some(("PartitionsOffline", text))
+        Some((Reason::PartitionsOffline, text))
     } else if partitions.under_min_isr > 0 {
         let text = format!(
             "{} of {} partitions have fewer replicas in sync than min.insync.replicas",
             partitions.under_min_isr, partitions.total
         );
-        Some(("PartitionsUnderMinIsr", text))
+        Some((Reason::PartitionsUnderMinIsr, text))
     } else {
         None
     };
@@ -279,21 +274,21 @@ fn serving(mut health: Health, nodes: &[Node], live: &KafkaState) -> Health {
     }
     if !health.ready.0 {
         health.message = format!("{SERVED}{}", health.message);
-        health.ready = (true, "Degraded");
+        health.ready = (true, Reason::Degraded);
     } else if live.quorum.leader.is_none() {
         // Brokers keep serving for a while without a controller.
         health.message = "all brokers are ready, but no controller is active".to_owned();
-        health.reconciling = Some("NoController");
+        health.reconciling = Some(Reason::NoController);
     } else if let Some(id) = not_current(nodes, live) {
         let voter = live.quorum.voters.contains_key(&id);
         let activity =
             if voter { "is catching up with the metadata" } else { "is joining the quorum" };
         health.message = format!("all brokers are ready, node {id} {activity}");
-        health.reconciling = Some("CatchingUp");
+        health.reconciling = Some(Reason::CatchingUp);
     } else if partitions.under_replicated > 0 {
         let count = partitions.under_replicated;
         health.message = format!("all brokers are ready, {count} partitions are catching up");
-        health.reconciling = Some("CatchingUp");
+        health.reconciling = Some(Reason::CatchingUp);
     }
     health
 }
@@ -322,8 +317,8 @@ fn not_serving(cluster: &Target, inputs: &StatusInputs<'_>) -> Option<Health> {
     Some(not_ready(node.id, pod, inputs.observed, *fenced))
 }
 
-/// Returns the first unready node, preferring one whose Kubernetes node is silent, and then one that
-/// blocks restarts.
+/// Returns the first unready node, preferring one whose Kubernetes node is silent, and then one
+/// that blocks restarts.
 fn unready<'a>(inputs: &StatusInputs<'a>) -> Option<&'a Node> {
     let is_unready =
         |node: &&Node| node.pod.as_ref().is_none_or(|pod| pod.phase != PodState::Ready);
@@ -345,23 +340,28 @@ fn not_ready(node_id: i32, pod: &str, observed: &Observed, fenced: bool) -> Heal
         return match observed.rejected_pods.get(pod) {
             Some(why) => {
                 let message = format!("Kubernetes rejected the pod of broker {node_id}: {why}");
-                Health::stalled("PodRefused", message)
+                Health::stalled(Reason::PodRefused, message)
             }
-            None => Health::reconciling("Starting", format!("broker {node_id} is being created")),
+            None => {
+                Health::reconciling(Reason::Starting, format!("broker {node_id} is being created"))
+            }
         };
     };
     if pods::is_lost(pod, observed.at) {
-        return Health::stalled("NodeLost", stuck_terminating_message(node_id, pod));
+        return Health::stalled(Reason::NodeLost, stuck_terminating_message(node_id, pod));
     }
     if let Some(message) = silent_host_message(node_id, pod) {
-        return Health::reconciling("NodeNotReady", message);
+        return Health::reconciling(Reason::NodeNotReady, message);
     }
     if pod.metadata.deletion_timestamp.is_some() {
-        return Health::reconciling("Restarting", format!("broker {node_id} is shutting down"));
+        return Health::reconciling(
+            Reason::Restarting,
+            format!("broker {node_id} is shutting down"),
+        );
     }
     if let Some((reason, message)) = problem(node_id, pod, observed) {
         if pods::is_transient_failure(pod, BROKER_CONTAINER, observed.at) {
-            return Health::reconciling("Starting", message);
+            return Health::reconciling(Reason::Starting, message);
         }
         return Health::stalled(reason, message);
     }
@@ -370,13 +370,13 @@ fn not_ready(node_id: i32, pod: &str, observed: &Observed, fenced: bool) -> Heal
             "broker {node_id} is fenced: it is still loading its logs, cannot reach the \
              controllers, or has not caught up with the metadata"
         );
-        return Health::reconciling("BrokerFenced", message);
+        return Health::reconciling(Reason::BrokerFenced, message);
     }
     if pods::is_main_serving(pod, BROKER_CONTAINER) {
         let message = format!("a sidecar of broker {node_id} is not ready");
-        return Health::reconciling("Starting", message);
+        return Health::reconciling(Reason::Starting, message);
     }
-    Health::reconciling("Starting", format!("broker {node_id} is starting"))
+    Health::reconciling(Reason::Starting, format!("broker {node_id} is starting"))
 }
 
 /// Names the Kubernetes node of a pod if that node has stopped reporting. Kubernetes then clears
@@ -394,7 +394,7 @@ fn silent_host_message(node_id: i32, pod: &Pod) -> Option<String> {
 }
 
 /// Returns the condition reason and message for a pod that cannot start.
-pub(super) fn problem(node_id: i32, pod: &Pod, observed: &Observed) -> Option<(String, String)> {
+pub(super) fn problem(node_id: i32, pod: &Pod, observed: &Observed) -> Option<(Reason, String)> {
     let claim = format!("data-{}", pod.name_any());
     if let Some((reason, detail)) = pods::stuck(pod, BROKER_CONTAINER) {
         let detail = crash::describe(&detail, &claim);
@@ -409,10 +409,7 @@ pub(super) fn problem(node_id: i32, pod: &Pod, observed: &Observed) -> Option<(S
     }
     let why = pods::unschedulable(pod)?;
     let claim_hint = unbound_claim_hint(&claim, observed).unwrap_or_default();
-    Some((
-        "Unschedulable".to_owned(),
-        format!("cannot schedule broker {node_id}: {why}{claim_hint}"),
-    ))
+    Some((Reason::Unschedulable, format!("cannot schedule broker {node_id}: {why}{claim_hint}")))
 }
 
 /// Returns the cause and remedy if a PVC was never bound.
@@ -445,16 +442,18 @@ fn work_in_progress(
     observed: &Observed,
     steps: &[PlanStep],
     next: &RollAction,
-) -> Option<(&'static str, String)> {
+) -> Option<(Reason, String)> {
     match next {
         RollAction::Restart { pod, why, .. } => {
             let others = steps.iter().filter_map(PlanStep::restarted_pod).filter(|it| *it != pod);
             let pods: Vec<&str> = [pod].into_iter().chain(others).map(String::as_str).collect();
-            return Some((ROLLING, format!("restarting {}: {why}", pods.join(", "))));
+            return Some((Reason::RollingUpdate, format!("restarting {}: {why}", pods.join(", "))));
         }
-        RollAction::Wait(message) => return Some((ROLLING, message.clone())),
-        RollAction::Pause(message) => return Some((PAUSED, message.clone())),
-        RollAction::RemoveVoters(message) => return Some((VOTERS, message.clone())),
+        RollAction::Wait(message) => return Some((Reason::RollingUpdate, message.clone())),
+        RollAction::Pause(message) => return Some((Reason::RollPaused, message.clone())),
+        RollAction::RemoveVoters(message) => {
+            return Some((Reason::ChangingVoters, message.clone()));
+        }
         RollAction::Done | RollAction::Elect(_) => {}
     }
     let applied = steps.iter().find_map(|step| match step {
@@ -473,25 +472,28 @@ fn work_in_progress(
         _ => None,
     });
     if let Some(message) = applied {
-        return Some((APPLYING, message));
+        return Some((Reason::Applying, message));
     }
     let to_create = |pool: &&Pool| !observed.stateful_sets.contains_key(&pool.full_name);
     let mut to_create = cluster.pools.iter().filter(to_create);
     if let Some(name) = to_create.find_map(|pool| blocking_leftover(pool, observed)) {
         return Some((
-            "Starting",
+            Reason::Starting,
             format!("waiting for {name} of an earlier cluster to be deleted"),
         ));
     }
     if let Some(Expansion::Pending(message)) = resize::expansion(cluster, observed) {
-        return Some((GROWING, message));
+        return Some((Reason::GrowingStorage, message));
     }
     let mut sets =
         cluster.pools.iter().filter_map(|pool| observed.stateful_sets.get(&pool.full_name));
     let stale_set = sets.find(|set| current_revision(set).is_none());
     stale_set.map(|set| {
         let name = set.metadata.name.clone().unwrap_or_default();
-        (APPLYING, format!("waiting for Kubernetes to observe the update of StatefulSet {name}"))
+        (
+            Reason::Applying,
+            format!("waiting for Kubernetes to observe the update of StatefulSet {name}"),
+        )
     })
 }
 

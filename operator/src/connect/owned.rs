@@ -22,11 +22,10 @@ use crate::k8s::ownership::Owner;
 use crate::k8s::quantity;
 use crate::k8s::rendered::rendered;
 use crate::k8s::secret::{SecretWrite, apply_secret};
+use crate::reason::Reason;
 
 /// Label with the name of the KafkaMirror.
 const MIRROR_LABEL: &str = "kafka.barnabas.dev/mirror";
-/// Condition reason of a transient failure.
-pub(super) const TRYING_AGAIN: &str = "TryingAgain";
 
 /// The content of a Secret.
 pub(super) type SecretData = BTreeMap<String, Vec<u8>>;
@@ -153,7 +152,10 @@ impl Parent {
         let mut owners = object.owner_references.iter().flatten();
         let is_leftover = owners.any(|it| (&it.kind, &it.name) == (kind, name) && it.uid != *uid);
         if is_leftover || object.deletion_timestamp.is_some() {
-            return Err(Health::reconciling(TRYING_AGAIN, format!("{title} is being deleted")));
+            return Err(Health::reconciling(
+                Reason::TryingAgain,
+                format!("{title} is being deleted"),
+            ));
         }
         if (Owner { label: self.label, name, uid: Some(uid) }).owns(object) {
             return Ok(());
@@ -162,7 +164,7 @@ impl Parent {
             "{title} exists and does not belong to this {kind}: delete it, or create the {kind} \
              with another name"
         );
-        Err(Health::stalled("NameTaken", message))
+        Err(Health::stalled(Reason::NameTaken, message))
     }
 }
 
@@ -178,9 +180,9 @@ pub(super) fn failure(title: &str, error: &kube::Error) -> Health {
         kube::Error::Api(status)
             if [400, 403, 422].contains(&status.code) && !is_namespace_terminating(error) =>
         {
-            Health::stalled("Rejected", format!("the API server rejected {message}"))
+            Health::stalled(Reason::Rejected, format!("the API server rejected {message}"))
         }
-        _ => Health::reconciling(TRYING_AGAIN, message),
+        _ => Health::reconciling(Reason::TryingAgain, message),
     }
 }
 

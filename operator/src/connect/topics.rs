@@ -9,6 +9,7 @@ use kube::Client;
 
 use super::owned::Parent;
 use crate::condition::Health;
+use crate::reason::Reason;
 
 const SMALL_SEGMENT_BYTES: i64 = 4 << 20;
 
@@ -64,8 +65,10 @@ fn readiness(topic: &KafkaTopic, name: &str) -> Result<(), Health> {
     }
     Err(match status.conditions.iter().find(|condition| condition.type_ == STALLED) {
         Some(stalled) => {
-            Health::stalled("TopicStalled", format!("KafkaTopic {name}: {}", stalled.message))
+            Health::stalled(Reason::TopicStalled, format!("KafkaTopic {name}: {}", stalled.message))
         }
-        None => Health::reconciling("WaitingForTopics", format!("waiting for KafkaTopic {name}")),
+        None => {
+            Health::reconciling(Reason::WaitingForTopics, format!("waiting for KafkaTopic {name}"))
+        }
     })
 }

@@ -3,6 +3,8 @@
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::{ContainerState, ContainerStatus, Pod, PodCondition};
 
+use crate::reason::Reason;
+
 /// Grace period for an unschedulable pod, since a node or volume may be provisioning.
 const SCHEDULING_MAX: SignedDuration = SignedDuration::from_mins(5);
 /// Grace period for the [`RETRIED`] reasons.
@@ -11,14 +13,14 @@ const RETRIED_MAX: SignedDuration = SignedDuration::from_mins(1);
 const TERMINATING_MAX: SignedDuration = SignedDuration::from_mins(1);
 
 /// Waiting reasons of a container that the runtime often resolves by retrying.
-const RETRIED: &[&str] = &[
-    "ErrImagePull",
-    "ImagePullBackOff",
-    "ImageInspectError",
-    "RegistryUnavailable",
-    "CreateContainerError",
-    "CreateContainerConfigError",
-    "ContainerStatusUnknown",
+const RETRIED: &[Reason] = &[
+    Reason::ErrImagePull,
+    Reason::ImagePullBackOff,
+    Reason::ImageInspectError,
+    Reason::RegistryUnavailable,
+    Reason::CreateContainerError,
+    Reason::CreateContainerConfigError,
+    Reason::ContainerStatusUnknown,
 ];
 /// The waiting reasons of a normal start. All others are failures.
 const CREATING: &[&str] = &["", "ContainerCreating", "PodInitializing"];
@@ -49,7 +51,7 @@ pub(crate) enum PodState {
 pub(crate) struct MainContainer {
     pub name: &'static str,
     /// The condition reason to report if the container exits with an error.
-    pub failure_reason: &'static str,
+    pub failure_reason: Reason,
 }
 
 /// Whether the main container has passed its startup probe.
@@ -151,7 +153,7 @@ pub(crate) fn is_lost(pod: &Pod, now: Timestamp) -> bool {
 /// Whether a failure to schedule or create the pod is still within its grace period.
 #[must_use]
 pub(crate) fn is_transient_failure(pod: &Pod, main: MainContainer, now: Timestamp) -> bool {
-    let is_retried = |(reason, _): (String, String)| RETRIED.contains(&reason.as_str());
+    let is_retried = |(reason, _): (Reason, String)| RETRIED.contains(&reason);
     let (unmet, longest) = if unschedulable(pod).is_some() {
         ("PodScheduled", SCHEDULING_MAX)
     } else if stuck(pod, main).is_some_and(is_retried) {
@@ -167,7 +169,7 @@ pub(crate) fn is_transient_failure(pod: &Pod, main: MainContainer, now: Timestam
 
 /// Returns the reason and termination message of a container that cannot start.
 #[must_use]
-pub(crate) fn stuck(pod: &Pod, main: MainContainer) -> Option<(String, String)> {
+pub(crate) fn stuck(pod: &Pod, main: MainContainer) -> Option<(Reason, String)> {
     let status = container(pod, main)?;
     let termination_message = |state: &Option<ContainerState>| {
         let ended = state.as_ref()?.terminated.as_ref()?;
@@ -178,14 +180,22 @@ pub(crate) fn stuck(pod: &Pod, main: MainContainer) -> Option<(String, String)> 
     let waiting = status.state.as_ref().and_then(|state| state.waiting.as_ref());
     match waiting {
         Some(waiting) => {
-            let reason = waiting.reason.clone().unwrap_or_default();
             let detail = ended.filter(|text| !text.is_empty()).or_else(|| waiting.message.clone());
-            (!CREATING.contains(&reason.as_str())).then(|| (reason, detail.unwrap_or_default()))
+            waiting_failure(waiting.reason.as_deref()?, detail.unwrap_or_default())
         }
         None if status.state.as_ref().is_some_and(|state| state.terminated.is_some()) => {
-            ended.map(|text| (main.failure_reason.to_owned(), text))
+            ended.map(|text| (main.failure_reason, text))
         }
         None => None,
+    }
+}
+
+/// Translates the kubelet's reason for a waiting container, unless it is that of a normal start.
+fn waiting_failure(name: &str, detail: String) -> Option<(Reason, String)> {
+    match Reason::named(name) {
+        _ if CREATING.contains(&name) => None,
+        Some(reason) => Some((reason, detail)),
+        None => Some((Reason::ContainerFailed, format!("{name}: {detail}"))),
     }
 }
 
@@ -218,22 +228,19 @@ pub(crate) fn obstacle(
     main: MainContainer,
     now: Timestamp,
     warning: Option<&String>,
-) -> Option<(String, String)> {
+) -> Option<(Reason, String)> {
     let status = pod.status.as_ref()?;
     let mut all = status.init_container_statuses.iter().chain(&status.container_statuses).flatten();
     let failing = all.find_map(|it| {
         let waiting = it.state.as_ref()?.waiting.as_ref()?;
-        let reason = waiting.reason.clone().filter(|it| !CREATING.contains(&it.as_str()))?;
-        Some((
-            reason,
-            format!("container {}: {}", it.name, waiting.message.as_deref().unwrap_or_default()),
-        ))
+        let message = waiting.message.as_deref().unwrap_or_default();
+        waiting_failure(waiting.reason.as_deref()?, format!("container {}: {message}", it.name))
     });
     failing.or_else(|| {
         let is_overdue = creating_for(pod, main, now)? > CREATING_MAX;
         let detail =
             warning.cloned().or_else(|| is_overdue.then(|| "see the pod's Events".to_owned()))?;
-        Some(("ContainerCreating".to_owned(), detail))
+        Some((Reason::ContainerCreating, detail))
     })
 }
 

@@ -8,10 +8,9 @@ use kube::{Api, ResourceExt};
 
 use crate::condition::Health;
 use crate::event::error_text;
+use crate::reason::Reason;
 use crate::{fingerprint, java};
 
-/// Reason of a link whose credentials cannot be given to the brokers.
-pub(super) const UNUSABLE: &str = "SecretUnusable";
 const TRUSTED: &str = "ssl.truststore.certificates";
 
 type Entries = Vec<(&'static str, String)>;
@@ -93,12 +92,12 @@ impl SourceSecrets<'_> {
             let message = format!(
                 "Secret {name} holds the cluster's own keys: use credentials of the source"
             );
-            return Err(Health::stalled(UNUSABLE, message));
+            return Err(Health::stalled(Reason::SecretUnusable, message));
         }
         let found = Box::pin(self.api.get_opt(name)).await;
         found.map_err(|error| request_failed(name, &error))?.ok_or_else(|| {
             let message = format!("there is no Secret {name}: create it, or correct spec.source");
-            Health::stalled("SecretNotFound", message)
+            Health::stalled(Reason::SecretNotFound, message)
         })
     }
 }
@@ -106,7 +105,7 @@ impl SourceSecrets<'_> {
 /// The health after a failed request for a Secret.
 pub(super) fn request_failed(secret: &str, error: &kube::Error) -> Health {
     let message = format!("cannot access Secret {secret}: {}", error_text(error));
-    Health::reconciling("TryingAgain", message)
+    Health::reconciling(Reason::TryingAgain, message)
 }
 
 fn value(secret: &Secret, key: &str) -> Result<String, Health> {
@@ -117,7 +116,7 @@ fn value(secret: &Secret, key: &str) -> Result<String, Health> {
         let name = secret.name_any();
         let message =
             format!("Secret {name} has no text in key {key}: add it, or correct spec.source");
-        Health::stalled(UNUSABLE, message)
+        Health::stalled(Reason::SecretUnusable, message)
     })
 }
 

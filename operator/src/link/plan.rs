@@ -99,6 +99,13 @@ pub(super) fn definition(link: &KafkaClusterLink) -> LinkDefinition {
     }
 }
 
+/// The value of `status.stateAtRestore`.
 fn state_name(link: &KafkaClusterLink) -> String {
-    format!("{:?}", link.spec.state)
+    let name = match link.spec.state {
+        LinkTargetState::Mirroring => "Mirroring",
+        LinkTargetState::Paused => "Paused",
+        LinkTargetState::Promoted => "Promoted",
+        LinkTargetState::FailedOver => "FailedOver",
+    };
+    name.to_owned()
 }

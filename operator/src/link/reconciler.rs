@@ -29,6 +29,7 @@ use crate::kafka::Admin;
 use crate::key::ClusterKey;
 use crate::managed::{Name, WorkerContext};
 use crate::metrics::Metrics;
+use crate::reason::Reason;
 use crate::worker::{Reconciler, ResyncPolicy};
 
 /// How often usable Secrets are read again.
@@ -169,10 +170,13 @@ impl LinkReconciler {
     fn why_absent(&self, before: &KafkaClusterLinkStatus, has_level: bool) -> Option<Health> {
         let cluster = &self.key.cluster;
         if before.cutover.is_some() {
-            Some(Health::ready("Finished", "the link has ended: this resource can be deleted"))
+            Some(Health::ready(
+                Reason::Finished,
+                "the link has ended: this resource can be deleted",
+            ))
         } else if self.extensions() == Some(Extensions::Enabled) {
             let message = format!("waiting for status.extensions of KafkaCluster {cluster}");
-            (!has_level).then(|| Health::reconciling("WaitingForCluster", message))
+            (!has_level).then(|| Health::reconciling(Reason::WaitingForCluster, message))
         } else {
             Some(self.needs_extensions())
         }
@@ -181,7 +185,7 @@ impl LinkReconciler {
     fn needs_extensions(&self) -> Health {
         let cluster = &self.key.cluster;
         let message = format!("set spec.extensions of KafkaCluster {cluster} to Enabled");
-        Health::stalled("ExtensionsDisabled", message)
+        Health::stalled(Reason::ExtensionsDisabled, message)
     }
 
     /// Withholds a new source until all brokers mount the credentials. The CLI or a restore can
@@ -203,14 +207,14 @@ impl LinkReconciler {
         let pods = api.list(&ListParams::default().labels(&selector)).await?.items;
         let is_ready = !pods.is_empty() && pods.iter().all(pod::runs_links);
         let message = format!("waiting for the brokers of {cluster} to restart with extensions");
-        Ok((!is_ready).then(|| Health::reconciling("WaitingForCluster", message)))
+        Ok((!is_ready).then(|| Health::reconciling(Reason::WaitingForCluster, message)))
     }
 
     fn blocked_downgrade(&self, found: &LinkStatus) -> Option<Health> {
         let message = "the KafkaCluster cannot disable extensions while this link has read-only \
                        topics: promote it, fail it over, or pause it and delete the topics";
         (self.extensions() == Some(Extensions::Disabled) && !plan::is_disposable(found))
-            .then(|| Health::stalled("ExtensionsDisabled", message))
+            .then(|| Health::stalled(Reason::ExtensionsDisabled, message))
     }
 
     /// Returns the brokers' rejection, if any.
@@ -225,7 +229,7 @@ impl LinkReconciler {
         // The next resync reads the current definition.
         let outdated = [ErrorCode::INVALID_UPDATE_VERSION, ErrorCode::DUPLICATE_RESOURCE];
         let rejection = result.err().filter(|error| !outdated.contains(&error.code));
-        Ok(rejection.map(|error| Health::stalled("LinkRejected", error.to_string())))
+        Ok(rejection.map(|error| Health::stalled(Reason::LinkRejected, error.to_string())))
     }
 
     /// Returns `None` if the credentials of this spec were stored recently.

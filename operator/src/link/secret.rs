@@ -9,12 +9,13 @@ use kube::Resource;
 use kube::api::{Api, ObjectMeta, Patch, PatchParams};
 use serde_json::json;
 
-use super::credentials::{self, UNUSABLE, request_failed};
+use super::credentials::{self, request_failed};
 use crate::cluster::resources::labels::CLUSTER;
 use crate::cluster::resources::pod::links_secret;
 use crate::condition::Health;
 use crate::k8s::ownership::{MANAGED, Owner};
 use crate::k8s::secret::{SecretWrite, apply_secret};
+use crate::reason::Reason;
 use crate::view::ClusterView;
 
 /// Maximum size of all links' files. A Secret holds 1 MiB.
@@ -46,7 +47,7 @@ pub(super) async fn store(
     }
     if is_owned == Some(false) && !desired.is_empty() {
         let message = format!("Secret {name} does not belong to the cluster: rename or delete it");
-        return Err(Health::stalled(UNUSABLE, message));
+        return Err(Health::stalled(Reason::SecretUnusable, message));
     }
     let bytes: usize = desired.values().chain(others.values()).map(|it| it.0.len()).sum();
     if bytes > BYTES_MAX && !desired.is_empty() {
@@ -54,7 +55,7 @@ pub(super) async fn store(
             "the credentials of this cluster's links exceed {BYTES_MAX} bytes: use smaller CA \
              bundles, or delete finished links"
         );
-        return Err(Health::stalled(UNUSABLE, message));
+        return Err(Health::stalled(Reason::SecretUnusable, message));
     }
     if is_owned.is_none() {
         let labels = MANAGED.split_once('=').into_iter().chain([(CLUSTER, owner.name)]);

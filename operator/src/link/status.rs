@@ -5,12 +5,13 @@ use std::collections::BTreeMap;
 use barnabas_crds::condition::READY;
 use barnabas_crds::link::{CutoverSummary, LinkLag, LinkProblem, LinkTargetState};
 use barnabas_crds::{KafkaClusterLink, KafkaClusterLinkStatus};
-use barnabas_metadata::link::{LinkPhase, LinkState, LinkStatus, Problem, Reason};
+use barnabas_metadata::link::{LinkPhase, LinkState, LinkStatus, Problem, Reason as ProblemReason};
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 
 use super::plan;
 use crate::condition::{Health, truncate};
+use crate::reason::Reason;
 use crate::tenant::{Warning, warn};
 
 /// Maximum number of listed problems or blockers per reason.
@@ -18,17 +19,18 @@ const LISTED_MAX: usize = 5;
 /// How long a link is unready before a [`TRANSIENT`] problem stalls it.
 const GRACE: SignedDuration = SignedDuration::from_mins(5);
 /// Problems that often end without action. New credentials take a minute to reach the brokers.
-const TRANSIENT: [Reason; 7] = [
-    Reason::SourceUnreachable,
-    Reason::CredentialsInvalid,
-    Reason::SourceAccessDenied,
-    Reason::SourceTopicMissing,
-    Reason::NoTopics,
-    Reason::CopyUnavailable,
-    Reason::GroupSyncFailed,
+const TRANSIENT: [ProblemReason; 7] = [
+    ProblemReason::SourceUnreachable,
+    ProblemReason::CredentialsInvalid,
+    ProblemReason::SourceAccessDenied,
+    ProblemReason::SourceTopicMissing,
+    ProblemReason::NoTopics,
+    ProblemReason::CopyUnavailable,
+    ProblemReason::GroupSyncFailed,
 ];
 /// Problems that do not keep the link from copying.
-const HARMLESS: [Reason; 2] = [Reason::ConfigApprovalRequired, Reason::GroupInUse];
+const HARMLESS: [ProblemReason; 2] =
+    [ProblemReason::ConfigApprovalRequired, ProblemReason::GroupInUse];
 
 /// The inputs of a status.
 pub(super) struct StatusInputs<'a> {
@@ -63,7 +65,7 @@ impl StatusInputs<'_> {
         KafkaClusterLinkStatus {
             observed_generation: self.link.metadata.generation,
             conditions,
-            state: Some(format!("{:?}", found.link.state())),
+            state: Some(state_name(found.link.state()).to_owned()),
             source_cluster_id: found.link.source_cluster_id.clone(),
             topics: i32::try_from(found.topic_count).ok(),
             partitions: i32::try_from(found.partition_count).ok(),
@@ -91,22 +93,22 @@ impl StatusInputs<'_> {
         let is_stopped = stored.phase != LinkPhase::Mirroring;
         let sealing = "copying has stopped; the topics become writable once all are available";
         match stored.state() {
-            LinkState::Promoted => Health::ready("Promoted", "the topics are writable"),
+            LinkState::Promoted => Health::ready(Reason::Promoted, "the topics are writable"),
             LinkState::FailedOver => Health::ready(
-                "FailedOver",
+                Reason::FailedOver,
                 "the topics are writable, and may lack records: see status.cutover",
             ),
-            LinkState::FailingOver => Health::reconciling("FailingOver", sealing),
-            _ if is_stopped => Health::reconciling("Promoting", sealing),
+            LinkState::FailingOver => Health::reconciling(Reason::FailingOver, sealing),
+            _ if is_stopped => Health::reconciling(Reason::Promoting, sealing),
             _ if stored.is_restored && self.link.spec.state != LinkTargetState::Paused => {
                 Health::stalled(
-                    "Restored",
+                    Reason::Restored,
                     "the link was restored from a backup and is paused: set spec.state to Paused \
                      and then to Mirroring to resume, or to FailedOver",
                 )
             }
             LinkState::Paused if self.link.spec.state == LinkTargetState::Paused => {
-                Health::ready("Paused", "nothing is copied, and the topics are read-only")
+                Health::ready(Reason::Paused, "nothing is copied, and the topics are read-only")
             }
             _ if stored.is_deleted || stored.definition != desired => applying(),
             state => self.worst_problem(found).unwrap_or_else(|| progress(found, state)),
@@ -122,25 +124,25 @@ impl StatusInputs<'_> {
                 && self.now.duration_since(it.last_transition_time.0) >= GRACE
         });
         Some(if TRANSIENT.contains(&worst.reason) && !is_overdue {
-            Health::reconciling(worst.reason.as_str(), &worst.message)
+            Health::reconciling(worst.reason.into(), &worst.message)
         } else {
-            Health::stalled(worst.reason.as_str(), &worst.message)
+            Health::stalled(worst.reason.into(), &worst.message)
         })
     }
 
     fn warnings(&self, found: &LinkStatus) -> Vec<Warning> {
-        let first = |reason: Reason| {
+        let first = |reason: ProblemReason| {
             let problem = found.problems.iter().find(|it| it.reason == reason)?;
-            Some(Warning { reason: reason.as_str(), message: truncate(&problem.message) })
+            Some(Warning { reason: reason.into(), message: truncate(&problem.message) })
         };
-        let reasons = [Reason::LateWrites, Reason::ConfigApprovalRequired];
+        let reasons = [ProblemReason::LateWrites, ProblemReason::ConfigApprovalRequired];
         let mut warnings: Vec<Warning> = reasons.into_iter().filter_map(first).collect();
         if found.link.phase != LinkPhase::Mirroring
             && matches!(self.link.spec.state, LinkTargetState::Mirroring | LinkTargetState::Paused)
         {
             let message = "a cut-over cannot be undone, so nothing is copied: to copy again, \
                            delete the topics and recreate this resource";
-            warnings.push(Warning { reason: "AlreadyCutOver", message: message.to_owned() });
+            warnings.push(Warning { reason: Reason::AlreadyCutOver, message: message.to_owned() });
         }
         warnings
     }
@@ -148,7 +150,7 @@ impl StatusInputs<'_> {
 
 /// The health until the brokers describe the current spec.
 pub(super) fn applying() -> Health {
-    Health::reconciling("Applying", "waiting for the brokers to report on the link")
+    Health::reconciling(Reason::Applying, "waiting for the brokers to report on the link")
 }
 
 /// Whether more has changed than numbers and messages, which change all the time.
@@ -165,19 +167,35 @@ pub(super) fn is_urgent(before: &KafkaClusterLinkStatus, now: &KafkaClusterLinkS
     summary(before) != summary(now)
 }
 
+/// The value of `status.state`.
+fn state_name(state: LinkState) -> &'static str {
+    match state {
+        LinkState::Mirroring => "Mirroring",
+        LinkState::Paused => "Paused",
+        LinkState::Promoting => "Promoting",
+        LinkState::Promoted => "Promoted",
+        LinkState::FailingOver => "FailingOver",
+        LinkState::FailedOver => "FailedOver",
+        LinkState::Deleted => "Deleted",
+    }
+}
+
 fn progress(found: &LinkStatus, state: LinkState) -> Health {
     if state == LinkState::Promoting {
         let blocker = found.blockers.first().map(|it| it.message.as_str());
-        Health::reconciling("Promoting", blocker.unwrap_or("checking that the copy is complete"))
+        Health::reconciling(
+            Reason::Promoting,
+            blocker.unwrap_or("checking that the copy is complete"),
+        )
     } else if found.is_observed {
-        Health::ready("Mirroring", "the topics are being copied, and are read-only")
+        Health::ready(Reason::Mirroring, "the topics are being copied, and are read-only")
     } else {
         applying()
     }
 }
 
 fn listed(problems: &[Problem]) -> Vec<LinkProblem> {
-    let mut by_reason = BTreeMap::<Reason, Vec<&Problem>>::new();
+    let mut by_reason = BTreeMap::<ProblemReason, Vec<&Problem>>::new();
     for problem in problems {
         by_reason.entry(problem.reason).or_default().push(problem);
     }

@@ -2,7 +2,7 @@ mod worker;
 
 use barnabas_crds::{KafkaClusterLink, KafkaClusterLinkStatus};
 use barnabas_metadata::link::{
-    CutoverKind, DesiredState, Link, LinkPhase, LinkStatus, Problem, Reason,
+    CutoverKind, DesiredState, Link, LinkPhase, LinkStatus, Problem, Reason as ProblemReason,
 };
 use jiff::Timestamp;
 use k8s_openapi::ByteString;
@@ -13,6 +13,7 @@ use serde_json::{from_value, json};
 use super::credentials::{self, SourceSecrets};
 use super::status::{StatusInputs, is_urgent};
 use super::{plan, secret};
+use crate::reason::Reason;
 use crate::user::fake::api::FakeApi;
 
 fn resource(state: &str) -> KafkaClusterLink {
@@ -107,10 +108,10 @@ fn reports_problems_at_once_and_lag_later() {
     found.lag_records = Some(7);
     assert!(!is_urgent(&status, &observe("Mirroring", &status, &found, 1)));
     for (reason, second, expected) in [
-        (Reason::ConfigApprovalRequired, 1, "Warning ConfigApprovalRequired"),
-        (Reason::SourceTruncated, 2, "Stalled SourceTruncated"),
-        (Reason::SourceUnreachable, 3, "Reconciling SourceUnreachable"),
-        (Reason::SourceUnreachable, 303, "Stalled SourceUnreachable"),
+        (ProblemReason::ConfigApprovalRequired, 1, "Warning ConfigApprovalRequired"),
+        (ProblemReason::SourceTruncated, 2, "Stalled SourceTruncated"),
+        (ProblemReason::SourceUnreachable, 3, "Reconciling SourceUnreachable"),
+        (ProblemReason::SourceUnreachable, 303, "Stalled SourceUnreachable"),
     ] {
         found.problems = vec![Problem { reason, subject: "a".into(), message: "b".into() }; 9];
         let next = observe("Mirroring", &status, &found, second);
@@ -131,10 +132,12 @@ async fn escapes_passwords_and_rejects_node_identity() {
     assert_eq!((values.len(), values[2]), (3, "SASL_SSL"));
     assert!(values[1].ends_with(r#"username="link" password="a\";\nb=\\";"#));
     put_secret(&fake, "events-tls", "password", "key");
-    for (name, reason) in [("events-tls", "SecretUnusable"), ("absent", "SecretNotFound")] {
+    for (name, reason) in
+        [("events-tls", Reason::SecretUnusable), ("absent", Reason::SecretNotFound)]
+    {
         link.spec.source.authentication.as_mut().unwrap().secret_name = name.to_owned();
         let result = Box::pin(SourceSecrets { api: &api, link: &link }.render()).await;
-        assert_eq!(result.unwrap_err().stalled.as_deref(), Some(reason));
+        assert_eq!(result.unwrap_err().stalled, Some(reason));
     }
 }
 

@@ -96,6 +96,10 @@ reasons! {
             "Some partitions have fewer in-sync replicas than `min.insync.replicas`, so \
              `acks=all` writes fail.",
             "Start the missing brokers.";
+        NodeNotReady:
+            "The Kubernetes node of a pod has stopped reporting.",
+            "Check the machine that the message names. If it does not return, [`NodeLost`](#pods) \
+             follows.";
         NoController:
             "No controller is active. The brokers keep serving for a limited time.",
             "Make sure that a majority of the controllers are running.";
@@ -201,6 +205,10 @@ reasons! {
         UnknownTopics:
             "The bucket has objects of topics that the cluster does not know.",
             "[Restore or purge them](../data/backups.md).";
+        RackLossNotTolerated:
+            "Losing the named rack would stop the controller quorum or `acks=all` writes.",
+            "[Spread the nodes or the \
+             replicas](../operations/availability.md#if-one-zone-is-critical).";
         ConsoleUnreachable:
             "The console's port 8083 is closed, because the `networkPolicy` lists of its two \
              listeners share no entry.",
@@ -208,12 +216,17 @@ reasons! {
     }
 
     "KafkaCluster: Ready",
-    "While `Ready` is false, its reason is `Stalled`, `Hibernated` or one of the `Reconciling` \
-     reasons." {
+    "While `Ready` is false, its reason is `BootstrapUnavailable`, `Stalled`, `Hibernated` or one \
+     of the `Reconciling` reasons." {
         BrokersReady:
             "The brokers are serving clients.";
         Degraded:
             "Every partition is available, but a node is not serving.",
             "Look up the reason of the other conditions.";
+        BootstrapUnavailable:
+            "The brokers run, but none of their pods is ready, so new clients cannot connect. \
+             Connected clients keep working.",
+            "Fix or remove the failing \
+             [sidecar](../operations/availability.md#sidecars-and-service-meshes).";
     }
 }

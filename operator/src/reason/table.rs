@@ -37,7 +37,7 @@ macro_rules! reasons {
     };
     (@declare [$name:ident]) => {};
     (@declare $name:ident) => {
-        pub(crate) const $name: Self = Self(Name::Declared(stringify!($name)));
+        pub(crate) const $name: Self = Self(Name::Declared(&stringify!($name)));
     };
     (@value [$name:ident]) => { Reason::$name };
     (@value $name:ident) => { Reason::$name };

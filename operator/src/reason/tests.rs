@@ -79,7 +79,7 @@ fn keeps_released_names() {
 #[test]
 fn declares_every_problem_of_links() {
     for problem in LinkProblem::ALL {
-        assert_eq!(Reason::named(problem.as_str()), Some(problem.into()));
+        assert_eq!(Reason::from(problem).name(), problem.as_str());
     }
 }
 

@@ -8,6 +8,7 @@ use serde::de::IgnoredAny;
 use serde_json::json;
 
 use super::error::SchemaFailure;
+use crate::reason::Reason;
 
 /// Sets the level, or removes one that the resource set earlier. Returns whether it had drifted.
 pub(super) async fn set_compatibility(
@@ -47,7 +48,7 @@ pub(super) async fn register(
     }
     let (id, version) = found.ok_or_else(|| {
         let message = "the schema is registered, but not visible yet".to_owned();
-        SchemaFailure::waiting("WaitingForRegistry", message)
+        SchemaFailure::waiting(Reason::WaitingForRegistry, message)
     })?;
     (status.id, status.version) = (Some(id), Some(version));
     status.latest_version = registry.versions(subject, false).await?.into_iter().max();

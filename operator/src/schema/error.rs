@@ -3,6 +3,7 @@
 use barnabas_registry_client::RegistryError;
 
 use crate::condition::Health;
+use crate::reason::Reason;
 
 /// Why a resource did not converge.
 #[derive(Debug)]
@@ -16,11 +17,11 @@ pub(super) enum SchemaFailure {
 }
 
 impl SchemaFailure {
-    pub(super) fn stalled(reason: &str, message: impl Into<String>) -> Self {
+    pub(super) fn stalled(reason: Reason, message: impl Into<String>) -> Self {
         Self::Blocked(Health::stalled(reason, message))
     }
 
-    pub(super) fn waiting(reason: &'static str, message: String) -> Self {
+    pub(super) fn waiting(reason: Reason, message: String) -> Self {
         Self::Blocked(Health::reconciling(reason, message))
     }
 }
@@ -37,10 +38,10 @@ impl From<RegistryError> for SchemaFailure {
             return Self::Outage(error.to_string());
         }
         let reason = match error.code() {
-            Some(409 | 40901) => "IncompatibleSchema",
-            Some(42201 | 42209) => "InvalidSchema",
-            Some(42206) => "SubjectReferenced",
-            _ => "RegistryRejected",
+            Some(409 | 40901) => Reason::IncompatibleSchema,
+            Some(42201 | 42209) => Reason::InvalidSchema,
+            Some(42206) => Reason::SubjectReferenced,
+            _ => Reason::RegistryRejected,
         };
         // The registry names the broker config, which `spec.config` rejects.
         let field = "schemaRegistry.takeover: true in the KafkaCluster";

@@ -9,6 +9,7 @@ use kube::ResourceExt;
 use super::FINALIZER;
 use crate::condition::Health;
 use crate::managed::ManagedResource;
+use crate::reason::Reason;
 use crate::tenant::Admissions;
 use crate::view::ClusterView;
 
@@ -90,7 +91,7 @@ impl<'a> SchemaPlanner<'a> {
             "subject {subject} belongs to KafkaSchema {namespace}/{name}, which is older: delete \
              this resource, and edit that one to add a version"
         );
-        Some(Health::stalled("SubjectTaken", message))
+        Some(Health::stalled(Reason::SubjectTaken, message))
     }
 
     fn unavailable(&self, schema: &KafkaSchema) -> Option<Health> {
@@ -101,7 +102,7 @@ impl<'a> SchemaPlanner<'a> {
                 let message = format!(
                     "KafkaCluster {name} has no Schema Registry: set spec.schemaRegistry: {{}}"
                 );
-                return Some(Health::stalled("RegistryDisabled", message));
+                return Some(Health::stalled(Reason::RegistryDisabled, message));
             }
             Some((_, Some(it))) if it.accepts_changes() && it.schema_registry.is_some() => {
                 return None;
@@ -114,7 +115,7 @@ impl<'a> SchemaPlanner<'a> {
         };
         self.cluster
             .and_then(ClusterView::stopped)
-            .or_else(|| Some(Health::reconciling("WaitingForCluster", message)))
+            .or_else(|| Some(Health::reconciling(Reason::WaitingForCluster, message)))
     }
 }
 

@@ -22,6 +22,7 @@ use crate::k8s::patch;
 use crate::key::ClusterKey;
 use crate::managed::{ManagedResource, Name, WorkerContext};
 use crate::metrics::Metrics;
+use crate::reason::Reason;
 use crate::tenant::{Admissions, Amounts, ClaimState, admit};
 use crate::worker::{Reconciler, ResyncPolicy};
 
@@ -245,7 +246,7 @@ impl SchemaReconciler {
                      Allow it, or set deletionPolicy: Retain",
                     patch::permanent_rejection(error)?
                 );
-                Err(SchemaFailure::stalled("FinalizerRefused", message))
+                Err(SchemaFailure::stalled(Reason::FinalizerRefused, message))
             }
             result => Ok(result?),
         }

@@ -7,6 +7,7 @@ use barnabas_registry_client::{Reference, RegistryClient, SubjectVersion, Versio
 
 use super::error::SchemaFailure;
 use super::tenancy;
+use crate::reason::Reason;
 use crate::tenant::Grant;
 
 /// Maximum number of direct and indirect references. Each costs a request in every check.
@@ -34,7 +35,7 @@ pub(super) async fn resolve(
         if follows_latest && subject == schema.subject() {
             let message = "a reference without a version leads back to this subject, which would \
                            add versions without end: set its version";
-            return Err(SchemaFailure::stalled("InvalidReference", message));
+            return Err(SchemaFailure::stalled(Reason::InvalidReference, message));
         }
         if let Some(violation) = grant.and_then(|it| tenancy::unreadable(it, [&subject])) {
             return Err(SchemaFailure::Blocked(violation.health()));
@@ -49,7 +50,7 @@ pub(super) async fn resolve(
                     "the schema has more than {REFERENCES_MAX} direct and indirect references: \
                      merge some of the referenced schemas"
                 );
-                return Err(SchemaFailure::stalled("InvalidReference", message));
+                return Err(SchemaFailure::stalled(Reason::InvalidReference, message));
             }
         }
     }
@@ -67,7 +68,7 @@ async fn fetch(
         Ok(found) if found.subject == subject => Ok(found),
         Err(error) if !error.is_not_found() => Err(error.into()),
         _ => Err(SchemaFailure::waiting(
-            "WaitingForReference",
+            Reason::WaitingForReference,
             format!(
                 "subject {subject} (version {version}) is not registered: add a KafkaSchema for \
                  it, or correct references"

@@ -8,8 +8,7 @@ use kube::{Api, Client, ResourceExt};
 
 use super::error::SchemaFailure;
 use crate::k8s::patch::permanent_rejection;
-
-const UNREADABLE: &str = "ConfigMapUnreadable";
+use crate::reason::Reason;
 
 pub(super) async fn text(client: &Client, schema: &KafkaSchema) -> Result<String, SchemaFailure> {
     let Some(source) = &schema.spec.schema_from else {
@@ -21,17 +20,17 @@ pub(super) async fn text(client: &Client, schema: &KafkaSchema) -> Result<String
         Ok(Some(found)) => found.data.and_then(|mut data| data.remove(key)).ok_or_else(|| {
             let message =
                 format!("ConfigMap {name} has no key {key} in data: add it, or correct schemaFrom");
-            SchemaFailure::stalled(UNREADABLE, message)
+            SchemaFailure::stalled(Reason::ConfigMapUnreadable, message)
         }),
         Ok(None) => {
             let message = format!("there is no ConfigMap {name}: create it, or correct schemaFrom");
-            Err(SchemaFailure::waiting("WaitingForConfigMap", message))
+            Err(SchemaFailure::waiting(Reason::WaitingForConfigMap, message))
         }
         Err(error) => {
             let cause = permanent_rejection(error)?;
             let message =
                 format!("cannot read ConfigMap {name}: {cause}. Allow it, or use spec.schema");
-            Err(SchemaFailure::stalled(UNREADABLE, message))
+            Err(SchemaFailure::stalled(Reason::ConfigMapUnreadable, message))
         }
     }
 }

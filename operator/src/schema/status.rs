@@ -8,6 +8,7 @@ use jiff::Timestamp;
 
 use super::plan::is_leaving;
 use crate::condition::{Health, UNOBSERVED_MAX};
+use crate::reason::Reason;
 
 /// The health of a registered schema.
 pub(super) fn registered(status: &KafkaSchemaStatus) -> Health {
@@ -15,9 +16,12 @@ pub(super) fn registered(status: &KafkaSchemaStatus) -> Health {
         [status.id, status.version, status.latest_version].map(Option::unwrap_or_default);
     let message = format!("registered as version {version} with ID {id}");
     if latest > version {
-        return Health::ready("Superseded", format!("{message}; the latest version is {latest}"));
+        return Health::ready(
+            Reason::Superseded,
+            format!("{message}; the latest version is {latest}"),
+        );
     }
-    Health::ready("Registered", message)
+    Health::ready(Reason::Registered, message)
 }
 
 /// The health during an outage. `None` keeps a current status for a grace period, because a leader
@@ -27,7 +31,7 @@ pub(super) fn during_outage(
     before: &KafkaSchemaStatus,
     (cause, duration): (&str, Duration),
 ) -> Option<Health> {
-    let health = Health::reconciling("WaitingForRegistry", cause);
+    let health = Health::reconciling(Reason::WaitingForRegistry, cause);
     let was_in_sync = before.observed_generation == schema.metadata.generation
         && !is_leaving(schema)
         && before.conditions.iter().any(|it| it.type_ == READY && it.status != "False");

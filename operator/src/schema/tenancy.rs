@@ -2,6 +2,7 @@
 
 use barnabas_crds::KafkaSchema;
 
+use crate::reason::Reason;
 use crate::tenant::{Amounts, Grant, GrantRequest, Violation, name_list};
 
 /// Checks the subject and the direct references.
@@ -15,7 +16,7 @@ pub(super) fn grant_request(schema: &KafkaSchema, grant: &Grant) -> GrantRequest
              recreate the KafkaSchema with a different subject",
             grant.topic_prefixes()
         );
-        violations.push(Violation { rule: "SubjectPrefix", message });
+        violations.push(Violation { rule: Reason::SubjectPrefix, message });
     }
     let referenced = schema.spec.references.iter().map(|it| &it.subject);
     violations.extend(unreadable(grant, referenced));
@@ -33,7 +34,7 @@ pub(super) fn unreadable<'a>(
         "the schema depends on {names}, which this namespace may not read: remove the reference, \
          or ask the owner of the KafkaCluster to extend readOnlyTopicPrefixes"
     );
-    Some(Violation { rule: "ReferencePrefix", message })
+    Some(Violation { rule: Reason::ReferencePrefix, message })
 }
 
 /// Keeps a context prefix, which no grant matches: contexts are for the cluster's owner.

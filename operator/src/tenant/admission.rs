@@ -10,7 +10,8 @@ use kube::{Resource, ResourceExt};
 use super::grant::{Grant, Grants, Violation};
 use super::limits::{Amounts, Claim, ClaimState, UsageByTenant, check_limits};
 use super::warning::Warning;
-use crate::condition::{Health, NOT_GRANTED};
+use crate::condition::Health;
+use crate::reason::Reason;
 
 /// The request that a resource makes of its grant.
 #[derive(Clone, Debug)]
@@ -50,8 +51,9 @@ impl Admissions {
     #[must_use]
     pub(crate) fn unknown(&self, uid: &str) -> Option<Health> {
         let message = "waiting to determine this namespace's access to the KafkaCluster";
-        let health =
-            || Health::reconciling("WaitingForTenant", message).unobserved_for(Duration::ZERO);
+        let health = || {
+            Health::reconciling(Reason::WaitingForTenant, message).unobserved_for(Duration::ZERO)
+        };
         self.unknown.contains(uid).then(health)
     }
 
@@ -137,7 +139,7 @@ fn not_granted(namespace: &str) -> Violation {
          owner of the KafkaCluster for one, or recreate this resource without \
          clusterRef.namespace"
     );
-    Violation { rule: NOT_GRANTED, message }
+    Violation { rule: Reason::NotGranted, message }
 }
 
 #[cfg(test)]
@@ -172,7 +174,7 @@ mod tests {
         let grants = Grants::from([("shop".to_owned(), Some(shop)), ("stranger".to_owned(), None)]);
         let request = |topic: &KafkaTopic, _: &Grant| {
             let is_foreign = topic.name_any() == "taken";
-            let violation = Violation { rule: "TopicPrefix", message: String::new() };
+            let violation = Violation { rule: Reason::TopicPrefix, message: String::new() };
             let violations = is_foreign.then_some(violation).into_iter().collect();
             let amounts = Amounts { topics: 1, ..Amounts::default() };
             GrantRequest { amounts, violations, is_foreign }
@@ -180,8 +182,8 @@ mod tests {
         let admissions =
             admit(&topics, grants, request, |_| ClaimState::New, |_| Amounts::default());
         let reason = |uid: &str| admissions.foreign(uid).and_then(|health| health.stalled);
-        assert_eq!(reason("taken").as_deref(), Some("TopicPrefix"), "even during deletion");
-        assert_eq!(reason("any").as_deref(), Some("NotGranted"));
+        assert_eq!(reason("taken"), Some(Reason::TopicPrefix), "even during deletion");
+        assert_eq!(reason("any"), Some(Reason::NotGranted));
         assert_eq!([reason("own"), reason("gone"), reason("late")], [None, None, None]);
         assert!(admissions.unknown("late").is_some() && admissions.unknown("own").is_none());
         let used = admissions.used[&("a".to_owned(), "shop".to_owned())];
@@ -190,25 +192,25 @@ mod tests {
 
     #[test]
     fn keeps_status_while_grant_is_unknown() {
-        let violation = Violation { rule: "PartitionLimit", message: String::new() };
+        let violation = Violation { rule: Reason::PartitionLimit, message: String::new() };
         let admissions = Admissions {
             rejected: BTreeMap::from([("large".to_owned(), violation)]),
             unknown: BTreeSet::from(["late".to_owned()]),
             ..Admissions::default()
         };
-        let waiting = Health::reconciling("WaitingForCluster", "");
+        let waiting = Health::reconciling(Reason::WaitingForCluster, "");
         let stall_reason = |uid: &str, is_adopted: bool, metadata: &Value| {
             let topic = topic("shop", uid, metadata);
             let health = admissions.health_without_kafka(&*topic, is_adopted, &waiting)?;
-            Some(health.stalled.clone().unwrap_or_default())
+            Some(health.stalled)
         };
         let active = json!({});
-        assert_eq!(stall_reason("large", true, &active).as_deref(), Some("PartitionLimit"));
-        assert_eq!(stall_reason("other", true, &active).as_deref(), Some(""));
+        assert_eq!(stall_reason("large", true, &active), Some(Some(Reason::PartitionLimit)));
+        assert_eq!(stall_reason("other", true, &active), Some(None));
         assert_eq!(stall_reason("late", true, &active), None);
-        assert_eq!(stall_reason("late", false, &active).as_deref(), Some(""), "not adopted yet");
+        assert_eq!(stall_reason("late", false, &active), Some(None), "not adopted yet");
         let terminating = json!({"deletionTimestamp": "2026-11-21T12:00:00Z", "finalizers": ["x"]});
-        assert_eq!(stall_reason("late", true, &terminating).as_deref(), Some(""));
-        assert_eq!(stall_reason("large", true, &terminating).as_deref(), Some(""));
+        assert_eq!(stall_reason("late", true, &terminating), Some(None));
+        assert_eq!(stall_reason("large", true, &terminating), Some(None));
     }
 }

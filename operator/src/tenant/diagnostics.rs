@@ -13,6 +13,7 @@ use super::namespace_cache::NamespaceMap;
 use super::overlap::{expand_prefixes, resolve};
 use super::warning::Warning;
 use crate::key::ClusterKey;
+use crate::reason::Reason;
 
 /// Maximum number of examples in a warning message.
 const EXAMPLES_MAX: usize = 3;
@@ -29,26 +30,27 @@ enum WarningCause {
 
 impl WarningCause {
     /// The reason of the condition, and the next step.
-    fn reason_and_advice(self) -> (&'static str, &'static str) {
+    fn reason_and_advice(self) -> (Reason, &'static str) {
         match self {
             Self::AllNamespaces => (
-                "AllNamespaces",
+                Reason::AllNamespaces,
                 "set matchLabels or matchExpressions. To select all without this warning, use the \
                  expression {key: kubernetes.io/metadata.name, operator: Exists}",
             ),
             Self::NamespaceTaken => (
-                "NamespaceTaken",
+                Reason::NamespaceTaken,
                 "only the first KafkaTenant by name applies. Narrow one of the selectors",
             ),
-            Self::PrefixWithheld => {
-                ("PrefixWithheld", "change the prefixes, or use a namespace with another name")
-            }
+            Self::PrefixWithheld => (
+                Reason::PrefixWithheld,
+                "change the prefixes, or use a namespace with another name",
+            ),
             Self::PrefixOverlap => (
-                "PrefixOverlap",
+                Reason::PrefixOverlap,
                 "both have access to these names. Change a prefix unless that is intended",
             ),
             Self::OwnerTopics => (
-                "OwnerTopics",
+                Reason::OwnerTopics,
                 "tenants can read, write and delete such topics. Change the prefix unless that is \
                  intended",
             ),

@@ -8,6 +8,7 @@ use barnabas_crds::cluster::Extensions;
 use super::grant::{assignee, name_list};
 use super::warning::Warning;
 use crate::key::ClusterKey;
+use crate::reason::Reason;
 use crate::view::ClusterView;
 
 /// The state of a KafkaTenant's namespaces in the brokers.
@@ -52,19 +53,34 @@ pub(super) fn warnings(
         let is_taken = |it: &String| assignee(all, key, it) != Some(entry.namespace.as_str());
         taken.extend(entry.principals().into_iter().filter(is_taken));
     }
-    let warning = |reason: &'static str, cause: &str, names: &[String], advice: &str| {
+    let warning = |reason: Reason, cause: &str, names: &[String], advice: &str| {
         Some(Warning { reason, message: format!("{cause} {}: {advice}", name_list(names)?) })
     };
     let enable = "set spec.extensions of the KafkaCluster to Enabled, and check its conditions";
     let revoke = "if this lasts, delete them with `barnabas acl`";
     let free = "raise the limit or reduce the usage, which `barnabas tenant usage` shows";
     let warnings = [
-        warning("NotEnforced", "the brokers do not apply", &inert, enable),
-        warning("NotEnforced", "the brokers reject the rules of", &found.rejected, "correct them"),
-        warning("AclsRemain", "old rules wait for the topic ACLs of", &found.relying, revoke),
-        warning("NearLimit", "usage is at 80% or more for", &found.near, free),
-        warning("UnknownPool", "there is no broker pool", &pools, "add it, or correct the name"),
-        warning("OauthIgnored", "another namespace has", &taken, "list each identity only once"),
+        warning(Reason::NotEnforced, "the brokers do not apply", &inert, enable),
+        warning(
+            Reason::NotEnforced,
+            "the brokers reject the rules of",
+            &found.rejected,
+            "correct them",
+        ),
+        warning(Reason::AclsRemain, "old rules wait for the topic ACLs of", &found.relying, revoke),
+        warning(Reason::NearLimit, "usage is at 80% or more for", &found.near, free),
+        warning(
+            Reason::UnknownPool,
+            "there is no broker pool",
+            &pools,
+            "add it, or correct the name",
+        ),
+        warning(
+            Reason::OauthIgnored,
+            "another namespace has",
+            &taken,
+            "list each identity only once",
+        ),
     ];
     warnings.into_iter().flatten().collect()
 }
@@ -82,11 +98,11 @@ mod tests {
         let entry = |of: &str| json!({"namespace": of, "provider": "idp", "groups": ["a"]});
         for (spec, level, expected) in [
             (json!({"limits": {"topics": 1}, "pools": ["brokers"]}), "Disabled", None),
-            (json!({"limits": {"groups": 1}}), "Disabled", Some("NotEnforced")),
-            (json!({"allowTopicAdmin": true}), "Disabled", Some("NotEnforced")),
+            (json!({"limits": {"groups": 1}}), "Disabled", Some(Reason::NotEnforced)),
+            (json!({"allowTopicAdmin": true}), "Disabled", Some(Reason::NotEnforced)),
             (json!({"limits": {"groups": 1}, "oauth": [entry("a")]}), "Enabled", None),
-            (json!({"defaultPools": ["fast"]}), "Enabled", Some("UnknownPool")),
-            (json!({"oauth": [entry("a"), entry("b")]}), "Enabled", Some("OauthIgnored")),
+            (json!({"defaultPools": ["fast"]}), "Enabled", Some(Reason::UnknownPool)),
+            (json!({"oauth": [entry("a"), entry("b")]}), "Enabled", Some(Reason::OauthIgnored)),
         ] {
             let (all, mut cluster) = ([tenant("a", &spec)], resource());
             cluster.spec.extensions = Some(Extensions::Enabled);

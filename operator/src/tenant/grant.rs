@@ -9,6 +9,7 @@ use kube::ResourceExt;
 
 use crate::condition::Health;
 use crate::key::ClusterKey;
+use crate::reason::Reason;
 
 /// Maximum number of names that a message lists for one rule.
 const NAMES_MAX: usize = 5;
@@ -17,7 +18,7 @@ const NAMES_MAX: usize = 5;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Violation {
     /// The rule's name, used as the condition reason.
-    pub rule: &'static str,
+    pub rule: Reason,
     /// The cause and the next step.
     pub message: String,
 }
@@ -29,7 +30,7 @@ impl Violation {
     pub(crate) fn merge(mut all: Vec<Self>) -> Option<Self> {
         let [first, _, ..] = all.as_slice() else { return all.pop() };
         let (rules, messages): (Vec<_>, Vec<_>) =
-            all.iter().map(|it| (it.rule, it.message.as_str())).unzip();
+            all.iter().map(|it| (it.rule.name(), it.message.as_str())).unzip();
         let (count, rules, messages) = (all.len(), rules.join(", "), messages.join("; "));
         let message = format!("{count} rules are violated ({rules}): {messages}");
         Some(Self { rule: first.rule, message })

@@ -9,7 +9,7 @@ use barnabas_metadata::tenant::{Limit, Tenant, TopicPolicy};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 
 use super::grant::{Grant, Violation};
-use crate::condition::NOT_GRANTED;
+use crate::reason::Reason;
 
 /// Usage of the limited resources.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -135,7 +135,7 @@ impl ClaimState {
     /// its status is for the current generation.
     #[must_use]
     pub(crate) fn new(is_adopted: bool, is_current: bool, conditions: &[Condition]) -> Self {
-        let is_rejection = |it: &Condition| it.type_ == STALLED || it.reason == NOT_GRANTED;
+        let is_rejection = |it: &Condition| it.type_ == STALLED || it.reason == Reason::NotGranted;
         match (is_adopted, is_current) {
             (false, _) => Self::New,
             // A rejected spec was not applied. Any other status implies admission.
@@ -190,9 +190,9 @@ pub(super) fn check_limits(
 /// The first quota limit that the request needs while its usage is unknown.
 fn unknown_usage(limits: &TenantLimits, requested: &Amounts) -> Option<Violation> {
     let all = [
-        ("ProducerLimit", limits.producer_byte_rate, requested.producer_byte_rate),
-        ("ConsumerLimit", limits.consumer_byte_rate, requested.consumer_byte_rate),
-        ("RequestLimit", limits.request_percentage, requested.request_percentage),
+        (Reason::ProducerLimit, limits.producer_byte_rate, requested.producer_byte_rate),
+        (Reason::ConsumerLimit, limits.consumer_byte_rate, requested.consumer_byte_rate),
+        (Reason::RequestLimit, limits.request_percentage, requested.request_percentage),
     ];
     let (rule, ..) =
         all.into_iter().find(|(_, limit, requested)| limit.is_some() && *requested > 0)?;
@@ -204,13 +204,13 @@ fn unknown_usage(limits: &TenantLimits, requested: &Amounts) -> Option<Violation
 /// The limits that a resource would exceed.
 fn exceeded(limits: &TenantLimits, claim: &Claim, after: Amounts) -> Vec<Violation> {
     let all = [
-        ("TopicLimit", "topics", limits.topics),
-        ("PartitionLimit", "partitions", limits.partitions),
-        ("StorageLimit", "bytes of storage", limits.storage_bytes),
-        ("RemoteStorageLimit", "bytes of remote storage", limits.remote_storage_bytes),
-        ("ProducerLimit", "bytes per second to produce", limits.producer_byte_rate),
-        ("ConsumerLimit", "bytes per second to consume", limits.consumer_byte_rate),
-        ("RequestLimit", "percent of a thread for requests", limits.request_percentage),
+        (Reason::TopicLimit, "topics", limits.topics),
+        (Reason::PartitionLimit, "partitions", limits.partitions),
+        (Reason::StorageLimit, "bytes of storage", limits.storage_bytes),
+        (Reason::RemoteStorageLimit, "bytes of remote storage", limits.remote_storage_bytes),
+        (Reason::ProducerLimit, "bytes per second to produce", limits.producer_byte_rate),
+        (Reason::ConsumerLimit, "bytes per second to consume", limits.consumer_byte_rate),
+        (Reason::RequestLimit, "percent of a thread for requests", limits.request_percentage),
     ];
     let held = if let ClaimState::Holding(held) = claim.state { held } else { Amounts::default() };
     let violations = all.into_iter().enumerate().filter_map(|(index, (rule, what, limit))| {
@@ -237,7 +237,7 @@ mod tests {
         Claim { uid: uid.to_owned(), requested, violations: Vec::new(), state }
     }
 
-    fn rejected(limits: TenantLimits, claims: &[Claim]) -> (i64, Vec<(String, &'static str)>) {
+    fn rejected(limits: TenantLimits, claims: &[Claim]) -> (i64, Vec<(String, Reason)>) {
         let (used, rejected) = check_limits(&limits, Amounts::default(), claims);
         (
             used.partitions,
@@ -253,7 +253,7 @@ mod tests {
     fn change_without_growth_ignores_exceeded_limit() {
         let held = ClaimState::Holding(Amounts { topics: 1, partitions: 12, ..Amounts::default() });
         let claims = [claim("a", 12, held), claim("b", 13, held)];
-        assert_eq!(rejected(ten(), &claims), (25, vec![("b".to_owned(), "PartitionLimit")]));
+        assert_eq!(rejected(ten(), &claims), (25, vec![("b".to_owned(), Reason::PartitionLimit)]));
     }
 
     #[test]
@@ -263,10 +263,13 @@ mod tests {
             claim("b", 6, ClaimState::New),
             claim("c", 4, ClaimState::New),
         ];
-        assert_eq!(rejected(ten(), &new), (10, vec![("b".to_owned(), "PartitionLimit")]));
+        assert_eq!(rejected(ten(), &new), (10, vec![("b".to_owned(), Reason::PartitionLimit)]));
         // A lowered limit keeps existing allocations and blocks new ones.
         let allocated = [claim("a", 3, ClaimState::New), claim("b", 12, ClaimState::Applied)];
-        assert_eq!(rejected(ten(), &allocated), (12, vec![("a".to_owned(), "PartitionLimit")]));
+        assert_eq!(
+            rejected(ten(), &allocated),
+            (12, vec![("a".to_owned(), Reason::PartitionLimit)])
+        );
     }
 
     #[test]
@@ -281,7 +284,7 @@ mod tests {
     #[test]
     fn rejected_change_frees_no_capacity() {
         let claims = [claim("a", 11, ClaimState::Changing), claim("b", 1, ClaimState::New)];
-        let expected = ["a", "b"].map(|uid| (uid.to_owned(), "PartitionLimit"));
+        let expected = ["a", "b"].map(|uid| (uid.to_owned(), Reason::PartitionLimit));
         assert_eq!(rejected(ten(), &claims), (11, expected.to_vec()));
         for older in [ClaimState::New, ClaimState::Changing] {
             let claims = [claim("a", 10, older), claim("b", 11, ClaimState::Changing)];
@@ -291,7 +294,7 @@ mod tests {
 
     #[test]
     fn invalid_spec_blocks_new_quota() {
-        let rate = |uid: &str, rate: i64, state: ClaimState, violation: Option<&'static str>| {
+        let rate = |uid: &str, rate: i64, state: ClaimState, violation: Option<Reason>| {
             let requested = Amounts { producer_byte_rate: rate, ..Amounts::default() };
             let violation = violation.map(|rule| Violation { rule, message: String::new() });
             Claim {
@@ -303,7 +306,7 @@ mod tests {
         };
         let limits = TenantLimits { producer_byte_rate: Some(10), ..TenantLimits::default() };
         // `a` still has its previous rate of 10.
-        let rejected = |violation: Option<&'static str>| {
+        let rejected = |violation: Option<Reason>| {
             let claims = [
                 rate("a", 1, ClaimState::Changing, violation),
                 rate("b", 9, ClaimState::New, None),
@@ -311,7 +314,7 @@ mod tests {
             let (_, rejected) = check_limits(&limits, Amounts::default(), &claims);
             rejected.into_values().map(|violation| violation.rule).collect::<Vec<_>>()
         };
-        assert_eq!(rejected(Some("AclPrefix")), ["AclPrefix", "ProducerLimit"]);
+        assert_eq!(rejected(Some(Reason::AclPrefix)), [Reason::AclPrefix, Reason::ProducerLimit]);
         assert!(rejected(None).is_empty());
     }
 
@@ -326,7 +329,7 @@ mod tests {
         let (used, rejected) = check_limits(&limits, Amounts::default(), &claims);
         assert_eq!(used.request_percentage, 100);
         let violation = &rejected["b"];
-        assert_eq!((rejected.len(), violation.rule), (1, "RequestLimit"));
+        assert_eq!((rejected.len(), violation.rule), (1, Reason::RequestLimit));
         let expected = "limited to 100 percent of a thread for requests, others use 60, and \
              this resource requests 50";
         assert!(violation.message.contains(expected), "{}", violation.message);
@@ -341,7 +344,8 @@ mod tests {
         let limits =
             TenantLimits { storage_bytes: Some(10), remote_storage_bytes: Some(100), ..ten() };
         let claims = [topic("a", 5, 60), topic("b", 1, 41), topic("c", 6, 0), topic("d", 5, 40)];
-        let expected = [("b".to_owned(), "RemoteStorageLimit"), ("c".to_owned(), "StorageLimit")];
+        let expected =
+            [("b".to_owned(), Reason::RemoteStorageLimit), ("c".to_owned(), Reason::StorageLimit)];
         assert_eq!(rejected(limits, &claims).1, expected);
     }
 
@@ -357,7 +361,7 @@ mod tests {
         let (used, rejected) = check_limits(&limits, Amounts::default(), &claims);
         assert_eq!(used.consumer_byte_rate, 1000);
         let violation = &rejected["b"];
-        assert_eq!((rejected.len(), violation.rule), (1, "ConsumerLimit"));
+        assert_eq!((rejected.len(), violation.rule), (1, Reason::ConsumerLimit));
         let expected = "limited to 1000 bytes per second to consume, others use 600, and \
              this resource requests 500";
         assert!(violation.message.contains(expected), "{}", violation.message);
@@ -365,12 +369,13 @@ mod tests {
 
     #[test]
     fn reports_rules_and_limits_together() {
-        let violations = vec![Violation { rule: "TopicConfig", message: "remove it".to_owned() }];
+        let violations =
+            vec![Violation { rule: Reason::TopicConfig, message: "remove it".to_owned() }];
         let claims = [Claim { violations, ..claim("a", 11, ClaimState::New) }];
         let limits = TenantLimits { topics: Some(0), ..ten() };
         let (used, rejected) = check_limits(&limits, Amounts::default(), &claims);
         let Violation { rule, message } = &rejected["a"];
-        assert_eq!((used, *rule), (Amounts::default(), "TopicConfig"));
+        assert_eq!((used, *rule), (Amounts::default(), Reason::TopicConfig));
         let start = "3 rules are violated (TopicConfig, TopicLimit, PartitionLimit): remove it; ";
         assert!(message.starts_with(start), "{message}");
         assert!(message.contains("0 topics") && message.contains("10 partitions"), "{message}");
@@ -381,12 +386,12 @@ mod tests {
         let claims = [claim("a", 20, ClaimState::Applied), claim("b", 0, ClaimState::New)];
         assert_eq!(rejected(ten(), &claims), (20, Vec::new()));
         let one = TenantLimits { topics: Some(1), ..ten() };
-        assert_eq!(rejected(one, &claims), (20, vec![("b".to_owned(), "TopicLimit")]));
+        assert_eq!(rejected(one, &claims), (20, vec![("b".to_owned(), Reason::TopicLimit)]));
     }
 
     #[test]
     fn waiting_for_grant_implies_no_admission() {
-        let waiting = crate::condition::Health::reconciling(NOT_GRANTED, "");
+        let waiting = crate::condition::Health::reconciling(Reason::NotGranted, "");
         let conditions = waiting.conditions(&[], None, jiff::Timestamp::UNIX_EPOCH);
         assert_eq!(ClaimState::new(true, true, &conditions), ClaimState::Changing);
     }

@@ -16,9 +16,7 @@ use super::grant::Violation;
 use super::namespace_cache::is_namespace_name;
 use super::warning::Warning;
 use crate::key::ClusterKey;
-
-/// The reason of the `Stalled` or `Warning` condition.
-const NAME_RESERVED: &str = "NameReserved";
+use crate::reason::Reason;
 
 /// Returns the namespace prefix of a user name, for users in the cluster's namespace.
 #[must_use]
@@ -69,9 +67,9 @@ pub(super) fn check(
         if is_new {
             admissions.foreign.insert(uid.clone());
         }
-        admissions.rejected.insert(uid, Violation { rule: NAME_RESERVED, message });
+        admissions.rejected.insert(uid, Violation { rule: Reason::NameReserved, message });
     } else if is_open == Some(true) {
-        admissions.warnings.insert(uid, Warning { reason: NAME_RESERVED, message });
+        admissions.warnings.insert(uid, Warning { reason: Reason::NameReserved, message });
     } else if is_new && is_open.is_none() {
         admissions.unknown.insert(uid);
     }
@@ -79,7 +77,7 @@ pub(super) fn check(
 
 fn is_stalled(user: &KafkaUser) -> bool {
     let mut conditions = user.status.iter().flat_map(|status| &status.conditions);
-    conditions.any(|it| it.type_ == STALLED && it.reason == NAME_RESERVED)
+    conditions.any(|it| it.type_ == STALLED && it.reason == Reason::NameReserved)
 }
 
 fn had_access(user: &KafkaUser) -> bool {
@@ -121,7 +119,7 @@ mod tests {
     #[test]
     fn reserved_name_does_not_leak_acls_to_tenant() {
         let stalled = json!({"conditions": [{
-            "type": STALLED, "status": "True", "reason": NAME_RESERVED, "message": "",
+            "type": STALLED, "status": "True", "reason": "NameReserved", "message": "",
             "lastTransitionTime": "1970-01-01T00:00:00Z",
         }]});
         let (new, working) = (json!({}), json!({"secretName": "app"}));

@@ -7,6 +7,7 @@ use kube::ResourceExt;
 
 use super::warning::{Warning, warn};
 use crate::condition::Health;
+use crate::reason::Reason;
 use crate::view::ClusterView;
 
 /// The observed state that the status is derived from.
@@ -58,7 +59,7 @@ fn health(tenant: &KafkaTenant, observed: &ObservedTenant<'_>) -> Health {
              clusterRef",
             tenant.spec.cluster_ref.name
         );
-        return Health::reconciling("WaitingForCluster", message);
+        return Health::reconciling(Reason::WaitingForCluster, message);
     };
     let selected = tenant.spec.namespace_selector.namespace();
     if !is_watched(observed.watched, &namespace, selected) {
@@ -70,14 +71,14 @@ fn health(tenant: &KafkaTenant, observed: &ObservedTenant<'_>) -> Health {
             "the operator does not watch {which}, so this grant has no effect: add the tenant's \
              namespace to watchNamespaces in the operator's chart"
         );
-        return Health::stalled("NotWatched", message);
+        return Health::stalled(Reason::NotWatched, message);
     }
     if let Some(selected) = selected.filter(|_| observed.lacks_namespace) {
         let message = format!(
             "there is no namespace {selected} with all labels of namespaceSelector: create or \
              label it, or correct the selector"
         );
-        return Health::ready("NoNamespace", message);
+        return Health::ready(Reason::NoNamespace, message);
     }
     let used = match observed.namespaces.len() {
         0 => "not used by any namespace".to_owned(),
@@ -85,13 +86,13 @@ fn health(tenant: &KafkaTenant, observed: &ObservedTenant<'_>) -> Health {
         count => format!("used by {count} namespaces"),
     };
     match cluster.open_listener() {
-        None => Health::ready("Granted", used),
+        None => Health::ready(Reason::Granted, used),
         Some(open) => {
             let message = format!(
                 "{used}, but not enforced on listener {open}, which has no authentication: move \
                  its clients to an authenticated listener and remove it"
             );
-            Health::ready("OpenListener", message)
+            Health::ready(Reason::OpenListener, message)
         }
     }
 }
@@ -172,7 +173,7 @@ mod tests {
     #[test]
     fn warning_keeps_tenant_ready_and_reports_grant() {
         let cluster = authenticated_cluster();
-        let warnings = vec![Warning { reason: "AllNamespaces", message: "all".to_owned() }];
+        let warnings = vec![Warning { reason: Reason::AllNamespaces, message: "all".to_owned() }];
         let observed = ObservedTenant { warnings, ..observed(Some(&cluster), ALL) };
         let all = tenant("a", &json!({"namespaceSelector": {"matchLabels": null}}));
         let status = json!(status(&all, observed, Timestamp::UNIX_EPOCH));

@@ -4,11 +4,13 @@ use barnabas_crds::condition::WARNING;
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 
+use crate::reason::Reason;
+
 /// One cause of the `Warning` condition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Warning {
     /// The reason of the condition.
-    pub reason: &'static str,
+    pub reason: Reason,
     /// The cause and the next step.
     pub message: String,
 }
@@ -31,7 +33,7 @@ pub(crate) fn warn(
             conditions.push(Condition {
                 type_: WARNING.to_owned(),
                 status: "True".to_owned(),
-                reason: (*reason).to_owned(),
+                reason: reason.to_string(),
                 message: message.clone(),
                 observed_generation,
                 last_transition_time: since.clone(),
@@ -46,12 +48,16 @@ mod tests {
 
     #[test]
     fn merges_warnings_and_keeps_transition_time() {
-        let warnings = ["A", "B"].map(|reason| Warning { reason, message: reason.to_lowercase() });
+        let warnings = [(Reason::NearLimit, "a"), (Reason::AclsRemain, "b")]
+            .map(|(reason, message)| Warning { reason, message: message.to_owned() });
         let (mut first, mut second) = (Vec::new(), Vec::new());
         warn(&mut first, &warnings, &[], Timestamp::UNIX_EPOCH);
         warn(&mut second, &warnings, &first, Timestamp::from_second(60).unwrap());
         assert_eq!(first, second);
         assert_eq!(first.len(), 1);
-        assert_eq!((first[0].reason.as_str(), first[0].message.as_str()), ("A", "a. B: b"));
+        assert_eq!(
+            (first[0].reason.as_str(), first[0].message.as_str()),
+            ("NearLimit", "a. AclsRemain: b")
+        );
     }
 }

@@ -1,6 +1,7 @@
 //! Handles a finalizer that the API server rejects.
 
 use super::step::TopicStep;
+use crate::reason::Reason;
 
 /// Stalls the topic with the API server's error message.
 #[must_use]
@@ -9,5 +10,5 @@ pub(super) fn rejected(cause: &str) -> TopicStep {
         "deletionPolicy: Delete needs a finalizer, which the API server rejected: {cause}. Allow \
          it, or set deletionPolicy: Retain"
     );
-    TopicStep::Stall { reason: "FinalizerRefused".to_owned(), message }
+    TopicStep::Stall { reason: Reason::FinalizerRefused, message }
 }

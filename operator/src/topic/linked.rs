@@ -6,6 +6,7 @@ use kube::ResourceExt;
 use super::step::TopicStep;
 use super::validate::Topic;
 use crate::kafka::{Configs, TopicState};
+use crate::reason::Reason;
 
 /// Annotation with the comma-separated copied configs that the spec may change after the cut-over.
 /// Without it, a manifest that predates the link is indistinguishable from a deliberate edit.
@@ -33,15 +34,15 @@ pub(super) fn conflict(
              the cut-over, list their names in the annotation {CHANGE_COPIED}. To keep them, put \
              these lines in spec.config: {lines}"
         );
-        ("ConfigsNotInSpec", message)
+        (Reason::ConfigsNotInSpec, message)
     } else if is_read_only && topic.partitions.is_some_and(|desired| desired != count) {
         let message = format!(
             "cluster link {link} copies the partition count until its cut-over: set partitions: \
              {count}, or remove the field"
         );
-        ("PartitionsLinked", message)
+        (Reason::PartitionsLinked, message)
     } else {
         return None;
     };
-    Some(TopicStep::Stall { reason: reason.to_owned(), message })
+    Some(TopicStep::Stall { reason, message })
 }

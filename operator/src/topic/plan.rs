@@ -6,13 +6,14 @@ use barnabas_wire::{ErrorCode, Uuid};
 
 use super::linked;
 use super::observe::ObservedTopics;
-use super::step::{MOVING, TRYING_AGAIN, TopicStep};
+use super::step::TopicStep;
 use super::validate::{Intent, Topic};
 use crate::kafka::{
     ALL_REPLICAS, ApiError, ConfigChange, Configs, NewTopic, Partition, THROTTLED_REPLICAS,
     TopicState,
 };
 use crate::placement::{self, EligibleBrokers};
+use crate::reason::Reason;
 
 const MIN_ISR: &str = "min.insync.replicas";
 /// Maximum number of configs listed in a message.
@@ -59,7 +60,7 @@ fn delete(topic: &Topic, state: &TopicState, observed: &ObservedTopics) -> Topic
     }
     match update(topic, state, observed) {
         // The topic cannot be compared with the spec yet.
-        step @ TopicStep::Wait { reason: TRYING_AGAIN, .. } => step,
+        step @ TopicStep::Wait { reason: Reason::TryingAgain, .. } => step,
         TopicStep::Nothing if !observed.configs.contains_key(&topic.name) => TopicStep::Nothing,
         TopicStep::Nothing => TopicStep::Delete(state.id),
         _ => TopicStep::Release,
@@ -82,7 +83,7 @@ pub(super) fn rejected(rejection: &ApiError, observed: &ObservedTopics) -> Topic
         code => code.is_retriable(),
     };
     if is_transient {
-        return TopicStep::Wait { reason: TRYING_AGAIN, message: rejection.to_string() };
+        return TopicStep::Wait { reason: Reason::TryingAgain, message: rejection.to_string() };
     }
     let mut message = rejection.to_string();
     if rejection.code == ErrorCode::TOPIC_DELETION_DISABLED {
@@ -91,7 +92,7 @@ pub(super) fn rejected(rejection: &ApiError, observed: &ObservedTopics) -> Topic
              Retain to delete this resource and keep the topic"
                 .to_owned();
     }
-    TopicStep::Stall { reason: reason(rejection.code), message }
+    TopicStep::Stall { reason: Reason::of_kafka_error(rejection.code), message }
 }
 
 /// Fills in what a tenant's new topic cannot leave to the controller, which may not know tenants.
@@ -142,7 +143,7 @@ fn eligible_brokers(
              (available: {})",
             pool_names.join(", ")
         );
-        return Err(stall("UnknownPool", &message));
+        return Err(stall(Reason::UnknownPool, &message));
     }
     let members = placement.pools.iter().filter_map(|name| pools.get(name)).flatten();
     let members = (!placement.pools.is_empty()).then(|| members.copied().collect());
@@ -189,14 +190,14 @@ fn too_few_brokers(
              set rack in the node pools",
             unknown.join(", ")
         );
-        return Some(TopicStep::Wait { reason: "WaitingForRacks", message });
+        return Some(TopicStep::Wait { reason: Reason::WaitingForRacks, message });
     }
     let starting = observed.brokers.len() < observed.brokers_wanted;
     let desired =
         if starting { eligible.size().unwrap_or(observed.brokers_wanted) } else { available };
     Some(if replicas <= desired {
         TopicStep::Wait {
-            reason: "WaitingForBrokers",
+            reason: Reason::WaitingForBrokers,
             message: format!(
                 "the topic needs {replicas} replicas, but only {available} brokers are available"
             ),
@@ -204,7 +205,7 @@ fn too_few_brokers(
     } else {
         let scope = if topic.placement.is_some() { "its placement" } else { "the cluster" };
         stall(
-            "NotEnoughBrokers",
+            Reason::NotEnoughBrokers,
             &format!(
                 "the topic needs {replicas} replicas and {scope} has {desired} brokers: lower \
                  replicas, or add brokers"
@@ -220,7 +221,10 @@ fn change(
     observed: &ObservedTopics,
 ) -> TopicStep {
     if state.internal {
-        return stall("InternalTopic", "this is an internal Kafka topic: choose another topicName");
+        return stall(
+            Reason::InternalTopic,
+            "this is an internal Kafka topic: choose another topicName",
+        );
     }
     let link = observed.linked.get(&topic.name);
     if let Some(step) = link.and_then(|it| linked::conflict(topic, (state, configs), it)) {
@@ -229,7 +233,7 @@ fn change(
     let current = state.count();
     if let Some(partitions) = topic.partitions.filter(|partitions| *partitions < current) {
         return stall(
-            "PartitionsCannotDecrease",
+            Reason::PartitionsCannotDecrease,
             &format!(
                 "cannot decrease the partition count from {current} to {partitions}: \
                  set partitions: {current}, or choose another topicName"
@@ -255,7 +259,7 @@ fn change(
     let must_place = topic.placement.is_some() && topic.replicas.is_none() && partitions.is_some();
     if must_place && placed.is_empty() {
         let message = "too few brokers are available in the tenant's node pools".to_owned();
-        return TopicStep::Wait { reason: "WaitingForBrokers", message };
+        return TopicStep::Wait { reason: Reason::WaitingForBrokers, message };
     }
     let in_progress = observed.moves.get(&topic.name).is_some_and(|moves| !moves.is_empty());
     let mut configs = config_change(&topic.configs, configs, in_progress || misplaced > 0);
@@ -266,7 +270,7 @@ fn change(
         TopicStep::Change { partitions, placed, configs, misplaced }
     } else if deferred {
         let message = format!("{MIN_ISR} is set as soon as that many replicas are in sync");
-        TopicStep::Wait { reason: MOVING, message }
+        TopicStep::Wait { reason: Reason::MovingReplicas, message }
     } else {
         TopicStep::Nothing
     }
@@ -294,7 +298,7 @@ fn not_in_spec(topic: &Topic, state: &TopicState, configs: &Configs) -> Option<T
          the desired values, or delete them from the topic. Missing from the spec: {}",
         not_in_spec.join(", ")
     );
-    Some(stall("ConfigsNotInSpec", &message))
+    Some(stall(Reason::ConfigsNotInSpec, &message))
 }
 
 /// Names of the topic's configs that are not in its spec.
@@ -365,27 +369,13 @@ pub(super) fn only_moves(step: &TopicStep) -> bool {
         TopicStep::Change { partitions: None, configs, .. } => {
             configs.keys().all(|name| THROTTLED_REPLICAS.contains(&&**name))
         }
-        TopicStep::Wait { reason, .. } => *reason == MOVING,
+        TopicStep::Wait { reason, .. } => *reason == Reason::MovingReplicas,
         _ => false,
     }
 }
 
-fn stall(reason: &str, message: &str) -> TopicStep {
-    TopicStep::Stall { reason: reason.to_owned(), message: message.to_owned() }
-}
-
-/// The reason of a condition from Kafka's error name: `INVALID_CONFIG` is `InvalidConfig`.
-fn reason(code: ErrorCode) -> String {
-    let words = code.to_string();
-    let camel: String = words
-        .split(|c: char| !c.is_ascii_alphanumeric())
-        .filter(|word| !word.is_empty())
-        .map(|word| {
-            let (first, rest) = word.split_at(1);
-            first.to_uppercase() + &rest.to_lowercase()
-        })
-        .collect();
-    if camel.starts_with(|c: char| c.is_ascii_alphabetic()) { camel } else { "Refused".to_owned() }
+fn stall(reason: Reason, message: &str) -> TopicStep {
+    TopicStep::Stall { reason, message: message.to_owned() }
 }
 
 /// The steps of many topics, gathered into one request of each kind.

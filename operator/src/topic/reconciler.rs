@@ -18,7 +18,7 @@ use super::apply::apply;
 use super::observe::{Layout, ObservedTopics, moves, observe};
 use super::plan;
 use super::requirements::requirements;
-use super::step::{TRYING_AGAIN, TopicStep};
+use super::step::TopicStep;
 use super::unmanaged::{TenantTopics, claimed};
 use super::usage::{UsageReporter, carry_over};
 use super::validate::{Intent, Topic, superseded, validate};
@@ -31,6 +31,7 @@ use crate::key::ClusterKey;
 use crate::managed::{ManagedResource, Name, WorkerContext};
 use crate::metrics::Metrics;
 use crate::placement::requirements::Requirements;
+use crate::reason::Reason;
 use crate::tenant::{
     Admissions, Amounts, ClaimState, Grant, Grants, UsageByTenant, UsageKind, admit,
 };
@@ -117,7 +118,7 @@ impl Reconciler for TopicReconciler {
             || deletes && self.context.preserves_data(&self.key).await?
         {
             let health = Health::reconciling(
-                "WaitingForCluster",
+                Reason::WaitingForCluster,
                 format!(
                     "there is no KafkaCluster {} in namespace {}",
                     self.key.cluster, self.key.namespace
@@ -268,7 +269,7 @@ impl TopicReconciler {
         let message = "the Schema Registry manages this topic: delete this resource, which keeps \
                        the topic";
         (topic.name == SCHEMAS_TOPIC && self.context.cluster(&self.key)?.has_registry())
-            .then(|| Health::stalled("InternalTopic", message))
+            .then(|| Health::stalled(Reason::InternalTopic, message))
     }
 
     fn layout(&self) -> Layout {
@@ -591,7 +592,7 @@ fn conflict_health(topic: &Topic, owner: &str) -> Health {
          recreate it with a different topicName",
         topic.name
     );
-    Health::stalled("TopicTaken", message)
+    Health::stalled(Reason::TopicTaken, message)
 }
 
 /// The result of reconciling one topic.
@@ -621,7 +622,7 @@ impl TopicReport {
 
     /// Whether Kafka rejected a step with a transient error.
     fn is_retrying(&self) -> bool {
-        self.status.conditions.iter().any(|condition| condition.reason == TRYING_AGAIN)
+        self.status.conditions.iter().any(|condition| condition.reason == Reason::TryingAgain)
     }
 }
 

@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 
 use kube::ResourceExt;
 
-use super::step::{MOVING, TopicStep};
+use super::step::TopicStep;
 use super::validate::{Intent, Topic};
 use crate::kafka::THROTTLED_REPLICAS;
 use crate::placement::requirements::{Requirement, Requirements};
+use crate::reason::Reason;
 use crate::tenant::Admissions;
 
 /// Returns the requirements of the `topics` that own their Kafka topic. Only an admitted spec that
@@ -36,7 +37,9 @@ fn requirement(topic: &Topic, step: Option<&TopicStep>) -> Requirement {
     let applies = matches!(
         step,
         Some(
-            TopicStep::Nothing | TopicStep::Change { .. } | TopicStep::Wait { reason: MOVING, .. }
+            TopicStep::Nothing
+                | TopicStep::Change { .. }
+                | TopicStep::Wait { reason: Reason::MovingReplicas, .. }
         )
     );
     let is_managed =
@@ -76,7 +79,7 @@ mod tests {
         let admitted = Admissions::default();
         let foreign = Admissions { foreign: ["1".to_owned()].into(), ..Admissions::default() };
         let unknown = Admissions { unknown: ["1".to_owned()].into(), ..Admissions::default() };
-        let stall = || TopicStep::Stall { reason: String::new(), message: String::new() };
+        let stall = || TopicStep::Stall { reason: Reason::Refused, message: String::new() };
         assert_eq!(handed_over(true, TopicStep::Nothing, &admitted, None), Some((Some(2), true)));
         assert_eq!(handed_over(true, TopicStep::Nothing, &foreign, None), None);
         assert_eq!(handed_over(true, TopicStep::Nothing, &admitted, Some("older")), None);

@@ -7,10 +7,11 @@ use jiff::Timestamp;
 
 use super::observe::ObservedTopics;
 use super::plan::only_moves;
-use super::step::{MOVING, TRYING_AGAIN, TopicStep};
+use super::step::TopicStep;
 use super::validate::Topic;
 use crate::condition::Health;
 use crate::kafka::{Assignment, Partition, TopicState};
+use crate::reason::Reason;
 
 /// The status of a topic that was not observed, with the cause in `health`.
 #[must_use]
@@ -31,16 +32,16 @@ pub(super) fn status(
 ) -> KafkaTopicStatus {
     let state = observed.topics.get(&topic.name).and_then(|state| state.as_ref().ok());
     let mut health = match step {
-        TopicStep::Stall { reason, message } => Health::stalled(reason.clone(), message.clone()),
-        TopicStep::Wait { reason, message } => Health::reconciling(reason, message.clone()),
-        TopicStep::Create(_) => Health::reconciling("Creating", "the topic is being created"),
+        TopicStep::Stall { reason, message } => Health::stalled(*reason, message.clone()),
+        TopicStep::Wait { reason, message } => Health::reconciling(*reason, message.clone()),
+        TopicStep::Create(_) => Health::reconciling(Reason::Creating, "the topic is being created"),
         TopicStep::Change { misplaced: count @ 1.., .. } if only_moves(step) => {
             let total = state.map_or(0, TopicState::count);
             let message = format!(
                 "replicas of {count} of {total} partitions are waiting to move: see the status of \
                  the KafkaCluster"
             );
-            Health::reconciling(MOVING, message)
+            Health::reconciling(Reason::MovingReplicas, message)
         }
         TopicStep::Change { partitions, .. } => {
             let message = match (partitions, state, topic.partitions) {
@@ -49,16 +50,16 @@ pub(super) fn status(
                 }
                 _ => "the topic is being changed".to_owned(),
             };
-            Health::reconciling("Changing", message)
+            Health::reconciling(Reason::Changing, message)
         }
         TopicStep::Delete(_) | TopicStep::Release => {
-            Health::reconciling("Deleting", "the resource is being deleted")
+            Health::reconciling(Reason::Deleting, "the resource is being deleted")
         }
         TopicStep::Nothing => match state {
-            None => Health::reconciling("Creating", "the topic is being created"),
+            None => Health::reconciling(Reason::Creating, "the topic is being created"),
             // Another client created the topic during this reconciliation.
             Some(_) if !is_compared(topic, observed) => {
-                Health::reconciling("Comparing", "the topic is being compared with the spec")
+                Health::reconciling(Reason::Comparing, "the topic is being compared with the spec")
             }
             Some(state) => as_specified(state, observed.moves.get(&topic.name)),
         },
@@ -66,7 +67,7 @@ pub(super) fn status(
     // Reassignments do not affect clients.
     let has_leaders = |state: &TopicState| state.partitions.iter().all(|p| p.leader.is_some());
     if only_moves(step) && state.is_some_and(has_leaders) {
-        health.ready = (true, "InSync");
+        health.ready = (true, Reason::InSync);
     }
     let health = if is_unobserved(topic, observed, step) {
         health.unobserved_for(Duration::ZERO)
@@ -95,7 +96,7 @@ fn is_unobserved(topic: &Topic, observed: &ObservedTopics, step: &TopicStep) -> 
     let status = topic.resource.status.as_ref();
     let is_described = observed.topics.get(&topic.name).is_some_and(Result::is_ok)
         && !observed.configs.get(&topic.name).is_some_and(Result::is_err);
-    matches!(step, TopicStep::Wait { reason: TRYING_AGAIN, .. })
+    matches!(step, TopicStep::Wait { reason: Reason::TryingAgain, .. })
         && topic.adopted.is_some()
         && status.and_then(|status| status.observed_generation)
             == topic.resource.metadata.generation
@@ -108,7 +109,7 @@ fn adopts(topic: &Topic, state: &TopicState, observed: &ObservedTopics, step: &T
     let compared = is_compared(topic, observed);
     let is_compatible = match step {
         TopicStep::Nothing | TopicStep::Change { .. } => compared,
-        TopicStep::Wait { reason, .. } => compared && *reason != TRYING_AGAIN,
+        TopicStep::Wait { reason, .. } => compared && *reason != Reason::TryingAgain,
         _ => false,
     };
     is_compatible || topic.has_adopted(state)
@@ -125,17 +126,20 @@ fn as_specified(state: &TopicState, moves: Option<&Assignment>) -> Health {
     let offline = state.count_of(|partition| partition.leader.is_none());
     if offline > 0 {
         let message = format!("{offline} of {total} partitions have no leader");
-        return Health::reconciling("PartitionsOffline", message);
+        return Health::reconciling(Reason::PartitionsOffline, message);
     }
     if let Some(moves) = moves.filter(|moves| !moves.is_empty()) {
         let message = format!("replicas of {} of {total} partitions are moving", moves.len());
-        return Health { ready: (true, "InSync"), ..Health::reconciling(MOVING, message) };
+        return Health {
+            ready: (true, Reason::InSync),
+            ..Health::reconciling(Reason::MovingReplicas, message)
+        };
     }
     match state.count_of(Partition::under_replicated) {
-        0 => Health::ready("InSync", "the topic matches the spec"),
+        0 => Health::ready(Reason::InSync, "the topic matches the spec"),
         out_of_sync => {
             let message = format!("{out_of_sync} of {total} partitions have replicas out of sync");
-            Health::ready("InSync", message)
+            Health::ready(Reason::InSync, message)
         }
     }
 }

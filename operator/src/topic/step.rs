@@ -3,12 +3,7 @@
 use barnabas_wire::Uuid;
 
 use crate::kafka::{ConfigChange, NewTopic};
-
-/// Condition reason for a transient Kafka error.
-pub(super) const TRYING_AGAIN: &str = "TryingAgain";
-
-/// Condition reason while a reassignment is in progress.
-pub(super) const MOVING: &str = "MovingReplicas";
+use crate::reason::Reason;
 
 /// The next action for a topic.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -31,7 +26,7 @@ pub(super) enum TopicStep {
     /// Wait for a transient state to clear.
     Wait {
         /// The condition reason.
-        reason: &'static str,
+        reason: Reason,
         /// The condition message.
         message: String,
     },
@@ -42,7 +37,7 @@ pub(super) enum TopicStep {
     /// User action is required.
     Stall {
         /// The condition reason.
-        reason: String,
+        reason: Reason,
         /// The cause and the next step.
         message: String,
     },

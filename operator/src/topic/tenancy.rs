@@ -11,6 +11,7 @@ use super::step::TopicStep;
 use super::validate::{Intent, Topic, configs};
 use crate::k8s::ownership::controller_of;
 use crate::placement::requirements::{Requirement, Requirements, prefix_key};
+use crate::reason::Reason;
 use crate::tenant::{
     Admissions, Amounts, ClaimState, Grant, GrantRequest, Grants, PrefixScope, Violation, name_list,
 };
@@ -42,7 +43,7 @@ fn violations(topic: &KafkaTopic, grant: &Grant) -> Vec<Violation> {
              different topicName",
             grant.topic_prefixes()
         );
-        violations.push(Violation { rule: "TopicPrefix", message });
+        violations.push(Violation { rule: Reason::TopicPrefix, message });
     }
     // A tenant can forge the owner, so the grant of Connect itself is what allows the exemption.
     let owner = controller_of(&topic.metadata).map(|owner| owner.kind.as_str());
@@ -51,7 +52,10 @@ fn violations(topic: &KafkaTopic, grant: &Grant) -> Vec<Violation> {
     let mut found = rules.check_topic(SUBJECT, None, TopicShape { partitions, configs: &configs });
     let factor = spec.replicas.map(|it| i16::try_from(it).unwrap_or(i16::MAX));
     found.extend(factor.and_then(|it| rules.policy.check_replicas(SUBJECT, it)));
-    violations.extend(found.into_iter().map(|it| Violation { rule: it.rule, message: it.message }));
+    violations.extend(found.into_iter().map(|it| {
+        let rule = Reason::named(it.rule).unwrap_or(Reason::PolicyViolation);
+        Violation { rule, message: it.message }
+    }));
     let pools = spec.placement.iter().flat_map(|it| &it.pools);
     if let Some(names) = name_list(pools.filter(|pool| !allows_pool(grant, pool))) {
         let message = format!(
@@ -59,7 +63,7 @@ fn violations(topic: &KafkaTopic, grant: &Grant) -> Vec<Violation> {
              choose among {}",
             grant.tenant.spec.pools.join(", ")
         );
-        violations.push(Violation { rule: "TopicPool", message });
+        violations.push(Violation { rule: Reason::TopicPool, message });
     }
     violations
 }
@@ -139,7 +143,7 @@ pub(super) fn state(
 pub(super) fn rejected(topics: &[&Topic], admissions: &Admissions) -> BTreeMap<String, TopicStep> {
     let steps = topics.iter().filter(|topic| topic.intent == Intent::Exist).filter_map(|topic| {
         let violation = admissions.rejected.get(&topic.resource.uid()?)?;
-        let (reason, message) = (violation.rule.to_owned(), violation.message.clone());
+        let (reason, message) = (violation.rule, violation.message.clone());
         Some((topic.name.clone(), TopicStep::Stall { reason, message }))
     });
     steps.collect()
@@ -189,10 +193,10 @@ mod tests {
     }
 
     /// Returns the requested storage, or -1 for a foreign name, and the first violated rule.
-    fn check(grant: &Value, topic: &Value) -> (i64, &'static str) {
+    fn check(grant: &Value, topic: &Value) -> (i64, Option<Reason>) {
         let GrantRequest { amounts, violations, is_foreign } = request(grant, topic);
         let bytes = if is_foreign { -1 } else { amounts.storage_bytes };
-        (bytes, violations.first().map_or("", |violation| violation.rule))
+        (bytes, violations.first().map(|violation| violation.rule))
     }
 
     #[test]
@@ -200,7 +204,7 @@ mod tests {
         let grant = json!({"limits": {"storageBytes": 1000}, "topicConfigs": []});
         let topic = json!({"topicName": "other", "config": {"flush.ms": 1, "segment.ms": 1}});
         let found = request(&grant, &topic).violations;
-        let rules: Vec<_> = found.iter().map(|it| it.rule).collect();
+        let rules: Vec<_> = found.iter().map(|it| it.rule.name()).collect();
         assert_eq!(
             rules,
             ["TopicPrefix", "TopicConfig", "PartitionsRequired", "RetentionRequired"]
@@ -214,48 +218,57 @@ mod tests {
         let rule = |replicas: i32, pool: &str| {
             check(&grant, &json!({"replicas": replicas, "placement": {"pools": [pool]}})).1
         };
-        assert_eq!([rule(2, "a"), rule(3, "b")], ["", "TopicPool"]);
-        assert_eq!([rule(1, "a"), rule(4, "a")], ["ReplicationFactor"; 2]);
+        assert_eq!([rule(2, "a"), rule(3, "b")], [None, Some(Reason::TopicPool)]);
+        assert_eq!([rule(1, "a"), rule(4, "a")], [Some(Reason::ReplicationFactor); 2]);
     }
 
     #[test]
     fn read_only_prefix_grants_no_ownership() {
         let grant = json!({"readOnlyTopicPrefixes": ["bank."]});
-        assert_eq!(check(&grant, &json!({"topicName": "bank.rates"})), (-1, "TopicPrefix"));
+        assert_eq!(
+            check(&grant, &json!({"topicName": "bank.rates"})),
+            (-1, Some(Reason::TopicPrefix))
+        );
     }
 
     #[test]
     fn reports_violated_rule() {
         let storage = json!({"limits": {"storageBytes": 1000}});
         let sized = |config: Value| json!({"partitions": 3, "config": config});
-        assert_eq!(check(&json!({}), &json!({})), (0, ""));
-        assert_eq!(check(&json!({}), &json!({"topicName": "other"})), (-1, "TopicPrefix"));
-        assert_eq!(check(&storage, &json!({})), (0, "PartitionsRequired"));
-        assert_eq!(check(&storage, &sized(json!({}))), (0, "RetentionRequired"));
+        assert_eq!(check(&json!({}), &json!({})), (0, None));
+        assert_eq!(
+            check(&json!({}), &json!({"topicName": "other"})),
+            (-1, Some(Reason::TopicPrefix))
+        );
+        assert_eq!(check(&storage, &json!({})), (0, Some(Reason::PartitionsRequired)));
+        assert_eq!(check(&storage, &sized(json!({}))), (0, Some(Reason::RetentionRequired)));
         let kept = sized(json!({"retention.bytes": 100}));
-        assert_eq!(check(&storage, &kept), (300, ""));
-        assert_eq!(check(&json!({"topicConfigs": ["retention.ms"]}), &kept), (300, "TopicConfig"));
+        assert_eq!(check(&storage, &kept), (300, None));
+        assert_eq!(
+            check(&json!({"topicConfigs": ["retention.ms"]}), &kept),
+            (300, Some(Reason::TopicConfig))
+        );
         let compacted = sized(json!({"retention.bytes": 100, "cleanup.policy": "compact"}));
-        assert_eq!(check(&storage, &compacted), (0, "RetentionRequired"));
+        assert_eq!(check(&storage, &compacted), (0, Some(Reason::RetentionRequired)));
         let both = sized(json!({"retention.bytes": 100, "cleanup.policy": "compact, delete"}));
-        assert_eq!(check(&storage, &both), (300, ""));
+        assert_eq!(check(&storage, &both), (300, None));
         let unlimited = sized(json!({"retention.bytes": -1}));
-        assert_eq!(check(&storage, &unlimited), (0, "RetentionRequired"));
+        assert_eq!(check(&storage, &unlimited), (0, Some(Reason::RetentionRequired)));
     }
 
     #[test]
     fn remote_limit_applies_to_tiered_topics_only() {
         let local = json!({"limits": {"storageBytes": 1000}});
         let remote = json!({"limits": {"remoteStorageBytes": 1000}});
-        assert_eq!(check(&remote, &json!({})), (0, ""));
+        assert_eq!(check(&remote, &json!({})), (0, None));
         let mut tiered =
             json!({"config": {"remote.storage.enable": "true", "local.retention.bytes": 10}});
-        assert_eq!(check(&remote, &tiered), (0, "PartitionsRequired"));
+        assert_eq!(check(&remote, &tiered), (0, Some(Reason::PartitionsRequired)));
         tiered["partitions"] = json!(3);
-        assert_eq!(check(&local, &tiered), (30, ""));
-        assert_eq!(check(&remote, &tiered), (30, "RetentionRequired"));
+        assert_eq!(check(&local, &tiered), (30, None));
+        assert_eq!(check(&remote, &tiered), (30, Some(Reason::RetentionRequired)));
         tiered["config"]["retention.bytes"] = json!(100);
-        assert_eq!(check(&remote, &tiered), (30, ""));
+        assert_eq!(check(&remote, &tiered), (30, None));
         assert_eq!(request(&remote, &tiered).amounts.remote_storage_bytes, 300);
     }
 

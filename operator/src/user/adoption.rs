@@ -6,9 +6,10 @@
 use kube::ResourceExt;
 
 use super::plan::ObservedUsers;
-use super::step::{USER_EXISTS, UserStep, applies_spec};
+use super::step::{UserStep, applies_spec};
 use super::validate::{User, is_tenant_oauth};
 use crate::managed::ManagedResource;
+use crate::reason::Reason;
 
 /// The owner of a user that any namespace entitled to its name may adopt.
 pub(super) const UNCLAIMED: &str = "*";
@@ -58,7 +59,7 @@ pub(super) fn owner_change(
     if is_removed || !user.resource.is_cross_namespace() {
         return (stored?.owner == pending_transfer(user) || is_managed).then_some(None);
     }
-    let is_waiting = matches!(step, Some(UserStep::Stall { reason, .. }) if reason == USER_EXISTS)
+    let is_waiting = matches!(step, Some(UserStep::Stall { reason: Reason::UserExists, .. }))
         && observed.credentials.contains_key(&user.name)
         && !may_adopt(user, observed)
         && stored.is_none_or(|it| it.owner.starts_with(PENDING) || is_open_to(user, &it.owner));

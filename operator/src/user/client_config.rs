@@ -7,10 +7,8 @@ use kube::ResourceExt;
 use super::step::UserStep;
 use crate::connections::ClusterTrust;
 use crate::fingerprint;
+use crate::reason::Reason;
 use crate::view::ClusterView;
-
-/// Condition reason if [`listener`] finds no match.
-const NO_LISTENER: &str = "NoListener";
 
 /// Connection settings for a user's clients.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -107,14 +105,14 @@ pub(super) fn listener<'a>(
     listeners(cluster, method).first().copied().ok_or_else(|| {
         if !cluster.may_have_listener(|it| rank(it, method).is_some()) {
             let message = no_listener_message(&cluster.name_any(), method);
-            return Box::new(UserStep::stall(NO_LISTENER, message));
+            return Box::new(UserStep::stall(Reason::NoListener, message));
         }
         let message = format!(
             "waiting for all brokers of KafkaCluster {} to have a listener for this user: see \
              the cluster's conditions",
             cluster.name_any()
         );
-        Box::new(UserStep::Wait { reason: "WaitingForCluster", message })
+        Box::new(UserStep::Wait { reason: Reason::WaitingForCluster, message })
     })
 }
 

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::step::{UserStep, difference};
 use crate::kafka::{AclEntry, ConfigChange, Configs, ResultsByName};
+use crate::reason::Reason;
 
 /// `ResourceType.TOPIC`.
 const TOPIC: i8 = 2;
@@ -116,7 +117,7 @@ pub(super) fn adoption_conflict(
              values, or delete them from the group. Missing from the spec: {}",
             extra_configs.join(", ")
         );
-        (!extra_configs.is_empty()).then(|| UserStep::stall("ConfigsNotInSpec", message))
+        (!extra_configs.is_empty()).then(|| UserStep::stall(Reason::ConfigsNotInSpec, message))
     })
 }
 
@@ -168,7 +169,7 @@ mod tests {
         else {
             panic!("expected a stall")
         };
-        assert_eq!(reason, "ConfigsNotInSpec");
+        assert_eq!(reason, Reason::ConfigsNotInSpec);
         assert!(message.ends_with("Missing from the spec: share.isolation.level=x"), "{message}");
         let change = changes(&group(true), &found).remove("g").unwrap();
         let expected = [(own.0, Some(own.1.to_owned())), (other.0, None)];

@@ -6,12 +6,13 @@ use barnabas_metadata::tenant::UserOwner;
 use barnabas_security::sasl::ScramMechanism;
 use barnabas_wire::ErrorCode;
 
-use super::step::{TRYING_AGAIN, USER_EXISTS, UserChange, UserStep, difference};
+use super::step::{UserChange, UserStep, difference};
 use super::validate::User;
 use super::{groups, ranges};
 use crate::kafka::{
     AclEntry, ApiError, ConfigChange, Configs, QuotaChange, Quotas, ResultsByName, UserAcls,
 };
+use crate::reason::Reason;
 
 /// The state of users in Kafka.
 #[derive(Clone, Debug, Default)]
@@ -78,7 +79,7 @@ pub(super) fn plan(
     if observed.acls.is_none() && !user.acls.is_empty() {
         // The cluster has an authenticated listener, so it will get an authorizer.
         let message = "waiting for the brokers to restart with authorization enabled".to_owned();
-        return UserStep::Wait { reason: "WaitingForCluster", message };
+        return UserStep::Wait { reason: Reason::WaitingForCluster, message };
     }
     if !user.is_adopted
         && let Some(step) = adoption_conflict(user, &change, observed, password)
@@ -138,7 +139,7 @@ fn adoption_conflict(
         user.name,
         conflicts.join(", ")
     );
-    Some(UserStep::stall(USER_EXISTS, message))
+    Some(UserStep::stall(Reason::UserExists, message))
 }
 
 fn change(user: &User, observed: &ObservedUsers, password: Option<ExpectedPassword>) -> UserChange {
@@ -179,9 +180,9 @@ pub(super) fn rejected(rejection: &ApiError) -> UserStep {
         code => code.is_retriable(),
     };
     if is_transient {
-        return UserStep::Wait { reason: TRYING_AGAIN, message: rejection.to_string() };
+        return UserStep::Wait { reason: Reason::TryingAgain, message: rejection.to_string() };
     }
-    UserStep::stall("Refused", rejection.to_string())
+    UserStep::stall(Reason::Refused, rejection.to_string())
 }
 
 /// The changes of many users, gathered into one request of each kind.

@@ -5,6 +5,7 @@ use barnabas_security::acl::{Host, Permission, is_range};
 use super::step::{UserChange, UserStep};
 use super::validate::User;
 use crate::kafka::AclEntry;
+use crate::reason::Reason;
 
 /// Removes unenforceable ACLs from `change`. If one is a `Deny`, also removes every ACL change that
 /// widens the user's access. Revocations always proceed.
@@ -28,7 +29,7 @@ pub(super) fn obstacle(user: &User, supports_ranges: bool) -> Option<UserStep> {
         }
     };
     let message = format!("the ACL for host {host} is not applied, because {cause}");
-    Some(UserStep::stall("HostRangeUnusable", message))
+    Some(UserStep::stall(Reason::HostRangeUnusable, message))
 }
 
 fn is_enforceable(acl: &AclEntry, supports_ranges: bool) -> bool {

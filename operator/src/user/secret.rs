@@ -13,10 +13,11 @@ use kube::{Resource, ResourceExt};
 use super::client_config::{ClientConnection, HttpAccess};
 use super::password::{self, Password};
 use super::secret_template;
-use super::step::{TRYING_AGAIN, UserStep};
+use super::step::UserStep;
 use crate::java;
 use crate::k8s::secret::has_owner_label;
 use crate::pki::Identity;
+use crate::reason::Reason;
 
 /// Label on every object that the operator creates.
 const MANAGED_BY: (&str, &str) = ("app.kubernetes.io/managed-by", "barnabas-operator");
@@ -297,7 +298,7 @@ pub(super) fn ownership_conflict(user: &KafkaUser, found: &Secret) -> Option<Use
     match owners.iter().find(|owner| owner.controller == Some(true)) {
         Some(owner) if owner.kind == KafkaUser::kind(&()) && owner.name == name => {
             let message = format!("Secret {name} of an earlier KafkaUser is being deleted");
-            Some(UserStep::Wait { reason: TRYING_AGAIN, message })
+            Some(UserStep::Wait { reason: Reason::TryingAgain, message })
         }
         // Restored from a backup without its owner reference.
         None if is_user_secret(found) => None,
@@ -307,7 +308,7 @@ pub(super) fn ownership_conflict(user: &KafkaUser, found: &Secret) -> Option<Use
                  keep its name in Kafka",
                 ownership(found)
             );
-            Some(UserStep::stall("SecretTaken", message))
+            Some(UserStep::stall(Reason::SecretTaken, message))
         }
     }
 }
@@ -485,8 +486,9 @@ mod tests {
             serde_json::from_value(json!({"metadata": metadata})).unwrap()
         };
         let reason = |metadata: &Value| match ownership_conflict(&user, &found(metadata)) {
-            Some(UserStep::Stall { reason, .. }) => reason,
-            Some(UserStep::Wait { reason, .. }) => reason.to_owned(),
+            Some(UserStep::Stall { reason, .. } | UserStep::Wait { reason, .. }) => {
+                reason.to_string()
+            }
             _ => String::new(),
         };
         let owner = |kind: &str, uid: &str| {
@@ -494,12 +496,12 @@ mod tests {
                 "apiVersion": "v1", "kind": kind, "name": "app", "uid": uid, "controller": true,
             }]})
         };
-        assert_eq!(reason(&json!({})), "SecretTaken");
-        assert_eq!(reason(&owner("SealedSecret", "2")), "SecretTaken");
-        assert_eq!(reason(&owner("KafkaUser", "2")), TRYING_AGAIN);
+        assert_eq!(reason(&json!({})), Reason::SecretTaken);
+        assert_eq!(reason(&owner("SealedSecret", "2")), Reason::SecretTaken);
+        assert_eq!(reason(&owner("KafkaUser", "2")), Reason::TryingAgain);
         assert_eq!(reason(&owner("KafkaUser", "1")), "");
         let restored = json!({"labels": {MANAGED_BY.0: MANAGED_BY.1}});
-        assert_eq!(reason(&restored), "SecretTaken", "it may hold a cluster's CAs");
+        assert_eq!(reason(&restored), Reason::SecretTaken, "it may hold a cluster's CAs");
         let restored = Secret { data: desired(&Credential::Unknown).data, ..found(&restored) };
         assert_eq!(ownership_conflict(&user, &restored), None);
     }

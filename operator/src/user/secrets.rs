@@ -23,13 +23,14 @@ use super::plan::{self, ExpectedPassword, ObservedUsers};
 use super::rotation::{RotationState, rotate};
 use super::secret::{self, Credential, secret};
 use super::secret_template;
-use super::step::{TRYING_AGAIN, UserStep};
+use super::step::UserStep;
 use super::validate::User;
 use crate::connections::ClusterTrust;
 use crate::fingerprint;
 use crate::k8s::patch;
 use crate::k8s::secret::{SecretWrite, apply_secret, has_owner_label};
 use crate::pki::Identity;
+use crate::reason::Reason;
 use crate::view::ClusterView;
 
 /// Maximum number of concurrent Secret requests.
@@ -368,7 +369,7 @@ async fn resolve_credential(
     if existing.is_none() && !trust.clients.is_signer_trusted(now) {
         let message = "waiting two minutes for the brokers to trust the new CA";
         return Ok(Err(UserStep::Wait {
-            reason: "WaitingForCluster",
+            reason: Reason::WaitingForCluster,
             message: message.to_owned(),
         }));
     }
@@ -424,7 +425,7 @@ fn reuse_or_rotate(
 }
 
 fn certificate_failed(error: &impl Display) -> UserStep {
-    UserStep::stall("CertificateFailed", format!("failed to issue a certificate: {error}"))
+    UserStep::stall(Reason::CertificateFailed, format!("failed to issue a certificate: {error}"))
 }
 
 /// Reads the `passwordFrom` password.
@@ -439,12 +440,15 @@ async fn chosen(
     };
     let Some(found) = found else {
         let message = format!("there is no Secret {name}: create it, with the password as {key}");
-        return Ok(Err(UserStep::Wait { reason: "WaitingForPassword", message }));
+        return Ok(Err(UserStep::Wait { reason: Reason::WaitingForPassword, message }));
     };
     let bytes = found.data.as_ref().and_then(|data| data.get(key));
     let password = bytes.map_or(Err("is missing"), |bytes| password::chosen(&bytes.0));
     Ok(password.map_err(|why| {
-        UserStep::stall("InvalidPassword", format!("key {key} of Secret {name} {why}: correct it"))
+        UserStep::stall(
+            Reason::InvalidPassword,
+            format!("key {key} of Secret {name} {why}: correct it"),
+        )
     }))
 }
 
@@ -508,13 +512,13 @@ fn rejected(name: &str, error: Error) -> kube::Result<UserStep> {
     // A tenant that provokes conflicts must not block users in other namespaces.
     if matches!(&error, Error::Api(status) if status.code == CONFLICT) {
         let message = format!("Secret {name} was created concurrently by another client");
-        return Ok(UserStep::Wait { reason: TRYING_AGAIN, message });
+        return Ok(UserStep::Wait { reason: Reason::TryingAgain, message });
     }
     let cause = patch::permanent_rejection(error)?;
     let message = format!(
         "the API server denied the operator access to Secret {name}: {cause}. Allow the access"
     );
-    Ok(UserStep::stall("SecretRefused", message))
+    Ok(UserStep::stall(Reason::SecretRefused, message))
 }
 
 #[cfg(test)]
@@ -535,7 +539,7 @@ mod tests {
             let status = json!({"status": "Failure", "code": code, "message": "no"});
             rejected("app", Error::Api(serde_json::from_value(status).unwrap()))
         };
-        assert!(matches!(rejection(409), Ok(UserStep::Wait { reason: TRYING_AGAIN, .. })));
+        assert!(matches!(rejection(409), Ok(UserStep::Wait { reason: Reason::TryingAgain, .. })));
         assert!(matches!(rejection(403), Ok(UserStep::Stall { .. })));
         assert!(rejection(500).is_err(), "this is not about the Secret");
     }

@@ -7,6 +7,7 @@ use kube::ResourceExt;
 use super::step::UserStep;
 use super::validate::{User, ineffective_deny};
 use crate::condition::Health;
+use crate::reason::Reason;
 use crate::tenant::{Admissions, Warning, warn};
 
 /// The status of a user. `step` is the remaining work, `open` a listener without authentication,
@@ -20,19 +21,19 @@ pub(super) fn status(
 ) -> KafkaUserStatus {
     let health = match step {
         UserStep::Nothing => match open.filter(|_| !user.acls.is_empty()) {
-            None => Health::ready("InSync", "the user matches the spec"),
+            None => Health::ready(Reason::InSync, "the user matches the spec"),
             Some(listener) => {
                 let message = format!(
                     "the user matches the spec, but ACLs can be bypassed while listener \
                      {listener} has no authentication"
                 );
-                Health::ready("OpenListener", message)
+                Health::ready(Reason::OpenListener, message)
             }
         },
-        UserStep::Change(_) => Health::reconciling("Changing", "the user is being changed"),
-        UserStep::Wait { reason, message } => Health::reconciling(reason, message.clone()),
-        UserStep::Stall { reason, message } => Health::stalled(reason.clone(), message.clone()),
-        UserStep::Release => Health::reconciling("Deleting", "the resource is being deleted"),
+        UserStep::Change(_) => Health::reconciling(Reason::Changing, "the user is being changed"),
+        UserStep::Wait { reason, message } => Health::reconciling(*reason, message.clone()),
+        UserStep::Stall { reason, message } => Health::stalled(*reason, message.clone()),
+        UserStep::Release => Health::reconciling(Reason::Deleting, "the resource is being deleted"),
     };
     let mut status = with_health(user, &health, now);
     if !user.is_leaving && matches!(step, UserStep::Nothing | UserStep::Change(_)) {

@@ -5,11 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use barnabas_security::sasl::ScramMechanism;
 
 use crate::kafka::{AclEntry, ConfigChange, QuotaChange};
-
-/// Condition reason for a transient error.
-pub(super) const TRYING_AGAIN: &str = "TryingAgain";
-/// Condition reason if an existing user cannot be adopted.
-pub(super) const USER_EXISTS: &str = "UserExists";
+use crate::reason::Reason;
 
 /// The next action for a user.
 #[derive(Clone, Debug, PartialEq)]
@@ -21,7 +17,7 @@ pub(super) enum UserStep {
     /// Wait for a transient state to clear.
     Wait {
         /// The condition reason.
-        reason: &'static str,
+        reason: Reason,
         /// The condition message.
         message: String,
     },
@@ -30,7 +26,7 @@ pub(super) enum UserStep {
     /// Manual action is required.
     Stall {
         /// The condition reason.
-        reason: String,
+        reason: Reason,
         /// The cause and the next step.
         message: String,
     },
@@ -66,8 +62,8 @@ pub(super) fn difference<V: Clone + PartialEq>(
 }
 
 impl UserStep {
-    pub(super) fn stall(reason: &str, message: impl Into<String>) -> Self {
-        Self::Stall { reason: reason.to_owned(), message: message.into() }
+    pub(super) fn stall(reason: Reason, message: impl Into<String>) -> Self {
+        Self::Stall { reason, message: message.into() }
     }
 
     /// Records that the password was set in Kafka.

@@ -12,11 +12,12 @@ use super::groups::may_write;
 use super::ownership::{Claimant, Entity, OwnershipClaim};
 use super::password::is_marked;
 use super::plan::ObservedUsers;
-use super::step::{USER_EXISTS, UserChange, UserStep};
+use super::step::{UserChange, UserStep};
 use super::validate::{DENY, User, entries, is_tenant_oauth};
 use crate::condition::Health;
 use crate::kafka::{AclEntry, principal};
 use crate::managed::ManagedResource;
+use crate::reason::Reason;
 use crate::tenant::{
     Admissions, Amounts, ClaimState, Grant, GrantRequest, Violation, is_name_rejected, name_list,
 };
@@ -63,7 +64,7 @@ pub(super) fn grant_request(user: &KafkaUser, grant: &Grant) -> GrantRequest {
             format!("set {quotas}")
         };
         let message = format!("this namespace limits the total of its quotas: {advice}");
-        Violation { rule: "QuotaRequired", message }
+        Violation { rule: Reason::QuotaRequired, message }
     });
     let mut violations = Vec::from_iter(unmapped(user, grant));
     let is_foreign = !violations.is_empty();
@@ -84,7 +85,7 @@ fn unmapped(user: &KafkaUser, grant: &Grant) -> Option<Violation> {
         grant.tenant.name_any()
     );
     (!grant.oauth_principals.contains(&name))
-        .then_some(Violation { rule: "OauthNotMapped", message })
+        .then_some(Violation { rule: Reason::OauthNotMapped, message })
 }
 
 /// The health of a live resource whose OAuth subject or group is not its namespace's.
@@ -106,7 +107,7 @@ fn too_long(user: &KafkaUser) -> Option<Violation> {
         "{name} exceeds the {COMMON_NAME_MAX}-character limit of a certificate's common name: \
          create a KafkaUser with a shorter userName"
     );
-    Some(Violation { rule: "NameTooLong", message })
+    Some(Violation { rule: Reason::NameTooLong, message })
 }
 
 /// Checks that all groups in `groupConfigs` are within the grant.
@@ -117,7 +118,7 @@ fn foreign_groups(user: &KafkaUser, grant: &Grant) -> Option<Violation> {
          {ids} in groupConfigs",
         grant.group_prefixes()
     );
-    Some(Violation { rule: "GroupPrefix", message })
+    Some(Violation { rule: Reason::GroupPrefix, message })
 }
 
 /// Checks that all dead-letter topics are within the grant and writable by the user. The brokers
@@ -132,7 +133,7 @@ fn dead_letter_violation(user: &KafkaUser, grant: &Grant) -> Option<Violation> {
              in groupConfigs",
             grant.topic_prefixes()
         );
-        return Some(Violation { rule: "DeadLetterPrefix", message });
+        return Some(Violation { rule: Reason::DeadLetterPrefix, message });
     }
     let acls = user.spec.acls.iter().flat_map(entries).collect();
     let names = name_list(topics.iter().filter(|topic| !may_write(topic, &acls)))?;
@@ -140,7 +141,7 @@ fn dead_letter_violation(user: &KafkaUser, grant: &Grant) -> Option<Violation> {
         "spec.acls do not let the user Write the dead-letter topic {names}: add an ACL for it, or \
          remove it from groupConfigs"
     );
-    Some(Violation { rule: "DeadLetterNotWritable", message })
+    Some(Violation { rule: Reason::DeadLetterNotWritable, message })
 }
 
 /// Returns one violation per broken rule, in the order of the ACLs.
@@ -196,14 +197,14 @@ impl AclRule {
                     read_only.map(|it| format!(" (read-only: {it})")).unwrap_or_default(),
                     grant.group_prefixes()
                 );
-                Violation { rule: "AclPrefix", message }
+                Violation { rule: Reason::AclPrefix, message }
             }
             Self::ReadOnly => {
                 let message = format!(
                     "this namespace has read-only access to {names}: allow only the operations \
                      Read, Describe and DescribeConfigs"
                 );
-                Violation { rule: "AclReadOnly", message }
+                Violation { rule: Reason::AclReadOnly, message }
             }
             Self::Operation => {
                 let remedy = if grant.tenant.spec.allow_topic_admin {
@@ -217,7 +218,7 @@ impl AclRule {
                      operations All, Create, Alter and AlterConfigs from the ACL for {names}, and \
                      list only those that the clients need. {remedy}"
                 );
-                Violation { rule: "AclOperation", message }
+                Violation { rule: Reason::AclOperation, message }
             }
         }
     }
@@ -277,11 +278,11 @@ pub(super) fn prevent_takeover(
              another userName, or ask the owner of the KafkaCluster to delete the password",
             user.name
         );
-        return Some(UserStep::stall(USER_EXISTS, message));
+        return Some(UserStep::stall(Reason::UserExists, message));
     }
     if observed.acls.is_none() {
         let message = "ACLs cannot be read until the cluster has authorization enabled".to_owned();
-        return Some(UserStep::Wait { reason: "WaitingForCluster", message });
+        return Some(UserStep::Wait { reason: Reason::WaitingForCluster, message });
     }
     if !may_adopt(user, observed) {
         let message = format!(
@@ -290,7 +291,7 @@ pub(super) fn prevent_takeover(
              owner`",
             user.name
         );
-        return Some(UserStep::stall(USER_EXISTS, message));
+        return Some(UserStep::stall(Reason::UserExists, message));
     }
     if not_granted(user, observed, admissions).is_empty() {
         return None;
@@ -300,7 +301,7 @@ pub(super) fn prevent_takeover(
          userName, or ask the owner of the KafkaCluster to delete them",
         user.name
     );
-    Some(UserStep::stall(USER_EXISTS, message))
+    Some(UserStep::stall(Reason::UserExists, message))
 }
 
 fn grant_of<'a>(user: &User, admissions: &'a Admissions) -> Option<&'a Grant> {
@@ -406,8 +407,10 @@ mod tests {
         Grant::new(tenant("a", spec), "shop")
     }
 
-    fn rule(grant: &Grant, spec: &Value) -> &'static str {
-        violations(grant, spec).first().map_or("", |violation| violation.rule)
+    fn rule(grant: &Grant, spec: &Value) -> String {
+        violations(grant, spec)
+            .first()
+            .map_or_else(String::new, |violation| violation.rule.to_string())
     }
 
     fn violations(grant: &Grant, spec: &Value) -> Vec<Violation> {
@@ -447,7 +450,7 @@ mod tests {
             .map(|name| json!({"topics": [name], "operations": ["Create", "Write"]}));
         let found = violations(&grant, &json!({"acls": acls, "groupConfigs": {"app": {}}}));
         let Violation { rule, message } = Violation::merge(found).unwrap();
-        assert_eq!(rule, "AclPrefix");
+        assert_eq!(rule, Reason::AclPrefix);
         for part in [
             "(AclPrefix, AclReadOnly, AclOperation, GroupPrefix, QuotaRequired)",
             "the ACL for x, y;",
@@ -586,7 +589,7 @@ mod tests {
 
     #[test]
     fn never_admitted_resource_revokes_nothing() {
-        let violation = Violation { rule: "NotGranted", message: String::new() };
+        let violation = Violation { rule: Reason::NotGranted, message: String::new() };
         let admissions = Admissions {
             rejected: BTreeMap::from([("1".to_owned(), violation)]),
             foreign: BTreeSet::from(["1".to_owned()]),
@@ -595,7 +598,7 @@ mod tests {
         let metadata = json!({"namespace": "shop", "finalizers": [FINALIZER]});
         let user = validate(&resource(&metadata, &json!({})));
         let stall_reason = |had_access| never_admitted(&user, had_access, &admissions)?.stalled;
-        assert_eq!(stall_reason(false).as_deref(), Some("NotGranted"));
+        assert_eq!(stall_reason(false), Some(Reason::NotGranted));
         assert_eq!(stall_reason(true), None, "its ACLs are revoked");
     }
 
@@ -648,7 +651,7 @@ mod tests {
         let observed = ObservedUsers { acls: Some(found), ..ObservedUsers::default() };
         let revoked = |grant: Option<Grant>| -> Vec<String> {
             let grants = Grants::from([("shop".to_owned(), grant)]);
-            let violation = Violation { rule: "AclPrefix", message: String::new() };
+            let violation = Violation { rule: Reason::AclPrefix, message: String::new() };
             let violations = BTreeMap::from([("1".to_owned(), violation)]);
             let admissions = Admissions { rejected: violations, grants, ..Admissions::default() };
             let change = confine(UserChange::default(), &user, &observed, &admissions);

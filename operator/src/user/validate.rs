@@ -20,6 +20,7 @@ use super::ownership::{Entity, LostClaims, Owner, OwnershipClaim};
 use super::step::UserStep;
 use crate::kafka::{AclEntry, Quotas};
 use crate::managed::ManagedResource;
+use crate::reason::Reason;
 use crate::tenant::Warning;
 
 /// `AclPermissionType.DENY`.
@@ -106,21 +107,21 @@ impl User {
             Some(Owner { name, is_releasing: true }) => {
                 let message =
                     format!("waiting for KafkaUser {name} to release the configs of group {id}");
-                Some(UserStep::Wait { reason: "Changing", message })
+                Some(UserStep::Wait { reason: Reason::Changing, message })
             }
             Some(Owner { name, .. }) => {
                 let message = format!(
                     "the configs of group {id} belong to KafkaUser {name}: remove the group from \
                      groupConfigs in one of the two resources"
                 );
-                Some(UserStep::stall("GroupTaken", message))
+                Some(UserStep::stall(Reason::GroupTaken, message))
             }
             None if !may_join => {
                 let message = format!(
                     "spec.acls do not let the user Read group {id}: add an ACL for it, or remove \
                      it from groupConfigs"
                 );
-                Some(UserStep::stall("GroupNotAllowed", message))
+                Some(UserStep::stall(Reason::GroupNotAllowed, message))
             }
             None => None,
         };
@@ -193,7 +194,7 @@ fn invalid_subject(resource: &KafkaUser) -> Option<UserStep> {
         return None;
     }
     subject::problem(&resource.user_name())
-        .map(|message| UserStep::stall("InvalidSubject", message))
+        .map(|message| UserStep::stall(Reason::InvalidSubject, message))
 }
 
 /// A warning about the first `Deny` ACL that matches no request, so that the user may do more than
@@ -217,7 +218,7 @@ pub(super) fn ineffective_deny(resource: &KafkaUser) -> Option<Warning> {
             return None;
         };
         let message = format!("the Deny in spec.acls[{index}] has no effect, because {cause}");
-        Some(Warning { reason: "IneffectiveDeny", message })
+        Some(Warning { reason: Reason::IneffectiveDeny, message })
     })
 }
 
@@ -362,7 +363,7 @@ mod tests {
         let Some(UserStep::Stall { reason, message }) = obstacle("CN=app, O=Example") else {
             panic!("validation should fail")
         };
-        assert_eq!(reason, "InvalidSubject");
+        assert_eq!(reason, Reason::InvalidSubject);
         assert!(message.contains("'CN=app,O=Example'"), "{message}");
         assert_eq!([obstacle("CN=app,O=Example"), obstacle("app")], [None, None]);
     }

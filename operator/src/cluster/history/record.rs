@@ -13,6 +13,7 @@ use super::revision::{GoodRevision, Revision};
 use crate::cluster::spec::Spec;
 use crate::cluster::spec::rollout::{RETRY, RolloutGate, RolloutOutcome};
 use crate::fingerprint;
+use crate::reason::Reason;
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Record {
@@ -169,6 +170,11 @@ impl Request {
 }
 
 impl Attempt {
+    /// The stored reason of the failure, unless it is a name that this operator does not declare.
+    pub(crate) fn failure(&self) -> Option<Reason> {
+        Reason::named(self.reason.as_deref()?)
+    }
+
     /// Whether this rollout is the one for `request`. Any spec change retries a rollout that failed
     /// without a rollback, because that state blocks all restarts.
     pub(crate) fn serves(&self, request: &Request) -> bool {

@@ -25,6 +25,7 @@ use crate::cluster::state::observed::Observed;
 use crate::cluster::target::Target;
 use crate::k8s::pods;
 use crate::k8s::pods::PodState;
+use crate::reason::Reason;
 
 /// Restart reason for a broker that advertises outdated addresses.
 const MOVED: &str = "its advertised addresses changed";
@@ -264,7 +265,7 @@ pub(crate) fn duplicates<'a>(
 
 /// Returns the condition reason and message for an address that cannot work.
 #[must_use]
-pub(crate) fn error(cluster: &Target, observed: &Observed) -> Option<(&'static str, String)> {
+pub(crate) fn error(cluster: &Target, observed: &Observed) -> Option<(Reason, String)> {
     let overflows = |it: &Endpoint<'_>| it.port().is_some_and(|port| u16::try_from(port).is_err());
     if let Some(endpoint) = endpoints::all(cluster).find(overflows) {
         let (service, listener) = (endpoint.name(cluster), &endpoint.listener.name);
@@ -272,7 +273,7 @@ pub(crate) fn error(cluster: &Target, observed: &Observed) -> Option<(&'static s
             "the advertised port for Service {service} exceeds 65535: lower advertisedPort of \
              listener {listener}"
         );
-        return Some(("InvalidAddress", message));
+        return Some((Reason::InvalidAddress, message));
     }
     let (address, sharing) = duplicates(cluster, observed).pop_first()?;
     let [first, second, ..] = sharing.as_slice() else { return None };
@@ -293,7 +294,7 @@ pub(crate) fn error(cluster: &Target, observed: &Observed) -> Option<(&'static s
         "Services {first} and {second} are both advertised as {address}, so clients cannot reach \
          every broker: {advice}"
     );
-    Some(("DuplicateAddress", message))
+    Some((Reason::DuplicateAddress, message))
 }
 
 #[cfg(test)]

@@ -30,6 +30,7 @@ use crate::cluster::state::ClusterState;
 use crate::cluster::state::holds::{Blocks, Cause, Held, Hold, Holds};
 use crate::cluster::target::Target;
 use crate::condition::Health;
+use crate::reason::Reason;
 
 /// What the user asks for.
 pub(crate) struct Requested<'a> {
@@ -162,7 +163,7 @@ impl Admission<'_> {
     fn validate(&mut self, requested: &Spec) -> Spec {
         if self.resource.spec.suspend {
             let message = "reconciliation is suspended: unset spec.suspend to resume";
-            let hold = Hold::problem(Held::Spec, Health::reconciling("Suspended", message));
+            let hold = Hold::problem(Held::Spec, Health::reconciling(Reason::Suspended, message));
             self.holds.extend([hold.blocking(Blocks::Edits)]);
             return requested.clone();
         }

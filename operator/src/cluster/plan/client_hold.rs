@@ -15,12 +15,12 @@ use crate::cluster::state::observed::Observed;
 use crate::cluster::target::{ClientHold, Target};
 use crate::condition::Health;
 use crate::kafka::ApiError;
+use crate::reason::Reason;
 
 /// Annotation of a KafkaCluster that ends the hold with this token, even if revocations remain.
 pub(crate) const ADMIT_CLIENTS: &str = "kafka.barnabas.dev/admit-clients";
 /// The config that opens the client listeners of the brokers that started with the same value.
 pub(crate) const HOLD_TOKEN: &str = "barnabas.hold.token";
-const REVOKING: &str = "RevokingAccess";
 
 /// Returns the hold to render. `spec` also has the pools that `cluster` excludes.
 pub(super) fn desired(spec: &Spec, cluster: &Target, state: &ClusterState) -> Option<ClientHold> {
@@ -56,7 +56,8 @@ pub(crate) fn explain(health: Health, spec: &Spec, state: &ClusterState) -> Heal
     if !health.ready.0 {
         return Health { message: format!("{}; {message}", health.message), ..health };
     }
-    Health { ready: (false, REVOKING), ..health }.or_failure(Health::reconciling(REVOKING, message))
+    Health { ready: (false, Reason::RevokingAccess), ..health }
+        .or_failure(Health::reconciling(Reason::RevokingAccess, message))
 }
 
 fn current(spec: &Spec, state: &ClusterState) -> Option<ClientHold> {
@@ -101,8 +102,8 @@ mod tests {
         cluster.client_hold = Some(ClientHold { token: "7".to_owned(), is_released: false });
         let (observed, live) = (running(&cluster), Some(healthy()));
         let state = ClusterState { observed, live, ..ClusterState::default() };
-        let health = explain(Health::reconciling("Starting", "waiting"), &cluster, &state);
-        assert_eq!(health.reconciling, Some("Starting"));
+        let health = explain(Health::reconciling(Reason::Starting, "waiting"), &cluster, &state);
+        assert_eq!(health.reconciling, Some(Reason::Starting));
         assert!(health.message.ends_with("admit-clients=7"), "{}", health.message);
     }
 

@@ -18,6 +18,7 @@ use crate::cluster::state::observed::Observed;
 use crate::cluster::target::Target;
 use crate::k8s::pods::stuck;
 use crate::kafka::Configs;
+use crate::reason::Reason;
 
 /// A pod or a pod template.
 type Source<'a> = (&'a ObjectMeta, Option<&'a PodSpec>);
@@ -46,7 +47,7 @@ fn pinned(cluster: &Target, pool: &Pool, observed: &Observed) -> Option<Configs>
         pool.node_ids().filter_map(|id| observed.pods.get(&pool.pod(id))).collect();
     // Nodes that cannot start may need the new values in their file.
     let keeps_crashing = |pod: &&Pod| {
-        stuck(pod, BROKER_CONTAINER).is_some_and(|(reason, _)| reason == "CrashLoopBackOff")
+        stuck(pod, BROKER_CONTAINER).is_some_and(|(reason, _)| reason == Reason::CrashLoopBackOff)
     };
     if !pods.is_empty() && pods.iter().all(keeps_crashing) {
         return None;

@@ -18,6 +18,7 @@ use crate::cluster::spec::{Spec, TlsStage};
 use crate::cluster::state::ClusterState;
 use crate::cluster::target::Target;
 use crate::k8s::rendered::Rendered;
+use crate::reason::Reason;
 
 /// The desired state for the current reconciliation.
 #[derive(Clone, Debug, PartialEq)]
@@ -27,7 +28,7 @@ pub(crate) struct DesiredState {
     /// The desired Kubernetes objects.
     pub objects: Vec<Rendered>,
     /// Condition reason and message if user action is needed before nodes can be removed.
-    pub blocked: Option<(&'static str, String)>,
+    pub blocked: Option<(Reason, String)>,
     /// Pending changes that need no user action.
     pub waits: Vec<String>,
     /// The conflict that excludes a pool or listener.

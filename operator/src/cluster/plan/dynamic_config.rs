@@ -25,8 +25,6 @@ use crate::cluster::target::Target;
 use crate::fingerprint;
 use crate::kafka::{ConfigChange, Configs};
 
-/// The condition reason for a [`rejection`].
-pub(crate) const REJECTED: &str = "ConfigRejected";
 /// The number of PVCs that store the ledger in each controller pool. Any pool may be removed.
 const LEDGER_COPIES: usize = 3;
 

@@ -14,6 +14,7 @@ use crate::cluster::state::live::KafkaState;
 use crate::cluster::target::Target;
 use crate::condition::Health;
 use crate::kafka::FeatureLevels;
+use crate::reason::Reason;
 
 /// Raises the level once no rollback to an older image can follow. Lowers it once the user
 /// worker has deleted the tenants, and the link worker the links.
@@ -49,16 +50,16 @@ pub(crate) fn explain(health: Health, cluster: &Target, live: Option<&KafkaState
              see the KafkaTenants' warnings and `barnabas link list`, and remove other tenants \
              with `barnabas tenant delete`{cause}"
         );
-        health.or_reconciling("DisablingExtensions", message)
+        health.or_reconciling(Reason::DisablingExtensions, message)
     } else if levels.supported == 0 {
         let message = format!(
             "not all nodes support {EXTENSIONS_FEATURE}: upgrade the broker image, or remove \
              spec.extensions{cause}"
         );
-        health.or_stalled("ExtensionsUnsupported", message)
+        health.or_stalled(Reason::ExtensionsUnsupported, message)
     } else {
         let message = format!("raising {EXTENSIONS_FEATURE} once all nodes are ready");
-        health.or_reconciling("EnablingExtensions", message)
+        health.or_reconciling(Reason::EnablingExtensions, message)
     }
 }
 
@@ -70,7 +71,7 @@ pub(crate) fn explain_restart(health: Health, cluster: &Target, state: &ClusterS
     let is_lowered = cluster.extensions == disabled && status(state.live.as_ref()) == disabled;
     if is_lowered && cluster.runs_links && state.holds.actions().is_empty() {
         let message = "restarting the brokers without the credentials of cluster links";
-        return health.or_reconciling("DisablingExtensions", message.to_owned());
+        return health.or_reconciling(Reason::DisablingExtensions, message.to_owned());
     }
     health
 }
@@ -123,9 +124,11 @@ mod tests {
 
     #[test]
     fn reconciles_until_restart_begins_or_is_held() {
-        for (runs_links, is_held, reason) in
-            [(true, false, Some("DisablingExtensions")), (true, true, None), (false, false, None)]
-        {
+        for (runs_links, is_held, reason) in [
+            (true, false, Some(Reason::DisablingExtensions)),
+            (true, true, None),
+            (false, false, None),
+        ] {
             let mut cluster = three_node_cluster();
             (cluster.extensions, cluster.runs_links) = (Some(Extensions::Disabled), runs_links);
             let levels = FeatureLevels { current: 0, supported: 1, limit: None };
@@ -133,7 +136,7 @@ mod tests {
             let mut state = ClusterState { live, ..ClusterState::default() };
             let restarts = vec![action(ActionType::Restart, "", [0])];
             state.holds.extend(is_held.then(|| Hold::waiting(Held::Restarts, restarts)));
-            let health = explain_restart(Health::ready("BrokersReady", ""), &cluster, &state);
+            let health = explain_restart(Health::ready(Reason::BrokersReady, ""), &cluster, &state);
             assert_eq!(health.reconciling, reason);
         }
     }
@@ -145,11 +148,11 @@ mod tests {
         for (requested, current, supported, limit, level, reason) in [
             (None, 0, 1, None, None, None),
             (None, 1, 1, None, None, None),
-            (on, 0, 1, None, Some(1_i16), Some("EnablingExtensions")),
-            (on, 0, 0, None, None, Some("ExtensionsUnsupported")),
+            (on, 0, 1, None, Some(1_i16), Some(Reason::EnablingExtensions)),
+            (on, 0, 0, None, None, Some(Reason::ExtensionsUnsupported)),
             (on, 1, 1, None, None, None),
-            (off, 1, 1, Some("tenants exist"), None, Some("DisablingExtensions")),
-            (off, 1, 1, None, Some(0), Some("DisablingExtensions")),
+            (off, 1, 1, Some("tenants exist"), None, Some(Reason::DisablingExtensions)),
+            (off, 1, 1, None, Some(0), Some(Reason::DisablingExtensions)),
             (off, 0, 0, None, None, None),
         ] {
             let mut cluster = draft(&three_node_cluster().spec);
@@ -160,8 +163,8 @@ mod tests {
             let levels = FeatureLevels { current, supported, limit: limit.map(str::to_owned) };
             let live = KafkaState { extension_levels: Some(levels), ..healthy() };
             assert_eq!(step(&cluster, &nodes, Some(&live), true), level.map(request));
-            let health = explain(Health::ready("BrokersReady", ""), &cluster, Some(&live));
-            assert_eq!(health.stalled.as_deref().or(health.reconciling), reason);
+            let health = explain(Health::ready(Reason::BrokersReady, ""), &cluster, Some(&live));
+            assert_eq!(health.stalled.or(health.reconciling), reason);
             cluster.rollout_outcome = RolloutOutcome::Pending;
             let lowered = level.filter(|it| *it == 0).map(request);
             assert_eq!(step(&cluster, &nodes, Some(&live), true), lowered);

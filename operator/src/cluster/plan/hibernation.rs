@@ -17,18 +17,17 @@ use crate::cluster::state::holds::{Held, Hold};
 use crate::cluster::state::observed::Observed;
 use crate::condition::Health;
 use crate::k8s::pods::is_lost;
-
-const STOPPING: &str = "Hibernating";
+use crate::reason::Reason;
 
 /// Holds the hibernation if it could lose records, or while `spec.maintenance` does not allow it.
 pub(super) fn withhold(raw: &KafkaCluster, spec: &Spec, state: &ClusterState) -> Option<Hold> {
     let is_stopped = |set: &_| size(set) == 0;
-    let has_begun = reconciling(raw) == Some(STOPPING)
+    let has_begun = reconciling(raw) == Some(Reason::Hibernating)
         || state.observed.pods.is_empty() && state.observed.stateful_sets.values().all(is_stopped);
     if !has_begun && state.remembered.may_elect_unclean && state.observed.is_queryable() {
         let message = "cannot hibernate, because the first broker to wake could lead without the \
             latest records: disable unclean.leader.election.enable for all replicated topics";
-        let health = Health::stalled("UncleanElectionsEnabled", message);
+        let health = Health::stalled(Reason::UncleanElectionsEnabled, message);
         return Some(Hold::problem(Held::Hibernation, health));
     }
     let is_held = !has_begun && !maintenance::allows(spec, state, ActionType::StopNodes);
@@ -72,19 +71,19 @@ pub(crate) fn steps(spec: &Spec, observed: &Observed) -> Vec<PlanStep> {
 pub(crate) fn health(observed: &Observed) -> Health {
     if let Some((name, _)) = observed.pods.iter().find(|(_, pod)| is_lost(pod, observed.at)) {
         return Health::reconciling(
-            STOPPING,
+            Reason::Hibernating,
             format!("pod {name} is stuck terminating: check its Kubernetes node"),
         );
     }
     if !observed.pods.is_empty() || observed.stateful_sets.values().any(|set| size(set) > 0) {
         return Health::reconciling(
-            STOPPING,
+            Reason::Hibernating,
             format!("waiting for {} nodes to shut down", observed.pods.len()),
         );
     }
     let message =
         "all nodes are stopped, and their volumes are kept: unset spec.hibernate to resume";
-    Health { reconciling: None, ..Health::reconciling("Hibernated", message) }
+    Health { reconciling: None, ..Health::reconciling(Reason::Hibernated, message) }
 }
 
 fn size(set: &StatefulSet) -> i32 {

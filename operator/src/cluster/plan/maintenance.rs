@@ -15,6 +15,7 @@ use crate::cluster::state::ClusterState;
 use crate::cluster::state::live::KafkaState;
 use crate::cluster::target::Target;
 use crate::fingerprint;
+use crate::reason::Reason;
 
 /// The reason that disruptive operations may not start.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -29,12 +30,12 @@ pub(crate) enum Hold {
 
 impl Hold {
     /// The condition reason.
-    pub(crate) fn reason(&self) -> &'static str {
+    pub(crate) fn reason(&self) -> Reason {
         match self {
-            Self::InvalidWindow(_) => "InvalidMaintenanceWindow",
-            Self::Paused => "Paused",
-            Self::AwaitingApproval => "AwaitingApproval",
-            Self::OutsideWindow(_) => "OutsideMaintenanceWindow",
+            Self::InvalidWindow(_) => Reason::InvalidMaintenanceWindow,
+            Self::Paused => Reason::Paused,
+            Self::AwaitingApproval => Reason::AwaitingApproval,
+            Self::OutsideWindow(_) => Reason::OutsideMaintenanceWindow,
         }
     }
 }
@@ -89,7 +90,7 @@ pub(crate) fn review(
     let status = plan.map(|(id, actions)| PlanStatus {
         id,
         actions,
-        held_by: effective.map(|hold| hold.reason().to_owned()),
+        held_by: effective.map(|hold| hold.reason().to_string()),
         next_window_time: match effective {
             Some(Hold::OutsideWindow(opens)) => Some(Time(*opens)),
             _ => None,

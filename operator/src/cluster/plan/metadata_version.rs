@@ -16,33 +16,34 @@ use crate::cluster::target::Target;
 use crate::condition::Health;
 use crate::k8s::pods::PodState;
 use crate::kafka::FeatureLevels;
+use crate::reason::Reason;
 
 /// A feature whose level the spec can raise, and its condition reasons.
 struct Feature {
     name: &'static str,
     field: &'static str,
     level_name: fn(i16) -> String,
-    upgrading: &'static str,
-    unsupported: &'static str,
-    downgrade: &'static str,
+    upgrading: Reason,
+    unsupported: Reason,
+    downgrade: Reason,
 }
 
 const METADATA: Feature = Feature {
     name: METADATA_VERSION,
     field: "spec.metadataVersion",
     level_name: name,
-    upgrading: "UpgradingMetadataVersion",
-    unsupported: "MetadataVersionUnsupported",
-    downgrade: "MetadataVersionDowngrade",
+    upgrading: Reason::UpgradingMetadataVersion,
+    unsupported: Reason::MetadataVersionUnsupported,
+    downgrade: Reason::MetadataVersionDowngrade,
 };
 
 const FORMAT: Feature = Feature {
     name: FormatVersion::FEATURE,
     field: "spec.formatVersion",
     level_name: |level| level.to_string(),
-    upgrading: "UpgradingFormatVersion",
-    unsupported: "FormatVersionUnsupported",
-    downgrade: "FormatVersionDowngrade",
+    upgrading: Reason::UpgradingFormatVersion,
+    unsupported: Reason::FormatVersionUnsupported,
+    downgrade: Reason::FormatVersionDowngrade,
 };
 
 /// A level in the spec that differs from the cluster's.
@@ -118,7 +119,7 @@ pub(crate) fn explain(mut health: Health, cluster: &Target, live: Option<&KafkaS
             MetadataVersion::OLDEST,
             MetadataVersion::LATEST_PRODUCTION
         );
-        health = health.or_stalled("MetadataVersionUnknown", message);
+        health = health.or_stalled(Reason::MetadataVersionUnknown, message);
     }
     requests(cluster, live).iter().fold(health, explain_request)
 }
@@ -216,17 +217,17 @@ mod tests {
             (Some("4.1"), None, None),
             (Some("4.2-IV0"), Some(MetadataVersion::V4_2_IV0), None),
             (Some("4.2"), Some(MetadataVersion::V4_2_IV1), None),
-            (Some("4.3"), None, Some("MetadataVersionUnsupported")),
-            (Some("4.1-IV0"), None, Some("MetadataVersionDowngrade")),
-            (Some("9.9"), None, Some("MetadataVersionUnknown")),
+            (Some("4.3"), None, Some(Reason::MetadataVersionUnsupported)),
+            (Some("4.1-IV0"), None, Some(Reason::MetadataVersionDowngrade)),
+            (Some("9.9"), None, Some(Reason::MetadataVersionUnknown)),
         ] {
             let (cluster, nodes, live) = upgradable(requested);
             let proposal = propose(&cluster, &nodes, Some(&live), true);
             let step = raised.map(AdminRequest::RaiseMetadataVersion).map(PlanStep::Kafka);
             assert_eq!(proposal.steps, step.as_slice(), "{requested:?}");
             assert_eq!(proposal.actions.len(), proposal.steps.len(), "{requested:?}");
-            let health = explain(Health::ready("BrokersReady", ""), &cluster, Some(&live));
-            assert_eq!((health.ready.0, health.stalled.as_deref()), (true, reason));
+            let health = explain(Health::ready(Reason::BrokersReady, ""), &cluster, Some(&live));
+            assert_eq!((health.ready.0, health.stalled), (true, reason));
         }
     }
 
@@ -236,10 +237,10 @@ mod tests {
             (None, 0, 1, None, None),
             (Some(0), 0, 1, None, None),
             (Some(1), 0, 1, Some(1), None),
-            (Some(1), 0, 0, None, Some("FormatVersionUnsupported")),
+            (Some(1), 0, 0, None, Some(Reason::FormatVersionUnsupported)),
             (Some(1), 1, 1, None, None),
             (None, 1, 1, None, None),
-            (Some(0), 1, 1, None, Some("FormatVersionDowngrade")),
+            (Some(0), 1, 1, None, Some(Reason::FormatVersionDowngrade)),
         ] {
             let (mut cluster, nodes, mut live) = upgradable(None);
             let objects = build(&cluster);
@@ -248,8 +249,8 @@ mod tests {
             live.format_levels = Some(FeatureLevels { current, supported, limit: None });
             let step = raised.map(AdminRequest::RaiseFormatVersion).map(PlanStep::Kafka);
             assert_eq!(propose(&cluster, &nodes, Some(&live), true).steps, step.as_slice());
-            let health = explain(Health::ready("BrokersReady", ""), &cluster, Some(&live));
-            assert_eq!((health.ready.0, health.stalled.as_deref()), (true, reason));
+            let health = explain(Health::ready(Reason::BrokersReady, ""), &cluster, Some(&live));
+            assert_eq!((health.ready.0, health.stalled), (true, reason));
             cluster.rollout_outcome = RolloutOutcome::Pending;
             assert_eq!(propose(&cluster, &nodes, Some(&live), true).steps, []);
         }

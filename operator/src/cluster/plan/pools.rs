@@ -89,6 +89,7 @@ mod tests {
     use crate::cluster::fixtures::{cluster, running, three_node_cluster};
     use crate::cluster::resources::{LEAVING, QUORUM_FORMED, VOTES_IN};
     use crate::cluster::state::volumes::tests::disks;
+    use crate::reason::Reason;
 
     #[test]
     fn rejects_pool_whose_ids_do_not_match_its_pvcs() {
@@ -148,7 +149,7 @@ mod tests {
         owners[0]["uid"] = json!("another");
         owners[0]["name"] = json!("events-m");
         let conflict = exclude_conflicting(&mut desired, &observed, None).unwrap().unwrap();
-        assert_eq!(conflict.reason(), "NameTaken");
+        assert_eq!(conflict.reason(), Reason::NameTaken);
         let message = conflict.to_string();
         let expected = "ConfigMap events-more belongs to KafkaCluster events-m: rename this";
         assert!(message.starts_with(expected), "{message}");
@@ -165,7 +166,7 @@ mod tests {
             json!("another");
         assert_eq!(
             exclude_conflicting(&mut desired, &observed, None).unwrap_err().reason(),
-            "NameTaken"
+            Reason::NameTaken
         );
     }
 
@@ -176,7 +177,7 @@ mod tests {
         observed.claims.insert(more.claim(5), PersistentVolumeClaim::default());
         let mut desired = with_second_pool(3, 10);
         let conflict = exclude_conflicting(&mut desired, &observed, None).unwrap().unwrap();
-        assert_eq!(conflict.reason(), "DisksOfOtherNodes");
+        assert_eq!(conflict.reason(), Reason::DisksOfOtherNodes);
         assert_eq!(desired, cluster(|raw| raw.spec.node_pools[0].replicas = 3));
     }
 }

@@ -15,6 +15,7 @@ use crate::cluster::spec::Pool;
 use crate::cluster::state::observed::Observed;
 use crate::cluster::target::Target;
 use crate::k8s::quantity::less;
+use crate::reason::Reason;
 
 /// How long a volume expansion may take.
 const EXPANSION_TIMEOUT: SignedDuration = SignedDuration::from_mins(5);
@@ -25,12 +26,12 @@ const RESIZE_CONDITIONS: [&str; 4] =
 
 /// Returns the condition reason and message of a size problem that needs user action.
 #[must_use]
-pub(crate) fn size_error(cluster: &Target, observed: &Observed) -> Option<(&'static str, String)> {
+pub(crate) fn size_error(cluster: &Target, observed: &Observed) -> Option<(Reason, String)> {
     if let Some(why) = too_large(cluster, observed) {
-        return Some(("StorageCannotShrink", why));
+        return Some((Reason::StorageCannotShrink, why));
     }
     match expansion(cluster, observed)? {
-        Expansion::Failed(why) => Some(("StorageCannotGrow", why)),
+        Expansion::Failed(why) => Some((Reason::StorageCannotGrow, why)),
         Expansion::Pending(_) => None,
     }
 }

@@ -9,13 +9,14 @@ use crate::cluster::state::ClusterState;
 use crate::cluster::state::observed::Observed;
 use crate::cluster::state::volumes::is_marked_for_removal;
 use crate::cluster::target::Target;
+use crate::reason::Reason;
 
 /// The status of scaling.
 pub(crate) struct ScalingProgress {
     /// Pending changes that need no user action.
     pub waits: Vec<String>,
     /// The reason and message of `Stalled`.
-    pub blocked: Option<(&'static str, String)>,
+    pub blocked: Option<(Reason, String)>,
 }
 
 /// Retains the surplus nodes that are still needed, and sets the leaving brokers and the voters.
@@ -27,7 +28,7 @@ pub(crate) fn adjust(cluster: &mut Target, state: &ClusterState) -> ScalingProgr
     let surplus = cluster.pools.iter().flat_map(|pool| scale::surplus(pool, observed));
     cluster.scaling.surplus = surplus.collect();
     let staying = cluster.brokers();
-    let blocked = infeasible(cluster).map(|why| ("ScaleDownImpossible", why));
+    let blocked = infeasible(cluster).map(|why| (Reason::ScaleDownImpossible, why));
     let awaited = awaited_node(cluster, state);
     waits.extend(awaited.map(|id| format!("the scale-down is waiting for new node {id} to join")));
     let may_start = blocked.is_none() && awaited.is_none();

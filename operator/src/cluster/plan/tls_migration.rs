@@ -228,6 +228,7 @@ pub(crate) mod tests {
     use super::super::roll::tests::healthy;
     use super::*;
     use crate::cluster::fixtures::{cluster, running, three_node_cluster, with_restore};
+    use crate::reason::Reason;
 
     #[test]
     fn only_adjacent_stages_run_together() {
@@ -292,7 +293,7 @@ pub(crate) mod tests {
         let image = "barnabas/broker:test";
         let mut restricted = desired(true, image);
         let why = exclude_conflicting(&mut restricted, &observed, Some(&old)).unwrap().unwrap();
-        assert_eq!(why.reason(), "ImageTooOld");
+        assert_eq!(why.reason(), Reason::ImageTooOld);
         assert_eq!((restricted.stage, restricted.listeners.len()), (TlsStage::Plaintext, 1));
         assert_eq!(
             exclude_conflicting(&mut desired(false, image), &observed, Some(&old)),

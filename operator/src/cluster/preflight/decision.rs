@@ -12,6 +12,7 @@ use crate::cluster::state::observed::Observed;
 use crate::condition::Health;
 use crate::k8s::pods;
 use crate::k8s::rendered::{APPLIED, Rendered};
+use crate::reason::Reason;
 
 /// The next step of a check.
 pub(super) enum CheckStep {
@@ -58,11 +59,14 @@ pub(super) fn next(cluster: &Spec, mut objects: Vec<Rendered>, observed: &Observ
 
 pub(super) fn running(cluster: &Spec) -> Health {
     let message = format!("pod {} is checking the bucket settings", pod_name(cluster));
-    Health::reconciling("CheckingBucket", message)
+    Health::reconciling(Reason::CheckingBucket, message)
 }
 
 pub(super) fn failed(cause: &str) -> Health {
-    Health::stalled("BucketCheckFailed", format!("the bucket settings are not applied: {cause}"))
+    Health::stalled(
+        Reason::BucketCheckFailed,
+        format!("the bucket settings are not applied: {cause}"),
+    )
 }
 
 fn is_applied(object: &Rendered, observed: &Observed) -> bool {

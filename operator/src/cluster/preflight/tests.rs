@@ -11,6 +11,7 @@ use crate::cluster::fixtures::{cluster, resource, running, spec, with_bucket, wi
 use crate::cluster::plan::admission::image::{ImageFeature, SKIP, withhold};
 use crate::cluster::resources::{build, labels, pod};
 use crate::cluster::target::Target;
+use crate::reason::Reason;
 use crate::user::fake::api::{FakeApi, Fault};
 
 const POD: (&str, &str) = ("kafka", "events-bucket-check");
@@ -52,7 +53,9 @@ impl World {
         let check = check_bucket(&client, &self.raw, &spec, &history, &self.observed);
         let pending = Box::pin(check).await.unwrap();
         let spec = bucket::select(spec, &history, pending.is_some(), bucket::phase(&self.raw));
-        let text = |it: Health| format!("{} {}", it.stalled.unwrap_or_default(), it.message);
+        let text = |it: Health| {
+            format!("{} {}", it.stalled.map(Reason::name).unwrap_or_default(), it.message)
+        };
         (crate::cluster::fixtures::draft(&spec), pending.map(text).unwrap_or_default())
     }
 

@@ -31,7 +31,7 @@ use crate::pki::{CaSet, Identity};
 
 #[test]
 fn requeues_soon_while_reconciling() {
-    let starts = Health::reconciling("Starting", "broker 0 is starting");
+    let starts = Health::reconciling(Reason::Starting, "broker 0 is starting");
     assert_eq!(requeue_interval(&cluster(|_| {}), &starts), REQUEUE_WAITING);
     assert_eq!(requeue_interval(&three_node_cluster(), &starts), REQUEUE_WAITING);
 }
@@ -58,7 +58,7 @@ fn idle_single_node_causes_no_work() {
         assert_eq!(requeue_interval(&cluster, &health), RESYNC_INTERVAL);
     }
     assert_eq!(
-        requeue_interval(&cluster, &Health::stalled("Unschedulable", "no node is available")),
+        requeue_interval(&cluster, &Health::stalled(Reason::Unschedulable, "no node is available")),
         REQUEUE_STALLED
     );
 }

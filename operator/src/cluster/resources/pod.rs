@@ -26,6 +26,7 @@ use crate::cluster::target::Target;
 use crate::k8s::pod_template;
 use crate::k8s::pods::MainContainer;
 use crate::k8s::security::{container_context, pod_context};
+use crate::reason::Reason;
 
 /// Annotation with the configuration file of a pod.
 pub(crate) const CONFIG: &str = "kafka.barnabas.dev/server.properties";
@@ -34,7 +35,7 @@ pub(crate) const CONFIG: &str = "kafka.barnabas.dev/server.properties";
 pub(crate) const SETTINGS_FINGERPRINT: &str = "kafka.barnabas.dev/asked";
 /// The container that runs the Kafka node.
 pub(crate) const BROKER_CONTAINER: MainContainer =
-    MainContainer { name: image::CONTAINER, failure_reason: "BrokerFailed" };
+    MainContainer { name: image::CONTAINER, failure_reason: Reason::BrokerFailed };
 /// Argument of controllers that wait for the operator to make them voters.
 pub(crate) const NO_AUTO_JOIN: &str = "--override=controller.quorum.auto.join.enable=false";
 /// Name of the data volume.

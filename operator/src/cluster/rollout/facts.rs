@@ -24,6 +24,7 @@ use crate::cluster::status::{problem, rejected_template};
 use crate::cluster::target::Target;
 use crate::k8s::pods::{self, PodState};
 use crate::k8s::rendered::APPLIED;
+use crate::reason::Reason;
 
 /// The inputs of one step.
 #[derive(Clone, Debug)]
@@ -48,7 +49,7 @@ pub(super) struct Facts {
     /// The node that an unrestricted rolling update would restart now.
     pub next_restart: Option<i32>,
     /// The reason and message if Kafka rejected the dynamic configs, or Kubernetes a pod template.
-    pub rejection: Option<(&'static str, String)>,
+    pub rejection: Option<(Reason, String)>,
     /// The requested revision with the image of the StatefulSets.
     pub deployed: Option<GoodRevision>,
     /// Whether all nodes are ready and run `deployed`.
@@ -68,7 +69,7 @@ pub(super) struct NodeFacts {
     /// The restart count of the container.
     pub crashes: i32,
     /// The condition reason and message of a pod that does not start.
-    pub problem: Option<(String, String)>,
+    pub problem: Option<(Reason, String)>,
     /// Whether `problem` has outlasted its grace period.
     pub is_stuck: bool,
     pub placement: Placement,
@@ -148,8 +149,8 @@ pub(super) fn gather(request: &Request, target: &DesiredState, state: &ClusterSt
         format_version: live.and_then(|live| live.format_levels.as_ref()).map(|it| it.current),
         next_restart,
         rejection: dynamic_config::rejection(cluster, state)
-            .map(|it| (dynamic_config::REJECTED, it))
-            .or_else(|| Some(("PodRefused", rejected_template(observed)?))),
+            .map(|it| (Reason::ConfigRejected, it))
+            .or_else(|| Some((Reason::PodRefused, rejected_template(observed)?))),
         deployed: deployed(&request.revision, (cluster, is_settled), state),
         is_uniform: cluster.pools.iter().all(runs_settings),
         nodes: facts,
@@ -183,7 +184,7 @@ fn node_facts(
     let problem = match pod {
         Some(pod) => problem(id, pod, observed),
         None => observed.rejected_pods.get(&pool.pod(id)).map(|why| {
-            ("PodRefused".to_owned(), format!("Kubernetes rejected the pod of broker {id}: {why}"))
+            (Reason::PodRefused, format!("Kubernetes rejected the pod of broker {id}: {why}"))
         }),
     };
     // A single exit, as after a reboot of the Kubernetes node, is not a crash loop.

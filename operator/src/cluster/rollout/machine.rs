@@ -11,7 +11,8 @@ use super::facts::{Facts, NodeFacts, Placement, Update};
 use super::record::{Attempt, Level, Progress, Record, Stage};
 use super::revision::GoodRevision;
 use super::round::{Check, Round, Verdict, failures_of, verdict};
-use super::verify::{self, CRASH_LOOP, DEADLINE_EXCEEDED, Failure, OUT_OF_SYNC, PROBE_FAILED};
+use super::verify::{self, Failure};
+use crate::reason::Reason;
 
 const SOAK_SECONDS: i32 = 15;
 /// The bounds of the pause between probe rounds, which grows during a long soak.
@@ -93,7 +94,7 @@ pub(super) fn probed(record: &mut Record, facts: &Facts, round: &Round) {
         }
         let verdict = verdict(round, *id, &progress.baseline, &subjects);
         if let Err(failure) = verify::probe(progress, (*id, verdict), facts, is_excused) {
-            return fail(attempt, good, facts, failure);
+            return fail(attempt, good, facts, &failure);
         }
         if verdict != Verdict::Passed || !can_pass(progress, node) {
             continue;
@@ -179,7 +180,7 @@ fn withdraw(attempt: &mut Attempt) {
     attempt.request = None;
     if attempt.report.phase != RolloutPhase::RolledBack {
         if attempt.has_failing_probe() {
-            attempt.reason.get_or_insert_with(|| PROBE_FAILED.to_owned());
+            attempt.reason.get_or_insert_with(|| Reason::ProbeFailed.to_string());
         }
         attempt.report.message.get_or_insert_with(|| "the spec was reverted".to_owned());
         (attempt.report.phase, attempt.report.duration_seconds) = (RolloutPhase::RollingBack, None);
@@ -201,7 +202,7 @@ fn step(attempt: &mut Attempt, good: &mut GoodRevision, facts: &Facts) {
     attempt.format_version = attempt.format_version.or(facts.format_version);
     track(attempt, good, facts);
     if let Err(failure) = check(attempt, facts) {
-        return fail(attempt, good, facts, failure);
+        return fail(attempt, good, facts, &failure);
     }
     if attempt.report.phase != RolloutPhase::Progressing {
         return choose_canary(attempt, good, facts);
@@ -289,21 +290,23 @@ fn is_excused(attempt: &Attempt, facts: &Facts) -> bool {
 
 fn check(attempt: &mut Attempt, facts: &Facts) -> Result<(), Failure> {
     if let Some((reason, message)) = &facts.rejection {
-        return Err(Failure::new(reason, message.clone()));
+        return Err(Failure::new(*reason, message.clone()));
     }
     // A sole node with an older image starts, but does not report the level.
     let formats = attempt.format_version.zip(facts.format_version);
     let has_updated = attempt.nodes.values().any(|it| it.stage >= Stage::Updated);
     if has_updated && formats.is_some_and(|(before, now)| now < before) {
         let message = "the image does not support the cluster's barnabas.format.version";
-        return Err(Failure::new("FormatVersionUnsupported", message.to_owned()));
+        return Err(Failure::new(Reason::FormatVersionUnsupported, message.to_owned()));
     }
     let is_excused = is_excused(attempt, facts);
     for (id, progress) in attempt.nodes.iter_mut().filter(|it| it.1.stage >= Stage::Updated) {
         let node = &facts.nodes[id];
         match verify::starts(progress, node) {
             // The revision is not to blame if a verified pod cannot be rescheduled.
-            Err(failure) if progress.stage == Stage::Verified && failure.reason != CRASH_LOOP => {}
+            Err(failure)
+                if progress.stage == Stage::Verified
+                    && failure.reason != Reason::CrashLoopBackOff => {}
             result => result?,
         }
         if progress.stage == Stage::Updated {
@@ -354,9 +357,9 @@ fn choose_canary(attempt: &mut Attempt, good: &GoodRevision, facts: &Facts) {
     }
 }
 
-fn fail(attempt: &mut Attempt, good: &GoodRevision, facts: &Facts, failure: Failure) {
+fn fail(attempt: &mut Attempt, good: &GoodRevision, facts: &Facts, failure: &Failure) {
     let message = shorten(&failure.message);
-    attempt.reason = Some(failure.reason);
+    attempt.reason = Some(failure.reason.to_string());
     match obstacle(attempt, good, facts) {
         Some(obstacle) => stop(attempt, facts, format!("{message}; {obstacle}")),
         None => {
@@ -389,8 +392,10 @@ fn obstacle(attempt: &Attempt, good: &GoodRevision, facts: &Facts) -> Option<&'s
 }
 
 fn roll_back(attempt: &mut Attempt, good: &GoodRevision, facts: &Facts) {
-    let candidate_runs =
-        matches!(attempt.reason.as_deref(), Some(PROBE_FAILED | OUT_OF_SYNC | DEADLINE_EXCEEDED));
+    let candidate_runs = matches!(
+        attempt.failure(),
+        Some(Reason::ProbeFailed | Reason::OutOfSync | Reason::ProgressDeadlineExceeded)
+    );
     let may_return = candidate_runs && good.revision.image != facts.request.revision.image;
     let mut is_done = true;
     for (id, progress) in attempt.nodes.iter().filter(|(_, it)| it.stage > Stage::Waiting) {

@@ -5,11 +5,9 @@ use kube::runtime::events::EventType;
 
 use super::record::{Attempt, Record};
 use crate::cluster::spec::rollout::RETRY;
-use crate::cluster::status::ROLLING;
 use crate::condition::Health;
+use crate::reason::Reason;
 
-/// `Reconciling` reason of a rollout that restarts no node.
-const VERIFYING: &str = "Verifying";
 /// The maximum number of changed fields that a message names.
 const CHANGES_MAX: usize = 4;
 
@@ -18,8 +16,12 @@ pub(super) fn explain(mut health: Health, record: &Record) -> Health {
     let Some(attempt) = &record.attempt else { return health };
     let RolloutStatus { phase, revision, message, .. } = &attempt.report;
     let cause = message.as_deref().unwrap_or_default();
-    let reason = attempt.reason.as_deref().unwrap_or_default();
-    let ongoing = if attempt.nodes.values().any(|it| it.restarts) { ROLLING } else { VERIFYING };
+    let reason = attempt.failure().unwrap_or(Reason::ContainerFailed);
+    let ongoing = if attempt.nodes.values().any(|it| it.restarts) {
+        Reason::RollingUpdate
+    } else {
+        Reason::Verifying
+    };
     let stalled = |outcome: &str| {
         format!(
             "{cause}; the change to {} {outcome}: correct the spec, or set the annotation {RETRY} \

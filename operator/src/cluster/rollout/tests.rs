@@ -9,6 +9,7 @@ use crate::cluster::resources::{build, pod};
 use crate::cluster::spec::Spec;
 use crate::cluster::spec::rollout::RolloutGate;
 use crate::cluster::target::Target;
+use crate::reason::Reason;
 
 fn good(cluster: &Target) -> GoodRevision {
     let own_architecture = ["brokers".to_owned()].into();
@@ -128,11 +129,11 @@ fn reports_cause_and_changed_fields_without_values() {
     let started =
         machine::observe(Some(Record { good: good(&cluster(|_| {})), attempt: None }), &facts);
     let mut record = started.clone().unwrap();
-    let ready = Health::ready("BrokersReady", "all brokers are ready");
+    let ready = Health::ready(Reason::BrokersReady, "all brokers are ready");
     assert!(report::explain(ready.clone(), &record).reconciling.is_some());
 
     let attempt = record.attempt.as_mut().unwrap();
-    attempt.reason = Some(verify::PROBE_FAILED.to_owned());
+    attempt.reason = Some("ProbeFailed".to_owned());
     attempt.report = RolloutStatus {
         phase: RolloutPhase::RolledBack,
         message: Some("cause".to_owned()),
@@ -140,7 +141,7 @@ fn reports_cause_and_changed_fields_without_values() {
         ..attempt.report.clone()
     };
     let health = report::explain(ready.clone(), &record);
-    assert_eq!((health.ready.0, health.stalled.as_deref()), (true, Some("ProbeFailed")));
+    assert_eq!((health.ready.0, health.stalled), (true, Some(Reason::ProbeFailed)));
     assert!(health.message.starts_with("cause; the change to num.partitions was rolled back"));
     assert!(!health.message.contains("4711"));
     let (_, reason, note) = report::event(started.as_ref(), &record).unwrap();

@@ -3,12 +3,7 @@
 use super::facts::{Facts, NodeFacts, Placement};
 use super::record::{Level, Progress};
 use super::round::Verdict;
-
-/// The condition reasons of failures that leave the node running.
-pub(super) const PROBE_FAILED: &str = "ProbeFailed";
-pub(super) const OUT_OF_SYNC: &str = "OutOfSync";
-pub(super) const DEADLINE_EXCEEDED: &str = "ProgressDeadlineExceeded";
-pub(super) const CRASH_LOOP: &str = "CrashLoopBackOff";
+use crate::reason::Reason;
 
 const DEADLINE_SECONDS: i32 = 600;
 /// A probe must fail this many times in a row, and for [`FAILING_SECONDS`].
@@ -24,13 +19,13 @@ const RELAPSES_MAX: u32 = 10;
 /// Why a rollout failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Failure {
-    pub reason: String,
+    pub reason: Reason,
     pub message: String,
 }
 
 impl Failure {
-    pub(super) fn new(reason: &str, message: String) -> Self {
-        Self { reason: reason.to_owned(), message }
+    pub(super) fn new(reason: Reason, message: String) -> Self {
+        Self { reason, message }
     }
 }
 
@@ -40,7 +35,8 @@ pub(super) fn starts(progress: &Progress, node: &NodeFacts) -> Result<(), Failur
     match &node.problem {
         Some((reason, message)) if node.is_stuck && could_start => {
             // The kubelet alternates between the two reasons.
-            let reason = if reason == "ErrImagePull" { "ImagePullBackOff" } else { reason };
+            let reason =
+                if *reason == Reason::ErrImagePull { Reason::ImagePullBackOff } else { *reason };
             Err(Failure::new(reason, message.clone()))
         }
         _ => Ok(()),
@@ -59,7 +55,7 @@ pub(super) fn health(
     if crashes >= CRASHES_MAX && progress.before >= Level::Ready {
         let known = node.problem.clone().map(|(_, message)| message);
         let message = known.unwrap_or_else(|| format!("broker {id} crashed {crashes} times"));
-        return Err(Failure::new(CRASH_LOOP, message));
+        return Err(Failure::new(Reason::CrashLoopBackOff, message));
     }
     if node.level == Level::Unready {
         (progress.failing_since, progress.failed_rounds) = (None, 0);
@@ -85,7 +81,7 @@ pub(super) fn health(
     let waited = facts.now - *progress.unhealthy_since.get_or_insert(facts.now);
     if progress.relapses >= RELAPSES_MAX || progress.relapses > 0 && waited >= TRANSIENT_SECONDS {
         let message = format!("broker {id} fell out of sync during the soak");
-        return Err(Failure::new(OUT_OF_SYNC, message));
+        return Err(Failure::new(Reason::OutOfSync, message));
     }
     // A quota may still count the previous pod, or a webhook may be restarting.
     let limit = if node.placement == Placement::Rejected { TRANSIENT_SECONDS } else { i64::MAX };
@@ -97,7 +93,7 @@ pub(super) fn health(
     Err(match node.problem.clone() {
         Some((reason, message)) => Failure { reason, message },
         None => Failure::new(
-            DEADLINE_EXCEEDED,
+            Reason::ProgressDeadlineExceeded,
             format!("broker {id} was not {state} within progressDeadlineSeconds ({deadline})"),
         ),
     })
@@ -130,7 +126,10 @@ pub(super) fn probe(
     if lasted < limit || is_conclusive && progress.failed_rounds < FAILED_ROUNDS {
         return Ok(());
     }
-    Err(Failure::new(PROBE_FAILED, format!("broker {id} failed the probe: {}", failure.message)))
+    Err(Failure::new(
+        Reason::ProbeFailed,
+        format!("broker {id} failed the probe: {}", failure.message),
+    ))
 }
 
 fn deadline(facts: &Facts) -> i64 {

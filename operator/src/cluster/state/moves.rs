@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::kafka::Reassignments;
 use crate::placement::requirements::Requirements;
+use crate::reason::Reason;
 
 /// Maximum size of [`Journal::displaced`], which keeps the journal within a ConfigMap's 1 MiB.
 const DISPLACED_BYTES_MAX: usize = 400_000;
@@ -52,7 +53,7 @@ pub(crate) struct Targets {
     /// Since when traffic has been the only reason to rebalance.
     pub traffic_skewed_since: Option<Timestamp>,
     /// The `Stalled` reason and message of an infeasible drain or scale-in.
-    pub blocked: Option<(&'static str, String)>,
+    pub blocked: Option<(Reason, String)>,
     /// Whether the leaving brokers can be emptied, once that is known.
     pub can_scale_in: Option<bool>,
     /// Why some required moves were left out.

@@ -18,6 +18,7 @@ use crate::cluster::state::bucket::NodeReport;
 use crate::cluster::state::holds::Held;
 use crate::cluster::target::Target;
 use crate::condition::Health;
+use crate::reason::Reason;
 use crate::tenant::warn;
 
 /// Completes a status. What the nodes do not report now is kept from the status of `raw`.
@@ -48,7 +49,7 @@ pub(crate) fn report(
     let mut warnings = warnings::all(settings, &status, nodes, now);
     let is_unknown = warnings.is_empty() && nodes.iter().all(|node| node.tiering.is_none());
     let last = before.conditions.iter().find(|it| it.type_ == WARNING);
-    match last.filter(|it| is_unknown && it.reason != racks::NOT_TOLERATED) {
+    match last.filter(|it| is_unknown && it.reason != Reason::RackLossNotTolerated) {
         Some(last) => status.conditions.push(last.clone()),
         None => warnings.extend(rack_warning),
     }
@@ -143,7 +144,7 @@ fn explain_restore(mut health: Health, phase: RestorePhase, nodes: &[NodeReport]
     if health.stalled.is_some() || nodes.is_empty() {
         return Health { ready: (false, health.ready.1), ..health };
     }
-    Health::reconciling("Restoring", message)
+    Health::reconciling(Reason::Restoring, message)
 }
 
 /// Kubernetes stores whole seconds. A fraction would differ from the stored status forever.

@@ -6,9 +6,9 @@ use jiff::Timestamp;
 
 use crate::cluster::resources::network_policy::console_peers;
 use crate::cluster::target::Target;
+use crate::reason::Reason;
 use crate::tenant::{Warning, warn};
 
-const REASON: &str = "ConsoleUnreachable";
 const MESSAGE: &str = "the NetworkPolicy closes the console's port 8083, because the \
     networkPolicy lists of console.listener and console.oidc.listener have no entry in common: \
     add the same namespace or IP range to both";
@@ -21,11 +21,11 @@ pub(crate) fn report(
     now: Timestamp,
 ) {
     // The bucket's report may have carried over the last warning.
-    status.conditions.retain(|it| it.reason != REASON);
+    status.conditions.retain(|it| it.reason != Reason::ConsoleUnreachable);
     let is_closed = console_peers(cluster).is_some_and(|peers| peers.is_empty());
     if is_closed && status.conditions.iter().all(|it| it.type_ != WARNING) {
         let before = raw.status.as_ref().map(|it| it.conditions.as_slice()).unwrap_or_default();
-        let warning = Warning { reason: REASON, message: MESSAGE.to_owned() };
+        let warning = Warning { reason: Reason::ConsoleUnreachable, message: MESSAGE.to_owned() };
         warn(&mut status.conditions, &[warning], before, now);
     }
 }
@@ -42,7 +42,11 @@ mod tests {
         for (peers, warns) in [("[]", false), ("[shop]", true), ("[shop, ingress]", false)] {
             cluster.spec.listeners[0].network_policy = serde_yaml::from_str(peers).unwrap();
             report(&mut status, &resource(), &cluster, Timestamp::UNIX_EPOCH);
-            assert_eq!(status.conditions.iter().any(|it| it.reason == REASON), warns, "{peers}");
+            assert_eq!(
+                status.conditions.iter().any(|it| it.reason == Reason::ConsoleUnreachable),
+                warns,
+                "{peers}"
+            );
         }
     }
 }

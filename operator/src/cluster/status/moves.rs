@@ -11,6 +11,7 @@ use crate::cluster::plan::moves::view::{MoveView, id_list, total_bytes};
 use crate::cluster::state::ClusterState;
 use crate::cluster::target::Target;
 use crate::condition::Health;
+use crate::reason::Reason;
 
 /// Changes of the measured imbalance up to these percentage points are not worth a status write.
 const BYTES_NOISE: u32 = 2;
@@ -32,7 +33,7 @@ pub(crate) fn fill(
 }
 
 /// The `Stalled` reason and message of an infeasible drain or scale-in.
-pub(crate) fn blocked(state: &ClusterState) -> Option<&(&'static str, String)> {
+pub(crate) fn blocked(state: &ClusterState) -> Option<&(Reason, String)> {
     state.moves.targets.as_ref()?.blocked.as_ref()
 }
 
@@ -62,7 +63,7 @@ pub(crate) fn explain(mut health: Health, state: &ClusterState, is_starting: boo
     let has_required = targets.is_some_and(|it| !it.required.is_empty());
     if is_starting || has_required || !journal.moves.is_empty() {
         let message = "partitions are being reassigned: see status.moves".to_owned();
-        health = health.or_reconciling("MovingReplicas", message);
+        health = health.or_reconciling(Reason::MovingReplicas, message);
     }
     if let Some(why) = targets.and_then(|it| it.deferred.as_ref()) {
         health.message = format!("{}; {why}", health.message);
@@ -70,7 +71,7 @@ pub(crate) fn explain(mut health: Health, state: &ClusterState, is_starting: boo
     if let Some((_, error)) = &state.moves.failure {
         health.message = format!("{}; {error}; retrying", health.message);
         let message = health.message.clone();
-        health = health.or_reconciling("TryingAgain", message);
+        health = health.or_reconciling(Reason::TryingAgain, message);
     }
     health
 }

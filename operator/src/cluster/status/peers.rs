@@ -1,11 +1,11 @@
 //! Reports nodes that cannot resolve or reach each other. No I/O.
 
-use super::{PAUSED, ROLLING};
 use crate::cluster::resources::HTTP_PORT;
 use crate::cluster::state::ClusterState;
 use crate::cluster::state::peers::{OutageCause, PeerOutage, has_settled};
 use crate::cluster::target::Target;
 use crate::condition::Health;
+use crate::reason::Reason;
 
 /// Shorter outages are not reported.
 const OUTAGE_SECS_MIN: u64 = 10;
@@ -18,8 +18,8 @@ pub(super) fn explain(mut health: Health, cluster: &Target, state: &ClusterState
     if let Some((pod, outage)) = first_outage(state) {
         health.message = format!("{}; {}", health.message, describe(cluster, pod, outage));
         // The next reconciliation recognizes a rolling update by its reason.
-        if !matches!(health.reconciling, Some(ROLLING | PAUSED)) {
-            (health.reconciling, health.stalled) = (None, Some("PeerUnreachable".to_owned()));
+        if !matches!(health.reconciling, Some(Reason::RollingUpdate | Reason::RollPaused)) {
+            (health.reconciling, health.stalled) = (None, Some(Reason::PeerUnreachable));
         }
     } else if !state.observed.is_queryable()
         && !state.peers.is_empty()
@@ -99,7 +99,7 @@ mod tests {
         ClusterState { observed, peers, ..ClusterState::default() }
     }
 
-    fn health(reason: &'static str, state: &ClusterState) -> Health {
+    fn health(reason: Reason, state: &ClusterState) -> Health {
         explain(Health::reconciling(reason, "waiting"), &three_node_cluster(), state)
     }
 
@@ -109,11 +109,11 @@ mod tests {
             ("dns-timeout 20", "resolve events-brokers-1 (DNS lookup timed out): check"),
             ("refused 20", "reach events-brokers-1 on port 9090 (connection refused): check"),
         ] {
-            let stalled = health("Starting", &state(outage, 60));
-            assert_eq!(stalled.stalled.as_deref(), Some("PeerUnreachable"));
+            let stalled = health(Reason::Starting, &state(outage, 60));
+            assert_eq!(stalled.stalled, Some(Reason::PeerUnreachable));
             assert!(stalled.message.contains(expected), "{stalled:?}");
-            let rolling = health(ROLLING, &state(outage, 60));
-            assert_eq!(rolling, Health::reconciling(ROLLING, stalled.message));
+            let rolling = health(Reason::RollingUpdate, &state(outage, 60));
+            assert_eq!(rolling, Health::reconciling(Reason::RollingUpdate, stalled.message));
         }
     }
 
@@ -123,13 +123,18 @@ mod tests {
         new.peers.remove(PEER);
         down.peers.insert(PEER.to_owned(), None);
         for state in [state("dns-error 3", 60), state("refused 99", 5), new, down] {
-            assert_eq!(health("Starting", &state), Health::reconciling("Starting", "waiting"));
+            assert_eq!(
+                health(Reason::Starting, &state),
+                Health::reconciling(Reason::Starting, "waiting")
+            );
         }
     }
 
     #[test]
     fn mentions_nodes_that_operator_cannot_query() {
         let state = ClusterState { peers: [(PEER.to_owned(), None)].into(), ..Default::default() };
-        assert!(health("Starting", &state).message.contains("no node responds to the operator"));
+        assert!(
+            health(Reason::Starting, &state).message.contains("no node responds to the operator")
+        );
     }
 }

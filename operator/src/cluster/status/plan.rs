@@ -6,9 +6,11 @@ use crate::cluster::plan::roll::{RollAction, is_outdated};
 use crate::cluster::plan::schedule::Operation;
 use crate::cluster::target::Target;
 use crate::condition::Health;
+use crate::reason::Reason;
 
 /// `Reconciling` reasons that a hold does not replace, because they describe something else.
-const UNRELATED: [&str; 4] = ["Applying", "CatchingUp", "GrowingStorage", "NoController"];
+const UNRELATED: [Reason; 4] =
+    [Reason::Applying, Reason::CatchingUp, Reason::GrowingStorage, Reason::NoController];
 
 /// Adds the hold, if any, to `health`.
 pub(super) fn explain(mut health: Health, cluster: &Target, plan: &ClusterPlan) -> Health {
@@ -26,7 +28,7 @@ pub(super) fn explain(mut health: Health, cluster: &Target, plan: &ClusterPlan) 
     };
     let finishes_roll =
         matches!(plan.next, RollAction::Wait(_)) && !plan.nodes.iter().any(is_outdated);
-    let is_idle = health.ready == (true, "BrokersReady")
+    let is_idle = health.ready == (true, Reason::BrokersReady)
         && health.stalled.is_none()
         && health.reconciling.is_none_or(|reason| !UNRELATED.contains(&reason))
         && !finishes_roll;

@@ -10,10 +10,9 @@ use crate::cluster::state::ClusterState;
 use crate::cluster::state::outage::{Outage, Tolerance};
 use crate::cluster::target::Target;
 use crate::placement::requirements::placing;
+use crate::reason::Reason;
 use crate::tenant::Warning;
 
-/// The reason of the `Warning` condition.
-pub(super) const NOT_TOLERATED: &str = "RackLossNotTolerated";
 /// Maximum number of racks in the status.
 const RACKS_MAX: usize = 5;
 
@@ -72,5 +71,5 @@ pub(super) fn warning(status: &KafkaClusterStatus) -> Option<Warning> {
         pods in their racks: add a DoNotSchedule topology spread constraint, then move the \
         misplaced nodes or replicas";
     let message = format!("{}: {remedy}", effects.join(", and "));
-    (!effects.is_empty()).then_some(Warning { reason: NOT_TOLERATED, message })
+    (!effects.is_empty()).then_some(Warning { reason: Reason::RackLossNotTolerated, message })
 }

@@ -15,6 +15,7 @@ use crate::cluster::plan::{
 };
 use crate::cluster::state::ClusterState;
 use crate::condition::Health;
+use crate::reason::Reason;
 
 /// Returns the status and the health that determines its conditions. `blocking` is the failure of a
 /// step, if any.
@@ -61,7 +62,7 @@ fn explain(health: Health, target: &DesiredState, inputs: &StatusInputs<'_>) -> 
     let cluster = &target.cluster;
     let mut health = voters::explain(health, cluster, inputs.live);
     if let Some(why) = quorum::metadata_loss(cluster, inputs.observed, inputs.nodes, inputs.live) {
-        return Health::stalled("MetadataLost", why);
+        return Health::stalled(Reason::MetadataLost, why);
     }
     let absent = [
         racks::missing_label_message(cluster, inputs.observed),
@@ -83,25 +84,25 @@ fn add_blocked_changes(
     let mut waits = target.waits.clone();
     waits.extend(moves::drain_progress(&target.cluster, cluster_state));
     if let Some((reason, why)) = moves::blocked(cluster_state).or(target.blocked.as_ref()) {
-        health = health.or_stalled(reason, [slice::from_ref(why), &waits].concat().join("; "));
+        health = health.or_stalled(*reason, [slice::from_ref(why), &waits].concat().join("; "));
     } else if !waits.is_empty() {
-        health = health.or_reconciling("ChangingBrokers", waits.join("; "));
+        health = health.or_reconciling(Reason::ChangingBrokers, waits.join("; "));
     }
     if let Some(conflict) = &target.excluded {
         // Missing nodes explain an outage, which would otherwise look like progress.
         if matches!(conflict, Conflict::Abandoned { .. }) && !health.ready.0 {
             health.message = format!("{conflict}; {}", health.message);
-            health.stalled = Some(conflict.reason().to_owned());
+            health.stalled = Some(conflict.reason());
         }
 
         return health.or_stalled(conflict.reason(), conflict.to_string());
     }
     let (cluster, observed) = (&target.cluster, &cluster_state.observed);
     if let Some(why) = super::rejected_template(observed) {
-        health = health.or_stalled("PodRefused", why);
+        health = health.or_stalled(Reason::PodRefused, why);
     }
     if let Some(why) = dynamic_config::rejection(cluster, cluster_state) {
-        health = health.or_stalled(dynamic_config::REJECTED, why);
+        health = health.or_stalled(Reason::ConfigRejected, why);
     }
     health = metadata_version::explain(health, cluster, cluster_state.live.as_ref());
     health = extensions::explain(health, cluster, cluster_state.live.as_ref());
@@ -128,7 +129,7 @@ mod tests {
     use crate::usage::{BrokerUsage, Usage};
 
     /// Returns the `Stalled` reason of three fully replicated brokers after a spec change.
-    fn stalled(edit: impl FnOnce(&mut KafkaCluster)) -> Option<String> {
+    fn stalled(edit: impl FnOnce(&mut KafkaCluster)) -> Option<Reason> {
         let brokers = (0..3).map(|id| (id, BrokerUsage::default())).collect();
         let mut cluster_state = ClusterState {
             observed: running(&three_node_cluster()),
@@ -139,7 +140,8 @@ mod tests {
         let target = Admitted::unchecked(&spec(edit)).desired_state(&cluster_state).unwrap();
         cluster_state.moves.requirements = Some(Default::default());
         simulation::observe(&target.cluster, &mut cluster_state);
-        add_blocked_changes(Health::ready("BrokersReady", ""), &target, &cluster_state).stalled
+        add_blocked_changes(Health::ready(Reason::BrokersReady, ""), &target, &cluster_state)
+            .stalled
     }
 
     #[test]
@@ -149,9 +151,9 @@ mod tests {
             raw.metadata.annotations = Some([(format!("{DRAIN}1"), "true".to_owned())].into());
         };
         // `barnabas drain --wait` exits on this reason.
-        assert_eq!(stalled(drained).as_deref(), Some("DrainImpossible"));
+        assert_eq!(stalled(drained), Some(Reason::DrainImpossible));
         let fewer = |raw: &mut KafkaCluster| raw.spec.node_pools[0].replicas = 1;
-        assert_eq!(stalled(fewer).as_deref(), Some("BrokersHoldReplicas"));
+        assert_eq!(stalled(fewer), Some(Reason::BrokersHoldReplicas));
     }
 
     #[test]

@@ -10,11 +10,11 @@ use kube::api::{Api, Patch, PatchParams};
 use kube::runtime::events::EventType;
 use serde_json::{Value, json};
 
-use super::PAUSED;
 use crate::MANAGER;
 use crate::cluster::remembered::reconciling;
 use crate::cluster::{Context, Error};
 use crate::condition::Health;
+use crate::reason::Reason;
 
 /// The API server's error text after the path of an unknown field.
 const UNDECLARED: &str = ": field not declared in schema";
@@ -65,8 +65,10 @@ pub(crate) async fn store_status(
         let note = format!("renewed the node certificate, valid until {new}");
         context.events.publish(cluster, EventType::Normal, "CertificateReplaced", &note).await;
     }
-    if health.reconciling == Some(PAUSED) && reconciling(cluster) != Some(PAUSED) {
-        context.events.publish(cluster, EventType::Warning, PAUSED, &health.message).await;
+    if health.reconciling == Some(Reason::RollPaused)
+        && reconciling(cluster) != Some(Reason::RollPaused)
+    {
+        context.events.publish(cluster, EventType::Warning, "RollPaused", &health.message).await;
     }
     Ok(Some(written))
 }

@@ -16,6 +16,7 @@ use crate::cluster::state::live::KafkaState;
 use crate::cluster::state::observed::Observed;
 use crate::cluster::target::Target;
 use crate::condition::Health;
+use crate::reason::Reason;
 
 const NOON: &str = "2026-11-21T12:00:00Z";
 
@@ -48,7 +49,7 @@ fn running_cluster_is_ready_and_reports_bootstrap_servers() {
     let observed = running(&cluster);
     assert_eq!(
         health_of(&cluster, &observed, None, &RollAction::Done),
-        Health::ready("BrokersReady", "all brokers are ready")
+        Health::ready(Reason::BrokersReady, "all brokers are ready")
     );
     let nodes = nodes(&cluster, &observed);
     let status = status(&cluster, &StatusInputs { observed: &observed, nodes: &nodes, live: None });
@@ -66,7 +67,7 @@ fn crashing_broker_stalls_with_termination_message() {
         "state": {"waiting": {"reason": "CrashLoopBackOff", "message": "back-off 10s"}},
         "lastState": {"terminated": {"exitCode": 1, "message": "unknown config nun.partitions\n"}},
     }));
-    assert_eq!(health.stalled.as_deref(), Some("CrashLoopBackOff"));
+    assert_eq!(health.stalled, Some(Reason::CrashLoopBackOff));
     let expected = "broker 0 failed to start (CrashLoopBackOff): unknown config nun.partitions";
     assert_eq!(health.message, expected);
     assert!(!health.ready.0);
@@ -78,7 +79,7 @@ fn missing_image_stalls_cluster() {
         "state": {"waiting": {"reason": "ImagePullBackOff", "message": "not found"}},
         "lastState": {},
     }));
-    assert_eq!(health.stalled.as_deref(), Some("ImagePullBackOff"));
+    assert_eq!(health.stalled, Some(Reason::ImagePullBackOff));
 }
 
 /// Returns the health `seconds` after noon, with the pod unchanged since noon.
@@ -100,9 +101,9 @@ fn transient_failures_stall_only_after_grace_period() {
         "message": "0/3 nodes are available", "lastTransitionTime": NOON,
     }]}});
     let message = "cannot schedule broker 0: 0/3 nodes are available";
-    let waits = Health::reconciling("Starting", message);
+    let waits = Health::reconciling(Reason::Starting, message);
     assert_eq!(after(200, &unschedulable), waits, "a new node is on its way");
-    assert_eq!(after(400, &unschedulable), Health::stalled("Unschedulable", message));
+    assert_eq!(after(400, &unschedulable), Health::stalled(Reason::Unschedulable, message));
 
     // Admission put a container before the broker's.
     let proxy = json!({
@@ -120,11 +121,11 @@ fn transient_failures_stall_only_after_grace_period() {
         }})
     };
     let once = after(30, &waiting("ErrImagePull"));
-    assert_eq!((once.reconciling, once.stalled), (Some("Starting"), None));
+    assert_eq!((once.reconciling, once.stalled), (Some(Reason::Starting), None));
     assert_eq!(once.message, "broker 0 failed to start (ErrImagePull): not found");
-    assert_eq!(after(90, &waiting("ErrImagePull")).stalled.as_deref(), Some("ErrImagePull"));
+    assert_eq!(after(90, &waiting("ErrImagePull")).stalled, Some(Reason::ErrImagePull));
     let at_once = after(1, &waiting("CrashLoopBackOff"));
-    assert_eq!(at_once.stalled.as_deref(), Some("CrashLoopBackOff"));
+    assert_eq!(at_once.stalled, Some(Reason::CrashLoopBackOff));
 }
 
 #[test]
@@ -132,11 +133,11 @@ fn lost_kubernetes_node_stalls_with_remedy() {
     let terminating = json!({
         "metadata": {"deletionTimestamp": NOON}, "spec": {"containers": [], "nodeName": "node-7"},
     });
-    let expected = Health::reconciling("Restarting", "broker 0 is shutting down");
+    let expected = Health::reconciling(Reason::Restarting, "broker 0 is shutting down");
     assert_eq!(after(-60, &terminating), expected);
     assert_eq!(after(30, &terminating), expected);
     let lost = after(120, &terminating);
-    assert_eq!(lost.stalled.as_deref(), Some("NodeLost"));
+    assert_eq!(lost.stalled, Some(Reason::NodeLost));
     assert!(lost.message.contains("kubectl delete node node-7"), "{}", lost.message);
 }
 
@@ -162,7 +163,8 @@ fn names_kubernetes_node_once_it_stops_reporting() {
     observed.pods.remove("events-brokers-0");
     observed.pods.insert("events-brokers-1".to_owned(), unready_pod("events-brokers-1", None));
     let waits = RollAction::Wait("waiting".to_owned());
-    for (next, reason) in [(RollAction::Done, "NodeNotReady"), (waits, "RollingUpdate")] {
+    for (next, reason) in [(RollAction::Done, Reason::NodeNotReady), (waits, Reason::RollingUpdate)]
+    {
         let health = health_of(&cluster, &observed, Some(&healthy()), &next);
         assert_eq!((health.ready.0, health.reconciling), (true, Some(reason)));
         assert!(health.message.contains("Kubernetes node node-7 is not ready"), "{health:?}");
@@ -179,11 +181,14 @@ fn is_not_ready_once_sidecars_empty_bootstrap_service() {
         health_of(&cluster, &observed, live, &RollAction::Done)
     };
     for id in [0, 1] {
-        assert_eq!(fail(id, Some(&healthy())).ready, (true, "Degraded"));
+        assert_eq!(fail(id, Some(&healthy())).ready, (true, Reason::Degraded));
     }
     for live in [Some(&healthy()), None] {
         let health = fail(2, live);
-        assert_eq!((health.ready, health.unobserved), ((false, "BootstrapUnavailable"), None));
+        assert_eq!(
+            (health.ready, health.unobserved),
+            ((false, Reason::BootstrapUnavailable), None)
+        );
         assert!(health.message.ends_with("is ready: a sidecar of broker 0 is not ready"));
     }
 }
@@ -193,7 +198,7 @@ fn waits_for_starting_broker() {
     let (_, health) = with_container(&json!({
         "state": {"waiting": {"reason": "ContainerCreating"}}, "lastState": {},
     }));
-    assert_eq!(health, Health::reconciling("Starting", "broker 0 is starting"));
+    assert_eq!(health, Health::reconciling(Reason::Starting, "broker 0 is starting"));
 }
 
 #[test]
@@ -207,7 +212,7 @@ fn reports_restart_while_broker_is_still_ready() {
     };
     let health = health_of(&cluster, &running(&cluster), None, &restart);
     assert!(health.ready.0);
-    assert_eq!(health.reconciling, Some("RollingUpdate"));
+    assert_eq!(health.reconciling, Some(Reason::RollingUpdate));
     assert_eq!(health.message, "restarting events-brokers-0: its image changed");
 }
 
@@ -223,7 +228,7 @@ fn waits_for_volume_expansion() {
     let claim = serde_json::from_value(claim).unwrap();
     observed.claims.insert("data-events-brokers-0".to_owned(), claim);
     let health = health_of(&cluster, &observed, None, &RollAction::Done);
-    assert_eq!((health.ready.0, health.reconciling), (true, Some("GrowingStorage")));
+    assert_eq!((health.ready.0, health.reconciling), (true, Some(Reason::GrowingStorage)));
 }
 
 #[test]
@@ -236,7 +241,10 @@ fn replicated_cluster_stays_ready_without_one_broker() {
     live.partitions[0].isr.retain(|id| *id != 1);
     live.min_isr.insert("t".to_owned(), 2);
     let health = health_of(&cluster, &observed, Some(&live), &RollAction::Done);
-    assert_eq!((health.ready, health.reconciling), ((true, "Degraded"), Some("Starting")));
+    assert_eq!(
+        (health.ready, health.reconciling),
+        ((true, Reason::Degraded), Some(Reason::Starting))
+    );
     assert_eq!(health.message, "clients are served, but broker 1 is being created");
     let nodes = nodes(&cluster, &observed);
     let seen = StatusInputs { observed: &observed, nodes: &nodes, live: Some(&live) };
@@ -271,7 +279,10 @@ fn fenced_broker_is_not_ready() {
     };
     let (state, brokers, health) = reported(&observed);
     assert_eq!((state, brokers.as_str()), (NodeState::Fenced, "2/3"));
-    assert_eq!((health.ready, health.reconciling), ((true, "Degraded"), Some("BrokerFenced")));
+    assert_eq!(
+        (health.ready, health.reconciling),
+        ((true, Reason::Degraded), Some(Reason::BrokerFenced))
+    );
     assert!(health.message.starts_with("clients are served, but broker 1 is fenced: it is still"));
     // The readiness probe also fails, after and before startup.
     let mut probed = |started: bool| {
@@ -293,32 +304,38 @@ fn unavailable_partitions_make_cluster_unready() {
     let observed = running(&cluster);
     let health_of =
         |live: Option<&KafkaState>| health_of(&cluster, &observed, live, &RollAction::Done);
-    assert_eq!(health_of(Some(&healthy())), Health::ready("BrokersReady", "all brokers are ready"));
+    assert_eq!(
+        health_of(Some(&healthy())),
+        Health::ready(Reason::BrokersReady, "all brokers are ready")
+    );
     let mut live = healthy();
     live.partitions[2].leader = None;
     let health = health_of(Some(&live));
-    assert_eq!(health.ready, (false, "PartitionsOffline"));
+    assert_eq!(health.ready, (false, Reason::PartitionsOffline));
     assert_eq!(health.message, "1 of 3 partitions have no leader");
     let mut live = healthy();
     live.min_isr.insert("t".to_owned(), 2);
     live.partitions[1].isr = vec![1];
-    assert_eq!(health_of(Some(&live)).ready, (false, "PartitionsUnderMinIsr"));
+    assert_eq!(health_of(Some(&live)).ready, (false, Reason::PartitionsUnderMinIsr));
     // Min ISR is capped at the replication factor.
     live.partitions[1].replicas = vec![1];
-    assert_eq!(health_of(Some(&live)), Health::ready("BrokersReady", "all brokers are ready"));
+    assert_eq!(
+        health_of(Some(&live)),
+        Health::ready(Reason::BrokersReady, "all brokers are ready")
+    );
     let mut live = healthy();
     live.quorum.leader = None;
     let health = health_of(Some(&live));
-    assert_eq!((health.ready.0, health.reconciling), (true, Some("NoController")));
+    assert_eq!((health.ready.0, health.reconciling), (true, Some(Reason::NoController)));
     let mut live = healthy();
     live.quorum.voters.insert(2, false);
     let health = health_of(Some(&live));
-    assert_eq!((health.ready.0, health.reconciling), (true, Some("CatchingUp")));
+    assert_eq!((health.ready.0, health.reconciling), (true, Some(Reason::CatchingUp)));
     assert_eq!(health.message, "all brokers are ready, node 2 is catching up with the metadata");
     let health = health_of(None);
     assert_eq!(
         (health.reconciling, health.unobserved),
-        (Some("Unreachable"), Some(Duration::ZERO))
+        (Some(Reason::Unreachable), Some(Duration::ZERO))
     );
 }
 
@@ -350,7 +367,7 @@ fn reports_stalled_roll_with_reason() {
     let paused = RollAction::Pause("node 1 does not come up".to_owned());
     let health = health_of(&cluster, &observed, Some(&healthy()), &paused);
     assert_eq!((health.ready.0, health.reconciling), (true, None));
-    assert_eq!(health.stalled.as_deref(), Some("ImagePullBackOff"));
+    assert_eq!(health.stalled, Some(Reason::ImagePullBackOff));
     let expected = "clients are served, but broker 1 failed to start (ImagePullBackOff): not \
          found; no other node is restarted until it is ready";
     assert_eq!(health.message, expected);
@@ -376,7 +393,7 @@ fn reports_rejected_pod() {
         health_of(&cluster, &observed, None, &RollAction::Done)
     };
     let health = reported(vec![event(created, 1), event(failed, 2)]);
-    assert_eq!(health.stalled.as_deref(), Some("PodRefused"));
+    assert_eq!(health.stalled, Some(Reason::PodRefused));
     assert!(health.message.ends_with("is forbidden: exceeded quota"), "{}", health.message);
     assert_eq!(reported(vec![event(failed, 1), event(created, 2)]).stalled, None, "created since");
 }
@@ -387,7 +404,7 @@ fn reports_blocking_leftover() {
     let mut observed = Observed::default();
     observed.terminating.insert("data-events-brokers-0".to_owned());
     let health = health_of(&cluster, &observed, None, &RollAction::Done);
-    assert_eq!(health.reconciling, Some("Starting"));
+    assert_eq!(health.reconciling, Some(Reason::Starting));
     let message = "waiting for data-events-brokers-0 of an earlier cluster to be deleted";
     assert_eq!(health.message, message);
 }
@@ -400,14 +417,14 @@ fn roll_reports_problem_of_awaited_node() {
     let waits = RollAction::Wait("1 of 3 nodes updated, waiting for the pod of node 0".to_owned());
     observed.pods.remove("events-brokers-0");
     let health = health_of(&cluster, &observed, Some(&healthy()), &waits);
-    assert_eq!(health.reconciling, Some("RollingUpdate"), "the pod is being created");
+    assert_eq!(health.reconciling, Some(Reason::RollingUpdate), "the pod is being created");
     let rejected = "no PriorityClass with name hihg was found".to_owned();
     observed.rejected_pods.insert("events-brokers-0".to_owned(), rejected);
     for next in [&waits, &RollAction::RemoveVoters("controllers 3, 4 leave the quorum".to_owned())]
     {
         let health = health_of(&cluster, &observed, Some(&healthy()), next);
         assert_eq!((health.ready.0, health.reconciling), (true, None));
-        assert_eq!(health.stalled.as_deref(), Some("PodRefused"));
+        assert_eq!(health.stalled, Some(Reason::PodRefused));
         assert!(health.message.contains("no PriorityClass with name hihg"), "{}", health.message);
     }
     // A problem that is often temporary is reported, too.
@@ -419,7 +436,7 @@ fn roll_reports_problem_of_awaited_node() {
     observed.pods.insert("events-brokers-0".to_owned(), pod);
     observed.at = NOON.parse().unwrap();
     let health = health_of(&cluster, &observed, Some(&healthy()), &waits);
-    assert_eq!(health.reconciling, Some("RollingUpdate"));
+    assert_eq!(health.reconciling, Some(Reason::RollingUpdate));
     assert!(health.message.ends_with("cannot schedule broker 0: 0/3 nodes are available"));
 }
 
@@ -440,7 +457,7 @@ fn roll_reports_lost_kubernetes_node() {
     for next in [RollAction::Wait(waiting.clone()), RollAction::Pause(waiting)] {
         let health = health_of(&cluster, &observed, Some(&healthy()), &next);
         assert_eq!((health.ready.0, health.reconciling), (true, None));
-        assert_eq!(health.stalled.as_deref(), Some("NodeLost"));
+        assert_eq!(health.stalled, Some(Reason::NodeLost));
         assert!(health.message.contains("kubectl delete node node-7"), "{}", health.message);
     }
 }
@@ -465,7 +482,7 @@ fn reports_pvc_rejected_by_quota() {
     live.brokers.remove(&2);
     live.quorum.voters.remove(&2);
     let health = health_of(&cluster, &observed, Some(&live), &RollAction::Done);
-    assert_eq!((health.ready.0, health.stalled.as_deref()), (true, Some("PodRefused")));
+    assert_eq!((health.ready.0, health.stalled), (true, Some(Reason::PodRefused)));
     assert!(health.message.ends_with("exceeded quota: disks"), "{}", health.message);
 }
 
@@ -489,8 +506,8 @@ fn roll_continues_despite_unschedulable_new_node() {
         (health.reconciling, health.stalled)
     };
     let waits = RollAction::Wait("1 of 3 nodes updated, waiting for broker 0 to serve".to_owned());
-    assert_eq!(reported(&waits), (Some("RollingUpdate"), None));
-    assert_eq!(reported(&RollAction::Done), (None, Some("Unschedulable".to_owned())));
+    assert_eq!(reported(&waits), (Some(Reason::RollingUpdate), None));
+    assert_eq!(reported(&RollAction::Done), (None, Some(Reason::Unschedulable)));
 }
 
 #[test]
@@ -506,7 +523,7 @@ fn volume_expansion_does_not_hide_broken_broker() {
     let claim = serde_json::from_value(claim).unwrap();
     observed.claims.insert("data-events-brokers-0".to_owned(), claim);
     let health = health_of(&cluster(|_| {}), &observed, None, &RollAction::Done);
-    assert_eq!(health.stalled.as_deref(), Some("InvalidImageName"));
+    assert_eq!(health.stalled, Some(Reason::InvalidImageName));
 }
 
 #[test]

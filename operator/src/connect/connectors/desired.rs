@@ -13,6 +13,7 @@ use crate::condition::Health;
 use crate::connect::redact::Redactor;
 use crate::connect::registry::{is_registry, needs_registry};
 use crate::connect::runtime::Runtime;
+use crate::reason::Reason;
 
 /// The config that marks a connector as managed: `NAMESPACE/CONNECT/KIND/NAME`.
 pub(super) const OWNER: &str = "barnabas.owner";
@@ -75,7 +76,7 @@ impl Problem {
         let lines: Vec<_> =
             errors.iter().map(|it| format!("{}: {}", it.field, it.message)).collect();
         let message = format!("correct the config: {}", lines.join("; "));
-        Err(Self { health: Health::stalled("InvalidConfig", message), errors: errors.into() })
+        Err(Self { health: Health::stalled(Reason::InvalidConfig, message), errors: errors.into() })
     }
 }
 
@@ -228,7 +229,7 @@ pub(super) fn find_class<'a>(
         let connect = runtime.connect.name_any();
         if runtime.is_changing {
             let message = format!("waiting for workers of KafkaConnect {connect} that have {name}");
-            return Health::reconciling("WaitingForConnect", message).into();
+            return Health::reconciling(Reason::WaitingForConnect, message).into();
         }
         let listed = classes.iter().take(CLASSES_LISTED).map(|it| it.class.as_str());
         let message = format!(
@@ -237,7 +238,7 @@ pub(super) fn find_class<'a>(
             listed.collect::<Vec<_>>().join(", "),
             if classes.len() > CLASSES_LISTED { " and more" } else { "" }
         );
-        Health::stalled("UnknownClass", message).into()
+        Health::stalled(Reason::UnknownClass, message).into()
     })
 }
 

@@ -11,10 +11,9 @@ use kube::ResourceExt;
 
 use crate::condition::Health;
 use crate::kafka::{Differences, SourceLag, TRACKED_MAX};
+use crate::reason::Reason;
 use crate::tenant::Warning;
 
-const NOT_COPIED: &str = "ConfigsNotCopied";
-pub(super) const UNREACHABLE: &str = "SourceUnreachable";
 /// Names no cause: see `lag::of_mirror`.
 pub(super) const UNREACHABLE_MESSAGE: &str = "the operator cannot measure the source, so the \
     mirror may not be copying: check the source, its credentials and the workers' log. The \
@@ -80,13 +79,20 @@ pub(super) fn warnings(
         )
     });
     let lost = MirrorGap::warning(&status.gaps, mirror.annotations());
-    let mut all = Vec::from_iter(lost.map(|message| Warning { reason: "RecordsLost", message }));
+    let mut all =
+        Vec::from_iter(lost.map(|message| Warning { reason: Reason::RecordsLost, message }));
     for (reason, message) in [
-        (UNREACHABLE, (is_overdue && status.lag.is_none()).then(|| UNREACHABLE_MESSAGE.to_owned())),
-        ("TopicsUnchecked", (is_overdue && status.lag.is_some()).then(|| unchecked.to_owned())),
-        (NOT_COPIED, status.configs_not_copied.as_deref().map(keeps_less)),
-        ("ShorterRetention", status.shorter_retention.as_deref().map(keeps_less)),
-        ("MorePartitions", partitions),
+        (
+            Reason::SourceUnreachable,
+            (is_overdue && status.lag.is_none()).then(|| UNREACHABLE_MESSAGE.to_owned()),
+        ),
+        (
+            Reason::TopicsUnchecked,
+            (is_overdue && status.lag.is_some()).then(|| unchecked.to_owned()),
+        ),
+        (Reason::ConfigsNotCopied, status.configs_not_copied.as_deref().map(keeps_less)),
+        (Reason::ShorterRetention, status.shorter_retention.as_deref().map(keeps_less)),
+        (Reason::MorePartitions, partitions),
     ] {
         let message = message.filter(|_| !accepts(mirror, reason));
         all.extend(message.map(|message| Warning { reason, message }));
@@ -104,8 +110,9 @@ pub(super) fn stall(
         Some(copies) => summary(&copies.configs_not_copied),
         None => status.configs_not_copied.clone(),
     }?;
-    let applies = mirror.spec.state == TargetState::Running && !accepts(mirror, NOT_COPIED);
-    applies.then(|| Health::stalled(NOT_COPIED, keeps_less(&topics)))
+    let applies =
+        mirror.spec.state == TargetState::Running && !accepts(mirror, Reason::ConfigsNotCopied);
+    applies.then(|| Health::stalled(Reason::ConfigsNotCopied, keeps_less(&topics)))
 }
 
 /// How long the measurements have been failing or incomplete.
@@ -114,8 +121,11 @@ pub(super) fn unchecked_for(status: &KafkaMirrorStatus, now: Timestamp) -> Signe
 }
 
 /// Whether the annotation [`ACCEPT`] lists `reason`.
-pub(super) fn accepts(mirror: &KafkaMirror, reason: &str) -> bool {
-    mirror.annotations().get(ACCEPT).is_some_and(|all| all.split(',').any(|it| it.trim() == reason))
+pub(super) fn accepts(mirror: &KafkaMirror, reason: Reason) -> bool {
+    mirror
+        .annotations()
+        .get(ACCEPT)
+        .is_some_and(|all| all.split(',').any(|it| it.trim() == reason.name()))
 }
 
 fn keeps_less(topics: &str) -> String {

@@ -12,16 +12,13 @@ use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 
 use super::desired::Desired;
-use super::findings::{UNCHECKED_MAX, UNREACHABLE, UNREACHABLE_MESSAGE, accepts, unchecked_for};
+use super::findings::{UNCHECKED_MAX, UNREACHABLE_MESSAGE, accepts, unchecked_for};
 use crate::condition::Health;
 use crate::connect::runtime::{AccessScope, Runtime};
 use crate::kafka::SourceLag;
 use crate::key::ClusterKey;
+use crate::reason::Reason;
 
-const IS_TARGET: &str = "SourceIsTarget";
-const CHANGED: &str = "SourceChanged";
-const OUT_OF_RANGE: &str = "OffsetsOutOfRange";
-const RECREATED: &str = "TopicRecreated";
 /// How long a start waits for a source that was never measured, or for the target's topics.
 const START_DELAY_MAX: SignedDuration = SignedDuration::from_mins(1);
 
@@ -33,7 +30,7 @@ pub(super) fn check(
 ) -> Option<Health> {
     let held = hold(&status.conditions).filter(|it| it.observed_generation == generation);
     if let Some(held) = held {
-        return Some(Health::stalled(&held.reason, &held.message));
+        return Some(Health::stalled(Reason::named(&held.reason)?, &held.message));
     }
     let (sample, known) = (sample?, status.source_cluster_id.as_deref());
     let id = sample.cluster_id.as_deref();
@@ -41,7 +38,7 @@ pub(super) fn check(
         let message = "the source has the cluster ID of the target, so records were copied in a \
                        loop: check the topics for duplicates, and replace this with a KafkaMirror \
                        of another name and source";
-        return Some(Health::stalled(IS_TARGET, message));
+        return Some(Health::stalled(Reason::SourceIsTarget, message));
     }
     if let Some((id, known)) = id.zip(known).filter(|(id, known)| id != known) {
         let message = format!(
@@ -49,16 +46,16 @@ pub(super) fn check(
              restore source.bootstrapServers, or copy from the start with a KafkaMirror of another \
              name"
         );
-        return Some(Health::stalled(CHANGED, message));
+        return Some(Health::stalled(Reason::SourceChanged, message));
     }
     let (reason, cause) = if let Some((topic, partition)) = &sample.overrun {
         let cause = "ends before the mirror's offset, so it was recreated or truncated";
-        (OUT_OF_RANGE, format!("{topic}-{partition} {cause}"))
+        (Reason::OffsetsOutOfRange, format!("{topic}-{partition} {cause}"))
     } else {
         let (topic, _) = status.source_topic_ids.iter().find(|(topic, known)| {
             sample.topic_ids.get(*topic).and_then(Option::as_ref).is_some_and(|id| id != *known)
         })?;
-        (RECREATED, format!("{topic} has a new topic ID, so it was recreated"))
+        (Reason::TopicRecreated, format!("{topic} has a new topic ID, so it was recreated"))
     };
     let message = format!(
         "{cause}, and records would be skipped: set state: stopped, remove this topic's offsets \
@@ -93,7 +90,9 @@ pub(super) fn await_measurement(
     }
     let is_current = status.observed_generation == mirror.metadata.generation;
     let waited = if is_current { unchecked_for(status, now) } else { SignedDuration::ZERO };
-    let is_lost = sample.is_none() && was_measured(mirror, status) && !accepts(mirror, UNREACHABLE);
+    let is_lost = sample.is_none()
+        && was_measured(mirror, status)
+        && !accepts(mirror, Reason::SourceUnreachable);
     let idle = match live {
         None | Some(State::Stopped) => Some(TargetState::Stopped),
         Some(State::Paused) => Some(TargetState::Paused),
@@ -101,7 +100,7 @@ pub(super) fn await_measurement(
     };
     let waits = may_measure_early(mirror, status, scope) && (is_lost || waited < START_DELAY_MAX);
     let message = "checking the source and the target's topics before the start";
-    let checking = Health::reconciling("CheckingSource", message);
+    let checking = Health::reconciling(Reason::CheckingSource, message);
     if let Some(state) = idle.filter(|_| waits) {
         desired.state = state;
         desired.unready = Some(checking);
@@ -109,7 +108,7 @@ pub(super) fn await_measurement(
         desired.config = Err(checking.into());
     }
     if is_lost && status.lag.is_none() && waited >= UNCHECKED_MAX {
-        desired.unready = Some(Health::stalled(UNREACHABLE, UNREACHABLE_MESSAGE));
+        desired.unready = Some(Health::stalled(Reason::SourceUnreachable, UNREACHABLE_MESSAGE));
     }
 }
 
@@ -138,13 +137,20 @@ pub(super) fn check_address(servers: &str, runtime: &Runtime) -> Result<(), Heal
         "{address} is the mirror's target, so records would be copied in a loop: correct \
          source.bootstrapServers"
     );
-    Err(Health::stalled(IS_TARGET, message))
+    Err(Health::stalled(Reason::SourceIsTarget, message))
 }
 
 /// The condition with which [`check`] has stopped a mirror.
 pub(super) fn hold(conditions: &[Condition]) -> Option<&Condition> {
-    let reasons = [IS_TARGET, CHANGED, OUT_OF_RANGE, RECREATED];
-    conditions.iter().find(|it| it.type_ == STALLED && reasons.contains(&it.reason.as_str()))
+    let reasons = [
+        Reason::SourceIsTarget,
+        Reason::SourceChanged,
+        Reason::OffsetsOutOfRange,
+        Reason::TopicRecreated,
+    ];
+    conditions
+        .iter()
+        .find(|it| it.type_ == STALLED && reasons.iter().any(|reason| it.reason == *reason))
 }
 
 #[cfg(test)]
@@ -159,11 +165,13 @@ mod tests {
         let overrun = SourceLag { overrun: Some(("t".into(), 0)), ..sample("old") };
         assert_eq!(check((&known, Some(1)), Some(&sample("old")), Some("target")), None);
         assert_eq!(check((&Default::default(), Some(1)), Some(&SourceLag::default()), None), None);
-        for (sample, reason) in
-            [(sample("target"), IS_TARGET), (sample("new"), CHANGED), (overrun, OUT_OF_RANGE)]
-        {
+        for (sample, reason) in [
+            (sample("target"), Reason::SourceIsTarget),
+            (sample("new"), Reason::SourceChanged),
+            (overrun, Reason::OffsetsOutOfRange),
+        ] {
             let health = check((&known, Some(1)), Some(&sample), Some("target")).unwrap();
-            assert_eq!(health.stalled.as_deref(), Some(reason));
+            assert_eq!(health.stalled, Some(reason));
             let conditions = health.conditions(&[], Some(1), Timestamp::UNIX_EPOCH);
             let stalled = KafkaMirrorStatus { conditions, ..known.clone() };
             assert_eq!(check((&stalled, Some(1)), None, None), Some(health));

@@ -10,9 +10,9 @@ use tokio::task::{AbortHandle, JoinSet};
 use super::desired::{CLASS, INLINE_SECRET, Problem, config_error};
 use super::plan::{Step, state_of};
 use crate::condition::Health;
-use crate::connect::owned::TRYING_AGAIN;
 use crate::connect::redact::Redactor;
 use crate::connect::runtime::VALUES_MOUNT;
+use crate::reason::Reason;
 
 /// Also covers the time until a worker's listing shows a change.
 const RETRY_MIN: SignedDuration = SignedDuration::from_secs(3);
@@ -223,18 +223,18 @@ fn problem(error: &ConnectError, redactor: &Redactor) -> Problem {
         ConnectError::Rejected { message, .. } if error.has_status(400) => {
             rejected(message, redactor)
         }
-        _ => Health::reconciling(TRYING_AGAIN, redactor.line(&error.to_string())).into(),
+        _ => Health::reconciling(Reason::TryingAgain, redactor.line(&error.to_string())).into(),
     }
 }
 
 fn rejected(message: &str, redactor: &Redactor) -> Problem {
     let message = format!("Kafka Connect rejected the config: {}", redactor.line(message));
-    Health::stalled("InvalidConfig", message).into()
+    Health::stalled(Reason::InvalidConfig, message).into()
 }
 
 fn validation_timeout() -> Health {
     let message = "Kafka Connect is still validating the config, which usually means that the \
                    connector cannot reach its external system: check the address, and any firewall \
                    or NetworkPolicy on the way";
-    Health::stalled("ValidationTimeout", message)
+    Health::stalled(Reason::ValidationTimeout, message)
 }

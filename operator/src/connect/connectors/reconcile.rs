@@ -23,6 +23,7 @@ use crate::connect::context::{Context, Members};
 use crate::connect::owned::Parent;
 use crate::connect::runtime::{Availability, Runtime};
 use crate::connect::topics;
+use crate::reason::Reason;
 
 /// Interval between rounds at rest, and while something changes.
 const AT_REST: Duration = Duration::from_secs(5);
@@ -98,7 +99,7 @@ impl<'a> Connectors<'a> {
                     "KafkaConnect {name} does not exist in this namespace: create it, or recreate \
                      this resource with another connectRef"
                 );
-                Err(Health::stalled("ConnectNotFound", message))
+                Err(Health::stalled(Reason::ConnectNotFound, message))
             }
             Availability::Pending(cluster) => {
                 let hibernation = self.context.hibernation(cluster);
@@ -386,7 +387,7 @@ fn requests<K: Resource>(
         let message = format!(
             "a KafkaConnect runs at most {MEMBERS_MAX} resources of this kind: use another one"
         );
-        desired.config = Err(Health::stalled("TooManyConnectors", message).into());
+        desired.config = Err(Health::stalled(Reason::TooManyConnectors, message).into());
     }
     all
 }
@@ -399,5 +400,5 @@ fn all_desired<'r>(
 }
 
 fn waiting(connect: &str, cause: &str) -> Health {
-    Health::reconciling("WaitingForConnect", format!("KafkaConnect {connect} {cause}"))
+    Health::reconciling(Reason::WaitingForConnect, format!("KafkaConnect {connect} {cause}"))
 }

@@ -16,6 +16,7 @@ use super::sync::ValueSync;
 use super::values::revocation;
 use crate::condition::Health;
 use crate::connect::runtime::Runtime;
+use crate::reason::Reason;
 
 /// How long after a change Connect may still report the status from before it.
 const SETTLING: SignedDuration = SignedDuration::from_secs(2);
@@ -152,12 +153,12 @@ impl Session {
             return applying();
         }
         let message = "waiting for the kubelets to deliver the referenced values to all workers";
-        Health::reconciling("WaitingForSecrets", message)
+        Health::reconciling(Reason::WaitingForSecrets, message)
     }
 }
 
 fn applying() -> Health {
-    Health::reconciling("Applying", "validating and applying the config")
+    Health::reconciling(Reason::Applying, "validating and applying the config")
 }
 
 fn foreign(name: &str) -> Health {
@@ -166,5 +167,5 @@ fn foreign(name: &str) -> Health {
          take it over with the annotation {}: \"true\"",
         barnabas_crds::connector::ADOPT
     );
-    Health::stalled("ConnectorExists", message)
+    Health::stalled(Reason::ConnectorExists, message)
 }

@@ -9,6 +9,7 @@ use super::desired::Desired;
 use super::plan::state_of;
 use crate::condition::Health;
 use crate::connect::redact::Redactor;
+use crate::reason::Reason;
 
 const TASKS_MAX: usize = 64;
 /// The shortest time between two changes of a reported lag, and the longest that one is outdated.
@@ -55,28 +56,30 @@ pub(super) fn health(desired: &Desired, live: &Connector, redactor: Option<&Reda
     };
     if let Some(cause) = cause(&live.status, redactor) {
         return Health::stalled(
-            "ConnectorFailed",
+            Reason::ConnectorFailed,
             format!("the connector failed: {cause}. {next}"),
         );
     }
     let failed = live.tasks.iter().find_map(|(id, task)| Some((id, cause(task, redactor)?)));
     if let Some((id, cause)) = failed {
-        return Health::stalled("TaskFailed", format!("task {id} failed: {cause}. {next}"));
+        return Health::stalled(Reason::TaskFailed, format!("task {id} failed: {cause}. {next}"));
     }
     let (target, state) = (state_of(desired.state), live.status.state);
     if state != target {
         let message = format!("the connector is {}, not {} yet", state.name(), target.name());
-        return Health::reconciling("Starting", message);
+        return Health::reconciling(Reason::Starting, message);
     }
     let (reached, all) =
         (live.tasks.values().filter(|it| it.state == target).count(), live.tasks.len());
     let message = format!("{reached} of {all} tasks are {}", target.name().to_lowercase());
     match (desired.state, desired.without_tasks) {
-        (TargetState::Stopped, _) => Health::ready("Stopped", "the connector is stopped"),
-        _ if reached < all => Health::reconciling("Starting", message),
-        (TargetState::Paused, _) => Health::ready("Paused", message),
-        (TargetState::Running, Some(advice)) if all == 0 => Health::reconciling("NoTasks", advice),
-        (TargetState::Running, _) => Health::ready("Running", message),
+        (TargetState::Stopped, _) => Health::ready(Reason::Stopped, "the connector is stopped"),
+        _ if reached < all => Health::reconciling(Reason::Starting, message),
+        (TargetState::Paused, _) => Health::ready(Reason::Paused, message),
+        (TargetState::Running, Some(advice)) if all == 0 => {
+            Health::reconciling(Reason::NoTasks, advice)
+        }
+        (TargetState::Running, _) => Health::ready(Reason::Running, message),
     }
 }
 

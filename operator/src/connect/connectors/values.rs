@@ -13,10 +13,11 @@ use kube::ResourceExt;
 use super::desired::{Problem, Template};
 use super::references::{Form, Part, Reference, is_key_character};
 use crate::condition::Health;
-use crate::connect::owned::{SecretData, TRYING_AGAIN};
+use crate::connect::owned::SecretData;
 use crate::connect::redact::Redactor;
 use crate::connect::runtime::{PROVIDER, Runtime, VALUES_MOUNT, is_public};
 use crate::java::escape_jaas;
+use crate::reason::Reason;
 
 /// The file whose content changes with every write, and shows what a worker sees.
 pub(super) const REVISION: &str = "revision";
@@ -164,7 +165,7 @@ impl Values {
         if *form == Form::Cluster && !runtime.client.contains_key(key) {
             let keys = Vec::from_iter(runtime.client.keys().map(String::as_str)).join(", ");
             let message = format!("the cluster has no client setting {key}: use one of {keys}");
-            return Some(Err(Health::stalled("InvalidConfig", message)));
+            return Some(Err(Health::stalled(Reason::InvalidConfig, message)));
         }
         if *form == Form::Cluster && is_public(key) {
             return runtime.client.get(key).cloned().map(Ok);
@@ -173,20 +174,21 @@ impl Values {
             Ok(file) if *form == Form::File => return Some(Ok(format!("{VALUES_MOUNT}/{file}"))),
             Ok(file) => return Some(Ok(provider_reference(file))),
             Err(Unresolved::NoSecret) => {
-                ("SecretNotFound", format!("Secret {secret} does not exist: create it"))
+                (Reason::SecretNotFound, format!("Secret {secret} does not exist: create it"))
             }
             Err(Unresolved::Unreadable) => {
                 let message = format!("the operator cannot read Secret {secret}; see its log");
-                return Some(Err(Health::reconciling(TRYING_AGAIN, message)));
+                return Some(Err(Health::reconciling(Reason::TryingAgain, message)));
             }
             Err(Unresolved::NoKey) => {
-                ("SecretNotFound", format!("Secret {secret} has no key {key}: add it"))
+                (Reason::SecretNotFound, format!("Secret {secret} has no key {key}: add it"))
             }
-            Err(Unresolved::NotText) => {
-                ("InvalidConfig", format!("{key} of Secret {secret} is not UTF-8: use secretFile"))
-            }
+            Err(Unresolved::NotText) => (
+                Reason::InvalidConfig,
+                format!("{key} of Secret {secret} is not UTF-8: use secretFile"),
+            ),
             Err(Unresolved::TooLarge) => (
-                "SecretsTooLarge",
+                Reason::SecretsTooLarge,
                 format!(
                     "the values that this KafkaConnect's connectors reference exceed {} KiB: move \
                      connectors to another KafkaConnect",
@@ -242,7 +244,7 @@ fn not_allowed(secret: &str, runtime: &Runtime) -> Health {
         "connectors may not use Secret {secret}: add it to secrets of KafkaConnect {}{tenant}",
         runtime.connect.name_any()
     );
-    Health::stalled("SecretNotAllowed", message)
+    Health::stalled(Reason::SecretNotAllowed, message)
 }
 
 fn content(reference: &Reference, source: Option<&SecretData>) -> Result<Vec<u8>, Unresolved> {

@@ -12,6 +12,7 @@ use crate::condition::Health;
 use crate::connect::owned::Parent;
 use crate::connect::runtime::{ClientProperties, mirror_alias_prefix};
 use crate::connections::ClusterTrust;
+use crate::reason::Reason;
 use crate::tenant::{Grant, PrefixScope};
 use crate::view::ClusterView;
 
@@ -40,13 +41,13 @@ pub(super) fn login(cluster: &ClusterView, is_tenant: bool) -> Result<Login<'_>,
                 "waiting for all brokers of KafkaCluster {name} to have a listener for workers: \
                  see the cluster's conditions"
             );
-            return Health::reconciling("WaitingForCluster", message);
+            return Health::reconciling(Reason::WaitingForCluster, message);
         }
         let message = format!(
             "KafkaCluster {name} has no listener for workers: add one with tls: true and \
              authentication: {{type: scram-sha-512}}"
         );
-        Health::stalled("NoListener", message)
+        Health::stalled(Reason::NoListener, message)
     })
 }
 

@@ -18,12 +18,13 @@ use super::pod::{Pods, template_fingerprint};
 use super::{objects, properties};
 use crate::condition::Health;
 use crate::connect::context::Context;
-use crate::connect::owned::{Parent, SecretData, TRYING_AGAIN, failure, secret_data};
+use crate::connect::owned::{Parent, SecretData, failure, secret_data};
 use crate::connect::runtime::ClientProperties;
 use crate::connect::topics::{self, InternalTopic};
 use crate::k8s::apply::delete;
 use crate::k8s::secret::has_owner_label;
 use crate::key::ClusterKey;
+use crate::reason::Reason;
 use crate::tenant::Grant;
 use crate::view::ClusterView;
 use crate::{MANAGER, java};
@@ -114,7 +115,8 @@ async fn client_properties(
     let user = access::user((connect, names), type_, target.storage, target.grant);
     let user = parent.ensure(&context.client, user).await?;
     let name = user.name_any();
-    let waiting = || Health::reconciling("WaitingForUser", format!("waiting for KafkaUser {name}"));
+    let waiting =
+        || Health::reconciling(Reason::WaitingForUser, format!("waiting for KafkaUser {name}"));
     if !is_ready(&user)? && target.found.is_none() {
         return Err(waiting());
     }
@@ -170,7 +172,7 @@ fn is_ready(user: &KafkaUser) -> Result<bool, Health> {
             user.name_any(),
             stalled.message
         );
-        return Err(Health::stalled("UserStalled", message));
+        return Err(Health::stalled(Reason::UserStalled, message));
     }
     Ok(conditions.any(|condition| condition.type_ == READY))
 }
@@ -179,7 +181,7 @@ fn is_ready(user: &KafkaUser) -> Result<bool, Health> {
 pub(super) fn waiting_for_cluster(key: &ClusterKey) -> Health {
     let ClusterKey { namespace, cluster } = key;
     let message = format!("waiting for KafkaCluster {cluster} in namespace {namespace}");
-    Health::reconciling("WaitingForCluster", message)
+    Health::reconciling(Reason::WaitingForCluster, message)
 }
 
 /// Returns the revision of the configuration files.
@@ -191,7 +193,10 @@ async fn write_secrets(
 ) -> Result<String, Health> {
     let client = &context.client;
     let failed = |error: &dyn std::error::Error| {
-        Health::reconciling(TRYING_AGAIN, format!("cannot issue the REST certificate: {error}"))
+        Health::reconciling(
+            Reason::TryingAgain,
+            format!("cannot issue the REST certificate: {error}"),
+        )
     };
     let name = names.tls_secret();
     let before = parent.read_secret(client, &name).await?;

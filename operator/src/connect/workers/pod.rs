@@ -28,13 +28,14 @@ use crate::fingerprint;
 use crate::k8s::pods::MainContainer;
 use crate::k8s::security::{container_context, pod_context};
 use crate::k8s::{pod_template, quantity};
+use crate::reason::Reason;
 
 /// Pod annotation with the fingerprint of the template and the configuration files.
 pub(super) const TEMPLATE: &str = "kafka.barnabas.dev/template";
 /// Annotation of a StatefulSet whose image volumes the spec requested.
 pub(super) const IMAGE_VOLUMES: &str = "kafka.barnabas.dev/image-volumes";
 pub(super) const WORKER_CONTAINER: MainContainer =
-    MainContainer { name: "connect", failure_reason: "WorkerFailed" };
+    MainContainer { name: "connect", failure_reason: Reason::WorkerFailed };
 /// The start of the names of plugin containers and volumes.
 pub(super) const PLUGIN_PREFIX: &str = "plugin-";
 /// The port of the JMX exporter, as in Strimzi.
@@ -104,7 +105,7 @@ impl Pods<'_> {
         match plugins.find(|plugin| !self.has_image_volumes && plugin.directory().is_empty()) {
             None => Ok(()),
             Some(plugin) => Err(Health::stalled(
-                "InvalidPlugin",
+                Reason::InvalidPlugin,
                 format!(
                     "plugin {} has the path /, which requires image volumes: put its files in a \
                      directory of an image with cp, or set pluginMount: ImageVolume",
@@ -121,7 +122,7 @@ impl Pods<'_> {
             return Ok(());
         }
         let message = "Kubernetes has image volumes disabled: set pluginMount: InitContainer";
-        Err(Health::stalled("InvalidPlugin", message))
+        Err(Health::stalled(Reason::InvalidPlugin, message))
     }
 
     /// The template. `revision` is that of the configuration files.

@@ -9,6 +9,7 @@ use crate::condition::Health;
 use crate::connect::registry::{is_registry, needs_registry};
 use crate::connect::runtime::{ClientProperties, PROVIDER, VALUES_MOUNT};
 use crate::java;
+use crate::reason::Reason;
 use crate::tenant::name_list;
 
 /// The directory of the Secret with the configuration files.
@@ -49,7 +50,7 @@ type Properties = BTreeMap<String, String>;
 /// The defaults with `spec.config` applied.
 pub(super) fn user_settings(spec: &KafkaConnectSpec) -> Result<Properties, Health> {
     let invalid = |names: String, advice: &str| {
-        Err(Health::stalled("InvalidConfig", format!("config has {names}: {advice}")))
+        Err(Health::stalled(Reason::InvalidConfig, format!("config has {names}: {advice}")))
     };
     if let Some(names) = name_list(spec.config.keys().filter(|name| is_managed(name))) {
         return invalid(names, "the operator sets these, so remove them");

@@ -24,13 +24,14 @@ use super::tenancy::{self, Request};
 use super::{files, status};
 use crate::condition::Health;
 use crate::connect::context::{Context, Stores};
-use crate::connect::owned::{Parent, TRYING_AGAIN, failure};
+use crate::connect::owned::{Parent, failure};
 use crate::connect::redact::Redactor;
 use crate::connect::runtime::{AccessScope, Availability, ClientProperties, Runtime, is_public};
 use crate::event::error_text;
 use crate::k8s::apply::restart_pod;
 use crate::k8s::patch;
 use crate::key::ClusterKey;
+use crate::reason::Reason;
 use crate::tenant::expects_enforcement;
 use crate::view::ClusterView;
 
@@ -115,7 +116,7 @@ impl<'a> Workers<'a> {
             let health = if is_transient { health.unobserved_for(Duration::ZERO) } else { health };
             Outcome { health, status: before.clone(), availability }
         });
-        if health.reconciling == Some(TRYING_AGAIN) {
+        if health.reconciling == Some(Reason::TryingAgain) {
             self.context.metrics.failures.with_label_values(&["KafkaConnect"]).inc();
         }
         let hibernation =
@@ -172,7 +173,7 @@ impl<'a> Workers<'a> {
                 "StatefulSet {} was created for another KafkaCluster: delete it",
                 self.names.workers()
             );
-            return Err(Health::stalled("NameTaken", message));
+            return Err(Health::stalled(Reason::NameTaken, message));
         }
         let request = Request {
             connect,

@@ -9,6 +9,7 @@ use super::pod::{PLUGIN_PREFIX, WORKER_CONTAINER};
 use crate::condition::Health;
 use crate::connect::redact::Redactor;
 use crate::k8s::pods::{self, PodState};
+use crate::reason::Reason;
 
 /// How long a running worker may fail its health check before the cause is reported.
 const JOIN_MAX: SignedDuration = SignedDuration::from_mins(2);
@@ -24,11 +25,11 @@ pub(super) fn health(
     let message = format!("{ready} of {replicas} workers are ready");
     let is_rolling = updated < observed.len();
     let health = if replicas == 0 && observed.is_empty() {
-        Health::ready("ScaledToZero", "replicas is 0, so no connector runs")
+        Health::ready(Reason::ScaledToZero, "replicas is 0, so no connector runs")
     } else if ready > 0 && (ready >= replicas || is_rolling) {
-        Health::ready("Running", message)
+        Health::ready(Reason::Running, message)
     } else {
-        Health::reconciling("Starting", message)
+        Health::reconciling(Reason::Starting, message)
     };
     if let Some(problem) = observed.iter().find_map(|it| problem(it, redactor, now)) {
         return health.with_failure(problem);
@@ -36,13 +37,12 @@ pub(super) fn health(
     if !is_rolling {
         return health;
     }
-    health.or_reconciling("Rolling", format!("{updated} of {replicas} workers are updated"))
+    health.or_reconciling(Reason::Rolling, format!("{updated} of {replicas} workers are updated"))
 }
 
 /// Whether stopped brokers can explain `health`. Workers crash or fail their checks without Kafka.
 pub(super) fn may_need_kafka(health: &Health) -> bool {
-    health.reconciling.is_some()
-        || health.stalled.as_deref() == Some(WORKER_CONTAINER.failure_reason)
+    health.reconciling.is_some() || health.stalled == Some(WORKER_CONTAINER.failure_reason)
 }
 
 fn problem(observed: &ObservedPod, redactor: &Redactor, now: Timestamp) -> Option<Health> {
@@ -53,7 +53,7 @@ fn problem(observed: &ObservedPod, redactor: &Redactor, now: Timestamp) -> Optio
              a cp command",
             redactor.last_line(&cause)
         );
-        return Some(Health::stalled("PluginFailed", message));
+        return Some(Health::stalled(Reason::PluginFailed, message));
     }
     let (reason, cause) = match pods::phase(pod, WORKER_CONTAINER, now) {
         PodState::Delayed | PodState::Starting
@@ -62,17 +62,17 @@ fn problem(observed: &ObservedPod, redactor: &Redactor, now: Timestamp) -> Optio
             pods::obstacle(pod, WORKER_CONTAINER, now, None)?
         }
         PodState::Stuck => pods::stuck(pod, WORKER_CONTAINER)?,
-        PodState::Unschedulable => ("Unschedulable".to_owned(), pods::unschedulable(pod)?),
-        PodState::Lost => ("NodeLost".to_owned(), "its Kubernetes node is unreachable".to_owned()),
+        PodState::Unschedulable => (Reason::Unschedulable, pods::unschedulable(pod)?),
+        PodState::Lost => (Reason::NodeLost, "its Kubernetes node is unreachable".to_owned()),
         PodState::Ready if pods::runs_for(pod, WORKER_CONTAINER, now)? > JOIN_MAX => {
             let cause = format!("the health check fails: {}", observed.error.as_ref()?);
-            (WORKER_CONTAINER.failure_reason.to_owned(), cause)
+            (WORKER_CONTAINER.failure_reason, cause)
         }
         _ => return None,
     };
     // A crashing worker alternates between two container states.
-    let is_crash = reason == "CrashLoopBackOff";
-    let reason = if is_crash { WORKER_CONTAINER.failure_reason.to_owned() } else { reason };
+    let is_crash = reason == Reason::CrashLoopBackOff;
+    let reason = if is_crash { WORKER_CONTAINER.failure_reason } else { reason };
     let cause = redactor.last_line(&cause);
     Some(Health::stalled(reason, format!("pod {name}: {cause}. See its log and Events")))
 }

@@ -11,6 +11,7 @@ use super::needs::Needs;
 use crate::condition::Health;
 use crate::connect::patterns::matches_any;
 use crate::connect::runtime::AccessScope;
+use crate::reason::Reason;
 use crate::tenant::{Grant, PrefixScope, Violation, name_list};
 
 /// A KafkaConnect with what its admission depends on.
@@ -36,7 +37,7 @@ pub(super) fn admit(request: &Request<'_>, scope: &AccessScope) -> Result<Connec
              {} to set connect in the KafkaTenant that selects it",
             connect.spec.cluster_ref.name
         );
-        return Err(Health::stalled("ConnectNotGranted", message));
+        return Err(Health::stalled(Reason::ConnectNotGranted, message));
     };
     let storage = chosen_storage(connect).unwrap_or_else(|| {
         let namespace = connect.namespace().unwrap_or_default();
@@ -81,7 +82,7 @@ fn foreign_images(needs: &Needs, rules: &TenantConnect) -> Option<Violation> {
          to connect.images of the KafkaTenant",
         listed(&rules.images)
     );
-    Some(Violation { rule: "ImageNotGranted", message })
+    Some(Violation { rule: Reason::ImageNotGranted, message })
 }
 
 fn foreign_secrets(
@@ -96,7 +97,7 @@ fn foreign_secrets(
          ask for it to be added to connect.secrets of the KafkaTenant",
         listed(&rules.secrets)
     );
-    Some(Violation { rule: "SecretNotGranted", message })
+    Some(Violation { rule: Reason::SecretNotGranted, message })
 }
 
 fn foreign_settings(needs: &Needs, rules: &TenantConnect) -> Option<Violation> {
@@ -107,7 +108,7 @@ fn foreign_settings(needs: &Needs, rules: &TenantConnect) -> Option<Violation> {
          be added to connect.podSettings of the KafkaTenant",
         name_list(&missing)?
     );
-    Some(Violation { rule: "PodSettingNotGranted", message })
+    Some(Violation { rule: Reason::PodSettingNotGranted, message })
 }
 
 /// Affinity needs no rule, because it can only narrow the node selector.
@@ -132,7 +133,7 @@ fn scheduling(connect: &KafkaConnect, rules: &TenantConnect) -> Option<Violation
         }
     }
     let message = format!("the KafkaTenant restricts template: {}", fixes.join("; "));
-    (!fixes.is_empty()).then_some(Violation { rule: "SchedulingNotGranted", message })
+    (!fixes.is_empty()).then_some(Violation { rule: Reason::SchedulingNotGranted, message })
 }
 
 /// Sidecar injectors take images and Secrets from annotations.
@@ -143,7 +144,7 @@ fn annotations(connect: &KafkaConnect) -> Option<Violation> {
         "pod annotations could add images and Secrets outside the grant: remove {names} from \
          template.metadata.annotations"
     );
-    Some(Violation { rule: "AnnotationsNotGranted", message })
+    Some(Violation { rule: Reason::AnnotationsNotGranted, message })
 }
 
 /// Existing workers take priority, then older resources. Lowering the limit only blocks growth.
@@ -163,7 +164,7 @@ fn too_many_replicas(request: &Request<'_>, rules: &TenantConnect) -> Option<Vio
             "this namespace may run {limit} workers, and its other KafkaConnects request {used}: \
              lower replicas, or ask for a higher connect.maxReplicas in the KafkaTenant"
         );
-        Violation { rule: "ReplicaLimit", message }
+        Violation { rule: Reason::ReplicaLimit, message }
     })
 }
 
@@ -178,7 +179,7 @@ fn foreign_storage(storage: &ConnectStorage, grant: &Grant) -> Option<Violation>
             storage.topics().join(", "),
             grant.topic_prefixes()
         );
-        Violation { rule: "StoragePrefix", message }
+        Violation { rule: Reason::StoragePrefix, message }
     })
 }
 

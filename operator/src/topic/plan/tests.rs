@@ -11,6 +11,7 @@ use super::super::tenancy::confine;
 use super::super::validate::{Topic, superseded, validate};
 use super::{Requests, THROTTLED_REPLICAS, TopicStep, gather, only_throttles, plan, rejected};
 use crate::kafka::{ApiError, Assignment, ConfigChange, Partition, TopicState};
+use crate::reason::Reason;
 use crate::tenant::{Grant, tenant};
 
 pub(crate) fn resource(spec: &Value) -> Arc<KafkaTopic> {
@@ -109,7 +110,7 @@ fn adopts_topic_only_if_spec_lists_all_configs() {
     let found =
         observed(2, &[("retention.ms", "-1"), ("segment.ms", "9"), (THROTTLED_REPLICAS[0], "*")]);
     let TopicStep::Stall { reason, message } = plan(&new, &found) else { panic!() };
-    assert_eq!(reason, "ConfigsNotInSpec");
+    assert_eq!(reason, Reason::ConfigsNotInSpec);
     assert!(message.ends_with("Missing from the spec: segment.ms=9"), "{message}");
     // Configs in the spec are set to the spec's value.
     let TopicStep::Change { configs, .. } = plan(&new, &observed(2, &[("retention.ms", "-1")]))
@@ -142,7 +143,7 @@ fn partition_decrease_stalls_with_advice() {
     let TopicStep::Stall { reason, message } = plan(&topic(&spec()), &observed(4, &[])) else {
         panic!()
     };
-    assert_eq!(reason, "PartitionsCannotDecrease");
+    assert_eq!(reason, Reason::PartitionsCannotDecrease);
     assert!(message.contains("set partitions: 4"), "{message}");
 }
 
@@ -155,11 +156,11 @@ fn rejection_reports_kafka_error() {
     let TopicStep::Stall { reason, message } = rejected(&rejection, &observed(1, &[])) else {
         panic!()
     };
-    assert_eq!(reason, "InvalidConfig");
+    assert_eq!(reason, Reason::InvalidConfig);
     assert!(message.contains("retention.ms is too small"), "{message}");
     let rejection = ApiError { code: ErrorCode::POLICY_VIOLATION, ..rejection };
     let step = rejected(&rejection, &observed(1, &[]));
-    assert!(matches!(step, TopicStep::Stall { reason, .. } if reason == "PolicyViolation"));
+    assert!(matches!(step, TopicStep::Stall { reason, .. } if reason == Reason::PolicyViolation));
     let rejection = ApiError { code: ErrorCode::TOPIC_DELETION_DISABLED, message: String::new() };
     let TopicStep::Stall { message, .. } = rejected(&rejection, &observed(1, &[])) else {
         panic!()
@@ -244,7 +245,7 @@ fn too_few_brokers_waits_or_stalls() {
     absent.brokers.pop_last();
     assert!(matches!(plan(&with_replicas(3), &absent), TopicStep::Wait { .. }));
     let TopicStep::Stall { reason, message } = plan(&with_replicas(4), &absent) else { panic!() };
-    assert_eq!(reason, "NotEnoughBrokers");
+    assert_eq!(reason, Reason::NotEnoughBrokers);
     assert!(message.contains("lower replicas, or add brokers"), "{message}");
     assert!(matches!(plan(&with_replicas(4), &observed(1, &[])), TopicStep::Stall { .. }));
 }
@@ -264,7 +265,10 @@ fn raises_min_isr_after_adding_replicas() {
         }
     };
     set(&mut found, &[0]);
-    assert!(matches!(plan(&desired, &found), TopicStep::Wait { reason: "MovingReplicas", .. }));
+    assert!(matches!(
+        plan(&desired, &found),
+        TopicStep::Wait { reason: Reason::MovingReplicas, .. }
+    ));
     set(&mut found, &[0, 1]);
     let TopicStep::Change { configs, .. } = plan(&desired, &found) else { panic!() };
     assert_eq!(configs["min.insync.replicas"].as_deref(), Some("2"));
@@ -393,7 +397,7 @@ fn placement_racks_restrict_brokers() {
     unknown.topics.clear();
     unknown.brokers.insert(12, None);
     let TopicStep::Wait { reason, message } = plan(&in_b, &unknown) else { panic!() };
-    assert_eq!(reason, "WaitingForRacks");
+    assert_eq!(reason, Reason::WaitingForRacks);
     assert!(message.contains("the racks of brokers 12 are unknown"), "{message}");
 }
 
@@ -404,10 +408,10 @@ fn invalid_placement_stalls() {
         other => panic!("{other:?}"),
     };
     let (reason, message) = stalled(&placed(|spec| spec["placement"]["pools"] = json!(["huge"])));
-    assert_eq!(reason, "UnknownPool");
+    assert_eq!(reason, Reason::UnknownPool);
     assert!(message.ends_with("correct placement.pools (available: large, small)"), "{message}");
     let (reason, message) = stalled(&placed(|spec| spec["replicas"] = json!(4)));
-    assert_eq!(reason, "NotEnoughBrokers");
+    assert_eq!(reason, Reason::NotEnoughBrokers);
     assert!(message.contains("4 replicas and its placement has 3 brokers"), "{message}");
 }
 

@@ -130,7 +130,7 @@ async fn reserves_schemas_topic_only_with_registry() {
     let (mut worker, _) = worker(Vec::new()).await;
     let [schemas, other] =
         [SCHEMAS_TOPIC, "_other"].map(|it| validate(&Arc::new(topic(it, &in_sync()))));
-    assert_eq!(worker.reserved(&schemas).unwrap().stalled.unwrap(), "InternalTopic");
+    assert_eq!(worker.reserved(&schemas).unwrap().stalled.unwrap(), Reason::InternalTopic);
     assert_eq!(worker.reserved(&other), None);
     let (clusters, mut writer) = reflector::store();
     writer.apply_watcher_event(&Event::Apply(crate::cluster::fixtures::resource()));

@@ -12,6 +12,7 @@ use super::super::step::TopicStep;
 use super::super::validate::{Topic, validate};
 use super::status;
 use crate::kafka::ApiError;
+use crate::reason::Reason;
 
 #[test]
 fn topic_in_sync_is_ready() {
@@ -103,7 +104,7 @@ fn stays_ready_with_planned_reassignment() {
 #[test]
 fn stays_ready_during_reassignment() {
     let topic = validate(&resource(&json!({"clusterRef": {"name": "events"}})));
-    let step = TopicStep::Wait { reason: "MovingReplicas", message: String::new() };
+    let step = TopicStep::Wait { reason: Reason::MovingReplicas, message: String::new() };
     let status = status(&topic, &observed(3, &[]), &step, Timestamp::UNIX_EPOCH);
     assert_eq!(status.conditions[0].status, "True");
     assert_eq!(status.conditions[1].reason, "MovingReplicas");

@@ -1,5 +1,6 @@
 use super::*;
 use crate::condition::Health;
+use crate::reason::Reason;
 use crate::usage::{ReplicaSize, TopicUsage};
 
 const MIB: u64 = 1 << 20;
@@ -11,7 +12,11 @@ struct Topics(UsageReporter, Vec<KafkaTopicStatus>);
 impl Topics {
     fn new(count: usize) -> Self {
         let status = KafkaTopicStatus {
-            conditions: Health::ready("InSync", "").conditions(&[], None, Timestamp::UNIX_EPOCH),
+            conditions: Health::ready(Reason::InSync, "").conditions(
+                &[],
+                None,
+                Timestamp::UNIX_EPOCH,
+            ),
             topic_name: Some("orders".into()),
             topic_id: Some("id".into()),
             partitions: Some(1),

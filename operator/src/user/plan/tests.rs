@@ -200,7 +200,7 @@ fn reconciles_and_releases_group_configs() {
     let Some(UserStep::Stall { reason, .. }) = obstacle(&user, &observed) else {
         panic!("expected a stall")
     };
-    assert_eq!(reason, "GroupNotAllowed");
+    assert_eq!(reason, Reason::GroupNotAllowed);
     let change = changed(plan(&user, &observed, Some(PASSWORD)));
     assert!(change.groups["own"].values().all(Option::is_none));
 }
@@ -209,19 +209,19 @@ fn reconciles_and_releases_group_configs() {
 fn adopts_existing_user_only_if_lossless() {
     let reason =
         |user: &User, observed: &ObservedUsers, password| match plan(user, observed, password) {
-            UserStep::Stall { reason, message } => (reason, message),
+            UserStep::Stall { reason, message } => (reason.to_string(), message),
             other => (String::new(), format!("{other:?}")),
         };
     let with_acls = user(&json!({"acls": acls()}));
     let (why, message) = reason(&user(&json!({})), &converged(&with_acls), Some(PASSWORD));
-    assert_eq!(why, "UserExists");
+    assert_eq!(why, Reason::UserExists);
     assert!(message.contains("has 5 ACLs that are not in spec.acls"), "{message}");
     // Another password would lock out the clients of this user.
     let mut observed = empty();
     let credential = BTreeMap::from([(ScramMechanism::Sha512, 4096)]);
     observed.credentials.insert("app".to_owned(), credential);
     let (why, message) = reason(&with_acls, &observed, Some(PASSWORD));
-    assert!(why == "UserExists" && message.contains("has a password"), "{message}");
+    assert!(why == Reason::UserExists && message.contains("has a password"), "{message}");
     let chosen = ExpectedPassword { is_chosen: true, ..PASSWORD };
     let (why, message) = reason(&with_acls, &observed, Some(chosen));
     assert!(why.is_empty(), "{message}");
@@ -245,7 +245,7 @@ fn deletion_revokes_everything() {
 fn acls_wait_for_broker_authorizer() {
     let with_acls = user(&json!({"acls": acls()}));
     let step = plan(&with_acls, &ObservedUsers::default(), Some(PASSWORD));
-    assert!(matches!(step, UserStep::Wait { reason: "WaitingForCluster", .. }), "{step:?}");
+    assert!(matches!(step, UserStep::Wait { reason: Reason::WaitingForCluster, .. }), "{step:?}");
     let change = changed(plan(&user(&json!({})), &ObservedUsers::default(), Some(PASSWORD)));
     assert!(change.password.is_some());
 }
@@ -253,12 +253,11 @@ fn acls_wait_for_broker_authorizer() {
 #[test]
 fn waits_for_controller_authorizer() {
     let reason = |code: ErrorCode| match rejected(&ApiError { code, message: String::new() }) {
-        UserStep::Wait { reason, .. } => reason.to_owned(),
-        UserStep::Stall { reason, .. } => reason,
+        UserStep::Wait { reason, .. } | UserStep::Stall { reason, .. } => reason,
         other => panic!("{other:?}"),
     };
-    assert_eq!(reason(ErrorCode::SECURITY_DISABLED), TRYING_AGAIN);
-    assert_eq!(reason(ErrorCode::INVALID_REQUEST), "Refused");
+    assert_eq!(reason(ErrorCode::SECURITY_DISABLED), Reason::TryingAgain);
+    assert_eq!(reason(ErrorCode::INVALID_REQUEST), Reason::Refused);
 }
 
 #[test]

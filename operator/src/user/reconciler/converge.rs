@@ -18,7 +18,7 @@ use super::super::restriction::restriction;
 use super::super::secrets::{
     CachedSecret, ClusterInfo, PreparedSecrets, RECHECK_MAX, valid_passwords,
 };
-use super::super::step::{TRYING_AGAIN, UserChange, UserStep, applies_spec};
+use super::super::step::{UserChange, UserStep, applies_spec};
 use super::super::validate::User;
 use super::records::{has_finalizer, is_deleted};
 use super::report::{UserReport, conflict_health};
@@ -27,6 +27,7 @@ use crate::condition::Health;
 use crate::failure::ReconcileError;
 use crate::k8s::patch;
 use crate::kafka::ApiError;
+use crate::reason::Reason;
 use crate::tenant::Admissions;
 use crate::user::ownership::{self, Entity};
 use crate::user::password_update::{password_updates, publish_secrets};
@@ -238,7 +239,7 @@ impl UserReconciler {
                      authentication again",
                     user.name
                 );
-                step = UserStep::Wait { reason: "WaitingForCluster", message };
+                step = UserStep::Wait { reason: Reason::WaitingForCluster, message };
             }
             let status_inputs = (open, self.secrets.expires(user));
             let mut report = UserReport::after(user, &step, observed, status_inputs, now);
@@ -311,7 +312,7 @@ impl UserReconciler {
                         "the API server rejected the finalizer, without which the user would \
                          outlive the resource: {cause}. Allow the finalizer"
                     );
-                    UserStep::stall("FinalizerRefused", message)
+                    UserStep::stall(Reason::FinalizerRefused, message)
                 }
             };
             let affected = due.iter().filter(|user| user.resource.uid() == uid && !user.is_leaving);
@@ -365,7 +366,7 @@ impl UserReconciler {
             // A rejected status blocks only its own resource.
             let cause = patch::permanent_rejection(error)?;
             let message = format!("the API server rejected the status update: {cause}");
-            let wait = UserStep::Wait { reason: TRYING_AGAIN, message };
+            let wait = UserStep::Wait { reason: Reason::TryingAgain, message };
             let affected = users.iter().filter(|user| user.resource.uid().as_ref() == Some(&uid));
             let affected = affected.filter(|user| !user.is_leaving);
             steps.extend(affected.map(|user| (user.name.clone(), wait.clone())));

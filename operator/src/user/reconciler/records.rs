@@ -19,13 +19,12 @@ use crate::condition::Health;
 use crate::failure::ReconcileError;
 use crate::k8s::api_server::is_retriable;
 use crate::managed::ManagedResource;
+use crate::reason::Reason;
 use crate::tenant::{Admissions, Warning, warn};
 use crate::user::ownership::{self, Claimant, Entity};
 
 /// Maximum number of deletions confirmed per reconciliation.
 const CONFIRMED_MAX: usize = 100;
-/// Reason of conditions and Events if a deleted user may keep its access.
-const NOT_RECORDED: &str = "RevocationNotRecorded";
 
 impl UserReconciler {
     /// Whether the resource has access that was not revoked yet. The finalizer is no proof, because
@@ -232,7 +231,7 @@ impl UserReconciler {
             self.key.namespace
         );
         let before = resource.status.as_ref().map_or(&[][..], |status| &status.conditions);
-        let warnings = [Warning { reason: NOT_RECORDED, message }];
+        let warnings = [Warning { reason: Reason::RevocationNotRecorded, message }];
         warn(&mut report.status.conditions, &warnings, before, now);
     }
 
@@ -247,7 +246,8 @@ impl UserReconciler {
         self.ledger.save().await?;
         let (cluster, namespace) = (&self.key.cluster, &self.key.namespace);
         let message = format!("there is no KafkaCluster {cluster} in namespace {namespace}");
-        let waiting = stopped.unwrap_or_else(|| Health::reconciling("WaitingForCluster", message));
+        let waiting =
+            stopped.unwrap_or_else(|| Health::reconciling(Reason::WaitingForCluster, message));
         // The operator may never get access to the namespace of a cluster that does not exist.
         let must_record = self.ledger.is_loaded() || self.context.cluster_exists(&self.key);
         let blocked = self.ledger.rejection().filter(|_| must_record).map(|reason| {
@@ -256,7 +256,7 @@ impl UserReconciler {
                  records the revocation for its return: {reason}. Allow it in namespace \
                  {namespace}, or remove the finalizer if the cluster's volumes are deleted"
             );
-            Health::stalled(NOT_RECORDED, message)
+            Health::stalled(Reason::RevocationNotRecorded, message)
         });
         let (now, mut reports) = (Timestamp::now(), Vec::new());
         for user in users {
@@ -288,7 +288,7 @@ impl UserReconciler {
                 "the operator may not read ConfigMaps in namespace {namespace}: if KafkaCluster \
                  {cluster} returns on its volumes, delete the user and its ACLs there"
             );
-            (EventType::Warning, NOT_RECORDED, note)
+            (EventType::Warning, "RevocationNotRecorded", note)
         };
         self.context.events.publish(resource, type_, reason, &note).await;
     }

@@ -9,9 +9,10 @@ use kube::ResourceExt;
 
 use super::super::plan::{self, ObservedUsers};
 use super::super::status;
-use super::super::step::{TRYING_AGAIN, UserStep};
+use super::super::step::UserStep;
 use super::super::validate::{User, is_tenant_oauth};
 use crate::condition::{self, Health};
+use crate::reason::Reason;
 use crate::tenant::Admissions;
 use crate::user::ownership::{Entity, Owner};
 
@@ -82,7 +83,7 @@ impl UserReport {
 
     /// Whether Kafka rejected a step with a transient error.
     pub(super) fn is_retrying(&self) -> bool {
-        self.status.conditions.iter().any(|condition| condition.reason == TRYING_AGAIN)
+        self.status.conditions.iter().any(|condition| condition.reason == Reason::TryingAgain)
     }
 
     /// Merges reports by resource. The least healthy user determines the status.
@@ -122,7 +123,7 @@ pub(super) fn conflict_health(user: &User, owner: &Owner) -> Health {
     let (name, Owner { name: owner, is_releasing }) = (&user.name, owner);
     if *is_releasing {
         let message = format!("waiting for KafkaUser {owner} to release user {name}");
-        return Health::reconciling("Changing", message);
+        return Health::reconciling(Reason::Changing, message);
     }
     let listed = &user.resource.spec.authentication.service_accounts;
     let advice = if listed.is_empty() {
@@ -134,7 +135,7 @@ pub(super) fn conflict_health(user: &User, owner: &Owner) -> Health {
         "user {name} belongs to KafkaUser {owner}, which claimed it first or is in the \
          KafkaCluster's namespace: {advice}"
     );
-    Health::stalled("UserTaken", message)
+    Health::stalled(Reason::UserTaken, message)
 }
 
 /// Whether two statuses are equal, ignoring transition times.

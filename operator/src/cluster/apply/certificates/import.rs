@@ -11,6 +11,7 @@ use crate::cluster::conflict::Conflict;
 use crate::cluster::resources::CLUSTER_ID;
 use crate::cluster::spec::Spec;
 use crate::condition::Health;
+use crate::reason::Reason;
 
 /// Writes the `entries` of a backed-up CA Secret, unless the cluster has CAs already.
 ///
@@ -51,7 +52,7 @@ pub(crate) async fn discard_leftover_cas(
             "Secret {name} has the CAs of an earlier cluster: set spec.clusterId to {id} if the \
              PVCs have its data, or delete the Secret"
         );
-        return Ok(Some(Health::stalled("ClusterIdMismatch", message)));
+        return Ok(Some(Health::stalled(Reason::ClusterIdMismatch, message)));
     }
     let patch = json!({"data": null, "metadata": {
         "resourceVersion": found.resource_version(),

@@ -9,6 +9,7 @@ use crate::cluster::resources::image_check::pod_name;
 use crate::cluster::spec::Spec;
 use crate::cluster::state::observed::Observed;
 use crate::condition::Health;
+use crate::reason::Reason;
 
 /// KafkaCluster annotation with an image that needs no check.
 pub(crate) const SKIP: &str = "kafka.barnabas.dev/skip-image-check";
@@ -47,7 +48,7 @@ pub(crate) fn withhold(
     let (image, old) = (spec.image.clone(), previous::settings(&spec, history));
     let Some(cause) = &unverified.failure else {
         let message = format!("pod {} is checking image {image}", pod_name(&old));
-        return (old, Health::reconciling("CheckingImage", message));
+        return (old, Health::reconciling(Reason::CheckingImage, message));
     };
     spec.image.clone_from(&old.image);
     spec.image_given = old.image_given;
@@ -63,17 +64,17 @@ pub(crate) fn withhold(
             "{held} is not applied, because image {image} may lack the console: use Barnabas 0.4 \
              or later, or remove spec.console. {skip}"
         );
-        return (spec, Health::stalled("ImageCheckFailed", message));
+        return (spec, Health::stalled(Reason::ImageCheckFailed, message));
     }
     // If the brokers do not respond, this is the only sign that the level may be raised.
     spec.runs_links |= old.runs_links;
     if spec.extensions == Some(Extensions::Disabled) {
         let message = format!("image {image} is held until {EXTENSIONS_FEATURE} is 0. {skip}");
-        return (spec, Health::reconciling("DisablingExtensions", message));
+        return (spec, Health::reconciling(Reason::DisablingExtensions, message));
     }
     let message = format!(
         "image {image} is held, because it may lack {EXTENSIONS_FEATURE}: use Barnabas 0.4 or \
          later, or set spec.extensions to Disabled. {skip}"
     );
-    (spec, Health::stalled("ImageCheckFailed", message))
+    (spec, Health::stalled(Reason::ImageCheckFailed, message))
 }

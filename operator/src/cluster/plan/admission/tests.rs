@@ -60,7 +60,7 @@ fn later_checks_examine_only_what_earlier_ones_admit() {
     let failure = Some("no such command".to_owned());
     checks.image = Some(Some(UnverifiedImage { feature: ImageFeature::Extensions, failure }));
     assert_eq!(next(&checks), (CheckKind::Bucket, false, true));
-    checks.bucket = Some(Some(Health::stalled("BucketCheckFailed", "access denied")));
+    checks.bucket = Some(Some(Health::stalled(Reason::BucketCheckFailed, "access denied")));
     assert_eq!(next(&checks), (CheckKind::Certificates, false, false));
 }
 
@@ -74,7 +74,7 @@ fn no_combination_of_holds_delays_revocation() {
         let failure = Some("failed".to_owned());
         let unverified = UnverifiedImage { feature: ImageFeature::Extensions, failure };
         checks.image = Some(has(0).then_some(unverified));
-        checks.bucket = Some(has(1).then(|| Health::stalled("BucketCheckFailed", "denied")));
+        checks.bucket = Some(has(1).then(|| Health::stalled(Reason::BucketCheckFailed, "denied")));
         let conflict = has(2).then(|| Conflict::SecretRejected { why: "quota".to_owned() });
         checks.certificates = Some(CertificateResult { conflict, ..Default::default() });
         let (admitted, holds) = admit_edit(&state, &checks, |raw| {
@@ -128,7 +128,7 @@ fn listener_becomes_internal_despite_wrong_address_of_another() {
 #[test]
 fn only_new_cluster_waits_for_bucket_check() {
     let running = ClusterState { observed: running(&cluster(|_| {})), ..ClusterState::default() };
-    let pending = Some(Health::reconciling("CheckingBucket", "checking"));
+    let pending = Some(Health::reconciling(Reason::CheckingBucket, "checking"));
     let checks = Checks { bucket: Some(pending), ..passed() };
     for (state, blocks) in [(ClusterState::default(), Blocks::Nodes), (running, Blocks::Nothing)] {
         let (admitted, holds) = admit_edit(&state, &checks, with_bucket).unwrap();

@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
 
-use barnabas_balancer::{Broker, Infeasible, Model, Partition, Reason, Scope, imbalance, plan};
+use barnabas_balancer::{
+    Broker, Infeasible, Model, Partition, Reason as MoveReason, Scope, imbalance, plan,
+};
 use barnabas_crds::Placement;
 use barnabas_crds::cluster::{BalancingMode, BalancingStatus, Imbalance};
 use jiff::SignedDuration;
@@ -14,11 +16,8 @@ use super::model::{is_internal, model};
 use super::view::{MoveView, id_list};
 use crate::cluster::state::moves::{Basis, Targets};
 use crate::placement::requirements::placing;
+use crate::reason::Reason;
 
-/// `Stalled` reason of an infeasible scale-in.
-const HOLD_REPLICAS: &str = "BrokersHoldReplicas";
-/// `Stalled` reason of an infeasible drain.
-const DRAIN_IMPOSSIBLE: &str = "DrainImpossible";
 /// The age at which a plan is refreshed for new sizes and rates.
 const AGE_MAX: SignedDuration = SignedDuration::from_secs(60);
 /// Growth below this does not outdate a plan.
@@ -158,7 +157,7 @@ impl PlanJob {
                         targets.can_scale_in = Some(true);
                     }
                     targets.required = plan.moves;
-                    targets.required.retain(|it| it.reason != Reason::Demotion);
+                    targets.required.retain(|it| it.reason != MoveReason::Demotion);
                     return;
                 }
                 Err(infeasible) => self.set_aside(&infeasible, targets),
@@ -191,7 +190,7 @@ impl PlanJob {
             let ids = id_list(&leaving);
             let message =
                 format!("brokers {ids} cannot be removed: {cause}, or restore the node pool");
-            targets.blocked = Some((HOLD_REPLICAS, message));
+            targets.blocked = Some((Reason::BrokersHoldReplicas, message));
             targets.can_scale_in = Some(false);
             return self.abandon_scale_in();
         }
@@ -201,7 +200,7 @@ impl PlanJob {
                  uncordon`",
                 id_list(&drained)
             );
-            targets.blocked.get_or_insert((DRAIN_IMPOSSIBLE, message));
+            targets.blocked.get_or_insert((Reason::DrainImpossible, message));
         } else {
             targets.deferred.get_or_insert_with(|| format!("cannot move replicas: {cause}"));
         }
@@ -231,7 +230,7 @@ impl PlanJob {
 
     fn plan_balance(&self, targets: &mut Targets) {
         let Some(Ok(plan)) = self.balance.map(|scope| plan(&self.model, scope)) else { return };
-        if !plan.moves.is_empty() && plan.moves.iter().all(|it| it.reason == Reason::Traffic) {
+        if !plan.moves.is_empty() && plan.moves.iter().all(|it| it.reason == MoveReason::Traffic) {
             let previous = self.previous.as_ref();
             let unmoved = previous.filter(|it| it.basis.assignments == self.basis.assignments);
             let since = unmoved.and_then(|it| it.traffic_skewed_since);

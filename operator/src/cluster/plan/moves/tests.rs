@@ -14,6 +14,7 @@ use crate::cluster::target::defaults::OFFSETS_REPLICAS;
 use crate::condition::Health;
 use crate::kafka::{Configs, THROTTLED_REPLICAS};
 use crate::placement::requirements::{Requirement, prefix_key};
+use crate::reason::Reason;
 use crate::usage::{Latency, ReplicaSize};
 
 const OFFSETS: &str = "__consumer_offsets";
@@ -169,7 +170,7 @@ fn infeasible_scale_in_moves_nothing() {
     world.cluster.leaving = [2].into();
     assert!(!world.reconcile());
     let (reason, message) = blocked(&world.state).unwrap();
-    assert_eq!(*reason, "BrokersHoldReplicas");
+    assert_eq!(*reason, Reason::BrokersHoldReplicas);
     assert!(message.starts_with("brokers 2 cannot be removed: partition t-"), "{message}");
     require(&mut world, Some(2), &[]);
     world.settle();
@@ -216,7 +217,7 @@ fn drain_moves_the_topics_that_it_can() {
         world = world.with(&format!("wide-{number}"), 1, &[0, 1, 2]);
     }
     world.settle();
-    assert_eq!((world.copies, blocked(&world.state).unwrap().0), (4, "DrainImpossible"));
+    assert_eq!((world.copies, blocked(&world.state).unwrap().0), (4, Reason::DrainImpossible));
 }
 
 #[test]
@@ -411,8 +412,8 @@ fn reports_progress_and_stays_ready() {
     let moves = reported.moves.as_ref().unwrap();
     assert_eq!((moves.active, moves.pending, moves.bytes_left), (6, 0, 40_000));
     assert_eq!((moves.throttle, moves.estimated_seconds), (Some(2_000), Some(20)));
-    let health = explain(Health::ready("BrokersReady", ""), &world.state, false);
-    assert_eq!((health.ready.0, health.reconciling), (true, Some("MovingReplicas")));
+    let health = explain(Health::ready(Reason::BrokersReady, ""), &world.state, false);
+    assert_eq!((health.ready.0, health.reconciling), (true, Some(Reason::MovingReplicas)));
     world.restart();
     assert_eq!(status(&world, Some(&reported)), reported);
     world.settle();

@@ -6,6 +6,7 @@ use super::super::roll::tests::healthy;
 use super::{KubeAction, Observed, check_not_moved, formed_before, marks, metadata_loss};
 use crate::cluster::fixtures::{running, three_node_cluster};
 use crate::cluster::target::Target;
+use crate::reason::Reason;
 
 fn claim(id: i32, marked: bool) -> (String, PersistentVolumeClaim) {
     let name = format!("data-events-brokers-{id}");
@@ -61,7 +62,7 @@ fn rejects_voter_pvcs_from_another_cluster() {
     assert_eq!(check_not_moved(&cluster, &observed), Ok(()));
     cluster.namespace = "copy".to_owned();
     let conflict = check_not_moved(&cluster, &observed).unwrap_err();
-    assert_eq!(conflict.reason(), "DisksOfAnotherCluster");
+    assert_eq!(conflict.reason(), Reason::DisksOfAnotherCluster);
     assert!(conflict.to_string().contains("of KafkaCluster kafka/events and"), "{conflict}");
     // A single voter contacts no peers.
     assert_eq!(check_not_moved(&cluster, &formed(&[0]).1), Ok(()));

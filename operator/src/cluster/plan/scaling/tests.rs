@@ -3,6 +3,7 @@ mod model;
 use self::model::Model;
 use crate::cluster::spec::scaling::quorum_size;
 use crate::cluster::state::volumes::is_marked_for_removal;
+use crate::reason::Reason;
 
 const REPLACEMENT: &str = "[{name: b, replicas: 3, firstNodeId: 100, storage: {class: fast}}]";
 
@@ -91,7 +92,7 @@ fn moves_nothing_until_replacements_have_joined() {
 fn stalls_if_replacement_needs_ids_of_old_pool() {
     let mut model = Model::new(&combined(3));
     let target = model.edit("[{name: b, replicas: 3}]");
-    assert_eq!(target.blocked.unwrap().0, "ScaleDownImpossible");
+    assert_eq!(target.blocked.unwrap().0, Reason::ScaleDownImpossible);
     assert!(target.cluster.leaving.is_empty());
     assert_eq!(model.voters(), [0, 1, 2]);
 }

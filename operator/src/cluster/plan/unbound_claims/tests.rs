@@ -5,6 +5,7 @@ use super::*;
 use crate::cluster::fixtures::{cluster, running, three_node_cluster};
 use crate::cluster::resources::build;
 use crate::cluster::target::Target;
+use crate::reason::Reason;
 
 const OLDEST: &str = "2026-11-21T11:59:59Z";
 const OLD: &str = "2026-11-21T12:00:00Z";
@@ -120,7 +121,7 @@ fn deletes_removed_pool_without_volumes() {
         .claims
         .insert("data-events-more-9".to_owned(), claim("data-events-more-9", "Bound", None));
     let (steps, stays) = abandoned(&cluster, &observed).unwrap();
-    assert_eq!((steps, stays.unwrap().reason()), (Vec::new(), "PoolHasDisks"));
+    assert_eq!((steps, stays.unwrap().reason()), (Vec::new(), Reason::PoolHasDisks));
 }
 
 #[test]

@@ -17,6 +17,7 @@ use crate::cluster::state::observed::Observed;
 use crate::cluster::status::{StatusInputs, health};
 use crate::cluster::target::Target;
 use crate::condition::Health;
+use crate::reason::Reason;
 
 /// Controllers from id 0 on, and a broker with id 10.
 fn with_controllers(controllers: i32) -> Target {
@@ -81,9 +82,9 @@ fn reports_changing_voters_between_removals() {
         health(&cluster, &seen, &steps, &RollAction::Done).reconciling
     };
     let (four, three) = ([0, 1, 2, 3], [0, 1, 2]);
-    assert_eq!(reason(&three, Some(&quorum(0, &four, &[]))), Some("ChangingVoters"));
-    assert_eq!(reason(&four, None), Some("ChangingVoters"), "no broker responds");
-    assert_eq!(reason(&four, Some(&quorum(0, &three, &[]))), Some("Applying"));
+    assert_eq!(reason(&three, Some(&quorum(0, &four, &[]))), Some(Reason::ChangingVoters));
+    assert_eq!(reason(&four, None), Some(Reason::ChangingVoters), "no broker responds");
+    assert_eq!(reason(&four, Some(&quorum(0, &three, &[]))), Some(Reason::Applying));
 }
 
 #[test]
@@ -176,7 +177,7 @@ fn recreated_smaller_cluster_starts_all_voters() {
 
 #[test]
 fn explains_wait_for_controllers_missing_from_spec() {
-    let rejected = || Health::stalled("PodRefused", "exceeded quota");
+    let rejected = || Health::stalled(Reason::PodRefused, "exceeded quota");
     let mut held = with_controllers(1);
     assert_eq!(explain(rejected(), &held, None), rejected());
     hold(&mut held, &deleted(0..3, &[QUORUM_FORMED, VOTES_IN]), None);

@@ -4,6 +4,7 @@ use crate::cluster::resources::pod_fingerprint;
 use crate::cluster::resources::properties::text;
 use crate::cluster::spec::{TlsStage, check};
 use crate::cluster::target::Target;
+use crate::reason::Reason;
 
 pub(crate) const PASSWORDS: &str = "{listener: scram}";
 pub(crate) const BOTH: &str = "{listener: scram, url: 'https://kafka.test:443/', \
@@ -54,7 +55,7 @@ fn rejects_listener_without_authentication() {
         let mut spec = with_console(BOTH).spec;
         assert_eq!(check(&spec), Ok(()));
         spec.listeners[index].authentication = None;
-        assert_eq!(check(&spec).unwrap_err().reason(), "InvalidConsole");
+        assert_eq!(check(&spec).unwrap_err().reason(), Reason::InvalidConsole);
     }
 }
 

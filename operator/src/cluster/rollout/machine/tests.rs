@@ -51,18 +51,18 @@ fn good_change_soaks_on_one_broker_and_restarts_each_node_at_most_once() {
 #[test]
 fn bad_change_stops_at_canary_and_is_not_retried() {
     for (value, reason) in [
-        ("crashes", CRASH_LOOP),
-        ("rejects", PROBE_FAILED),
-        ("1", PROBE_FAILED),
-        ("lags", DEADLINE_EXCEEDED),
-        ("relapses", OUT_OF_SYNC),
+        ("crashes", Reason::CrashLoopBackOff),
+        ("rejects", Reason::ProbeFailed),
+        ("1", Reason::ProbeFailed),
+        ("lags", Reason::ProgressDeadlineExceeded),
+        ("relapses", Reason::OutOfSync),
     ] {
         for mut world in worlds(6) {
             world.facts.settings.progress_deadline_seconds = Some(90);
             world.edit(value);
             world.reach(RollingBack);
             world.is_held = true;
-            assert_eq!(world.reach(RolledBack).reason.as_deref(), Some(reason));
+            assert_eq!(world.reach(RolledBack).failure(), Some(reason));
             assert_eq!(std::mem::take(&mut world.changed).len(), 1, "{value}");
             assert!(world.nodes.iter().all(|it| it.pod.image == OLD && it.limit.is_none()));
             (world.is_held, world.facts.request.generation) = (false, Some(9));
@@ -227,7 +227,7 @@ fn rolls_back_image_that_lacks_format_version() {
     let mut world = edited("new");
     world.reach(Soaking);
     world.facts.format_version = Some(0);
-    assert_eq!(world.reach(RolledBack).reason.as_deref(), Some("FormatVersionUnsupported"));
+    assert_eq!(world.reach(RolledBack).failure(), Some(Reason::FormatVersionUnsupported));
 }
 
 #[test]

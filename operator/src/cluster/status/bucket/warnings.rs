@@ -8,8 +8,9 @@ use barnabas_tiering::status::BucketState;
 use jiff::Timestamp;
 
 use crate::cluster::spec::bucket::BucketSettings;
-use crate::cluster::state::bucket::NodeReport;
+use crate::cluster::state::bucket::{NodeReport, RestoreOmission};
 use crate::condition::truncate;
+use crate::reason::Reason;
 use crate::tenant::Warning;
 
 /// Maximum number of partitions named in a message.
@@ -35,18 +36,24 @@ pub(super) fn all(
     let omissions = phase.and_then(|_| first(nodes, |node| node.restore.as_ref()?.warning.clone()));
     let expiring = first(nodes, |node| node.restore.as_ref()?.retention_warning.clone());
     let causes = [
-        ("PrefixInUse", bucket_in_state(nodes, BucketState::ClaimedByOtherCluster)),
-        ("UploadsStalled", stalled_uploads(nodes)),
-        ("BucketUnavailable", bucket_in_state(nodes, BucketState::Unavailable)),
-        ("RestoreDelayed", first(nodes, |node| node.restore.as_ref()?.error.clone())),
-        ("RestoreRefused", (phase == Some(RestorePhase::Refused)).then(|| refusal.to_owned())),
-        ("BackupOverdue", overdue_backup(settings, status, nodes, now).filter(|_| can_back_up)),
-        ("SweepFailed", first(nodes, |node| node.backup.as_ref()?.sweep_error.clone())),
-        ("BackupUnverified", first(nodes, |node| node.backup.as_ref()?.verify_error.clone())),
-        ("BackupPartial", settings.backup().and_then(|_| partial_backup(status))),
-        (omission_reason(omissions.as_deref().unwrap_or_default()), omissions),
-        ("RestoredRecordsExpire", phase.and(expiring)),
-        ("UnknownTopics", first(nodes, unknown_topics)),
+        (Reason::PrefixInUse, bucket_in_state(nodes, BucketState::ClaimedByOtherCluster)),
+        (Reason::UploadsStalled, stalled_uploads(nodes)),
+        (Reason::BucketUnavailable, bucket_in_state(nodes, BucketState::Unavailable)),
+        (Reason::RestoreDelayed, first(nodes, |node| node.restore.as_ref()?.error.clone())),
+        (
+            Reason::RestoreRefused,
+            (phase == Some(RestorePhase::Refused)).then(|| refusal.to_owned()),
+        ),
+        (
+            Reason::BackupOverdue,
+            overdue_backup(settings, status, nodes, now).filter(|_| can_back_up),
+        ),
+        (Reason::SweepFailed, first(nodes, |node| node.backup.as_ref()?.sweep_error.clone())),
+        (Reason::BackupUnverified, first(nodes, |node| node.backup.as_ref()?.verify_error.clone())),
+        (Reason::BackupPartial, settings.backup().and_then(|_| partial_backup(status))),
+        (omission_reason(nodes), omissions),
+        (Reason::RestoredRecordsExpire, phase.and(expiring)),
+        (Reason::UnknownTopics, first(nodes, unknown_topics)),
     ];
     let warning = |(reason, message): (_, Option<String>)| {
         Some(Warning { reason, message: truncate(&message?) })
@@ -79,14 +86,11 @@ fn stalled_uploads(nodes: &[NodeReport]) -> Option<String> {
     Some(format!("uploads of {names} make no progress, so their local data grows: {cause}"))
 }
 
-/// Nodes store one text for all that a restore lacks. Topic names have no spaces, so none matches.
-fn omission_reason(warning: &str) -> &'static str {
-    if warning.contains("stale partitions") {
-        "PartialRestore"
-    } else if warning.contains("newer but partial") {
-        "PartialBackupSkipped"
-    } else {
-        "TopicsNotRestored"
+fn omission_reason(nodes: &[NodeReport]) -> Reason {
+    match nodes.iter().find_map(NodeReport::restore_omission) {
+        Some(RestoreOmission::StalePartitions) => Reason::PartialRestore,
+        Some(RestoreOmission::NewerPartialBackup) => Reason::PartialBackupSkipped,
+        Some(RestoreOmission::DeletedTopics) | None => Reason::TopicsNotRestored,
     }
 }
 

@@ -22,7 +22,7 @@ fn prefers_internal_authenticated_listener_and_never_lets_tenant_in_anonymously(
     assert_eq!(login(&all, true), Ok(Login::User(AuthenticationType::Tls)));
     let only_open = cluster(&json!([secured("service-account", "internal"), open]));
     assert_eq!(login(&only_open, false), Ok(Login::Anonymous(&only_open.listeners()[1])));
-    assert_eq!(login(&only_open, true).unwrap_err().stalled.unwrap(), "NoListener");
+    assert_eq!(login(&only_open, true).unwrap_err().stalled.unwrap(), Reason::NoListener);
 }
 
 #[test]
@@ -31,7 +31,7 @@ fn keeps_login_until_added_listener_is_served() {
         {name: mtls, port: 9093, tls: true, authentication: {type: tls}}]";
     let view = crate::view::tests::edited(&crate::cluster::fixtures::resource(), added);
     assert_eq!(login(&view, false), Ok(Login::Anonymous(&view.listeners()[0])));
-    assert_eq!(login(&view, true).unwrap_err().reconciling, Some("WaitingForCluster"));
+    assert_eq!(login(&view, true).unwrap_err().reconciling, Some(Reason::WaitingForCluster));
 }
 
 #[test]

@@ -22,7 +22,7 @@ fn explains_crash_without_secrets() {
     for (state, last_state) in [(&ended, &json!({})), (&waiting, &ended)] {
         let health =
             health_of(&json!({"containerStatuses": container("connect", state, last_state)}));
-        assert_eq!(health.stalled.as_deref(), Some("WorkerFailed"));
+        assert_eq!(health.stalled, Some(Reason::WorkerFailed));
         assert!(health.message.contains("ConfigException: [redacted]"), "{}", health.message);
     }
 }
@@ -33,9 +33,9 @@ fn names_plugin_that_cannot_be_pulled() {
         let statuses = container("plugin-pg", &json!({"waiting": waiting}), &json!({}));
         health_of(&json!({"initContainerStatuses": statuses}))
     };
-    assert_eq!(of_plugin(json!({"reason": "PodInitializing"})).reconciling, Some("Starting"));
+    assert_eq!(of_plugin(json!({"reason": "PodInitializing"})).reconciling, Some(Reason::Starting));
     let health = of_plugin(json!({"reason": "ErrImagePull", "message": "not found"}));
-    assert_eq!(health.stalled.as_deref(), Some("PluginFailed"));
+    assert_eq!(health.stalled, Some(Reason::PluginFailed));
     assert!(health.message.contains("plugin pg: not found"), "{}", health.message);
 }
 
@@ -43,13 +43,13 @@ fn names_plugin_that_cannot_be_pulled() {
 fn stalls_for_sidecar_only_after_grace_period() {
     let waiting = json!({"waiting": {"reason": "ErrImagePull", "message": "timeout"}});
     for (since, expected) in
-        [("1970-01-01T00:00:00Z", None), ("1969-12-31T23:00:00Z", Some("ErrImagePull"))]
+        [("1970-01-01T00:00:00Z", None), ("1969-12-31T23:00:00Z", Some(Reason::ErrImagePull))]
     {
         let health = health_of(&json!({
             "phase": "Pending",
             "conditions": [{"type": "PodScheduled", "status": "True", "lastTransitionTime": since}],
             "initContainerStatuses": container("sidecar-a", &waiting, &json!({})),
         }));
-        assert_eq!(health.stalled.as_deref(), expected);
+        assert_eq!(health.stalled, expected);
     }
 }

@@ -12,7 +12,7 @@ fn rejection(
     connect: &KafkaConnect,
     siblings: &[Arc<KafkaConnect>],
     running: i32,
-) -> Option<String> {
+) -> Option<Reason> {
     let request = Request { connect, siblings, running, default_image: "apache/kafka:1" };
     admit(&request, &tenant()).err().and_then(|health| health.stalled)
 }
@@ -29,7 +29,10 @@ fn derives_names_within_prefix_and_keeps_them() {
     let wider = grant(&json!({"topicPrefixes": ["a-{namespace}.", "{namespace}."]}));
     assert_eq!(admitted(&connect, &AccessScope::Tenant(wider)), Ok(storage()));
     for scope in [AccessScope::Denied, AccessScope::Tenant(grant(&json!({"connect": null})))] {
-        assert_eq!(admitted(&connect, &scope).unwrap_err().stalled.unwrap(), "ConnectNotGranted");
+        assert_eq!(
+            admitted(&connect, &scope).unwrap_err().stalled.unwrap(),
+            Reason::ConnectNotGranted
+        );
     }
 }
 
@@ -41,18 +44,18 @@ fn rejects_everything_outside_grant() {
     for (spec, reason) in [
         (plugin("ok/debezium:1"), None),
         (json!({"image": "apache/kafka:1", "secrets": ["db", "db-*"], "replicas": 3}), None),
-        (plugin("ok.example/debezium"), Some("ImageNotGranted")),
-        (json!({"image": "apache/kafka:2"}), Some("ImageNotGranted")),
-        (json!({"secrets": ["d*"]}), Some("SecretNotGranted")),
-        (json!({"imagePullSecrets": [{"name": "registry"}]}), Some("SecretNotGranted")),
+        (plugin("ok.example/debezium"), Some(Reason::ImageNotGranted)),
+        (json!({"image": "apache/kafka:2"}), Some(Reason::ImageNotGranted)),
+        (json!({"secrets": ["d*"]}), Some(Reason::SecretNotGranted)),
+        (json!({"imagePullSecrets": [{"name": "registry"}]}), Some(Reason::SecretNotGranted)),
         (
             json!({"template": {"metadata": {"annotations": {"a": ""}}}}),
-            Some("AnnotationsNotGranted"),
+            Some(Reason::AnnotationsNotGranted),
         ),
-        (json!({"replicas": 4}), Some("ReplicaLimit")),
-        (json!({"storage": foreign}), Some("StoragePrefix")),
+        (json!({"replicas": 4}), Some(Reason::ReplicaLimit)),
+        (json!({"storage": foreign}), Some(Reason::StoragePrefix)),
     ] {
-        assert_eq!(rejection(&connect(&spec), &[], 0).as_deref(), reason, "{spec}");
+        assert_eq!(rejection(&connect(&spec), &[], 0), reason, "{spec}");
     }
 }
 
@@ -71,12 +74,12 @@ fn limits_workers_per_namespace_without_revoking_any() {
     assert!(!fits(&sibling("newer", 2, 1), 1) && fits(&sibling("an-older", 3, 3), 2));
 }
 
-/// The reason for rejecting a pod template under the tenant's `rules`, or an empty string.
-fn verdict(template: &Value, rules: &Value) -> String {
+/// The reason for rejecting a pod template under the tenant's `rules`.
+fn verdict(template: &Value, rules: &Value) -> Option<Reason> {
     let connect = &connect(&json!({"template": template}));
     let request = Request { connect, siblings: &[], running: 0, default_image: "" };
     let scope = AccessScope::Tenant(grant(&json!({"connect": rules})));
-    admit(&request, &scope).err().and_then(|it| it.stalled).unwrap_or_default()
+    admit(&request, &scope).err().and_then(|it| it.stalled)
 }
 
 #[test]
@@ -87,17 +90,20 @@ fn confines_pod_settings_to_granted_images_and_secrets() {
         |image, secret| json!({"sidecars": [{"name": "a", "image": image, "env": env(secret)}]});
     let rules = json!({"podSettings": ["Env", "Volumes", "Sidecars"]});
     for (template, reason) in [
-        (json!({"env": env("db")}), ""),
-        (sidecar("ok/a", "db"), ""),
-        (sidecar("other", "db"), "ImageNotGranted"),
-        (sidecar("ok/a", "hr"), "SecretNotGranted"),
-        (json!({"env": env("hr")}), "SecretNotGranted"),
-        (json!({"volumes": [{"name": "a", "secret": {"secretName": "hr"}}]}), "SecretNotGranted"),
-        (json!({"securityContext": {"fsGroup": 1}}), "PodSettingNotGranted"),
-        (json!({"livenessProbe": {"periodSeconds": 1}}), "PodSettingNotGranted"),
+        (json!({"env": env("db")}), None),
+        (sidecar("ok/a", "db"), None),
+        (sidecar("other", "db"), Some(Reason::ImageNotGranted)),
+        (sidecar("ok/a", "hr"), Some(Reason::SecretNotGranted)),
+        (json!({"env": env("hr")}), Some(Reason::SecretNotGranted)),
+        (
+            json!({"volumes": [{"name": "a", "secret": {"secretName": "hr"}}]}),
+            Some(Reason::SecretNotGranted),
+        ),
+        (json!({"securityContext": {"fsGroup": 1}}), Some(Reason::PodSettingNotGranted)),
+        (json!({"livenessProbe": {"periodSeconds": 1}}), Some(Reason::PodSettingNotGranted)),
     ] {
         assert_eq!(verdict(&template, &rules), reason, "{template}");
-        assert_ne!(verdict(&template, &json!({})), "", "{template}");
+        assert_ne!(verdict(&template, &json!({})), None, "{template}");
     }
 }
 
@@ -108,13 +114,13 @@ fn restricts_scheduling_only_on_request() {
         "nodeSelector": {"team": "a"},
     });
     for rules in [json!({}), json!({"priorityClasses": ["high"], "nodeSelector": {"team": "a"}})] {
-        assert_eq!(verdict(&template, &rules), "");
+        assert_eq!(verdict(&template, &rules), None);
     }
     for rules in [
         json!({"priorityClasses": []}),
         json!({"tolerationKeys": ["team*"]}),
         json!({"nodeSelector": {"team": "b"}}),
     ] {
-        assert_eq!(verdict(&template, &rules), "SchedulingNotGranted", "{rules}");
+        assert_eq!(verdict(&template, &rules), Some(Reason::SchedulingNotGranted), "{rules}");
     }
 }

@@ -12,6 +12,7 @@ use crate::cluster::rollout::revision::Revision;
 use crate::cluster::rollout::round::{CheckFailure, Probe};
 use crate::cluster::spec::rollout::RolloutGate;
 use crate::cluster::target::Target;
+use crate::reason::Reason;
 
 /// The name of the model's dynamic config.
 pub(super) const LIMIT: &str = "max.connections";
@@ -258,7 +259,7 @@ impl World {
             rank: (node.is_controller, node.id == 0),
             update,
             level,
-            problem: is_stuck.then(|| (CRASH_LOOP.to_owned(), "exited".to_owned())),
+            problem: is_stuck.then(|| (Reason::CrashLoopBackOff, "exited".to_owned())),
             is_stuck,
             ..NodeFacts::default()
         }
