@@ -7,6 +7,7 @@ mod availability;
 mod broken_image_rollout;
 mod broker_scaling;
 mod brokers;
+mod bulk;
 mod caching_dns;
 mod canary_rollback;
 mod capture;
@@ -47,6 +48,7 @@ mod name_collision;
 mod namespace_removal;
 mod oidc;
 mod operator;
+mod operator_capacity;
 mod operator_crash;
 mod operator_performance;
 mod password_rotation;
@@ -233,7 +235,7 @@ const LONG: &[Scenario] = &[
     Scenario { name: "lifetime", isolation: Isolation::ALONE, run: lifetime::run },
 ];
 
-/// Scaling, rebalancing and rollouts under load. They run in the `day-2` stage, or when named.
+/// Scaling, rebalancing, rollouts and capacity. They run in the `day-2` stage, or when named.
 const DAY_2: &[Scenario] = &[
     Scenario { name: "roll-repair", isolation: Isolation::SHARED, run: roll_repair::run },
     Scenario { name: "pool-replacement", isolation: Isolation::ALONE, run: pool_replacement::run },
@@ -253,6 +255,11 @@ const DAY_2: &[Scenario] = &[
         run: scale_and_balance::run,
     },
     Scenario { name: "self-healing", isolation: Isolation::ALONE, run: self_healing::run },
+    Scenario {
+        name: "operator-capacity",
+        isolation: Isolation::ALONE,
+        run: operator_capacity::run,
+    },
 ];
 
 /// Drains, lost nodes and rollouts by rack. They run in the `availability` stage, or when named.

@@ -9,7 +9,7 @@ use crate::scenario::OPERATOR_LABEL;
 use crate::scenario::context::{Fixture, READY_TIMEOUT};
 
 /// The operator's process name.
-const PROGRAM: &str = "barnabas-operator";
+pub(super) const PROGRAM: &str = "barnabas-operator";
 /// The leader election Lease, named after the Helm release.
 const LEASE: &str = "barnabas-operator";
 /// The metrics port.

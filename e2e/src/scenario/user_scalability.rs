@@ -3,27 +3,25 @@
 
 mod baseline;
 
-use std::collections::BTreeSet;
-use std::future::ready;
 use std::ops::Range;
 use std::pin::pin;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use barnabas_crds::KafkaUser;
 use barnabas_testkit::error::{Context, Failure, Result};
 use barnabas_testkit::{artifacts, ensure, fail, usage};
-use futures::future::try_join;
-use futures::{StreamExt, TryStreamExt};
-use kube::api::{Patch, PatchParams, PostParams};
+use futures::TryStreamExt;
+use kube::Api;
+use kube::api::{Patch, PatchParams};
 use kube::runtime::{WatchStreamExt, watcher};
-use kube::{Api, ResourceExt};
 use serde_json::{Value, json};
 use tokio::time::timeout;
 
+use crate::scenario::bulk::{self, HANG_TIMEOUT};
 use crate::scenario::context::{Fixture, READY_TIMEOUT, cluster_with};
 
-const CLUSTER: &str = "crowded";
-const LISTENERS: &str =
+pub(super) const CLUSTER: &str = "crowded";
+pub(super) const LISTENERS: &str =
     "  - {name: secure, port: 9093, tls: true, authentication: {type: scram-sha-512}}\n";
 const POOLS: &str = "  - {name: brokers, storage: {size: 1Gi}}\n";
 /// Baseline number of users.
@@ -34,10 +32,6 @@ const MANY: u32 = 1_000;
 const ALL: u32 = 5_000;
 /// Number of updates to one user.
 const CHANGES: i64 = 100;
-/// Concurrent create requests.
-const WRITES: usize = 32;
-/// Timeout that indicates a hang.
-const HANG_TIMEOUT: Duration = Duration::from_secs(1_200);
 /// Maximum per-user cost relative to the baseline.
 const GROWTH_MAX: f64 = 3.0;
 /// Operator memory goal in MiB.
@@ -85,42 +79,9 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
 }
 
 /// Creates users at once. Returns the seconds until all are Ready.
-fn create(fixture: &Fixture<'_>, numbers: Range<u32>) -> Result<f64> {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    runtime.block_on(async {
-        let users = users(fixture).await?;
-        let mut seen = pin!(watcher(users.clone(), watcher::Config::default()).applied_objects());
-        let mut awaited: BTreeSet<String> = numbers.clone().map(name_of).collect();
-        let started_at = Instant::now();
-        let created = futures::stream::iter(numbers)
-            .map(|number| create_one(&users, number))
-            .buffer_unordered(WRITES)
-            .try_for_each(|()| ready(Ok(())));
-        let all_ready = async {
-            while !awaited.is_empty() {
-                let user = seen.try_next().await?.context("the watch ended")?;
-                if is_ready(&user) {
-                    awaited.remove(&user.name_any());
-                }
-            }
-            Ok::<_, Failure>(started_at.elapsed().as_secs_f64())
-        };
-        let both = timeout(HANG_TIMEOUT, try_join(created, all_ready)).await;
-        let ((), seconds) = both.context("not all users get Ready")??;
-        Ok(seconds)
-    })
-}
-
-async fn create_one(users: &Api<KafkaUser>, number: u32) -> Result<()> {
-    let name = name_of(number);
-    let user = json!({
-        "apiVersion": "kafka.barnabas.dev/v1alpha1",
-        "kind": "KafkaUser",
-        "metadata": {"name": name},
-        "spec": spec_of(&name),
-    });
-    users.create(&PostParams::default(), &serde_json::from_value(user)?).await?;
-    Ok(())
+pub(super) fn create(fixture: &Fixture<'_>, numbers: Range<u32>) -> Result<f64> {
+    let specs = numbers.map(name_of).map(|name| (name.clone(), spec_of(&name)));
+    bulk::create(fixture, "KafkaUser", &specs.collect())
 }
 
 fn spec_of(name: &str) -> Value {

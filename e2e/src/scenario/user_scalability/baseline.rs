@@ -19,7 +19,8 @@ use kube::{Api, Resource, ResourceExt};
 use serde_json::{Value, json};
 use tokio::time::timeout;
 
-use super::{HANG_TIMEOUT, MANY, WRITES, name_of, spec_of};
+use super::{MANY, name_of, spec_of};
+use crate::scenario::bulk::{HANG_TIMEOUT, WRITES};
 use crate::scenario::context::{Fixture, READY_TIMEOUT};
 
 /// API group of the copied CRD.
