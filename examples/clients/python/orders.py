@@ -25,7 +25,8 @@ def read_settings() -> dict[str, str]:
 def run_until_secret_changes() -> None:
     settings = read_settings()
     producer = Producer({**settings, "enable.idempotence": True})
-    consumer = Consumer({**settings, "group.id": os.environ["KAFKA_GROUP"]})
+    group = {"group.id": os.environ["KAFKA_GROUP"], "auto.offset.reset": "earliest"}
+    consumer = Consumer({**settings, **group})
     consumer.subscribe(["orders"])
     try:
         while read_settings() == settings:
