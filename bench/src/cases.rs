@@ -92,7 +92,7 @@ pub fn names() -> [&'static str; CASES.len()] {
 ///
 /// # Errors
 ///
-/// Fails if a case failed, after running the others. A missed goal is not a failure.
+/// Fails if a case failed, after running the others.
 pub fn run(options: &Options, selection: &Selection) -> Result<()> {
     let is_full = !options.quick && !selection.barnabas_only && options.against == Baseline::Apache;
     ensure!(
@@ -158,7 +158,7 @@ pub fn publish_scalability(commit: String, memory_kib: &[(&str, f64)]) -> Result
         ..Report::default()
     };
     for &(what, kib) in memory_kib {
-        report.record(Side::Candidate, what, Metric::cost("memory", "KiB each").charted(), kib)?;
+        report.record(Side::Candidate, what, Metric::cost("memory", "KiB each"), kib)?;
     }
     files::save(&report, &repository().join(files::PUBLISHED))?;
     render()

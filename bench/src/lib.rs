@@ -1,5 +1,5 @@
 //! `make bench`: compares Barnabas with Apache Kafka and with an earlier binary, in alternating
-//! turns of the same workloads. See `docs/internals/benchmarks.md`.
+//! turns of the same workloads. See `bench/README.md`.
 
 pub mod cases;
 mod cluster;

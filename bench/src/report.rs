@@ -4,6 +4,7 @@ mod chart;
 mod environment;
 pub(crate) mod files;
 pub(crate) mod markdown;
+mod overview;
 #[cfg(test)]
 mod tests;
 
@@ -66,8 +67,6 @@ pub(crate) struct Metric {
     pub name: String,
     pub unit: String,
     pub better: Better,
-    pub goal: Option<Goal>,
-    pub is_charted: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
@@ -77,20 +76,6 @@ pub(crate) enum Better {
     Higher,
     Equal,
     Neither,
-}
-
-/// A bound on the candidate's median.
-#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub(crate) enum Goal {
-    AtLeast(f64),
-    AtMost(f64),
-    /// Relative to Apache Kafka.
-    RatioAtMost(f64),
-    RatioAtLeast(f64),
-    /// Relative to the earlier binary.
-    PreviousAtMost(f64),
-    PreviousAtLeast(f64),
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -223,7 +208,7 @@ impl Metric {
     /// A metric for which lower is better.
     pub(crate) fn cost(name: &str, unit: &str) -> Self {
         let (name, unit) = (name.to_owned(), unit.to_owned());
-        Self { name, unit, better: Better::Lower, goal: None, is_charted: false }
+        Self { name, unit, better: Better::Lower }
     }
 
     /// A metric for which higher is better.
@@ -239,15 +224,6 @@ impl Metric {
     /// A metric that explains others and is not judged.
     pub(crate) fn context(name: &str, unit: &str) -> Self {
         Self { better: Better::Neither, ..Self::cost(name, unit) }
-    }
-
-    pub(crate) fn with_goal(self, goal: Goal) -> Self {
-        Self { goal: Some(goal), ..self }
-    }
-
-    /// Includes the metric in the performance page and, if it is compared fairly, in the chart.
-    pub(crate) fn charted(self) -> Self {
-        Self { is_charted: true, ..self }
     }
 }
 

@@ -12,7 +12,7 @@ use crate::cluster::ready_topic;
 use crate::load::{self, PARTITIONS, Route};
 use crate::measure::{BULK, LARGE};
 use crate::measurements::{GB, as_f64};
-use crate::report::{CPU, Goal, Metric};
+use crate::report::{CPU, Metric};
 
 const TOPIC: &str = "backlog";
 const WORKLOAD: &str = "cached backlog";
@@ -30,11 +30,11 @@ pub(super) fn run(session: &mut Session) -> Result<()> {
     session.take_turns(&mut deployments, WORKLOAD, 3, session.time_share(1), |deployment| {
         let (cpu, speed) = read(deployment, records, passes)?;
         let floor = files.cost(passes)?;
-        let relative = Metric::context("CPU / bare sendfile", "×").with_goal(Goal::AtMost(1.5));
+        let relative = Metric::context("CPU / bare sendfile", "×");
         Ok(vec![
-            (Metric::cost(CPU, "s/GB").charted(), cpu),
+            (Metric::cost(CPU, "s/GB"), cpu),
             (Metric::context("CPU of bare sendfile", "s/GB"), floor),
-            (relative.charted(), cpu / floor),
+            (relative, cpu / floor),
             (Metric::rate("throughput", "MB/s"), speed),
         ])
     });

@@ -13,7 +13,7 @@ use barnabas_testkit::system::System;
 use super::session::Session;
 use crate::cluster::routes;
 use crate::load::{self, BatchShape};
-use crate::report::{Goal, Metric, Side};
+use crate::report::{Metric, Side};
 
 const WORKLOAD: &str = "16 partitions, two replicas, 30 ms round trip";
 const TOPIC: &str = "distant";
@@ -54,8 +54,8 @@ fn measure(session: &mut Session, side: Side, system: &System) -> Result<()> {
         let started_at = Instant::now();
         let bytes = SHAPE.bytes(produce(session.window(2))?);
         let rate = bytes / 1e6 / started_at.elapsed().as_secs_f64();
-        let metric = Metric::rate("throughput", "MB/s").with_goal(Goal::PreviousAtLeast(5.0));
-        session.report.record(side, WORKLOAD, metric.charted(), rate)?;
+        let metric = Metric::rate("throughput", "MB/s");
+        session.report.record(side, WORKLOAD, metric, rate)?;
     }
     Ok(())
 }

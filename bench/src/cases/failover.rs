@@ -104,7 +104,7 @@ impl Producers {
         deployment.cluster.node_mut(leader)?.start()?;
         deployment.await_ready()?;
         deployment.cluster.await_in_sync(TOPIC, RECOVERY_TIMEOUT)?;
-        let metric = Metric::cost("new leader in Metadata", "ms").charted();
+        let metric = Metric::cost("new leader in Metadata", "ms");
         let mut samples = vec![(metric, election?.as_secs_f64() * 1e3)];
         samples.extend(waits?);
         Ok(samples)
@@ -117,7 +117,7 @@ impl Producers {
         for (name, producer) in [("Java", &mut self.java), ("librdkafka", &mut self.librdkafka)] {
             let pids = [producer.pid()];
             let interval = watchdog::run_until(deployment.deadline, &pids, || producer.mark())?;
-            let metric = Metric::cost(&format!("wait of a {name} producer"), "s").charted();
+            let metric = Metric::cost(&format!("wait of a {name} producer"), "s");
             samples.push((metric, interval.longest.as_secs_f64()));
         }
         Ok(samples)

@@ -6,7 +6,7 @@ use barnabas_testkit::process;
 use super::deployment::Resources;
 use super::librdkafka;
 use super::session::Session;
-use crate::report::{Goal, Metric};
+use crate::report::Metric;
 
 const TOPIC: &str = "idle";
 
@@ -22,10 +22,10 @@ pub(super) fn run(session: &mut Session) -> Result<()> {
             Ok(process::output(python.arg(pid.to_string()))?.trim().parse()?)
         };
         let (one, all) = (cost("1")?, cost("1000")?);
-        let ratio = Metric::context("1,000 partitions / one", "×").with_goal(Goal::AtMost(3.0));
+        let ratio = Metric::context("1,000 partitions / one", "×");
         Ok(vec![
-            (Metric::cost("CPU with one partition", "µs/record").charted(), one),
-            (Metric::cost("CPU with 1,000 partitions", "µs/record").charted(), all),
+            (Metric::cost("CPU with one partition", "µs/record"), one),
+            (Metric::cost("CPU with 1,000 partitions", "µs/record"), all),
             (ratio, all / one),
         ])
     });

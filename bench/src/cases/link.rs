@@ -16,7 +16,7 @@ use crate::cluster;
 use crate::load::{BatchShape, PARTITIONS};
 use crate::measure::{LARGE, PACED};
 use crate::measurements::as_f64;
-use crate::report::{CPU, Goal, JIT, Metric, Side, files};
+use crate::report::{CPU, JIT, Metric, Side, files};
 use flow::Flow;
 
 const TARGET: Resources = Resources { volume_gib: 4, ..Resources::ONE_BROKER };
@@ -57,12 +57,12 @@ fn compare(session: &mut Session, source: &Deployment) -> Result<()> {
             let cost = flow(source, target).cost(traffic(shape, long))?;
             let lags = flow(source, target).lags(traffic(shape, short))?;
             let lag_ms = |quantile| as_f64(lags.histogram.value_at_quantile(quantile)) / 1e3;
-            let cpu = Metric::cost(CPU, "s/GB").with_goal(Goal::RatioAtMost(0.2));
-            let p99 = Metric::cost("lag p99", "ms").with_goal(Goal::AtMost(1_000.0));
+            let cpu = Metric::cost(CPU, "s/GB");
+            let p99 = Metric::cost("lag p99", "ms");
             Ok(vec![
-                (cpu.charted(), cost.cpu_seconds_per_gb),
+                (cpu, cost.cpu_seconds_per_gb),
                 (Metric::cost("lag p50", "ms"), lag_ms(0.5)),
-                (p99.charted(), lag_ms(0.99)),
+                (p99, lag_ms(0.99)),
                 (Metric::check("copied", "MB/s"), cost.mb_per_second),
                 (Metric::context(JIT, "%"), cost.jit_percent),
             ])

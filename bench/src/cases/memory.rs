@@ -71,7 +71,7 @@ pub(super) fn run(session: &mut Session) -> Result<()> {
     }
     for ((side, _), search) in searches {
         if let Some(limit) = search.sufficient {
-            let metric = Metric::cost("smallest memory limit", "MiB").charted();
+            let metric = Metric::cost("smallest memory limit", "MiB");
             session.report.record(side, "50 MB/s, p99 under 50 ms", metric, f64::from(limit))?;
         } else {
             let failure = format!("{}: no trial passed", session.report.name(side));

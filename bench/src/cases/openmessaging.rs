@@ -9,7 +9,7 @@ use super::deployment::Deployment;
 use super::java_client::{ClientReport, Durations, JavaClient};
 use super::jit;
 use super::session::Session;
-use crate::report::{Goal, JIT, Metric, REQUEST_SIZE};
+use crate::report::{JIT, Metric, REQUEST_SIZE};
 
 /// The records per second of the warm-up and the latency turns. Low enough for cold JVMs.
 const RATE: f64 = 10_000.0;
@@ -71,11 +71,11 @@ fn measure(session: &mut Session, deployments: &mut [Deployment]) {
                 vec![
                     (Metric::check("fixed rate", "records/s"), report.records_per_second),
                     (Metric::cost("publish p99", "ms"), report.publish_ms[1]),
-                    (Metric::cost("end-to-end p99", "ms").charted(), report.end_to_end_ms[1]),
+                    (Metric::cost("end-to-end p99", "ms"), report.end_to_end_ms[1]),
                 ]
             } else {
-                let peak = Metric::rate("peak", "records/s").with_goal(Goal::RatioAtLeast(1.5));
-                vec![(peak.charted(), report.records_per_second)]
+                let peak = Metric::rate("peak", "records/s");
+                vec![(peak, report.records_per_second)]
             };
             samples.push((Metric::context(REQUEST_SIZE, "records"), report.records_per_request));
             if !deployment.cluster.system().is_barnabas() {

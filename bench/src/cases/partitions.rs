@@ -7,7 +7,7 @@ use barnabas_testkit::kafka::{Connection, bulk};
 
 use super::deployment::{Deployment, Resources};
 use super::session::{Samples, Session};
-use crate::report::{Goal, Metric, format_number};
+use crate::report::{Metric, format_number};
 
 /// Holds the inodes and the page cache of all partitions.
 const RESOURCES: Resources = Resources { memory_mib: 8_192, ..Resources::ONE_BROKER };
@@ -64,7 +64,7 @@ fn cycle(
     let timeout = deployment.deadline.saturating_duration_since(Instant::now());
     let stop = deployment.cluster.node_mut(0)?.terminate_within(timeout)?;
     let start = topics.start_and_read(deployment, *records)?;
-    let time = |name| Metric::cost(name, "s").with_goal(Goal::PreviousAtMost(0.5)).charted();
+    let time = |name| Metric::cost(name, "s");
     let mut samples = vec![
         (time("start and read all"), start.as_secs_f64()),
         (time("clean shutdown"), stop.as_secs_f64()),

@@ -14,7 +14,7 @@ use crate::cluster::ready_topic;
 use crate::load::{self, PARTITIONS};
 use crate::measure::{LARGE, SINGLE};
 use crate::measurements::as_f64;
-use crate::report::{Goal, Metric};
+use crate::report::Metric;
 
 const BACKLOG: &str = "backlog";
 const DISK_BYTES_PER_SECOND: u64 = 40_000_000;
@@ -42,11 +42,9 @@ pub(super) fn run(session: &mut Session) -> Result<()> {
 
 fn turn(deployment: &Deployment, traffic: Traffic, consumers: usize) -> Result<Samples> {
     let (outcome, librdkafka_ms) = replay(deployment, traffic, consumers)?;
-    let goal = (consumers > 0).then_some(Goal::AtMost(10.0));
-    let p99 = |name| Metric { goal, ..Metric::cost(name, "ms") };
     let mut samples = vec![
-        (Metric { is_charted: consumers > 0, ..p99("librdkafka produce p99") }, librdkafka_ms),
-        (p99("open-loop produce p99"), outcome.p99_ms),
+        (Metric::cost("librdkafka produce p99", "ms"), librdkafka_ms),
+        (Metric::cost("open-loop produce p99", "ms"), outcome.p99_ms),
         (Metric::cost("open-loop produce p50", "ms"), outcome.p50_ms),
     ];
     if consumers > 0 {

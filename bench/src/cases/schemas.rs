@@ -20,7 +20,7 @@ use crate::report::{Side, markdown};
 
 const TIMEOUT: Duration = Duration::from_secs(120);
 
-/// Prints the results, and also writes them to the file `json`. A missed goal is not an error.
+/// Prints the results, and also writes them to the file `json`.
 ///
 /// # Errors
 ///

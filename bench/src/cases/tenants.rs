@@ -48,7 +48,7 @@ pub fn parts() -> Vec<&'static str> {
 /// # Errors
 ///
 /// Fails if the quiet tenant saw an error or a leader change, a flood missed its rate, or metering
-/// is inaccurate. Missed goals and the baseline's failures under a flood are only reported.
+/// is inaccurate. The baseline's failures under a flood are only reported.
 pub fn run(plan: &Plan) -> Result<()> {
     let against = plan.against.clone().map_or(Baseline::Apache, Baseline::Binary);
     let options = Options { against, broker: plan.broker.clone(), ..Options::default() };

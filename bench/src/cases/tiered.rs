@@ -15,7 +15,7 @@ use tempfile::TempDir;
 
 use super::deployment::{Deployment, Resources};
 use super::session::{Samples, Session};
-use crate::report::{Goal, Metric};
+use crate::report::Metric;
 
 const ADDED_LATENCY: Duration = Duration::from_millis(30);
 /// The broker's limit of concurrent downloads for one principal.
@@ -53,7 +53,7 @@ pub(super) fn run(session: &mut Session) -> Result<()> {
         restart(deployment, &store, &near, false)?;
         let peak = PeakRss::watch(broker_pid(deployment)?);
         let speed = backlog::read_scattered(deployment, READERS)?.mb_per_second();
-        let memory = Metric::cost("peak RSS", "MiB").with_goal(Goal::AtMost(256.0));
+        let memory = Metric::cost("peak RSS", "MiB");
         Ok(vec![(Metric::rate("replay", "MB/s"), speed), (memory, peak.mib())])
     });
     Ok(())
@@ -113,8 +113,8 @@ fn replay(
     let share = Metric::rate(&format!("replay / download with {CONNECTIONS} connections"), "%");
     let mut samples = vec![
         (Metric::context(&format!("download with {CONNECTIONS} connections"), "MB/s"), parallel),
-        (Metric::rate("replay", "MB/s").charted(), replay.mb_per_second()),
-        (share.with_goal(Goal::AtLeast(70.0)).charted(), 100.0 * replay.mb_per_second() / parallel),
+        (Metric::rate("replay", "MB/s"), replay.mb_per_second()),
+        (share, 100.0 * replay.mb_per_second() / parallel),
     ];
     let processes = ["broker", "store", "consumer and proxy"];
     for ((process, before), after) in processes.into_iter().zip(before).zip(after) {

@@ -14,7 +14,7 @@ use crate::cluster;
 use crate::load::{self, BatchShape, Latencies, PARTITIONS, Position, Route};
 use crate::measure::BULK;
 use crate::measurements::{GB, as_f64};
-use crate::report::{CPU, Goal, Metric, REQUEST_SIZE};
+use crate::report::{CPU, Metric, REQUEST_SIZE};
 
 /// The topic of the producers.
 pub(super) const LIVE: &str = "live";
@@ -134,15 +134,12 @@ impl Traffic {
         });
         session.take_turns(deployments, workload, 3, session.time_share(1), |deployment| {
             let outcome = window(self, deployment)?;
-            let cpu = Metric::cost(CPU, "s/GB").with_goal(Goal::RatioAtMost(0.15));
+            let cpu = Metric::cost(CPU, "s/GB");
             let mut samples = vec![
-                (cpu.charted(), outcome.cpu_seconds_per_gb),
+                (cpu, outcome.cpu_seconds_per_gb),
                 (Metric::cost("produce p50", "ms"), outcome.p50_ms),
-                (Metric::cost("produce p99", "ms").charted(), outcome.p99_ms),
-                (
-                    Metric::check("achieved rate", "requests/s").charted(),
-                    outcome.requests_per_second,
-                ),
+                (Metric::cost("produce p99", "ms"), outcome.p99_ms),
+                (Metric::check("achieved rate", "requests/s"), outcome.requests_per_second),
                 (Metric::context(REQUEST_SIZE, "bytes"), outcome.request_bytes),
             ];
             if outcome.consumed_mb_per_second > 0.0 {

@@ -46,7 +46,7 @@ pub(super) fn run(session: &mut Session) -> Result<()> {
         let speed = PACED.bytes(batches) / 1e6 / time.as_secs_f64();
         let p99 = as_f64(histogram.value_at_quantile(0.99)) / 1e3;
         Ok(vec![
-            (Metric::rate("peak", "MB/s").charted(), speed),
+            (Metric::rate("peak", "MB/s"), speed),
             (Metric::cost("commit p99 at the peak", "ms"), p99),
         ])
     });

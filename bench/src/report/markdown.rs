@@ -1,6 +1,6 @@
 //! Renders a report as Markdown.
 
-use super::{Environment, Goal, Report, Row, Side, format_number};
+use super::{Environment, Report, Row, Side, format_number};
 use crate::measurements::{highest, lowest, median};
 
 /// The tables of a case, the rows in which the baseline keeps up, and the conditions of the run.
@@ -19,24 +19,6 @@ pub(crate) fn section(report: &Report) -> String {
     parts.join("\n")
 }
 
-/// The medians of the main rows and of every unfavourable one, without goals.
-pub(super) fn summary(report: &Report) -> String {
-    let is_shown =
-        |row: &&Row| row.metric.is_charted || row.baseline_keeps_up() || row.has_regressed();
-    let rows = report.rows.iter().filter(is_shown).map(|row| {
-        let [baseline, previous, candidate] =
-            [&row.baseline, &row.previous, &row.candidate].map(|values| {
-                if values.is_empty() { spread(&[]) } else { format_number(median(values)) }
-            });
-        let label = format!("{}, {}", row.label(), row.metric.unit);
-        [label, baseline, previous, candidate, ratio(row), note(report, row)]
-    });
-    let [baseline, previous, candidate] = names(report);
-    let table = table(["Measurement", baseline, previous, candidate, "Ratio", "Note"], rows);
-    let failures = if report.failures.is_empty() { "" } else { " Some steps of the run failed." };
-    format!("{table}\nMeasured at `{}`.{failures}\n", report.environment.commit)
-}
-
 fn results(report: &Report) -> String {
     let rows = report.rows.iter().map(|row| {
         let sides = [&row.baseline, &row.previous, &row.candidate];
@@ -52,12 +34,11 @@ fn results(report: &Report) -> String {
             spread(&row.previous),
             spread(&row.candidate),
             ratio(row),
-            goal(row),
             note(report, row),
         ]
     });
     let [baseline, previous, candidate] = names(report);
-    table(["Measurement", "Samples", baseline, previous, candidate, "Ratio", "Goal", "Note"], rows)
+    table(["Measurement", "Samples", baseline, previous, candidate, "Ratio", "Note"], rows)
 }
 
 fn names(report: &Report) -> [&str; 3] {
@@ -96,25 +77,6 @@ fn spread(values: &[f64]) -> String {
             format!("{mid} ({low}–{high})")
         }
     }
-}
-
-fn goal(row: &Row) -> String {
-    let value = median(&row.candidate);
-    let change = value / median(&row.previous);
-    let (bound, is_met) = match (row.metric.goal, row.ratio()) {
-        (Some(Goal::AtLeast(least)), _) => (format!("≥ {least}"), value >= least),
-        (Some(Goal::AtMost(most)), _) => (format!("≤ {most}"), value <= most),
-        (Some(Goal::RatioAtMost(most)), Some(ratio)) => (format!("≤ {most}×"), ratio <= most),
-        (Some(Goal::RatioAtLeast(least)), Some(ratio)) => (format!("≥ {least}×"), ratio >= least),
-        (Some(Goal::PreviousAtMost(most)), _) if change.is_finite() => {
-            (format!("≤ {most}× before ({change:.2})"), change <= most)
-        }
-        (Some(Goal::PreviousAtLeast(least)), _) if change.is_finite() => {
-            (format!("≥ {least}× before ({change:.2})"), change >= least)
-        }
-        _ => return String::new(),
-    };
-    format!("{bound}: {}", if is_met { "met" } else { "**missed**" })
 }
 
 fn verdict(report: &Report) -> String {
@@ -178,7 +140,10 @@ fn conditions(report: &Report) -> String {
 }
 
 /// Omits columns without values. Returns an empty string without rows.
-fn table<const N: usize>(header: [&str; N], rows: impl Iterator<Item = [String; N]>) -> String {
+pub(super) fn table<const N: usize>(
+    header: [&str; N],
+    rows: impl Iterator<Item = [String; N]>,
+) -> String {
     let rows: Vec<_> = rows.collect();
     if rows.is_empty() {
         return String::new();

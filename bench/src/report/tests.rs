@@ -1,5 +1,4 @@
-use std::fs;
-use std::path::Path;
+use barnabas_testkit::repository;
 
 use super::*;
 
@@ -13,22 +12,20 @@ fn report(metric: fn(&str, &str) -> Metric, baseline: &[f64], candidate: &[f64])
     };
     for (side, values) in [(Side::Baseline, baseline), (Side::Candidate, candidate)] {
         for value in values {
-            let metric = metric("p99", "ms").with_goal(Goal::RatioAtMost(0.25)).charted();
-            report.record(side, "a<b", metric, *value).unwrap();
+            report.record(side, "a<b", metric("p99", "ms"), *value).unwrap();
         }
     }
     report
 }
 
-fn block(file: &str) -> String {
-    let marker = format!("<!-- generated from bench/results{file}:");
-    format!("{marker} begin -->\nold{file}\n{marker} end -->\n")
-}
-
-fn write_pages(root: &Path, page: &str) {
-    fs::create_dir_all(root.join("docs/reference")).unwrap();
-    fs::write(root.join(files::PAGE), page).unwrap();
-    fs::write(root.join("README.md"), block("")).unwrap();
+/// The published reports that the overview needs.
+fn published() -> Vec<Report> {
+    let compared = ["production", "small-requests", "restart", "backlog", "replay", "transactions"];
+    let load = |case: &str| {
+        let path = repository().join(format!("{}/{case}.json", files::PUBLISHED));
+        files::load(&path, !["failover", "scalability"].contains(&case)).unwrap()
+    };
+    compared.into_iter().chain(["memory", "failover", "scalability"]).map(load).collect()
 }
 
 #[test]
@@ -44,16 +41,16 @@ fn baseline_keeps_up_unless_clearly_beaten() {
 }
 
 #[test]
-fn table_shows_median_range_and_goal() {
+fn table_shows_median_and_range() {
     let text = markdown::section(&report(Metric::cost, &[10.0, 30.0], &[6.0]));
-    let row = "| a<b: p99, ms | 2 / 1 | 20.0 (10.0–30.0) | 6.00 | 0.30 | ≤ 0.25×: **missed** |";
+    let row = "| a<b: p99, ms | 2 / 1 | 20.0 (10.0–30.0) | 6.00 | 0.30 |";
     assert!(text.contains(row), "{text}");
 }
 
 #[test]
 fn chart_is_proportional_and_escaped() {
-    let svg = chart::svg(&[report(Metric::cost, &[20.0], &[5.0])]);
-    for part in [r#"width="420.0""#, r#"width="105.0""#, ">a&lt;b<", ">5.00 ms<"] {
+    let svg = chart::of_case(&report(Metric::cost, &[20.0], &[5.0]));
+    for part in [r#"width="370.0""#, r#"width="92.5""#, ">a&lt;b<", ">5.00 ms<"] {
         assert!(svg.contains(part), "no {part} in {svg}");
     }
 }
@@ -72,8 +69,8 @@ fn marks_unfair_comparisons_and_omits_them_from_chart() {
         report.record(Side::Baseline, "a<b", metric, baseline).unwrap();
         report.rows[1].candidate.push(4.0);
         assert_eq!(report.caveat(&report.rows[0]), caveat);
-        assert_eq!(markdown::summary(&report).contains("| un"), caveat.is_some());
-        assert_eq!(chart::svg(&[report]).contains("a&lt;b"), caveat.is_none());
+        assert_eq!(markdown::section(&report).contains("| un"), caveat.is_some());
+        assert_eq!(chart::of_case(&report).contains("a&lt;b"), caveat.is_none());
     }
 }
 
@@ -110,7 +107,7 @@ fn discloses_failures_and_unfinished_warm_ups() {
     let text = markdown::section(&report);
     assert!(text.contains("| turn 2: no leader |"), "{text}");
     assert!(text.contains("| load | 60 | 300, 200, 100 | 12 % | **no** |"), "{text}");
-    assert!(!chart::svg(&[report]).contains("replay"), "a heading without bars");
+    assert!(!chart::of_case(&report).contains("a&lt;b"));
 }
 
 #[test]
@@ -130,48 +127,35 @@ fn groups_thousands() {
 }
 
 #[test]
-fn generates_only_blocks_with_full_reports() {
+fn loads_only_full_reports() {
     let dir = tempfile::tempdir().unwrap();
-    let root = dir.path();
-    write_pages(root, &(block("/replay.json") + &block("/memory.json")));
-    let full = report(Metric::cost, &[5.0], &[20.0]);
-    files::save(&full, &root.join(files::PUBLISHED)).unwrap();
-
-    let generated = files::documentation(root, &[("replay", true), ("memory", true)]).unwrap();
-    let [(_, page), (_, details), (_, readme), _chart] = &generated[..] else {
-        panic!("{generated:?}")
+    let loads = |report: Report, needs_baseline| {
+        files::save(&report, dir.path()).unwrap();
+        files::load(&dir.path().join("replay.json"), needs_baseline).is_ok()
     };
-    assert!(page.contains(&markdown::summary(&full)) && !page.contains("old/replay"), "{page}");
-    assert!(page.contains("CASES=memory") && !page.contains("Goal"), "{page}");
-    assert!(details.contains(&markdown::section(&full)), "{details}");
-    assert!(readme.contains("as good or better in 1 of"), "{readme}");
-
-    files::save(&Report { is_quick: true, ..full }, &root.join(files::PUBLISHED)).unwrap();
-    assert!(files::documentation(root, &[("replay", true)]).is_err());
+    let full = || report(Metric::cost, &[5.0], &[20.0]);
+    assert!(loads(full(), true));
+    assert!(!loads(Report { is_quick: true, ..full() }, true));
+    assert!(!loads(Report { is_complete: false, ..full() }, true));
+    assert!(!loads(Report { baseline: None, ..full() }, true));
+    assert!(loads(Report { baseline: None, ..full() }, false));
 }
 
 #[test]
-fn publishes_case_without_baseline_outside_comparison() {
-    let dir = tempfile::tempdir().unwrap();
-    let (root, cases) = (dir.path(), [("replay", true), ("tiered", false)]);
-    write_pages(root, &(block("/replay.json") + &block("/tiered.json")));
-    let save = |report: &Report| files::save(report, &root.join(files::PUBLISHED)).unwrap();
-    save(&report(Metric::cost, &[5.0], &[20.0]));
-    let before = files::documentation(root, &cases).unwrap();
+fn overview_includes_every_unfavourable_result() {
+    let mut reports = published();
+    reports.push(report(Metric::cost, &[5.0], &[20.0]));
+    let [(_, comparison), ..] = overview::tables(&reports).unwrap();
+    assert!(comparison.contains("| a<b: p99 | 5.00 ms | 20.0 ms | no lead |"), "{comparison}");
+}
 
-    let alone = || Report { baseline: None, ..report(Metric::cost, &[], &[3.0]) };
-    save(&Report { case: "tiered".to_owned(), ..alone() });
-    let after = files::documentation(root, &cases).unwrap();
-    let table = "| Measurement | Barnabas |\n| --- | --- |\n| a<b: p99, ms | 3.00 |\n";
-    assert!(after[0].1.contains(table), "{}", after[0].1);
-    assert_eq!(after[2..], before[2..], "the README and the chart show only comparisons");
-
-    let baseline = Some(files::MIRROR_MAKER.to_owned());
-    save(&Report { case: "tiered".to_owned(), baseline, ..report(Metric::cost, &[1.0], &[3.0]) });
-    let after = files::documentation(root, &[("replay", true), ("tiered", true)]).unwrap();
-    assert!(after[0].1.contains(files::MIRROR_MAKER), "{}", after[0].1);
-    assert_eq!(after[2..], before[2..], "MirrorMaker does not count as Apache Kafka");
-
-    save(&alone());
-    assert!(files::documentation(root, &cases).is_err(), "other cases need a baseline");
+#[test]
+fn readme_rejects_unfair_comparison() {
+    let mut reports = published();
+    assert!(overview::chart(&reports).is_ok());
+    reports[0].warm_ups.iter_mut().for_each(|warm_up| warm_up.is_stable = false);
+    for rendered in [overview::chart(&reports), overview::summary(&reports, "", "")] {
+        let error = rendered.unwrap_err().to_string();
+        assert!(error.contains("unstable warm-up"), "{error}");
+    }
 }

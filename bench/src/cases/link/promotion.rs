@@ -13,7 +13,7 @@ use crate::cases::deployment::{Deployment, Resources};
 use crate::cases::session::{Samples, Session};
 use crate::load;
 use crate::measure::LARGE;
-use crate::report::{Goal, Metric, Side};
+use crate::report::{Metric, Side};
 
 const WORKLOAD: &str = "1,000 partitions";
 const TOPICS: i32 = 10;
@@ -93,10 +93,9 @@ fn migrate(source: &Deployment, target: &Deployment, quiet: Duration) -> Result<
         let offset = connection.committed(GROUP, &topic, 0)?;
         ensure!(offset == COMMITTED, "{GROUP} is at {offset} in {topic}-0, not at {COMMITTED}");
     }
-    let cost = |name, unit, most| Metric::cost(name, unit).with_goal(Goal::AtMost(most)).charted();
     Ok(vec![
-        (cost("peak extra memory", "MiB", 64.0), extra_mib),
-        (cost("promotion after the quiet period", "s", 10.0), promotion.as_secs_f64()),
+        (Metric::cost("peak extra memory", "MiB"), extra_mib),
+        (Metric::cost("promotion after the quiet period", "s"), promotion.as_secs_f64()),
     ])
 }
 

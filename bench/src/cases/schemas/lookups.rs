@@ -16,7 +16,7 @@ use serde_json::json;
 use super::{RegistryBroker, TIMEOUT, Totals};
 use crate::cases::session::Samples;
 use crate::load::expect_acknowledged;
-use crate::report::{Goal, Metric};
+use crate::report::Metric;
 
 const SCHEMAS: u32 = 100_000;
 const VERSIONS_PER_SUBJECT: u32 = 5;
@@ -42,15 +42,15 @@ pub(super) fn measure(binary: &Path, rounds: u32) -> Result<Samples> {
         until("the registry has loaded", TIMEOUT, || {
             RegistryConnection::open(port)?.schema(SCHEMAS).map(|_| None)
         })?;
-        let loading = Metric::cost("loading", "s").with_goal(Goal::AtMost(2.0));
-        samples.push((loading.charted(), started.elapsed().as_secs_f64()));
+        let loading = Metric::cost("loading", "s");
+        samples.push((loading, started.elapsed().as_secs_f64()));
         let mut totals = Totals::default();
         server.measure(&mut totals, || look_up(port, &schemas))?;
-        let lookups = Metric::rate("lookups", "per CPU second").with_goal(Goal::AtLeast(20_000.0));
-        samples.push((lookups.charted(), totals.rate().per_cpu_second));
+        let lookups = Metric::rate("lookups", "per CPU second");
+        samples.push((lookups, totals.rate().per_cpu_second));
     }
     let resident = usage::resident_mib(server.broker.pid().context("the broker stopped")?)?;
-    samples.push((Metric::cost("resident memory", "MiB").charted(), resident));
+    samples.push((Metric::cost("resident memory", "MiB"), resident));
     Ok(samples)
 }
 

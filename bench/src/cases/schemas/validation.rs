@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use super::{Rate, RegistryBroker, TIMEOUT, Totals};
 use crate::cases::session::Session;
 use crate::load::{self, PARTITIONS};
-use crate::report::{Goal, Metric, Side};
+use crate::report::{Metric, Side};
 
 /// Short turns expose both topics to the same changes in machine load.
 const TURN_TIME: Duration = Duration::from_millis(100);
@@ -51,8 +51,7 @@ pub(super) fn measure(binary: &Path, session: &mut Session) {
             for _ in 0..session.scaled(7, 1) {
                 session.attempt(Side::Candidate, &workload, |session| {
                     let [off, on] = round(binary, format, level, &payload)?;
-                    let goal = (level == "id").then_some(Goal::AtMost(5.0));
-                    let metric = Metric { goal, ..Metric::cost("throughput lost", "%").charted() };
+                    let metric = Metric::cost("throughput lost", "%");
                     let loss = 100.0 - 100.0 * on.per_second / off.per_second;
                     session.report.record(Side::Candidate, &workload, metric, loss)
                 });

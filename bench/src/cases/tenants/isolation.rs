@@ -13,7 +13,7 @@ use crate::cases::watchdog;
 use crate::load;
 use crate::measure::SINGLE;
 use crate::measurements::as_f64;
-use crate::report::{Goal, Metric, Report, Side};
+use crate::report::{Metric, Report, Side};
 
 const QUIET_RECORDS_PER_SECOND: f64 = 300.0;
 /// The part of a flood's operations that must succeed in time.
@@ -78,10 +78,7 @@ impl Turn {
         record(Metric::context("leader changes", "epochs"), f64::from(changes))?;
         record(Metric::context("quiet p99 alone", "ms"), alone_ms)?;
         let p99_ms = p99_ms.context("the quiet tenant saw an error")?;
-        record(Metric::cost("quiet p99", "ms").charted(), p99_ms)?;
-        let share = Metric::context("quiet p99", "% of max(3 × alone, 10 ms)")
-            .with_goal(Goal::AtMost(100.0));
-        record(share, 100.0 * p99_ms / (3.0 * alone_ms).max(10.0))?;
+        record(Metric::cost("quiet p99", "ms"), p99_ms)?;
         ensure!(changes == 0, "leaders changed {changes} times");
         ensure!(
             rate >= ACHIEVED_MIN * flood.rate,

@@ -9,7 +9,7 @@ use barnabas_testkit::system::System;
 use super::brokers::{Brokers, NOISY, QUIET};
 use super::client::{Client, FLOODS};
 use crate::measurements::as_f64;
-use crate::report::{Goal, Metric, Report, Side};
+use crate::report::{Metric, Report, Side};
 
 /// Fewer than the connections that a client keeps open.
 const OPERATIONS: u32 = 100;
@@ -38,11 +38,10 @@ pub(super) fn run(report: &mut Report, system: &System) -> Result<()> {
             let [counted, metered] = [0_usize, 1].map(|by| after[by][index] - before[by][index]);
             let error = 100.0 * (metered - counted).abs() / counted;
             let workload = format!("{} {direction}", flood.name);
-            let goal = Goal::AtMost(ERROR_PERCENT_MAX);
             for (metric, value) in [
                 (Metric::context("at the client", "bytes"), counted),
                 (Metric::context("metered", "bytes"), metered),
-                (Metric::cost("metering error", "%").with_goal(goal), error),
+                (Metric::cost("metering error", "%"), error),
             ] {
                 report.record(Side::Candidate, &workload, metric, value)?;
             }

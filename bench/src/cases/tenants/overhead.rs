@@ -11,7 +11,7 @@ use crate::comparison::order;
 use crate::load;
 use crate::measure::SINGLE;
 use crate::measurements::GB;
-use crate::report::{Goal, Metric, Report, Side};
+use crate::report::{Metric, Report, Side};
 
 /// Each round has new processes, whose speeds differ even with the same binary.
 const ROUNDS: u32 = 5;
@@ -29,7 +29,6 @@ pub(super) fn run(
         0 => "no tenants against the other binary".to_owned(),
         _ => format!("{tenants} tenants against none"),
     };
-    let bounded = |metric: Metric, goal| Metric { goal: (tenants > 0).then_some(goal), ..metric };
     for _ in 0..ROUNDS {
         let pair = [Brokers::start(reference, 1)?, Brokers::start(candidate, 1)?];
         if tenants > 0 {
@@ -37,15 +36,13 @@ pub(super) fn run(
         }
         let [speed, cpu, rss] = measure(&pair, time / ROUNDS)?;
         ensure!(tenants == 0 || pair[1].metered(QUIET)?[0] > 0.0, "the load had no tenant");
-        let relative_speed =
-            bounded(Metric::rate("throughput", "%").charted(), Goal::AtLeast(97.0));
         for (metric, value) in [
             (Metric::context("reference throughput", "MB/s"), speed[0]),
-            (relative_speed, 100.0 * speed[1] / speed[0]),
+            (Metric::rate("throughput", "%"), 100.0 * speed[1] / speed[0]),
             (Metric::context("reference CPU", "s/GB"), cpu[0]),
             (Metric::cost("CPU per GB", "%"), 100.0 * cpu[1] / cpu[0]),
             (Metric::context("reference RSS", "MiB"), rss[0]),
-            (bounded(Metric::cost("added RSS", "MiB"), Goal::AtMost(20.0)), rss[1] - rss[0]),
+            (Metric::cost("added RSS", "MiB"), rss[1] - rss[0]),
         ] {
             report.record(Side::Candidate, &workload, metric, value)?;
         }

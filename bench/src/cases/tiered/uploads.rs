@@ -16,7 +16,7 @@ use crate::cases::traffic::{LIVE, Traffic};
 use crate::load::PARTITIONS;
 use crate::measure::PACED;
 use crate::measurements::GB;
-use crate::report::{Goal, Metric};
+use crate::report::Metric;
 
 const BYTES_PER_SECOND: f64 = 20e6;
 const BUDGET: Duration = Duration::from_secs(170);
@@ -55,14 +55,14 @@ pub(super) fn run(session: &mut Session, deployments: &mut [Deployment], store: 
         let [off, tiering, backups] = windows;
         let cpu = |name: &str| Metric::context(name, "s/GB");
         let mut samples = vec![
-            (Metric::context("p99 without uploads", "ms").charted(), off.p99_ms),
+            (Metric::context("p99 without uploads", "ms"), off.p99_ms),
             (cpu("broker CPU without uploads"), off.broker_cpu_seconds_per_gb),
         ];
         for (name, window) in [("tiering", tiering), ("tiering and backups", backups)] {
             let ratio = Metric::cost(&format!("p99 with {name} / without uploads"), "×");
             samples.extend([
-                (Metric::cost(&format!("p99 with {name}"), "ms").charted(), window.p99_ms),
-                (ratio.with_goal(Goal::AtMost(1.1)), window.p99_ms / off.p99_ms),
+                (Metric::cost(&format!("p99 with {name}"), "ms"), window.p99_ms),
+                (ratio, window.p99_ms / off.p99_ms),
                 (cpu(&format!("broker CPU with {name}")), window.broker_cpu_seconds_per_gb),
                 (cpu(&format!("store CPU with {name}")), window.store_cpu_seconds_per_gb),
             ]);
