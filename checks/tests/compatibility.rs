@@ -74,9 +74,10 @@ fn rows() -> Vec<Row> {
     let cells = lines.map(|line| line.split(" | ").map(str::to_owned).collect::<Vec<_>>());
     let rows = cells.filter(|cells| cells[1] != "Version" && cells[1] != "---");
     let rows = rows.map(|cells| {
-        let [name, version, state, checks] = <[String; 4]>::try_from(cells).unwrap();
+        let [name, version, cell] = <[String; 3]>::try_from(cells).unwrap();
+        let (state, checks) = cell.split_once(" <!-- ").unwrap_or((&cell, ""));
         let checks = checks.split('`').skip(1).step_by(2).map(str::to_owned).collect();
-        Row { name, version, state, checks }
+        Row { name, version, state: state.to_owned(), checks }
     });
     rows.collect()
 }
@@ -109,7 +110,8 @@ fn documented_versions_match_tests() {
 fn row_states_match_their_checks() {
     for Row { name, state, checks, .. } in rows() {
         let is_tested = state == "tested" || state.starts_with("tested, ");
-        let is_known = state == "untried" || state.starts_with("known to fail: ");
+        let is_untried = state == "untried" || state.starts_with("untried; ");
+        let is_known = is_untried || state.starts_with("known to fail: ");
         assert!(is_tested || is_known, "{name}: {state}");
         assert_eq!(is_tested, !checks.is_empty(), "{name}: {state}, by {checks:?}");
     }

@@ -24,8 +24,8 @@ fn every_check_has_a_row() {
         .collect();
     let path = barnabas_testkit::repository().join("docs/compatibility.md");
     let page = std::fs::read_to_string(path).unwrap();
-    let last_cells = page.lines().filter_map(|line| line.strip_suffix(" |")?.rsplit(" | ").next());
-    let checks = last_cells.flat_map(|cell| cell.split('`').skip(1).step_by(2));
+    let comments = page.lines().filter_map(|line| line.strip_suffix(" --> |")?.split_once("<!-- "));
+    let checks = comments.flat_map(|(_, comment)| comment.split('`').skip(1).step_by(2));
     let documented: BTreeSet<String> = checks.map(str::to_owned).collect();
     assert_eq!(documented, expected);
 }
