@@ -173,6 +173,16 @@ mod tests {
     use super::*;
 
     #[test]
+    fn parses_examples_of_reference() {
+        let examples = include_str!("../tests/documentation/examples.txt").lines();
+        for line in examples.filter(|line| !line.is_empty() && !line.starts_with('#')) {
+            let words = line.split(' ').take_while(|word| !["<", ">"].contains(word));
+            let parsed = Arguments::try_parse_from(words.map(|word| word.trim_matches('\'')));
+            assert_eq!(parsed.err().map(|error| error.to_string()), None, "{line}");
+        }
+    }
+
+    #[test]
     fn clap_definition_is_valid() {
         Arguments::command().debug_assert();
     }

@@ -1,4 +1,5 @@
-//! Renders `docs/reference/crds/` from `manifests/crds/`, with one section per object.
+//! Renders `docs/reference/crds/` from `manifests/crds/`, with one section per object. An object
+//! that several fields share is described once.
 
 use serde_json::{Value, json};
 
@@ -16,14 +17,73 @@ const KUBERNETES_TYPES: [(&str, &str); 7] = [
     ("status.conditions", "Condition"),
 ];
 
+/// These pages come first, so that they describe the objects that they share with others.
+const MAIN_KINDS: [&str; 3] = ["kafkatopic", "kafkauser", "kafkacluster"];
+
+/// The objects that already have a section.
+#[derive(Default)]
+struct Described {
+    /// The page that is being rendered.
+    page: String,
+    sections: Vec<Section>,
+}
+
+struct Section {
+    page: String,
+    path: String,
+    /// The parts of the schema that the section shows.
+    content: [Value; 3],
+}
+
+impl Described {
+    /// Links to the section of an identical object, or records `path` as the section of `object`.
+    fn earlier(&mut self, path: &str, object: &Value) -> Option<String> {
+        let content =
+            ["properties", "required", "x-kubernetes-validations"].map(|key| object[key].clone());
+        if let Some(section) = self.sections.iter().find(|section| section.content == content) {
+            let file = if section.page == self.page {
+                String::new()
+            } else {
+                format!("{}.md", section.page)
+            };
+            return Some(link("object", &section.path).replace("(#", &format!("({file}#")));
+        }
+        self.sections.push(Section { page: self.page.clone(), path: path.to_owned(), content });
+        None
+    }
+}
+
 #[test]
 fn crd_reference_is_up_to_date() {
+    let mut crds = Vec::new();
     for file in std::fs::read_dir(repository().join("manifests/crds")).unwrap() {
         let text = read(&format!("manifests/crds/{}", file.unwrap().file_name().to_string_lossy()));
         let crd: Value = serde_yaml::from_str(&text).unwrap();
-        let name = crd["spec"]["names"]["singular"].as_str().unwrap();
-        check_page(&format!("docs/reference/crds/{name}.md"), &page(&crd["spec"]));
+        crds.push((crd["spec"]["names"]["singular"].as_str().unwrap().to_owned(), crd));
     }
+    crds.sort_by_key(|(name, _)| {
+        (MAIN_KINDS.iter().position(|it| it == name).unwrap_or(usize::MAX), name.clone())
+    });
+    let mut described = Described::default();
+    for (name, crd) in crds {
+        described.page.clone_from(&name);
+        check_page(&format!("docs/reference/crds/{name}.md"), &page(&crd["spec"], &mut described));
+    }
+}
+
+#[test]
+fn describes_shared_object_once() {
+    let size = json!({"size": {"description": "Size.", "type": "integer"}});
+    let volume = json!({"description": "A volume.", "properties": size});
+    let spec = json!({"properties": {"data": volume, "metadata": volume}});
+    let mut described = Described { page: "first".to_owned(), ..Described::default() };
+    let first = sections("spec", &spec, &mut described);
+    assert_eq!(first.len(), 2);
+    assert!(first[0].1.contains("| `metadata` | [object](#specdata) |"), "{first:?}");
+    described.page = "second".to_owned();
+    let second = sections("spec", &spec, &mut described);
+    assert_eq!(second.len(), 1);
+    assert!(second[0].1.contains("| `data` | [object](first.md#specdata) |"), "{second:?}");
 }
 
 #[test]
@@ -31,7 +91,7 @@ fn crd_reference_is_up_to_date() {
 fn rejects_field_without_description() {
     let pool = json!({"properties": {"size": {"type": "integer"}}});
     let pools = json!({"description": "Pools.", "type": "array", "items": pool});
-    sections("spec", &json!({"properties": {"pools": pools}}));
+    sections("spec", &json!({"properties": {"pools": pools}}), &mut Described::default());
 }
 
 #[test]
@@ -40,12 +100,13 @@ fn omits_reject_only_fields() {
         "ssl": {"description": "Not supported: set tls."},
         "tls": {"description": "Enables TLS.", "type": "boolean"},
     });
-    let (_, text) = &sections("spec", &json!({"properties": fields, "required": ["tls"]}))[0];
+    let spec = json!({"properties": fields, "required": ["tls"]});
+    let (_, text) = &sections("spec", &spec, &mut Described::default())[0];
     assert!(text.contains("| `tls` | boolean | yes | Enables TLS. |"), "{text}");
     assert!(!text.contains("ssl"), "{text}");
 }
 
-fn page(crd: &Value) -> String {
+fn page(crd: &Value, described: &mut Described) -> String {
     assert_eq!(list(&crd["versions"]).count(), 1, "the reference supports one API version");
     let version = &crd["versions"][0];
     let root = &version["schema"]["openAPIV3Schema"];
@@ -57,9 +118,11 @@ fn page(crd: &Value) -> String {
     ];
     let mut text = format!("{}\n\n", description(&names[1], root));
     text += &table(["API version", "Kind", "Short name", "Scope"], &[names]);
-    let objects = ["spec", "status"].map(|name| sections(name, &root["properties"][name])).concat();
+    let objects = ["spec", "status"]
+        .map(|name| sections(name, &root["properties"][name], described))
+        .concat();
     for (path, _) in &objects {
-        let indent = "  ".repeat(path.matches('.').count());
+        let indent = "    ".repeat(path.matches('.').count());
         let name = path.rsplit('.').next().unwrap();
         text += &format!("{indent}* {}\n", link(&format!("`{name}`"), path));
     }
@@ -72,7 +135,7 @@ fn page(crd: &Value) -> String {
 }
 
 /// The path and section text of `object` and of each object below it.
-fn sections(path: &str, object: &Value) -> Vec<(String, String)> {
+fn sections(path: &str, object: &Value, described: &mut Described) -> Vec<(String, String)> {
     let (mut rows, mut children, mut messages) = (Vec::new(), Vec::new(), rules(object));
     for (name, field) in object["properties"].as_object().unwrap() {
         let path = format!("{path}.{name}");
@@ -85,8 +148,11 @@ fn sections(path: &str, object: &Value) -> Vec<(String, String)> {
         let mut label = embedded.map(|(_, name)| format!("Kubernetes {name}"));
         if embedded.is_none() && inner["properties"].is_object() {
             let path = path + &"[]".repeat(layers(field).count() - 1);
-            label = Some(link("object", &path));
-            children.extend(sections(&path, inner));
+            label = described.earlier(&path, inner);
+            if label.is_none() {
+                label = Some(link("object", &path));
+                children.extend(sections(&path, inner, described));
+            }
         }
         // A nested object lists its rules in its own section.
         let own = layers(field).filter(|it| embedded.is_some() || !it["properties"].is_object());
