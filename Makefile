@@ -137,6 +137,10 @@ publish: ## Push the images and chart of `make release` (see hack/publish.sh --h
 advisories: ## Check dependencies against the RustSec advisory database
 	@hack/advisories.sh $(ARGS)
 
+.PHONY: docs
+docs: ## Build the manual as a site with search, in target/site
+	@hack/site/build.sh '$(CARGO_TARGET_DIR)/site'
+
 .PHONY: test
 # The other programs keep all cores busy while the harness compiles.
 test: E2E_BINS = --bins

@@ -42,7 +42,7 @@ pub(super) const GATE: &[Phase<'static>] = &[
         foreground: &["unit", "up"],
         background: &[
             (&["smoke-clients", "smoke-schemas", "authorization", "leader-kill"], IO_BOUND),
-            (&["web", "smoke-simulation"], CPU_BOUND),
+            (&["web", "site", "smoke-simulation"], CPU_BOUND),
         ],
     },
     Phase::alone(&["smoke-scenarios"]),

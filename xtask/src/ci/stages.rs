@@ -65,6 +65,7 @@ pub(super) const ALL: &[Stage] = &[
     stage("scripts", "ShellCheck", scripts),
     stage("python", "Ruff", python),
     stage("web", "ESLint and TypeScript", web),
+    stage("site", "The manual as a site", site),
     stage("workflows", "actionlint", workflows::lint),
     stage("dependencies", "Licences and sources of crates", dependencies),
     stage("build", "Release build of the broker and the CLI", build),
@@ -218,6 +219,13 @@ fn python() -> Result<Tally> {
     let root = barnabas_testkit::repository();
     let ruff = pip::cached("ruff", &root.join("xtask/requirements.txt"))?.join("bin/ruff");
     run_quietly(Command::new(ruff).current_dir(root).args(["check", "--no-cache"]))?;
+    Ok(Tally::ONE)
+}
+
+fn site() -> Result<Tally> {
+    packages::ensure(&[("python3", "python3"), ("pip3", "python3-pip"), ("npm", "npm")])?;
+    let script = barnabas_testkit::repository().join("hack/site/build.sh");
+    run_quietly(Command::new(script).arg(artifacts::target().join("site")))?;
     Ok(Tally::ONE)
 }
 
