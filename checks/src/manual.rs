@@ -16,6 +16,8 @@ pub struct Block {
     pub language: String,
     /// The content, with a trailing newline.
     pub text: String,
+    /// The headings of the sections that contain the block, from the page's title inwards.
+    pub headings: Vec<String>,
 }
 
 /// Pairs each command block of a page with its test coverage.
@@ -44,16 +46,24 @@ pub fn coverage(name: &str, text: &str, rows: &[Row]) -> Result<Vec<(Block, Cove
 pub fn blocks(text: &str) -> Vec<Block> {
     let mut found = Vec::new();
     let mut open: Option<Block> = None;
+    let mut headings: Vec<String> = Vec::new();
     for (index, line) in text.lines().enumerate() {
         let fence = line.trim_start().strip_prefix("```");
         match (fence, &mut open) {
             (Some(language), None) => {
                 let language = language.trim().to_owned();
-                open = Some(Block { line: index + 2, language, text: String::new() });
+                let headings = headings.clone();
+                open = Some(Block { line: index + 2, language, text: String::new(), headings });
             }
             (Some(_), Some(_)) => found.extend(open.take()),
             (None, Some(block)) => block.text.extend([line, "\n"]),
-            (None, None) => {}
+            (None, None) => {
+                let title = line.trim_start_matches('#');
+                if let Some(depth) = (line.len() - title.len()).checked_sub(1) {
+                    headings.truncate(depth);
+                    headings.push(title.trim().to_owned());
+                }
+            }
         }
     }
     found

@@ -9,7 +9,8 @@ use std::path::Path;
 
 use barnabas_checks::{files, repository};
 
-const INDEX: &str = "docs/README.md";
+/// The directories whose README lists pages.
+const INDEXED: [&str; 2] = ["docs", "docs/internals"];
 
 #[test]
 fn markdown_links_resolve() {
@@ -43,11 +44,14 @@ fn mentioned_pages_exist() {
 
 #[test]
 fn index_links_every_page() {
-    let page = |link: &String| format!("docs/{}", link.split('#').next().unwrap());
-    let linked: BTreeSet<String> = links(&read(INDEX)).iter().map(page).collect();
     let mut unlisted = files("docs/*.md").unwrap();
-    unlisted.retain(|page| page != INDEX && !linked.contains(page));
-    assert!(unlisted.is_empty(), "add these pages to {INDEX}: {unlisted:#?}");
+    for dir in INDEXED {
+        let index = format!("{dir}/README.md");
+        let page = |link: &String| format!("{dir}/{}", link.split('#').next().unwrap());
+        let linked: BTreeSet<String> = links(&read(&index)).iter().map(page).collect();
+        unlisted.retain(|page| *page != index && !linked.contains(page));
+    }
+    assert!(unlisted.is_empty(), "add these pages to a README in {INDEXED:?}: {unlisted:#?}");
 }
 
 #[test]
@@ -60,8 +64,8 @@ fn finds_local_links_and_anchors_outside_code() {
 
 #[test]
 fn finds_page_paths_but_not_urls() {
-    let text = "See docs/alerts.md. (../docs/README.md#concepts) https://example.com/docs/a.md";
-    assert_eq!(Vec::from_iter(page_paths(text)), ["docs/alerts.md", "docs/README.md#concepts"]);
+    let text = "See docs/alerts.md. (../docs/README.md#start) https://example.com/docs/a.md";
+    assert_eq!(Vec::from_iter(page_paths(text)), ["docs/alerts.md", "docs/README.md#start"]);
 }
 
 fn read(file: &str) -> String {

@@ -22,7 +22,7 @@ pub struct Page {
 }
 
 impl Page {
-    /// Opens a page, such as `docs/how-to/scale-up.md`.
+    /// Opens a page, such as `docs/operations/scale.md`.
     ///
     /// # Errors
     ///
@@ -31,6 +31,22 @@ impl Page {
         let path = barnabas_testkit::repository().join(name);
         let text = fs::read_to_string(&path).context(path.display())?;
         Self::read(name, &text, rows(name), test)
+    }
+
+    /// Opens only the section of a page under `heading`, with its subsections.
+    ///
+    /// # Errors
+    ///
+    /// See [`Self::open`].
+    pub fn section(name: &'static str, heading: &str, test: DocTest) -> Result<Self> {
+        Ok(Self::open(name, test)?.within(heading))
+    }
+
+    fn within(mut self, heading: &str) -> Self {
+        let is_inside = |block: &Block| block.headings.iter().any(|it| it == heading);
+        self.configurations.retain(is_inside);
+        self.commands.retain(is_inside);
+        self
     }
 
     fn read(name: &'static str, text: &str, rows: &[Row], test: DocTest) -> Result<Self> {
@@ -145,6 +161,19 @@ mod tests {
         let error = page(&rows)?.run_last(&shell, "echo").unwrap_err().to_string();
         assert!(error.contains("page.md:18 was not run"), "{error}");
         Ok(())
+    }
+
+    #[test]
+    fn section_has_only_its_own_blocks() -> Result<()> {
+        let text = "# Page\n## A\n```sh\na\n```\n## B\n### C\n```sh\n# comment\nb\n```\n\
+                    ```yaml\nc: 1\n```\n## D\n```sh\nd\n```\n";
+        let rows = ["a", "b", "d"].map(|part| (part, Coverage::RunBy(DocTest::Commands)));
+        let page = || Page::read("page.md", text, &rows, DocTest::Commands);
+        assert!(page()?.within("A").configuration("c:").is_err());
+        let mut section = page()?.within("B");
+        assert_eq!(section.configuration("c:")?, "c: 1\n");
+        assert_eq!(section.take("b")?.text, "# comment\nb\n");
+        section.finish()
     }
 
     #[test]

@@ -21,8 +21,8 @@ HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
 # The site's directory for the files outside docs/.
 REPOSITORY = "repository"
-# The page of a larger directory names its files without including them.
-LINKED_FILES_MAX = 20
+# Users copy from these directories. The page of any other only names its files.
+BROWSABLE = ("examples", "manifests")
 # Matches code first, so that lookalikes in it are not taken for links.
 LINK = re.compile(
     r"^ *(`{3,}).*?^ *\1|`[^`]+`|\]\((?P<path>[^)#:\s]+)(?P<anchor>#[^)\s]*)?\)",
@@ -135,7 +135,8 @@ def markdown_of(path: str) -> str:
 def listing(directory: Path) -> str:
     names = subprocess.check_output(["git", "ls-files"], cwd=directory, text=True).splitlines()
     names = [name for name in names if name != "README.md" and (directory / name).is_file()]
-    item = "- [`{0}`]({0})\n" if len(names) <= LINKED_FILES_MAX else "- `{0}`\n"
+    is_browsable = directory.relative_to(ROOT).parts[0] in BROWSABLE
+    item = "- [`{0}`]({0})\n" if is_browsable else "- `{0}`\n"
     return "## Files\n\n" + "".join(map(item.format, names))
 
 

@@ -449,9 +449,10 @@ fn down_waits_for_volumes_and_names_retained_ones() {
 #[test]
 fn runs_documented_make_commands() {
     for platform in ["kind", "minikube"] {
-        let page = repository().join(format!("docs/getting-started/{platform}.md"));
-        let (laptop, page) = (Laptop::new(), fs::read_to_string(page).unwrap());
+        let page = fs::read_to_string(repository().join("docs/start/quickstart.md")).unwrap();
+        let laptop = Laptop::new();
         let targets = page.lines().filter_map(|line| line.strip_prefix("make "));
+        let targets = targets.filter(|target| target.starts_with(platform));
         let output: String = targets.map(|target| laptop.make(&[target]).unwrap()).collect();
         assert_contains(&output, &[&format!("Barnabas is running on {platform}"), "is deleted"]);
     }

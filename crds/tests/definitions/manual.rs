@@ -25,10 +25,10 @@ const FIELDS: &[(&str, &str)] = &[
     ("selfHealing", "cluster"),
     ("tieredStorage", "cluster"),
 ];
-/// Kinds and fields that mark YAML blocks to skip: cert-manager, kind and Ingress manifests, chart
-/// values, and fragments of a pod.
-const SKIPPED: [&str; 6] =
-    ["Certificate", "Cluster", "Ingress", "env", "monitoring", "serviceAccountName"];
+/// Kinds and fields that mark YAML blocks to skip: manifests of other APIs, chart values, and
+/// fragments of a pod.
+const SKIPPED: [&str; 7] =
+    ["Certificate", "Cluster", "Deployment", "Ingress", "env", "monitoring", "serviceAccountName"];
 
 #[test]
 fn accepts_manifests_in_docs() {
