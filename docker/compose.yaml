@@ -1,4 +1,4 @@
-# A broker and a topic on the drop-in image (docs/getting-started/docker-compose.md). Clients on
+# A broker and a topic on the drop-in image (docs/start/local.md). Clients on
 # this host connect to 127.0.0.1:9092, those in other containers to kafka:19092.
 name: barnabas-example
 services:

@@ -38,7 +38,7 @@ clientDnsCacheSeconds: 60
 replicas: 1
 
 # Namespaces to watch; empty means all. If set, the operator gets no ClusterRole. Removing a
-# namespace leaves finalizers on its topics, users and schemas; see docs/how-to/uninstall.md to
+# namespace leaves finalizers on its topics, users and schemas; see docs/operations/upgrade.md to
 # remove them.
 #
 # The ClusterRole amounts to cluster-admin: it may create workloads and Secrets in every namespace,
@@ -98,7 +98,7 @@ priorityClassName: ""
 networkPolicy: true
 
 # NetworkPolicies that let the operator and the uninstall Job work in a namespace that denies egress
-# by default. Requires networkPolicy. See docs/how-to/network-policies.md.
+# by default. Requires networkPolicy. See docs/security/network.md.
 egress:
   # When to create the egress policies: `always`, `never`, or `auto` if another NetworkPolicy
   # already restricts the pods' egress. Argo CD and `helm template` cannot detect that, and need

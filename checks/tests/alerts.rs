@@ -7,7 +7,7 @@ use serde_yaml::Value;
 #[test]
 fn promtool_tests_every_showback_query() {
     let read = |name: &str| std::fs::read_to_string(barnabas_checks::repository().join(name));
-    let page = read("docs/how-to/showback.md").unwrap();
+    let page = read("docs/security/teams.md").unwrap();
     let tests = read("xtask/tests/alerts/tenants.yaml").unwrap();
     let documented: Vec<_> = page.split('`').filter(|it| it.contains("[30d")).collect();
     let tested: Vec<_> = tests.lines().filter_map(|it| it.strip_prefix("  - expr: ")).collect();

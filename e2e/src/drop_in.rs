@@ -39,7 +39,7 @@ pub fn run() -> Result<Tally> {
         command.env("RUNTIME_IMAGE", &base).env_remove("MAKEFLAGS").env_remove("REGISTRY");
         command
     };
-    let mut page = Page::open("docs/getting-started/docker-compose.md", DocTest::DropIn)?;
+    let mut page = Page::open("docs/start/local.md", DocTest::DropIn)?;
     let make_image = page.take("make image")?.text;
     progress::step("build the drop-in image", || {
         let netcat = packages::unpacked("netcat-traditional")?.join("bin/nc.traditional");

@@ -32,7 +32,7 @@ const TIMEOUT: Duration = Duration::from_secs(120);
 ///
 /// Fails if the sandbox or its base images cannot be prepared.
 pub fn run(engine: Engine) -> Result<Tally> {
-    let mut page = Page::open("docs/getting-started/kind.md", DocTest::Kind)?;
+    let mut page = Page::open("docs/start/quickstart.md", DocTest::Kind)?;
     packages::ensure(&[("kcat", "kcat")])?;
     let laptop = &Laptop::start(engine)?;
     let mut tally = Tally::default();
@@ -66,7 +66,7 @@ pub fn run(engine: Engine) -> Result<Tally> {
 ///
 /// Fails if the sandbox cannot be prepared, or the image does not build.
 pub fn run_compose_guide() -> Result<Tally> {
-    let mut page = Page::open("docs/getting-started/docker-compose.md", DocTest::DropIn)?;
+    let mut page = Page::open("docs/start/local.md", DocTest::DropIn)?;
     packages::ensure(&[("kcat", "kcat")])?;
     let laptop = &Laptop::start(Engine::Docker)?;
     laptop.make(&page.take("make image")?.text)?;

@@ -32,7 +32,11 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(200);
 /// Fails without root, if a node does not join, or if a record is lost.
 pub fn run(cli: &Path, broker: &Path) -> Result<()> {
     packages::ensure(&[("ip", "iproute2"), ("nsenter", "util-linux"), ("hostname", "hostname")])?;
-    let page = Page::open("docs/how-to/standalone/run.md", DocTest::Configuration)?;
+    let page = Page::section(
+        "docs/standalone/run.md",
+        "Start a three-node cluster",
+        DocTest::Configuration,
+    )?;
     let dir = TempDir::with_prefix("barnabas-standalone-")?;
     let client = Host::create("client")?;
     client.ip("link add switch up type bridge")?;

@@ -88,7 +88,7 @@ Or from this machine, at localhost:30050 (for Java, use client.properties in the
   echo hello | kcat -F $quoted/kcat.conf -P -t orders
   kcat -F $quoted/kcat.conf -C -t orders -e
 
-To send an Avro record with curl, see docs/getting-started/first-cluster.md.
+To send an Avro record with curl, see docs/applications/http.md.
 
 Try next:
   kubectl -n kafka delete pod events-brokers-1

@@ -32,7 +32,7 @@ fail_with_pods() {
 	kube get events --all-namespaces --field-selector type=Warning --request-timeout=10s >&2 || true
 	fail "$1
 Inspect the cluster after: export KUBECONFIG=$(printf %q "$KUBECONFIG")
-See docs/troubleshooting/kind-and-minikube.md. 'make $PLATFORM' is safe to run again."
+See docs/start/quickstart.md#troubleshoot-kind-and-minikube. 'make $PLATFORM' is safe to run again."
 }
 
 restricted_namespace() {

@@ -47,13 +47,33 @@ const COMPILES: Coverage = Skipped("it compiles for minutes: the trial of `make 
 const TWO_CLUSTERS: Coverage = Skipped("it needs a second cluster: see the shard `links`");
 const MOCKED: Coverage = Skipped("it needs minikube: xtask/tests/laptop.rs runs it against a mock");
 
-const SECTIONS: [Section; 6] = [GETTING_STARTED, HOW_TO, CLI, STANDALONE, REFERENCE, INTERNALS];
+const SECTIONS: [Section; 6] = [START, APPLICATIONS, OPERATIONS, STANDALONE, REFERENCE, INTERNALS];
 
-const GETTING_STARTED: Section = &[
+const START: Section = &[
     ("README.md", &[("deploy/cli", RunBy(Kind))]),
     (
-        "docs/getting-started/docker-compose.md",
+        "CONTRIBUTING.md",
         &[
+            ("make up TARGET=current", RunBy(Kubernetes)),
+            ("kafka-console-producer.sh", RunBy(Kubernetes)),
+            ("cargo ci-test", Skipped("the stage `unit` uses the same alias")),
+        ],
+    ),
+    (
+        "docs/start/install.md",
+        &[
+            ("helm install", RunBy(Release)),
+            ("barnabas-samples", RunBy(Kubernetes)),
+            ("produce orders", RunBy(Kubernetes)),
+            ("consume orders", RunBy(Kubernetes)),
+            ("skopeo copy", RunBy(Release)),
+        ],
+    ),
+    (
+        "docs/start/local.md",
+        &[
+            ("-p barnabas-broker", RunBy(Commands)),
+            ("barnabas produce greetings", RunBy(Commands)),
             ("make image", RunBy(DropIn)),
             ("docker run", RunBy(DropIn)),
             ("create-topics", RunBy(DropIn)),
@@ -62,65 +82,21 @@ const GETTING_STARTED: Section = &[
         ],
     ),
     (
-        "docs/getting-started/first-cluster.md",
-        &[
-            ("barnabas-samples", RunBy(Kubernetes)),
-            ("produce orders", RunBy(Kubernetes)),
-            ("consume orders", RunBy(Kubernetes)),
-            ("port-forward", RunBy(Kubernetes)),
-            ("value_schema_id", RunBy(Kubernetes)),
-        ],
-    ),
-    (
-        "docs/getting-started/install.md",
-        &[("helm install", RunBy(Release)), ("skopeo copy", RunBy(Release))],
-    ),
-    (
-        "docs/getting-started/kind.md",
+        "docs/start/quickstart.md",
         &[
             ("make kind", RunBy(Kind)),
             ("deploy/cli", RunBy(Kind)),
             ("kcat", RunBy(Kind)),
             ("make kind-down", RunBy(Kind)),
+            ("make minikube", MOCKED),
+            ("make minikube-down", MOCKED),
         ],
-    ),
-    (
-        "docs/getting-started/linux-host.md",
-        &[
-            ("make up TARGET=current", RunBy(Kubernetes)),
-            ("kafka-console-producer.sh", RunBy(Kubernetes)),
-        ],
-    ),
-    (
-        "docs/getting-started/local-broker.md",
-        &[("-p barnabas-broker", RunBy(Commands)), ("barnabas produce greetings", RunBy(Commands))],
-    ),
-    (
-        "docs/getting-started/minikube.md",
-        &[("make minikube", MOCKED), ("make minikube-down", MOCKED)],
     ),
 ];
 
-const HOW_TO: Section = &[
+const APPLICATIONS: Section = &[
     (
-        "docs/how-to/rest-proxy.md",
-        &[
-            ("topics/clicks", RunBy(Configuration)),
-            ("value_schema", RunBy(Configuration)),
-            ("offset=earliest", RunBy(Configuration)),
-            ("consumers/analytics", RunBy(Configuration)),
-        ],
-    ),
-    ("docs/how-to/client-metrics.md", &[("kafka-client-metrics.sh", RunBy(Configuration))]),
-    (
-        "docs/how-to/console.md",
-        &[
-            ("port-forward", Skipped("it runs until interrupted: see the scenario `console`")),
-            ("console-session-key", Skipped("the scenario `console` sends this patch")),
-        ],
-    ),
-    (
-        "docs/how-to/connect-a-client.md",
+        "docs/applications/connect.md",
         &[
             ("--user orders-app forward", RunBy(Kubernetes)),
             ("manifests/client.yaml", RunBy(Kubernetes)),
@@ -128,25 +104,85 @@ const HOW_TO: Section = &[
             ("kcat -F", RunBy(Kubernetes)),
         ],
     ),
+    ("docs/applications/groups-and-transactions.md", &[("barnabas config alter", RunBy(Commands))]),
     (
-        "docs/how-to/connect-from-a-laptop.md",
+        "docs/applications/http.md",
+        &[
+            ("port-forward", RunBy(Kubernetes)),
+            ("value_schema_id", RunBy(Kubernetes)),
+            ("topics/clicks", RunBy(Configuration)),
+            ("value_schema", RunBy(Configuration)),
+            ("offset=earliest", RunBy(Configuration)),
+            ("consumers/analytics", RunBy(Configuration)),
+        ],
+    ),
+    (
+        "docs/applications/laptop.md",
         &[
             ("kubectl barnabas", RunBy(Kubernetes)),
+            ("--profile production forward", RunBy(Commands)),
+            ("kcat -b", RunBy(Commands)),
             ("port-forward", RunBy(Outside)),
             ("get secret", RunBy(Outside)),
             ("echo hello | kcat", RunBy(Outside)),
             ("minikube start", Skipped("it needs minikube, which Debian does not have")),
         ],
     ),
-    ("docs/how-to/dead-letter-queues.md", &[("barnabas config alter", RunBy(Commands))]),
-    ("docs/how-to/enable-tls.md", &[("get secret events-tls", RunBy(Kubernetes))]),
     (
-        "docs/how-to/kafka-tools.md",
-        &[("metadata: {name: admin}", RunBy(Kubernetes)), ("kafka-topics.sh", RunBy(Kubernetes))],
+        "docs/applications/schemas.md",
+        &[
+            ("dev --registry", RunBy(Configuration)),
+            ("schemas/ids/1", RunBy(Configuration)),
+            ("verbose=true", RunBy(Configuration)),
+            ("-X PUT", RunBy(Configuration)),
+            ("-X DELETE", RunBy(Configuration)),
+            ("--encode", RunBy(Commands)),
+            ("schema check", RunBy(Commands)),
+            ("produce counts", RunBy(Commands)),
+        ],
     ),
-    ("docs/how-to/link-a-cluster.md", &[("Promoted", TWO_CLUSTERS)]),
     (
-        "docs/how-to/migrate-from-kafka.md",
+        "docs/applications/users.md",
+        &[("admit-clients", Skipped("it needs a revocation that fails"))],
+    ),
+    (
+        "docs/cli/connect.md",
+        &[
+            ("cargo install", COMPILES),
+            ("barnabas produce greetings", RunBy(Commands)),
+            ("ln -s", RunBy(Kubernetes)),
+            ("user config", RunBy(Kubernetes)),
+            ("metadata: {name: admin}", RunBy(Kubernetes)),
+            ("kafka-topics.sh", RunBy(Kubernetes)),
+        ],
+    ),
+    (
+        "docs/cli/recipes.md",
+        &[
+            ("--grep refund", RunBy(Commands)),
+            ("topic create orders", RunBy(Release)),
+            ("quota set", RunBy(Commands)),
+            ("barnabas rebalance", RunBy(Commands)),
+            ("barnabas bench", RunBy(Commands)),
+        ],
+    ),
+];
+
+const OPERATIONS: Section = &[
+    (
+        "docs/data/backups.md",
+        &[
+            (
+                "--user restorer",
+                Skipped("it needs a bucket: the stage `cli` runs the same command"),
+            ),
+            ("backup list", RunBy(Commands)),
+            ("topic restore", RunBy(Commands)),
+            ("hold.listeners", RunBy(Commands)),
+        ],
+    ),
+    (
+        "docs/data/from-kafka.md",
         &[
             ("barnabas-broker preflight", Skipped("the stage `rolling-replacement` runs it")),
             (
@@ -162,7 +198,7 @@ const HOW_TO: Section = &[
         ],
     ),
     (
-        "docs/how-to/migrate-from-strimzi.md",
+        "docs/data/from-strimzi.md",
         &[
             ("create namespace", RunBy(Release)),
             ("--link", Skipped("the link needs a running Strimzi cluster")),
@@ -172,130 +208,70 @@ const HOW_TO: Section = &[
         ],
     ),
     (
-        "docs/how-to/hibernate-and-suspend.md",
+        "docs/data/links.md",
         &[
+            ("Promoted", TWO_CLUSTERS),
+            ("link create", TWO_CLUSTERS),
+            ("link promote", TWO_CLUSTERS),
+        ],
+    ),
+    (
+        "docs/operations/console.md",
+        &[
+            ("port-forward", Skipped("it runs until interrupted: see the scenario `console`")),
+            ("barnabas ui", Skipped("it runs until interrupted: see the stage `dev-page`")),
+            ("console-session-key", Skipped("the scenario `console` sends this patch")),
+        ],
+    ),
+    (
+        "docs/operations/monitoring.md",
+        &[
+            ("kafka-client-metrics.sh", RunBy(Configuration)),
+            ("broker-loggers", RunBy(Configuration)),
+        ],
+    ),
+    (
+        "docs/operations/rollouts.md",
+        &[
+            ("restart 1", RunBy(Kubernetes)),
+            ("rollout restart", RunBy(Kubernetes)),
+            ("-f events.yaml", Skipped("the scenario `maintenance` runs it with its own manifest")),
+            ("approve", Skipped("the ID varies: the scenario `maintenance` runs both commands")),
             ("hibernate", Skipped("the scenario `hibernation` sends this patch")),
             ("suspend", Skipped("the scenario `hibernation` sends this patch")),
         ],
     ),
     (
-        "docs/how-to/maintenance.md",
+        "docs/operations/scale.md",
         &[
-            ("-f events.yaml", Skipped("the scenario `maintenance` runs it with its own manifest")),
-            ("approve", Skipped("the ID varies: the scenario `maintenance` runs both commands")),
-        ],
-    ),
-    (
-        "docs/how-to/reassign-partitions.md",
-        &[
+            ("-f cluster.yaml", RunBy(Kubernetes)),
             ("drain 2", RunBy(Kubernetes)),
             ("drain-2=true", RunBy(Kubernetes)),
             ("kafka-reassign-partitions.sh", RunBy(Kubernetes)),
         ],
     ),
-    ("docs/how-to/replace-a-volume.md", &[("delete pvc", RunBy(Kubernetes))]),
+    ("docs/operations/storage.md", &[("delete pvc", RunBy(Kubernetes))]),
     (
-        "docs/how-to/restart-brokers.md",
-        &[("restart 1", RunBy(Kubernetes)), ("rollout restart", RunBy(Kubernetes))],
-    ),
-    ("docs/how-to/rotate-certificates.md", &[("replace=true", RunBy(Kubernetes))]),
-    ("docs/how-to/scale-up.md", &[("-f cluster.yaml", RunBy(Kubernetes))]),
-    (
-        "docs/how-to/schema-registry.md",
+        "docs/operations/upgrade.md",
         &[
-            ("dev --registry", RunBy(Configuration)),
-            ("schemas/ids/1", RunBy(Configuration)),
-            ("verbose=true", RunBy(Configuration)),
-            ("-X PUT", RunBy(Configuration)),
-            ("-X DELETE", RunBy(Configuration)),
+            ("helm upgrade", RunBy(Release)),
+            ("feature upgrade", RunBy(Commands)),
+            ("delete kafkacluster", Skipped("it deletes the cluster that the other examples use")),
+            ("helm uninstall", RunBy(Release)),
+            ("finalizers", RunBy(Release)),
+            ("plaintext-nodes=true", RunBy(Kubernetes)),
         ],
     ),
-    ("docs/how-to/service-accounts.md", &[("JAVA_TOOL_OPTIONS", RunBy(ServiceAccounts))]),
+    ("docs/security/network.md", &[("grep refused", Skipped("it needs a client that was denied"))]),
+    ("docs/security/oidc.md", &[("JAVA_TOOL_OPTIONS", RunBy(ServiceAccounts))]),
     (
-        "docs/how-to/uninstall.md",
-        &[("helm uninstall", RunBy(Release)), ("finalizers", RunBy(Release))],
-    ),
-    (
-        "docs/how-to/upgrade.md",
-        &[("helm upgrade", RunBy(Release)), ("plaintext-nodes=true", RunBy(Kubernetes))],
-    ),
-    ("docs/how-to/validate-records.md", &[("produce counts", RunBy(Commands))]),
-];
-
-const CLI: Section = &[
-    ("docs/how-to/cli/benchmark.md", &[("barnabas bench", RunBy(Commands))]),
-    (
-        "docs/how-to/cli/configure-clients.md",
+        "docs/security/teams.md",
         &[
-            ("user config", RunBy(Kubernetes)),
-            ("--profile production forward", RunBy(Commands)),
-            ("kcat -b", RunBy(Commands)),
-        ],
-    ),
-    (
-        "docs/how-to/cli/install.md",
-        &[("cargo install", COMPILES), ("barnabas produce greetings", RunBy(Commands))],
-    ),
-    (
-        "docs/how-to/cli/kubectl-plugin.md",
-        &[("ln -s", RunBy(Kubernetes)), ("topic create orders", RunBy(Release))],
-    ),
-    (
-        "docs/how-to/cli/web-ui.md",
-        &[("barnabas ui", Skipped("it runs until interrupted: see the stage `dev-page`"))],
-    ),
-    (
-        "docs/how-to/cli/links.md",
-        &[
-            ("link create", TWO_CLUSTERS),
-            ("link update", TWO_CLUSTERS),
-            ("--dry-run", TWO_CLUSTERS),
-            ("link promote", TWO_CLUSTERS),
-            ("link failover", TWO_CLUSTERS),
-            ("link verify", TWO_CLUSTERS),
-            ("link delete", TWO_CLUSTERS),
-        ],
-    ),
-    ("docs/how-to/cli/manage-a-cluster.md", &[("--grep refund", RunBy(Commands))]),
-    ("docs/how-to/cli/manage-quotas.md", &[("quota set", RunBy(Commands))]),
-    ("docs/how-to/cli/move-partitions.md", &[("barnabas rebalance", RunBy(Commands))]),
-    (
-        "docs/how-to/cli/schemas.md",
-        &[("--encode", RunBy(Commands)), ("schema check", RunBy(Commands))],
-    ),
-];
-
-const STANDALONE: Section = &[
-    (
-        "docs/how-to/standalone/acls.md",
-        &[("kafka-acls.sh", RunBy(Security)), ("barnabas acl create", RunBy(Commands))],
-    ),
-    ("docs/how-to/standalone/backup-and-restore.md", &[("hold.listeners", RunBy(Commands))]),
-    (
-        "docs/how-to/standalone/delegation-tokens.md",
-        &[("kafka-delegation-tokens.sh", RunBy(Security))],
-    ),
-    ("docs/how-to/standalone/quotas.md", &[("--entity-name ann", RunBy(Security))]),
-    (
-        "docs/how-to/standalone/run.md",
-        &[
-            ("barnabas-broker format", RunBy(Configuration)),
-            ("barnabas-broker run", RunBy(Configuration)),
-        ],
-    ),
-    (
-        "docs/how-to/standalone/sasl.md",
-        &[
-            ("barnabas-broker format", RunBy(Security)),
-            ("barnabas-broker run", RunBy(Security)),
-            ("'SCRAM-SHA-512=[password=PASSWORD]'", RunBy(Security)),
-            ("'SCRAM-SHA-256=[password=NEW]'", RunBy(Security)),
-            ("--delete-config SCRAM-SHA-512", RunBy(Security)),
-        ],
-    ),
-    (
-        "docs/how-to/standalone/tenants.md",
-        &[
+            ("patch kafkacluster", Skipped("the sample cluster already has extensions")),
+            (
+                "--user app tenant usage",
+                Skipped("it needs a tenant namespace: the stage `cli` runs `tenant usage`"),
+            ),
             ("tenant create", RunBy(Commands)),
             ("tenant alter", RunBy(Commands)),
             ("tenant usage", RunBy(Commands)),
@@ -303,11 +279,36 @@ const STANDALONE: Section = &[
         ],
     ),
     (
-        "docs/how-to/standalone/tls.md",
-        &[("openssl req -x509", RunBy(Security)), ("-noout -subject", RunBy(Security))],
+        "docs/security/tls.md",
+        &[("get secret events-tls", RunBy(Kubernetes)), ("replace=true", RunBy(Kubernetes))],
     ),
-    ("docs/how-to/standalone/upgrade.md", &[("feature upgrade", RunBy(Commands))]),
-    ("docs/how-to/standalone/voters.md", &[("kafka-features.sh", RunBy(Configuration))]),
+];
+
+const STANDALONE: Section = &[
+    (
+        "docs/standalone/run.md",
+        &[
+            ("barnabas-broker format", RunBy(Configuration)),
+            ("barnabas-broker run", RunBy(Configuration)),
+            ("kafka-features.sh", RunBy(Configuration)),
+        ],
+    ),
+    (
+        "docs/standalone/secure.md",
+        &[
+            ("openssl req -x509", RunBy(Security)),
+            ("-noout -subject", RunBy(Security)),
+            ("barnabas-broker format", RunBy(Security)),
+            ("barnabas-broker run", RunBy(Security)),
+            ("'SCRAM-SHA-512=[password=PASSWORD]'", RunBy(Security)),
+            ("'SCRAM-SHA-256=[password=NEW]'", RunBy(Security)),
+            ("--delete-config SCRAM-SHA-512", RunBy(Security)),
+            ("kafka-acls.sh", RunBy(Security)),
+            ("barnabas acl create", RunBy(Commands)),
+            ("--entity-name ann", RunBy(Security)),
+            ("kafka-delegation-tokens.sh", RunBy(Security)),
+        ],
+    ),
 ];
 
 const REFERENCE: Section = &[
@@ -315,16 +316,19 @@ const REFERENCE: Section = &[
         "docs/alerts.md",
         &[("describe certificates", Skipped("it needs cert-manager, which Debian does not have"))],
     ),
-    ("docs/concepts/disaster-recovery.md", &[("topic restore", RunBy(Commands))]),
-    ("docs/concepts/users.md", &[("admit-clients", Skipped("it needs a revocation that fails"))]),
-    ("docs/reference/backups.md", &[("backup list", RunBy(Commands))]),
     ("docs/reference/conditions.md", &[("get kafkacluster events", RunBy(Kubernetes))]),
-    ("docs/reference/logging.md", &[("broker-loggers", RunBy(Configuration))]),
     (
         "docs/reference/object-stores.md",
         &[("check-bucket", Skipped("the broker's tests run it with their own bucket"))],
     ),
     ("docs/reference/rbac.md", &[("create rolebinding", RunBy(Kubernetes))]),
+    (
+        "docs/troubleshooting/README.md",
+        &[
+            ("grep refused", Skipped("it needs a client that was denied")),
+            ("get barnabas", Skipped("it needs a resource that is not ready")),
+        ],
+    ),
 ];
 
 const INTERNALS: Section = &[
@@ -335,6 +339,7 @@ const INTERNALS: Section = &[
             ("cargo install cargo-fuzz", Skipped("it needs a nightly Rust, and takes an hour")),
         ],
     ),
+    ("docs/internals/operator.md", &[("SEEDS", Skipped("the stage `external` runs fewer seeds"))]),
     (
         "docs/internals/releases.md",
         &[
@@ -346,7 +351,6 @@ const INTERNALS: Section = &[
             ("cargo install", COMPILES),
         ],
     ),
-    ("docs/internals/operator.md", &[("SEEDS", Skipped("the stage `external` runs fewer seeds"))]),
     (
         "docs/internals/simulation.md",
         &[("make soak", Skipped("the stages `simulation` and `seeded-bugs` run the same program"))],

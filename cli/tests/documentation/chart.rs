@@ -22,7 +22,7 @@ fn readme_commands_match_manual() {
     let readme = read(&format!("{CHART}/README.md"));
     let commands: Vec<&str> = readme.lines().filter(|line| line.starts_with("helm ")).collect();
     let pages =
-        ["docs/getting-started/install.md", "docs/how-to/upgrade.md", "docs/how-to/uninstall.md"];
+        ["docs/start/install.md", "docs/operations/upgrade.md", "docs/operations/upgrade.md"];
     assert_eq!(commands.len(), pages.len());
     for (command, page) in commands.into_iter().zip(pages) {
         assert!(read(page).lines().any(|line| line == command), "{page} lacks `{command}`");

@@ -66,7 +66,7 @@ pub(crate) fn check(program: &Path, broker: &Path, store: Option<&Store>) -> Res
 fn list_and_verify(dev: &Dev<'_>, dir: &Path, generation: u64) -> Result<()> {
     let (cli, url) = (&dev.cli, dev.url());
     let bucket = "s3://kafka/prod --region eu-west-1 --credentials-dir ./s3";
-    let page = Page::open("docs/reference/backups.md", DocTest::Commands)?;
+    let page = Page::section("docs/data/backups.md", "List and verify backups", DocTest::Commands)?;
     let printed = page.run_last(&dev.shell(dir, vec![(bucket, url.clone())])?, "backup list")?;
     ensure!(printed.contains("RECOVERY-POINT") && printed.contains("DAMAGED"), "{printed}");
 
@@ -116,8 +116,12 @@ fn restore_topic(dev: &Dev<'_>, dir: &Path, first: u64) -> Result<()> {
         Ok(None)
     })?;
     let shell = dev.shell(dir, vec![("--generation 41", format!("--generation {first}"))])?;
-    Page::open("docs/concepts/disaster-recovery.md", DocTest::Commands)?
-        .run_last(&shell, "topic restore")?;
+    Page::section(
+        "docs/data/backups.md",
+        "Restore an earlier state of a topic",
+        DocTest::Commands,
+    )?
+    .run_last(&shell, "topic restore")?;
     let restored = cli.json(&format!("topic restore {id} --to by-id"))?;
     ensure!(restored == json!([{"name": "by-id", "result": "restored"}]), "{restored}");
     for (topic, records, retention) in [
@@ -138,7 +142,7 @@ fn release(dev: &Dev<'_>, dir: &Path) -> Result<()> {
     until("the user is restored", VISIBLE_TIMEOUT, || {
         row(&dev.cli.json("user list")?, "name", &json!("bob")).map(|_| None)
     })?;
-    Page::open("docs/how-to/standalone/backup-and-restore.md", DocTest::Commands)?
+    Page::section("docs/data/backups.md", "Review access first", DocTest::Commands)?
         .run_last(&dev.shell(dir, Vec::new())?, "hold.listeners")?;
     dev.await_backup("orders-old", 3)?;
     expect_records(&dev.cli, "orders-old", FIRST_RECORDS)

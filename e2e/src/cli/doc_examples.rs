@@ -54,7 +54,7 @@ fn follow_quickstart(program: &Path, broker: &Path) -> Result<[Duration; 2]> {
     shell.install("cargo", cargo.args(["-c", CARGO]).arg(std::path::absolute(broker)?))?;
     let mut barnabas = Command::new(std::path::absolute(program)?);
     shell.install("barnabas", barnabas.args(["--bootstrap", &format!("127.0.0.1:{port}")]))?;
-    let mut page = Page::open("docs/getting-started/local-broker.md", DocTest::Commands)?;
+    let mut page = Page::open("docs/start/local.md", DocTest::Commands)?;
     let started_at = Instant::now();
     let dev = page.start(&shell, "-p barnabas-broker")?;
     dev.await_port(port)?;
@@ -85,17 +85,18 @@ pub(super) fn examples(cli: &Cli<'_>) -> Result<()> {
     let shell = Shell::new(dir.path(), Vec::new());
     let mut program = Command::new(std::path::absolute(cli.program)?);
     shell.install("barnabas", program.args(["--bootstrap", &cli.bootstrap]))?;
-    let page = Page::open("docs/how-to/cli/install.md", DocTest::Commands)?;
+    let page = Page::open("docs/cli/connect.md", DocTest::Commands)?;
     let greetings = page.run_last(&shell, "barnabas produce greetings")?;
     ensure!(greetings.contains("hello"), "read {greetings:?}");
     // Prerequisites of the next examples. `topics` has created the topic.
     cli.run_with_input("produce orders", "a refund\nan order\n")?;
     cli.run("group reset billing --topic orders --to start")?;
-    let page = Page::open("docs/how-to/cli/manage-a-cluster.md", DocTest::Commands)?;
+    let page =
+        Page::section("docs/cli/recipes.md", "Manage offsets, topics and ACLs", DocTest::Commands)?;
     let found = page.run_last(&shell, "--grep refund")?;
     ensure!(found.contains("a refund") && !found.contains("an order"), "read {found:?}");
     forwards(cli)?;
-    let mut page = Page::open("docs/how-to/cli/benchmark.md", DocTest::Commands)?;
+    let mut page = Page::section("docs/cli/recipes.md", "Benchmark a cluster", DocTest::Commands)?;
     let measured = page.run(&shell, "barnabas bench")?;
     ensure!(measured.contains("PER-SECOND"), "measured {measured:?}");
     page.finish()
@@ -124,7 +125,7 @@ fn forwards(cli: &Cli<'_>) -> Result<()> {
     let mut program = Command::new("env");
     program.arg(format!("XDG_CONFIG_HOME={}", configs.display()));
     shell.install("barnabas", program.arg(std::path::absolute(cli.program)?))?;
-    let mut page = Page::open("docs/how-to/cli/configure-clients.md", DocTest::Commands)?;
+    let mut page = Page::open("docs/applications/laptop.md", DocTest::Commands)?;
     let forward = page.start(&shell, "--profile production forward")?;
     forward.await_port(port)?;
     let listed = page.run_last(&shell, "kcat -b")?;

@@ -48,7 +48,7 @@ pub(super) fn follow_guides(program: &Path, broker: &Path) -> Result<()> {
     for line in GATED {
         ensure!(suggests_upgrade(&cli, line)?, "`{line}` does not suggest an upgrade");
     }
-    let page = Page::open("docs/how-to/standalone/upgrade.md", DocTest::Commands)?;
+    let page = Page::open("docs/operations/upgrade.md", DocTest::Commands)?;
     run_guide(&cli, page, "feature upgrade")?;
     until("the levels are raised", VISIBLE_TIMEOUT, || {
         let found = levels(&cli)?;
@@ -57,11 +57,11 @@ pub(super) fn follow_guides(program: &Path, broker: &Path) -> Result<()> {
     for line in GATED {
         ensure!(!suggests_upgrade(&cli, line)?, "`{line}` still suggests an upgrade");
     }
-    let page = Page::open("docs/how-to/standalone/acls.md", DocTest::Commands)?;
+    let page = Page::open("docs/standalone/secure.md", DocTest::Commands)?;
     run_guide(&cli, page, "barnabas acl create")?;
     let error = stderr(&cli, "acl delete app --on topic:orders --operation read")?;
     ensure!(error.contains("--host 10.0.0.0/16"), "the error omits the ACL's host: {error}");
-    let page = Page::open("docs/how-to/dead-letter-queues.md", DocTest::Commands)?;
+    let page = Page::open("docs/applications/groups-and-transactions.md", DocTest::Commands)?;
     run_guide(&cli, page, "barnabas config alter").map(drop)
 }
 

@@ -34,7 +34,7 @@ pub(super) fn check(cli: &Cli<'_>) -> Result<()> {
     cli.run("quota delete default-ip")?;
     expect(cli, "quota list", &json!([]))?;
 
-    let page = Page::open("docs/how-to/cli/manage-quotas.md", DocTest::Commands)?;
+    let page = Page::section("docs/cli/recipes.md", "Manage quotas", DocTest::Commands)?;
     run_guide(cli, page, "quota set")?;
     let ann = |quota, mib: u32| json!({"entity": "user:ann", "quota": quota, "value": mib << 20});
     expect(cli, "quota list", &json!([ann("consumer_byte_rate", 2), ann("producer_byte_rate", 1)]))

@@ -51,7 +51,7 @@ pub(super) fn rebalance(cli: &Cli<'_>) -> Result<()> {
     expect_column(cli, &format!("partition list skewed --broker {a}"), "partition", &json!([]))?;
     cli.run(&format!("partition move skewed -p 0 --to {a},{b},{c} --change-replication-factor"))?;
     expect_column(cli, "partition list skewed -p 0", "replicas", &json!([[a, b, c]]))?;
-    let page = Page::open("docs/how-to/cli/move-partitions.md", DocTest::Commands)?;
+    let page = Page::section("docs/cli/recipes.md", "Move partitions", DocTest::Commands)?;
     run_guide(cli, page, "barnabas rebalance")?;
     ensure!(cli.run("consume skewed -e -f %o\\n")?.lines().count() == 600, "records were lost");
     expect_throttled(cli, &json!([]))

@@ -67,10 +67,11 @@ pub(super) fn check(program: &Path, broker: &Path) -> Result<()> {
         shell.install(name, command.args(["--properties", &file]))?;
     }
     FILES.into_iter().try_for_each(|(name, text)| shell.write(name, text))?;
-    let mut page = Page::open("docs/how-to/cli/schemas.md", DocTest::Commands)?;
+    let mut page = Page::section("docs/applications/schemas.md", "Use the CLI", DocTest::Commands)?;
     page.run(&shell, "--encode")?;
     page.run_last(&shell, "schema check")?;
-    let validation = Page::open("docs/how-to/validate-records.md", DocTest::Commands)?;
+    let validation =
+        Page::section("docs/applications/schemas.md", "Validate records", DocTest::Commands)?;
     validation.run_last(&shell, "produce counts")?;
     for (line, code, text) in STEPS {
         let output = shell.run(&format!("({line}) 2>&1 && echo exit 0 || echo exit $?"))?;

@@ -1,5 +1,5 @@
 //! Enables TLS and SASL on a running cluster, then rotates its certificates. Follows
-//! docs/how-to/standalone/enable-security.md.
+//! docs/standalone/secure.md#secure-a-running-cluster.
 
 mod connection_probe;
 

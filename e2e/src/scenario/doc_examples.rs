@@ -53,7 +53,7 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     let dir = TempDir::with_prefix("barnabas-manual-")?;
     let walkthrough = Walkthrough::new(fixture, dir.path())?;
     walkthrough.create_first_cluster()?;
-    let mut page = Page::open("docs/how-to/connect-a-client.md", DocTest::Kubernetes)?;
+    let mut page = Page::open("docs/applications/connect.md", DocTest::Kubernetes)?;
     walkthrough.check_forward(&mut page)?;
     walkthrough.use_client_pod(&mut page)?;
     page.finish()?;
@@ -99,12 +99,13 @@ impl<'a> Walkthrough<'a> {
     }
 
     fn create_first_cluster(&self) -> Result<()> {
-        let mut page = Page::open("docs/getting-started/first-cluster.md", DocTest::Kubernetes)?;
+        let mut page = Page::open("docs/start/install.md", DocTest::Kubernetes)?;
         page.run(&self.shell, "barnabas-samples")?;
         self.install_plugin()?;
         page.run(&self.shell, "produce orders")?;
-        let read = page.run(&self.shell, "consume orders")?;
+        let read = page.run_last(&self.shell, "consume orders")?;
         ensure!(read == "hello\n", "consumed {read:?}");
+        let mut page = Page::open("docs/applications/http.md", DocTest::Kubernetes)?;
         let forward = page.start(&self.shell, "port-forward")?;
         forward.await_output("Forwarding from")?;
         let sent = page.run_last(&self.shell, "value_schema_id")?;
@@ -113,10 +114,18 @@ impl<'a> Walkthrough<'a> {
     }
 
     fn install_plugin(&self) -> Result<()> {
-        let page = Page::open("docs/how-to/cli/kubectl-plugin.md", DocTest::Kubernetes)?;
+        let page = Page::section(
+            "docs/cli/connect.md",
+            "Install the kubectl plugin",
+            DocTest::Kubernetes,
+        )?;
         let topics = page.run_last(&self.shell, "ln -s")?;
         ensure!(topics.contains("orders"), "the topics are {topics:?}");
-        let page = Page::open("docs/how-to/cli/configure-clients.md", DocTest::Kubernetes)?;
+        let page = Page::section(
+            "docs/cli/connect.md",
+            "Print a client configuration",
+            DocTest::Kubernetes,
+        )?;
         let settings = page.run_last(&self.shell, "user config")?;
         ensure!(settings.contains("spring.kafka."), "the settings are {settings:?}");
         Ok(())
@@ -130,7 +139,7 @@ impl<'a> Walkthrough<'a> {
         let topics = self.shell.run(&list)?;
         ensure!(topics.contains("orders"), "forwarded, the topics are {topics:?}");
         drop(forward);
-        let mut page = Page::open("docs/how-to/connect-from-a-laptop.md", DocTest::Kubernetes)?;
+        let mut page = Page::open("docs/applications/laptop.md", DocTest::Kubernetes)?;
         page.start(&self.shell, "kubectl barnabas")?.await_output(&self.port.to_string())?;
         page.finish()
     }
@@ -140,7 +149,7 @@ impl<'a> Walkthrough<'a> {
         self.load_shell_image()?;
         page.run(&self.shell, "manifests/client.yaml")?;
         self.mount_secret("orders-app")?;
-        let mut quickstart = Page::open("docs/getting-started/linux-host.md", DocTest::Kubernetes)?;
+        let mut quickstart = Page::open("CONTRIBUTING.md", DocTest::Kubernetes)?;
         let shown = quickstart.run(&self.shell, "make up")?;
         ensure!(
             shown.contains("kafkauser.kafka.barnabas.dev/orders-app"),
@@ -185,7 +194,8 @@ impl<'a> Walkthrough<'a> {
     }
 
     fn use_admin_tools(&self) -> Result<()> {
-        let mut page = Page::open("docs/how-to/kafka-tools.md", DocTest::Kubernetes)?;
+        let mut page =
+            Page::section("docs/cli/connect.md", "Run Kafka's own tools", DocTest::Kubernetes)?;
         page.run(&self.shell, "metadata: {name: admin}")?;
         self.mount_secret("admin")?;
         let topics = page.run_last(&self.shell, "kafka-topics.sh")?;
@@ -194,7 +204,7 @@ impl<'a> Walkthrough<'a> {
     }
 
     fn scale_up(&self) -> Result<()> {
-        let mut page = Page::open("docs/how-to/scale-up.md", DocTest::Kubernetes)?;
+        let mut page = Page::section("docs/operations/scale.md", "Scale up", DocTest::Kubernetes)?;
         let pools = page.configuration("replicas: 5")?;
         self.shell.write("cluster.yaml", &format!("{LISTENERS}{pools}"))?;
         page.run(&self.shell, "-f cluster.yaml")?;
@@ -204,9 +214,16 @@ impl<'a> Walkthrough<'a> {
     /// Moves replicas. Returns the drain annotation example to run later, because that drain is
     /// never undone and would compete with the manual reassignment.
     fn reassign_partitions(&self) -> Result<Block> {
-        let mut page = Page::open("docs/how-to/reassign-partitions.md", DocTest::Kubernetes)?;
+        let mut page =
+            Page::section("docs/operations/scale.md", "Drain a broker", DocTest::Kubernetes)?;
         page.run(&self.shell, "drain 2")?;
         let drain = page.take("drain-2=true")?;
+        page.finish()?;
+        let page = Page::section(
+            "docs/operations/scale.md",
+            "Move partitions by hand",
+            DocTest::Kubernetes,
+        )?;
         let moved = page.run_last(&self.shell, "kafka-reassign-partitions.sh")?;
         ensure!(moved.contains("orders-0"), "unexpected output: {moved:?}");
         Ok(drain)
@@ -229,7 +246,7 @@ impl<'a> Walkthrough<'a> {
     }
 
     fn replace_volume(&self) -> Result<()> {
-        let mut page = Page::open("docs/how-to/replace-a-volume.md", DocTest::Kubernetes)?;
+        let mut page = Page::open("docs/operations/storage.md", DocTest::Kubernetes)?;
         self.fixture.await_reconciled(CLUSTER, READY_TIMEOUT)?;
         let disk = format!("pvc/data-{BROKER}");
         let before = self.fixture.uid(&disk)?;
@@ -241,7 +258,7 @@ impl<'a> Walkthrough<'a> {
     }
 
     fn restart_brokers(&self) -> Result<()> {
-        let mut page = Page::open("docs/how-to/restart-brokers.md", DocTest::Kubernetes)?;
+        let mut page = Page::open("docs/operations/rollouts.md", DocTest::Kubernetes)?;
         let pod = format!("pod/{BROKER}");
         for commands in ["restart 1", "rollout restart"] {
             self.fixture.await_ready(&pod)?;
@@ -262,18 +279,23 @@ impl<'a> Walkthrough<'a> {
     fn annotate_cluster(&self, drain: &Block) -> Result<()> {
         let printed = self.shell.run(&drain.text)?;
         ensure!(printed.contains("annotated"), "drain-2: {printed:?}");
-        let page = Page::open("docs/how-to/upgrade.md", DocTest::Kubernetes)?;
+        let page = Page::open("docs/operations/upgrade.md", DocTest::Kubernetes)?;
         let printed = page.run_last(&self.shell, "plaintext-nodes=true")?;
         ensure!(printed.contains("annotated"), "plaintext-nodes: {printed:?}");
         Ok(())
     }
 
     fn replace_cas(&self) -> Result<()> {
-        let page = Page::open("docs/how-to/enable-tls.md", DocTest::Kubernetes)?;
+        let page = Page::section(
+            "docs/security/tls.md",
+            "Enable TLS and authentication",
+            DocTest::Kubernetes,
+        )?;
         page.run_last(&self.shell, "get secret events-tls")?;
         let ca = self.shell.run("cat ca.crt")?;
         ensure!(ca.contains("BEGIN CERTIFICATE"), "ca.crt contains {ca:?}");
-        let mut page = Page::open("docs/how-to/rotate-certificates.md", DocTest::Kubernetes)?;
+        let mut page =
+            Page::section("docs/security/tls.md", "Replace the CAs", DocTest::Kubernetes)?;
         page.run(&self.shell, "replace=true")?;
         self.fixture.kubernetes.until("clients trust a second CA", READY_TIMEOUT, || {
             self.mount_secret("orders-app")?;

@@ -196,7 +196,7 @@ fn run_doc_examples(fixture: &Fixture<'_>, client: &dyn Client) -> Result<()> {
     ];
     let shell = Shell::new(dir.path(), substitutions.into());
     shell.install_for(fixture.local_cluster, "kubectl")?;
-    let mut page = Page::open("docs/how-to/connect-from-a-laptop.md", DocTest::Outside)?;
+    let mut page = Page::open("docs/applications/laptop.md", DocTest::Outside)?;
     let forwarded = page.start(&shell, "port-forward")?;
     for id in BROKERS {
         forwarded.await_port(port + u16::from(id))?;

@@ -242,7 +242,7 @@ fn run_pages(shell: &Shell, registry: &Registry) -> Result<()> {
     releases.run(shell, "helm install")?;
     releases.finish()?;
     shell.run(REPLACE)?;
-    let mut install = Page::open("docs/getting-started/install.md", DocTest::Release)?;
+    let mut install = Page::open("docs/start/install.md", DocTest::Release)?;
     // The first example runs last, because the remaining pages need its operator and samples.
     let with_samples = install.take("helm install")?;
     install.run_last(shell, "skopeo copy")?;
@@ -253,7 +253,7 @@ fn run_pages(shell: &Shell, registry: &Registry) -> Result<()> {
     ensure!(topic.starts_with("orders "), "the user sees {topic:?}");
     let image = shell.run(IMAGE)?;
     ensure!(image.starts_with(&registry.readers), "a broker runs {image}");
-    let plugin = Page::open("docs/how-to/cli/kubectl-plugin.md", DocTest::Release)?;
+    let plugin = Page::open("docs/cli/recipes.md", DocTest::Release)?;
     let applied = plugin.run_last(shell, "topic create orders")?;
     ensure!(
         applied.contains("kafkatopic.kafka.barnabas.dev/orders"),
@@ -261,10 +261,11 @@ fn run_pages(shell: &Shell, registry: &Registry) -> Result<()> {
     );
     strimzi::import(shell)?;
 
-    let mut upgrade = Page::open("docs/how-to/upgrade.md", DocTest::Release)?;
+    let mut upgrade =
+        Page::section("docs/operations/upgrade.md", "Upgrade on Kubernetes", DocTest::Release)?;
     upgrade.start(shell, "helm upgrade")?.await_output("events")?;
     upgrade.finish()?;
-    let mut uninstall = Page::open("docs/how-to/uninstall.md", DocTest::Release)?;
+    let mut uninstall = Page::section("docs/operations/upgrade.md", "Uninstall", DocTest::Release)?;
     uninstall.run(shell, "helm uninstall")?;
     let released = uninstall.run(shell, "finalizers")?;
     ensure!(released.contains("kafkauser.kafka.barnabas.dev/orders-app"), "{released:?}");

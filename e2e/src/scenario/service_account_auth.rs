@@ -101,7 +101,7 @@ fn topics(fixture: &Fixture<'_>, user: &User<'_>, token: &str) -> Result<String>
     let shell = Shell::new(user.files.dir(), vec![(MOUNTED, file.display().to_string())]);
     shell.write("token.properties", &user.files.text("client.properties")?)?;
     shell.install_kafka_tools_in(fixture.local_cluster)?;
-    let mut page = Page::open("docs/how-to/service-accounts.md", DocTest::ServiceAccounts)?;
+    let mut page = Page::open("docs/security/oidc.md", DocTest::ServiceAccounts)?;
     let settings = page.take("JAVA_TOOL_OPTIONS")?.text;
     page.finish()?;
     let servers = user.files.text("bootstrap.servers")?;

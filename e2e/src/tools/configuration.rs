@@ -18,7 +18,8 @@ pub(super) fn run(options: RunOptions<'_>) -> Result<()> {
     };
     let dir = TempDir::with_prefix("barnabas-manual-")?;
     let [clients, controllers] = ports::free()?;
-    let mut page = Page::open("docs/how-to/standalone/run.md", DocTest::Configuration)?;
+    let mut page =
+        Page::section("docs/standalone/run.md", "Start a single node", DocTest::Configuration)?;
     let shell = shell(dir.path(), binary, [clients, controllers])?;
     let smallest = page.configuration("process.roles=")?;
     shell.write("server.properties", smallest)?;
@@ -26,9 +27,14 @@ pub(super) fn run(options: RunOptions<'_>) -> Result<()> {
     let broker = page.start(&shell, "barnabas-broker run")?;
     broker.await_port(clients)?;
     page.finish()?;
-    let voters = Page::open("docs/how-to/standalone/voters.md", DocTest::Configuration)?;
-    let metrics = Page::open("docs/how-to/client-metrics.md", DocTest::Configuration)?;
-    let logging = Page::open("docs/reference/logging.md", DocTest::Configuration)?;
+    let voters = Page::section(
+        "docs/standalone/run.md",
+        "Add or remove controllers",
+        DocTest::Configuration,
+    )?;
+    let metrics =
+        Page::section("docs/operations/monitoring.md", "Client metrics", DocTest::Configuration)?;
+    let logging = Page::section("docs/operations/monitoring.md", "Logs", DocTest::Configuration)?;
     for (page, command, expected) in [
         (voters, "kafka-features.sh", "kraft.version was upgraded to 1"),
         (metrics, "kafka-client-metrics.sh", "Altered client metrics config for producers"),
@@ -50,7 +56,7 @@ fn move_offsets(shell: &Shell) -> Result<()> {
         kafka-consumer-groups.sh --bootstrap-server HOST:PORT --group GROUP \
             --topic moved --reset-offsets --to-earliest --execute",
     )?;
-    let mut page = Page::open("docs/how-to/migrate-from-kafka.md", DocTest::Configuration)?;
+    let mut page = Page::open("docs/data/from-kafka.md", DocTest::Configuration)?;
     page.run(shell, "--export")?;
     let written = shell.run("cat GROUP.csv")?;
     ensure!(written.contains("moved"), "the file has {written:?}");

@@ -12,7 +12,7 @@ pub(super) fn run(shell: &Shell) -> Result<()> {
         "barnabas-broker dev --port 0 --page-port 0 --registry --registry-port 0 --rest-port {port}"
     ))?;
     broker.await_port(port)?;
-    let mut page = Page::open("docs/how-to/rest-proxy.md", DocTest::Configuration)?;
+    let mut page = Page::open("docs/applications/http.md", DocTest::Configuration)?;
     for (part, expected) in [
         ("topics/clicks", r#""offset":0,"error_code":null"#),
         ("value_schema", r#""value_schema_id":1"#),

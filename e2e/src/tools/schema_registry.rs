@@ -16,7 +16,7 @@ pub(super) fn run(binary: &Path) -> Result<()> {
         vec![("localhost:8081", format!("127.0.0.1:{port}")), ("--registry", flags)];
     let shell = Shell::new(dir.path(), substitutions);
     shell.link("barnabas-broker", binary)?;
-    let mut page = Page::open("docs/how-to/schema-registry.md", DocTest::Configuration)?;
+    let mut page = Page::open("docs/applications/schemas.md", DocTest::Configuration)?;
     let broker = page.start(&shell, "dev --registry")?;
     broker.await_port(port)?;
     for (command, expected) in [

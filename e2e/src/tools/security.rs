@@ -74,25 +74,27 @@ pub(super) fn run(options: RunOptions<'_>) -> Result<()> {
 /// Runs all examples on a single node.
 fn one_node(binary: &Path, dir: &Path) -> Result<()> {
     let [clients, controllers] = ports::free()?;
-    let mut tls = Page::open("docs/how-to/standalone/tls.md", DocTest::Security)?;
+    let mut tls =
+        Page::section("docs/standalone/secure.md", "Create certificates", DocTest::Security)?;
     let shell =
         shell(binary, dir, 1, clients, vec![("localhost:9093", local_address(controllers))])?;
     tls.run(&shell, "openssl req -x509")?;
     let subject = tls.run_last(&shell, "-noout -subject")?;
     ensure!(subject.contains("CN=broker"), "the certificate is for {subject}");
-    let page = Page::open("docs/how-to/standalone/sasl.md", DocTest::Security)?;
+    let page = Page::section("docs/standalone/secure.md", "Require passwords", DocTest::Security)?;
     let file = page.configuration("process.roles=")?.to_owned();
     let mut node = Node::format(page, shell, file, clients, dir)?;
     node.start()?;
     node.await_ready()?;
     rotate_password(&mut node)?;
-    let acls = Page::open("docs/how-to/standalone/acls.md", DocTest::Security)?;
+    let acls = Page::section("docs/standalone/secure.md", "Enable ACLs", DocTest::Security)?;
     node.restart_with(acls.configuration("authorizer.class.name=")?)?;
     let acl = "principal=User:app, host=*, operation=READ, permissionType=ALLOW";
     node.expect_output(acls, "kafka-acls.sh", acl)?;
-    let quotas = Page::open("docs/how-to/standalone/quotas.md", DocTest::Security)?;
+    let quotas = Page::section("docs/standalone/secure.md", "Set quotas", DocTest::Security)?;
     node.expect_output(quotas, "--entity-name ann", "producer_byte_rate=1048576")?;
-    let tokens = Page::open("docs/how-to/standalone/delegation-tokens.md", DocTest::Security)?;
+    let tokens =
+        Page::section("docs/standalone/secure.md", "Delegation tokens", DocTest::Security)?;
     node.restart_with(tokens.configuration("delegation.token.secret.key=")?)?;
     node.expect_output(tokens, "kafka-delegation-tokens.sh", "User:app")?;
     node.page.finish()
@@ -116,7 +118,7 @@ fn rotate_password(node: &mut Node) -> Result<()> {
 /// from [`one_node`].
 fn three_nodes(binary: &Path, dir: &Path) -> Result<()> {
     let (clients, controllers): ([u16; 3], [u16; 3]) = (ports::free()?, ports::free()?);
-    let acls = Page::open("docs/how-to/standalone/acls.md", DocTest::Security)?;
+    let acls = Page::section("docs/standalone/secure.md", "Enable ACLs", DocTest::Security)?;
     let mut nodes = Vec::new();
     for (id, (clients, controller)) in (1..).zip(clients.into_iter().zip(controllers)) {
         let mut substitutions = vec![
@@ -126,7 +128,8 @@ fn three_nodes(binary: &Path, dir: &Path) -> Result<()> {
         let voters = ["HOST1:9093", "HOST2:9093", "HOST3:9093"];
         substitutions.extend(voters.into_iter().zip(controllers.map(local_address)));
         let shell = shell(binary, dir, id, clients, substitutions)?;
-        let page = Page::open("docs/how-to/standalone/sasl.md", DocTest::Security)?;
+        let page =
+            Page::section("docs/standalone/secure.md", "Require passwords", DocTest::Security)?;
         // Later properties override earlier ones.
         let parts = [
             page.configuration("process.roles=")?,

@@ -25,7 +25,7 @@ pub(super) fn run(kubernetes: &Kubernetes, namespace: &str) -> Result<()> {
             ensure!(
                 pending.is_empty(),
                 "the provisioner has not deleted {}. Delete these PVs and their directories, or a \
-                 new cluster may find the old data: see docs/troubleshooting/kind-and-minikube.md",
+                 new cluster may find the old data: see docs/start/quickstart.md",
                 pending.join(", ")
             );
             Ok(true)

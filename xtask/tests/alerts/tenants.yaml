@@ -1,4 +1,4 @@
-# The alert near a limit, and the queries of docs/how-to/showback.md.
+# The alert near a limit, and the queries of docs/security/teams.md#report-usage.
 rule_files: [../../../charts/barnabas-operator/alerts.yaml]
 evaluation_interval: 1h
 tests:

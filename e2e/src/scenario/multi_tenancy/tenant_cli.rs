@@ -1,5 +1,5 @@
 //! The CLI's `--user` for a tenant, with only the RBAC permissions listed in
-//! docs/how-to/cli/kubectl-plugin.md.
+//! docs/cli/connect.md#install-the-kubectl-plugin.
 
 use std::fs;
 use std::process::Command;

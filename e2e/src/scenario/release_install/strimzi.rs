@@ -24,7 +24,7 @@ const GET_PASSWORD: &str =
 /// Follows the migration guide.
 pub(super) fn import(shell: &Shell) -> Result<()> {
     shell.run(&format!("{SECRET}{PASSWORD}"))?;
-    let mut page = Page::open("docs/how-to/migrate-from-strimzi.md", DocTest::Release)?;
+    let mut page = Page::open("docs/data/from-strimzi.md", DocTest::Release)?;
     shell.write(DEFINED, &list(&KINDS.map(definition)).to_string())?;
     shell.run(&format!("kubectl create -f {DEFINED}"))?;
     let written = write_resources(shell, &mut page);

@@ -1,4 +1,4 @@
-//! Checks the guarantees in `docs/concepts/guarantees.md`.
+//! Checks the guarantees in `docs/operations/overview.md#what-the-operator-guarantees`.
 
 use std::collections::BTreeSet;
 
