@@ -86,7 +86,7 @@ fn user_texts() -> Vec<(String, String)> {
     texts
 }
 
-/// Commands may name a release, because they install one.
+/// Code may name a release, as in a file name or an image tag.
 #[test]
 fn only_upgrade_page_names_releases() {
     let changelog = fs::read_to_string(barnabas_checks::repository().join("CHANGELOG.md")).unwrap();
@@ -95,7 +95,7 @@ fn only_upgrade_page_names_releases() {
     assert!(releases.contains(&"0.1.0"), "{releases:?}");
     let mut violations = Vec::new();
     for (name, text) in user_texts().into_iter().filter(|(name, _)| name != UPGRADE) {
-        let prose = text.split("```").step_by(2);
+        let prose = text.split("```").step_by(2).flat_map(|it| it.split('`').step_by(2));
         let words = prose.flat_map(|it| it.split(|it: char| !it.is_ascii_digit() && it != '.'));
         let named = words.map(|word| word.trim_matches('.')).filter(|it| releases.contains(it));
         violations.extend(named.map(|release| format!("{name}: {release}")));

@@ -15,6 +15,7 @@ theme:
   features:
   - content.code.copy
   - navigation.footer
+  - navigation.prune
   - navigation.tabs
   - search.highlight
   palette:
