@@ -1,4 +1,4 @@
-//! Checks the guarantees in `docs/operations/overview.md#what-the-operator-guarantees`.
+//! Checks the guarantees in `docs/internals/cluster-changes.md#guarantees`.
 
 use std::collections::BTreeSet;
 
