@@ -25,6 +25,7 @@ const VERSIONS: &[(&str, (&str, &str))] = &[
     ("franz-go", (GO, "github.com/twmb/franz-go v")),
     ("kafka-python", (PYTHON, "kafka-python==")),
     ("Spring for Apache Kafka", (SPRING, "spring-kafka</artifactId>\n      <version>")),
+    ("Spring Boot", ("examples/clients/spring/pom.xml", "-parent</artifactId>\n    <version>")),
     ("Spring Cloud Stream", (SPRING, "registry-client</artifactId>\n      <version>")),
     ("Confluent's serializers for Python", ("e2e/clients/schemas/requirements.txt", "protobuf]==")),
     ("Confluent's serializers for Go", ("e2e/clients/schemas/go.mod", "confluent-kafka-go/v2 v")),

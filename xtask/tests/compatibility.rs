@@ -17,7 +17,9 @@ fn every_check_has_a_row() {
         .chain(scenario::with_connect().into_iter().map(|name| format!("scenarios {name}")))
         .chain(suites)
         .chain(["kafka-2", "kafka-3", "flink", "streams"].map(|name| format!("test link-{name}")))
-        .chain(["test more-clients", "test keycloak"].map(str::to_owned))
+        .chain(
+            ["test more-clients", "test keycloak", "scenarios client-examples"].map(str::to_owned),
+        )
         .chain(["", "-previous"].map(|suffix| format!("test rolling-replacement{suffix}")))
         .chain(["scenarios", "test kind", "test drop-in", "test serializers"].map(str::to_owned))
         .chain(["test docker-kind", "test docker-compose", "test gitops"].map(str::to_owned))
