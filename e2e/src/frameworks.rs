@@ -3,7 +3,7 @@
 
 mod connect;
 mod copiers;
-mod example;
+pub(crate) mod example;
 pub(crate) mod flink;
 pub(crate) mod jvm;
 mod mirror_maker;

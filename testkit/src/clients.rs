@@ -309,8 +309,12 @@ fn go(sources: &Path, client: &str) -> Result<Command> {
     Ok(command)
 }
 
-/// Lints one file of a package whose other files predate the lints.
-fn lint_go(package: &Path, file: &str) -> Result<()> {
+/// Lints one file of a Go package, whose other files may predate the lints.
+///
+/// # Errors
+///
+/// Fails if `gofmt` or `go vet` has a finding in the file.
+pub fn lint_go(package: &Path, file: &str) -> Result<()> {
     let diff = process::output(Command::new("gofmt").arg("-d").arg(package.join(file)))?;
     ensure!(diff.is_empty(), "run gofmt:\n{diff}");
     let vet = Command::new("go").current_dir(package).arg("vet").output()?;

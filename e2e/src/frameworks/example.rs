@@ -27,13 +27,13 @@ const PASSWORD: &str = "password-of-the-example";
 const CREATE_ACLS_VERSION: i16 = 3;
 
 /// The files of an example.
-pub(super) struct Project {
+pub(crate) struct Project {
     /// The directory in `examples/`.
     pub directory: &'static str,
     /// The name of the jar and of the KafkaUser.
     pub name: &'static str,
-    /// The only source file.
-    pub source: &'static str,
+    /// The files in `src/main`.
+    pub sources: &'static [&'static str],
 }
 
 /// A built example, and a broker with its topics, user and ACLs.
@@ -49,7 +49,7 @@ impl Example {
     /// `overrides` are additional lines of `client.properties`.
     pub(super) fn prepare(system: &System, project: &Project, overrides: &str) -> Result<Self> {
         let sources = barnabas_testkit::repository().join("examples").join(project.directory);
-        let jar = build(&sources, project)?;
+        let jar = build(project)?;
         let dir = TempDir::with_prefix("barnabas-example-")?;
         let security = SecurityConfig::create(dir.path(), PASSWORD)?;
         let [port] = ports::free()?;
@@ -92,15 +92,19 @@ ssl.truststore.certificates={ca}
 }
 
 /// Runs `mvn package` on a cached copy of the project, and returns the jar.
-fn build(sources: &Path, project: &Project) -> Result<PathBuf> {
+pub(crate) fn build(project: &Project) -> Result<PathBuf> {
     packages::ensure(&[("javac", "openjdk-17-jdk-headless"), ("mvn", "maven")])?;
-    let package = "src/main/java/example";
-    let pom = fs::read(sources.join("pom.xml"))?;
-    let source = fs::read(sources.join(package).join(project.source))?;
-    let dir = cache::get_or_create(project.name, &[&pom, &source], |dir| {
-        fs::create_dir_all(dir.join(package))?;
-        fs::write(dir.join(package).join(project.source), &source)?;
-        fs::write(dir.join("pom.xml"), &pom)?;
+    let root = barnabas_testkit::repository().join("examples").join(project.directory);
+    let sources = project.sources.iter().map(|source| format!("src/main/{source}"));
+    let files: Vec<String> = sources.chain(["pom.xml".to_owned()]).collect();
+    let read = |file: &String| fs::read(root.join(file)).context(file);
+    let content = files.iter().map(read).collect::<Result<Vec<_>>>()?.concat();
+    let dir = cache::get_or_create(project.name, &[&content], |dir| {
+        for file in &files {
+            let copy = dir.join(file);
+            fs::create_dir_all(copy.parent().unwrap_or(dir))?;
+            fs::copy(root.join(file), copy)?;
+        }
         // Maven does not lock the files that it keeps in `~/.m2`.
         let _lock = cache::lock("maven")?;
         progress::step(&format!("build examples/{}", project.directory), || {

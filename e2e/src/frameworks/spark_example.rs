@@ -18,8 +18,11 @@ use super::example::{Example, Project};
 use super::{TIMEOUT, write};
 use crate::faults::RunOptions;
 
-const PROJECT: Project =
-    Project { directory: "spark", name: "order-archive", source: "OrderArchive.java" };
+const PROJECT: Project = Project {
+    directory: "spark",
+    name: "order-archive",
+    sources: &["java/example/OrderArchive.java"],
+};
 const TOPIC: &str = "orders";
 /// Records per batch.
 const RECORDS: usize = 500;

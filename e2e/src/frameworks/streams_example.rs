@@ -18,8 +18,11 @@ use super::reader::{Reader, Record};
 use super::{TIMEOUT, write};
 use crate::faults::RunOptions;
 
-const PROJECT: Project =
-    Project { directory: "kafka-streams", name: "order-counts", source: "OrderCounts.java" };
+const PROJECT: Project = Project {
+    directory: "kafka-streams",
+    name: "order-counts",
+    sources: &["java/example/OrderCounts.java"],
+};
 const INPUT: &str = "orders";
 const OUTPUT: &str = "order-counts";
 const REPARTITION: &str = "order-counts-items-repartition";
