@@ -170,6 +170,10 @@ const APPLICATIONS: Section = &[
 
 const OPERATIONS: Section = &[
     (
+        "docs/operations/availability.md",
+        &[("kubectl drain", Skipped("it needs the name of a node"))],
+    ),
+    (
         "docs/data/backups.md",
         &[
             (
