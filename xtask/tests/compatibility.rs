@@ -17,15 +17,17 @@ fn every_check_has_a_row() {
         .chain(scenario::with_connect().into_iter().map(|name| format!("scenarios {name}")))
         .chain(suites)
         .chain(["kafka-2", "kafka-3", "flink", "streams"].map(|name| format!("test link-{name}")))
-        .chain(["test more-clients", "test keycloak"].map(str::to_owned))
+        .chain(
+            ["test more-clients", "test keycloak", "scenarios client-examples"].map(str::to_owned),
+        )
         .chain(["", "-previous"].map(|suffix| format!("test rolling-replacement{suffix}")))
         .chain(["scenarios", "test kind", "test drop-in", "test serializers"].map(str::to_owned))
         .chain(["test docker-kind", "test docker-compose", "test gitops"].map(str::to_owned))
         .collect();
     let path = barnabas_testkit::repository().join("docs/compatibility.md");
     let page = std::fs::read_to_string(path).unwrap();
-    let last_cells = page.lines().filter_map(|line| line.strip_suffix(" |")?.rsplit(" | ").next());
-    let checks = last_cells.flat_map(|cell| cell.split('`').skip(1).step_by(2));
+    let comments = page.lines().filter_map(|line| line.strip_suffix(" --> |")?.split_once("<!-- "));
+    let checks = comments.flat_map(|(_, comment)| comment.split('`').skip(1).step_by(2));
     let documented: BTreeSet<String> = checks.map(str::to_owned).collect();
     assert_eq!(documented, expected);
 }

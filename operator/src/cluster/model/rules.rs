@@ -1,4 +1,4 @@
-//! Checks the guarantees in `docs/concepts/guarantees.md`.
+//! Checks the guarantees in `docs/internals/cluster-changes.md#guarantees`.
 
 use std::collections::BTreeSet;
 
