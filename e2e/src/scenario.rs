@@ -17,6 +17,7 @@ mod chart_lifecycle;
 mod chart_values;
 mod cli_restart_drain;
 pub(crate) mod cli_ui;
+mod client_examples;
 mod client_stalls;
 mod cluster_link;
 mod cluster_recreation;
@@ -239,6 +240,7 @@ const LONG: &[Scenario] = &[
 const DAY_2: &[Scenario] = &[
     Scenario { name: "roll-repair", isolation: Isolation::SHARED, run: roll_repair::run },
     Scenario { name: "pool-replacement", isolation: Isolation::ALONE, run: pool_replacement::run },
+    Scenario { name: "client-examples", isolation: Isolation::ALONE, run: client_examples::run },
     Scenario {
         name: "canary-rollback",
         isolation: Isolation::SOLE_DISRUPTOR,
