@@ -131,6 +131,9 @@ impl ClusterView {
 
     /// The pools that lose all of their brokers once the request runs.
     pub(crate) fn retiring_pools(&self) -> BTreeSet<String> {
+        if self.resource.spec.suspend {
+            return BTreeSet::new();
+        }
         let requested = requested_pools(&self.resource);
         let is_retiring = |name: &&String| requested.get(*name).is_none_or(BTreeSet::is_empty);
         self.served.pools.keys().filter(is_retiring).cloned().collect()
@@ -145,8 +148,12 @@ impl ClusterView {
         drained
     }
 
+    /// The brokers' defaults. After a scale-down, their replication factor is too high until they
+    /// have restarted, so it is limited to their number.
     pub(crate) fn topic_defaults(&self) -> TopicDefaults {
-        self.served.defaults
+        let brokers = self.pools().values().map(BTreeSet::len).sum::<usize>().max(1);
+        let replicas = self.served.defaults.replicas.min(brokers.try_into().unwrap_or(i16::MAX));
+        TopicDefaults { replicas, ..self.served.defaults }
     }
 
     /// The keys of the admitted `spec.config`.

@@ -5,7 +5,9 @@
 
 use std::collections::BTreeSet;
 
-use barnabas_crds::cluster::{HttpApi, HttpApiKind, Listener, ListenerAuthenticationType};
+use barnabas_crds::cluster::{
+    HttpApi, HttpApiKind, Listener, ListenerAuthenticationType, ListenerType,
+};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::ResourceExt;
 
@@ -71,13 +73,20 @@ impl<'a> ConfigFiles<'a> {
     /// once, so its clients do not wait for a replacement if they have no other listener.
     fn listeners(&self, admitted: &[Listener]) -> Vec<Listener> {
         let is_everywhere = |it: &Listener| self.all().all(|file| listeners::is_in(it, file));
-        let has_removed = self.pods.iter().any(|file| {
-            let kept = admitted.iter().filter(|it| listeners::is_in(it, file));
-            kept.count() < listeners::client_sockets(file).count()
+        let removed = self.pods.iter().flat_map(|file| {
+            let sockets = listeners::client_sockets(file);
+            let removed =
+                sockets.filter(|it| admitted.iter().all(|new| listeners::socket(new) != *it));
+            removed.map(|socket| Authentication::of(socket, file))
         });
+        let removed: Vec<Authentication<'_>> = removed.collect();
         let is_replacement = |new: &Listener| {
-            has_removed
-                && self.templates.iter().all(|file| listeners::is_in(new, file))
+            let replaces = |file: &&str| {
+                listeners::is_in(new, file)
+                    && removed.contains(&Authentication::of(&listeners::socket(new), file))
+            };
+            !self.templates.is_empty()
+                && self.templates.iter().all(replaces)
                 && !admitted.iter().any(|it| is_everywhere(it) && accepts_same_clients(it, new))
         };
         admitted.iter().filter(|it| is_everywhere(it) || is_replacement(it)).cloned().collect()
@@ -106,12 +115,34 @@ impl<'a> ConfigFiles<'a> {
     }
 }
 
+/// The credentials that a listener takes. A removed listener is only known from the pods' files.
+#[derive(PartialEq)]
+struct Authentication<'a> {
+    /// The SASL mechanism without its hash function.
+    sasl: Option<&'a str>,
+    has_client_certificates: bool,
+}
+
+impl<'a> Authentication<'a> {
+    fn of(socket: &str, file: &'a str) -> Self {
+        let name = socket.split(':').next().unwrap_or_default().to_lowercase();
+        let config = |key: &str| listeners::value_in(file, &format!("listener.name.{name}.{key}"));
+        Self {
+            sasl: config("sasl.enabled.mechanisms").and_then(|it| it.split('-').next()),
+            has_client_certificates: config("ssl.client.auth").is_some(),
+        }
+    }
+}
+
+/// Whether two listeners take the same credentials from the same peers.
 fn accepts_same_clients(a: &Listener, b: &Listener) -> bool {
     use ListenerAuthenticationType::{ScramSha256, ScramSha512};
     let [a, b] = [a, b].map(|listener| {
         let type_ = listener.authentication_type();
         let type_ = type_.map(|it| if it == ScramSha256 { ScramSha512 } else { it });
-        (type_, listener.oauth().map(|oauth| &oauth.provider))
+        let is_internal = listener.effective_type() == ListenerType::Internal;
+        let provider = listener.oauth().map(|oauth| &oauth.provider);
+        (type_, provider, is_internal, &listener.network_policy)
     });
     a == b
 }

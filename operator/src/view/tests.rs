@@ -19,6 +19,15 @@ fn counts_added_brokers_at_once_unless_suspended_and_keeps_removed_ones() {
     assert_eq!(view.retiring_pools(), ["brokers".to_owned()].into());
     let suspended = edited(&resource(), &format!("{pools}, suspend: true"));
     assert_eq!(json!(suspended.pools()), json!({"brokers": [0]}));
+    assert!(suspended.retiring_pools().is_empty());
+}
+
+#[test]
+fn limits_default_replicas_to_remaining_brokers() {
+    let defaults = TopicDefaults { partitions: 2, replicas: 3 };
+    let served = Served { defaults, ..Served::requested(&resource()) };
+    let view = ClusterView::new(Arc::new(resource()), Some(Arc::new(served)));
+    assert_eq!(view.topic_defaults(), TopicDefaults { partitions: 2, replicas: 1 });
 }
 
 #[test]

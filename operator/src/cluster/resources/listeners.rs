@@ -51,9 +51,14 @@ pub(crate) fn client_sockets(file: &str) -> impl Iterator<Item = &str> {
     sockets.filter(|it| !matches!(it.split(':').next(), Some(CONTROLLER | REPLICATION)))
 }
 
+/// Returns a listener's entry in `listeners`.
+pub(crate) fn socket(listener: &Listener) -> String {
+    format!("{}://:{}", name_of(listener), listener.port)
+}
+
 /// Whether a broker with this `server.properties` has the listener.
 pub(crate) fn is_in(listener: &Listener, file: &str) -> bool {
-    let socket = format!("{}://:{}", name_of(listener), listener.port);
+    let socket = socket(listener);
     client_sockets(file).any(|it| it == socket)
 }
 

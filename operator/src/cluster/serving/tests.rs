@@ -5,6 +5,7 @@ use super::*;
 use crate::cluster::fixtures::{cluster, running};
 use crate::cluster::resources::MOVING;
 use crate::cluster::resources::pod::template;
+use crate::cluster::spec::TlsStage;
 use crate::cluster::target::Target;
 
 const OPEN: &str = "{name: open, port: 9092}";
@@ -13,13 +14,14 @@ const NEW: &str = "{name: new, port: 9094, tls: true, authentication: {type: scr
 
 /// Three brokers with these listeners, and with `fields` in the spec.
 fn with(listeners: &[&str], fields: &str) -> Target {
-    cluster(|raw| {
+    let cluster = cluster(|raw| {
         raw.spec.node_pools[0].replicas = 3;
         let edit = format!("{{listeners: [{}], {fields}}}", listeners.join(", "));
         let mut spec = json!(raw.spec);
         json_patch::merge(&mut spec, &serde_yaml::from_str(&edit).unwrap());
         raw.spec = serde_json::from_value(spec).unwrap();
-    })
+    });
+    Target { stage: TlsStage::TlsOnly, ..cluster }
 }
 
 /// A rolling update from `old` to `new` that has reached this many brokers.
@@ -61,9 +63,18 @@ fn follows_templates_without_pods_and_request_without_either() {
 
 #[test]
 fn serves_replacement_at_once_only_if_its_clients_have_no_other_listener() {
-    let old = with(&[OPEN, OLD], "");
-    for (listeners, expected) in [([OPEN, NEW], &["open", "new"][..]), ([NEW, OLD], &["old"])] {
-        let new = with(&listeners, "");
+    let external = "{name: ext, port: 9095, type: loadBalancer, tls: true, \
+        authentication: {type: scram-sha-512}}";
+    let other = "{name: other, port: 9096, tls: true, authentication: {type: scram-sha-512}}";
+    let second_open = "{name: second, port: 9097}";
+    for (old, new, expected) in [
+        ([OPEN, OLD], [OPEN, NEW], &["open", "new"][..]),
+        ([OLD, external], [NEW, external], &["new", "ext"]),
+        ([OLD, other], [NEW, other], &["other"]),
+        ([OPEN, OLD], [NEW, OLD], &["old"]),
+        ([OPEN, second_open], [OPEN, NEW], &["open"]),
+    ] {
+        let (old, new) = (with(&old, ""), with(&new, ""));
         assert_eq!(names(&new, &rolling(&old, &new, 0)), expected);
     }
 }

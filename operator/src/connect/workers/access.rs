@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use barnabas_crds::cluster::{Listener, ListenerAuthenticationType, ListenerType};
+use barnabas_crds::condition::READY;
 use barnabas_crds::connect::{ConnectNames, ConnectStorage};
 use barnabas_crds::user::{Acl, AclOperation, Authentication, AuthenticationType};
 use barnabas_crds::{KafkaConnect, KafkaUser, KafkaUserSpec};
@@ -49,6 +50,14 @@ pub(super) fn login(cluster: &ClusterView, is_tenant: bool) -> Result<Login<'_>,
         );
         Health::stalled(Reason::NoListener, message)
     })
+}
+
+/// Whether `user` already works with this type. Any other login may come from a held edit, until
+/// the cluster is observed.
+pub(super) fn is_in_use(user: &KafkaUser, type_: AuthenticationType) -> bool {
+    let mut conditions = user.status.iter().flat_map(|status| &status.conditions);
+    user.spec.authentication.type_ == type_
+        && conditions.any(|it| it.type_ == READY && it.status == "True")
 }
 
 /// The type of KafkaUser with which workers can use a listener.

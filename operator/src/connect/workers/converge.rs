@@ -112,6 +112,13 @@ async fn client_properties(
             return Ok(access::anonymous_properties(cluster, listener, &trust));
         }
     };
+    if !cluster.is_observed() {
+        let api = Api::<KafkaUser>::namespaced(context.client.clone(), &names.namespace);
+        let found = parent.get(&api, &names.workers()).await?;
+        if !found.is_some_and(|user| access::is_in_use(&user, type_)) {
+            return Err(waiting_for_cluster(key));
+        }
+    }
     let user = access::user((connect, names), type_, target.storage, target.grant);
     let user = parent.ensure(&context.client, user).await?;
     let name = user.name_any();

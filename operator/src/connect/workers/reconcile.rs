@@ -230,7 +230,7 @@ impl<'a> Workers<'a> {
         let has_workers = found.is_some();
         let cluster = self
             .cluster(&key)
-            .filter(|it| it.is_observed() && (has_workers || it.accepts_changes()))
+            .filter(|it| has_workers || it.accepts_changes())
             .ok_or_else(|| waiting_for_cluster(&key))?;
         let has_image_volumes = match connect.spec.plugin_mount.unwrap_or_default() {
             PluginMount::Auto => {

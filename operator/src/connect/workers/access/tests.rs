@@ -35,6 +35,17 @@ fn keeps_login_until_added_listener_is_served() {
 }
 
 #[test]
+fn confirms_only_type_of_ready_user() {
+    use AuthenticationType::{ScramSha512, Tls};
+    let names = crate::connect::testing::names();
+    let mut user = user((&connect(&json!({})), &names), ScramSha512, &storage(), None);
+    assert!(!is_in_use(&user, ScramSha512));
+    let conditions = Health::ready(Reason::Granted, "").conditions(&[], None, Default::default());
+    user.status = serde_json::from_value(json!({"conditions": conditions})).unwrap();
+    assert!(is_in_use(&user, ScramSha512) && !is_in_use(&user, Tls));
+}
+
+#[test]
 fn keeps_acls_within_grant() {
     let grant = grant(&json!({"readOnlyTopicPrefixes": ["public."], "limits": {"topics": 9}}));
     for spec in [json!({}), json!({"access": {"topics": ["shop.a", "public.news"]}})] {
