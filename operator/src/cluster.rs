@@ -25,6 +25,7 @@ mod checks;
 mod client_hold;
 mod conflict;
 mod controller;
+mod disruption_budget;
 #[cfg(test)]
 pub(crate) mod fixtures;
 mod history;

@@ -1,7 +1,6 @@
 //! The observed state of a cluster, in Kubernetes and in Kafka. No I/O.
 
 pub(crate) mod bucket;
-pub(crate) mod budget;
 pub(crate) mod config_ledger;
 pub(crate) mod healing;
 pub(crate) mod holds;

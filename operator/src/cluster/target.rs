@@ -8,10 +8,10 @@ use std::ops::{Deref, DerefMut};
 use barnabas_crds::cluster::DefaultUserQuotasStatus;
 use k8s_openapi::api::networking::v1::NetworkPolicyEgressRule;
 
+use super::disruption_budget::Budget;
 use super::remembered::Remembered;
 use super::settings::NodeSettings;
 use super::spec::{Spec, TlsStage, rollout, scaling};
-use super::state::budget::Budget;
 
 /// The part of a spec that can be applied now, with the decisions of
 /// [`desired_state`](super::plan::desired::desired_state).

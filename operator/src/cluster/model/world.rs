@@ -10,9 +10,9 @@ use super::api::{
     owners, uid,
 };
 use super::kafka::{Kafka, ZONES};
+use crate::cluster::disruption_budget::POD_NAME;
 use crate::cluster::resources::pod::{CONFIG, NO_AUTO_JOIN};
 use crate::cluster::resources::{ADVERTISED, labels, voters_of};
-use crate::cluster::state::budget::POD_NAME;
 use crate::cluster::state::healing::SELECTED_NODE;
 use crate::fingerprint;
 

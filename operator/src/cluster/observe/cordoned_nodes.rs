@@ -18,7 +18,7 @@ use crate::k8s::api_server::watcher_config;
 use crate::poison::Unpoisoned;
 
 const FIRST_LIST_TIMEOUT: Duration = Duration::from_secs(2);
-/// The taints that Karpenter, its beta releases and the Cluster Autoscaler set in place of a cordon.
+/// The taints that Karpenter, its beta releases and the Cluster Autoscaler set instead of a cordon.
 const REMOVAL_TAINTS: [&str; 3] =
     ["karpenter.sh/disrupted", "karpenter.sh/disruption", "ToBeDeletedByClusterAutoscaler"];
 /// Nodes are large, and no selector matches taints.

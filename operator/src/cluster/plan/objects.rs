@@ -16,6 +16,7 @@ use super::step::{KubeAction, RESTARTED};
 use super::unbound_claims::requested;
 use super::{resize, unbound_claims};
 use crate::cluster::conflict::Conflict;
+use crate::cluster::disruption_budget::Budget;
 use crate::cluster::ownership::check_owner;
 use crate::cluster::resources::endpoints::LISTENER;
 use crate::cluster::resources::pod::{CONFIG, SETTINGS_FINGERPRINT};
@@ -23,7 +24,6 @@ use crate::cluster::resources::{CLAIM_METADATA, CLUSTER_ID, pod_disruption_budge
 use crate::cluster::resources::{routes, stage_of};
 use crate::cluster::spec::image;
 use crate::cluster::spec::{Pool, TlsStage};
-use crate::cluster::state::budget::Budget;
 use crate::cluster::state::observed::Observed;
 use crate::cluster::target::Target;
 use crate::k8s::quantity;

@@ -7,7 +7,7 @@ use k8s_openapi::api::core::v1::{Service, ServiceSpec};
 
 use super::endpoints::Endpoint;
 use super::{headless_service, labels, network_policy};
-use crate::cluster::state::budget::POD_NAME;
+use crate::cluster::disruption_budget::POD_NAME;
 use crate::cluster::target::Target;
 
 /// The default NodePort range of Kubernetes.

@@ -5,8 +5,8 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, LabelSelecto
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
 use super::labels;
+use crate::cluster::disruption_budget::{ALWAYS_ALLOW, Budget, POD_NAME};
 use crate::cluster::spec::Spec;
-use crate::cluster::state::budget::{ALWAYS_ALLOW, Budget, POD_NAME};
 
 /// Selects every pod that is not exempt, so that a new pod is protected from its start.
 ///

@@ -13,8 +13,8 @@ use kube::ResourceExt;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::budget::Budget;
 use super::volumes;
+use crate::cluster::disruption_budget::Budget;
 use crate::cluster::resources::egress::EgressInputs;
 use crate::cluster::resources::pod::BROKER_CONTAINER;
 use crate::cluster::resources::{BUDGET, POOL_SPEC, REPLICAS, REPLICATION_PORT, labels};
