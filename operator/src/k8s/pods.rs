@@ -229,18 +229,30 @@ pub(crate) fn obstacle(
     now: Timestamp,
     warning: Option<&String>,
 ) -> Option<(Reason, String)> {
-    let status = pod.status.as_ref()?;
-    let mut all = status.init_container_statuses.iter().chain(&status.container_statuses).flatten();
-    let failing = all.find_map(|it| {
-        let waiting = it.state.as_ref()?.waiting.as_ref()?;
-        let message = waiting.message.as_deref().unwrap_or_default();
-        waiting_failure(waiting.reason.as_deref()?, format!("container {}: {message}", it.name))
-    });
-    failing.or_else(|| {
+    failing_container(pod).or_else(|| {
         let is_overdue = creating_for(pod, main, now)? > CREATING_MAX;
         let detail =
             warning.cloned().or_else(|| is_overdue.then(|| "see the pod's Events".to_owned()))?;
         Some((Reason::ContainerCreating, detail))
+    })
+}
+
+/// Whether any container, including a sidecar or an init container, cannot start without user
+/// action. The grace period is that of the main container.
+#[must_use]
+pub(crate) fn has_stuck_container(pod: &Pod, now: Timestamp) -> bool {
+    let since = condition(pod, "Ready").and_then(|it| it.last_transition_time.as_ref());
+    let is_recent = since.is_some_and(|since| now.duration_since(since.0) <= RETRIED_MAX);
+    failing_container(pod).is_some_and(|(reason, _)| !is_recent || !RETRIED.contains(&reason))
+}
+
+fn failing_container(pod: &Pod) -> Option<(Reason, String)> {
+    let status = pod.status.as_ref()?;
+    let mut all = status.init_container_statuses.iter().chain(&status.container_statuses).flatten();
+    all.find_map(|it| {
+        let waiting = it.state.as_ref()?.waiting.as_ref()?;
+        let message = waiting.message.as_deref().unwrap_or_default();
+        waiting_failure(waiting.reason.as_deref()?, format!("container {}: {message}", it.name))
     })
 }
 

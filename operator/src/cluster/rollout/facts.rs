@@ -197,6 +197,13 @@ fn node_facts(
         None | Some(false) if !is_member => Placement::Unplaced,
         _ => Placement::Placed,
     };
+    let is_stuck = match phase {
+        Some(PodState::Stuck | PodState::Unschedulable) => !has_exited,
+        Some(PodState::Starting | PodState::Delayed) => {
+            pod.is_some_and(|it| pods::has_stuck_container(it, observed.at))
+        }
+        _ => false,
+    };
     NodeFacts {
         pool: pool.name.clone(),
         placement,
@@ -208,7 +215,7 @@ fn node_facts(
         lagging,
         crashes: pod.map_or(0, |pod| pods::restart_count(pod, BROKER_CONTAINER)),
         problem,
-        is_stuck: matches!(phase, Some(PodState::Stuck | PodState::Unschedulable)) && !has_exited,
+        is_stuck,
     }
 }
 
