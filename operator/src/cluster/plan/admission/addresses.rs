@@ -9,7 +9,7 @@ use super::previous::has_same_addresses;
 use crate::cluster::history::History;
 use crate::cluster::plan::desired::desired_state;
 use crate::cluster::plan::schedule::action;
-use crate::cluster::plan::{addresses, revocation};
+use crate::cluster::plan::{addresses, revocation, scale};
 use crate::cluster::resources::endpoints;
 use crate::cluster::spec::Spec;
 use crate::cluster::state::ClusterState;
@@ -37,13 +37,17 @@ pub(super) fn withhold(
     if moved.is_empty() {
         return None;
     }
-    let requested = Target::draft(spec, &state.remembered);
+    let mut requested = Target::draft(spec, &state.remembered);
+    // Brokers that left the spec serve clients until they are empty.
+    for pool in &mut requested.pools {
+        scale::keep(pool, observed);
+    }
     if let Some((reason, message)) = addresses::error(&requested, observed) {
         let message = format!("{message}. Until then, the listeners keep their previous addresses");
         return Some((kept, Hold::problem(Held::Addresses, Health::stalled(reason, message))));
     }
     // The address of a load balancer is known only once its broker has restarted.
-    let mut all = moved.into_iter().flat_map(|it| endpoints::of_listener(spec, it));
+    let mut all = moved.into_iter().flat_map(|it| endpoints::of_listener(&requested, it));
     let is_unknown = all.any(|it| addresses::is_pending(&requested, it, observed));
     if !is_unknown
         || !revocation::is_requested(&desired_state(&kept, state).ok()?.cluster, observed)

@@ -116,6 +116,17 @@ fn unknown_address_waits_only_for_revocation() {
 }
 
 #[test]
+fn address_must_suit_brokers_that_are_still_leaving() {
+    let state = serving(&external("type: nodePort"));
+    let (_, holds) = admit_edit(&state, &passed(), |raw| {
+        raw.spec.node_pools[0].replicas = 1;
+        set_listeners(raw, &external("type: nodePort, advertisedHost: a.test, advertisedPort: 1"));
+    })
+    .unwrap();
+    assert!(holds.has(Held::Addresses));
+}
+
+#[test]
 fn listener_becomes_internal_despite_wrong_address_of_another() {
     let state = serving(&external("type: nodePort"));
     let wrong = external("type: sni, host: test, advertisedHost: a.test").replace("world", "new");
