@@ -13,4 +13,5 @@ mod rules;
 mod secrets;
 mod tests;
 mod user;
+mod volumes;
 mod world;

@@ -53,9 +53,10 @@ impl Request {
         terms("labelSelector=").all(|term| match term.split_once('=') {
             Some((name, value)) => labels[name] == value,
             None => labels[term].is_string(),
-        }) && terms("fieldSelector=")
-            .filter_map(|it| it.strip_prefix("involvedObject.name="))
-            .all(|name| object["involvedObject"]["name"] == name)
+        }) && terms("fieldSelector=").all(|term| match term.split_once(".name=") {
+            Some((field, name)) => object[field]["name"] == name,
+            None => true,
+        })
     }
 }
 

@@ -218,6 +218,24 @@ fn rolls_back_pods_that_never_start() {
 }
 
 #[test]
+fn failing_sidecar_is_rolled_back_without_waiting_for_deadline() {
+    let start = start(&format!("{}, rollout: {{progressDeadlineSeconds: 86400}}", pool(3)));
+    let edit = "nodePools: [{name: a, replicas: 3, \
+        template: {sidecars: [{name: agent, image: typo}]}}]";
+    for wakes in [false, true] {
+        let mut model = start.fork();
+        model.edit(&format!("{edit}, hibernate: {wakes}"));
+        if wakes {
+            model.until_reason("Ready", "Hibernated");
+            model.edit("hibernate: false");
+        }
+        model.until("a rollback", |it| it.resource()["status"]["rollout"]["phase"] == "RolledBack");
+        model.until("clients are served", |it| it.condition("Ready")["status"] == "True");
+        assert_eq!(model.condition("Stalled")["reason"], "CrashLoopBackOff");
+    }
+}
+
+#[test]
 fn rolls_back_canary_that_was_still_starting() {
     user::run(451);
 }

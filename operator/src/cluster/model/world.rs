@@ -38,6 +38,8 @@ pub(super) struct World {
     pub draining: &'static str,
     /// The nodes with an injected sidecar that keeps crashing.
     pub failing_sidecars: BTreeSet<i32>,
+    /// The UIDs of the PVCs whose Kubernetes node was deleted.
+    pub lost_volumes: BTreeSet<String>,
     rng: u64,
 }
 
@@ -125,7 +127,10 @@ impl World {
         let spare = self.has_spare_hosts.then(|| format!("spare-{zone}"));
         let is_open =
             |host: &String| self.api.get("nodes", host).unwrap()["spec"]["unschedulable"] != true;
-        let Some(host) = [zone.to_owned()].into_iter().chain(spare).find(is_open) else {
+        let claim = self.api.get(CLAIMS, &format!("data-{name}"));
+        let has_volume = claim.is_some_and(|it| !self.lost_volumes.contains(uid(it)));
+        let host = [zone.to_owned()].into_iter().chain(spare).find(is_open);
+        let Some(host) = host.filter(|_| has_volume) else {
             let since = &self.api.get("pods", name).unwrap()["metadata"]["creationTimestamp"];
             let status = json!({"status": {"phase": "Pending", "conditions": [{
                 "type": "PodScheduled", "status": "False", "reason": "Unschedulable",
@@ -211,7 +216,9 @@ impl World {
         let mut claim =
             self.api.get(CLAIMS, name).unwrap_or(&set["spec"]["volumeClaimTemplates"][0]).clone();
         claim["metadata"]["name"] = json!(name);
-        claim["metadata"]["annotations"][SELECTED_NODE] = json!(self.kafka.zone(ordinal(name)));
+        if !self.lost_volumes.contains(uid(&claim)) {
+            claim["metadata"]["annotations"][SELECTED_NODE] = json!(self.kafka.zone(ordinal(name)));
+        }
         claim["status"] =
             json!({"phase": "Bound", "capacity": claim["spec"]["resources"]["requests"]});
         self.api.put(CLAIMS, claim);
@@ -243,6 +250,12 @@ impl World {
             || container["resources"]["limits"]["memory"] == "512m"
         {
             return;
+        }
+        if pod["spec"]["initContainers"][0]["image"] == "typo" {
+            let state = json!({"waiting": {"reason": "CrashLoopBackOff"}});
+            let statuses = json!([{"name": "sidecar-agent", "state": state}]);
+            let patch = json!({"status": {"initContainerStatuses": statuses}});
+            return self.api.patch("pods", name, &patch);
         }
         let map = self.api.get("configmaps", name.rsplit_once('-').unwrap().0);
         let failures = [
