@@ -124,7 +124,7 @@ pub(crate) enum Command {
     Forward(Forward),
     /// Explain why a KafkaCluster or another Barnabas resource is not ready.
     Why(Why),
-    /// Restart nodes in Kubernetes one at a time, waiting for replicas to be in sync.
+    /// Restart nodes in Kubernetes in a rolling update, waiting for replicas to be in sync.
     Restart(Restart),
     /// Cordon a broker in Kubernetes and move its replicas to other brokers.
     Drain(Drain),

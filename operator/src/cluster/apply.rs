@@ -41,6 +41,8 @@ pub(super) struct StepFailures {
     pub independent: Vec<PlanStep>,
     /// Whether an object changed after it was observed, so that the reconciliation must start over.
     pub is_stale: bool,
+    /// Whether a pod was deleted despite the failures.
+    pub has_restarted: bool,
 }
 
 impl StepFailures {
@@ -52,6 +54,7 @@ impl StepFailures {
             non_blocking: self.non_blocking.or(earlier.non_blocking),
             by_kubernetes: self.by_kubernetes || earlier.by_kubernetes,
             is_stale: self.is_stale || earlier.is_stale,
+            has_restarted: self.has_restarted || earlier.has_restarted,
             independent: [earlier.independent, self.independent].concat(),
         }
     }
@@ -94,7 +97,7 @@ pub(super) async fn execute(
             }
         };
         match result {
-            Ok(()) => {}
+            Ok(()) => failures.has_restarted |= step.restarted_pod().is_some(),
             Err(StepError::NamespaceTerminating) => break,
             Err(StepError::Modified) => {
                 failures.is_stale = true;

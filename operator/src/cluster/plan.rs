@@ -63,7 +63,7 @@ pub(crate) struct ClusterPlan {
     pub steps: Vec<PlanStep>,
     /// The next action of the rolling update.
     pub next: RollAction,
-    /// The blocking conflict. If set, there are no steps.
+    /// The blocking conflict. If set, only the disruption budget is updated.
     pub conflict: Option<Conflict>,
     /// The nodes that the plan is for.
     pub nodes: Vec<Node>,
@@ -88,7 +88,12 @@ pub(crate) fn plan(target: &DesiredState, state: &ClusterState) -> ClusterPlan {
             let (proposals, next) = proposals(target, state, &nodes, changes);
             (proposals, next, None)
         }
-        Err(conflict) => (Vec::new(), RollAction::Done, Some(conflict)),
+        // An exemption from the budget must not outlive its cause.
+        Err(conflict) => {
+            let budget = objects::budget_change(cluster, &cluster.budget, observed);
+            let proposal = Proposal::housekeeping(budget.map(PlanStep::Kubernetes));
+            (vec![proposal], RollAction::Done, Some(conflict))
+        }
     };
     let review = maintenance::review(cluster, state, &proposals, is_complete);
     let mut schedule = schedule(&proposals, review.hold.is_some());

@@ -16,7 +16,7 @@ use super::observe::brokers::query_brokers;
 use super::plan::admission::{Admitted, Requested};
 use super::plan::desired::DesiredState;
 use super::plan::removal::removed_pools;
-use super::plan::{claims, client_hold, plan};
+use super::plan::{budget, claims, client_hold, plan};
 use super::remembered::Remembered;
 use super::retry::with_backoff;
 use super::rollout::{Rollout, discard_probe_topic};
@@ -33,6 +33,7 @@ use super::{
     RESYNC_INTERVAL, blocked, evict, key_of, observe, retry, serving,
 };
 use crate::condition::Health;
+use crate::k8s::apply::apply_object;
 use crate::reason::Reason;
 
 /// Reconciles one cluster.
@@ -177,6 +178,15 @@ async fn plan_and_apply(
     let mut failures = execute(context, cluster, &plan.steps, inputs).await?.or(early_failures);
     if failures.is_stale {
         return Ok(Next::requeue(Duration::ZERO));
+    }
+    // A restart that Kubernetes keeps rejecting must not block drains between its attempts.
+    if failures.by_kubernetes
+        && !failures.has_restarted
+        && let Some(budget) =
+            budget::reopening(&plan.steps, &target.objects, &cluster_state.observed)
+        && let Err(error) = apply_object(&context.client, &target.cluster.namespace, budget).await
+    {
+        tracing::warn!(%error, "failed to reopen the PodDisruptionBudget");
     }
     cluster_state.peers = observe::peers::query(&*context.io, &cluster_state).await;
     cluster_state.bucket.nodes =

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use barnabas_crds::KafkaCluster;
 use barnabas_crds::cluster::{DefaultUserQuotasStatus, PlanStatus};
-use barnabas_crds::condition::{RECONCILING, STALLED};
+use barnabas_crds::condition::RECONCILING;
 use serde_json::json;
 
 use super::settings::NodeSettings;
@@ -23,8 +23,6 @@ pub(crate) struct Remembered {
     pub may_elect_unclean: bool,
     /// Whether a rolling update was in progress after the last reconciliation.
     pub rolling: bool,
-    /// Whether the last reconciliation reported `Stalled`.
-    pub is_stalled: bool,
     pub history: PlanHistory,
     pub admitted: Option<NodeSettings>,
     pub gate: RolloutGate,
@@ -48,7 +46,6 @@ impl Remembered {
             default_quotas: status.default_user_quotas.unwrap_or_default(),
             may_elect_unclean: status.unclean_elections.unwrap_or(status.quorum_formed),
             rolling: is_rolling(raw),
-            is_stalled: status.conditions.iter().any(|it| it.type_ == STALLED),
             history: PlanHistory::of(raw),
             admitted: None,
             gate: RolloutGate::Closed,

@@ -109,14 +109,14 @@ pub(crate) fn is_serving(pod: &Pod) -> bool {
     pod.metadata.deletion_timestamp.is_none() && is_ready(pod)
 }
 
-/// Like [`is_serving`], but ignores sidecars that are not ready.
+/// Like [`is_serving`], but ignores sidecars and readiness gates.
 #[must_use]
 pub(crate) fn is_main_serving(pod: &Pod, main: MainContainer) -> bool {
     // On a lost Kubernetes node, the container's status is stale.
     let reason = condition(pod, "Ready").and_then(|it| it.reason.as_deref());
     is_serving(pod)
         || pod.metadata.deletion_timestamp.is_none()
-            && reason == Some("ContainersNotReady")
+            && matches!(reason, Some("ContainersNotReady" | "ReadinessGatesNotReady"))
             && container(pod, main).is_some_and(|it| it.ready)
 }
 

@@ -9,6 +9,7 @@ use serde_json::Value;
 
 use crate::cluster::plan::auto_join::runs_current_template;
 use crate::cluster::plan::step::{AdminRequest, KubeAction, PlanStep};
+use crate::cluster::resources::pod::BROKER_CONTAINER;
 use crate::cluster::resources::{ADVERTISED, BUDGET, RESTART, endpoints, listeners, routes};
 use crate::cluster::spec::Spec;
 use crate::cluster::state::observed::Observed;
@@ -64,10 +65,12 @@ pub(crate) fn waits_for(
             PlanStep::Kubernetes(KubeAction::DeleteEmptyClaim { .. } | KubeAction::DropPool { .. })
         ),
         // Restarting an unready node costs no availability.
-        (PlanStep::Kubernetes(KubeAction::Restart { pod, .. }), _) => observed
-            .pods
-            .get(pod)
-            .is_some_and(|pod| pods::is_serving(pod) && !is_requested_unchanged(pod, observed)),
+        (PlanStep::Kubernetes(KubeAction::Restart { pod, .. }), _) => {
+            observed.pods.get(pod).is_some_and(|pod| {
+                pods::is_main_serving(pod, BROKER_CONTAINER)
+                    && !is_requested_unchanged(pod, observed)
+            })
+        }
         (
             PlanStep::Kubernetes(KubeAction::Apply(object)),
             PlanStep::Kubernetes(KubeAction::Apply(dependency)),

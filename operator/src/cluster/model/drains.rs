@@ -199,6 +199,14 @@ fn only_restart_that_runs_closes_budget() {
     assert_eq!(budget(&stalled)["maxUnavailable"], 1);
 
     model.edit("maintenance: {}");
+    let mut denied = model.fork();
+    denied.world().rejected_kind = Some("pods");
+    denied.until("the rejection is reported", |it| it.condition("Stalled").is_object());
+    for _ in 0..8 {
+        denied.step(None);
+        assert_eq!(budget(&denied)["maxUnavailable"], 1);
+    }
+
     for write in 0..3 {
         let mut model = model.fork();
         model.world().draining = "1";
@@ -302,4 +310,41 @@ fn rolls_back_rack_that_fails_after_canary() {
     model.edit(&format!("{pools}, {ROLL}"));
     model.until("a rollback", |it| it.resource()["status"]["rollout"]["phase"] == "RolledBack");
     model.until("all nodes run", |it| it.world().kafka.running.len() == 9);
+}
+
+#[test]
+fn names_way_out_after_sole_voter_was_evicted() {
+    let mut model = Model::start(World::new(0), &dedicated(3, 1));
+    cordon(&model, "0", true);
+    assert!(evict(&mut model.world(), "events-control-51"));
+    (0..4).for_each(|_| model.step(None));
+    let message = model.condition("Ready")["message"].to_string();
+    let expected = "cannot evict events-a-0 without an active controller; uncordon or add";
+    assert!(message.contains(expected), "{message}");
+}
+
+#[test]
+fn conflict_does_not_freeze_exemptions() {
+    let mut model = Model::start(World::new(0), &combined(3));
+    model.world().fail_sidecars([0].into());
+    model.until("an exemption", |it| budget(it)["selector"]["matchExpressions"].is_array());
+    let owner = json!([{"apiVersion": "v1", "kind": "Node", "name": "0", "controller": true,
+        "uid": model.world().api.get("nodes", "0").unwrap()["metadata"]["uid"]}]);
+    let patch = json!({"metadata": {"ownerReferences": owner}});
+    model.world().api.patch("services", "events-bootstrap", &patch);
+    model.world().fail_sidecars(BTreeSet::new());
+    model.until_reason("Stalled", "NameTaken");
+    model.until("no exemption", |it| budget(it)["selector"]["matchExpressions"].is_null());
+}
+
+#[test]
+fn restart_after_stall_waits_for_closed_budget() {
+    let mut model = Model::start(World::new(0), &combined(3));
+    model.world().rejected_kind = Some("services");
+    model.edit("listeners: [{name: clients, port: 9094}]");
+    model.until("the rejection is reported", |it| it.condition("Stalled").is_object());
+    (0..8).for_each(|_| model.step(None));
+    model.world().rejected_kind = None;
+    model.until("a restart", |it| !it.world().restarted.is_empty());
+    assert_eq!(budget(&model)["maxUnavailable"], 0);
 }

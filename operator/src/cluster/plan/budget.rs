@@ -24,6 +24,7 @@ use crate::cluster::state::observed::Observed;
 use crate::cluster::state::outage::may_be_down;
 use crate::cluster::target::Target;
 use crate::k8s::pods::{self, PodState};
+use crate::k8s::rendered::Rendered;
 use crate::kafka::Partition;
 
 /// How long a Kubernetes node has precedence, if any of several could be the one being drained.
@@ -71,7 +72,10 @@ pub(super) fn desired(cluster: &Target, state: &ClusterState) -> Budget {
     if let Some((live, down)) = tolerable.filter(|_| !is_open) {
         let hosts = hosts_by_precedence(cluster, state, &residents);
         let drained = hosts.iter().flat_map(|host| residents.iter().filter(|it| it.host == *host));
-        let candidates = drained.filter(|it| !is_pending(it.pod)).chain(working);
+        // Karpenter taints only a Kubernetes node whose pods the budget lets it evict.
+        let turns = take_turns(working.iter().map(|it| it.host), observed);
+        let working = turns.iter().flat_map(|host| working.iter().filter(|it| it.host == *host));
+        let candidates = drained.filter(|it| !is_pending(it.pod)).chain(working.copied());
         exempt.extend(exemptions(cluster, observed, live, down, candidates));
     }
     Budget { is_open, exempt, exempts_unready }
@@ -123,30 +127,44 @@ pub(crate) fn awaited_hosts<'a>(cluster: &Target, observed: &'a Observed) -> BTr
 /// and ends the reconciliation. The eviction of an exempt pod leaves no such trace.
 pub(super) fn close_for_restarts(schedule: &mut Schedule, cluster: &Target, state: &ClusterState) {
     let observed = &state.observed;
-    let is_working = |name: &String| {
-        observed.pods.get(name).is_some_and(|pod| pods::is_main_serving(pod, BROKER_CONTAINER))
-    };
-    let restarted: BTreeSet<String> =
-        schedule.steps.iter().filter_map(PlanStep::restarted_pod).cloned().collect();
-    let Some(current) = observed.budget() else { return };
-    if cluster.nodes().count() == 1 || !restarted.iter().any(is_working) {
-        return;
-    }
+    let is_working = |name: &String| is_working(name, observed);
+    let Some(current) = observed.budget().filter(|_| cluster.nodes().count() > 1) else { return };
     let steps = &mut schedule.steps;
-    let applies_budget = |step: &PlanStep| match step {
-        PlanStep::Kubernetes(KubeAction::Apply(object)) => Some(object.api.kind == BUDGET),
-        _ => None,
-    };
-    // A restart that waits for a rejected object must not block drains.
-    if state.remembered.is_stalled && steps.iter().any(|it| applies_budget(it) == Some(false)) {
+    let restarted: BTreeSet<String> =
+        steps.iter().filter_map(PlanStep::restarted_pod).cloned().collect();
+    if !restarted.iter().any(is_working) {
         return;
     }
-    steps.retain(|step| applies_budget(step) != Some(true));
+    steps.retain(|step| budget_object(step).is_none());
     let closing = objects::budget_change(cluster, &Budget::default(), observed);
     steps.splice(..0, closing.map(PlanStep::Kubernetes));
     if current.exempt.difference(&restarted).chain(&observed.evicted_pods()).any(is_working) {
         steps.retain(|step| step.restarted_pod().is_none());
         schedule.started = None;
+    }
+}
+
+/// Returns the budget to restore if `steps` closed it for a restart that did not happen.
+pub(crate) fn reopening<'a>(
+    steps: &[PlanStep],
+    objects: &'a [Rendered],
+    observed: &Observed,
+) -> Option<&'a Rendered> {
+    let desired =
+        objects.iter().find(|it| it.api.kind == BUDGET && observed.object(it).is_some())?;
+    let closes = |step: &PlanStep| {
+        step.restarted_pod().is_some()
+            || budget_object(step).is_some_and(|it| it.value["spec"] != desired.value["spec"])
+    };
+    steps.iter().any(closes).then_some(desired)
+}
+
+fn budget_object(step: &PlanStep) -> Option<&Rendered> {
+    match step {
+        PlanStep::Kubernetes(KubeAction::Apply(object)) if object.api.kind == BUDGET => {
+            Some(object)
+        }
+        _ => None,
     }
 }
 
@@ -159,14 +177,19 @@ fn hosts_by_precedence<'a>(
 ) -> Vec<&'a str> {
     let healing = &state.healing;
     let is_cordoned = |host: &&str| healing.are_cordons_unknown || healing.cordoned.contains(*host);
-    let cordoned: BTreeSet<&str> = residents.iter().map(|it| it.host).filter(is_cordoned).collect();
-    let mut cordoned = Vec::from_iter(cordoned);
-    let turn = usize::try_from(state.observed.at.as_second() / TURN_SECONDS).unwrap_or_default();
-    let first = turn % cordoned.len().max(1);
-    cordoned.rotate_left(first);
+    let cordoned =
+        take_turns(residents.iter().map(|it| it.host).filter(is_cordoned), &state.observed);
     let (half_drained, others): (Vec<_>, Vec<_>) =
         awaited_hosts(cluster, &state.observed).into_iter().partition(is_cordoned);
     [half_drained, cordoned, others].concat()
+}
+
+fn take_turns<'a>(hosts: impl Iterator<Item = &'a str>, observed: &Observed) -> Vec<&'a str> {
+    let mut hosts = Vec::from_iter(hosts.collect::<BTreeSet<_>>());
+    let turn = usize::try_from(observed.at.as_second() / TURN_SECONDS).unwrap_or_default();
+    let first = turn % hosts.len().max(1);
+    hosts.rotate_left(first);
+    hosts
 }
 
 /// Returns as many candidates as may be down with `down`, preferring the first.
@@ -189,7 +212,8 @@ fn exemptions<'a>(
         }
     }
     let current = observed.budget().unwrap_or(Budget::UNRESTRICTED);
-    all.extend(current.exempt.iter().filter_map(|pod| node_id(cluster, pod)));
+    let at_risk = current.exempt.iter().filter(|pod| is_working(pod, observed));
+    all.extend(at_risk.filter_map(|pod| node_id(cluster, pod)));
     if current.is_open || !may_be_down(live, &all) { &chosen & &current.exempt } else { chosen }
 }
 
@@ -202,6 +226,10 @@ fn is_stopped(resident: &Resident<'_>, live: Option<&KafkaState>) -> bool {
                 && live.brokers.get(&resident.id).is_some_and(|it| !it.fenced)
     };
     !pods::is_main_serving(resident.pod, BROKER_CONTAINER) && !live.is_some_and(is_member)
+}
+
+fn is_working(pod: &str, observed: &Observed) -> bool {
+    observed.pods.get(pod).is_some_and(|pod| pods::is_main_serving(pod, BROKER_CONTAINER))
 }
 
 fn is_pending(pod: &Pod) -> bool {

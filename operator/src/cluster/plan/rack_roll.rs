@@ -13,7 +13,8 @@ use crate::cluster::target::Target;
 use crate::k8s::pods::PodState;
 
 /// Returns the outdated nodes of one rack, if they may restart together in place of `next`. That
-/// takes a healthy cluster in which another node has restarted first, even if there is no canary.
+/// takes a healthy cluster in which a node of the same pool has restarted first, even if there is
+/// no canary.
 pub(super) fn widen<'a>(
     cluster: &Target,
     state: &ClusterState,
@@ -31,7 +32,7 @@ pub(super) fn widen<'a>(
         && observed.unresolved.is_empty()
         && outdated.iter().all(|it| live.quorum.is_current(it.id))
         && budget::unavailable(cluster, observed, nodes, live).is_empty();
-    if !is_healthy || !updated.iter().any(|it| it.broker == next.broker) {
+    if !is_healthy || !updated.iter().any(|it| it.pool == next.pool) {
         return None;
     }
     let is_active = |node: &Node| live.quorum.leader == Some(node.id);

@@ -101,7 +101,7 @@ pub(crate) fn propose(
         (next, operation) = (dns::hold(restart, &state.observed), operation.min(Operation::Repair));
     }
     match restarted(nodes, &next) {
-        Some(node) if roll::phase(node) != Some(PodState::Ready) => {
+        Some(node) if !node.pod.as_ref().is_some_and(|pod| pod.is_serving) => {
             operation = operation.min(Operation::Repair);
         }
         // The status reports these errors as `Stalled`, which a waiting roll would hide.

@@ -184,7 +184,7 @@ fn may_restart_unready(node: &Node, nodes: &[Node], live: Option<&KafkaState>) -
             true
         }
         // If only a sidecar fails, the restart stops a working node.
-        _ if is_serving(node) && !nodes.iter().all(is_serving) && live.is_none() => false,
+        _ if is_serving(node) && nodes.len() > 1 && live.is_none() => false,
         (_, Some(live)) => blocked(node, nodes, live).is_none(),
         // No other node is ready, so none depends on this one.
         (_, None) => !nodes.iter().any(|other| phase(other) == Some(PodState::Ready)),

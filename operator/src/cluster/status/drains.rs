@@ -6,14 +6,18 @@ use kube::ResourceExt;
 
 use crate::cluster::plan::budget::{self, Resident};
 use crate::cluster::plan::nodes::nodes;
+use crate::cluster::resources::pod::BROKER_CONTAINER;
 use crate::cluster::state::ClusterState;
 use crate::cluster::state::outage::{Outage, Tolerance};
 use crate::cluster::target::Target;
 use crate::condition::Health;
-use crate::k8s::pods::unschedulable;
+use crate::k8s::pods::{is_main_serving, unschedulable};
 
 /// Maximum number of pods named in a list.
 const PODS_MAX: usize = 4;
+
+const MAKE_ROOM: &str = "uncordon or add a Kubernetes node for the pending pods";
+const FORCE: &str = "or accept the outage and delete the blocked pods";
 
 /// Adds the blocked evictions, if any, and the way out to the message.
 pub(crate) fn explain(mut health: Health, cluster: &Target, state: &ClusterState) -> Health {
@@ -25,10 +29,19 @@ pub(crate) fn explain(mut health: Health, cluster: &Target, state: &ClusterState
 
 fn note(cluster: &Target, state: &ClusterState) -> Option<String> {
     let observed = &state.observed;
-    let live = state.live.as_ref().filter(|it| it.quorum.leader.is_some())?;
     let awaited = budget::awaited_hosts(cluster, observed);
     let mut residents = budget::residents(cluster, observed);
     residents.retain(|it| awaited.contains(it.host) || state.healing.cordoned.contains(it.host));
+    let Some(live) = state.live.as_ref().filter(|it| it.quorum.leader.is_some()) else {
+        residents.retain(|it| is_main_serving(it.pod, BROKER_CONTAINER));
+        let is_blocked = !residents.is_empty() && !awaited.is_empty();
+        let blocked = list(residents.iter().map(|it| it.pod.name_any()));
+        return is_blocked.then(|| {
+            format!(
+                "a drain cannot evict {blocked} without an active controller; {MAKE_ROOM}, {FORCE}"
+            )
+        });
+    };
     let down = budget::unavailable(cluster, observed, &nodes(cluster, observed), live);
     let outage =
         |it: &Resident<'_>| Outage::of(live, &(&down | &[it.id].into()), Tolerance::OneReplica);
@@ -46,13 +59,14 @@ fn note(cluster: &Target, state: &ClusterState) -> Option<String> {
     }
     let mut pods = down.iter().filter_map(|name| observed.pods.get(name));
     let way_out = if pods.any(|pod| unschedulable(pod).is_some()) {
-        "; uncordon or add a Kubernetes node for the pending pods, or accept the outage and delete \
-         the blocked pods"
+        MAKE_ROOM
     } else {
-        ""
+        "fix those pods if they do not recover"
     };
     let down = list(down.iter().cloned());
-    Some(format!("a drain cannot evict {blocked} before the return of {down}: {effect}{way_out}"))
+    Some(format!(
+        "a drain cannot evict {blocked} before the return of {down}: {effect}; {way_out}, {FORCE}"
+    ))
 }
 
 fn list(names: impl ExactSizeIterator<Item = String>) -> String {

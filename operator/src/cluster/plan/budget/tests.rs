@@ -98,3 +98,27 @@ fn stopped_pods_are_always_evictable_but_failing_sidecars_are_not() {
     assert_eq!(case.reconcile(), ["events-brokers-10", "events-brokers-11"]);
     assert!(!case.state.observed.budget().unwrap().exempts_unready);
 }
+
+#[test]
+fn hosts_take_turns_while_all_sidecars_fail() {
+    let mut case = Case::new();
+    for pod in Vec::from_iter(case.state.observed.pods.keys().cloned()) {
+        case.set_unready(&pod, true);
+    }
+    for host in 0..3 {
+        case.reconcile();
+        let expected = [format!("events-brokers-1{host}"), format!("events-control-{host}")];
+        assert_eq!(case.reconcile(), expected);
+        case.state.observed.at += jiff::SignedDuration::from_secs(TURN_SECONDS);
+    }
+}
+
+#[test]
+fn failing_readiness_gate_exempts_no_more_than_failing_sidecar() {
+    let mut case = Case::new();
+    case.state.live = None;
+    case.set_unready("events-brokers-10", true);
+    let status = case.state.observed.pods.get_mut("events-brokers-10").unwrap().status.as_mut();
+    status.unwrap().conditions.as_mut().unwrap()[0].reason = Some("ReadinessGatesNotReady".into());
+    assert!(case.reconcile().is_empty() && !case.state.observed.budget().unwrap().exempts_unready);
+}

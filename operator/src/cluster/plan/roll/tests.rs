@@ -282,6 +282,7 @@ fn node_with_failing_sidecar_restarts_like_working_one() {
             node
         };
         assert_eq!(restarted(&[0, 1, 2].map(failing), &healthy()).as_deref(), Some("p-0"));
+        assert!(!matches!(next(&[0, 1, 2].map(failing), None, true), RollAction::Restart { .. }));
         let mut live = healthy();
         live.partitions[0].isr = vec![1, 2];
         let nodes = [node(0, PodState::Starting, false), failing(1), failing(2)];
