@@ -101,7 +101,7 @@ fn drain(model: &mut Model, host: &'static str) {
     println!("draining {host}");
     cordon(model, host, true);
     model.world().draining = host;
-    let mut was_interrupted = true;
+    let mut undisturbed_steps = 0;
     for _ in 0..STEPS_MAX {
         let message = model.condition("Ready")["message"].to_string();
         let is_open = budget(model)["maxUnavailable"] == 1;
@@ -115,11 +115,12 @@ fn drain(model: &mut Model, host: &'static str) {
         if pods.is_empty() || is_reported && !has_safe_order(&world, host) {
             return;
         }
-        // Only the operator can tell that a ready broker lags.
+        // Only the operator can tell that a ready broker lags. Its first step may end early, after
+        // it has given the new pod a rack.
         let lags = |id: &i32| world.kafka.is_lagging(*id);
-        let may_evict = !(was_interrupted && is_open && world.kafka.running.iter().any(lags));
+        let may_evict = undisturbed_steps >= 2 || !is_open || !world.kafka.running.iter().any(lags);
         let (choice, write) = (world.random(8), world.random(3));
-        was_interrupted = choice < 4;
+        undisturbed_steps = if choice < 4 { 0 } else { undisturbed_steps + 1 };
         if may_evict && choice > 1 {
             request_evictions(&mut world);
         }
