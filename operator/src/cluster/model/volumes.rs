@@ -68,6 +68,11 @@ fn rebuilds_lost_volume_only_from_other_replicas() {
 }
 
 #[test]
+fn completes_rebuild_that_was_interrupted_before_pod_deletion() {
+    run(46);
+}
+
+#[test]
 #[ignore = "slow"]
 fn rebuilds_lost_volume_for_more_seeds() {
     super::tests::seeds().for_each(run);

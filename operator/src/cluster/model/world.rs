@@ -148,9 +148,9 @@ impl World {
         self.stop_terminating();
         for kind in ["pods", CLAIMS] {
             for name in self.api.names(kind) {
-                let is_in_use = name
-                    .strip_prefix("data-")
-                    .is_some_and(|pod| self.api.get("pods", pod).is_some());
+                // Only a scheduled pod protects its PVC.
+                let pod = name.strip_prefix("data-").and_then(|pod| self.api.get("pods", pod));
+                let is_in_use = pod.is_some_and(|it| it["spec"]["nodeName"].is_string());
                 if !is_in_use && self.api.get(kind, &name).is_some_and(is_terminating) {
                     self.api.remove(kind, &name);
                 }
