@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::generation::{Generation, TopicBackup};
 use crate::object::{ObjectRef, V2};
+use crate::omission::NEWER_PARTIAL;
 use crate::part::{Phase, Positions};
 use crate::read_back::ReadBack;
 
@@ -226,7 +227,7 @@ impl Catalog {
         let newest = self.newest().filter(|it| it.is_partial())?;
         (self.latest()?.generation == generation).then(|| {
             format!(
-                "generation {} is newer but partial; to restore it, set \
+                "generation {} is {NEWER_PARTIAL}; to restore it, set \
                  barnabas.restore.generation in a cluster with empty volumes",
                 newest.generation
             )

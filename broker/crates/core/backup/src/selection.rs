@@ -6,6 +6,7 @@ use barnabas_metadata::image::{ConfigResource, Image, is_internal};
 
 use crate::catalog::{Catalog, DeletedTopic, GenerationSummary, NAMED_TOPICS_MAX};
 use crate::generation::TopicBackup;
+use crate::omission::STALE_PARTITIONS;
 use crate::part::Phase;
 
 const RETENTION: &str = "retention.ms";
@@ -107,8 +108,7 @@ impl Selection {
     }
 }
 
-/// The warning for a restore of `topics`, if any of their partitions is stale. The operator looks
-/// for the words "stale partitions".
+/// The warning for a restore of `topics`, if any of their partitions is stale.
 pub fn partial_warning(topics: &[TopicBackup]) -> Option<String> {
     let (mut names, mut phases) = (Vec::new(), BTreeSet::new());
     for topic in topics {
@@ -134,7 +134,7 @@ pub fn partial_warning(topics: &[TopicBackup]) -> Option<String> {
     names.truncate(NAMED_TOPICS_MAX);
     let names = names.join(", ");
     (count > 0).then(|| {
-        format!("the backup is partial, with stale partitions {names} ({count} in all){effects}")
+        format!("the backup is partial, with {STALE_PARTITIONS} {names} ({count} in all){effects}")
     })
 }
 

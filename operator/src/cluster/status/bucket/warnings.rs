@@ -2,13 +2,14 @@
 //!
 //! Messages contain no durations, which would rewrite the status at every reconciliation.
 
+use barnabas_backup::Omission;
 use barnabas_crds::KafkaClusterStatus;
 use barnabas_crds::cluster::RestorePhase;
 use barnabas_tiering::status::BucketState;
 use jiff::Timestamp;
 
 use crate::cluster::spec::bucket::BucketSettings;
-use crate::cluster::state::bucket::{NodeReport, RestoreOmission};
+use crate::cluster::state::bucket::NodeReport;
 use crate::condition::truncate;
 use crate::reason::Reason;
 use crate::tenant::Warning;
@@ -87,10 +88,11 @@ fn stalled_uploads(nodes: &[NodeReport]) -> Option<String> {
 }
 
 fn omission_reason(nodes: &[NodeReport]) -> Reason {
-    match nodes.iter().find_map(NodeReport::restore_omission) {
-        Some(RestoreOmission::StalePartitions) => Reason::PartialRestore,
-        Some(RestoreOmission::NewerPartialBackup) => Reason::PartialBackupSkipped,
-        Some(RestoreOmission::DeletedTopics) | None => Reason::TopicsNotRestored,
+    let stored = nodes.iter().find_map(|node| node.restore.as_ref()?.warning.as_deref());
+    match stored.map(Omission::decode) {
+        Some(Omission::StalePartitions) => Reason::PartialRestore,
+        Some(Omission::NewerPartialBackup) => Reason::PartialBackupSkipped,
+        Some(Omission::DeletedTopics) | None => Reason::TopicsNotRestored,
     }
 }
 
