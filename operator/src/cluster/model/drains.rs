@@ -171,6 +171,25 @@ fn drains_host_of_pinned_broker_and_controller() {
 }
 
 #[test]
+fn does_not_blame_edit_for_pod_that_awaits_uncordon() {
+    let start = Model::start(World::new(0), &combined(3));
+    for is_evicted_first in [true, false] {
+        let mut model = start.fork();
+        cordon(&model, "0", true);
+        if is_evicted_first {
+            assert!(evict(&mut model.world(), "events-a-0"));
+            model.step(None);
+        }
+        model.edit(ROLL);
+        model.until("the pod is pending", |it| pods_on(&it.world(), "0").is_empty());
+        (0..40).for_each(|_| model.step(None));
+        cordon(&model, "0", false);
+        model.settle();
+        assert_eq!(model.resource()["status"]["rollout"]["phase"], "Succeeded");
+    }
+}
+
+#[test]
 fn names_pods_and_way_out_of_impossible_drain() {
     let mut model = Model::start(World::new(0), &dedicated(3, 1));
     cordon(&model, "0", true);

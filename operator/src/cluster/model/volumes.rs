@@ -73,6 +73,18 @@ fn completes_rebuild_that_was_interrupted_before_pod_deletion() {
 }
 
 #[test]
+fn does_not_blame_edit_for_lost_volume() {
+    let fields = "nodePools: [{name: a, replicas: 3}], selfHealing: {rebuildLostBrokers: true}";
+    let mut model = Model::start(World::new(0), fields);
+    lose_volume(&mut model.world(), "events-a-0");
+    model.edit("config: {num.partitions: 2}");
+    (0..40).for_each(|_| model.step(None));
+    model.world().kafka.partitions.retain(|it| it.replicas != [0]);
+    model.settle();
+    assert_eq!(model.resource()["status"]["rollout"]["phase"], "Succeeded");
+}
+
+#[test]
 #[ignore = "slow"]
 fn rebuilds_lost_volume_for_more_seeds() {
     super::tests::seeds().for_each(run);

@@ -21,6 +21,8 @@ const PROBE_PAUSE_SECONDS: (i64, i64) = (2, 60);
 const BASELINE_SECONDS: i64 = 300;
 /// How long a canary may delay the repair of other nodes.
 const REPAIR_SECONDS: i64 = 30;
+/// How long the scheduler may take to retry a pod whose Kubernetes node was just uncordoned.
+const SCHEDULING_SECONDS: i64 = 30;
 /// Leaves room for the next step in a condition message.
 const MESSAGE_CHARS_MAX: usize = 500;
 
@@ -307,6 +309,9 @@ fn check(attempt: &mut Attempt, facts: &Facts) -> Result<(), Failure> {
             Err(failure)
                 if progress.stage == Stage::Verified
                     && failure.reason != Reason::CrashLoopBackOff => {}
+            Err(failure)
+                if failure.reason == Reason::Unschedulable
+                    && facts.now - progress.updated_at < SCHEDULING_SECONDS => {}
             result => result?,
         }
         if progress.stage == Stage::Updated {
