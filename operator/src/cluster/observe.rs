@@ -164,7 +164,7 @@ async fn read_surroundings(
     let (namespace, admitted) = (&spec.namespace, History::read(spec, observed).admitted(spec));
     let running = admitted.as_ref().unwrap_or(spec);
     observed.racks = racks(client, &running.topology_key, observed.pods.values()).await?;
-    if [spec, running].into_iter().any(addresses::needs_node_addresses) {
+    if [spec, running].into_iter().any(|it| addresses::needs_node_addresses(it, observed)) {
         observed.hosts = hosts(client, observed.pods.values()).await?;
     }
     observed.egress = egress::read(client, spec, running).await?;

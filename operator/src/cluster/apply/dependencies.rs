@@ -7,10 +7,11 @@ use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt;
 use serde_json::Value;
 
+use crate::cluster::plan::addresses::serves_in_cluster;
 use crate::cluster::plan::auto_join::runs_current_template;
 use crate::cluster::plan::step::{AdminRequest, KubeAction, PlanStep};
 use crate::cluster::resources::pod::BROKER_CONTAINER;
-use crate::cluster::resources::{ADVERTISED, BUDGET, RESTART, endpoints, listeners, routes};
+use crate::cluster::resources::{BUDGET, RESTART, endpoints, listeners, routes};
 use crate::cluster::spec::Spec;
 use crate::cluster::state::observed::Observed;
 use crate::k8s::pods;
@@ -121,21 +122,6 @@ fn is_independent_service(object: &Rendered, cluster: &Spec, observed: &Observed
     }
 }
 
-/// Whether a running broker advertises its pod's DNS name for this Kafka listener.
-fn serves_in_cluster(pod: &Pod, listener: &str) -> bool {
-    let has_host = |addresses: &str, host: &str| {
-        let start = format!("{listener}://{host}.");
-        addresses.split(',').any(|address| address.starts_with(&start))
-    };
-    if let Some(addresses) = pod.annotations().get(ADVERTISED) {
-        return has_host(addresses, &pod.name_any());
-    }
-    let containers = pod.spec.iter().flat_map(|spec| &spec.containers);
-    let mut arguments = containers.flat_map(|container| container.args.iter().flatten());
-    // A starting broker may still be waiting for the annotation.
-    pods::is_serving(pod) && arguments.any(|argument| has_host(argument, "$(POD_NAME)"))
-}
-
 /// Whether the user requested the restart of a pod that will be recreated as it is.
 fn is_requested_unchanged(pod: &Pod, observed: &Observed) -> bool {
     pod.annotations().get(RESTART).is_some_and(|it| it == "true")
@@ -174,7 +160,7 @@ mod tests {
         cluster, dedicated_controller_cluster, pod, running, three_node_cluster,
     };
     use crate::cluster::resources::pod::template;
-    use crate::cluster::resources::{REMOVING, build};
+    use crate::cluster::resources::{ADVERTISED, REMOVING, build};
     use crate::cluster::target::Target;
 
     /// Returns the objects still applied when the object with this kind and name is rejected.

@@ -43,8 +43,7 @@ fn external_address(
 ) -> Option<(String, u16)> {
     let service = service(cluster, endpoint, observed);
     let pod = endpoint.broker.and_then(|(id, pool)| observed.pods.get(&pool.pod(id)));
-    let node_port = || service?["spec"]["ports"][0]["nodePort"].as_i64();
-    let port = u16::try_from(endpoint.port().map(i64::from).or_else(node_port)?).ok()?;
+    let port = endpoint.port().map_or_else(|| node_port(service?), |it| u16::try_from(it).ok())?;
     let host = endpoint.host().or_else(|| match endpoint.listener.effective_type() {
         ListenerType::NodePort => host_of(pod?, observed),
         ListenerType::LoadBalancer => load_balancer_host(endpoint.listener, port, service?, pod),
@@ -68,6 +67,44 @@ fn service<'a>(
     observed: &'a Observed,
 ) -> Option<&'a Value> {
     observed.objects.get(&("Service".to_owned(), endpoint.name(cluster)))
+}
+
+fn node_port(service: &Value) -> Option<u16> {
+    u16::try_from(service["spec"]["ports"][0]["nodePort"].as_i64()?).ok()
+}
+
+/// The address that a broker had before its listener got load balancers.
+enum Earlier {
+    InCluster,
+    NodePort { host: String, port: u16 },
+}
+
+/// Returns what a broker advertises in place of a load balancer's address that turned out to be
+/// shared: the kind of address that some broker still has.
+///
+/// Admission cannot hold such an edit, since the addresses exist only once it is applied.
+fn earlier_address(cluster: &Spec, endpoint: Endpoint<'_>, observed: &Observed) -> Option<Earlier> {
+    let listener = endpoint.listener;
+    if listener.effective_type() != ListenerType::LoadBalancer || endpoint.broker.is_none() {
+        return None;
+    }
+    let pod_of = |it: Endpoint<'_>| it.broker.and_then(|(id, it)| observed.pods.get(&it.pod(id)));
+    let address = Some(external_address(cluster, endpoint, observed)?);
+    let brokers = || endpoints::all(cluster).filter(|it| it.broker.is_some());
+    brokers().filter(|it| external_address(cluster, *it, observed) == address).nth(1)?;
+    let name = listeners::name_of(listener);
+    let peers = || brokers().filter(|it| it.listener.name == listener.name);
+    let advertises_node_port = |peer: Endpoint<'_>| {
+        let port = format!(":{}", node_port(service(cluster, peer, observed)?)?);
+        let mut addresses = pod_of(peer)?.annotations().get(ADVERTISED)?.split(',');
+        addresses.find(|it| it.starts_with(&format!("{name}://")) && it.ends_with(&port))
+    };
+    if peers().filter_map(pod_of).any(|pod| serves_in_cluster(pod, &name)) {
+        return Some(Earlier::InCluster);
+    }
+    peers().find_map(advertises_node_port)?;
+    let port = node_port(service(cluster, endpoint, observed)?)?;
+    Some(Earlier::NodePort { host: host_of(pod_of(endpoint)?, observed)?, port })
 }
 
 /// Returns a load balancer's host. Some have several that change with the Kubernetes nodes. Prefers
@@ -111,16 +148,23 @@ pub(crate) fn node_address(node: &Host) -> Option<String> {
 
 /// Whether addresses of Kubernetes nodes are needed.
 #[must_use]
-pub(crate) fn needs_node_addresses(cluster: &Spec) -> bool {
+pub(crate) fn needs_node_addresses(cluster: &Spec, observed: &Observed) -> bool {
     let mut listeners = cluster.listeners.iter();
     listeners.any(|it| {
         it.effective_type() == ListenerType::NodePort
             && it.host.is_none()
             && it.advertised_host.is_none()
+    }) || earlier_hosts(cluster, observed).next().is_some()
+}
+
+fn earlier_hosts<'a>(cluster: &'a Spec, observed: &'a Observed) -> impl Iterator<Item = String> {
+    endpoints::all(cluster).filter_map(|it| match earlier_address(cluster, it, observed)? {
+        Earlier::NodePort { host, .. } => Some(host),
+        Earlier::InCluster => None,
     })
 }
 
-/// Returns a broker's `advertised.listeners` and whether all addresses are known. Unknown addresses
+/// Returns a broker's `advertised.listeners` and whether all addresses are final. Unknown addresses
 /// fall back to the in-cluster address.
 pub(super) fn advertised(
     cluster: &Target,
@@ -133,10 +177,14 @@ pub(super) fn advertised(
     for (name, port) in listeners::of_pool(cluster, pool) {
         let listener =
             listeners::for_clients(cluster, &name).filter(|it| listeners::has_dynamic_address(it));
-        let dynamic = listener.and_then(|listener| {
-            resolve(cluster, Endpoint { listener, broker: Some((id, pool)) }, observed)
-        });
-        is_complete &= listener.is_none() || dynamic.is_some();
+        let endpoint = listener.map(|listener| Endpoint { listener, broker: Some((id, pool)) });
+        let earlier = endpoint.and_then(|it| earlier_address(cluster, it, observed));
+        let dynamic = match &earlier {
+            Some(Earlier::NodePort { host, port }) => Some(join_host_port(host, *port)),
+            Some(Earlier::InCluster) => None,
+            None => endpoint.and_then(|it| resolve(cluster, it, observed)),
+        };
+        is_complete &= listener.is_none() || dynamic.is_some() && earlier.is_none();
         let address = dynamic.unwrap_or_else(|| {
             let (host, port) = listeners::address(cluster, (&name, port), (&node_id, &pod));
             format!("{host}:{port}")
@@ -144,6 +192,21 @@ pub(super) fn advertised(
         all.push(format!("{name}://{address}"));
     }
     (all.join(","), is_complete)
+}
+
+/// Whether a running broker advertises its pod's DNS name for this Kafka listener.
+pub(crate) fn serves_in_cluster(pod: &Pod, listener: &str) -> bool {
+    let has_host = |addresses: &str, host: &str| {
+        let start = format!("{listener}://{host}.");
+        addresses.split(',').any(|address| address.starts_with(&start))
+    };
+    if let Some(addresses) = pod.annotations().get(ADVERTISED) {
+        return has_host(addresses, &pod.name_any());
+    }
+    let containers = pod.spec.iter().flat_map(|spec| &spec.containers);
+    let mut arguments = containers.flat_map(|container| container.args.iter().flatten());
+    // A starting broker may still be waiting for the annotation.
+    pods::is_serving(pod) && arguments.any(|argument| has_host(argument, "$(POD_NAME)"))
 }
 
 /// Whether the comma-separated list contains `address`.
@@ -226,7 +289,7 @@ pub(crate) fn hosts(cluster: &Spec, observed: &Observed) -> BTreeSet<String> {
     for pool in &mut running.pools {
         super::scale::keep(pool, observed);
     }
-    endpoints::all(&running).filter_map(name).collect()
+    endpoints::all(&running).filter_map(name).chain(earlier_hosts(&running, observed)).collect()
 }
 
 /// Whether the endpoint needs a load balancer that has no address yet.

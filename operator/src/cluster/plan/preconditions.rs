@@ -15,9 +15,11 @@ pub(super) fn gets_bad_address(cluster: &Target, state: &ClusterState, id: i32) 
     let observed = &state.observed;
     let node = cluster.nodes().find(|(node, _)| *node == id);
     let Some((node, change)) = node.zip(PodChange::of(cluster, observed, id)) else { return false };
-    let dynamic = has_dynamic_addresses(cluster, node.1)
-        .then(|| addresses::advertised(cluster, node, observed).0);
-    let is_changed = dynamic.as_ref() != change.pod.annotations().get(ADVERTISED)
+    let (dynamic, is_final) = has_dynamic_addresses(cluster, node.1)
+        .then(|| addresses::advertised(cluster, node, observed))
+        .unzip();
+    let is_changed = is_final == Some(false)
+        || dynamic.as_ref() != change.pod.annotations().get(ADVERTISED)
         || static_addresses(change.pod.spec.as_ref())
             != static_addresses(change.template.spec.as_ref());
     is_changed && addresses::error(cluster, observed).is_some()

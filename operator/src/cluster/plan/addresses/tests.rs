@@ -274,6 +274,33 @@ fn reports_and_omits_unusable_addresses() {
 }
 
 #[test]
+fn new_pod_keeps_earlier_address_while_load_balancers_share_one() {
+    let mut cluster = with_external_listener(&json!({"type": "loadBalancer"}));
+    cluster.pools[0].replicas = 2;
+    let in_cluster = |id| format!("events-brokers-{id}.events-brokers.kafka.svc:9095");
+    for (peer, peer_balancer, expected) in [
+        ("172.18.0.4:31001", "127.0.0.1", "172.18.0.3:31000"),
+        (&in_cluster(1), "127.0.0.1", &in_cluster(0)),
+        ("127.0.0.1:9095", "127.0.0.1", "127.0.0.1:9095"),
+        ("172.18.0.4:31001", "127.0.0.2", "127.0.0.1:9095"),
+    ] {
+        let status = |ip: &str| json!({"loadBalancer": {"ingress": [{"ip": ip}]}});
+        let own = json!({"status": status("127.0.0.1"), "nodePort": 31_000});
+        let mut observed = waiting(&cluster, 30, &own);
+        let name = ("Service".to_owned(), "events-1-office".to_owned());
+        let service = observed.objects.get_mut(&name).unwrap();
+        service["status"] = status(peer_balancer);
+        service["spec"]["ports"][0]["nodePort"] = json!(31_001);
+        let pod = observed.pods.get_mut("events-brokers-1").unwrap();
+        pod.annotations_mut().insert(ADVERTISED.to_owned(), format!("OFFICE://{peer}"));
+        assert_eq!(new_address(&cluster, &observed).as_deref(), Some(expected), "{peer}");
+        let uses_node = expected.starts_with("172.18.0.3");
+        assert_eq!(hosts(&cluster, &observed).contains("172.18.0.3"), uses_node, "{peer}");
+        assert_eq!(needs_node_addresses(&cluster, &observed), uses_node, "{peer}");
+    }
+}
+
+#[test]
 fn omits_listener_that_no_pod_has() {
     for type_ in ["internal", "nodePort"] {
         let new = with_external_listener(&json!({"type": type_}));
