@@ -97,7 +97,7 @@ pub(crate) fn plan(target: &DesiredState, state: &ClusterState) -> ClusterPlan {
     };
     let review = maintenance::review(cluster, state, &proposals, is_complete);
     let mut schedule = schedule(&proposals, review.hold.is_some());
-    budget::close_for_restarts(&mut schedule, cluster, state);
+    budget::close_for_steps(&mut schedule, cluster, state);
     let next = restarts::as_scheduled(next, &schedule.steps, review.hold.is_some());
     ClusterPlan { steps: schedule.steps, next, conflict, nodes, started: schedule.started, review }
 }

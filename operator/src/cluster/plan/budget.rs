@@ -123,26 +123,29 @@ pub(crate) fn awaited_host<'a>(id: i32, pool: &Pool, observed: &'a Observed) -> 
     observed.claims.get(&pool.claim(id))?.annotations().get(SELECTED_NODE).map(String::as_str)
 }
 
-/// Closes the budget ahead of the scheduled restarts, and postpones them while an eviction may have
-/// gone unnoticed.
+/// Closes the budget ahead of the scheduled restarts and voter changes, and postpones them while an
+/// eviction may have gone unnoticed.
 ///
 /// An eviction under an open budget changes the budget's resource version, so that closing it fails
 /// and ends the reconciliation. The eviction of an exempt pod leaves no such trace.
-pub(super) fn close_for_restarts(schedule: &mut Schedule, cluster: &Target, state: &ClusterState) {
+pub(super) fn close_for_steps(schedule: &mut Schedule, cluster: &Target, state: &ClusterState) {
     let observed = &state.observed;
     let is_working = |name: &String| is_working(name, observed);
     let Some(current) = observed.budget().filter(|_| cluster.nodes().count() > 1) else { return };
     let steps = &mut schedule.steps;
     let restarted: BTreeSet<String> =
         steps.iter().filter_map(PlanStep::restarted_pod).cloned().collect();
-    if !restarted.iter().any(is_working) {
+    // Exemptions are safe only for the voters that they were chosen for.
+    let outdates_exemptions = steps.iter().any(PlanStep::changes_voters)
+        && current.exempt.union(&cluster.budget.exempt).any(is_working);
+    if !restarted.iter().any(is_working) && !outdates_exemptions {
         return;
     }
     steps.retain(|step| budget_object(step).is_none());
     let closing = objects::budget_change(cluster, &Budget::default(), observed);
     steps.splice(..0, closing.map(PlanStep::Kubernetes));
     if current.exempt.difference(&restarted).chain(&observed.evicted_pods()).any(is_working) {
-        steps.retain(|step| step.restarted_pod().is_none());
+        steps.retain(|step| step.restarted_pod().is_none() && !step.changes_voters());
         schedule.started = None;
     }
 }

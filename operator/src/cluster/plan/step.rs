@@ -121,6 +121,13 @@ impl PlanStep {
         let Self::Kubernetes(KubeAction::Restart { pod, .. }) = self else { return None };
         Some(pod)
     }
+
+    pub(crate) fn changes_voters(&self) -> bool {
+        matches!(
+            self,
+            Self::Kafka(AdminRequest::AddVoter { .. } | AdminRequest::RemoveVoter { .. })
+        )
+    }
 }
 
 impl KubeAction {

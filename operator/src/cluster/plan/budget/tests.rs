@@ -1,8 +1,10 @@
+use barnabas_wire::Uuid;
 use serde_json::json;
 
 use super::*;
 use crate::cluster::fixtures::{dedicated_controller_cluster, running, three_node_cluster};
 use crate::cluster::plan::roll::tests::healthy;
+use crate::cluster::plan::step::AdminRequest;
 use crate::cluster::resources::pod_disruption_budget;
 
 /// Controllers 0 to 2 and brokers 10 to 12, on the hosts 0 to 2.
@@ -75,6 +77,25 @@ fn withdraws_permission_before_granting_conflicting_one() {
     assert_eq!(case.reconcile(), ["events-brokers-11", "events-control-1"]);
     case.state.live = None;
     assert!(case.reconcile().is_empty());
+}
+
+#[test]
+fn withdraws_exemptions_before_voters_change() {
+    let mut case = Case::new();
+    case.set_unready("events-control-0", true);
+    case.reconcile();
+    assert_eq!(case.reconcile(), ["events-control-0"]);
+    case.cluster.budget = desired(&case.cluster, &case.state);
+    let removal = PlanStep::Kafka(AdminRequest::RemoveVoter { id: 2, directory: Uuid::default() });
+    let scheduled = |case: &Case| {
+        let mut schedule = Schedule { steps: vec![removal.clone()], started: None };
+        close_for_steps(&mut schedule, &case.cluster, &case.state);
+        schedule.steps
+    };
+    let [closing] = &scheduled(&case)[..] else { panic!("the removal must wait") };
+    *case.object() = budget_object(closing).unwrap().value.clone();
+    assert_eq!(case.state.observed.budget(), Some(Budget::default()));
+    assert_eq!(scheduled(&case).last(), Some(&removal));
 }
 
 #[test]
