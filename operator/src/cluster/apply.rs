@@ -35,8 +35,8 @@ pub(super) struct StepFailures {
     pub blocking: Option<Health>,
     /// The first failure of a step without dependents.
     pub non_blocking: Option<Health>,
-    /// Whether the API server rejected a step that others may depend on.
-    pub by_kubernetes: bool,
+    /// Whether the next attempt waits, as after the API server rejected a step with dependents.
+    pub backs_off: bool,
     /// The rejected steps without dependents.
     pub independent: Vec<PlanStep>,
     /// Whether an object changed after it was observed, so that the reconciliation must start over.
@@ -52,7 +52,7 @@ impl StepFailures {
         Self {
             blocking: self.blocking.or(earlier.blocking),
             non_blocking: self.non_blocking.or(earlier.non_blocking),
-            by_kubernetes: self.by_kubernetes || earlier.by_kubernetes,
+            backs_off: self.backs_off || earlier.backs_off,
             is_stale: self.is_stale || earlier.is_stale,
             has_restarted: self.has_restarted || earlier.has_restarted,
             independent: [earlier.independent, self.independent].concat(),
@@ -105,7 +105,7 @@ pub(super) async fn execute(
             }
             Err(StepError::Outdated(health)) => {
                 failures.blocking.get_or_insert(still_rolling(cluster, health));
-                failures.by_kubernetes = true;
+                failures.backs_off = true;
                 break;
             }
             Err(StepError::Rejected(health)) if has_no_dependents(step, spec, observed) => {
@@ -114,7 +114,7 @@ pub(super) async fn execute(
             }
             Err(StepError::Rejected(health)) => {
                 failures.blocking.get_or_insert(still_rolling(cluster, health));
-                failures.by_kubernetes |= matches!(step, PlanStep::Kubernetes(_));
+                failures.backs_off |= matches!(step, PlanStep::Kubernetes(_));
                 rejected.push(step);
             }
         }

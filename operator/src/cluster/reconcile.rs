@@ -16,6 +16,7 @@ use super::observe::brokers::query_brokers;
 use super::plan::admission::{Admitted, Requested};
 use super::plan::desired::DesiredState;
 use super::plan::removal::removed_pools;
+use super::plan::step::PlanStep;
 use super::plan::{budget, claims, client_hold, plan};
 use super::remembered::Remembered;
 use super::retry::with_backoff;
@@ -179,15 +180,7 @@ async fn plan_and_apply(
     if failures.is_stale {
         return Ok(Next::requeue(Duration::ZERO));
     }
-    // A restart that Kubernetes keeps rejecting must not block drains between its attempts.
-    if failures.by_kubernetes
-        && !failures.has_restarted
-        && let Some(budget) =
-            budget::reopening(&plan.steps, &target.objects, &cluster_state.observed)
-        && let Err(error) = apply_object(&context.client, &target.cluster.namespace, budget).await
-    {
-        tracing::warn!(%error, "failed to reopen the PodDisruptionBudget");
-    }
+    reopen_budget(context, target, &plan.steps, &cluster_state.observed, &mut failures).await;
     cluster_state.peers = observe::peers::query(&*context.io, &cluster_state).await;
     cluster_state.bucket.nodes =
         observe::bucket::query(&*context.io, &target.cluster, &cluster_state.observed).await;
@@ -202,6 +195,25 @@ async fn plan_and_apply(
     console::report(&mut status, cluster, &target.cluster, cluster_state.observed.at);
     let report = (status, client_hold::explain(health, &target.cluster, &cluster_state));
     finish(context, cluster, &target.cluster, report, failures).await
+}
+
+/// Lets drains proceed between the attempts of a restart that a failure holds up.
+async fn reopen_budget(
+    context: &Context,
+    target: &DesiredState,
+    steps: &[PlanStep],
+    observed: &Observed,
+    failures: &mut StepFailures,
+) {
+    if failures.blocking.is_none() || failures.has_restarted {
+        return;
+    }
+    let Some(budget) = budget::reopening(steps, &target.objects, observed) else { return };
+    // The write triggers a reconciliation, which would close the budget again at once.
+    failures.backs_off = true;
+    if let Err(error) = apply_object(&context.client, &target.cluster.namespace, budget).await {
+        tracing::warn!(%error, "failed to reopen the PodDisruptionBudget");
+    }
 }
 
 /// Invalidates the cache ahead of a change. Returns whether `observed` came from the cache and must
@@ -247,7 +259,7 @@ async fn finish(
     if store_status(context, cluster, status, &health).await?.is_none() {
         return Ok(Next::requeue(REQUEUE_CHANGING));
     }
-    if failures.by_kubernetes {
+    if failures.backs_off {
         return Ok(Next::requeue(context.failures.next_delay(&key, cluster.metadata.generation)));
     }
     if !has_non_blocking {

@@ -237,6 +237,17 @@ fn only_restart_that_runs_closes_budget() {
 }
 
 #[test]
+fn failing_kafka_request_does_not_keep_budget_closed() {
+    let mut model = Model::start(World::new(0), &combined(4));
+    model.world().kafka.drops_writes = true;
+    model.edit(&format!("{}, {ROLL}", combined(3)));
+    (0..8).for_each(|_| model.step(None));
+    let message = model.condition("Reconciling")["message"].to_string();
+    assert!(message.contains("cannot ") && model.world().restarted.is_empty(), "{message}");
+    assert_eq!(budget(&model)["maxUnavailable"], 1);
+}
+
+#[test]
 fn evacuates_leaders_while_clients_cache_another_address() {
     let fields = format!("{}, rollout: {{clientDnsCacheSeconds: 300}}", combined(3));
     let mut model = Model::start(World::new(0), &fields);

@@ -27,6 +27,8 @@ pub(super) struct Kafka {
     pub configs: BTreeMap<String, Configs>,
     /// `None` if the brokers report no supported features.
     pub extensions: Option<ExtensionsFeature>,
+    /// Whether brokers close the connection on every write request.
+    pub drops_writes: bool,
 }
 
 impl Kafka {

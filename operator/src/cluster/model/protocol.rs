@@ -40,7 +40,7 @@ pub(super) fn respond(
 ) -> Option<Bytes> {
     let (key, version, id) = (header.api_key, header.api_version, header.correlation_id);
     if WRITES.contains(&key) {
-        kafka.leader?;
+        kafka.leader.filter(|_| !kafka.drops_writes)?;
     }
     macro_rules! reply {
         ($response:expr) => {
