@@ -27,7 +27,7 @@ use crate::cluster::history::record::Request;
 use crate::cluster::settings::NodeSettings;
 use crate::cluster::spec::{Spec, check};
 use crate::cluster::state::ClusterState;
-use crate::cluster::state::holds::{Blocks, Cause, Held, Hold, Holds};
+use crate::cluster::state::holds::{Blocks, Held, Hold, Holds};
 use crate::cluster::target::Target;
 use crate::condition::Health;
 use crate::reason::Reason;
@@ -227,12 +227,11 @@ impl Admission<'_> {
         Ok(())
     }
 
-    fn roll_back(&mut self, admitted: Admitted) -> Admitted {
+    /// Adds no hold: `status.rollout` reports the rollback.
+    fn roll_back(&self, admitted: Admitted) -> Admitted {
         let Some(spec) = self.history.rolled_back(&admitted, &admitted.request) else {
             return admitted;
         };
-        let (settings, cause) = (Held::Revision, Cause::RolledBack);
-        self.holds.extend([Hold { settings, cause, blocks: Blocks::Nothing }]);
         Admitted { certified: Box::new(spec.clone()), spec: Box::new(spec), ..admitted }
     }
 

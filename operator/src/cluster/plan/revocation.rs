@@ -4,11 +4,13 @@
 //! matter here.
 
 use barnabas_crds::cluster::HttpApiKind;
+use k8s_openapi::api::core::v1::PodTemplateSpec;
 
-use super::pod_change::{PodChange, Properties, properties};
+use super::pod_change::{Properties, properties};
 use crate::cluster::resources::console;
 use crate::cluster::resources::listeners::{CONTROLLER, REPLICATION};
 use crate::cluster::resources::pod::template;
+use crate::cluster::spec::Pool;
 use crate::cluster::state::observed::Observed;
 use crate::cluster::target::Target;
 
@@ -19,18 +21,21 @@ const AUTHENTICATION: [&str; 5] =
 /// Whether a pod still admits clients that its replacement would reject.
 #[must_use]
 pub(crate) fn is_due(cluster: &Target, observed: &Observed) -> bool {
-    let mut changes = cluster.nodes().filter_map(|(id, _)| PodChange::of(cluster, observed, id));
-    changes.any(|change| revokes(&change.old, &change.new))
+    cluster.pools.iter().any(|pool| {
+        let set = observed.stateful_sets.get(&pool.full_name).and_then(|it| it.spec.as_ref());
+        set.is_some_and(|it| restricts_pods(&it.template, pool, observed))
+    })
 }
 
 /// Like [`is_due`], but also before the StatefulSets have the templates of `cluster`.
 pub(super) fn is_requested(cluster: &Target, observed: &Observed) -> bool {
-    cluster.pools.iter().any(|pool| {
-        let metadata = template(cluster, pool).metadata.unwrap_or_default();
-        let pods = pool.node_ids().filter_map(|id| observed.pods.get(&pool.pod(id)));
-        let mut running = pods.filter_map(|pod| properties(&pod.metadata));
-        properties(&metadata).is_some_and(|new| running.any(|old| revokes(&old, &new)))
-    })
+    cluster.pools.iter().any(|pool| restricts_pods(&template(cluster, pool), pool, observed))
+}
+
+fn restricts_pods(template: &PodTemplateSpec, pool: &Pool, observed: &Observed) -> bool {
+    let Some(new) = template.metadata.as_ref().and_then(properties) else { return false };
+    let pods = pool.node_ids().filter_map(|id| observed.pods.get(&pool.pod(id)));
+    pods.filter_map(|pod| properties(&pod.metadata)).any(|old| revokes(&old, &new))
 }
 
 pub(super) fn revokes(old: &Properties<'_>, new: &Properties<'_>) -> bool {

@@ -32,8 +32,6 @@ pub(crate) enum Held {
     Addresses,
     /// The settings that need a restart.
     Restarts,
-    /// The settings that a rollback restores.
-    Revision,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -42,8 +40,6 @@ pub(crate) enum Cause {
     Problem(Health),
     /// Work that may not start yet, which `status.plan` lists.
     Waiting(Vec<PlannedAction>),
-    /// A failed rollout, which `status.rollout` describes.
-    RolledBack,
 }
 
 /// What else a hold stops, from most to least. A running cluster has no hold that stops a
@@ -94,7 +90,7 @@ impl Holds {
     pub(crate) fn problem(&self) -> Option<Health> {
         let problems = self.0.iter().filter_map(|hold| match &hold.cause {
             Cause::Problem(health) => Some(health.clone()),
-            Cause::Waiting(_) | Cause::RolledBack => None,
+            Cause::Waiting(_) => None,
         });
         problems.reduce(Health::or_failure)
     }
@@ -103,7 +99,7 @@ impl Holds {
     pub(crate) fn actions(&self) -> Vec<PlannedAction> {
         let actions = self.0.iter().flat_map(|hold| match &hold.cause {
             Cause::Waiting(actions) => actions.as_slice(),
-            Cause::Problem(_) | Cause::RolledBack => &[],
+            Cause::Problem(_) => &[],
         });
         actions.cloned().collect()
     }
