@@ -265,6 +265,9 @@ fn evacuates_leaders_while_clients_cache_another_address() {
     model.world().api.patch("nodes", "1", &json!({"spec": {"taints": [taint]}}));
     (0..8).for_each(|_| model.step(None));
     assert_eq!(leaders(&model), [2].into());
+    let message = model.condition("Ready")["message"].to_string();
+    assert!(message.contains("can evict events-a-1 once clients' DNS caches"), "{message}");
+    assert!(!message.contains("outage"), "{message}");
     model.world().api.patch("nodes", "1", &json!({"spec": {"taints": null}}));
     model.until("the leaders are restored", |it| leaders(it).len() == 3);
     model.settle();

@@ -82,9 +82,21 @@ pub(super) fn desired(cluster: &Target, state: &ClusterState) -> Budget {
     Budget { is_open, exempt, exempts_unready }
 }
 
-/// Returns the nodes that are down, lag, or may be out of their clients' reach. A failing sidecar
-/// does not count.
+/// Returns the nodes that are [`impaired`], or may be out of their clients' reach.
 pub(crate) fn unavailable(
+    cluster: &Target,
+    observed: &Observed,
+    nodes: &[Node],
+    live: &KafkaState,
+) -> BTreeSet<i32> {
+    let mut all = impaired(cluster, observed, nodes, live);
+    let cached = dns::cached_by_clients(cluster, observed);
+    all.extend(cached.keys().filter_map(|pod| node_id(cluster, pod)));
+    all
+}
+
+/// Returns the nodes that are down or lag. A failing sidecar does not count.
+pub(crate) fn impaired(
     cluster: &Target,
     observed: &Observed,
     nodes: &[Node],
@@ -96,11 +108,10 @@ pub(crate) fn unavailable(
             || live.brokers.get(&node.id).is_some_and(|it| it.fenced)
             || node.controller && !live.quorum.is_caught_up_voter(node.id)
     };
-    let (cached, evicted) = (dns::cached_by_clients(cluster, observed), observed.evicted_pods());
-    let by_name = cached.keys().chain(&evicted).filter_map(|pod| node_id(cluster, pod));
+    let evicted = observed.evicted_pods().into_iter().filter_map(|pod| node_id(cluster, &pod));
     let lagging = live.partitions.iter().flat_map(Partition::out_of_sync_replicas);
     let down = nodes.iter().filter(is_down).map(|it| it.id);
-    down.chain(by_name).chain(lagging).chain(live.quorum_status().lagging).collect()
+    down.chain(evicted).chain(lagging).chain(live.quorum_status().lagging).collect()
 }
 
 pub(crate) fn residents<'a>(cluster: &Target, observed: &'a Observed) -> Vec<Resident<'a>> {

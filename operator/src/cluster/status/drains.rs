@@ -42,12 +42,25 @@ fn note(cluster: &Target, state: &ClusterState) -> Option<String> {
             )
         });
     };
-    let down = budget::unavailable(cluster, observed, &nodes(cluster, observed), live);
-    let outage =
-        |it: &Resident<'_>| Outage::of(live, &(&down | &[it.id].into()), Tolerance::OneReplica);
-    residents.retain(|it| !down.contains(&it.id) && !outage(it).is_tolerable());
+    let nodes = nodes(cluster, observed);
+    let down = budget::impaired(cluster, observed, &nodes, live);
+    let outage = |down: &BTreeSet<i32>, it: &Resident<'_>| {
+        Outage::of(live, &(down | &[it.id].into()), Tolerance::OneReplica)
+    };
+    let is_blocked = |down: &BTreeSet<i32>, it: &Resident<'_>| {
+        !down.contains(&it.id) && !outage(down, it).is_tolerable()
+    };
+    if !residents.iter().any(|it| is_blocked(&down, it)) {
+        // This wait ends by itself, so it needs no way out.
+        let unavailable = budget::unavailable(cluster, observed, &nodes, live);
+        residents.retain(|it| is_blocked(&unavailable, it));
+        let waiting = list(residents.iter().map(|it| it.pod.name_any()));
+        return (!residents.is_empty())
+            .then(|| format!("a drain can evict {waiting} once clients' DNS caches have expired"));
+    }
+    residents.retain(|it| is_blocked(&down, it));
     residents.sort_by_key(|it| !awaited.contains(it.host));
-    let effect = match outage(residents.first()?).partitions.first() {
+    let effect = match outage(&down, residents.first()?).partitions.first() {
         Some(it) => format!("partition {}-{} would lack two replicas", it.topic, it.index),
         None => "the controller quorum would lose its majority".to_owned(),
     };
