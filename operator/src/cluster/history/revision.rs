@@ -114,6 +114,14 @@ impl Revision {
 }
 
 impl GoodRevision {
+    /// Whether the scheduler sees no new requirement in the pods that `next` gives a pool.
+    pub(crate) fn schedules_like(&self, next: &Self, pool: &str) -> bool {
+        let [old, new] = [self, next]
+            .map(|it| it.revision.pools.get(pool).map(|it| (&it.resources, &it.template)));
+        old == new
+            && (self.own_architecture.contains(pool) || !next.own_architecture.contains(pool))
+    }
+
     /// Returns `cluster` with the reversible settings of this revision.
     pub(crate) fn restore(&self, mut cluster: Spec) -> Spec {
         let Revision { image, pull_policy, pull_secrets, config, pools } = &self.revision;

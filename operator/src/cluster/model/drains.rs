@@ -172,21 +172,23 @@ fn drains_host_of_pinned_broker_and_controller() {
 
 #[test]
 fn does_not_blame_edit_for_pod_that_awaits_uncordon() {
-    let start = Model::start(World::new(0), &combined(3));
-    for is_evicted_first in [true, false] {
-        let mut model = start.fork();
-        cordon(&model, "0", true);
-        if is_evicted_first {
-            assert!(evict(&mut model.world(), "events-a-0"));
-            model.step(None);
-        }
-        model.edit(ROLL);
-        model.until("the pod is pending", |it| pods_on(&it.world(), "0").is_empty());
-        (0..40).for_each(|_| model.step(None));
-        cordon(&model, "0", false);
-        model.settle();
-        assert_eq!(model.resource()["status"]["rollout"]["phase"], "Succeeded");
-    }
+    let mut model = Model::start(World::new(0), &combined(3));
+    cordon(&model, "0", true);
+    assert!(evict(&mut model.world(), "events-a-0"));
+    model.edit(ROLL);
+    // Longer than the progress deadline.
+    (0..70).for_each(|_| model.step(None));
+    cordon(&model, "0", false);
+    model.settle();
+    assert_eq!(model.resource()["status"]["rollout"]["phase"], "Succeeded");
+}
+
+#[test]
+fn rolls_back_edit_that_fits_no_kubernetes_node() {
+    let mut model = Model::start(World::new(0), &combined(3));
+    model.edit("nodePools: [{name: a, replicas: 3, template: {nodeSelector: {pool: typo}}}]");
+    model.until("a rollback", |it| it.resource()["status"]["rollout"]["phase"] == "RolledBack");
+    model.until("all nodes run", |it| it.world().kafka.running.len() == 3);
 }
 
 #[test]

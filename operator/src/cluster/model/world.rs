@@ -130,7 +130,8 @@ impl World {
         let claim = self.api.get(CLAIMS, &format!("data-{name}"));
         let has_volume = claim.is_some_and(|it| !self.lost_volumes.contains(uid(it)));
         let host = [zone.to_owned()].into_iter().chain(spare).find(is_open);
-        let Some(host) = host.filter(|_| has_volume) else {
+        let fits = self.api.get("pods", name).unwrap()["spec"]["nodeSelector"]["pool"] != "typo";
+        let Some(host) = host.filter(|_| has_volume && fits) else {
             let since = &self.api.get("pods", name).unwrap()["metadata"]["creationTimestamp"];
             let status = json!({"status": {"phase": "Pending", "conditions": [{
                 "type": "PodScheduled", "status": "False", "reason": "Unschedulable",

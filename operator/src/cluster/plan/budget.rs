@@ -17,7 +17,6 @@ use super::{dns, objects};
 use crate::cluster::disruption_budget::Budget;
 use crate::cluster::resources::BUDGET;
 use crate::cluster::resources::pod::BROKER_CONTAINER;
-use crate::cluster::spec::Pool;
 use crate::cluster::state::ClusterState;
 use crate::cluster::state::healing::SELECTED_NODE;
 use crate::cluster::state::live::KafkaState;
@@ -125,13 +124,11 @@ pub(crate) fn residents<'a>(cluster: &Target, observed: &'a Observed) -> Vec<Res
 /// Returns the Kubernetes nodes with the volume of a pod that cannot be scheduled. Such a node is
 /// probably half drained.
 pub(crate) fn awaited_hosts<'a>(cluster: &Target, observed: &'a Observed) -> BTreeSet<&'a str> {
-    cluster.nodes().filter_map(|(id, pool)| awaited_host(id, pool, observed)).collect()
-}
-
-/// Returns the Kubernetes node with the volume of a pod, if that pod cannot be scheduled.
-pub(crate) fn awaited_host<'a>(id: i32, pool: &Pool, observed: &'a Observed) -> Option<&'a str> {
-    pods::unschedulable(observed.pods.get(&pool.pod(id))?)?;
-    observed.claims.get(&pool.claim(id))?.annotations().get(SELECTED_NODE).map(String::as_str)
+    let hosts = cluster.nodes().filter_map(|(id, pool)| {
+        pods::unschedulable(observed.pods.get(&pool.pod(id))?)?;
+        observed.claims.get(&pool.claim(id))?.annotations().get(SELECTED_NODE)
+    });
+    hosts.map(String::as_str).collect()
 }
 
 /// Closes the budget ahead of the scheduled restarts and voter changes, and postpones them while an

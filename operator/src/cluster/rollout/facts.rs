@@ -13,7 +13,7 @@ use crate::cluster::plan::dns::cached_by_clients;
 use crate::cluster::plan::nodes::nodes;
 use crate::cluster::plan::objects::current_revision;
 use crate::cluster::plan::roll::{self, Node, RollAction};
-use crate::cluster::plan::{budget, dynamic_config, restarts, revocation, tls_migration};
+use crate::cluster::plan::{dynamic_config, restarts, revocation, tls_migration};
 use crate::cluster::resources::pod::{self, BROKER_CONTAINER, SETTINGS_FINGERPRINT};
 use crate::cluster::spec::rollout::RolloutGate;
 use crate::cluster::spec::{Pool, TlsStage, image};
@@ -95,7 +95,7 @@ pub(super) enum Placement {
 pub(super) enum Update {
     NeedsRestart,
     NeedsConfig,
-    /// The pod is terminating, about to be created, or [waits for its volume](is_stranded).
+    /// The pod is terminating or about to be created.
     Replacing,
     #[default]
     Current,
@@ -165,12 +165,10 @@ fn node_facts(
 ) -> NodeFacts {
     let (id, observed, live) = (node.id, &state.observed, state.live.as_ref());
     let (pod, phase) = (observed.pods.get(&pool.pod(id)), node.pod.as_ref().map(|pod| pod.phase));
-    let is_stranded = is_stranded(id, pool, state);
     let update = match phase {
         None if !node.rejected => Update::Replacing,
         Some(PodState::Stopping | PodState::Lost) => Update::Replacing,
         _ if roll::is_outdated(node) => Update::NeedsRestart,
-        _ if is_stranded => Update::Replacing,
         _ if dynamic_config::is_pending(cluster, state, id) => Update::NeedsConfig,
         _ => Update::Current,
     };
@@ -200,7 +198,7 @@ fn node_facts(
         _ => Placement::Placed,
     };
     let is_stuck = match phase {
-        Some(PodState::Stuck | PodState::Unschedulable) => !has_exited && !is_stranded,
+        Some(PodState::Stuck | PodState::Unschedulable) => !has_exited,
         Some(PodState::Starting | PodState::Delayed) => {
             pod.is_some_and(|it| pods::has_stuck_container(it, observed.at))
         }
@@ -219,14 +217,6 @@ fn node_facts(
         problem,
         is_stuck,
     }
-}
-
-/// Whether a pod cannot be scheduled because its volume's Kubernetes node is cordoned or deleted,
-/// which says nothing about its template.
-fn is_stranded(id: i32, pool: &Pool, state: &ClusterState) -> bool {
-    let host = budget::awaited_host(id, pool, &state.observed);
-    state.healing.lost.contains_key(&id)
-        || host.is_some_and(|it| state.healing.cordoned.contains(it))
 }
 
 /// Ignores a pool that has no nodes yet, whose StatefulSet may never be accepted.

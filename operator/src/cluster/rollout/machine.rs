@@ -21,8 +21,6 @@ const PROBE_PAUSE_SECONDS: (i64, i64) = (2, 60);
 const BASELINE_SECONDS: i64 = 300;
 /// How long a canary may delay the repair of other nodes.
 const REPAIR_SECONDS: i64 = 30;
-/// How long the scheduler may take to retry a pod whose Kubernetes node was just uncordoned.
-const SCHEDULING_SECONDS: i64 = 30;
 /// Leaves room for the next step in a condition message.
 const MESSAGE_CHARS_MAX: usize = 500;
 
@@ -203,7 +201,7 @@ fn step(attempt: &mut Attempt, good: &mut GoodRevision, facts: &Facts) {
     attempt.metadata_version = attempt.metadata_version.or(facts.metadata_version);
     attempt.format_version = attempt.format_version.or(facts.format_version);
     track(attempt, good, facts);
-    if let Err(failure) = check(attempt, facts) {
+    if let Err(failure) = check(attempt, good, facts) {
         return fail(attempt, good, facts, &failure);
     }
     if attempt.report.phase != RolloutPhase::Progressing {
@@ -290,7 +288,7 @@ fn is_excused(attempt: &Attempt, facts: &Facts) -> bool {
             && !controllers.all(|(id, _)| subjects.contains(id))
 }
 
-fn check(attempt: &mut Attempt, facts: &Facts) -> Result<(), Failure> {
+fn check(attempt: &mut Attempt, good: &GoodRevision, facts: &Facts) -> Result<(), Failure> {
     if let Some((reason, message)) = &facts.rejection {
         return Err(Failure::new(*reason, message.clone()));
     }
@@ -304,14 +302,15 @@ fn check(attempt: &mut Attempt, facts: &Facts) -> Result<(), Failure> {
     let is_excused = is_excused(attempt, facts);
     for (id, progress) in attempt.nodes.iter_mut().filter(|it| it.1.stage >= Stage::Updated) {
         let node = &facts.nodes[id];
+        if awaits_capacity(node, good, facts) {
+            progress.unhealthy_since = None;
+            continue;
+        }
         match verify::starts(progress, node) {
             // The revision is not to blame if a verified pod cannot be rescheduled.
             Err(failure)
                 if progress.stage == Stage::Verified
                     && failure.reason != Reason::CrashLoopBackOff => {}
-            Err(failure)
-                if failure.reason == Reason::Unschedulable
-                    && facts.now - progress.updated_at < SCHEDULING_SECONDS => {}
             result => result?,
         }
         if progress.stage == Stage::Updated {
@@ -319,6 +318,13 @@ fn check(attempt: &mut Attempt, facts: &Facts) -> Result<(), Failure> {
         }
     }
     Ok(())
+}
+
+/// Whether a pod could not be scheduled with the good revision either, for example because its
+/// volume is on a cordoned or deleted Kubernetes node.
+fn awaits_capacity(node: &NodeFacts, good: &GoodRevision, facts: &Facts) -> bool {
+    matches!(node.problem, Some((Reason::Unschedulable, _)))
+        && facts.deployed.as_ref().is_some_and(|it| good.schedules_like(it, &node.pool))
 }
 
 /// Selects the one node that may be updated, or ends the canary phase if no node can serve as one.
