@@ -250,6 +250,19 @@ fn failing_kafka_request_does_not_keep_budget_closed() {
 }
 
 #[test]
+fn failing_voter_change_blocks_no_eviction_of_broker() {
+    let mut model = Model::start(World::new(0), &dedicated(3, 3));
+    model.world().kafka.drops_writes = true;
+    model.edit(&dedicated(3, 5));
+    (0..15).for_each(|_| model.step(None));
+    let message = model.condition("Reconciling")["message"].to_string();
+    assert!(message.contains("cannot add"), "{message}");
+    cordon(&model, "2", true);
+    (0..4).for_each(|_| model.step(None));
+    assert!(evict(&mut model.world(), "events-a-2"));
+}
+
+#[test]
 fn evacuates_leaders_while_clients_cache_another_address() {
     let fields = format!("{}, rollout: {{clientDnsCacheSeconds: 300}}", combined(3));
     let mut model = Model::start(World::new(0), &fields);

@@ -12,7 +12,7 @@ use kube::ResourceExt;
 use super::nodes::nodes;
 use super::roll::{self, Node};
 use super::schedule::Schedule;
-use super::step::{KubeAction, PlanStep};
+use super::step::{AdminRequest, KubeAction, PlanStep};
 use super::{dns, objects};
 use crate::cluster::disruption_budget::Budget;
 use crate::cluster::resources::BUDGET;
@@ -143,9 +143,9 @@ pub(super) fn close_for_steps(schedule: &mut Schedule, cluster: &Target, state: 
     let steps = &mut schedule.steps;
     let restarted: BTreeSet<String> =
         steps.iter().filter_map(PlanStep::restarted_pod).cloned().collect();
-    // Exemptions are safe only for the voters that they were chosen for.
-    let outdates_exemptions = steps.iter().any(PlanStep::changes_voters)
-        && current.exempt.union(&cluster.budget.exempt).any(is_working);
+    let exempt = current.exempt.union(&cluster.budget.exempt).filter(|it| is_working(it));
+    let exempt: BTreeSet<i32> = exempt.filter_map(|it| node_id(cluster, it)).collect();
+    let outdates_exemptions = steps.iter().any(|it| endangers_quorum(it, &exempt, cluster));
     if !restarted.iter().any(is_working) && !outdates_exemptions {
         return;
     }
@@ -153,8 +153,21 @@ pub(super) fn close_for_steps(schedule: &mut Schedule, cluster: &Target, state: 
     let closing = objects::budget_change(cluster, &Budget::default(), observed);
     steps.splice(..0, closing.map(PlanStep::Kubernetes));
     if current.exempt.difference(&restarted).chain(&observed.evicted_pods()).any(is_working) {
-        steps.retain(|step| step.restarted_pod().is_none() && !step.changes_voters());
+        steps.retain(|step| {
+            step.restarted_pod().is_none() && !endangers_quorum(step, &exempt, cluster)
+        });
         schedule.started = None;
+    }
+}
+
+/// Whether a step changes the voters so that evicting the `exempt` nodes could stop the quorum.
+fn endangers_quorum(step: &PlanStep, exempt: &BTreeSet<i32>, cluster: &Target) -> bool {
+    match step {
+        PlanStep::Kafka(AdminRequest::AddVoter { id, .. }) => exempt.contains(id),
+        PlanStep::Kafka(AdminRequest::RemoveVoter { id, .. }) => {
+            exempt.intersection(&cluster.known_voters).any(|it| it != id)
+        }
+        _ => false,
     }
 }
 

@@ -121,13 +121,6 @@ impl PlanStep {
         let Self::Kubernetes(KubeAction::Restart { pod, .. }) = self else { return None };
         Some(pod)
     }
-
-    pub(crate) fn changes_voters(&self) -> bool {
-        matches!(
-            self,
-            Self::Kafka(AdminRequest::AddVoter { .. } | AdminRequest::RemoveVoter { .. })
-        )
-    }
 }
 
 impl KubeAction {

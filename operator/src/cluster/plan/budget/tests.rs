@@ -4,7 +4,6 @@ use serde_json::json;
 use super::*;
 use crate::cluster::fixtures::{dedicated_controller_cluster, running, three_node_cluster};
 use crate::cluster::plan::roll::tests::healthy;
-use crate::cluster::plan::step::AdminRequest;
 use crate::cluster::resources::pod_disruption_budget;
 
 /// Controllers 0 to 2 and brokers 10 to 12, on the hosts 0 to 2.
@@ -85,6 +84,7 @@ fn withdraws_exemptions_before_voters_change() {
     case.set_unready("events-control-0", true);
     case.reconcile();
     assert_eq!(case.reconcile(), ["events-control-0"]);
+    case.cluster.known_voters = [0, 1, 2].into();
     case.cluster.budget = desired(&case.cluster, &case.state);
     let removal = PlanStep::Kafka(AdminRequest::RemoveVoter { id: 2, directory: Uuid::default() });
     let scheduled = |case: &Case| {
