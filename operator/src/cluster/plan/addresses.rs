@@ -103,8 +103,9 @@ fn earlier_address(cluster: &Spec, endpoint: Endpoint<'_>, observed: &Observed) 
         return Some(Earlier::InCluster);
     }
     peers().find_map(advertises_node_port)?;
-    let port = node_port(service(cluster, endpoint, observed)?)?;
-    Some(Earlier::NodePort { host: host_of(pod_of(endpoint)?, observed)?, port })
+    let port = service(cluster, endpoint, observed).and_then(node_port);
+    let host = pod_of(endpoint).and_then(|pod| host_of(pod, observed));
+    Some(host.zip(port).map_or(Earlier::InCluster, |(host, port)| Earlier::NodePort { host, port }))
 }
 
 /// Returns a load balancer's host. Some have several that change with the Kubernetes nodes. Prefers

@@ -297,6 +297,9 @@ fn new_pod_keeps_earlier_address_while_load_balancers_share_one() {
         let uses_node = expected.starts_with("172.18.0.3");
         assert_eq!(hosts(&cluster, &observed).contains("172.18.0.3"), uses_node, "{peer}");
         assert_eq!(needs_node_addresses(&cluster, &observed), uses_node, "{peer}");
+        observed.pods.get_mut(POD).unwrap().status = None;
+        let waits = new_address(&cluster, &observed).is_none();
+        assert_eq!(waits, !expected.starts_with("127."), "{peer}, before the pod has a host IP");
     }
 }
 
