@@ -7,18 +7,19 @@ use barnabas_testkit::ensure;
 use barnabas_testkit::error::Result;
 use serde_json::json;
 
-use super::{CHANGE_TIMEOUT, CLUSTER, Producers, create_cluster, watch_pods};
+use super::{CLUSTER, Producers, create_cluster, watch_pods};
 use crate::scenario::brokers::Brokers;
 use crate::scenario::context::Fixture;
 use crate::scenario::watch::PodHistory;
 
 const BROKERS: usize = 9;
-/// Shorter than the default, which would take a quarter of an hour. Java's DNS cache outlasts this
-/// wait, which lengthens its sends.
-const DNS_WAIT_SECONDS: u32 = 10;
+/// The default, which the operator of the test cluster overrides.
+const DNS_WAIT_SECONDS: u32 = 60;
+/// The rollout by node waits for DNS nine times.
+const ROLLOUT_TIMEOUT: Duration = Duration::from_mins(30);
 
 pub(in crate::scenario) fn run(fixture: &Fixture<'_>) -> Result<()> {
-    let rollout = json!({"clientDnsCacheSeconds": DNS_WAIT_SECONDS, "soakSeconds": 3});
+    let rollout = json!({"clientDnsCacheSeconds": DNS_WAIT_SECONDS});
     let brokers = create_cluster(fixture, BROKERS, &rollout)?;
     let mut producers = Producers::start(fixture)?;
 
@@ -31,8 +32,7 @@ pub(in crate::scenario) fn run(fixture: &Fixture<'_>) -> Result<()> {
     pods.ensure_each_replaced(BROKERS, &(1..=1))?;
 
     fixture.log(&format!(
-        "with a DNS wait of {DNS_WAIT_SECONDS} s, a rollout by rack takes {:.0} % of the time \
-         (goal: at most 50 %)",
+        "a rollout by rack takes {:.0} % of the time (goal: at most 50 %)",
         100.0 * by_rack.div_duration_f64(by_node)
     ));
     producers.verify()
@@ -46,7 +46,7 @@ fn roll(fixture: &Fixture<'_>, restart_by: &str) -> Result<(Duration, PodHistory
     let started_at = Instant::now();
     fixture
         .patch_spec(CLUSTER, &json!({"nodePools": pools, "rollout": {"restartBy": restart_by}}))?;
-    fixture.await_reconciled(CLUSTER, CHANGE_TIMEOUT)?;
+    fixture.await_reconciled(CLUSTER, ROLLOUT_TIMEOUT)?;
     let took = started_at.elapsed();
     Brokers::new(fixture, CLUSTER).await_healthy(BROKERS)?;
     Ok((took, PodHistory::from_events(&pods.finish()?)))
