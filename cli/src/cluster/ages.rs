@@ -4,11 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use barnabas_client::PeerAddress;
-use barnabas_client::cluster::AbortedFilter;
-use barnabas_records::Batches;
-use barnabas_wire::api::FetchRequest;
-use barnabas_wire::api::fetch::{FetchPartition, FetchTopic, PartitionData};
-use barnabas_wire::{Records, VersionRange};
+use barnabas_client::cluster::{FetchOptions, FetchedBatches};
+use barnabas_wire::api::fetch::PartitionData;
 use futures::future::join_all;
 use tokio::time::{Instant, timeout};
 
@@ -17,15 +14,13 @@ use crate::error::Result;
 
 /// How long a leader may take to return all ages.
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(3);
-/// Later versions identify topics by ID.
-const VERSIONS: VersionRange = VersionRange { min: 4, max: 12 };
 const PARTITIONS_PER_REQUEST: usize = 100;
 /// The default `batch.size` of Java producers. Brokers exceed this limit only for the first
 /// non-empty partition, so the other partitions are fetched again.
 const PARTITION_MAX: i32 = 16 << 10;
 const RESPONSE_MAX: i32 = 2 << 20;
-/// The fetch's `max_wait_ms`, which allows for reads from remote storage.
-const WAIT_MS: i32 = 500;
+/// Allows for reads from remote storage.
+const WAIT: Duration = Duration::from_millis(500);
 /// Maximum decompressed batch size in bytes.
 const BATCH_MAX: usize = 64 << 20;
 
@@ -98,26 +93,27 @@ impl Cluster {
         let mut ages = PartitionValues::new();
         let mut isolation = Isolation::Committed;
         while !unread.is_empty() {
-            // The per-request timeout keeps a slow request from blocking later requests.
-            let left = deadline.duration_since(Instant::now());
-            let response =
-                self.send_with_timeout(&leader, VERSIONS, request(&unread, isolation), left);
+            let options = FetchOptions {
+                wait: if isolation == Isolation::Committed { Duration::ZERO } else { WAIT },
+                partition_bytes: PARTITION_MAX,
+                // Keeps a slow request from blocking later requests.
+                timeout: Some(deadline.duration_since(Instant::now())),
+                ..FetchOptions::new(isolation, RESPONSE_MAX)
+            };
+            let response = self.fetch(&leader, first_positions(&unread), options);
             let Ok(Ok(response)) = tokio::time::timeout_at(deadline, response).await else {
                 return (ages, Some(leader.id));
             };
             let mut has_advanced = false;
-            for topic in response.responses {
-                for data in topic.partitions {
-                    let partition = (topic.topic.clone(), data.partition_index);
-                    let Some(from) = unread.remove(&partition) else { continue };
-                    let first_record = first_record(&data, from, now_ms);
-                    has_advanced |= first_record != Some(FirstRecord::From(from));
-                    match first_record {
-                        Some(FirstRecord::Age(age)) => ages.insert(partition, age),
-                        Some(FirstRecord::From(next)) => unread.insert(partition, next),
-                        None => None,
-                    };
-                }
+            for (partition, data) in response {
+                let Some(from) = unread.remove(&partition) else { continue };
+                let first_record = first_record(&data, from, now_ms);
+                has_advanced |= first_record != Some(FirstRecord::From(from));
+                match first_record {
+                    Some(FirstRecord::Age(age)) => ages.insert(partition, age),
+                    Some(FirstRecord::From(next)) => unread.insert(partition, next),
+                    None => None,
+                };
             }
             match (has_advanced, isolation) {
                 (true, _) => {}
@@ -130,29 +126,8 @@ impl Cluster {
     }
 }
 
-fn request(unread: &PartitionValues, isolation: Isolation) -> FetchRequest {
-    let mut topics: BTreeMap<&str, Vec<FetchPartition>> = BTreeMap::new();
-    for ((topic, partition), from) in unread.iter().take(PARTITIONS_PER_REQUEST) {
-        topics.entry(topic).or_default().push(FetchPartition {
-            partition: *partition,
-            fetch_offset: *from,
-            partition_max_bytes: PARTITION_MAX,
-            ..FetchPartition::default()
-        });
-    }
-    let topic = |(topic, partitions): (&str, _)| FetchTopic {
-        topic: topic.to_owned(),
-        partitions,
-        ..FetchTopic::default()
-    };
-    FetchRequest {
-        max_wait_ms: if isolation == Isolation::Committed { 0 } else { WAIT_MS },
-        min_bytes: 1,
-        max_bytes: RESPONSE_MAX,
-        isolation_level: isolation.code(),
-        topics: topics.into_iter().map(topic).collect(),
-        ..FetchRequest::default()
-    }
+fn first_positions(unread: &PartitionValues) -> Vec<(Partition, i64)> {
+    unread.iter().take(PARTITIONS_PER_REQUEST).map(|(it, from)| (it.clone(), *from)).collect()
 }
 
 /// Finds the first record at or after `from`. Returns `None` on a partition error, or if the record
@@ -162,22 +137,16 @@ fn first_record(data: &PartitionData, from: i64, now_ms: i64) -> Option<FirstRec
         return None;
     }
     let mut next = from;
-    let mut aborted = AbortedFilter::new(data.aborted_transactions.clone().unwrap_or_default());
-    let batches = data.records.as_ref().and_then(Records::bytes).cloned();
-    for batch in Batches::new(batches.unwrap_or_default()) {
+    for batch in FetchedBatches::new(data.clone(), BATCH_MAX) {
         let batch = batch.ok()?;
-        if !aborted.hides(&batch.header) {
-            batch.verify().ok()?;
-            let records = batch.decompress(BATCH_MAX).ok()?;
-            for record in batch.records(&records) {
-                let record = record.ok()?;
-                if record.offset >= from {
-                    let age_ms = now_ms.saturating_sub(record.timestamp).max(0);
-                    return (record.timestamp >= 0).then_some(FirstRecord::Age(age_ms / 1000));
-                }
+        for record in batch.records() {
+            let record = record.ok()?;
+            if record.offset >= from {
+                let age_ms = now_ms.saturating_sub(record.timestamp).max(0);
+                return (record.timestamp >= 0).then_some(FirstRecord::Age(age_ms / 1000));
             }
         }
-        next = next.max(batch.header.next_offset());
+        next = next.max(batch.next_offset());
     }
     Some(if next < data.high_watermark { FirstRecord::From(next) } else { FirstRecord::Age(0) })
 }
@@ -195,8 +164,12 @@ mod tests {
     use barnabas_wire::api::list_offsets::{
         ListOffsetsPartitionResponse, ListOffsetsTopicResponse,
     };
-    use barnabas_wire::api::{ApiVersionsResponse, FetchResponse, ListOffsetsResponse};
-    use barnabas_wire::{ApiKey, Decoder, ErrorCode, Message, RequestHeader, encode_response};
+    use barnabas_wire::api::{
+        ApiVersionsResponse, FetchRequest, FetchResponse, ListOffsetsResponse,
+    };
+    use barnabas_wire::{
+        ApiKey, Decoder, ErrorCode, Message, Records, RequestHeader, encode_response,
+    };
     use futures::future::BoxFuture;
     use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex};
 

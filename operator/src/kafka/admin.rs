@@ -36,6 +36,10 @@ pub(super) const TOPIC: i8 = 2;
 /// `ConfigSource.DYNAMIC_TOPIC_CONFIG`: set on the topic itself.
 pub(super) const SET_ON_TOPIC: i8 = 1;
 
+/// The destination of requests for the connected broker, which a bootstrap-only client ignores.
+pub(super) static CONNECTED_BROKER: PeerAddress =
+    PeerAddress { id: -1, host: String::new(), port: 0 };
+
 /// A result for each resource, by name.
 pub(crate) type ResultsByName<T> = BTreeMap<String, Result<T, ApiError>>;
 /// The config overrides of a topic or a group.
@@ -293,9 +297,7 @@ impl Admin {
         &self,
         request: R,
     ) -> Result<R::Response, Error> {
-        // A bootstrap-only client ignores the destination.
-        let bootstrap = PeerAddress { id: -1, host: String::new(), port: 0 };
-        Ok(Box::pin(self.client.send(&bootstrap, request)).await?)
+        Ok(Box::pin(self.client.send(&CONNECTED_BROKER, request)).await?)
     }
 
     pub(super) async fn send<R: AdminRequest>(&self, request: R) -> Result<R::Response, Error> {

@@ -6,15 +6,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use barnabas_client::cluster::{
-    AbortedFilter, Client, ClientConfig, ClientError, ConnectionMode, EARLIEST, Isolation, LATEST,
-    Metadata, Partition, Rejection, metadata_request,
+    AbortedFilter, Client, ClientConfig, ClientError, ConnectionMode, EARLIEST, FetchOptions,
+    Isolation, LATEST, Metadata, Partition, Rejection, metadata_request,
 };
 use barnabas_client::{Credentials, SaslDialer};
 use barnabas_records::Batches;
 use barnabas_security::sasl::SaslCredentials;
 use barnabas_wire::Records;
-use barnabas_wire::api::fetch::{FetchPartition, FetchTopic, PartitionData};
-use barnabas_wire::api::{FetchRequest, OffsetFetchRequest};
+use barnabas_wire::api::OffsetFetchRequest;
+use barnabas_wire::api::fetch::PartitionData;
 use futures::future::BoxFuture;
 use tokio::time::timeout;
 
@@ -26,11 +26,10 @@ use super::{Tls, Transport};
 
 /// The last OffsetFetch version for a single group.
 const OFFSET_FETCH_VERSION: i16 = 7;
-/// The Fetch versions with transactions and topic names.
-const FETCH_VERSIONS: (i16, i16) = (4, 12);
-/// The largest lag of a partition that is checked for markers, and the bytes fetched for that.
+/// The largest lag of a partition that is checked for markers.
 const NEAR_END: i64 = 8;
-const MARKERS_BYTES_MAX: i32 = 1 << 10;
+const MARKERS: FetchOptions =
+    FetchOptions { partition_bytes: 1 << 10, ..FetchOptions::new(Isolation::Committed, 4 << 20) };
 const CLUSTER_ID_BYTES_MAX: usize = 64;
 const TOPIC_BYTES_MAX: usize = 249;
 /// Maximum number of topic IDs, and of gaps, per mirror.
@@ -216,36 +215,13 @@ impl LagClient {
                 .is_some_and(|end| (1..=NEAR_END).contains(&end.saturating_sub(*next)))
         });
         for (leader, partitions) in metadata.group_by_leader(&near_end)? {
-            let (min, max) = FETCH_VERSIONS;
-            let response = self.0.send_in(leader, min, max, fetch_request(partitions)).await?;
-            for topic in response.responses {
-                for data in topic.partitions {
-                    let key = (topic.topic.clone(), data.partition_index);
-                    if let Some(next) = positions.get_mut(&key) {
-                        *next = first_visible(data, *next);
-                    }
+            for (key, data) in self.0.fetch(leader, Vec::from_iter(partitions), MARKERS).await? {
+                if let Some(next) = positions.get_mut(&key) {
+                    *next = first_visible(data, *next);
                 }
             }
         }
         Ok(())
-    }
-}
-
-fn fetch_request(positions: Positions) -> FetchRequest {
-    let mut topics: BTreeMap<String, Vec<FetchPartition>> = BTreeMap::new();
-    for ((topic, partition), fetch_offset) in positions {
-        let (partition_max_bytes, rest) = (MARKERS_BYTES_MAX, FetchPartition::default());
-        let partition = FetchPartition { partition, fetch_offset, partition_max_bytes, ..rest };
-        topics.entry(topic).or_default().push(partition);
-    }
-    let topic = |(topic, partitions)| FetchTopic { topic, partitions, ..FetchTopic::default() };
-    FetchRequest {
-        max_wait_ms: 0,
-        min_bytes: 0,
-        max_bytes: 4 << 20,
-        isolation_level: Isolation::Committed.code(),
-        topics: topics.into_iter().map(topic).collect(),
-        ..FetchRequest::default()
     }
 }
 

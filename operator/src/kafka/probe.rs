@@ -5,20 +5,19 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use barnabas_client::cluster::ClientError;
-use barnabas_client::{PeerAddress, PeerError};
+use barnabas_client::PeerError;
+use barnabas_client::cluster::{ClientError, FetchOptions, Isolation};
 use barnabas_records::{BatchBuilder, BatchOptions, RecordBatch};
+use barnabas_wire::api::ProduceRequest;
 use barnabas_wire::api::delete_topics::{DeleteTopicState, DeleteTopicsRequest};
-use barnabas_wire::api::fetch::{FetchPartition, FetchTopic};
 use barnabas_wire::api::produce::{PartitionProduceData, TopicProduceData};
-use barnabas_wire::api::{FetchRequest, ProduceRequest};
-use barnabas_wire::{ErrorCode, Records, Request};
+use barnabas_wire::{ErrorCode, Records};
 use rustls::{ClientConfig, ClientConnection, RootCertStore};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::{sleep, timeout};
 
-use super::admin::operation_timeout_ms;
+use super::admin::{CONNECTED_BROKER, operation_timeout_ms};
 use super::{Admin, Error};
 
 /// The number of simultaneous connections that a listener must accept: a producer's and a
@@ -31,8 +30,12 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 /// The pause while a broker opens a new partition.
 const RETRY_PAUSE: Duration = Duration::from_millis(20);
 const RECORD_BYTES: usize = 1024;
-/// Later versions of Produce and Fetch identify topics by ID.
-const VERSION: i16 = 12;
+/// Later versions identify topics by ID.
+const PRODUCE_VERSION: i16 = 12;
+const READ_BACK: FetchOptions = FetchOptions {
+    wait: Duration::from_secs(1),
+    ..FetchOptions::new(Isolation::Uncommitted, 1 << 20)
+};
 /// An ApiVersions v0 request: length, API key, version, correlation ID and client ID. Brokers
 /// respond to it before SASL authentication.
 const API_VERSIONS: &[u8] = b"\0\0\0\x18\0\x12\0\0\0\0\0\0\0\x0ebarnabas-probe";
@@ -55,6 +58,18 @@ pub(crate) enum ProbeError {
     Request(#[from] Error),
 }
 
+impl From<ClientError> for ProbeError {
+    fn from(error: ClientError) -> Self {
+        match error {
+            ClientError::Unreachable(_) => Self::Unreachable,
+            ClientError::NoResponse(failure) if matches!(failure.kind, PeerError::Disconnected) => {
+                Self::Disconnected
+            }
+            error => Self::Request(error.into()),
+        }
+    }
+}
+
 impl Admin {
     /// Produces about `bytes` of records to a partition of the connected broker and fetches them.
     /// Without a `partition`, only checks that the broker responds to a request of that size.
@@ -66,7 +81,9 @@ impl Admin {
         let request = produce_request(topic, partition.unwrap_or(i32::MAX), bytes);
         let exchange = async {
             loop {
-                let topics = self.send_by_name(request.clone()).await?.responses.into_iter();
+                let sent =
+                    self.client.send_in(&CONNECTED_BROKER, 4, PRODUCE_VERSION, request.clone());
+                let topics = Box::pin(sent).await?.responses.into_iter();
                 let result = topics.flat_map(|it| it.partition_responses).next();
                 let (Some(result), Some(partition)) = (result, partition) else {
                     return partition.map_or(Ok(()), |_| Err(ProbeError::Mismatch));
@@ -102,23 +119,9 @@ impl Admin {
         fetch_offset: i64,
     ) -> Result<(), ProbeError> {
         let produced = &produced.topic_data[0];
-        let max_bytes = 1 << 20;
-        let partitions = vec![FetchPartition {
-            partition,
-            fetch_offset,
-            partition_max_bytes: max_bytes,
-            ..FetchPartition::default()
-        }];
-        let topic = produced.name.clone();
-        let request = FetchRequest {
-            max_wait_ms: 1000,
-            min_bytes: 1,
-            max_bytes,
-            topics: vec![FetchTopic { topic, partitions, ..FetchTopic::default() }],
-            ..FetchRequest::default()
-        };
-        let topics = self.send_by_name(request).await?.responses.into_iter();
-        let fetched = topics.flat_map(|it| it.partitions).next().ok_or(ProbeError::Mismatch)?;
+        let positions = vec![((produced.name.clone(), partition), fetch_offset)];
+        let mut fetched = self.client.fetch(&CONNECTED_BROKER, positions, READ_BACK).await?;
+        let (_, fetched) = fetched.pop().ok_or(ProbeError::Mismatch)?;
         fetched.error_code.ok().map_err(Error::Rejected)?;
         let batches = [
             produced.partition_data[0].records.as_ref(),
@@ -126,23 +129,6 @@ impl Admin {
         ];
         let [sent, received] = batches.map(|it| Some(RecordBatch::parse(it?).ok()?.payload()));
         if sent == received { Ok(()) } else { Err(ProbeError::Mismatch) }
-    }
-
-    async fn send_by_name<R: Request + Send + 'static>(
-        &self,
-        request: R,
-    ) -> Result<R::Response, ProbeError> {
-        // The client ignores the destination, because it has only its bootstrap connection.
-        let any = PeerAddress { id: -1, host: String::new(), port: 0 };
-        match Box::pin(self.client.send_in(&any, 4, VERSION, request)).await {
-            Err(ClientError::Unreachable(_)) => Err(ProbeError::Unreachable),
-            Err(ClientError::NoResponse(failure))
-                if matches!(failure.kind, PeerError::Disconnected) =>
-            {
-                Err(ProbeError::Disconnected)
-            }
-            response => Ok(response.map_err(Error::from)?),
-        }
     }
 }
 

@@ -25,6 +25,7 @@ mod retry;
 mod routing;
 mod sequences;
 mod serial;
+mod single_fetch;
 mod tenants;
 #[cfg(test)]
 mod tests;
@@ -46,3 +47,4 @@ pub use offsets::{EARLIEST, Isolation, LATEST};
 pub use partitioner::Partitioner;
 pub use produce::Appended;
 pub use retry::retry;
+pub use single_fetch::{FetchOptions, FetchedPartitions};

@@ -10,13 +10,12 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use barnabas_client::cluster::{
-    AbortedFilter, Client, ClientError, EARLIEST, Isolation, LATEST, Metadata, Partition, Rejection,
+    AbortedFilter, Client, ClientError, EARLIEST, FetchOptions, FetchedPartitions, Isolation,
+    LATEST, Metadata, Partition, Rejection,
 };
 use barnabas_client::{PeerAddress, PeerError, ResponseBudget};
 use barnabas_runtime::Unpoisoned;
-use barnabas_wire::api::fetch::{FetchPartition, FetchTopic};
-use barnabas_wire::api::{FetchRequest, FetchResponse};
-use barnabas_wire::{ErrorCode, FrameError, Records, VersionRange};
+use barnabas_wire::{ErrorCode, FrameError, Records};
 use bytes::Bytes;
 use futures::future::join_all;
 use tokio::sync::oneshot;
@@ -33,9 +32,7 @@ use crate::source::SourceError;
 pub(crate) const FETCH_BYTES: i32 = 1 << 20;
 const FETCH_PARTITIONS_MAX: usize = 200;
 /// Only existing offsets are fetched, so a broker waits only for its storage.
-const FETCH_WAIT_MS: i32 = 500;
-/// Later versions identify topics by ID.
-const FETCH_VERSIONS: VersionRange = VersionRange { min: 4, max: 12 };
+const FETCH_WAIT: Duration = Duration::from_millis(500);
 const EMPTY_BACKOFF: Duration = Duration::from_millis(50);
 /// How long a response may keep its slot while schemas are looked up.
 const SCHEMA_WAIT: Duration = Duration::from_millis(250);
@@ -228,23 +225,19 @@ impl<'a, V: Visitor> Reader<'a, V> {
         Some((selected?, requested))
     }
 
-    fn request(&self, requested: &Requested, isolation: Isolation) -> FetchRequest {
-        let spans = self.traversal.spans.iter().filter(|it| requested.contains_key(&it.partition));
-        let partitions = spans.map(|span| FetchPartition {
-            partition: span.partition,
-            fetch_offset: span.offsets.start,
-            partition_max_bytes: self.partition_bytes,
-            ..FetchPartition::default()
-        });
-        let (topic, partitions) = (self.topic.to_owned(), partitions.collect());
-        FetchRequest {
-            max_wait_ms: FETCH_WAIT_MS,
-            min_bytes: 1,
-            max_bytes: FETCH_BYTES,
-            isolation_level: isolation.code(),
-            topics: vec![FetchTopic { topic, partitions, ..FetchTopic::default() }],
-            ..FetchRequest::default()
+    /// The options of a fetch that starts with this span.
+    fn options(&self, span: &Span) -> FetchOptions {
+        FetchOptions {
+            wait: FETCH_WAIT,
+            partition_bytes: self.partition_bytes,
+            timeout: Some(TIMEOUT),
+            ..FetchOptions::new(self.isolation(span), FETCH_BYTES)
         }
+    }
+
+    fn positions(&self, requested: &Requested) -> Vec<(Partition, i64)> {
+        let spans = self.traversal.spans.iter().filter(|it| requested.contains_key(&it.partition));
+        spans.map(|it| ((self.topic.to_owned(), it.partition), it.offsets.start)).collect()
     }
 
     /// Returns `None` after recording a throttle or a failure. Cancellation drops the client.
@@ -252,7 +245,7 @@ impl<'a, V: Visitor> Reader<'a, V> {
         &mut self,
         leader: &PeerAddress,
         requested: &Requested,
-    ) -> Option<FetchResponse> {
+    ) -> Option<FetchedPartitions> {
         let first = *requested.values().min()?;
         let idle = self.readers.0.lock().unpoisoned().take();
         let client = idle.unwrap_or_else(|| {
@@ -261,8 +254,8 @@ impl<'a, V: Visitor> Reader<'a, V> {
         });
         let mut result = None;
         if !is_throttled(&client) {
-            let request = self.request(requested, self.isolation(&self.traversal.spans[first]));
-            result = Some(client.send_with_timeout(leader, FETCH_VERSIONS, request, TIMEOUT).await);
+            let options = self.options(&self.traversal.spans[first]);
+            result = Some(client.fetch(leader, self.positions(requested), options).await);
         }
         if let Some(size) = result.as_ref().and_then(oversized) {
             // The batch may belong to any of the partitions, so fetch them one by one.
@@ -276,10 +269,7 @@ impl<'a, V: Visitor> Reader<'a, V> {
         }
         self.throttled_until = client.throttled_until();
         *self.readers.0.lock().unpoisoned() = Some(client);
-        let result = result?.and_then(|response| {
-            Rejection::check(self.topic, response.error_code, None)?;
-            Ok(response)
-        });
+        let result = result?;
         self.traversal.spans[first].turns += 1;
         match result {
             Ok(response) => return Some(response),
@@ -303,15 +293,13 @@ impl<'a, V: Visitor> Reader<'a, V> {
         size: usize,
     ) -> i64 {
         let span = &self.traversal.spans[index];
-        let requested = Requested::from([(span.partition, index)]);
         let (mut inside, mut outside) = (span.offsets.start, span.offsets.end);
         let deadline = Instant::now() + PROBE_TIME;
         while outside - inside > 1 && Instant::now() < deadline && !is_throttled(client) {
             let stride = (inside - span.offsets.start) / 4;
             let offset = inside + stride.clamp(1, (outside - inside) / 2);
-            let mut request = self.request(&requested, self.isolation(span));
-            request.topics[0].partitions[0].fetch_offset = offset;
-            let result = client.send_with_timeout(leader, FETCH_VERSIONS, request, TIMEOUT).await;
+            let positions = vec![((self.topic.to_owned(), span.partition), offset)];
+            let result = client.fetch(leader, positions, self.options(span)).await;
             if oversized(&result) == Some(size) {
                 inside = offset;
             } else {
@@ -325,12 +313,11 @@ impl<'a, V: Visitor> Reader<'a, V> {
     /// whether a leader has moved.
     fn accept(
         &mut self,
-        response: FetchResponse,
+        response: FetchedPartitions,
         requested: &Requested,
     ) -> Result<(Vec<i32>, bool), SourceError> {
         let (mut out_of_range, mut has_moved) = (Vec::new(), false);
-        for data in response.responses.into_iter().flat_map(|topic| topic.partitions) {
-            let partition = data.partition_index;
+        for ((_, partition), data) in response {
             let Some(index) = requested.get(&partition) else { continue };
             match Rejection::check(self.topic, data.error_code, None) {
                 Ok(()) => {
@@ -420,7 +407,7 @@ fn is_throttled(client: &Client) -> bool {
 }
 
 /// The size of a response that exceeds the limit.
-fn oversized(result: &Result<FetchResponse, ClientError>) -> Option<usize> {
+fn oversized(result: &Result<FetchedPartitions, ClientError>) -> Option<usize> {
     let Err(ClientError::NoResponse(error)) = result else { return None };
     let PeerError::Frame(FrameError::TooLarge { size, .. }) = &error.kind else { return None };
     Some(*size)

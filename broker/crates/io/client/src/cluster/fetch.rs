@@ -7,19 +7,17 @@ use std::time::Duration;
 
 use barnabas_records::{BatchError, Codec, Record};
 use barnabas_wire::ErrorCode;
-use barnabas_wire::api::fetch::{FetchPartition, FetchTopic, PartitionData};
-use barnabas_wire::api::{FetchRequest, FetchResponse};
+use barnabas_wire::api::fetch::PartitionData;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use tokio::time::{Instant, sleep};
 
 use super::error::{ClientError, Rejection, Result};
 use super::fetched::FetchedBatches;
-use super::{Client, EARLIEST, Isolation, Metadata, Partition};
+use super::{Client, EARLIEST, FetchOptions, FetchedPartitions, Isolation, Metadata, Partition};
 use crate::PeerAddress;
 
-/// `fetch.max.wait.ms`.
-const WAIT_MS: i32 = 500;
+const WAIT: Duration = Duration::from_millis(500);
 const RESPONSE_MAX: i32 = 16 << 20;
 const PARTITION_MAX: i32 = 1 << 20;
 /// The maximum size of a decompressed batch, in bytes.
@@ -179,8 +177,8 @@ impl<'a> Fetcher<'a> {
             leaders.insert(leader.id, leader.clone());
         }
         for leader in leaders.into_values() {
-            if let Some(request) = self.request(leader.id) {
-                in_flight.push(fetch(self.client, leader, request));
+            if let Some(positions) = self.positions(leader.id) {
+                in_flight.push(fetch(self.client, leader, positions, self.isolation));
             }
         }
         while let Some((leader, response)) = in_flight.next().await {
@@ -195,15 +193,15 @@ impl<'a> Fetcher<'a> {
             if should_stop {
                 return Ok(());
             }
-            if let Some(request) = self.request(leader.id) {
-                in_flight.push(fetch(self.client, leader, request));
+            if let Some(positions) = self.positions(leader.id) {
+                in_flight.push(fetch(self.client, leader, positions, self.isolation));
             }
         }
         Ok(())
     }
 
-    /// Builds a request for the leader's unfinished partitions, if there are any.
-    fn request(&mut self, leader: i32) -> Option<FetchRequest> {
+    /// Returns the leader's unfinished partitions, if there are any.
+    fn positions(&mut self, leader: i32) -> Option<Vec<(Partition, i64)>> {
         let is_led = |(topic, index): &Partition| {
             self.metadata.leader(topic, *index).is_ok_and(|found| found.id == leader)
         };
@@ -215,39 +213,18 @@ impl<'a> Fetcher<'a> {
         // Without rotation, the first partitions could fill every response.
         self.rotation = (self.rotation + 1) % partitions.len();
         partitions.rotate_left(self.rotation);
-        let topics = partitions.chunk_by(|(a, _), (b, _)| a.0 == b.0).filter_map(|chunk| {
-            let ((topic, _), _) = chunk.first()?;
-            let partitions = chunk.iter().map(|((_, index), position)| FetchPartition {
-                partition: *index,
-                fetch_offset: position.next,
-                partition_max_bytes: PARTITION_MAX,
-                ..FetchPartition::default()
-            });
-            let (topic, partitions) = (topic.clone(), partitions.collect());
-            Some(FetchTopic { topic, partitions, ..FetchTopic::default() })
-        });
-        Some(FetchRequest {
-            max_wait_ms: WAIT_MS,
-            min_bytes: 1,
-            max_bytes: RESPONSE_MAX,
-            isolation_level: self.isolation.code(),
-            topics: topics.collect(),
-            ..FetchRequest::default()
-        })
+        Some(partitions.into_iter().map(|(it, position)| (it.clone(), position.next)).collect())
     }
 
     fn handle_response<S: Sink>(
         &mut self,
-        response: FetchResponse,
+        response: FetchedPartitions,
         sink: &mut S,
     ) -> Result<ControlFlow<()>, FetchError<S::Error>> {
-        Rejection::check(self.topic, response.error_code, None)?;
         self.last_response = Instant::now();
-        for topic in response.responses {
-            for partition in topic.partitions {
-                if self.handle_partition(&topic.topic, partition, sink)?.is_break() {
-                    return Ok(ControlFlow::Break(()));
-                }
+        for (partition, data) in response {
+            if self.handle_partition(&partition, data, sink)?.is_break() {
+                return Ok(ControlFlow::Break(()));
             }
         }
         Ok(ControlFlow::Continue(()))
@@ -255,14 +232,13 @@ impl<'a> Fetcher<'a> {
 
     fn handle_partition<S: Sink>(
         &mut self,
-        topic: &str,
+        partition: &Partition,
         data: PartitionData,
         sink: &mut S,
     ) -> Result<ControlFlow<()>, FetchError<S::Error>> {
-        let index = data.partition_index;
-        let partition = (topic.to_owned(), index);
+        let (topic, index) = (partition.0.as_str(), partition.1);
         Rejection::check(format!("{topic}-{index}"), data.error_code, None)?;
-        let Some(position) = self.partitions.get_mut(&partition) else {
+        let Some(position) = self.partitions.get_mut(partition) else {
             return Ok(ControlFlow::Continue(()));
         };
         for batch in FetchedBatches::new(data, BATCH_MAX) {
@@ -282,19 +258,24 @@ impl<'a> Fetcher<'a> {
                 }
             }
             position.next = position.next.max(batch.next_offset());
-            sink.on_progress(&partition, position.next.min(position.until.unwrap_or(i64::MAX)));
+            sink.on_progress(partition, position.next.min(position.until.unwrap_or(i64::MAX)));
         }
         Ok(ControlFlow::Continue(()))
     }
 }
 
-/// Uses versions up to 12, because later ones identify topics by ID.
 async fn fetch(
     client: &Client,
     leader: PeerAddress,
-    request: FetchRequest,
-) -> (PeerAddress, Result<FetchResponse>) {
-    let response = client.send_in(&leader, 4, 12, request).await;
+    positions: Vec<(Partition, i64)>,
+    isolation: Isolation,
+) -> (PeerAddress, Result<FetchedPartitions>) {
+    let options = FetchOptions {
+        wait: WAIT,
+        partition_bytes: PARTITION_MAX,
+        ..FetchOptions::new(isolation, RESPONSE_MAX)
+    };
+    let response = client.fetch(&leader, positions, options).await;
     (leader, response)
 }
 
@@ -310,7 +291,9 @@ mod tests {
         ListOffsetsPartitionResponse, ListOffsetsTopicResponse,
     };
     use barnabas_wire::api::metadata::{MetadataResponsePartition, MetadataResponseTopic};
-    use barnabas_wire::api::{ApiVersionsResponse, ListOffsetsResponse};
+    use barnabas_wire::api::{
+        ApiVersionsResponse, FetchRequest, FetchResponse, ListOffsetsResponse,
+    };
     use barnabas_wire::{ApiKey, Decoder, Message, Records, RequestHeader, encode_response};
     use futures::future::BoxFuture;
     use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex};
@@ -441,9 +424,8 @@ mod tests {
         let mut fetcher = Fetcher::new(&client, "t", metadata, Isolation::Committed);
         fetcher.add(0, 3, None);
         fetcher.assign(("u".to_owned(), 0), 7, None);
-        let topics = fetcher.request(1).unwrap().topics;
-        let found = topics.iter().map(|it| (it.topic.as_str(), it.partitions[0].fetch_offset));
-        assert_eq!(found.collect::<Vec<_>>(), [("u", 7), ("t", 3)]);
+        let expected = [(("u".to_owned(), 0), 7), (("t".to_owned(), 0), 3)];
+        assert_eq!(fetcher.positions(1).unwrap(), expected);
     }
 
     #[tokio::test]
@@ -453,7 +435,7 @@ mod tests {
         for index in 0..3 {
             fetcher.add(index, 0, None);
         }
-        let mut first = || fetcher.request(1).unwrap().topics[0].partitions[0].partition;
+        let mut first = || fetcher.positions(1).unwrap()[0].0.1;
         let mut seen = [first(), first(), first()];
         seen.sort_unstable();
         assert_eq!(seen, [0, 1, 2]);

@@ -7,7 +7,9 @@ use barnabas_client::cluster::ClientConfig;
 use barnabas_records::{BatchBuilder, BatchOptions, Codec, ProducerFields};
 use barnabas_registry_client::{RegistryClient, RegistryError, Request, Response, Transport};
 use barnabas_runtime::network::{Dialer, PeerStream};
-use barnabas_wire::api::{self, api_versions, fetch, list_offsets, metadata};
+use barnabas_wire::api::{
+    self, FetchRequest, FetchResponse, api_versions, fetch, list_offsets, metadata,
+};
 use barnabas_wire::{ApiKey, Message, RequestHeader, Uuid, encode_response};
 use futures::future::BoxFuture;
 use serde_json::{Value, json};

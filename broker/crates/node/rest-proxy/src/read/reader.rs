@@ -4,15 +4,15 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use barnabas_client::cluster::{
-    Client, ClientConfig, ClientError, FetchedBatches, Partition, Rejection,
+    Client, ClientConfig, ClientError, FetchOptions, FetchedBatches, FetchedPartitions, Partition,
+    Rejection,
 };
 use barnabas_client::{PeerAddress, ResponseBudget};
 use barnabas_http_api::ApiError;
 use barnabas_records::{Batches, Codec};
 use barnabas_runtime::machine;
-use barnabas_wire::api::FetchRequest;
-use barnabas_wire::api::fetch::{FetchPartition, FetchTopic, PartitionData};
-use barnabas_wire::{ErrorCode, Records, VersionRange};
+use barnabas_wire::api::fetch::PartitionData;
+use barnabas_wire::{ErrorCode, Records};
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use tokio::time::{Instant, sleep_until};
@@ -26,9 +26,6 @@ use crate::error::{Result, from_kafka, within};
 use crate::metadata;
 use crate::sessions::check_quota;
 
-/// Followers serve later versions (KIP-392). A former leader that lags would report a valid offset
-/// as out of range, and `auto.offset.reset` would then skip or repeat records.
-const VERSIONS: VersionRange = VersionRange { min: 4, max: 10 };
 /// The size of a round, divided among its leaders. A larger batch is still returned whole.
 const ROUND_BYTES: usize = 1 << 20;
 const DECOMPRESSED_BYTES_MAX: usize = 32 << 20;
@@ -161,45 +158,38 @@ impl<'a> Reader<'a> {
     }
 
     /// Returns the partitions that have data.
-    async fn fetch(&mut self, round: &mut Round) -> Result<Vec<(Partition, PartitionData)>> {
+    async fn fetch(&mut self, round: &mut Round) -> Result<FetchedPartitions> {
         let positions = &self.page.positions;
         let metadata = metadata::of_partitions(&self.ctx.session.control, positions.keys()).await?;
         let mut leaders: BTreeMap<&PeerAddress, Vec<_>> = BTreeMap::new();
         for (partition, offset) in positions {
             match metadata.leader(&partition.0, partition.1) {
-                Ok(leader) => leaders.entry(leader).or_default().push((partition, *offset)),
+                Ok(leader) => leaders.entry(leader).or_default().push((partition.clone(), *offset)),
                 Err(error) => round.tolerate(error)?,
             }
         }
-        let (count, mut sends, mut fetched) = (leaders.len(), FuturesUnordered::new(), Vec::new());
-        for (leader, positions) in leaders {
-            let request = self.request(positions, count);
-            sends.push(self.client.send_with_timeout(leader, VERSIONS, request, FETCH_TIMEOUT));
+        let options = self.fetch_options(leaders.len().max(1));
+        let (mut sends, mut fetched) = (FuturesUnordered::new(), Vec::new());
+        for (leader, mut positions) in leaders {
+            rotate(&mut positions);
+            sends.push(self.client.fetch(leader, positions, options));
         }
         while let Some(response) = sends.next().await {
-            let topics = response.and_then(|response| {
-                Rejection::check("Fetch", response.error_code, None)?;
-                Ok(response.responses)
-            });
-            let topics = topics.or_else(|error| round.tolerate(error).map(|()| Vec::new()))?;
-            let bytes: usize = topics.iter().flat_map(|it| &it.partitions).map(size).sum();
+            let response = response.or_else(|error| round.tolerate(error).map(|()| Vec::new()))?;
+            let bytes: usize = response.iter().map(|(_, data)| size(data)).sum();
             if let Err(error) = self.reserve(HEADROOM_FACTOR * bytes) {
                 self.shortage = Some(error);
                 continue;
             }
             self.fetched_bytes += bytes;
             self.reserve(0)?;
-            for topic in topics {
-                for data in topic.partitions {
-                    let partition = (topic.topic.clone(), data.partition_index);
-                    if data.error_code == ErrorCode::OFFSET_OUT_OF_RANGE {
-                        round.out_of_range.push(partition);
-                    } else if let Err(error) = Rejection::check(&topic.topic, data.error_code, None)
-                    {
-                        round.tolerate(error.into())?;
-                    } else if size(&data) > 0 {
-                        fetched.push((partition, data));
-                    }
+            for (partition, data) in response {
+                if data.error_code == ErrorCode::OFFSET_OUT_OF_RANGE {
+                    round.out_of_range.push(partition);
+                } else if let Err(error) = Rejection::check(&partition.0, data.error_code, None) {
+                    round.tolerate(error.into())?;
+                } else if size(&data) > 0 {
+                    fetched.push((partition, data));
                 }
             }
         }
@@ -211,7 +201,7 @@ impl<'a> Reader<'a> {
         self.ctx.request.reserve(self.fetched_bytes + self.page.size() + bytes)
     }
 
-    fn request(&self, mut positions: Vec<(&Partition, i64)>, leaders: usize) -> FetchRequest {
+    fn fetch_options(&self, leaders: usize) -> FetchOptions {
         let max_bytes = self.options.max_bytes.min(ROUND_BYTES).div_ceil(leaders);
         let max_bytes = i32::try_from(max_bytes).unwrap_or(i32::MAX);
         let wait = match leaders {
@@ -219,29 +209,13 @@ impl<'a> Reader<'a> {
             1 => WAIT,
             _ => WAIT_WITH_SEVERAL_LEADERS,
         };
-        let wait = wait.min(self.deadline.saturating_duration_since(Instant::now()));
-        rotate(&mut positions);
-        let topics = positions.chunk_by(|(a, _), (b, _)| a.0 == b.0).map(|positions| {
-            let partitions = positions.iter().map(|((_, index), offset)| FetchPartition {
-                partition: *index,
-                fetch_offset: *offset,
-                partition_max_bytes: max_bytes,
-                ..FetchPartition::default()
-            });
-            let ((topic, _), _) = positions[0];
-            FetchTopic {
-                topic: topic.clone(),
-                partitions: partitions.collect(),
-                ..Default::default()
-            }
-        });
-        FetchRequest {
-            max_wait_ms: i32::try_from(wait.as_micros().div_ceil(1000)).unwrap_or(i32::MAX),
-            min_bytes: 1,
-            max_bytes,
-            isolation_level: self.options.isolation.code(),
-            topics: topics.collect(),
-            ..FetchRequest::default()
+        FetchOptions {
+            wait: wait.min(self.deadline.saturating_duration_since(Instant::now())),
+            timeout: Some(FETCH_TIMEOUT),
+            // A former leader that lags would report a valid offset as out of range, and
+            // `auto.offset.reset` would then skip or repeat records.
+            is_leader_only: true,
+            ..FetchOptions::new(self.options.isolation, max_bytes)
         }
     }
 
