@@ -1,9 +1,7 @@
 //! The Kafka client, configured for the CLI.
 
-mod ages;
 mod configs;
 pub(crate) mod health;
-pub(crate) mod lag;
 
 use std::ops::Deref;
 use std::sync::Arc;

@@ -8,8 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use barnabas_client::PeerAddress;
 use barnabas_ui::position::ensure_empty;
+use barnabas_wire::api::DeleteGroupsRequest;
 use barnabas_wire::api::list_groups::ListedGroup;
-use barnabas_wire::api::{DeleteGroupsRequest, ListGroupsRequest};
 use clap::Subcommand;
 use futures::FutureExt;
 use futures::future::try_join_all;
@@ -89,9 +89,7 @@ pub(crate) async fn list_all(
 /// Lists the groups that `broker` coordinates, retrying while it loads them.
 async fn coordinated_by(cluster: &Cluster, broker: &PeerAddress) -> Result<Vec<ListedGroup>> {
     retry(|| async {
-        let response = cluster.send(broker, ListGroupsRequest::default()).await?;
-        Rejection::check("failed to list groups", response.error_code, None)?;
-        Ok(response.groups)
+        Ok(cluster.list_groups(broker).await.map_err(|it| it.about("failed to list groups"))?)
     })
     .await
 }

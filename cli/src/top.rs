@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use barnabas_client::PeerAddress;
-use barnabas_client::cluster::is_consuming;
+use barnabas_client::cluster::{GroupLag, is_consuming};
 use barnabas_wire::api::list_groups::ListedGroup;
 use clap::{Args, Subcommand};
 use futures::FutureExt;
@@ -16,7 +16,6 @@ use serde_json::json;
 use tokio::time::{Instant, sleep};
 
 use self::tenants::Tenants;
-use crate::cluster::lag::{partition_lags, total_lag};
 use crate::cluster::{Cluster, Partition};
 use crate::connection::ConnectionArguments;
 use crate::error::{Error, Result};
@@ -110,9 +109,9 @@ pub(crate) async fn most_lagging_groups(cluster: &Cluster, max: usize) -> Result
     let listed = as_pairs(&all_groups);
     let committed = committed(cluster, &listed).await?;
     let all = Box::pin(group_lags(cluster, &listed, &committed)).await?;
-    let lags = listed.into_iter().zip(all).filter_map(|((name, (_, group)), lags)| {
-        let is_shown = !lags.is_empty() || is_consuming(group);
-        is_shown.then_some((name, group.group_state.as_str(), total_lag(&lags)))
+    let lags = listed.into_iter().zip(all).filter_map(|((name, (_, group)), lag)| {
+        let is_shown = lag.has_partitions || is_consuming(group);
+        is_shown.then_some((name, group.group_state.as_str(), lag.records))
     });
     Ok(highest_lag(lags.collect(), max))
 }
@@ -125,11 +124,12 @@ async fn groups(cluster: &Cluster, sampling: Sampling) -> Result<Report> {
     let all = Box::pin(group_lags(cluster, &listed, &after)).await?;
     let mut table = Table::new(&["name", "state", "lag", "perSecond"]);
     let mut incomplete = 0_usize;
-    for ((name, (_, group)), lags) in all_groups.iter().zip(all) {
+    for ((name, (_, group)), lag) in all_groups.iter().zip(all) {
         let (before, after) = (before.get(name.as_str()), after.get(name.as_str()));
         let rate = before.zip(after).and_then(|(before, after)| commit_rate(before, after, time));
-        incomplete += usize::from(lags.contains(&None) || (lags.is_empty() && is_consuming(group)));
-        table.push([json!(name), json!(group.group_state), json!(total_lag(&lags)), json!(rate)]);
+        incomplete +=
+            usize::from(lag.is_incomplete || (!lag.has_partitions && is_consuming(group)));
+        table.push([json!(name), json!(group.group_state), json!(lag.records), json!(rate)]);
     }
     table.keep_largest("lag", sampling.max);
     let mut report = cluster.groups_report(table).await?;
@@ -156,12 +156,20 @@ fn as_pairs(all_groups: &BTreeMap<String, Listed>) -> Vec<(&str, &Listed)> {
     all_groups.iter().map(|(name, listed)| (name.as_str(), listed)).collect()
 }
 
-/// Returns the partition lags of each group, in the order of `groups`.
+/// What the ranking needs of a [`GroupLag`].
+#[derive(Default)]
+struct TotalLag {
+    records: Option<i64>,
+    has_partitions: bool,
+    is_incomplete: bool,
+}
+
+/// Returns the lag of each group, in the order of `groups`.
 async fn group_lags(
     cluster: &Cluster,
     groups: &[(&str, &Listed)],
     committed: &BTreeMap<&str, Offsets>,
-) -> Result<Vec<Vec<Option<i64>>>> {
+) -> Result<Vec<TotalLag>> {
     let mut assigned: Vec<Vec<String>> = Vec::new();
     for chunk in groups.chunks(MAX_CONCURRENCY) {
         let queries = chunk.iter().map(|(_, it)| cluster.assigned_topics(&it.0, &it.1));
@@ -170,7 +178,13 @@ async fn group_lags(
     let topics = committed.values().flat_map(BTreeMap::keys).map(|it| &it.0);
     let ends = cluster.topic_ends(topics.chain(assigned.iter().flatten()).collect()).await?;
     let lags = groups.iter().zip(&assigned).map(|((name, _), topics)| {
-        committed.get(*name).map_or_else(Vec::new, |it| partition_lags(it, topics, &ends))
+        let Some(offsets) = committed.get(*name) else { return TotalLag::default() };
+        let lag = GroupLag::with_ends(offsets, topics, &ends);
+        TotalLag {
+            records: lag.records(),
+            has_partitions: !lag.is_empty(),
+            is_incomplete: lag.unknown_partitions() > 0,
+        }
     });
     Ok(lags.collect())
 }

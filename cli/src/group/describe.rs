@@ -2,13 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use barnabas_client::cluster::MemberDescription;
+use barnabas_client::cluster::{GroupLag, MemberDescription};
 use jiff::Timestamp;
 use serde_json::json;
 
 use super::list_all;
-use crate::cluster::lag::{partition_lag, total_lag};
-use crate::cluster::{Cluster, Partition};
+use crate::cluster::Cluster;
 use crate::error::Result;
 use crate::output::{Report, Table};
 
@@ -43,34 +42,28 @@ pub(super) async fn describe(cluster: &Cluster, names: &[String]) -> Result<Repo
         let coordinator = cluster.coordinator(name).await?;
         let group = cluster.group(&coordinator, name).await?;
         let committed = cluster.consumed_offsets(&coordinator, name, group.kind).await?;
-        let shared = group.share_members.iter().flat_map(|(_, partitions)| partitions);
-        let partitions: BTreeSet<&Partition> =
-            committed.keys().chain(group.owners.keys()).chain(shared).collect();
-        let ends = cluster.topic_ends(partitions.iter().map(|it| &it.0).collect()).await?;
-        let end_of = |partition: &Partition| ends.get(partition).copied().flatten();
-        let unread = committed.iter().filter(|(it, offset)| end_of(it) > Some(**offset));
-        let unread = unread.map(|(partition, offset)| (partition.clone(), *offset)).collect();
-        let now_ms = Timestamp::now().as_millisecond();
-        let ages = cluster.ages(unread, &mut slow, now_ms).await;
-        // The other partitions of the group's topics have no row, but count in the totals.
-        let others = ends.iter().filter(|(it, _)| !partitions.contains(*it));
-        let mut lags: Vec<_> = others.map(|(_, end)| partition_lag(None, *end)).collect();
-        let mut all_ages = lags.clone();
-        for partition in partitions {
-            let (offset, end) = (committed.get(partition).copied(), end_of(partition));
-            let lag = partition_lag(offset, end);
-            lags.push(lag);
-            let age = if lag == Some(0) { lag } else { ages.get(partition).copied() };
-            all_ages.push(age);
-            let owner = group.owners.get(partition);
+        let assigned = group.assigned();
+        let topics: BTreeSet<&String> =
+            committed.keys().chain(assigned.iter().copied()).map(|it| &it.0).collect();
+        let ends = cluster.topic_ends(topics.clone()).await?;
+        let mut lag = GroupLag::with_ends(&committed, topics, &ends);
+        lag.include(&assigned);
+        cluster.measure_ages(&mut lag, &mut slow, Timestamp::now().as_millisecond()).await;
+        for (topic, index, it) in lag.partitions() {
+            let partition = (topic.to_owned(), index);
+            // The other partitions of the group's topics have no row, but count in the totals.
+            if it.committed.is_none() && !assigned.contains(&partition) {
+                continue;
+            }
+            let owner = group.owners.get(&partition);
             offsets.push([
                 json!(name),
-                json!(partition.0),
-                json!(partition.1),
-                json!(offset),
-                json!(end),
-                json!(lag),
-                json!(age),
+                json!(topic),
+                json!(index),
+                json!(it.committed),
+                json!(it.end),
+                json!(it.records()),
+                json!(it.seconds()),
                 json!(owner.map(|owner| &owner.client)),
                 json!(owner.map(|owner| &owner.host)),
                 json!(owner.map(|owner| &owner.member)),
@@ -87,10 +80,10 @@ pub(super) async fn describe(cluster: &Cluster, names: &[String]) -> Result<Repo
                 json!(partitions),
             ]);
         }
-        report.warnings.extend(unknown_lag(name, &lags));
+        report.warnings.extend(unknown_lag(name, &lag));
         let (state, members) = (json!(group.state), json!(group.members));
-        let (lag, age) = (json!(total_lag(&lags)), json!(oldest(&all_ages)));
-        groups.push([json!(name), state, members, lag, age, json!(group.kind)]);
+        let (records, seconds) = (json!(lag.records()), json!(lag.seconds()));
+        groups.push([json!(name), state, members, records, seconds, json!(group.kind)]);
     }
     Ok(report
         .with_table("groups", groups)
@@ -98,32 +91,12 @@ pub(super) async fn describe(cluster: &Cluster, names: &[String]) -> Result<Repo
         .with_table("shareMembers", share_members))
 }
 
-fn unknown_lag(group: &str, lags: &[Option<i64>]) -> Option<String> {
-    let (unknown, all) = (lags.iter().filter(|lag| lag.is_none()).count(), lags.len());
+fn unknown_lag(group: &str, lag: &GroupLag<'_>) -> Option<String> {
+    let (unknown, all) = (lag.unknown_partitions(), lag.partitions().count());
     (unknown > 0).then(|| {
         format!(
             "{group}: the lag is unknown in {unknown} of {all} partitions, which have no committed \
              offset or no leader"
         )
     })
-}
-
-/// Returns the maximum lag in seconds over a group's partitions. Zero is reported only if
-/// every partition's lag is known.
-fn oldest(ages: &[Option<i64>]) -> Option<i64> {
-    let oldest = ages.iter().copied().max().flatten();
-    oldest.filter(|age| *age > 0 || !ages.contains(&None))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn lag_is_zero_only_if_known_for_all_partitions() {
-        assert_eq!(oldest(&[Some(0), Some(7), None]), Some(7));
-        assert_eq!(oldest(&[Some(0), Some(0)]), Some(0));
-        assert_eq!(oldest(&[Some(0), None]), None);
-        assert_eq!(oldest(&[]), None);
-    }
 }

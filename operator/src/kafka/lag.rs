@@ -7,13 +7,12 @@ use std::time::Duration;
 
 use barnabas_client::cluster::{
     AbortedFilter, Client, ClientConfig, ClientError, ConnectionMode, EARLIEST, FetchOptions,
-    Isolation, LATEST, Metadata, Partition, Rejection, metadata_request,
+    Isolation, LATEST, Metadata, Partition, metadata_request,
 };
 use barnabas_client::{Credentials, SaslDialer};
 use barnabas_records::Batches;
 use barnabas_security::sasl::SaslCredentials;
 use barnabas_wire::Records;
-use barnabas_wire::api::OffsetFetchRequest;
 use barnabas_wire::api::fetch::PartitionData;
 use futures::future::BoxFuture;
 use tokio::time::timeout;
@@ -24,8 +23,6 @@ use super::restricted::{ServiceDialer, SourceDialer};
 use super::transport::ClusterDialer;
 use super::{Tls, Transport};
 
-/// The last OffsetFetch version for a single group.
-const OFFSET_FETCH_VERSION: i16 = 7;
 /// The largest lag of a partition that is checked for markers.
 const NEAR_END: i64 = 8;
 const MARKERS: FetchOptions =
@@ -109,22 +106,7 @@ impl LagClient {
     /// The committed offsets of a group.
     pub(crate) async fn committed(&self, group: &str) -> Result<Positions, ClientError> {
         let coordinator = self.0.coordinator(group).await?;
-        let request = OffsetFetchRequest {
-            group_id: group.to_owned(),
-            topics: None,
-            groups: Vec::new(),
-            require_stable: false,
-        };
-        let response = self.0.send_in(&coordinator, 2, OFFSET_FETCH_VERSION, request).await?;
-        Rejection::check(group, response.error_code, None)?;
-        let mut positions = Positions::new();
-        for topic in response.topics {
-            for partition in topic.partitions.iter().filter(|it| it.committed_offset >= 0) {
-                let key = (topic.name.clone(), partition.partition_index);
-                positions.insert(key, partition.committed_offset);
-            }
-        }
-        Ok(positions)
+        Box::pin(self.0.committed(&coordinator, group)).await
     }
 
     /// The lag of a reader of these topics. Unknown topics are skipped.

@@ -40,7 +40,10 @@ pub use error::{ClientError, ConnectionError, Rejection};
 pub use fetch::{Fetcher, Sink};
 pub use fetched::{FetchedBatch, FetchedBatches};
 pub use group::{AssignedPartition, CommittedOffset, GroupMember, Subscription};
-pub use group_admin::{GroupDescription, MemberDescription, SHARE_GROUP, TopicEnds, is_consuming};
+pub use group_admin::{
+    GroupDescription, GroupLag, MemberDescription, PartitionLag, SHARE_GROUP, TopicEnds,
+    is_consuming,
+};
 pub use health::{Health, Quorum};
 pub use metadata::{Metadata, PROBE_TOPIC, Partition, metadata_request};
 pub use offsets::{EARLIEST, Isolation, LATEST};

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use barnabas_client::PeerAddress;
 use barnabas_client::cluster::{Client, ClientError, Metadata, Rejection};
 use barnabas_wire::ErrorCode;
-use barnabas_wire::api::ListGroupsRequest;
 use barnabas_wire::api::list_groups::ListedGroup;
 use futures::future::join_all;
 use serde::Serialize;
@@ -76,9 +75,7 @@ async fn coordinated_by(
     denied: &BTreeMap<String, Denial>,
 ) -> Result<Groups, ClientError> {
     let started = Instant::now();
-    let response = timed(client.send(broker, ListGroupsRequest::default())).await?;
-    Rejection::check(format!("broker {}", broker.id), response.error_code, None)?;
-    let mut listed = response.groups;
+    let mut listed = timed(client.list_groups(broker)).await?;
     // Active groups are measured first, in case a limit is reached.
     listed.sort_by_cached_key(|it| (it.group_state == "Empty", it.group_id.clone()));
     let mut results = Vec::new();

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use barnabas_client::cluster::GroupLag;
 use serde::Serialize;
 use serde_json::Value;
 
@@ -119,11 +120,6 @@ impl Snapshot {
         Some(&mut partitions[at].1)
     }
 
-    pub(crate) fn partition(&self, topic: &str, index: i32) -> Option<&Partition> {
-        let partitions = &self.topics.get(topic)?.partitions;
-        Some(&partitions[partitions.binary_search_by_key(&index, |it| it.0).ok()?].1)
-    }
-
     pub(crate) fn partitions(&self) -> impl Iterator<Item = (&str, i32, &Partition)> {
         self.topics.iter().flat_map(|(name, topic)| {
             topic.partitions.iter().map(move |(index, it)| (name.as_str(), *index, it))
@@ -142,9 +138,11 @@ impl Snapshot {
             + self.partitions().map(|(_, _, it)| it.retained_bytes()).sum::<usize>()
     }
 
-    /// Never negative, although a commit may be newer than the sampled end offset.
-    pub(crate) fn lag(&self, topic: &str, index: i32, committed: i64) -> Option<i64> {
-        Some(self.partition(topic, index)?.end?.saturating_sub(committed).max(0))
+    pub(crate) fn lag<'a>(&self, group: &'a Group) -> GroupLag<'a> {
+        GroupLag::new(group.offsets.iter().flatten(), &group.subscribed, |topic| {
+            let partitions = self.topics.get(topic).into_iter().flat_map(|it| &it.partitions);
+            partitions.map(|(index, it)| (*index, it.end)).collect()
+        })
     }
 }
 

@@ -104,7 +104,7 @@ pub(crate) struct PartitionRow<'a> {
 pub(crate) struct OffsetRow<'a> {
     topic: &'a str,
     index: i32,
-    committed: i64,
+    committed: Option<i64>,
     end: Option<i64>,
     lag: Option<i64>,
 }
@@ -145,14 +145,15 @@ pub(crate) fn offsets<'a>(
     name: &str,
 ) -> Result<Vec<OffsetRow<'a>>, SourceError> {
     let group = snapshot.groups.get(name).ok_or_else(|| SourceError::not_found("Group"))?;
-    let unknown = || SourceError::Unavailable("This group's offsets are unavailable.".to_owned());
-    let offsets = group.offsets.as_ref().ok_or_else(unknown)?;
-    let rows = offsets.iter().map(|((topic, index), &committed)| OffsetRow {
-        topic,
-        index: *index,
-        committed,
-        end: snapshot.partition(topic, *index).and_then(|it| it.end),
-        lag: snapshot.lag(topic, *index, committed),
+    if group.offsets.is_none() {
+        return Err(SourceError::Unavailable("This group's offsets are unavailable.".to_owned()));
+    }
+    let lag = snapshot.lag(group);
+    let rows = lag.partitions().filter_map(|(topic, index, it)| {
+        let is_assigned = || group.subscribed.iter().any(|name| name == topic);
+        let row =
+            OffsetRow { topic, index, committed: it.committed, end: it.end, lag: it.records() };
+        (it.committed.is_some() || is_assigned()).then_some(row)
     });
     Ok(rows.collect())
 }
@@ -214,41 +215,15 @@ fn topic<'a>(window: &Window, name: &'a str, topic: &Topic) -> TopicRow<'a> {
 }
 
 fn group<'a>(window: &Window, name: &'a str, group: &'a Group) -> GroupRow<'a> {
-    let offsets = || group.offsets.iter().flatten();
-    let mut topics: BTreeMap<&str, Option<i64>> = BTreeMap::new();
-    for ((topic, index), committed) in offsets() {
-        let lag = topics.entry(topic).or_insert(Some(0));
-        *lag = total([*lag, window.current.lag(topic, *index, *committed)]);
-    }
-    for topic in &group.subscribed {
-        topics.entry(topic).or_insert(Some(0));
-    }
-    let mut lag = total(topics.values().copied()).filter(|_| !topics.is_empty());
-    // Zero is reported only if every partition that was written to has a committed offset.
-    for (topic, topic_lag) in &mut topics {
-        if *topic_lag == Some(0) && !is_committed(&window.current, group, topic) {
-            *topic_lag = None;
-            lag = lag.filter(|it| *it > 0);
-        }
-    }
+    let (offsets, lag) = (group.offsets.iter().flatten(), window.current.lag(group));
     GroupRow {
         name,
         state: &group.state,
         members: group.members,
-        lag,
-        topics: topics.into_iter().collect(),
-        commit_rate: total_rate(
-            offsets().map(|(at, offset)| window.commit_rate(name, at, *offset)),
-        ),
+        lag: lag.records(),
+        topics: lag.records_by_topic(),
+        commit_rate: total_rate(offsets.map(|(at, offset)| window.commit_rate(name, at, *offset))),
     }
-}
-
-fn is_committed(snapshot: &Snapshot, group: &Group, name: &str) -> bool {
-    let (Some(topic), Some(offsets)) = (snapshot.topics.get(name), &group.offsets) else {
-        return false;
-    };
-    let mut written = topic.partitions.iter().filter(|(_, it)| it.end != Some(0));
-    written.all(|(index, _)| offsets.contains_key(&(name.to_owned(), *index)))
 }
 
 fn move_row<'a>((topic, index, partition): (&'a str, i32, &'a Partition)) -> Option<MoveRow<'a>> {

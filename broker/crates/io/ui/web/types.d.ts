@@ -74,7 +74,7 @@ interface Placement {
 
 interface Partition extends Placement { start: Measure; end: Measure; record_rate: Measure }
 interface Move extends Placement { topic: string; bytes_copied: Measure }
-interface Offset { topic: string; index: number; committed: number; end: Measure; lag: Measure }
+interface Offset { topic: string; index: number; committed: Measure; end: Measure; lag: Measure }
 interface Member { id: string; client: string; host: string; partitions: [string, number][] }
 interface SchemaVersion { version: number; id: number; format: string }
 

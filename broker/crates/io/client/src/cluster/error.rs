@@ -105,6 +105,15 @@ impl ClientError {
         }
     }
 
+    /// Names `resource` in a rejection.
+    #[must_use]
+    pub fn about(self, resource: impl Display) -> Self {
+        match self {
+            Self::Rejected(rejection) => rejection.about(resource).into(),
+            error => error,
+        }
+    }
+
     pub(super) fn no_leader(topic: &str, partition: i32) -> Self {
         let resource = format!("{topic}-{partition}");
         let message = "the partition has no leader".to_owned();
@@ -156,6 +165,12 @@ impl Rejection {
             return Ok(());
         }
         Err(Self { resource: resource.to_string(), code, message: message.unwrap_or_default() })
+    }
+
+    /// Names the resource as the caller's user knows it.
+    #[must_use]
+    pub fn about(self, resource: impl Display) -> Self {
+        Self { resource: resource.to_string(), ..self }
     }
 
     /// Treats an unknown partition as transient. A leader may receive the metadata of a new

@@ -1,12 +1,15 @@
 //! Describes groups of all types, and reads and sets their offsets, without joining them.
 
+mod ages;
 mod find;
 mod lag;
 mod members;
 mod offsets;
+mod progress;
 mod share;
 mod streams;
 
-pub use lag::{TopicEnds, is_consuming};
+pub use lag::is_consuming;
 pub use members::{GroupDescription, MemberDescription};
+pub use progress::{GroupLag, PartitionLag, TopicEnds};
 pub use share::SHARE_GROUP;

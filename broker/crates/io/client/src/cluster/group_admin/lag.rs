@@ -1,17 +1,35 @@
 //! The inputs of consumer lag, apart from committed offsets.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
+use barnabas_wire::api::ListGroupsRequest;
 use barnabas_wire::api::list_groups::ListedGroup;
 
+use super::{GroupLag, TopicEnds};
 use crate::PeerAddress;
-use crate::cluster::error::{ClientError, Result};
-use crate::cluster::{Client, Isolation, LATEST, Partition};
-
-/// End offsets, which are `None` without a leader.
-pub type TopicEnds = BTreeMap<Partition, Option<i64>>;
+use crate::cluster::error::{ClientError, Rejection, Result};
+use crate::cluster::{Client, Isolation, LATEST};
 
 impl Client {
+    /// Lists the groups that `broker` coordinates.
+    pub async fn list_groups(&self, broker: &PeerAddress) -> Result<Vec<ListedGroup>> {
+        let response = self.send(broker, ListGroupsRequest::default()).await?;
+        Rejection::check(format!("broker {}", broker.id), response.error_code, None)?;
+        Ok(response.groups)
+    }
+
+    /// Adds the lag in seconds, where available. Leaders that time out are added to `slow`, and
+    /// skipped in later calls.
+    pub async fn measure_ages(
+        &self,
+        lag: &mut GroupLag<'_>,
+        slow: &mut BTreeSet<i32>,
+        now_ms: i64,
+    ) {
+        let ages = Box::pin(self.ages(lag.unread(), slow, now_ms)).await;
+        lag.set_ages(ages);
+    }
+
     /// Returns the end offsets of all partitions of `topics`.
     pub async fn topic_ends(&self, topics: BTreeSet<&String>) -> Result<TopicEnds> {
         let topics: Vec<String> = topics.into_iter().cloned().collect();

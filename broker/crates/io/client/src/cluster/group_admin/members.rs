@@ -42,10 +42,16 @@ pub struct MemberDescription {
 }
 
 impl GroupDescription {
+    /// The partitions that are assigned to any member.
+    #[must_use]
+    pub fn assigned(&self) -> BTreeSet<&Partition> {
+        let shared = self.share_members.iter().flat_map(|(_, partitions)| partitions);
+        self.owners.keys().chain(shared).collect()
+    }
+
     /// The topics that are assigned to any member.
     pub(super) fn topics(&self) -> Vec<String> {
-        let shared = self.share_members.iter().flat_map(|(_, partitions)| partitions);
-        let topics: BTreeSet<&String> = self.owners.keys().chain(shared).map(|it| &it.0).collect();
+        let topics: BTreeSet<&String> = self.assigned().into_iter().map(|it| &it.0).collect();
         topics.into_iter().cloned().collect()
     }
 }

@@ -3,14 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use barnabas_client::PeerAddress;
-use barnabas_client::cluster::{FetchOptions, FetchedBatches};
 use barnabas_wire::api::fetch::PartitionData;
 use futures::future::join_all;
 use tokio::time::{Instant, timeout};
 
-use super::{Cluster, EARLIEST, Isolation, Partition};
-use crate::error::Result;
+use crate::PeerAddress;
+use crate::cluster::error::Result;
+use crate::cluster::{Client, EARLIEST, FetchOptions, FetchedBatches, Isolation, Partition};
 
 /// How long a leader may take to return all ages.
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(3);
@@ -37,10 +36,10 @@ enum FirstRecord {
     From(i64),
 }
 
-impl Cluster {
+impl Client {
     /// Returns the age in seconds of the first record at or after each offset, where available.
     /// Leaders that time out are added to `slow` and skipped in later calls.
-    pub(crate) async fn ages(
+    pub(super) async fn ages(
         &self,
         unread: PartitionValues,
         slow: &mut BTreeSet<i32>,
@@ -173,8 +172,9 @@ mod tests {
     use futures::future::BoxFuture;
     use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex};
 
-    use super::super::tests::metadata_response;
     use super::*;
+    use crate::cluster::ClientConfig;
+    use crate::cluster::metadata::tests::response as metadata_response;
 
     /// The log start offset.
     const START: i64 = 5;
@@ -314,7 +314,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn hung_leader_times_out_once_without_affecting_others() {
-        let cluster = Cluster::plaintext(Arc::new(Brokers), &["b1:9092".to_owned()]).unwrap();
+        let config = ClientConfig::new("test", vec![("b1".to_owned(), 9092)]);
+        let cluster = Client::new(Arc::new(Brokers), config);
         let unread: PartitionValues = (0..3).map(|index| (("t".to_owned(), index), 2)).collect();
         let expected = PartitionValues::from([(("t".to_owned(), 0), 8), (("t".to_owned(), 2), 8)]);
         let mut slow = BTreeSet::new();
