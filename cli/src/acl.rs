@@ -8,14 +8,13 @@ pub(crate) use self::binding::{Acl, Filter};
 use barnabas_crds::cluster::{METADATA_VERSION, MetadataVersion};
 use barnabas_security::acl::{Host, is_range};
 use barnabas_security::oauth_group;
-use barnabas_wire::api::CreateAclsRequest;
 use clap::{ArgGroup, Args, Subcommand};
 use serde_json::json;
 
 use self::pattern::{MATCH, OPERATIONS, Pattern, name_of};
 use crate::changes::Changes;
 use crate::cluster::Cluster;
-use crate::error::{Error, Rejection, Result};
+use crate::error::{Error, Result};
 use crate::feature;
 use crate::output::{Report, Table};
 use crate::text::printable;
@@ -193,9 +192,8 @@ pub(crate) async fn create(
         return Ok(changes.report());
     }
     let creations = acls.iter().map(Acl::creation).collect();
-    let response = cluster.admin(CreateAclsRequest { creations }).await?;
-    for (acl, result) in acls.iter().zip(response.results) {
-        let created = Rejection::check(acl, result.error_code, result.error_message);
+    for (acl, result) in acls.iter().zip(cluster.create_acls(creations).await?) {
+        let created = result.map_err(|it| it.about(acl));
         if created.is_ok() && new.contains(&acl) {
             changes.undo(acl.undo_creation());
         }

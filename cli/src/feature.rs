@@ -1,9 +1,10 @@
 //! `barnabas feature`: cluster-wide feature levels (KIP-584).
 
+use barnabas_client::cluster::finalized_level;
 use barnabas_crds::cluster::{METADATA_VERSION, MetadataVersion};
 use barnabas_metadata::feature::{SAFE_DOWNGRADE, UNSAFE_DOWNGRADE};
 use barnabas_wire::api::update_features::FeatureUpdateKey;
-use barnabas_wire::api::{ApiVersionsRequest, ApiVersionsResponse, UpdateFeaturesRequest};
+use barnabas_wire::api::{ApiVersionsResponse, UpdateFeaturesRequest};
 use clap::Subcommand;
 use serde_json::json;
 
@@ -62,30 +63,19 @@ pub(crate) async fn run(cluster: &Cluster, command: &FeatureCommand) -> Result<R
 
 /// Returns the finalized level of a feature, or 0 if it is disabled or unknown.
 pub(crate) async fn level(cluster: &Cluster, name: &str) -> Result<i16> {
-    Ok(finalized(&describe(cluster).await?, name))
+    Ok(finalized_level(&describe(cluster).await?, name))
 }
 
 async fn describe(cluster: &Cluster) -> Result<ApiVersionsResponse> {
-    let request = ApiVersionsRequest {
-        client_software_name: "barnabas".to_owned(),
-        client_software_version: env!("CARGO_PKG_VERSION").to_owned(),
-        ..ApiVersionsRequest::default()
-    };
-    let mut response = cluster.admin(request).await?;
-    Rejection::check("features", response.error_code, None)?;
+    let mut response = cluster.api_versions().await?;
     response.supported_features.sort_by(|a, b| a.name.cmp(&b.name));
     Ok(response)
-}
-
-fn finalized(features: &ApiVersionsResponse, name: &str) -> i16 {
-    let feature = features.finalized_features.iter().find(|it| it.name == name);
-    feature.map_or(0, |it| it.max_version_level)
 }
 
 fn list(features: &ApiVersionsResponse) -> Report {
     let mut table = Table::new(&["name", "level", "maxLevel", "version"]);
     for feature in &features.supported_features {
-        let level = finalized(features, &feature.name);
+        let level = finalized_level(features, &feature.name);
         let version = MetadataVersion::from_level(level).map(MetadataVersion::name);
         let version = version.filter(|_| feature.name == METADATA_VERSION);
         table.push([json!(feature.name), json!(level), json!(feature.max_version), json!(version)]);
@@ -106,7 +96,7 @@ fn downgrade(
         let text = format!("feature {name} not found{hint}: see `barnabas feature list`");
         return Err(Error::NotFound(text));
     }
-    let level = finalized(features, name);
+    let level = finalized_level(features, name);
     if update.max_version_level > level {
         let text = format!("{name} is at level {level}: raise it with `barnabas feature upgrade`");
         return Err(Error::Usage(text));

@@ -7,11 +7,11 @@ mod trim;
 
 use std::collections::BTreeMap;
 
+use barnabas_client::cluster::creatable_topic;
 use barnabas_wire::ErrorCode;
+use barnabas_wire::api::DeleteTopicsRequest;
 use barnabas_wire::api::create_partitions::CreatePartitionsTopic;
-use barnabas_wire::api::create_topics::{CreatableTopic, CreatableTopicConfig};
 use barnabas_wire::api::metadata::MetadataResponseTopic;
-use barnabas_wire::api::{CreatePartitionsRequest, CreateTopicsRequest, DeleteTopicsRequest};
 use clap::{Args, Subcommand};
 use serde_json::json;
 
@@ -245,34 +245,21 @@ fn partitions(
 }
 
 async fn create_topics(cluster: &Cluster, create: &Create) -> Result<Report> {
-    let config = |(name, value): &(String, String)| CreatableTopicConfig {
-        name: name.clone(),
-        value: Some(value.clone()),
-    };
-    let topic = |name: &String| CreatableTopic {
-        name: name.clone(),
-        num_partitions: create.partitions,
-        replication_factor: create.replicas,
-        assignments: Vec::new(),
-        configs: create.set.iter().map(config).collect(),
-        ..CreatableTopic::default()
-    };
-    let request = CreateTopicsRequest {
-        topics: create.topics.iter().map(topic).collect(),
-        timeout_ms: OPERATION_TIMEOUT_MS,
-        validate_only: create.dry_run,
-    };
+    let topics = create.topics.iter().map(|name| {
+        let configs = create.set.iter().map(|(name, value)| (name, value));
+        creatable_topic(name, create.partitions, create.replicas, configs)
+    });
     let mut changes = Changes::new("created", create.dry_run);
     let mut new = Vec::new();
-    for topic in cluster.admin(request).await?.topics {
-        if create.if_not_exists && topic.error_code == ErrorCode::TOPIC_ALREADY_EXISTS {
-            changes.skip(&topic.name, "already exists");
+    for (name, created) in cluster.create_topics(topics.collect(), create.dry_run).await? {
+        let code = created.as_ref().err().map(|it| it.code);
+        if create.if_not_exists && code == Some(ErrorCode::TOPIC_ALREADY_EXISTS) {
+            changes.skip(&name, "already exists");
             continue;
         }
-        let created = Rejection::check(&topic.name, topic.error_code, topic.error_message);
-        changes.record(&topic.name, created.map_err(Error::from));
-        if topic.error_code.is_none() && !create.dry_run {
-            new.push(topic.name);
+        changes.record(&name, created.map(drop).map_err(Error::from));
+        if code.is_none() && !create.dry_run {
+            new.push(name);
         }
     }
     if !new.is_empty() {
@@ -362,13 +349,8 @@ async fn add_partitions(
     validate_only: bool,
 ) -> Result<()> {
     let topic = CreatePartitionsTopic { name: name.to_owned(), count, assignments: None };
-    let request = CreatePartitionsRequest {
-        topics: vec![topic],
-        timeout_ms: OPERATION_TIMEOUT_MS,
-        validate_only,
-    };
-    for result in cluster.admin(request).await?.results {
-        Rejection::check(name, result.error_code, result.error_message)?;
+    for (_, result) in cluster.create_partitions(vec![topic], validate_only).await? {
+        result?;
     }
     Ok(())
 }

@@ -11,8 +11,7 @@ use barnabas_wire::SecretBytes;
 use barnabas_wire::api::alter_user_scram_credentials::{
     ScramCredentialDeletion, ScramCredentialUpsertion,
 };
-use barnabas_wire::api::describe_user_scram_credentials::{CredentialInfo, UserName};
-use barnabas_wire::api::{AlterUserScramCredentialsRequest, DescribeUserScramCredentialsRequest};
+use barnabas_wire::api::describe_user_scram_credentials::CredentialInfo;
 use clap::{Args, Subcommand, ValueEnum};
 use serde_json::json;
 
@@ -20,7 +19,7 @@ use crate::acl::Filter;
 use crate::changes::Changes;
 use crate::cluster::Cluster;
 use crate::connection::ConnectionArguments;
-use crate::error::{Error, Rejection, Result};
+use crate::error::{Error, Result};
 use crate::manifest::{ManifestCluster, document};
 use crate::output::{Report, Table};
 use crate::properties::{Properties, from_password};
@@ -182,32 +181,22 @@ fn not_found(user: &str) -> Error {
 
 /// Lists all users, or `only` one.
 pub(crate) async fn list(cluster: &Cluster, only: Option<&str>) -> Result<Report> {
-    let response = cluster.admin(DescribeUserScramCredentialsRequest { users: None }).await?;
-    Rejection::check("failed to list users", response.error_code, response.error_message)?;
+    let users =
+        cluster.scram_credentials(&[]).await.map_err(|it| it.about("failed to list users"))?;
     let mut table = Table::new(&["name", "mechanisms"]);
-    for user in response.results.iter().filter(|it| only.is_none_or(|name| name == it.user)) {
-        let mechanisms = user.credential_infos.iter();
+    for (user, credentials) in users.iter().filter(|it| only.is_none_or(|name| name == it.0)) {
+        let mechanisms = credentials.iter();
         let mechanisms = mechanisms.filter_map(|info| ScramMechanism::from_id(info.mechanism));
         let mechanisms: Vec<&str> = mechanisms.map(ScramMechanism::name).collect();
-        table.push([json!(user.user), json!(mechanisms)]);
+        table.push([json!(user), json!(mechanisms)]);
     }
     Ok(Report::from_table("users", table))
 }
 
 /// Returns a user's SCRAM credentials; empty if the user does not exist.
 async fn credentials(cluster: &Cluster, user: &str) -> Result<Vec<CredentialInfo>> {
-    let users = Some(vec![UserName { name: user.to_owned() }]);
-    let response = cluster.admin(DescribeUserScramCredentialsRequest { users }).await?;
-    Rejection::check(user, response.error_code, response.error_message)?;
-    let mut found = Vec::new();
-    for result in response.results {
-        match Rejection::check(user, result.error_code, result.error_message) {
-            Ok(()) => found.extend(result.credential_infos),
-            Err(rejection) if rejection.is_not_found() => {}
-            Err(rejection) => return Err(rejection.into()),
-        }
-    }
-    Ok(found)
+    let found = cluster.scram_credentials(&[user.to_owned()]).await.map_err(|it| it.about(user))?;
+    Ok(found.into_iter().flat_map(|(_, credentials)| credentials).collect())
 }
 
 /// Sets a password and deletes the user's credentials for other mechanisms.
@@ -267,20 +256,8 @@ fn other_credentials(
 /// Deletes one credential.
 pub(crate) async fn delete_credential(cluster: &Cluster, user: &str, mechanism: i8) -> Result<()> {
     let deletions = vec![ScramCredentialDeletion { name: user.to_owned(), mechanism }];
-    let upsertions = Vec::new();
-    alter(cluster, user, AlterUserScramCredentialsRequest { deletions, upsertions }).await
-}
-
-/// Alters one credential. Brokers reject a request that alters the same user twice.
-async fn alter(
-    cluster: &Cluster,
-    user: &str,
-    request: AlterUserScramCredentialsRequest,
-) -> Result<()> {
-    for result in cluster.admin(request).await?.results {
-        Rejection::check(user, result.error_code, result.error_message)?;
-    }
-    Ok(())
+    let outcomes = cluster.alter_scram_credentials(Vec::new(), deletions).await?;
+    Ok(outcomes.into_iter().try_for_each(|(_, result)| result)?)
 }
 
 /// Stores a salted and hashed password. The plaintext is never sent to the brokers.
@@ -301,8 +278,8 @@ pub(crate) async fn set_credential(
         salt: SecretBytes(salt.into()),
         salted_password: SecretBytes(salted.into()),
     }];
-    let deletions = Vec::new();
-    alter(cluster, user, AlterUserScramCredentialsRequest { deletions, upsertions }).await
+    let outcomes = cluster.alter_scram_credentials(upsertions, Vec::new()).await?;
+    Ok(outcomes.into_iter().try_for_each(|(_, result)| result)?)
 }
 
 /// Reads a password from the first line of `input`.

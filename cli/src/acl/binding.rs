@@ -2,9 +2,9 @@
 
 use std::fmt::{self, Display, Formatter};
 
+use barnabas_wire::api::DeleteAclsRequest;
 use barnabas_wire::api::create_acls::AclCreation;
 use barnabas_wire::api::delete_acls::DeleteAclsFilter;
-use barnabas_wire::api::{DeleteAclsRequest, DescribeAclsRequest};
 
 use super::pattern::{ANY, LITERAL, OPERATIONS, Pattern, name_of};
 use crate::cluster::Cluster;
@@ -92,20 +92,8 @@ impl Display for Acl {
 
 impl Filter {
     pub(crate) async fn find(&self, cluster: &Cluster) -> Result<Vec<Acl>> {
-        let filter = self.encode();
-        let request = DescribeAclsRequest {
-            resource_type_filter: filter.resource_type_filter,
-            resource_name_filter: filter.resource_name_filter,
-            pattern_type_filter: filter.pattern_type_filter,
-            principal_filter: filter.principal_filter,
-            host_filter: filter.host_filter,
-            operation: filter.operation,
-            permission_type: filter.permission_type,
-        };
-        let response = cluster.admin(request).await?;
-        Rejection::check("ACLs", response.error_code, response.error_message)?;
         let mut found = Vec::new();
-        for resource in response.resources {
+        for resource in cluster.describe_acls(self.encode()).await? {
             let (resource_type, pattern_type) = (resource.resource_type, resource.pattern_type);
             let on = Pattern { resource_type, name: resource.resource_name, pattern_type };
             found.extend(resource.acls.into_iter().map(|it| Acl {

@@ -2,16 +2,14 @@
 
 use std::fmt::{self, Display, Formatter};
 
-use barnabas_client::cluster::config_operation;
-use barnabas_wire::api::describe_configs::{
-    DescribeConfigsResource, DescribeConfigsResourceResult,
-};
-use barnabas_wire::api::incremental_alter_configs::{AlterConfigsResource, AlterableConfig};
-use barnabas_wire::api::{DescribeConfigsRequest, IncrementalAlterConfigsRequest};
+use barnabas_client::cluster::{ConfigQuery, config_operation};
+use barnabas_metadata::image::ConfigResourceType;
+use barnabas_wire::api::describe_configs::DescribeConfigsResourceResult;
+use barnabas_wire::api::incremental_alter_configs::AlterableConfig;
 use clap::ValueEnum;
 
 use super::Cluster;
-use crate::error::{Error, Rejection, Result};
+use crate::error::{Error, Result};
 
 /// A config resource type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -41,12 +39,11 @@ pub(crate) struct ConfigChange {
 }
 
 impl ResourceKind {
-    /// `ConfigResource.Type`.
-    fn code(self) -> i8 {
+    fn resource_type(self) -> ConfigResourceType {
         match self {
-            Self::Topic => 2,
-            Self::Broker => 4,
-            Self::Group => 32,
+            Self::Topic => ConfigResourceType::Topic,
+            Self::Broker => ConfigResourceType::Broker,
+            Self::Group => ConfigResourceType::Group,
         }
     }
 }
@@ -97,24 +94,10 @@ impl Cluster {
         &self,
         target: &Resource,
     ) -> Result<Vec<DescribeConfigsResourceResult>> {
-        let resource = DescribeConfigsResource {
-            resource_type: target.kind.code(),
-            resource_name: target.wire_name(),
-            configuration_keys: None,
-        };
-        let request = DescribeConfigsRequest {
-            resources: vec![resource],
-            ..DescribeConfigsRequest::default()
-        };
         target.validate_broker_id()?;
-        let response = self.admin(request).await?;
-        let mut configs = Vec::new();
-        for result in response.results {
-            Rejection::check(target, result.error_code, result.error_message)?;
-            configs.extend(result.configs);
-        }
-        configs.sort_by(|a, b| a.name.cmp(&b.name));
-        Ok(configs)
+        let names = [target.wire_name()];
+        let query = ConfigQuery::new(target.kind.resource_type(), &names);
+        Ok(self.sorted_configs(query).await.map_err(|it| it.about(target))?)
     }
 
     /// Alters configs, or only validates the change if `dry_run` is set.
@@ -124,17 +107,12 @@ impl Cluster {
         change: &ConfigChange,
         dry_run: bool,
     ) -> Result<()> {
-        let resource = AlterConfigsResource {
-            resource_type: target.kind.code(),
-            resource_name: target.wire_name(),
-            configs: change.operations(),
-        };
-        let request =
-            IncrementalAlterConfigsRequest { resources: vec![resource], validate_only: dry_run };
         target.validate_broker_id()?;
-        let response = self.admin(request).await?;
-        for result in response.responses {
-            Rejection::check(target, result.error_code, result.error_message)?;
+        let changes = vec![(target.wire_name(), change.operations())];
+        for (_, result) in
+            self.alter_configs(target.kind.resource_type().value(), changes, dry_run).await?
+        {
+            result.map_err(|it| it.about(target))?;
         }
         Ok(())
     }

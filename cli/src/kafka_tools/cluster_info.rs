@@ -3,9 +3,9 @@
 use barnabas_client::PeerAddress;
 use barnabas_client::cluster::metadata_request;
 use barnabas_wire::ApiKey;
+use barnabas_wire::api::ApiVersionsRequest;
 use barnabas_wire::api::api_versions::ApiVersion;
-use barnabas_wire::api::describe_quorum::{ReplicaState, RequestPartitionData, RequestTopicData};
-use barnabas_wire::api::{ApiVersionsRequest, DescribeQuorumRequest};
+use barnabas_wire::api::describe_quorum::ReplicaState;
 use clap::{Args, Subcommand};
 use futures::future::join_all;
 
@@ -51,13 +51,8 @@ impl ClusterCommand {
 impl Quorum {
     pub(super) async fn run(&self) -> Result<Report> {
         let cluster = self.connection.connect().await?;
-        let partitions = vec![RequestPartitionData { partition_index: 0 }];
-        let topics = vec![RequestTopicData { topic_name: "__cluster_metadata".into(), partitions }];
-        let response = cluster.admin(DescribeQuorumRequest { topics }).await?;
-        Rejection::check("quorum", response.error_code, response.error_message)?;
-        let quorum = response.topics.into_iter().flat_map(|topic| topic.partitions).next();
+        let quorum = cluster.describe_quorum().await?;
         let quorum = quorum.ok_or_else(|| Error::Failed("the broker reports no quorum".into()))?;
-        Rejection::check("quorum", quorum.error_code, quorum.error_message)?;
         let ids = |nodes: &[ReplicaState]| {
             format!("{:?}", nodes.iter().map(|node| node.replica_id).collect::<Vec<_>>())
         };

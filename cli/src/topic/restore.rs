@@ -2,15 +2,15 @@
 
 use std::time::Duration;
 
+use barnabas_client::cluster::creatable_topic;
 use barnabas_wire::ErrorCode;
-use barnabas_wire::api::CreateTopicsRequest;
-use barnabas_wire::api::create_topics::{CreatableTopic, CreatableTopicConfig};
+use barnabas_wire::api::create_topics::CreatableTopic;
 use clap::Args;
 use tokio::time::{sleep, timeout};
 
 use crate::assignment;
 use crate::changes::Changes;
-use crate::cluster::{Cluster, OPERATION_TIMEOUT_MS};
+use crate::cluster::Cluster;
 use crate::error::{Error, Rejection, Result};
 use crate::output::Report;
 use crate::text::printable;
@@ -44,10 +44,9 @@ pub(crate) struct Restore {
 pub(super) async fn run(cluster: &Cluster, restore: &Restore) -> Result<Report> {
     let name = restore.to.as_ref().unwrap_or(&restore.topic);
     let mut warnings = Vec::new();
-    for topic in cluster.admin(request(restore, name)).await?.topics {
-        // The message of a successful restore names stale partitions.
-        warnings.extend(topic.error_message.as_deref().filter(|it| !it.is_empty()).map(printable));
-        Rejection::check(&topic.name, topic.error_code, topic.error_message).map_err(explain)?;
+    for (_, topic) in cluster.create_topics(vec![creatable(restore, name)], restore.dry_run).await?
+    {
+        warnings.extend(topic.map_err(explain)?.warning.as_deref().map(printable));
     }
     let is_done = restore.dry_run || timeout(LOAD_TIMEOUT, loaded(cluster, name)).await.is_ok();
     let mut changes = Changes::new(if is_done { "restored" } else { "loading" }, restore.dry_run);
@@ -57,25 +56,15 @@ pub(super) async fn run(cluster: &Cluster, restore: &Restore) -> Result<Report> 
     Ok(report)
 }
 
-fn request(restore: &Restore, name: &str) -> CreateTopicsRequest {
-    let config = |(name, value): &(String, String)| CreatableTopicConfig {
-        name: name.clone(),
-        value: Some(value.clone()),
+fn creatable(restore: &Restore, name: &str) -> CreatableTopic {
+    let restore_from = match restore.generation {
+        Some(generation) => format!("{}@{generation}", restore.topic),
+        None => restore.topic.clone(),
     };
-    let topic = CreatableTopic {
-        name: name.to_owned(),
-        // A broker without restores must not create an empty topic.
-        num_partitions: 0,
-        replication_factor: restore.replicas.unwrap_or(-1),
-        assignments: Vec::new(),
-        configs: restore.set.iter().map(config).collect(),
-        restore_from: match restore.generation {
-            Some(generation) => format!("{}@{generation}", restore.topic),
-            None => restore.topic.clone(),
-        },
-    };
-    let (timeout_ms, validate_only) = (OPERATION_TIMEOUT_MS, restore.dry_run);
-    CreateTopicsRequest { topics: vec![topic], timeout_ms, validate_only }
+    let configs = restore.set.iter().map(|(name, value)| (name, value));
+    // With no partitions, a broker without restores does not create an empty topic.
+    let topic = creatable_topic(name, 0, restore.replicas.unwrap_or(-1), configs);
+    CreatableTopic { restore_from, ..topic }
 }
 
 /// The general hints for these codes do not apply to a restore.

@@ -6,18 +6,16 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use barnabas_client::PeerAddress;
-use barnabas_client::cluster::{AdminRequest, Client, config_operation, metadata_request};
-use barnabas_wire::api::create_partitions::{
-    CreatePartitionsAssignment, CreatePartitionsRequest, CreatePartitionsTopic,
+use barnabas_client::cluster::{
+    AdminRequest, Client, ConfigQuery, Outcomes, config_operation, creatable_topic,
+    metadata_request,
 };
-use barnabas_wire::api::create_topics::{
-    CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig, CreateTopicsRequest,
-};
+use barnabas_metadata::config::ConfigSource;
+use barnabas_metadata::image::ConfigResourceType;
+use barnabas_wire::api::create_partitions::{CreatePartitionsAssignment, CreatePartitionsTopic};
+use barnabas_wire::api::create_topics::{CreatableReplicaAssignment, CreatableTopic};
 use barnabas_wire::api::delete_topics::{DeleteTopicState, DeleteTopicsRequest};
-use barnabas_wire::api::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
-use barnabas_wire::api::incremental_alter_configs::{
-    AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
-};
+use barnabas_wire::api::incremental_alter_configs::AlterableConfig;
 use barnabas_wire::api::metadata::MetadataResponseTopic;
 use barnabas_wire::{ErrorCode, Request, Uuid};
 use tokio::time::Instant;
@@ -31,10 +29,6 @@ use crate::poison::Unpoisoned;
 
 /// The broker-side timeout of requests that change the cluster.
 const OPERATION_TIMEOUT: Duration = Duration::from_secs(15);
-/// `ConfigResource.Type` of a topic.
-pub(super) const TOPIC: i8 = 2;
-/// `ConfigSource.DYNAMIC_TOPIC_CONFIG`: set on the topic itself.
-pub(super) const SET_ON_TOPIC: i8 = 1;
 
 /// The destination of requests for the connected broker, which a bootstrap-only client ignores.
 pub(super) static CONNECTED_BROKER: PeerAddress =
@@ -122,7 +116,8 @@ impl Admin {
     }
 
     pub(crate) fn with_dialer(bootstrap: &str, dialer: Arc<dyn BrokerDialer>) -> Self {
-        let client = Client::new(dialer.clone(), client_config(bootstrap));
+        let client = Client::new(dialer.clone(), client_config(bootstrap))
+            .with_operation_timeout_ms(operation_timeout_ms());
         Self { client, dialer, failing_since: Mutex::default(), unregistered: Mutex::default() }
     }
 
@@ -167,30 +162,24 @@ impl Admin {
 
     /// Returns the config overrides of the named topics.
     pub(crate) async fn configs(&self, names: &[String]) -> Result<ResultsByName<Configs>, Error> {
-        self.configs_of((TOPIC, SET_ON_TOPIC), names).await
+        self.configs_of(ConfigResourceType::Topic, ConfigSource::Topic, names).await
     }
 
     /// Returns the configs of the named resources whose `ConfigSource` is `source`.
     pub(super) async fn configs_of(
         &self,
-        (resource_type, source): (i8, i8),
+        resource_type: ConfigResourceType,
+        source: ConfigSource,
         names: &[String],
     ) -> Result<ResultsByName<Configs>, Error> {
-        let resource = |name: &String| DescribeConfigsResource {
-            resource_type,
-            resource_name: name.clone(),
-            configuration_keys: None,
-        };
-        let request = DescribeConfigsRequest {
-            resources: names.iter().map(resource).collect(),
-            ..DescribeConfigsRequest::default()
-        };
-        let response = self.send(request).await?;
-        let results = response.results.into_iter().map(|result| {
-            let status = ApiError::check(result.error_code, result.error_message);
-            let configs = result.configs.into_iter().filter(|c| c.config_source == source);
-            let configs = configs.map(|config| (config.name, config.value.unwrap_or_default()));
-            (result.resource_name, status.map(|()| configs.collect()))
+        let described =
+            self.client.describe_configs(ConfigQuery::new(resource_type, names)).await?;
+        let results = described.into_iter().map(|(name, result)| {
+            let configs = result.map_err(ApiError::from).map(|all| {
+                let set = all.into_iter().filter(|it| it.config_source == source.wire_value());
+                set.map(|it| (it.name, it.value.unwrap_or_default())).collect()
+            });
+            (name, configs)
         });
         Ok(only_requested(names, results).collect())
     }
@@ -200,17 +189,9 @@ impl Admin {
         &self,
         topics: &[NewTopic],
     ) -> Result<ResultsByName<Uuid>, Error> {
-        let request = CreateTopicsRequest {
-            topics: topics.iter().map(creatable).collect(),
-            timeout_ms: operation_timeout_ms(),
-            ..CreateTopicsRequest::default()
-        };
-        let response = self.send(request).await?;
-        let results = response.topics.into_iter().map(|topic| {
-            let status = ApiError::check(topic.error_code, topic.error_message);
-            (topic.name, status.map(|()| topic.topic_id))
-        });
-        Ok(results.collect())
+        let topics = topics.iter().map(creatable).collect();
+        let created = self.client.create_topics(topics, false).await?.into_iter();
+        Ok(by_name(created.map(|(name, result)| (name, result.map(|it| it.id))).collect()))
     }
 
     /// Deletes topics by ID, so that a recreated topic with the same name is kept.
@@ -248,17 +229,8 @@ impl Admin {
                 .get(name)
                 .map(|all| all.iter().map(|replicas| assigned(replicas)).collect()),
         };
-        let request = CreatePartitionsRequest {
-            topics: totals.iter().map(topic).collect(),
-            timeout_ms: operation_timeout_ms(),
-            ..CreatePartitionsRequest::default()
-        };
-        let response = self.send(request).await?;
-        let results = response
-            .results
-            .into_iter()
-            .map(|result| (result.name, ApiError::check(result.error_code, result.error_message)));
-        Ok(results.collect())
+        let topics = totals.iter().map(topic).collect();
+        Ok(by_name(self.client.create_partitions(topics, false).await?))
     }
 
     /// Alters topic configs incrementally.
@@ -266,7 +238,7 @@ impl Admin {
         &self,
         changes: &BTreeMap<String, ConfigChange>,
     ) -> Result<ResultsByName<()>, Error> {
-        self.alter_configs_of(TOPIC, changes).await
+        self.alter_configs_of(ConfigResourceType::Topic.value(), changes).await
     }
 
     /// Alters configs of `resource_type` incrementally.
@@ -275,21 +247,8 @@ impl Admin {
         resource_type: i8,
         changes: &BTreeMap<String, ConfigChange>,
     ) -> Result<ResultsByName<()>, Error> {
-        let resource = |(name, change): (&String, &ConfigChange)| AlterConfigsResource {
-            resource_type,
-            resource_name: name.clone(),
-            configs: change.iter().map(alterable).collect(),
-        };
-        let request = IncrementalAlterConfigsRequest {
-            resources: changes.iter().map(resource).collect(),
-            validate_only: false,
-        };
-        let response = self.send(request).await?;
-        let results = response.responses.into_iter().map(|result| {
-            let status = ApiError::check(result.error_code, result.error_message);
-            (result.resource_name, status)
-        });
-        Ok(results.collect())
+        let changes = changes.iter().map(|(name, it)| (name.clone(), operations(it))).collect();
+        Ok(by_name(self.client.alter_configs(resource_type, changes, false).await?))
     }
 
     /// Sends a request that concerns only the connected broker. See [`Self::for_broker`].
@@ -303,6 +262,24 @@ impl Admin {
     pub(super) async fn send<R: AdminRequest>(&self, request: R) -> Result<R::Response, Error> {
         Ok(Box::pin(self.client.admin(request)).await?)
     }
+}
+
+pub(super) fn by_name<T>(outcomes: Outcomes<T>) -> ResultsByName<T> {
+    outcomes.into_iter().map(|(name, result)| (name, result.map_err(ApiError::from))).collect()
+}
+
+/// Merges the results that have the same name, keeping the first rejection.
+pub(super) fn first_rejections(
+    results: impl Iterator<Item = (String, Result<(), ApiError>)>,
+) -> ResultsByName<()> {
+    let mut merged = ResultsByName::new();
+    for (name, result) in results {
+        let outcome = merged.entry(name).or_insert(Ok(()));
+        if outcome.is_ok() {
+            *outcome = result;
+        }
+    }
+    merged
 }
 
 /// Drops results for resources that were not requested.
@@ -328,23 +305,17 @@ fn topic_state(topic: MetadataResponseTopic) -> Option<(String, Result<TopicStat
     Some((name, Ok(TopicState { id, partitions, internal })))
 }
 
-pub(super) fn creatable(topic: &NewTopic) -> CreatableTopic {
-    let config = |(name, value): (&String, &String)| CreatableTopicConfig {
-        name: name.clone(),
-        value: Some(value.clone()),
-    };
+fn creatable(topic: &NewTopic) -> CreatableTopic {
     let replicas = |(partition_index, replicas): (i32, &Vec<i32>)| CreatableReplicaAssignment {
         partition_index,
         broker_ids: replicas.clone(),
     };
+    // An explicit assignment implies both counts.
+    let (partitions, factor) =
+        if topic.assignment.is_empty() { (topic.partitions, topic.replicas) } else { (-1, -1) };
     CreatableTopic {
-        name: topic.name.clone(),
-        // An explicit assignment implies both counts.
-        num_partitions: if topic.assignment.is_empty() { topic.partitions } else { -1 },
-        replication_factor: if topic.assignment.is_empty() { topic.replicas } else { -1 },
         assignments: (0..).zip(&topic.assignment).map(replicas).collect(),
-        configs: topic.configs.iter().map(config).collect(),
-        ..CreatableTopic::default()
+        ..creatable_topic(&topic.name, partitions, factor, &topic.configs)
     }
 }
 
@@ -352,8 +323,8 @@ fn assigned(replicas: &[i32]) -> CreatePartitionsAssignment {
     CreatePartitionsAssignment { broker_ids: replicas.to_vec() }
 }
 
-pub(super) fn alterable((name, value): (&String, &Option<String>)) -> AlterableConfig {
-    config_operation(name, value.as_deref())
+pub(super) fn operations(change: &ConfigChange) -> Vec<AlterableConfig> {
+    change.iter().map(|(name, value)| config_operation(name, value.as_deref())).collect()
 }
 
 pub(super) fn operation_timeout_ms() -> i32 {

@@ -2,26 +2,19 @@
 
 use std::collections::BTreeMap;
 
-use barnabas_client::cluster::metadata_request;
+use barnabas_client::cluster::{ConfigQuery, metadata_request};
+use barnabas_metadata::image::ConfigResourceType;
 use barnabas_wire::api::add_raft_voter::{AddRaftVoterRequest, Listener};
 use barnabas_wire::api::describe_cluster::DescribeClusterRequest;
-use barnabas_wire::api::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
-use barnabas_wire::api::describe_quorum::{
-    DescribeQuorumRequest, ReplicaState, RequestPartitionData, RequestTopicData,
-};
-use barnabas_wire::api::elect_leaders::{ElectLeadersRequest, TopicPartitions};
+use barnabas_wire::api::describe_quorum::ReplicaState;
 use barnabas_wire::api::remove_raft_voter::RemoveRaftVoterRequest;
 use barnabas_wire::api::unregister_broker::UnregisterBrokerRequest;
 use barnabas_wire::{ApiKey, Uuid};
 
-use super::admin::{TOPIC, only_requested, operation_timeout_ms};
-use super::config::api_versions_request;
+use super::admin::{only_requested, operation_timeout_ms};
 use super::partition::partitions_of;
 use super::{Admin, ApiError, Error, Partition};
 
-const METADATA_TOPIC: &str = "__cluster_metadata";
-/// `ElectionType.PREFERRED`.
-const PREFERRED: i8 = 0;
 /// The maximum number of topics per DescribeConfigs request, which bounds the response size.
 const CONFIGS_MAX: usize = 500;
 /// A node lags if it last caught up more than this many milliseconds ago. Healthy nodes fetch
@@ -66,8 +59,7 @@ impl Admin {
     /// Whether the brokers support TLS, which the first release does not. Inferred from the
     /// SaslHandshake API, because every release with TLS also supports SASL.
     pub(crate) async fn supports_tls(&self) -> Result<bool, Error> {
-        let response = self.send(api_versions_request()).await?;
-        response.error_code.ok().map_err(Error::Rejected)?;
+        let response = self.client.api_versions().await.map_err(Error::of_request)?;
         Ok(response.api_keys.iter().any(|api| api.api_key == ApiKey::SaslHandshake as i16))
     }
 
@@ -106,21 +98,16 @@ impl Admin {
         topics: &[String],
         config: &str,
     ) -> Result<BTreeMap<String, T>, Error> {
-        let mut found = BTreeMap::new();
+        let (keys, mut found) = ([config.to_owned()], BTreeMap::new());
         for names in topics.chunks(CONFIGS_MAX) {
-            let resource = |name: &String| DescribeConfigsResource {
-                resource_type: TOPIC,
-                resource_name: name.clone(),
-                configuration_keys: Some(vec![config.to_owned()]),
+            let query = ConfigQuery {
+                keys: Some(&keys),
+                ..ConfigQuery::new(ConfigResourceType::Topic, names)
             };
-            let request = DescribeConfigsRequest {
-                resources: names.iter().map(resource).collect(),
-                ..DescribeConfigsRequest::default()
-            };
-            let results = self.send(request).await?.results.into_iter();
-            let values = results.filter_map(|result| {
-                let value = result.configs.into_iter().next()?.value?;
-                Some((result.resource_name, value.parse().ok()?))
+            let results = self.client.describe_configs(query).await?.into_iter();
+            let values = results.filter_map(|(name, result)| {
+                let value = result.ok()?.into_iter().next()?.value?;
+                Some((name, value.parse().ok()?))
             });
             found.extend(only_requested(names, values));
         }
@@ -129,37 +116,16 @@ impl Admin {
 
     /// Describes the controller quorum. Fails if no controller is active.
     pub(crate) async fn quorum(&self) -> Result<Quorum, Error> {
-        let partition = RequestPartitionData { partition_index: 0 };
-        let topic =
-            RequestTopicData { topic_name: METADATA_TOPIC.to_owned(), partitions: vec![partition] };
-        let response = self.send(DescribeQuorumRequest { topics: vec![topic] }).await?;
-        response.error_code.ok().map_err(Error::Rejected)?;
-        let topic = response.topics.into_iter().next();
-        let Some(partition) = topic.and_then(|topic| topic.partitions.into_iter().next()) else {
-            return Ok(Quorum::default());
-        };
-        partition.error_code.ok().map_err(Error::Rejected)?;
-        Ok(quorum_of(partition.leader_id, &partition.current_voters, &partition.observers))
+        let quorum = self.client.describe_quorum().await.map_err(Error::of_request)?;
+        Ok(quorum.map_or_else(Quorum::default, |it| {
+            quorum_of(it.leader_id, &it.current_voters, &it.observers)
+        }))
     }
 
     /// Triggers preferred leader elections. Ignores per-partition errors, such as a preferred
     /// replica that is out of sync or already the leader.
     pub(crate) async fn elect_preferred(&self, partitions: &[(String, i32)]) -> Result<(), Error> {
-        let mut topics: BTreeMap<&String, Vec<i32>> = BTreeMap::new();
-        for (topic, index) in partitions {
-            topics.entry(topic).or_default().push(*index);
-        }
-        let topic = |(topic, partitions): (&String, Vec<i32>)| TopicPartitions {
-            topic: topic.clone(),
-            partitions,
-        };
-        let request = ElectLeadersRequest {
-            election_type: PREFERRED,
-            topic_partitions: Some(topics.into_iter().map(topic).collect()),
-            timeout_ms: operation_timeout_ms(),
-        };
-        let response = self.send(request).await?;
-        response.error_code.ok().map_err(Error::Rejected)
+        self.client.elect_leaders(partitions, false).await.map(drop).map_err(Error::of_request)
     }
 
     /// Makes a caught-up observer a voter.

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use barnabas_client::ResponseBudget;
 use barnabas_client::cluster::{ClientConfig, ConnectionMode};
-use barnabas_wire::api::ApiVersionsRequest;
 
 const CLIENT_ID: &str = "barnabas-operator";
 pub(super) const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -36,12 +35,4 @@ pub(super) fn client_config(bootstrap: &str) -> ClientConfig {
 pub(super) fn split_address(address: &str) -> Option<(String, u16)> {
     let (host, port) = address.rsplit_once(':')?;
     Some((host.trim_matches(['[', ']']).to_owned(), port.parse().ok()?))
-}
-
-pub(super) fn api_versions_request() -> ApiVersionsRequest {
-    ApiVersionsRequest {
-        client_software_name: CLIENT_ID.to_owned(),
-        client_software_version: env!("CARGO_PKG_VERSION").to_owned(),
-        ..ApiVersionsRequest::default()
-    }
 }

@@ -8,13 +8,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use barnabas_client::cluster::{Client, Partition};
+use barnabas_client::cluster::{Client, ConfigQuery, Partition};
 use barnabas_crds::mirror::NameFilter;
 use barnabas_crds::mirror::configs::{RETENTION, TopicConfigs, needed, portable, shortfalls};
-use barnabas_wire::api::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
+use barnabas_metadata::config::ConfigSource;
+use barnabas_metadata::image::ConfigResourceType;
 use tokio::time::timeout;
 
-use super::admin::{Admin, ConfigChange, NewTopic, SET_ON_TOPIC, TOPIC};
+use super::admin::{Admin, ConfigChange, NewTopic};
 use super::error::Error;
 
 const TOPICS_PER_REQUEST: usize = 200;
@@ -22,8 +23,8 @@ const TOPICS_PER_REQUEST: usize = 200;
 const SOURCE_TIMEOUT: Duration = Duration::from_secs(5);
 const POLICY: &str = "cleanup.policy";
 const VALUE_BYTES_MAX: usize = 64;
-/// The `ConfigSource`s of the dynamic configs of one broker, and of all.
-const SET_ON_BROKERS: [i8; 2] = [2, 3];
+const SET_ON_BROKERS: [ConfigSource; 2] =
+    [ConfigSource::DynamicBroker, ConfigSource::DynamicDefaultBroker];
 
 /// Selects topics by name.
 type TopicTest = Box<dyn Fn(&str) -> bool + Send + Sync>;
@@ -255,23 +256,17 @@ async fn describe(
     names: &[String],
     keys: Option<&[String]>,
 ) -> Result<Vec<Described>, Error> {
-    let mut request = DescribeConfigsRequest::default();
-    request.resources.extend(names.iter().map(|name| DescribeConfigsResource {
-        resource_type: TOPIC,
-        resource_name: name.clone(),
-        configuration_keys: keys.map(<[String]>::to_vec),
-    }));
-    let response = Box::pin(client.admin(request)).await?;
+    let query = ConfigQuery { keys, ..ConfigQuery::new(ConfigResourceType::Topic, names) };
     let mut all: BTreeMap<String, Described> = BTreeMap::new();
-    for result in response.results.into_iter().filter(|it| it.error_code.is_none()) {
-        let topic = all.entry(result.resource_name).or_default();
-        for config in result.configs {
+    for (name, result) in client.describe_configs(query).await? {
+        let topic = all.entry(name).or_default();
+        for config in result.unwrap_or_default() {
             let Some(value) = config.value.filter(|it| it.len() <= VALUE_BYTES_MAX) else {
                 continue;
             };
-            if config.config_source == SET_ON_TOPIC {
+            if config.config_source == ConfigSource::Topic.wire_value() {
                 topic.overrides.insert(config.name.clone(), value.clone());
-            } else if SET_ON_BROKERS.contains(&config.config_source) {
+            } else if SET_ON_BROKERS.map(ConfigSource::wire_value).contains(&config.config_source) {
                 topic.dynamic.insert(config.name.clone(), value.clone());
             }
             topic.effective.insert(config.name, value);

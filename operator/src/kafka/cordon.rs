@@ -1,11 +1,10 @@
 //! Cordons brokers, which excludes them from new replica assignments (KIP-1066).
 
+use barnabas_client::cluster::creatable_topic;
 use barnabas_crds::cluster::METADATA_VERSION;
 use barnabas_wire::ErrorCode;
-use barnabas_wire::api::create_topics::CreateTopicsRequest;
 
-use super::admin::{creatable, operation_timeout_ms};
-use super::{Admin, ApiError, ConfigChange, Configs, Error, NewTopic};
+use super::{Admin, ApiError, ConfigChange, Error};
 
 /// The config that lists a broker's cordoned log directories.
 const CORDONED: &str = "cordoned.log.dirs";
@@ -38,19 +37,9 @@ impl Admin {
         if self.finalized_level(METADATA_VERSION).await? < CORDONS_FROM {
             return Ok(true);
         }
-        let topic = NewTopic {
-            name: PROBE.to_owned(),
-            partitions: 1,
-            replicas: i16::try_from(brokers + 1).unwrap_or(i16::MAX),
-            configs: Configs::new(),
-            assignment: Vec::new(),
-        };
-        let request = CreateTopicsRequest {
-            topics: vec![creatable(&topic)],
-            timeout_ms: operation_timeout_ms(),
-            validate_only: true,
-        };
-        let results = self.send(request).await?.topics;
-        Ok(results.iter().any(|topic| topic.error_code == ErrorCode::INVALID_REPLICATION_FACTOR))
+        let topic = creatable_topic(PROBE, 1, i16::try_from(brokers + 1).unwrap_or(i16::MAX), []);
+        let results = self.client.create_topics(vec![topic], true).await?;
+        let mut rejections = results.into_iter().filter_map(|(_, result)| result.err());
+        Ok(rejections.any(|it| it.code == ErrorCode::INVALID_REPLICATION_FACTOR))
     }
 }

@@ -1,57 +1,41 @@
 //! Dynamic broker configs, cluster-wide or per broker.
 
-use std::collections::BTreeMap;
+use barnabas_client::cluster::ConfigQuery;
+use barnabas_metadata::config::ConfigSource;
+use barnabas_metadata::image::ConfigResourceType;
 
-use barnabas_wire::api::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
-use barnabas_wire::api::incremental_alter_configs::{
-    AlterConfigsResource, IncrementalAlterConfigsRequest,
-};
-
-use super::admin::{ConfigChange, Configs, alterable};
+use super::admin::{ConfigChange, Configs, operations};
 use super::{Admin, ApiError, Error};
 
 /// The config that keeps the client listeners of a restored cluster closed.
 pub(crate) const HOLD_LISTENERS: &str = "barnabas.restore.hold.listeners";
-/// `ConfigResource.Type` of a broker. An empty name selects the cluster-wide defaults.
-const BROKER: i8 = 4;
-/// `ConfigSource.DYNAMIC_BROKER_CONFIG`: set for one broker.
-const SET_FOR_BROKER: i8 = 2;
-/// `ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG`: set for all brokers.
-const SET_FOR_ALL: i8 = 3;
 
 impl Admin {
     /// Returns the cluster-wide dynamic defaults among `names`.
     pub(crate) async fn defaults(&self, names: &[&str]) -> Result<Configs, Error> {
-        self.broker_configs(String::new(), SET_FOR_ALL, names).await
+        self.broker_configs(String::new(), ConfigSource::DynamicDefaultBroker, names).await
     }
 
     /// Returns a broker's own dynamic configs among `names`. Other brokers reject the request.
     pub(crate) async fn overrides(&self, broker: i32, names: &[&str]) -> Result<Configs, Error> {
-        self.broker_configs(broker.to_string(), SET_FOR_BROKER, names).await
+        self.broker_configs(broker.to_string(), ConfigSource::DynamicBroker, names).await
     }
 
     async fn broker_configs(
         &self,
         resource_name: String,
-        source: i8,
+        source: ConfigSource,
         names: &[&str],
     ) -> Result<Configs, Error> {
-        let resource = DescribeConfigsResource {
-            resource_type: BROKER,
-            resource_name,
-            configuration_keys: Some(names.iter().map(|name| (*name).to_owned()).collect()),
+        let (resources, keys) =
+            ([resource_name], Vec::from_iter(names.iter().copied().map(str::to_owned)));
+        let query = ConfigQuery {
+            keys: Some(&keys),
+            ..ConfigQuery::new(ConfigResourceType::Broker, &resources)
         };
-        let request = DescribeConfigsRequest {
-            resources: vec![resource],
-            ..DescribeConfigsRequest::default()
-        };
-        let mut found = BTreeMap::new();
-        for result in self.send(request).await?.results {
-            result.error_code.ok().map_err(Error::Rejected)?;
-            let set = result.configs.into_iter().filter(|c| c.config_source == source);
-            found.extend(set.filter_map(|config| Some((config.name, config.value?))));
-        }
-        Ok(found)
+        let configs = self.client.sorted_configs(query).await.map_err(Error::of_request)?;
+        let set = configs.into_iter().filter(|it| it.config_source == source.wire_value());
+        Ok(set.filter_map(|it| Some((it.name, it.value?))).collect())
     }
 
     /// Alters the cluster-wide defaults incrementally.
@@ -68,18 +52,9 @@ impl Admin {
         brokers: impl Iterator<Item = String>,
         change: &ConfigChange,
     ) -> Result<Result<(), ApiError>, Error> {
-        let resource = |resource_name: String| AlterConfigsResource {
-            resource_type: BROKER,
-            resource_name,
-            configs: change.iter().map(alterable).collect(),
-        };
-        let resources = brokers.map(resource).collect();
-        let request = IncrementalAlterConfigsRequest { resources, validate_only: false };
-        let response = self.send(request).await?;
-        let results = response
-            .responses
-            .into_iter()
-            .map(|result| ApiError::check(result.error_code, result.error_message));
-        Ok(results.collect())
+        let changes = brokers.map(|name| (name, operations(change))).collect();
+        let results =
+            self.client.alter_configs(ConfigResourceType::Broker.value(), changes, false).await?;
+        Ok(results.into_iter().try_for_each(|(_, result)| result.map_err(ApiError::from)))
     }
 }

@@ -1,7 +1,7 @@
 //! Errors of admin requests.
 
 use barnabas_client::PeerError;
-use barnabas_client::cluster::ClientError;
+use barnabas_client::cluster::{ClientError, Rejection};
 use barnabas_wire::{ApiKey, ErrorCode, FrameError};
 
 /// The request failed as a whole, and its outcome is unknown. A retry may succeed.
@@ -26,6 +26,13 @@ pub(crate) enum Error {
     /// The response has a top-level error code.
     #[error("the broker rejected the request: {0}")]
     Rejected(ErrorCode),
+}
+
+impl Error {
+    /// Converts the failure of a typed admin request, whose rejection concerns the whole request.
+    pub(super) fn of_request(error: ClientError) -> Self {
+        error.code().map_or_else(|| error.into(), Self::Rejected)
+    }
 }
 
 impl From<ClientError> for Error {
@@ -54,6 +61,12 @@ pub(crate) struct ApiError {
     pub code: ErrorCode,
     /// The broker's error message, or an empty string.
     pub message: String,
+}
+
+impl From<Rejection> for ApiError {
+    fn from(rejection: Rejection) -> Self {
+        Self { code: rejection.code, message: rejection.message }
+    }
 }
 
 impl ApiError {

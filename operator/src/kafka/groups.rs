@@ -2,12 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use super::{Admin, ConfigChange, Configs, Error, ResultsByName};
+use barnabas_metadata::config::ConfigSource;
+use barnabas_metadata::image::ConfigResourceType;
 
-/// `ConfigResource.Type` of a group.
-const GROUP: i8 = 32;
-/// `ConfigSource.DYNAMIC_GROUP_CONFIG`: set on the group itself.
-const SET_ON_GROUP: i8 = 8;
+use super::{Admin, ConfigChange, Configs, Error, ResultsByName};
 
 impl Admin {
     /// Returns the config overrides of groups, which need not exist.
@@ -15,7 +13,7 @@ impl Admin {
         &self,
         ids: &[String],
     ) -> Result<ResultsByName<Configs>, Error> {
-        self.configs_of((GROUP, SET_ON_GROUP), ids).await
+        self.configs_of(ConfigResourceType::Group, ConfigSource::Group, ids).await
     }
 
     /// Alters group configs incrementally.
@@ -23,6 +21,6 @@ impl Admin {
         &self,
         changes: &BTreeMap<String, ConfigChange>,
     ) -> Result<ResultsByName<()>, Error> {
-        self.alter_configs_of(GROUP, changes).await
+        self.alter_configs_of(ConfigResourceType::Group.value(), changes).await
     }
 }

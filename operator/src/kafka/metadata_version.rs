@@ -2,6 +2,7 @@
 
 use std::ops::RangeInclusive;
 
+use barnabas_client::cluster::finalized_level;
 use barnabas_crds::cluster::{
     EXTENSIONS_FEATURE, Extensions, FormatVersion, METADATA_VERSION, MetadataVersion, SHARE_VERSION,
 };
@@ -10,7 +11,6 @@ use barnabas_wire::ErrorCode;
 use barnabas_wire::api::ApiVersionsResponse;
 use barnabas_wire::api::update_features::{FeatureUpdateKey, UpdateFeaturesRequest};
 
-use super::config::api_versions_request;
 use super::{Admin, ApiError, Error};
 
 /// The levels of a feature in a cluster.
@@ -31,10 +31,9 @@ impl Admin {
         &self,
         extensions: Option<Extensions>,
     ) -> Result<Option<[FeatureLevels; 3]>, Error> {
-        let response = self.send(api_versions_request()).await?;
-        response.error_code.ok().map_err(Error::Rejected)?;
+        let response = self.client.api_versions().await.map_err(Error::of_request)?;
         let is_supported = response.supported_features.iter().any(|it| it.name == METADATA_VERSION);
-        if !is_supported || finalized(&response, METADATA_VERSION) == 0 {
+        if !is_supported || finalized_level(&response, METADATA_VERSION) == 0 {
             return Ok(None);
         }
         let known = MetadataVersion::OLDEST.level()..=MetadataVersion::LATEST_PRODUCTION.level();
@@ -58,7 +57,7 @@ impl Admin {
         feature: &str,
         known: RangeInclusive<i16>,
     ) -> Result<FeatureLevels, Error> {
-        let current = finalized(response, feature);
+        let current = finalized_level(response, feature);
         let mut levels = FeatureLevels { current, supported: current, limit: None };
         let range = response.supported_features.iter().find(|it| it.name == feature);
         let highest = range.map_or(0, |it| it.max_version).min(*known.end());
@@ -111,9 +110,8 @@ impl Admin {
     }
 
     pub(super) async fn finalized_level(&self, feature: &str) -> Result<i16, Error> {
-        let response = self.send(api_versions_request()).await?;
-        response.error_code.ok().map_err(Error::Rejected)?;
-        Ok(finalized(&response, feature))
+        let response = self.client.api_versions().await.map_err(Error::of_request)?;
+        Ok(finalized_level(&response, feature))
     }
 
     async fn update_features(
@@ -135,11 +133,6 @@ impl Admin {
         let response = self.send(request).await?;
         Ok(ApiError::check(response.error_code, response.error_message))
     }
-}
-
-fn finalized(response: &ApiVersionsResponse, feature: &str) -> i16 {
-    let found = response.finalized_features.iter().find(|it| it.name == feature);
-    found.map_or(0, |it| it.max_version_level)
 }
 
 /// The levels to set atomically. Kafka 4.4 adds dead-letter queues, unless share groups are off.

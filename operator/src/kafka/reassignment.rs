@@ -2,15 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use barnabas_wire::ErrorCode;
-use barnabas_wire::api::alter_partition_reassignments::{
-    AlterPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,
-};
-use barnabas_wire::api::list_partition_reassignments::{
-    ListPartitionReassignmentsRequest, ListPartitionReassignmentsTopics, OngoingTopicReassignment,
-};
+use barnabas_client::cluster::ClientError;
+use barnabas_wire::api::list_partition_reassignments::OngoingTopicReassignment;
 
-use super::admin::operation_timeout_ms;
+use super::admin::{first_rejections, operation_timeout_ms};
 use super::{Admin, ApiError, Error, Partition, ResultsByName, TopicState};
 
 /// The topic configs that list the replicas throttled on leaders and on followers.
@@ -68,21 +63,11 @@ impl Admin {
         &self,
         partitions: Option<&BTreeMap<String, Vec<i32>>>,
     ) -> Result<Vec<OngoingTopicReassignment>, Error> {
-        let topic = |(name, indexes): (&String, &Vec<i32>)| ListPartitionReassignmentsTopics {
-            name: name.clone(),
-            partition_indexes: indexes.clone(),
-        };
-        let request = ListPartitionReassignmentsRequest {
-            timeout_ms: operation_timeout_ms(),
-            topics: partitions.map(|it| it.iter().map(topic).collect()),
-        };
-        let response = match self.send(request).await {
+        match self.client.reassignments(partitions, operation_timeout_ms()).await {
             // Brokers without this API have no reassignments.
-            Err(Error::Unsupported(_)) => return Ok(Vec::new()),
-            other => other?,
-        };
-        response.error_code.ok().map_err(Error::Rejected)?;
-        Ok(response.topics)
+            Err(ClientError::Unsupported { .. }) => Ok(Vec::new()),
+            listed => listed.map_err(Error::of_request),
+        }
     }
 
     /// Starts reassignments. Returns the first rejection for each topic.
@@ -90,30 +75,20 @@ impl Admin {
         &self,
         topics: &BTreeMap<String, Assignment>,
     ) -> Result<ResultsByName<()>, Error> {
-        let partition = |(index, replicas): (&i32, &Vec<i32>)| ReassignablePartition {
-            partition_index: *index,
-            replicas: Some(replicas.clone()),
-        };
-        let topic = |(name, assignment): (&String, &Assignment)| ReassignableTopic {
-            name: name.clone(),
-            partitions: assignment.iter().map(partition).collect(),
-        };
-        let request = AlterPartitionReassignmentsRequest {
-            timeout_ms: operation_timeout_ms(),
-            allow_replication_factor_change: true,
-            topics: topics.iter().map(topic).collect(),
-        };
-        let response = self.send(request).await?;
-        let top_level = ApiError::check(response.error_code, response.error_message);
-        if let Err(rejection) = top_level {
-            return Ok(topics.keys().map(|name| (name.clone(), Err(rejection.clone()))).collect());
+        let mut targets = Vec::new();
+        for (name, assignment) in topics {
+            targets.extend(
+                assignment.iter().map(|(index, it)| ((name.clone(), *index), Some(it.clone()))),
+            );
         }
-        let results = response.responses.into_iter().map(|topic| {
-            let rejected = topic.partitions.into_iter().find(|p| p.error_code != ErrorCode::NONE);
-            let rejected = rejected.map(|p| ApiError::check(p.error_code, p.error_message));
-            (topic.name, rejected.unwrap_or(Ok(())))
-        });
-        Ok(results.collect())
+        let outcomes = match self.client.reassign(&targets).await {
+            Err(ClientError::Rejected(rejection)) => {
+                let error = ApiError::from(rejection);
+                return Ok(topics.keys().map(|name| (name.clone(), Err(error.clone()))).collect());
+            }
+            outcomes => outcomes?.into_iter(),
+        };
+        Ok(first_rejections(outcomes.map(|((topic, _), it)| (topic, it.map_err(ApiError::from)))))
     }
 }
 

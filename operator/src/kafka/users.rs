@@ -4,27 +4,22 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use barnabas_client::cluster::ANY_ACL;
 use barnabas_security::oauth_group;
 use barnabas_security::sasl::ScramMechanism;
-use barnabas_wire::ErrorCode;
 use barnabas_wire::api::alter_client_quotas::{
     AlterClientQuotasRequest, EntityData, EntryData, OpData,
 };
 use barnabas_wire::api::alter_user_scram_credentials::{
-    AlterUserScramCredentialsRequest, ScramCredentialDeletion, ScramCredentialUpsertion,
+    ScramCredentialDeletion, ScramCredentialUpsertion,
 };
-use barnabas_wire::api::create_acls::{AclCreation, CreateAclsRequest};
+use barnabas_wire::api::create_acls::AclCreation;
 use barnabas_wire::api::delete_acls::{DeleteAclsFilter, DeleteAclsRequest};
-use barnabas_wire::api::describe_acls::DescribeAclsRequest;
 use barnabas_wire::api::describe_client_quotas::{ComponentData, DescribeClientQuotasRequest};
-use barnabas_wire::api::describe_user_scram_credentials::{
-    DescribeUserScramCredentialsRequest, UserName,
-};
 
+use super::admin::{by_name, first_rejections};
 use super::{Admin, ApiError, Error, ResultsByName};
 
-/// `ANY` of `ResourceType`, `PatternType`, `AclOperation` and `AclPermissionType`.
-const ANY: i8 = 1;
 /// `ResourceType.TOPIC`.
 const TOPIC: i8 = 2;
 /// `AclPermissionType.ALLOW`.
@@ -81,19 +76,10 @@ impl Admin {
         &self,
         user: Option<&str>,
     ) -> Result<BTreeMap<String, BTreeSet<AclEntry>>, Error> {
-        let request = DescribeAclsRequest {
-            resource_type_filter: ANY,
-            resource_name_filter: None,
-            pattern_type_filter: ANY,
-            principal_filter: user.map(principal),
-            host_filter: None,
-            operation: ANY,
-            permission_type: ANY,
-        };
-        let response = self.send(request).await?;
-        response.error_code.ok().map_err(Error::Rejected)?;
+        let filter = DeleteAclsFilter { principal_filter: user.map(principal), ..ANY_ACL };
+        let resources = self.client.describe_acls(filter).await.map_err(Error::of_request)?;
         let mut found: BTreeMap<String, BTreeSet<AclEntry>> = BTreeMap::new();
-        for resource in response.resources {
+        for resource in resources {
             for acl in resource.acls {
                 let Some(user) = user_name(&acl.principal) else { continue };
                 found.entry(user.to_owned()).or_default().insert(AclEntry {
@@ -123,10 +109,9 @@ impl Admin {
             operation: acl.operation,
             permission_type: acl.permission_type,
         };
-        let request = CreateAclsRequest { creations: acls.iter().map(creation).collect() };
-        let results = self.send(request).await?.results.into_iter();
-        let results = results.map(|it| ApiError::check(it.error_code, it.error_message));
-        Ok(by_user(acls, results))
+        let creations = acls.iter().map(creation).collect();
+        let results = self.client.create_acls(creations).await?.into_iter();
+        Ok(by_user(acls, results.map(|it| it.map_err(ApiError::from))))
     }
 
     /// Deletes exactly these ACLs. Returns the first rejection for each user.
@@ -155,33 +140,23 @@ impl Admin {
             // An empty list would select all users.
             return Ok(BTreeMap::new());
         }
-        let users = users.iter().map(|name| UserName { name: name.clone() }).collect();
-        self.describe_credentials(Some(users)).await
+        self.describe_credentials(users).await
     }
 
     /// Like [`Self::credentials`], for all users.
     pub(crate) async fn all_credentials(&self) -> Result<Iterations, Error> {
-        self.describe_credentials(None).await
+        self.describe_credentials(&[]).await
     }
 
-    async fn describe_credentials(
-        &self,
-        users: Option<Vec<UserName>>,
-    ) -> Result<Iterations, Error> {
-        let request = DescribeUserScramCredentialsRequest { users };
-        let response = self.send(request).await?;
-        response.error_code.ok().map_err(Error::Rejected)?;
+    async fn describe_credentials(&self, users: &[String]) -> Result<Iterations, Error> {
         let mut found = BTreeMap::new();
-        for result in response.results {
-            if result.error_code == ErrorCode::RESOURCE_NOT_FOUND {
-                continue;
-            }
-            result.error_code.ok().map_err(Error::Rejected)?;
-            let infos = result.credential_infos.into_iter();
-            let known = infos.filter_map(|info| {
+        for (user, infos) in
+            self.client.scram_credentials(users).await.map_err(Error::of_request)?
+        {
+            let known = infos.into_iter().filter_map(|info| {
                 Some((ScramMechanism::from_id(info.mechanism)?, info.iterations))
             });
-            found.insert(result.user, known.collect());
+            found.insert(user, known.collect());
         }
         Ok(found)
     }
@@ -191,11 +166,7 @@ impl Admin {
         &self,
         upsertions: Vec<ScramCredentialUpsertion>,
     ) -> Result<ResultsByName<()>, Error> {
-        self.alter_credentials(AlterUserScramCredentialsRequest {
-            deletions: Vec::new(),
-            upsertions,
-        })
-        .await
+        Ok(by_name(self.client.alter_scram_credentials(upsertions, Vec::new()).await?))
     }
 
     /// Removes the users' credentials for a mechanism.
@@ -208,20 +179,8 @@ impl Admin {
             name: name.clone(),
             mechanism: mechanism.id(),
         };
-        self.alter_credentials(AlterUserScramCredentialsRequest {
-            deletions: users.iter().map(deletion).collect(),
-            upsertions: Vec::new(),
-        })
-        .await
-    }
-
-    async fn alter_credentials(
-        &self,
-        request: AlterUserScramCredentialsRequest,
-    ) -> Result<ResultsByName<()>, Error> {
-        let results = self.send(request).await?.results.into_iter();
-        let outcome = results.map(|it| (it.user, ApiError::check(it.error_code, it.error_message)));
-        Ok(outcome.collect())
+        let deletions = users.iter().map(deletion).collect();
+        Ok(by_name(self.client.alter_scram_credentials(Vec::new(), deletions).await?))
     }
 
     /// Returns the user-level quotas of one user or all users.
@@ -295,12 +254,5 @@ fn by_user(
     acls: &[(String, AclEntry)],
     results: impl Iterator<Item = Result<(), ApiError>>,
 ) -> ResultsByName<()> {
-    let mut merged = ResultsByName::new();
-    for ((user, _), result) in acls.iter().zip(results) {
-        let outcome = merged.entry(user.clone()).or_insert(Ok(()));
-        if outcome.is_ok() {
-            *outcome = result;
-        }
-    }
-    merged
+    first_rejections(acls.iter().map(|(user, _)| user.clone()).zip(results))
 }

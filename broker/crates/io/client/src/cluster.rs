@@ -32,7 +32,10 @@ mod tests;
 mod usage;
 
 pub use aborted::AbortedFilter;
-pub use admin::{AdminRequest, Route, config_operation};
+pub use admin::{
+    ANY_ACL, AdminRequest, ConfigQuery, CreatedTopic, Outcomes, PartitionOutcomes, Route,
+    config_operation, creatable_topic, finalized_level,
+};
 pub use classic::ClassicMember;
 pub use client::Client;
 pub use config::{ClientConfig, ConnectionMode};

@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use barnabas_client::cluster::{
     Client, ClientError, EARLIEST, Health, Isolation, LATEST, Metadata, PROBE_TOPIC, Quorum,
-    Rejection, metadata_request,
+    metadata_request,
 };
 use barnabas_security::Operation;
+use barnabas_wire::api::list_partition_reassignments::OngoingTopicReassignment;
 use barnabas_wire::api::{
-    DescribeLogDirsRequest, DescribeLogDirsResponse, ListPartitionReassignmentsRequest,
-    ListPartitionReassignmentsResponse, MetadataRequest, MetadataResponse,
+    DescribeLogDirsRequest, DescribeLogDirsResponse, MetadataRequest, MetadataResponse,
 };
 use futures::future::{join, join_all, join3};
 use tokio::time::Instant;
@@ -35,7 +35,7 @@ pub(crate) struct Sampler {
 
 /// The responses that require Describe on the cluster.
 struct ClusterDetails {
-    moves: Result<ListPartitionReassignmentsResponse, String>,
+    moves: Result<Vec<OngoingTopicReassignment>, String>,
     log_dirs: Vec<(i32, DescribeLogDirsResponse)>,
 }
 
@@ -172,20 +172,12 @@ async fn details(client: &Client, metadata: &Metadata, quorum: &Quorum) -> Optio
     let moves = match quorum {
         // The request would block its connection, and fail the next probe of that broker.
         Quorum::Missing(_) => Err("There is no active controller.".to_owned()),
-        _ => match timed(moves(client)).await {
+        _ => match timed(client.reassignments(None, TIMEOUT.as_millis() as i32)).await {
             Err(error) if is_denied(&error) => return None,
             result => result.map_err(|error| error_text(&error)),
         },
     };
     Some(ClusterDetails { moves, log_dirs })
-}
-
-async fn moves(client: &Client) -> Result<ListPartitionReassignmentsResponse, ClientError> {
-    let timeout_ms = TIMEOUT.as_millis() as i32;
-    let response =
-        client.admin(ListPartitionReassignmentsRequest { timeout_ms, topics: None }).await?;
-    Rejection::check("cluster", response.error_code, response.error_message.clone())?;
-    Ok(response)
 }
 
 /// Formats `host:port`, with brackets around an IPv6 address.
@@ -260,8 +252,8 @@ fn add_sizes(snapshot: &mut Snapshot, responses: &[(i32, DescribeLogDirsResponse
     }
 }
 
-fn add_moves(snapshot: &mut Snapshot, response: ListPartitionReassignmentsResponse) {
-    for topic in response.topics {
+fn add_moves(snapshot: &mut Snapshot, topics: Vec<OngoingTopicReassignment>) {
+    for topic in topics {
         for moving in topic.partitions {
             if let Some(partition) = snapshot.partition_mut(&topic.name, moving.partition_index) {
                 partition.replicas = moving.replicas;

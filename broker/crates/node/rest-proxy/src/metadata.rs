@@ -3,20 +3,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use barnabas_client::cluster::{
-    Client, ClientError, EARLIEST, Isolation, LATEST, Metadata, Partition, Rejection,
+    Client, ClientError, ConfigQuery, EARLIEST, Isolation, LATEST, Metadata, Partition,
 };
 use barnabas_http_api::{ApiError, ApiResponse, Operation, Resource};
-use barnabas_wire::api::DescribeConfigsRequest;
-use barnabas_wire::api::describe_configs::DescribeConfigsResource;
+use barnabas_metadata::image::ConfigResourceType;
 use barnabas_wire::api::metadata::MetadataResponsePartition;
 use serde_json::{Value, json};
 
 use crate::context::Context;
 use crate::error::{Result, from_kafka};
 use crate::format::{JSON, V2};
-
-/// `ConfigResource.Type` of a topic.
-const TOPIC: i8 = 2;
 
 pub(crate) async fn brokers(ctx: Context<'_>) -> Result<ApiResponse> {
     Ok(ApiResponse::json(V2, &json!({"brokers": live_brokers(ctx).await?})))
@@ -33,16 +29,10 @@ pub(crate) async fn topic(ctx: Context<'_>, name: &str) -> Result<ApiResponse> {
     let partitions = describe_partitions(ctx, name).await?;
     let mut configs = BTreeMap::new();
     if ctx.caller.is_allowed_unaudited(Operation::DescribeConfigs, Resource::Topic(name)) {
-        let resources = vec![DescribeConfigsResource {
-            resource_type: TOPIC,
-            resource_name: name.to_owned(),
-            configuration_keys: None,
-        }];
-        let request = DescribeConfigsRequest { resources, ..Default::default() };
-        for result in ctx.session.control.admin(request).await.map_err(from_kafka)?.results {
-            Rejection::check(name, result.error_code, None).map_err(from_kafka)?;
-            configs.extend(result.configs.into_iter().map(|it| (it.name, it.value)));
-        }
+        let names = [name.to_owned()];
+        let query = ConfigQuery::new(ConfigResourceType::Topic, &names);
+        let found = ctx.session.control.sorted_configs(query).await.map_err(from_kafka)?;
+        configs.extend(found.into_iter().map(|it| (it.name, it.value)));
     }
     Ok(ApiResponse::json(V2, &json!({"name": name, "configs": configs, "partitions": partitions})))
 }

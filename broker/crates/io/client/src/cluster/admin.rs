@@ -1,25 +1,38 @@
 //! Admin requests, routed by their type.
+//!
+//! The typed methods in the submodules fail if a request is rejected as a whole, and otherwise
+//! return a result for each resource. They do not retry.
+
+mod configs;
+mod controllers;
+mod security;
+mod topics;
+
+pub use configs::{ConfigQuery, config_operation};
+pub(super) use configs::{alter_request, describe_request};
+pub use controllers::finalized_level;
+pub(super) use controllers::quorum_request;
+pub use security::ANY_ACL;
+pub use topics::{CreatedTopic, PartitionOutcomes, creatable_topic};
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use barnabas_wire::api::incremental_alter_configs::AlterableConfig;
-use barnabas_wire::{Request, VersionRange, api};
-use futures::future::join_all;
+use barnabas_metadata::image::ConfigResourceType;
+use barnabas_wire::{ErrorCode, Request, VersionRange, api};
+use futures::future::{BoxFuture, join_all};
 use tokio::time::timeout;
 
-use super::error::{ClientError, Result};
+use super::error::{ClientError, Rejection, Result};
 use super::{Client, ConnectionMode, Isolation, LATEST, Metadata, retry};
 use crate::PeerAddress;
 use crate::versions::stable_versions;
 
-/// `ConfigResource.Type` of a broker.
-const BROKER: i8 = 4;
-/// Values of `AlterConfigOp.OpType`.
-const SET: i8 = 0;
-const DELETE: i8 = 1;
 /// Short, so that a hung broker does not delay the results from the others.
 const LOG_DIRS_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// The result for each resource of a request, by name.
+pub type Outcomes<T = ()> = Vec<(String, Result<T, Rejection>)>;
 
 /// The destination of an admin request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -73,18 +86,19 @@ impl AdminRequest for api::IncrementalAlterConfigsRequest {
 
 /// Per-broker configs go to that broker. Requests are not split: the first broker is used.
 fn config_route<'a>(resources: impl Iterator<Item = (i8, &'a String)>) -> Route {
-    let mut brokers = resources.filter(|(resource_type, _)| *resource_type == BROKER);
+    let broker = ConfigResourceType::Broker.value();
+    let mut brokers = resources.filter(|(resource_type, _)| *resource_type == broker);
     brokers.find_map(|(_, name)| name.parse().ok()).map_or(Route::Any, Route::Broker)
 }
 
-/// Builds the operation that sets a config, or resets it to its default if `value` is `None`.
-#[must_use]
-pub fn config_operation(name: &str, value: Option<&str>) -> AlterableConfig {
-    AlterableConfig {
-        name: name.to_owned(),
-        config_operation: if value.is_some() { SET } else { DELETE },
-        value: value.map(str::to_owned),
-    }
+fn outcome<T>(
+    name: String,
+    code: ErrorCode,
+    message: Option<String>,
+    value: T,
+) -> (String, Result<T, Rejection>) {
+    let result = Rejection::check(&name, code, message).map(|()| value);
+    (name, result)
 }
 
 impl Client {
@@ -105,6 +119,11 @@ impl Client {
             Some(broker) => self.send_in(&broker, min, max, request).await,
             None => self.send_to_any(VersionRange { min, max }, request).await,
         }
+    }
+
+    /// Keeps the futures of the typed methods small.
+    fn boxed_admin<R: AdminRequest>(&self, request: R) -> BoxFuture<'_, Result<R::Response>> {
+        Box::pin(self.admin(request))
     }
 
     /// Returns `None` if the request goes to a bootstrap broker.

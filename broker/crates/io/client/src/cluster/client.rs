@@ -70,6 +70,13 @@ impl Client {
         }
     }
 
+    /// Overrides [`ClientConfig::operation_timeout_ms`].
+    #[must_use]
+    pub fn with_operation_timeout_ms(mut self, timeout_ms: i32) -> Self {
+        self.config.operation_timeout_ms = timeout_ms;
+        self
+    }
+
     /// The bootstrap addresses, in the order in which they are tried.
     #[must_use]
     pub fn bootstrap(&self) -> &[PeerAddress] {

@@ -21,7 +21,7 @@ pub struct ClientConfig {
     pub connect_timeout: Duration,
     /// The timeout for a response. Must exceed the other two timeouts.
     pub request_timeout: Duration,
-    /// The broker-side timeout in Produce and ListOffsets requests.
+    /// The broker-side timeout in Produce, ListOffsets and admin requests.
     pub operation_timeout_ms: i32,
     /// Limits the memory of responses. Without a budget, each may have up to 100 MiB.
     pub budget: Option<ResponseBudget>,

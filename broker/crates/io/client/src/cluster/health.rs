@@ -4,20 +4,18 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use barnabas_wire::api::describe_quorum::{RequestPartitionData, RequestTopicData};
-use barnabas_wire::api::{DescribeQuorumRequest, DescribeQuorumResponse};
+use barnabas_wire::api::DescribeQuorumResponse;
 use barnabas_wire::{ErrorCode, VersionRange};
 use futures::future::join_all;
 use tokio::time::timeout;
 
+use super::admin::quorum_request;
 use super::error::{ClientError, Rejection, Result};
 use super::{Client, Metadata, metadata_request};
 use crate::PeerAddress;
 
 const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 const QUORUM_VERSIONS: VersionRange = VersionRange { min: 0, max: 1 };
-/// The metadata log is partition 0 of this topic.
-const METADATA_TOPIC: &str = "__cluster_metadata";
 
 /// Describes the failure of a probe to the user.
 type Cause = fn(ClientError) -> String;
@@ -135,9 +133,7 @@ impl Client {
     }
 
     async fn probe_quorum(&self, broker: &PeerAddress) -> Result<DescribeQuorumResponse> {
-        let partitions = vec![RequestPartitionData { partition_index: 0 }];
-        let topics = vec![RequestTopicData { topic_name: METADATA_TOPIC.to_owned(), partitions }];
-        let request = DescribeQuorumRequest { topics };
+        let request = quorum_request();
         // Without a request timeout, later requests would queue behind this one.
         let response =
             self.send_with_timeout(broker, QUORUM_VERSIONS, request, PROBE_TIMEOUT).await?;

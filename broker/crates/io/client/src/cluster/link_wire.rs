@@ -15,7 +15,7 @@ use barnabas_wire::api::incremental_alter_configs::{
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use super::admin::config_operation;
+use super::admin::{alter_request, config_operation, describe_request};
 use super::error::{ClientError, Result};
 use super::tenants::{check_extension, no_result};
 
@@ -72,18 +72,19 @@ impl LinkCall {
     /// Encodes the call.
     #[must_use]
     pub fn request(&self) -> DescribeConfigsRequest {
-        let resource = DescribeConfigsResource {
-            resource_type: LINK_RESOURCE,
-            resource_name: String::new(),
-            configuration_keys: Some(split(self)),
-        };
-        DescribeConfigsRequest { resources: vec![resource], ..Default::default() }
+        describe_request(LINK_RESOURCE, &[String::new()], Some(&split(self)))
     }
 
     /// Decodes the resource of a [`LinkCall::request`].
     pub fn parse(resource: &DescribeConfigsResource) -> serde_json::Result<Self> {
         join(resource.configuration_keys.iter().flatten())
     }
+}
+
+/// Builds the request for a [`BACKUP_RESOURCE`].
+#[must_use]
+pub fn backup_request() -> DescribeConfigsRequest {
+    describe_request(BACKUP_RESOURCE, &[String::new()], None)
 }
 
 /// Encodes what a [`LinkCall`] returns.
@@ -109,12 +110,8 @@ pub fn parse_reply<T: DeserializeOwned>(mut response: DescribeConfigsResponse) -
 #[must_use]
 pub fn change_request(change: &LinkRequest) -> IncrementalAlterConfigsRequest {
     let entry = |(index, part): (usize, String)| config_operation(&index.to_string(), Some(&part));
-    let resource = AlterConfigsResource {
-        resource_type: LINK_RESOURCE,
-        resource_name: String::new(),
-        configs: split(change).into_iter().enumerate().map(entry).collect(),
-    };
-    IncrementalAlterConfigsRequest { resources: vec![resource], validate_only: false }
+    let configs = split(change).into_iter().enumerate().map(entry).collect();
+    alter_request(LINK_RESOURCE, vec![(String::new(), configs)])
 }
 
 /// Decodes the resource of a [`change_request`].

@@ -8,13 +8,9 @@ use barnabas_metadata::tenant::{
     DEFINITION_KEY, EXPECTED_KEY, TENANT_RESOURCE, Tenant, USER_OWNERS_RESOURCE, UserOwner,
 };
 use barnabas_wire::ErrorCode;
-use barnabas_wire::api::ApiVersionsRequest;
-use barnabas_wire::api::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
-use barnabas_wire::api::incremental_alter_configs::{
-    AlterConfigsResource, IncrementalAlterConfigsRequest,
-};
 use barnabas_wire::api::update_features::{FeatureUpdateKey, UpdateFeaturesRequest};
 
+use super::admin::{alter_request, describe_request};
 use super::error::{ClientError, Rejection, Result};
 use super::{Client, config_operation};
 
@@ -63,13 +59,7 @@ impl Client {
 
     /// The level of [`EXTENSIONS_FEATURE`], or `None` if the broker lacks the feature.
     pub async fn extensions_level(&self) -> Result<Option<i16>> {
-        let request = ApiVersionsRequest {
-            client_software_name: "barnabas".to_owned(),
-            client_software_version: env!("CARGO_PKG_VERSION").to_owned(),
-            ..ApiVersionsRequest::default()
-        };
-        let response = self.admin(request).await?;
-        Rejection::check(EXTENSIONS_FEATURE, response.error_code, None)?;
+        let response = self.api_versions().await.map_err(|it| it.about(EXTENSIONS_FEATURE))?;
         let is_known = response.supported_features.iter().any(|it| it.name == EXTENSIONS_FEATURE);
         let finalized = response.finalized_features.iter().find(|it| it.name == EXTENSIONS_FEATURE);
         Ok(finalized.map(|it| it.max_version_level).or(is_known.then_some(0)))
@@ -111,10 +101,8 @@ impl Client {
         name: &str,
         keys: &[String],
     ) -> Result<Vec<(String, String)>> {
-        let resource_name = name.to_owned();
-        let configuration_keys = (!keys.is_empty()).then(|| keys.to_vec());
-        let resource = DescribeConfigsResource { resource_type, resource_name, configuration_keys };
-        let request = DescribeConfigsRequest { resources: vec![resource], ..Default::default() };
+        let request =
+            describe_request(resource_type, &[name.to_owned()], (!keys.is_empty()).then_some(keys));
         let result = self.admin(request).await?.results.pop().ok_or_else(no_result)?;
         check(resource_type, name, result.error_code, result.error_message)?;
         Ok(result.configs.into_iter().map(|it| (it.name, it.value.unwrap_or_default())).collect())
@@ -127,9 +115,7 @@ impl Client {
         values: &[(&str, Option<&str>)],
     ) -> Result<()> {
         let configs = values.iter().map(|(key, value)| config_operation(key, *value)).collect();
-        let resource_name = name.to_owned();
-        let resources = vec![AlterConfigsResource { resource_type, resource_name, configs }];
-        let request = IncrementalAlterConfigsRequest { resources, validate_only: false };
+        let request = alter_request(resource_type, vec![(name.to_owned(), configs)]);
         let result = self.admin(request).await?.responses.pop().ok_or_else(no_result)?;
         check(resource_type, name, result.error_code, result.error_message)
     }

@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use barnabas_metadata::tenant::TENANT_USAGE_RESOURCE;
 use barnabas_metadata::usage::TenantUsage;
-use barnabas_wire::api::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
 use futures::future::join_all;
 use tokio::time::timeout;
 
+use super::admin::describe_request;
 use super::error::Result;
 use super::{Client, ConnectionMode};
 
@@ -19,12 +19,8 @@ impl Client {
     /// Returns the usage of one tenant, or of all that the caller may describe, sorted by name. The
     /// traffic of brokers that do not respond is omitted.
     pub async fn tenant_usage(&self, name: Option<&str>) -> Result<Vec<TenantUsage>> {
-        let resources = vec![DescribeConfigsResource {
-            resource_type: TENANT_USAGE_RESOURCE,
-            resource_name: name.unwrap_or_default().to_owned(),
-            configuration_keys: None,
-        }];
-        let request = DescribeConfigsRequest { resources, ..DescribeConfigsRequest::default() };
+        let name = name.unwrap_or_default();
+        let request = describe_request(TENANT_USAGE_RESOURCE, &[name.to_owned()], None);
         let mut entries: Vec<(String, String)> = Vec::new();
         if matches!(self.config.mode, ConnectionMode::PerBroker) {
             let metadata = self.metadata(Some(&[])).await?;
@@ -37,7 +33,6 @@ impl Client {
         }
         if entries.is_empty() {
             // Also yields the error if all brokers have rejected the request.
-            let name = name.unwrap_or_default();
             entries = self.describe_entries(TENANT_USAGE_RESOURCE, name, &[]).await?;
         }
         let mut tenants: BTreeMap<String, TenantUsage> = BTreeMap::new();

@@ -2,9 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use barnabas_client::cluster::{ClientError, Rejection};
-use barnabas_wire::api::CreateTopicsRequest;
-use barnabas_wire::api::create_topics::{CreatableTopic, CreatableTopicConfig};
+use barnabas_client::cluster::{ClientError, creatable_topic};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -68,25 +66,13 @@ impl NewTopic {
         check_topic_name(&self.name)
     }
 
-    fn request(&self, validate_only: bool) -> CreateTopicsRequest {
-        let configs = self.configs.clone().into_iter();
-        let configs = configs.map(|(name, it)| CreatableTopicConfig { name, value: Some(it) });
-        let topic = CreatableTopic {
-            name: self.name.clone(),
-            num_partitions: self.partitions.unwrap_or(-1),
-            replication_factor: self.replicas.unwrap_or(-1),
-            configs: configs.collect(),
-            ..CreatableTopic::default()
-        };
-        CreateTopicsRequest { topics: vec![topic], timeout_ms: TIMEOUT_MS, validate_only }
-    }
-
     async fn send(&self, backend: &Backend, validate_only: bool) -> Result<(), ClientError> {
-        let client = (backend.connect)(None);
-        let result = Box::pin(client.admin(self.request(validate_only))).await?.topics.pop();
+        let client = (backend.connect)(None).with_operation_timeout_ms(TIMEOUT_MS);
+        let (partitions, replicas) = (self.partitions.unwrap_or(-1), self.replicas.unwrap_or(-1));
+        let topic = creatable_topic(&self.name, partitions, replicas, &self.configs);
+        let result = client.create_topics(vec![topic], validate_only).await?.pop();
         let missing = || ClientError::InvalidResponse("the response omits the topic".to_owned());
-        let result = result.ok_or_else(missing)?;
-        Ok(Rejection::check(&self.name, result.error_code, result.error_message)?)
+        Ok(result.ok_or_else(missing)?.1.map(drop)?)
     }
 
     /// Only `clusterRef` has a namespace, so the resource is valid in a tenant's namespace too.

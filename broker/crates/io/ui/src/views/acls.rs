@@ -1,19 +1,14 @@
 //! The cluster's ACLs.
 
-use barnabas_client::cluster::{Client, ClientError, Rejection};
+use barnabas_client::cluster::{ANY_ACL, Client};
 use barnabas_security::ResourceType;
 use barnabas_security::acl::{AclOperation, PatternType, Permission};
-use barnabas_wire::api::describe_acls::{
-    AclDescription, DescribeAclsRequest, DescribeAclsResource,
-};
+use barnabas_wire::api::describe_acls::{AclDescription, DescribeAclsResource};
 use serde::Serialize;
 
 use super::listing::Listing;
 use crate::query::timed;
 use crate::source::SourceError;
-
-/// The filter wildcard.
-const ANY: i8 = 1;
 
 #[derive(Serialize)]
 pub(crate) struct AclRow {
@@ -27,28 +22,13 @@ pub(crate) struct AclRow {
 }
 
 pub(crate) async fn list(client: &Client) -> Result<Listing<AclRow>, SourceError> {
-    match timed(describe(client)).await {
+    match timed(client.describe_acls(ANY_ACL)).await {
         Ok(resources) => {
             let rows = resources.iter().flat_map(|on| on.acls.iter().map(move |acl| row(on, acl)));
             Ok(Listing::new(rows))
         }
         Err(error) => Listing::failed(&error, "Describe on the cluster"),
     }
-}
-
-async fn describe(client: &Client) -> Result<Vec<DescribeAclsResource>, ClientError> {
-    let request = DescribeAclsRequest {
-        resource_type_filter: ANY,
-        resource_name_filter: None,
-        pattern_type_filter: ANY,
-        principal_filter: None,
-        host_filter: None,
-        operation: ANY,
-        permission_type: ANY,
-    };
-    let response = client.admin(request).await?;
-    Rejection::check("ACLs", response.error_code, response.error_message)?;
-    Ok(response.resources)
 }
 
 fn row(on: &DescribeAclsResource, acl: &AclDescription) -> AclRow {

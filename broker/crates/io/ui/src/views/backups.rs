@@ -1,9 +1,8 @@
 //! The backup status of every broker, because each knows only its own failures.
 
 use barnabas_client::PeerAddress;
-use barnabas_client::cluster::link_wire::{BACKUP_RESOURCE, parse_reply};
+use barnabas_client::cluster::link_wire::{backup_request, parse_reply};
 use barnabas_client::cluster::{Client, ClientError};
-use barnabas_wire::api::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
 use futures::future::join_all;
 use serde_json::{Value, json};
 
@@ -30,7 +29,5 @@ pub(crate) async fn list(client: &Client) -> Result<Listing<Value>, SourceError>
 }
 
 async fn status(client: &Client, broker: &PeerAddress) -> Result<Value, ClientError> {
-    let resource = DescribeConfigsResource { resource_type: BACKUP_RESOURCE, ..Default::default() };
-    let request = DescribeConfigsRequest { resources: vec![resource], ..Default::default() };
-    parse_reply(client.send(broker, request).await?)
+    parse_reply(client.send(broker, backup_request()).await?)
 }

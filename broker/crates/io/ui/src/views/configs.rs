@@ -1,18 +1,13 @@
 //! Effective configs with their origin.
 
-use barnabas_client::cluster::{Client, ClientError, Rejection};
-use barnabas_wire::api::describe_configs::{
-    DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResourceResult,
-};
+use barnabas_client::cluster::{Client, ClientError, ConfigQuery};
+use barnabas_metadata::image::ConfigResourceType;
+use barnabas_wire::api::describe_configs::DescribeConfigsResourceResult;
 use serde::Serialize;
 
 use super::listing::DESCRIBE_CONFIGS;
 use crate::query::{explain, timed};
 use crate::source::SourceError;
-
-/// Values of `ConfigResource.Type`.
-const TOPIC: i8 = 2;
-const BROKER: i8 = 4;
 
 #[derive(Serialize)]
 pub(crate) struct Config {
@@ -31,7 +26,7 @@ pub(crate) async fn topic(
     name: &str,
     all: bool,
 ) -> Result<Vec<Config>, SourceError> {
-    let configs = timed(describe(client, TOPIC, name)).await;
+    let configs = timed(describe(client, ConfigResourceType::Topic, name)).await;
     let mut configs = configs.map_err(|error| explain(&error, "DescribeConfigs on this topic"))?;
     configs.retain(|it| all || it.origin == "topic");
     Ok(configs)
@@ -39,26 +34,19 @@ pub(crate) async fn topic(
 
 pub(crate) async fn broker(client: &Client, id: &str) -> Result<Vec<Config>, SourceError> {
     id.parse::<i32>().map_err(|_| SourceError::not_found("Broker"))?;
-    timed(describe(client, BROKER, id)).await.map_err(|error| explain(&error, DESCRIBE_CONFIGS))
+    timed(describe(client, ConfigResourceType::Broker, id))
+        .await
+        .map_err(|error| explain(&error, DESCRIBE_CONFIGS))
 }
 
 async fn describe(
     client: &Client,
-    resource_type: i8,
+    resource_type: ConfigResourceType,
     name: &str,
 ) -> Result<Vec<Config>, ClientError> {
-    let resource_name = name.to_owned();
-    let resources =
-        vec![DescribeConfigsResource { resource_type, resource_name, configuration_keys: None }];
-    let request =
-        DescribeConfigsRequest { resources, include_synonyms: true, include_documentation: false };
-    let mut configs: Vec<Config> = Vec::new();
-    for result in client.admin(request).await?.results {
-        Rejection::check(name, result.error_code, result.error_message)?;
-        configs.extend(result.configs.into_iter().map(config));
-    }
-    configs.sort_by(|a, b| a.name.cmp(&b.name));
-    Ok(configs)
+    let names = [name.to_owned()];
+    let query = ConfigQuery { with_synonyms: true, ..ConfigQuery::new(resource_type, &names) };
+    Ok(client.sorted_configs(query).await?.into_iter().map(config).collect())
 }
 
 fn config(entry: DescribeConfigsResourceResult) -> Config {
