@@ -1,16 +1,18 @@
 //! `barnabas feature`: cluster-wide feature levels (KIP-584).
 
+use std::collections::BTreeMap;
+
 use barnabas_client::cluster::finalized_level;
 use barnabas_crds::cluster::{METADATA_VERSION, MetadataVersion};
 use barnabas_metadata::feature::{SAFE_DOWNGRADE, UNSAFE_DOWNGRADE};
+use barnabas_wire::api::ApiVersionsResponse;
 use barnabas_wire::api::update_features::FeatureUpdateKey;
-use barnabas_wire::api::{ApiVersionsResponse, UpdateFeaturesRequest};
 use clap::Subcommand;
 use serde_json::json;
 
 use crate::assignment;
 use crate::changes::Changes;
-use crate::cluster::{Cluster, OPERATION_TIMEOUT_MS};
+use crate::cluster::Cluster;
 use crate::error::{Error, Rejection, Result};
 use crate::output::{Report, Table};
 use crate::suggestion::did_you_mean;
@@ -115,21 +117,13 @@ async fn apply(
             return Err(Error::Usage(format!("{} is repeated: specify one level", update.feature)));
         }
     }
-    let request = UpdateFeaturesRequest {
-        timeout_ms: OPERATION_TIMEOUT_MS,
-        feature_updates: levels.to_vec(),
-        validate_only: dry_run,
-    };
-    // Version 0 has no `validate_only`.
-    let response = cluster.admin_in(1, 2, request).await?;
-    Rejection::check("features", response.error_code, response.error_message)?;
+    let mut outcomes =
+        BTreeMap::from_iter(cluster.update_features(levels.to_vec(), dry_run).await?);
     let mut changes = Changes::new(done, dry_run);
     for update in levels {
         let title = format!("{}={}", update.feature, update.max_version_level);
-        // Before Apache Kafka 4.0, each update succeeds or fails separately.
-        let result = response.results.iter().find(|it| it.feature == update.feature);
-        let outcome = result
-            .map_or(Ok(()), |it| Rejection::check(&title, it.error_code, it.error_message.clone()));
+        let outcome = outcomes.remove(&update.feature).unwrap_or(Ok(()));
+        let outcome = outcome.map_err(|it| Rejection { resource: title.clone(), ..it });
         changes.record(&title, outcome.map_err(Error::from));
     }
     Ok(changes.report())

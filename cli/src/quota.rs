@@ -1,9 +1,6 @@
 //! `barnabas quota`.
 
-use std::collections::BTreeMap;
-
-use barnabas_wire::api::alter_client_quotas::{EntityData, EntryData, OpData};
-use barnabas_wire::api::{AlterClientQuotasRequest, DescribeClientQuotasRequest};
+use barnabas_client::cluster::{QuotaChange, QuotaEntity as Entity};
 use clap::{Args, Subcommand};
 use serde_json::json;
 
@@ -18,7 +15,6 @@ const TYPES: [&str; 3] = ["user", "client-id", "ip"];
 
 /// An entity type and a name, or `None` for the default entity.
 type Component = (String, Option<String>);
-type Entity = BTreeMap<String, Option<String>>;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum QuotaCommand {
@@ -63,13 +59,12 @@ pub(crate) async fn run(cluster: &Cluster, command: &QuotaCommand) -> Result<Rep
     match command {
         QuotaCommand::List { entity: filter } => list(cluster, &entity(filter)?).await,
         QuotaCommand::Set { target, quota } => {
-            let ops =
-                quota.iter().cloned().map(|(key, value)| OpData { key, value, remove: false });
+            let ops = quota.iter().cloned().map(|(key, value)| (key, Some(value)));
             alter(cluster, target, ops.collect(), "changed").await
         }
         QuotaCommand::Delete { target, quota } => {
             let entity = entity(&target.entity)?;
-            let existing = describe(cluster).await?.remove(&entity).unwrap_or_default();
+            let existing = cluster.quotas(None).await?.remove(&entity).unwrap_or_default();
             let missing = quota.iter().find(|key| !existing.contains_key(*key));
             if existing.is_empty() || missing.is_some() {
                 return Err(Error::NotFound(format!(
@@ -79,15 +74,14 @@ pub(crate) async fn run(cluster: &Cluster, command: &QuotaCommand) -> Result<Rep
                 )));
             }
             let keys = existing.into_keys().filter(|key| quota.is_empty() || quota.contains(key));
-            let ops = keys.map(|key| OpData { key, value: 0.0, remove: true });
-            alter(cluster, target, ops.collect(), "deleted").await
+            alter(cluster, target, keys.map(|key| (key, None)).collect(), "deleted").await
         }
     }
 }
 
 async fn list(cluster: &Cluster, filter: &Entity) -> Result<Report> {
     let mut table = Table::new(&["entity", "quota", "value"]);
-    for (entity, quotas) in describe(cluster).await? {
+    for (entity, quotas) in cluster.quotas(None).await? {
         if filter.iter().all(|(kind, name)| entity.get(kind) == Some(name)) {
             for (key, value) in quotas {
                 let value = if value.fract() == 0.0 { json!(value as i64) } else { json!(value) };
@@ -98,37 +92,24 @@ async fn list(cluster: &Cluster, filter: &Entity) -> Result<Report> {
     Ok(Report::from_table("quotas", table))
 }
 
-async fn describe(cluster: &Cluster) -> Result<BTreeMap<Entity, BTreeMap<String, f64>>> {
-    let response = cluster.admin(DescribeClientQuotasRequest::default()).await?;
-    Rejection::check("quotas", response.error_code, response.error_message)?;
-    let entries = response.entries.into_iter().flatten().map(|entry| {
-        let entity = entry.entity.into_iter().map(|it| (it.entity_type, it.entity_name));
-        (entity.collect(), entry.values.into_iter().map(|it| (it.key, it.value)).collect())
-    });
-    Ok(entries.collect())
-}
-
 async fn alter(
     cluster: &Cluster,
     target: &Target,
-    ops: Vec<OpData>,
+    ops: QuotaChange,
     done: &'static str,
 ) -> Result<Report> {
     let entity = entity(&target.entity)?;
     let name = name(&entity);
     let mut changes = Changes::new(done, target.dry_run);
-    match describe(cluster).await {
-        Ok(all) => ops.iter().for_each(|op| {
-            let before = all.get(&entity).and_then(|quotas| quotas.get(&op.key));
-            changes.undo(restore(&entity, &op.key, before.copied()));
+    match cluster.quotas(None).await.map_err(Error::from) {
+        Ok(all) => ops.iter().for_each(|(key, _)| {
+            let before = all.get(&entity).and_then(|quotas| quotas.get(key));
+            changes.undo(restore(&entity, key, before.copied()));
         }),
         Err(error) => changes.note(format!("the previous quotas are unknown: {error}")),
     }
-    let data = |(entity_type, entity_name)| EntityData { entity_type, entity_name };
-    let entries = vec![EntryData { entity: entity.into_iter().map(data).collect(), ops }];
-    let request = AlterClientQuotasRequest { entries, validate_only: target.dry_run };
-    for entry in cluster.admin(request).await?.entries {
-        Rejection::check(&name, entry.error_code, entry.error_message)?;
+    for (_, result) in cluster.alter_quotas(vec![(entity, ops)], target.dry_run).await? {
+        result.map_err(|it| Rejection { resource: name.clone(), ..it })?;
     }
     changes.record(&name, Ok(()));
     Ok(changes.report())

@@ -9,7 +9,6 @@ use std::collections::BTreeMap;
 
 use barnabas_client::cluster::creatable_topic;
 use barnabas_wire::ErrorCode;
-use barnabas_wire::api::DeleteTopicsRequest;
 use barnabas_wire::api::create_partitions::CreatePartitionsTopic;
 use barnabas_wire::api::metadata::MetadataResponseTopic;
 use clap::{Args, Subcommand};
@@ -20,10 +19,9 @@ use self::restore::Restore;
 use self::trim::Trim;
 use crate::changes::Changes;
 use crate::cluster::{
-    Cluster, ConfigChange, EARLIEST, Isolation, LATEST, Metadata, OPERATION_TIMEOUT_MS, Partition,
-    Resource, ResourceKind,
+    Cluster, ConfigChange, EARLIEST, Isolation, LATEST, Metadata, Partition, Resource, ResourceKind,
 };
-use crate::error::{Error, Rejection, Result};
+use crate::error::{Error, Result};
 use crate::output::{Report, Table};
 use crate::partition::set_replication_factor;
 use crate::reassignment::MoveOptions;
@@ -293,15 +291,7 @@ async fn delete(
         }
         return Ok(changes.report());
     }
-    let request = DeleteTopicsRequest {
-        topic_names: names.to_vec(),
-        timeout_ms: OPERATION_TIMEOUT_MS,
-        ..DeleteTopicsRequest::default()
-    };
-    // Later versions replace `topic_names` with `topics`.
-    for topic in cluster.admin_in(1, 5, request).await?.responses {
-        let name = topic.name.unwrap_or_default();
-        let deleted = Rejection::check(&name, topic.error_code, topic.error_message);
+    for (name, deleted) in cluster.delete_topics(names).await? {
         changes.record(&name, deleted.map_err(Error::from));
     }
     Ok(changes.report())

@@ -2,7 +2,6 @@
 
 use std::fmt::{self, Display, Formatter};
 
-use barnabas_wire::api::DeleteAclsRequest;
 use barnabas_wire::api::create_acls::AclCreation;
 use barnabas_wire::api::delete_acls::DeleteAclsFilter;
 
@@ -116,11 +115,9 @@ impl Filter {
         if dry_run {
             return Ok(self.find(cluster).await?.into_iter().map(Ok).collect());
         }
-        let request = DeleteAclsRequest { filters: vec![self.encode()] };
         let mut outcomes = Vec::new();
-        for result in cluster.admin(request).await?.filter_results {
-            Rejection::check("ACLs", result.error_code, result.error_message)?;
-            for it in result.matching_acls {
+        for matching in cluster.delete_acls(vec![self.encode()]).await? {
+            for it in matching? {
                 let (resource_type, pattern_type) = (it.resource_type, it.pattern_type);
                 let acl = Acl {
                     principal: it.principal,

@@ -14,7 +14,6 @@ use barnabas_metadata::config::ConfigSource;
 use barnabas_metadata::image::ConfigResourceType;
 use barnabas_wire::api::create_partitions::{CreatePartitionsAssignment, CreatePartitionsTopic};
 use barnabas_wire::api::create_topics::{CreatableReplicaAssignment, CreatableTopic};
-use barnabas_wire::api::delete_topics::{DeleteTopicState, DeleteTopicsRequest};
 use barnabas_wire::api::incremental_alter_configs::AlterableConfig;
 use barnabas_wire::api::metadata::MetadataResponseTopic;
 use barnabas_wire::{ErrorCode, Request, Uuid};
@@ -199,20 +198,8 @@ impl Admin {
         &self,
         topics: &[(String, Uuid)],
     ) -> Result<ResultsByName<()>, Error> {
-        let state = |(_, id): &(String, Uuid)| DeleteTopicState { name: None, topic_id: *id };
-        let request = DeleteTopicsRequest {
-            topics: topics.iter().map(state).collect(),
-            timeout_ms: operation_timeout_ms(),
-            ..DeleteTopicsRequest::default()
-        };
-        let names: BTreeMap<Uuid, &String> = topics.iter().map(|(name, id)| (*id, name)).collect();
-        let response = self.send(request).await?;
-        let results = response.responses.into_iter().filter_map(|result| {
-            let name = names.get(&result.topic_id)?;
-            let status = ApiError::check(result.error_code, result.error_message);
-            Some(((*name).clone(), status))
-        });
-        Ok(results.collect())
+        let names = topics.iter().map(|(name, id)| (*id, name.clone())).collect();
+        Ok(by_name(self.client.delete_topics_by_id(&names).await?))
     }
 
     /// Increases partition counts to `totals`. `placed` has explicit replicas for the new

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use barnabas_wire::api::alter_client_quotas::{AlterClientQuotasRequest, EntryData};
-use barnabas_wire::api::describe_client_quotas::{ComponentData, DescribeClientQuotasRequest};
+use barnabas_client::cluster::{self, QuotaEntity};
+use barnabas_wire::api::describe_client_quotas::ComponentData;
 
 use super::users::{QuotaChange, USER, quota_entry};
 use super::{Admin, ApiError, Error};
@@ -25,14 +25,14 @@ impl Admin {
     pub(crate) async fn default_quotas(&self) -> Result<Option<DefaultQuotas>, Error> {
         let component =
             ComponentData { entity_type: USER.to_owned(), match_type: DEFAULT, r#match: None };
-        let request = DescribeClientQuotasRequest { components: vec![component], strict: true };
-        let response = match self.send(request).await {
-            Err(Error::Unsupported(_)) => return Ok(None),
+        let found = match self.client.quotas(Some(component)).await {
+            Err(cluster::ClientError::Unsupported { .. } | cluster::ClientError::Rejected(_)) => {
+                return Ok(None);
+            }
             other => other?,
         };
-        let values = response.entries.into_iter().flatten().flat_map(|entry| entry.values);
-        let quotas: DefaultQuotas = values.map(|it| (it.key, it.value.ceil() as i64)).collect();
-        Ok(response.error_code.is_none().then_some(quotas))
+        let values = found.into_values().flatten();
+        Ok(Some(values.map(|(key, value)| (key, value.ceil() as i64)).collect()))
     }
 
     /// Alters the quotas of the default user. For each default, the `exempt` users get an unlimited
@@ -46,7 +46,7 @@ impl Admin {
             change.iter().map(|(key, value)| (key.clone(), value.map(rate))).collect()
         };
         let (unlimited, limited) = (with_rate(|_| UNLIMITED), with_rate(|value| value as f64));
-        let mut entries: Vec<EntryData> =
+        let mut entries: Vec<_> =
             exempt.iter().map(|user| quota_entry(Some(user.clone()), &unlimited)).collect();
         entries.push(quota_entry(None, &limited));
         self.alter_entries(entries).await
@@ -66,9 +66,11 @@ impl Admin {
         self.alter_entries(inherited.iter().map(exempt).collect()).await
     }
 
-    async fn alter_entries(&self, entries: Vec<EntryData>) -> Result<Result<(), ApiError>, Error> {
-        let request = AlterClientQuotasRequest { entries, validate_only: false };
-        let mut results = self.send(request).await?.entries.into_iter();
-        Ok(results.try_for_each(|it| ApiError::check(it.error_code, it.error_message)))
+    async fn alter_entries(
+        &self,
+        entries: Vec<(QuotaEntity, cluster::QuotaChange)>,
+    ) -> Result<Result<(), ApiError>, Error> {
+        let mut results = self.client.alter_quotas(entries, false).await?.into_iter();
+        Ok(results.try_for_each(|(_, result)| result.map_err(ApiError::from)))
     }
 }

@@ -2,14 +2,12 @@
 
 use std::ops::RangeInclusive;
 
-use barnabas_client::cluster::finalized_level;
+use barnabas_client::cluster::{ClientError, feature_update, finalized_level};
 use barnabas_crds::cluster::{
     EXTENSIONS_FEATURE, Extensions, FormatVersion, METADATA_VERSION, MetadataVersion, SHARE_VERSION,
 };
-use barnabas_metadata::feature::{SAFE_DOWNGRADE, UPGRADE};
 use barnabas_wire::ErrorCode;
 use barnabas_wire::api::ApiVersionsResponse;
-use barnabas_wire::api::update_features::{FeatureUpdateKey, UpdateFeaturesRequest};
 
 use super::{Admin, ApiError, Error};
 
@@ -119,19 +117,11 @@ impl Admin {
         levels: &[(&str, i16)],
         validate_only: bool,
     ) -> Result<Result<(), ApiError>, Error> {
-        let updates = levels.iter().map(|&(feature, max_version_level)| FeatureUpdateKey {
-            feature: feature.to_owned(),
-            max_version_level,
-            upgrade_type: if max_version_level == 0 { SAFE_DOWNGRADE } else { UPGRADE },
-            ..FeatureUpdateKey::default()
-        });
-        let request = UpdateFeaturesRequest {
-            feature_updates: updates.collect(),
-            validate_only,
-            ..UpdateFeaturesRequest::default()
-        };
-        let response = self.send(request).await?;
-        Ok(ApiError::check(response.error_code, response.error_message))
+        let updates = levels.iter().map(|&(feature, level)| feature_update(feature, level));
+        match self.client.update_features(updates.collect(), validate_only).await {
+            Err(ClientError::Rejected(rejection)) => Ok(Err(rejection.into())),
+            other => Ok(other?.into_iter().try_for_each(|(_, it)| it.map_err(ApiError::from))),
+        }
     }
 }
 

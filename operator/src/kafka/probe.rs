@@ -9,7 +9,6 @@ use barnabas_client::PeerError;
 use barnabas_client::cluster::{ClientError, FetchOptions, Isolation};
 use barnabas_records::{BatchBuilder, BatchOptions, RecordBatch};
 use barnabas_wire::api::ProduceRequest;
-use barnabas_wire::api::delete_topics::{DeleteTopicState, DeleteTopicsRequest};
 use barnabas_wire::api::produce::{PartitionProduceData, TopicProduceData};
 use barnabas_wire::{ErrorCode, Records};
 use rustls::{ClientConfig, ClientConnection, RootCertStore};
@@ -104,12 +103,7 @@ impl Admin {
 
     /// Deletes a topic. Does not report whether the controller accepted the deletion.
     pub(crate) async fn delete_topic_by_name(&self, name: &str) -> Result<(), Error> {
-        let request = DeleteTopicsRequest {
-            topics: vec![DeleteTopicState { name: Some(name.to_owned()), ..Default::default() }],
-            timeout_ms: operation_timeout_ms(),
-            ..DeleteTopicsRequest::default()
-        };
-        self.send(request).await.map(|_| ())
+        Ok(self.client.delete_topics(&[name.to_owned()]).await.map(drop)?)
     }
 
     async fn read_back(

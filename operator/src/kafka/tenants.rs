@@ -60,6 +60,6 @@ impl Admin {
         keys: &[String],
     ) -> Result<Vec<(String, String)>, Error> {
         let entries = Box::pin(self.client.describe_entries(resource_type, "", keys)).await;
-        entries.map_err(|error| error.code().map_or_else(|| error.into(), Error::Rejected))
+        entries.map_err(Error::of_request)
     }
 }

@@ -4,18 +4,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use barnabas_client::cluster::ANY_ACL;
+pub(crate) use barnabas_client::cluster::Quotas;
+use barnabas_client::cluster::{self, ANY_ACL, QuotaEntity};
 use barnabas_security::oauth_group;
 use barnabas_security::sasl::ScramMechanism;
-use barnabas_wire::api::alter_client_quotas::{
-    AlterClientQuotasRequest, EntityData, EntryData, OpData,
-};
 use barnabas_wire::api::alter_user_scram_credentials::{
     ScramCredentialDeletion, ScramCredentialUpsertion,
 };
 use barnabas_wire::api::create_acls::AclCreation;
-use barnabas_wire::api::delete_acls::{DeleteAclsFilter, DeleteAclsRequest};
-use barnabas_wire::api::describe_client_quotas::{ComponentData, DescribeClientQuotasRequest};
+use barnabas_wire::api::delete_acls::DeleteAclsFilter;
+use barnabas_wire::api::describe_client_quotas::ComponentData;
 
 use super::admin::{by_name, first_rejections};
 use super::{Admin, ApiError, Error, ResultsByName};
@@ -62,8 +60,6 @@ impl AclEntry {
 
 /// ACLs, each with the name of its user.
 pub(crate) type UserAcls = Vec<(String, AclEntry)>;
-/// The quotas of a user by Kafka's names.
-pub(crate) type Quotas = BTreeMap<String, f64>;
 /// Quotas to set (`Some`) or to remove (`None`).
 pub(crate) type QuotaChange = BTreeMap<String, Option<f64>>;
 /// SCRAM iteration counts by user and mechanism.
@@ -128,10 +124,8 @@ impl Admin {
             operation: acl.operation,
             permission_type: acl.permission_type,
         };
-        let request = DeleteAclsRequest { filters: acls.iter().map(filter).collect() };
-        let results = self.send(request).await?.filter_results.into_iter();
-        let results = results.map(|it| ApiError::check(it.error_code, it.error_message));
-        Ok(by_user(acls, results))
+        let results = self.client.delete_acls(acls.iter().map(filter).collect()).await?.into_iter();
+        Ok(by_user(acls, results.map(|it| it.map(drop).map_err(ApiError::from))))
     }
 
     /// Returns each user's SCRAM mechanisms and their iteration counts.
@@ -193,17 +187,8 @@ impl Admin {
             match_type: if user.is_some() { EXACT } else { SPECIFIED },
             r#match: user.map(str::to_owned),
         };
-        let request = DescribeClientQuotasRequest { components: vec![component], strict: true };
-        let response = self.send(request).await?;
-        response.error_code.ok().map_err(Error::Rejected)?;
-        let entries = response.entries.unwrap_or_default().into_iter();
-        let quotas = entries.filter_map(|entry| {
-            // Skips the default user, which has no name.
-            let name = entry.entity.into_iter().next()?.entity_name?;
-            let values = entry.values.into_iter().map(|it| (it.key, it.value));
-            Some((name, values.collect()))
-        });
-        Ok(quotas.collect())
+        let found = self.client.quotas(Some(component)).await.map_err(Error::of_request)?;
+        Ok(found.into_iter().filter_map(|(it, quotas)| Some((quota_user(it)?, quotas))).collect())
     }
 
     /// Alters user quotas.
@@ -211,29 +196,23 @@ impl Admin {
         &self,
         changes: &BTreeMap<String, QuotaChange>,
     ) -> Result<ResultsByName<()>, Error> {
-        let entry =
-            |(user, change): (&String, &QuotaChange)| quota_entry(Some(user.clone()), change);
-        let entries = changes.iter().map(entry).collect();
-        let request = AlterClientQuotasRequest { entries, validate_only: false };
-        let outcome = self.send(request).await?.entries.into_iter().filter_map(|entry| {
-            let name = entry.entity.into_iter().next()?.entity_name?;
-            Some((name, ApiError::check(entry.error_code, entry.error_message)))
-        });
-        Ok(outcome.collect())
+        let entries = changes.iter().map(|(user, change)| quota_entry(Some(user.clone()), change));
+        let results = self.client.alter_quotas(entries.collect(), false).await?.into_iter();
+        Ok(by_name(results.filter_map(|(it, result)| Some((quota_user(it)?, result))).collect()))
     }
 }
 
 /// The change for one user, or for the default user if there is no name.
-pub(super) fn quota_entry(name: Option<String>, change: &QuotaChange) -> EntryData {
-    let op = |(key, value): (&String, &Option<f64>)| OpData {
-        key: key.clone(),
-        value: value.unwrap_or_default(),
-        remove: value.is_none(),
-    };
-    EntryData {
-        entity: vec![EntityData { entity_type: USER.to_owned(), entity_name: name }],
-        ops: change.iter().map(op).collect(),
-    }
+pub(super) fn quota_entry(
+    name: Option<String>,
+    change: &QuotaChange,
+) -> (QuotaEntity, cluster::QuotaChange) {
+    ([(USER.to_owned(), name)].into(), change.clone().into_iter().collect())
+}
+
+/// Returns `None` for the default user.
+fn quota_user(mut entity: QuotaEntity) -> Option<String> {
+    entity.remove(USER)?
 }
 
 /// The ACL principal of a user or an OAuth group.

@@ -33,8 +33,8 @@ mod usage;
 
 pub use aborted::AbortedFilter;
 pub use admin::{
-    ANY_ACL, AdminRequest, ConfigQuery, CreatedTopic, Outcomes, PartitionOutcomes, Route,
-    config_operation, creatable_topic, finalized_level,
+    ANY_ACL, AdminRequest, ConfigQuery, CreatedTopic, Outcomes, PartitionOutcomes, QuotaChange,
+    QuotaEntity, Quotas, Route, config_operation, creatable_topic, feature_update, finalized_level,
 };
 pub use classic::ClassicMember;
 pub use client::Client;

@@ -5,13 +5,15 @@
 
 mod configs;
 mod controllers;
+mod quotas;
 mod security;
 mod topics;
 
 pub use configs::{ConfigQuery, config_operation};
 pub(super) use configs::{alter_request, describe_request};
-pub use controllers::finalized_level;
 pub(super) use controllers::quorum_request;
+pub use controllers::{feature_update, finalized_level};
+pub use quotas::{QuotaChange, QuotaEntity, Quotas};
 pub use security::ANY_ACL;
 pub use topics::{CreatedTopic, PartitionOutcomes, creatable_topic};
 

@@ -3,16 +3,14 @@
 use std::collections::BTreeMap;
 
 use barnabas_metadata::EXTENSIONS_FEATURE;
-use barnabas_metadata::feature::{SAFE_DOWNGRADE, UPGRADE};
 use barnabas_metadata::tenant::{
     DEFINITION_KEY, EXPECTED_KEY, TENANT_RESOURCE, Tenant, USER_OWNERS_RESOURCE, UserOwner,
 };
 use barnabas_wire::ErrorCode;
-use barnabas_wire::api::update_features::{FeatureUpdateKey, UpdateFeaturesRequest};
 
 use super::admin::{alter_request, describe_request};
 use super::error::{ClientError, Rejection, Result};
-use super::{Client, config_operation};
+use super::{Client, config_operation, feature_update};
 
 impl Client {
     /// The tenants that this principal may see, in name order.
@@ -67,16 +65,9 @@ impl Client {
 
     /// Raises [`EXTENSIONS_FEATURE`], or lowers it to 0.
     pub async fn set_extensions_level(&self, level: i16) -> Result<()> {
-        let feature_updates = vec![FeatureUpdateKey {
-            feature: EXTENSIONS_FEATURE.to_owned(),
-            max_version_level: level,
-            allow_downgrade: false,
-            upgrade_type: if level == 0 { SAFE_DOWNGRADE } else { UPGRADE },
-        }];
-        let request = UpdateFeaturesRequest { feature_updates, ..Default::default() };
-        // Version 2 reports every error at the top level.
-        let response = self.admin_in(2, 2, request).await?;
-        Ok(Rejection::check(EXTENSIONS_FEATURE, response.error_code, response.error_message)?)
+        let update = self.update_features(vec![feature_update(EXTENSIONS_FEATURE, level)], false);
+        let outcomes = update.await.map_err(|it| it.about(EXTENSIONS_FEATURE))?;
+        Ok(outcomes.into_iter().try_for_each(|(_, result)| result)?)
     }
 
     /// The owners of those `users` that have one, or of all users if `users` is empty.

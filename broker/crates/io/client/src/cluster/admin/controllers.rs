@@ -1,10 +1,13 @@
 //! Feature levels and the controller quorum.
 
+use barnabas_metadata::feature::{SAFE_DOWNGRADE, UPGRADE};
 use barnabas_wire::api::describe_quorum::{
     RequestPartitionData, RequestTopicData, ResponsePartitionData,
 };
+use barnabas_wire::api::update_features::{FeatureUpdateKey, UpdateFeaturesRequest};
 use barnabas_wire::api::{ApiVersionsRequest, ApiVersionsResponse, DescribeQuorumRequest};
 
+use super::{Outcomes, outcome};
 use crate::cluster::Client;
 use crate::cluster::error::{Rejection, Result};
 
@@ -24,6 +27,21 @@ impl Client {
         Ok(response)
     }
 
+    /// Sets feature levels. From Apache Kafka 4.0 on, the updates are atomic and have no outcomes.
+    pub async fn update_features(
+        &self,
+        feature_updates: Vec<FeatureUpdateKey>,
+        validate_only: bool,
+    ) -> Result<Outcomes> {
+        let timeout_ms = self.config.operation_timeout_ms;
+        let request = UpdateFeaturesRequest { timeout_ms, feature_updates, validate_only };
+        // Version 0 has no `validate_only`.
+        let response = Box::pin(self.admin_in(1, 2, request)).await?;
+        Rejection::check("features", response.error_code, response.error_message)?;
+        let results = response.results.into_iter();
+        Ok(results.map(|it| outcome(it.feature, it.error_code, it.error_message, ())).collect())
+    }
+
     /// Describes the metadata quorum. Fails if no controller is active.
     pub async fn describe_quorum(&self) -> Result<Option<ResponsePartitionData>> {
         let response = self.boxed_admin(quorum_request()).await?;
@@ -33,6 +51,17 @@ impl Client {
             Rejection::check("quorum", it.error_code, it.error_message.clone())?;
         }
         Ok(quorum)
+    }
+}
+
+/// The update that raises a feature to `level`, or disables it if `level` is 0.
+#[must_use]
+pub fn feature_update(feature: &str, level: i16) -> FeatureUpdateKey {
+    FeatureUpdateKey {
+        feature: feature.to_owned(),
+        max_version_level: level,
+        allow_downgrade: false,
+        upgrade_type: if level == 0 { SAFE_DOWNGRADE } else { UPGRADE },
     }
 }
 

@@ -4,11 +4,11 @@ use barnabas_wire::api::alter_user_scram_credentials::{
     ScramCredentialDeletion, ScramCredentialUpsertion,
 };
 use barnabas_wire::api::create_acls::AclCreation;
-use barnabas_wire::api::delete_acls::DeleteAclsFilter;
+use barnabas_wire::api::delete_acls::{DeleteAclsFilter, DeleteAclsMatchingAcl};
 use barnabas_wire::api::describe_acls::DescribeAclsResource;
 use barnabas_wire::api::describe_user_scram_credentials::{CredentialInfo, UserName};
 use barnabas_wire::api::{
-    AlterUserScramCredentialsRequest, CreateAclsRequest, DescribeAclsRequest,
+    AlterUserScramCredentialsRequest, CreateAclsRequest, DeleteAclsRequest, DescribeAclsRequest,
     DescribeUserScramCredentialsRequest,
 };
 
@@ -57,6 +57,18 @@ impl Client {
     ) -> Result<Vec<Result<(), Rejection>>> {
         let results = self.boxed_admin(CreateAclsRequest { creations }).await?.results.into_iter();
         Ok(results.map(|it| Rejection::check("ACL", it.error_code, it.error_message)).collect())
+    }
+
+    /// Deletes ACLs. Returns those that each filter matched, each with its own error code.
+    pub async fn delete_acls(
+        &self,
+        filters: Vec<DeleteAclsFilter>,
+    ) -> Result<Vec<Result<Vec<DeleteAclsMatchingAcl>, Rejection>>> {
+        let results = self.boxed_admin(DeleteAclsRequest { filters }).await?.filter_results;
+        let results = results.into_iter().map(|it| {
+            Rejection::check("ACLs", it.error_code, it.error_message).map(|()| it.matching_acls)
+        });
+        Ok(results.collect())
     }
 
     /// Returns the SCRAM credentials of those `users` that have any, or of all if `users` is empty.

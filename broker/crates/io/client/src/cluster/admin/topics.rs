@@ -1,4 +1,4 @@
-//! Creates topics and partitions, reassigns partitions and elects their leaders.
+//! Creates and deletes topics, adds and reassigns partitions and elects their leaders.
 
 use std::collections::BTreeMap;
 
@@ -6,13 +6,14 @@ use barnabas_wire::Uuid;
 use barnabas_wire::api::alter_partition_reassignments::{ReassignablePartition, ReassignableTopic};
 use barnabas_wire::api::create_partitions::CreatePartitionsTopic;
 use barnabas_wire::api::create_topics::{CreatableTopic, CreatableTopicConfig};
+use barnabas_wire::api::delete_topics::DeleteTopicState;
 use barnabas_wire::api::elect_leaders::TopicPartitions;
 use barnabas_wire::api::list_partition_reassignments::{
     ListPartitionReassignmentsTopics, OngoingTopicReassignment,
 };
 use barnabas_wire::api::{
     AlterPartitionReassignmentsRequest, CreatePartitionsRequest, CreateTopicsRequest,
-    ElectLeadersRequest, ListPartitionReassignmentsRequest,
+    DeleteTopicsRequest, ElectLeadersRequest, ListPartitionReassignmentsRequest,
 };
 
 use super::{Outcomes, outcome};
@@ -59,6 +60,32 @@ impl Client {
             let warning = it.error_message.clone().filter(|text| !text.is_empty());
             let topic = CreatedTopic { id: it.topic_id, warning };
             outcome(it.name, it.error_code, it.error_message, topic)
+        });
+        Ok(results.collect())
+    }
+
+    /// Deletes topics by name.
+    pub async fn delete_topics(&self, names: &[String]) -> Result<Outcomes> {
+        let request = DeleteTopicsRequest {
+            topic_names: names.to_vec(),
+            timeout_ms: self.config.operation_timeout_ms,
+            ..Default::default()
+        };
+        // Later versions replace `topic_names` with `topics`.
+        let results = Box::pin(self.admin_in(1, 5, request)).await?.responses.into_iter();
+        let results = results
+            .map(|it| outcome(it.name.unwrap_or_default(), it.error_code, it.error_message, ()));
+        Ok(results.collect())
+    }
+
+    /// Deletes topics by ID, so that a recreated topic with the same name is kept.
+    pub async fn delete_topics_by_id(&self, names: &BTreeMap<Uuid, String>) -> Result<Outcomes> {
+        let topics = names.keys().map(|&topic_id| DeleteTopicState { name: None, topic_id });
+        let timeout_ms = self.config.operation_timeout_ms;
+        let request =
+            DeleteTopicsRequest { topics: topics.collect(), timeout_ms, ..Default::default() };
+        let results = self.boxed_admin(request).await?.responses.into_iter().filter_map(|it| {
+            Some(outcome(names.get(&it.topic_id)?.clone(), it.error_code, it.error_message, ()))
         });
         Ok(results.collect())
     }
