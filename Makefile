@@ -3,11 +3,7 @@
 # Go needs HOME, which some CI services do not set.
 export HOME ?= /root
 
-# BARNABAS_SHARED_TARGET=1 lets clones and worktrees reuse each other's build output: see
-# CONTRIBUTING.md.
-SHARED := $(filter 1,$(BARNABAS_SHARED_TARGET))
-CACHE := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/barnabas
-export CARGO_TARGET_DIR ?= $(if $(SHARED),$(CACHE),$(CURDIR))/target
+export CARGO_TARGET_DIR ?= $(CURDIR)/target
 
 CARGO ?= cargo
 MUSL = x86_64-unknown-linux-musl
@@ -18,7 +14,7 @@ quiet = $$(test ! -e '$(1)' || echo --quiet)
 KEEP_OWNER = $(if $(SUDO_UID),trap 'test ! -d target || chown -Rh --reference=. target' EXIT; \
 	trap 'exit 130' INT TERM;)
 IN_CHECKOUT = CARGO_MANIFEST_DIR='$(CURDIR)/xtask'
-# `ci-build` and `up-build` are aliases in .cargo/config.toml.
+# `ci-build`, `up-build` and `soak-build` are aliases in .cargo/config.toml.
 E2E_BINS = --bin barnabas-e2e
 E2E = $(KEEP_OWNER) $(CARGO) ci-build $(E2E_BINS) $(call quiet,$(CHECKED)/barnabas-e2e) && \
 	$(IN_CHECKOUT) '$(CHECKED)/barnabas-e2e'
@@ -26,10 +22,11 @@ E2E = $(KEEP_OWNER) $(CARGO) ci-build $(E2E_BINS) $(call quiet,$(CHECKED)/barnab
 UP_BINARY = $(CARGO_TARGET_DIR)/up/$(MUSL)/debug/barnabas-up
 UP = $(KEEP_OWNER) CARGO_BUILD_BUILD_DIR='$(CARGO_TARGET_DIR)' $(CARGO) up-build --bin barnabas-up \
 	--target-dir '$(CARGO_TARGET_DIR)/up' $(call quiet,$(UP_BINARY)) && $(IN_CHECKOUT) '$(UP_BINARY)'
-SOAK = $(CARGO) run --locked $(call quiet,$(CARGO_TARGET_DIR)/soak/barnabas-sim) \
-	--config .cargo/soak.toml --profile soak -p barnabas-sim --features seeded-bugs --
-BENCH = $(KEEP_OWNER) $(CARGO) run --locked $(call quiet,$(CARGO_TARGET_DIR)/release/barnabas-e2e) \
-	--release -p barnabas-xtask -- bench
+SIMULATOR = $(CARGO_TARGET_DIR)/soak/barnabas-sim
+SOAK = $(CARGO) soak-build --bin barnabas-sim $(call quiet,$(SIMULATOR)) && '$(SIMULATOR)'
+# LTO would take longer than a short benchmark. The measured broker is built separately, with LTO.
+BENCH = $(KEEP_OWNER) $(CARGO) run --locked $(call quiet,$(CARGO_TARGET_DIR)/release/barnabas-bench) \
+	--release --config profile.release.lto=false -p barnabas-bench -- bench
 TARGET ?= local
 # Lets `make up` include the initial build in its reported time.
 export MAKE_STARTED_S := $(shell date +%s)
@@ -57,23 +54,12 @@ minikube-down: ## Delete that minikube cluster and its data
 image: ## Build one image with Docker or Podman (IMAGE=name: a target of the Dockerfile)
 	@hack/laptop.sh image '$(or $(IMAGE),broker)'
 
-# Reuses the build output of other checkouts. Cargo would miss a change to a layer's clippy.toml in
-# a new checkout, so such a change marks all sources as modified.
-LAYER_LINTS = $(CARGO_TARGET_DIR)/layer-lints
-.PHONY: times
-times:
-ifdef SHARED
-	@cat broker/crates/*/clippy.toml | cmp -s - '$(LAYER_LINTS)' || rm -f '$(CARGO_TARGET_DIR)/built-from'
-	@.cargo/times.sh '$(CARGO_TARGET_DIR)'
-	@cat broker/crates/*/clippy.toml >'$(LAYER_LINTS)'
-endif
-
 # The toolchain for static binaries.
 APT = DEBIAN_FRONTEND=noninteractive apt-get -q -o DPkg::Lock::Timeout=300
 MUSL_TOOLS = $(APT) install -y --no-install-recommends musl-tools
 # The two downloads run in parallel. rustc would warn that it cannot reach the job server.
 .PHONY: musl musl-gcc musl-std
-musl: times
+musl:
 	@$(MAKE) --no-print-directory $(if $(findstring jobserver,$(MAKEFLAGS)),,-j2) musl-gcc musl-std
 
 musl-gcc:
@@ -156,7 +142,7 @@ HOST_CRATES = --workspace --locked \
 	$(if $(filter Linux,$(shell uname)),,$(patsubst %,--exclude barnabas-%,bench e2e testkit xtask))
 
 .PHONY: check
-check: times ## Run pre-commit checks with the host's toolchain: format, lints and fast tests
+check: ## Run pre-commit checks with the host's toolchain: format, lints and fast tests
 	$(CARGO) fmt --all --check
 	$(KEEP_OWNER) $(CARGO) clippy $(HOST_CRATES) --all-targets -- -D warnings
 	$(KEEP_OWNER) $(CARGO) test $(HOST_CRATES) --tests --no-fail-fast -- --quiet \
@@ -186,9 +172,7 @@ e2e: musl ## Run any barnabas-e2e command: make e2e ARGS='test-cluster status'
 
 .PHONY: suites
 suites: musl ## Run the test suites of librdkafka and the rdkafka crate
-	@$(E2E) test build
-	@$(E2E) suite librdkafka --broker $(RELEASED)
-	@$(E2E) suite rdkafka --broker $(RELEASED)
+	@$(E2E) test librdkafka rdkafka
 
 .PHONY: faults
 faults: musl ## Like `cluster`, with enough repetitions for percentiles; writes faults.json
@@ -197,11 +181,11 @@ faults: musl ## Like `cluster`, with enough repetitions for percentiles; writes 
 	@$(E2E) tools --broker $(RELEASED)
 
 .PHONY: soak
-soak: times ## Simulate clusters under faults until a seed fails or Ctrl-C (SEEDS=0..500: only these)
+soak: ## Simulate clusters under faults until a seed fails or Ctrl-C (SEEDS=0..500: only these)
 	@$(KEEP_OWNER) $(SOAK) --seeds $(or $(SEEDS),0.. --cycle) $(ARGS)
 
 .PHONY: bugs
-bugs: times ## Check that the simulator finds every seeded bug, and record the seeds
+bugs: ## Check that the simulator finds every seeded bug, and record the seeds
 	@$(KEEP_OWNER) $(SOAK) --bugs --seeds $(or $(SEEDS),0..1000) --seconds 20 \
 		--memory broker/crates/testing/sim/found-by.json $(ARGS)
 
@@ -209,23 +193,23 @@ COVERAGE = $(CARGO_TARGET_DIR)/coverage
 
 # One job: threads would race on the counters.
 .PHONY: coverage
-coverage: times ## Measure the broker's line coverage under simulation (SEEDS=0..500)
+coverage: ## Measure the broker's line coverage under simulation (SEEDS=0..500)
 	@rm -rf '$(COVERAGE)'
-	@$(KEEP_OWNER) RUSTC_WORKSPACE_WRAPPER='$(CURDIR)/.cargo/instrument.sh' \
-		LLVM_PROFILE_FILE='$(COVERAGE)/simulation.profraw' \
+	@$(KEEP_OWNER) export RUSTC_WORKSPACE_WRAPPER='$(CURDIR)/.cargo/instrument.sh' \
+		LLVM_PROFILE_FILE='$(COVERAGE)/simulation.profraw'; \
 		$(SOAK) --seeds $(or $(SEEDS),0..500) --jobs 1 --keep-going $(ARGS)
-	@.cargo/coverage-report.sh '$(CARGO_TARGET_DIR)/soak/barnabas-sim' '$(COVERAGE)'
+	@.cargo/coverage-report.sh '$(SIMULATOR)' '$(COVERAGE)'
 
 .PHONY: bench
-bench: times ## Benchmark against Apache Kafka (QUICK=1: smoke test; CASES='replay memory')
+bench: ## Benchmark against Apache Kafka (QUICK=1: smoke test; CASES='replay memory')
 	@$(BENCH) $(CASES) $(if $(QUICK),--quick) $(ARGS)
 
 .PHONY: bench-cluster
-bench-cluster: times ## Like `bench`, with three brokers and replication factor 3
+bench-cluster: ## Like `bench`, with three brokers and replication factor 3
 	@$(BENCH) --cluster $(if $(QUICK),--quick) $(ARGS)
 
 .PHONY: bench-tenants
-bench-tenants: times ## Benchmark noisy neighbours, metering and the cost of tenants
+bench-tenants: ## Benchmark noisy neighbours, metering and the cost of tenants
 	@$(BENCH)-tenants $(ARGS)
 
 .PHONY: bench-schemas

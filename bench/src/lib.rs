@@ -3,6 +3,7 @@
 
 pub mod cases;
 mod cluster;
+mod command;
 mod comparison;
 mod load;
 mod measure;
@@ -10,4 +11,5 @@ mod measurements;
 mod report;
 
 pub use cases::schemas;
+pub use command::BenchCommand;
 pub use comparison::{Baseline, Options};

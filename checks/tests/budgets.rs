@@ -81,16 +81,6 @@ fn unbreakable(line: &str) -> bool {
     line.split_whitespace().any(|word| word.chars().count() > COLUMNS_MAX / 2)
 }
 
-/// With `BARNABAS_SHARED_TARGET`, a compiled-in path may belong to another checkout.
-#[test]
-fn checkout_is_located_at_run_time() {
-    let mut files = rust_files();
-    // `repository` uses it only as a fallback.
-    files.retain(|file| !file.ends_with("checks/src/lib.rs"));
-    files.retain(|file| read(file).contains("env!(\"CARGO_MANIFEST_DIR\")"));
-    assert!(files.is_empty(), "read CARGO_MANIFEST_DIR with std::env::var in {files:?}");
-}
-
 #[test]
 fn functions_are_short() {
     let mut violations = Vec::new();

@@ -60,16 +60,19 @@ pub fn run(engine: Engine) -> Result<Tally> {
     Ok(tally)
 }
 
-/// Follows the Compose guide on Docker, including its release build.
+/// Follows the Compose guide on Docker. `profile` replaces its release build; `dev` reuses the
+/// image layers of `make kind`.
 ///
 /// # Errors
 ///
 /// Fails if the sandbox cannot be prepared, or the image does not build.
-pub fn run_compose_guide() -> Result<Tally> {
+pub fn run_compose_guide(profile: Option<&str>) -> Result<Tally> {
     let mut page = Page::open("docs/start/local.md", DocTest::DropIn)?;
     packages::ensure(&[("kcat", "kcat")])?;
     let laptop = &Laptop::start(Engine::Docker)?;
-    laptop.make(&page.take("make image")?.text)?;
+    let export = profile.map(|it| format!("export PROFILE={it}; ")).unwrap_or_default();
+    let make = |command: &str| laptop.make(&format!("{export}{command}"));
+    make(&page.take("make image")?.text)?;
     let mut tally = Tally::ONE;
     tally.check("docker run", || {
         laptop.run(&page.take("docker run")?.text)?;
@@ -83,7 +86,7 @@ pub fn run_compose_guide() -> Result<Tally> {
         page.finish()
     });
     tally.check("compose.yaml with the minimal image", || {
-        laptop.make("make image")?;
+        make("make image")?;
         laptop.run("docker compose up --detach")?;
         round_trip_from_host(laptop)?;
         laptop.run("docker compose down --volumes")

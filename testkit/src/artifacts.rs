@@ -118,8 +118,8 @@ impl Binaries {
 
     fn build_with(build: fn([&str; 2]) -> Result<[PathBuf; 2]>) -> Result<Self> {
         if wants_release() {
-            let operator = progress::step("build the operator (release)", || {
-                release(Architecture::Amd64, "barnabas-operator", "barnabas-operator")
+            let [operator] = progress::step("build the operator (release)", || {
+                release(Architecture::Amd64, ["barnabas-operator"])
             })?;
             return Ok(Self { broker: released_broker()?, operator });
         }
@@ -180,13 +180,21 @@ pub fn simulator() -> Result<PathBuf> {
 ///
 /// Fails if the build fails.
 pub fn optimized_simulator() -> Result<PathBuf> {
-    if let Some(simulator) = path_from_env("BARNABAS_SIMULATOR") {
-        return Ok(simulator);
-    }
-    let mut cargo = cargo();
-    cargo.args(["build", "--locked", "--config", ".cargo/soak.toml", "--profile", "soak"]);
-    process::run(cargo.args(["-p", "barnabas-sim", "--features", "seeded-bugs"]))?;
-    Ok(target().join("soak/barnabas-sim"))
+    path_from_env("BARNABAS_SIMULATOR").map_or_else(|| build_optimized("barnabas-sim"), Ok)
+}
+
+/// Returns `BARNABAS_BROKER`, or builds a fast broker from the crates of [`optimized_simulator`].
+///
+/// # Errors
+///
+/// Fails if the build fails.
+pub fn optimized_broker() -> Result<PathBuf> {
+    broker_from_env().map_or_else(|| build_optimized("barnabas-broker"), Ok)
+}
+
+fn build_optimized(name: &str) -> Result<PathBuf> {
+    process::run(cargo().args(["soak-build", "--bin", name]))?;
+    Ok(target().join("soak").join(name))
 }
 
 /// Returns `BARNABAS_BROKER`, or builds the static release broker, for performance measurements.
@@ -199,7 +207,7 @@ pub fn released_broker() -> Result<PathBuf> {
         return Ok(broker);
     }
     progress::step("build the broker (release)", || {
-        release(Architecture::Amd64, "barnabas-broker", "barnabas-broker")
+        release(Architecture::Amd64, ["barnabas-broker"]).map(|[broker]| broker)
     })
 }
 
@@ -210,17 +218,20 @@ pub fn released_broker() -> Result<PathBuf> {
 /// Fails if the build fails.
 pub fn released_cli() -> Result<PathBuf> {
     progress::step("build the CLI (release)", || {
-        release(Architecture::Amd64, "barnabas-cli", "barnabas")
+        release(Architecture::Amd64, ["barnabas"]).map(|[cli]| cli)
     })
 }
 
-/// Builds a package's static release binary. The package is built separately to avoid feature
-/// unification.
+/// Builds static release binaries. All default members are always selected, as in the Dockerfile,
+/// so that each dependency has one set of features and compiles once.
 ///
 /// # Errors
 ///
 /// Fails if the build fails.
-pub fn release(architecture: Architecture, package: &str, program: &str) -> Result<PathBuf> {
+pub fn release<const N: usize>(
+    architecture: Architecture,
+    names: [&str; N],
+) -> Result<[PathBuf; N]> {
     prepare(architecture)?;
     let triple = architecture.target();
     let (mut build, link) = match architecture {
@@ -231,9 +242,9 @@ pub fn release(architecture: Architecture, package: &str, program: &str) -> Resu
         }
         Architecture::Arm64 => (in_repository(zig::cargo_build()?), Vec::new()),
     };
-    build.args(["--release", "--locked", "-p", package]);
+    build.args(["--release", "--locked"]).args(names.iter().flat_map(|name| ["--bin", name]));
     compile_release(&mut build, triple, &link)?;
-    Ok(target().join(triple).join("release").join(program))
+    Ok(names.map(|name| target().join(triple).join("release").join(name)))
 }
 
 /// Builds the release CLI for macOS.
@@ -260,20 +271,6 @@ fn macos_link() -> Result<Vec<String>> {
     let dirs = [("framework", &stubs), ("native", &stubs), ("native", &zig_libraries)];
     let dirs = dirs.map(|(kind, dir)| format!("-L{kind}={}", dir.display()));
     Ok(MACOS_LINK.map(str::to_owned).into_iter().chain(dirs).collect())
-}
-
-/// Runs `cargo install` into a directory, with `from` as the source arguments. Reuses the x86-64
-/// output of [`release`].
-///
-/// # Errors
-///
-/// Fails if the build fails.
-pub fn install(dir: &Path, from: &[&str]) -> Result<()> {
-    let mut install = cargo();
-    // Cargo ignores this file when installing from git, and would rebuild the allocator.
-    install.args(["install", "--locked", "--config", ".cargo/config.toml"]);
-    install.arg("--root").arg(dir).args(from);
-    compile_release(&mut install, MUSL, &[PACKED_RELOCATIONS.to_owned()])
 }
 
 fn compile_release(cargo: &mut Command, triple: &str, link: &[String]) -> Result<()> {

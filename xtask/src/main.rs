@@ -8,7 +8,7 @@ mod release;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use barnabas_bench::{Baseline, cases};
+use barnabas_bench::{BenchCommand, cases};
 use barnabas_e2e::client_matrix::BrokerSource;
 use barnabas_e2e::faults::RunOptions;
 use barnabas_e2e::suites::Suite;
@@ -184,35 +184,8 @@ enum Command {
         #[arg(long, value_name = "SUBSTRING", value_delimiter = ',')]
         only: Vec<String>,
     },
-    /// Benchmark Barnabas against Apache Kafka 4.4.0 or another Barnabas binary.
-    Bench(BenchArguments),
-    /// Benchmark the Schema Registry and schema validation.
-    BenchSchemas {
-        /// The broker binary to measure. Defaults to a release build of this checkout.
-        #[arg(long, value_name = "BINARY")]
-        broker: Option<PathBuf>,
-        /// Also write the results to this file.
-        #[arg(long, value_name = "FILE")]
-        json: Option<PathBuf>,
-    },
-    /// Benchmark the isolation, metering and cost of tenants.
-    BenchTenants {
-        /// The parts to run. Defaults to all.
-        #[arg(value_parser = clap::builder::PossibleValuesParser::new(cases::tenants::parts()))]
-        parts: Vec<String>,
-        /// The broker binary to measure. Defaults to a release build of this checkout.
-        #[arg(long, value_name = "BINARY")]
-        broker: Option<PathBuf>,
-        /// Compare with this Barnabas binary, which need not support tenants.
-        #[arg(long, value_name = "BINARY")]
-        against: Option<PathBuf>,
-        /// The length of a flood, and of each side of an overhead comparison.
-        #[arg(long, default_value_t = 30, value_parser = clap::value_parser!(u32).range(1..=120))]
-        seconds: u32,
-        /// Scale the rates of the floods.
-        #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..=500))]
-        rate_percent: u32,
-    },
+    #[command(flatten)]
+    Bench(BenchCommand),
     /// Compare tiered storage with Apache Kafka's.
     TieredComparison {
         /// The broker binary to test.
@@ -231,59 +204,6 @@ enum Command {
         #[arg(long, value_name = "BINARY")]
         broker: PathBuf,
     },
-}
-
-#[derive(Args)]
-struct BenchArguments {
-    /// Run these cases instead of the default ones.
-    #[arg(value_parser = cases::names())]
-    #[arg(conflicts_with_all = ["cluster", "consume", "secured", "coordinated", "openmessaging"])]
-    cases: Vec<String>,
-    /// Write the results of the cases to bench/results and the documentation.
-    #[arg(long)]
-    publish: bool,
-    /// Measure nothing, and regenerate the documentation from bench/results.
-    #[arg(long, exclusive = true)]
-    render: bool,
-    /// Run the cases without Apache Kafka.
-    #[arg(long, conflicts_with_all = ["control", "against"])]
-    barnabas_only: bool,
-    /// Measure this binary instead of building the release.
-    #[arg(long, value_name = "BINARY", conflicts_with = "control")]
-    broker: Option<PathBuf>,
-    /// The commit from which --broker was built.
-    #[arg(long, requires = "broker")]
-    commit: Option<String>,
-    /// Also measure this earlier Barnabas binary, and list regressions.
-    #[arg(long, value_name = "BINARY", conflicts_with_all = ["control", "against"])]
-    previous: Option<PathBuf>,
-    /// The commit from which --previous was built.
-    #[arg(long, value_name = "COMMIT", requires = "previous")]
-    previous_commit: Option<String>,
-    /// Run one short turn of each workload, as a smoke test.
-    #[arg(long)]
-    quick: bool,
-    /// Run the cases small-requests, production and openmessaging.
-    #[arg(long)]
-    cluster: bool,
-    /// Run the case backlog.
-    #[arg(long, conflicts_with = "cluster")]
-    consume: bool,
-    /// Run the case production.
-    #[arg(long, conflicts_with_all = ["cluster", "consume"])]
-    secured: bool,
-    /// Run the case transactions.
-    #[arg(long, conflicts_with_all = ["cluster", "consume", "secured"])]
-    coordinated: bool,
-    /// Run the case openmessaging.
-    #[arg(long, conflicts_with_all = ["cluster", "consume", "secured", "coordinated"])]
-    openmessaging: bool,
-    /// Compare Apache Kafka with itself to measure the machine's noise.
-    #[arg(long)]
-    control: bool,
-    /// Compare with this Barnabas binary instead of Apache Kafka.
-    #[arg(long, value_name = "BINARY", conflicts_with = "control")]
-    against: Option<PathBuf>,
 }
 
 #[derive(Args)]
@@ -392,15 +312,7 @@ fn run(command: Command) -> Result<()> {
             tally.add(scenario::upgrade()?);
             tally.conclude()
         }
-        Command::Bench(arguments) => bench(arguments),
-        Command::BenchSchemas { broker, json } => {
-            let broker = broker.map_or_else(barnabas_testkit::artifacts::released_broker, Ok)?;
-            barnabas_bench::schemas::run(&broker, json.as_deref())
-        }
-        Command::BenchTenants { parts, broker, against, seconds, rate_percent } => {
-            let plan = cases::tenants::Plan { broker, against, parts, seconds, rate_percent };
-            cases::tenants::run(&plan)
-        }
+        Command::Bench(command) => command.run(),
         Command::TieredComparison { broker } => tiered_storage::comparison::run(&broker),
         Command::StoreOutage { broker } => tiered_storage::outage::run(&broker),
         Command::SchemaFailover { broker } => barnabas_e2e::schema_failover::run(&broker),
@@ -423,30 +335,6 @@ fn build_release(registry: &str, arm64: bool, macos: bool, files_only: bool) -> 
         dir.display()
     );
     Ok(())
-}
-
-fn bench(arguments: BenchArguments) -> Result<()> {
-    let against = match arguments.against {
-        Some(binary) => Baseline::Binary(binary),
-        None if arguments.control => Baseline::Itself,
-        None => Baseline::Apache,
-    };
-    if arguments.render {
-        return cases::render();
-    }
-    let BenchArguments { quick, broker, commit, previous, previous_commit, .. } = arguments;
-    let options =
-        barnabas_bench::Options { quick, against, broker, commit, previous, previous_commit };
-    let BenchArguments { mut cases, barnabas_only, publish, .. } = arguments;
-    let aliases = [
-        (arguments.cluster, "small-requests"),
-        (arguments.cluster || arguments.secured, "production"),
-        (arguments.cluster || arguments.openmessaging, "openmessaging"),
-        (arguments.consume, "backlog"),
-        (arguments.coordinated, "transactions"),
-    ];
-    cases.extend(aliases.into_iter().filter(|it| it.0).map(|it| it.1.to_owned()));
-    cases::run(&options, &cases::Selection { cases, barnabas_only, publish })
 }
 
 fn cluster(arguments: &FaultArguments) -> Result<()> {

@@ -46,16 +46,14 @@ pub(crate) fn make(
 }
 
 fn build_binaries(architecture: Architecture, has_macos: bool) -> Result<ReleaseBinaries> {
-    let build = |package: &str, binary: &str| {
-        step(&format!("build {binary} for {}", architecture.name()), || {
-            artifacts::release(architecture, package, binary)
-        })
-    };
+    let [broker, operator, cli] = step(&format!("build for {}", architecture.name()), || {
+        artifacts::release(architecture, ["barnabas-broker", "barnabas-operator", "barnabas"])
+    })?;
     Ok(ReleaseBinaries {
         architecture,
-        broker: build("barnabas-broker", "barnabas-broker")?,
-        operator: build("barnabas-operator", "barnabas-operator")?,
-        cli: build("barnabas-cli", "barnabas")?,
+        broker,
+        operator,
+        cli,
         macos_cli: has_macos.then(|| build_for_macos(architecture)).transpose()?,
     })
 }

@@ -333,16 +333,6 @@ fn limits_compiler_jobs_by_memory_and_cpus() {
 }
 
 #[test]
-fn shares_target_directory_only_on_request() {
-    let laptop = Laptop::new();
-    let default = laptop.make(&["--dry-run", "test"]).unwrap();
-    assert!(!default.contains("times.sh"), "{default}");
-    assert_contains(&default, &[&repository().join("target").display().to_string()]);
-    let shared = laptop.make(&["--dry-run", "test", "BARNABAS_SHARED_TARGET=1"]).unwrap();
-    assert_contains(&shared, &["times.sh", ".cache/barnabas/target"]);
-}
-
-#[test]
 fn check_needs_only_cargo() {
     let laptop = Laptop::new();
     laptop.make(&["check"]).unwrap();

@@ -174,6 +174,8 @@ mod tests {
         let mut planned: Vec<&str> = phases.flat_map(Phase::stages).collect();
         // These only repeat tests of `unit` and `external`.
         planned.extend(["quick", "tests"]);
+        // `make release` runs these.
+        planned.extend(["plain-cargo", "release-compose"]);
         // This only prints measurements.
         planned.push("console-bench");
         planned.sort_unstable();

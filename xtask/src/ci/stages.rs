@@ -36,8 +36,7 @@ const START_MAX: Duration = Duration::from_millis(10);
 /// a log at each step, or wait for clusters.
 const LONG_TESTS: &str = include_str!("../../long-tests.txt");
 /// Shell scripts that predate the ShellCheck stage.
-const UNCHECKED_SCRIPTS: &[&str] =
-    &[".cargo/rustc.sh", ".cargo/times.sh", "e2e/clients/kcat/kcat.sh"];
+const UNCHECKED_SCRIPTS: &[&str] = &[".cargo/rustc.sh", "e2e/clients/kcat/kcat.sh"];
 /// The Java client, and librdkafka through kcat and Python. None of them has to be compiled.
 const SMOKE_CLIENTS: &[&str] = &["java", "kcat", "confluent-kafka"];
 /// The clients of the matrix that run in `more-clients` instead of `clients`.
@@ -73,7 +72,14 @@ pub(super) const ALL: &[Stage] = &[
     stage("unit", "Unit, property and budget tests", unit_tests),
     stage("external", "Tests that are slow or need Java, Go or git", external_tests),
     stage("tests", "The stages unit and external together", all_tests),
-    stage("workspace", "Plain cargo test without root, Java or Go", unprivileged::run),
+    stage("workspace", "The tests without root, Java or Go", || {
+        unprivileged::run(artifacts::tests())
+    }),
+    stage("plain-cargo", "The same tests, built by plain cargo test", || {
+        let mut cargo = artifacts::cargo();
+        cargo.args(["test", "--workspace", "--locked", "--no-fail-fast"]);
+        unprivileged::run(cargo)
+    }),
     stage("smoke-clients", "Java and librdkafka clients", smoke_clients),
     stage("smoke-schemas", "Confluent's Python serializers", || with_broker(schemas::smoke)),
     stage("leader-kill", "Leader kills under load", leader_kill),
@@ -84,7 +90,12 @@ pub(super) const ALL: &[Stage] = &[
     stage("installation", "Operator install, upgrade and uninstall", installations),
     stage("kind", "make kind with Podman", || kind::run(Engine::Podman)),
     stage("docker-kind", "make kind with Docker", || kind::run(Engine::Docker)),
-    stage("docker-compose", "The Compose guide with Docker", kind::run_compose_guide),
+    stage("docker-compose", "The Compose guide with Docker", || {
+        kind::run_compose_guide(Some("dev"))
+    }),
+    stage("release-compose", "The same guide, with its release build", || {
+        kind::run_compose_guide(None)
+    }),
     stage("scenarios", "All scenarios on Kubernetes", scenarios),
     stage("day-2", "Scaling, rebalancing and rollouts under load", day_2),
     stage("availability", "Drains, lost nodes and rollouts by rack", availability),
@@ -208,7 +219,7 @@ fn scripts() -> Result<Tally> {
     packages::ensure(&[("shellcheck", "shellcheck")])?;
     let mut git = Command::new("git");
     let listed = process::output(
-        git.current_dir(barnabas_testkit::repository()).args(["ls-files", "*.sh"]),
+        git.current_dir(barnabas_testkit::repository()).args(["ls-files", "*.sh", ".ci/run"]),
     )?;
     let scripts = listed.lines().filter(|path| !UNCHECKED_SCRIPTS.contains(path));
     run_quietly(
@@ -425,12 +436,12 @@ fn more_clients() -> Result<Tally> {
 }
 
 fn librdkafka_suite() -> Result<Tally> {
-    suites::run(Suite::Librdkafka, &artifacts::released_broker()?, &[])?;
+    suites::run(Suite::Librdkafka, &artifacts::optimized_broker()?, &[])?;
     Ok(Tally::ONE)
 }
 
 fn rdkafka_suite() -> Result<Tally> {
-    suites::run(Suite::Rdkafka, &artifacts::released_broker()?, &[])?;
+    suites::run(Suite::Rdkafka, &artifacts::optimized_broker()?, &[])?;
     Ok(Tally::ONE)
 }
 
@@ -453,7 +464,7 @@ fn hostile_input() -> Result<Tally> {
 }
 
 fn many_partitions() -> Result<Tally> {
-    let broker = artifacts::released_broker()?;
+    let broker = artifacts::optimized_broker()?;
     let mut tally = Tally::default();
     for (name, is_replicated) in [("one broker", false), ("three brokers", true)] {
         let options = partitions::Options::scaled_down(broker.clone(), is_replicated);
@@ -463,7 +474,7 @@ fn many_partitions() -> Result<Tally> {
 }
 
 fn cluster_size() -> Result<Tally> {
-    partitions::run(&partitions::Options::cluster(artifacts::released_broker()?, 30))?;
+    partitions::run(&partitions::Options::cluster(artifacts::optimized_broker()?, 30))?;
     Ok(Tally::ONE)
 }
 
@@ -483,7 +494,7 @@ fn manifests() -> Result<Tally> {
 }
 
 fn cluster() -> Result<Tally> {
-    let system = System::Barnabas(artifacts::released_broker()?);
+    let system = System::Barnabas(artifacts::optimized_broker()?);
     faults::run(RunOptions { system: &system, is_short: true }, &[], None)
 }
 

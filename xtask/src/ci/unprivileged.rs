@@ -1,10 +1,10 @@
-//! Plain `cargo test --workspace`, as a contributor without root, Java or Go runs it.
+//! Runs the Rust tests as a contributor without root, Java or Go does.
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::Path;
+use std::process::Command;
 
-use barnabas_testkit::artifacts;
 use barnabas_testkit::error::Result;
 use barnabas_testkit::results::Tally;
 
@@ -22,16 +22,14 @@ const AS_NOBODY: [&str; 6] = [
     "--ambient-caps=+dac_read_search",
 ];
 
-pub(super) fn run() -> Result<Tally> {
+pub(super) fn run(mut cargo: Command) -> Result<Tally> {
     let shims = tempfile::tempdir()?;
     fs::set_permissions(shims.path(), Permissions::from_mode(0o755))?;
     for name in HIDDEN {
         symlink("/bin/false", shims.path().join(name))?;
     }
-    let mut cargo = artifacts::cargo();
-    cargo.args(["test", "--workspace", "--locked", "--no-fail-fast"]).env_remove("KAFKA_LIBS");
+    cargo.env_remove("KAFKA_LIBS");
     cargo.arg("--config").arg(runner(shims.path(), rustix::process::geteuid().is_root())?);
-    println!("  the first run compiles the workspace with the default profile, for many minutes");
     Ok(run_and_tally(&mut cargo, parse_test_line))
 }
 

@@ -1,19 +1,24 @@
 //! Verifies a release before publication: installs it from its artifacts, exercises and uninstalls
-//! it, and tests upgrades to it. Also tests `cargo install` from source.
+//! it, and tests upgrades to it. Also tests the builds from source that qualification leaves out.
 
 use std::path::Path;
 use std::process::Command;
 
+use barnabas_testkit::artifacts::{self, Architecture};
 use barnabas_testkit::error::Result;
 use barnabas_testkit::progress::step;
 use barnabas_testkit::release::VERSION;
 use barnabas_testkit::test_cluster::{self, binaries};
-use barnabas_testkit::{artifacts, ensure, process, repository};
+use barnabas_testkit::{ensure, process, repository};
 
 use super::emulation;
 
 /// Subcommands that use the artifacts in `BARNABAS_RELEASE`.
 const COMMANDS: [&[&str]; 2] = [&["scenarios", "release-install"], &["upgrade"]];
+/// Stages that qualification runs on another build of the broker.
+const BROKER_STAGES: [&str; 5] = ["librdkafka", "rdkafka", "partitions", "cluster-size", "faults"];
+/// Stages that build from source as users do.
+const SOURCE_STAGES: [&str; 2] = ["plain-cargo", "release-compose"];
 
 /// Checks the prerequisites of verification.
 ///
@@ -33,26 +38,26 @@ pub(crate) fn check() -> Result<()> {
 pub(crate) fn run(dir: &Path) -> Result<()> {
     step("install the broker and the CLI with cargo", install_from_sources)?;
     emulation::run(dir)?;
+    // `/proc/PID/exe` works even if the executable has been replaced.
+    let this = || Command::new(format!("/proc/{}/exe", std::process::id()));
     for arguments in COMMANDS {
-        // `/proc/PID/exe` works even if the executable has been replaced.
-        let mut command = Command::new(format!("/proc/{}/exe", std::process::id()));
-        process::run(command.args(arguments).env("BARNABAS_RELEASE", dir))?;
+        process::run(this().args(arguments).env("BARNABAS_RELEASE", dir))?;
     }
-    Ok(())
+    let [broker] = artifacts::release(Architecture::Amd64, ["barnabas-broker"])?;
+    process::run(this().arg("test").args(BROKER_STAGES).env("BARNABAS_BROKER", broker))?;
+    process::run(this().arg("test").args(SOURCE_STAGES))
 }
 
-/// Runs `cargo install` from git and from the checkout, as in docs/internals/releases.md. The
-/// checkout is last because a git install moves the binaries out of the target directory, where the
-/// next build expects them.
+/// Runs `cargo install` from git and from the checkout, as in docs/internals/releases.md.
 fn install_from_sources() -> Result<()> {
     let temporary = tempfile::tempdir()?;
     let [repository_root, checkout_root] =
         ["repository", "checkout"].map(|name| temporary.path().join(name));
     let address = format!("file://{}", repository().display());
     let packages = ["--git", &address, "barnabas-broker", "barnabas-cli"];
-    artifacts::install(&repository_root, &packages)?;
+    install(&repository_root, &packages)?;
     for dir in ["broker", "cli"] {
-        artifacts::install(&checkout_root, &["--path", dir])?;
+        install(&checkout_root, &["--path", dir])?;
     }
     for root in [repository_root, checkout_root] {
         for name in ["barnabas-broker", "barnabas"] {
@@ -65,4 +70,12 @@ fn install_from_sources() -> Result<()> {
         }
     }
     Ok(())
+}
+
+/// Unoptimized, so that the four builds share their dependencies and need no LTO.
+fn install(root: &Path, from: &[&str]) -> Result<()> {
+    let mut cargo = artifacts::cargo();
+    // Cargo ignores this file when installing from git, and would rebuild the allocator.
+    cargo.args(["install", "--locked", "--debug", "--config", ".cargo/config.toml"]);
+    process::run(cargo.arg("--root").arg(root).args(from))
 }
