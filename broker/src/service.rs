@@ -88,7 +88,7 @@ impl Service {
         let bound = bind_all(machine.network.as_ref(), &config.listeners, config.buffers, &tls)?;
         let peers = PeerMonitor::new(Arc::clone(&machine.dialer));
         let node = Arc::new(node(config, &dirs, machine, tls, &peers)?);
-        let joining = Self::join(config, &dirs, machine, (&node, &peers), bound, tokens);
+        let joining = Self::join(config, &dirs, machine, &node, &peers, bound, tokens);
         let started = tokio::select! {
             biased;
             started = Box::pin(joining) => started.map(Some),
@@ -110,7 +110,8 @@ impl Service {
         config: &BrokerConfig,
         dirs: &[FormattedDir],
         machine: &Machine,
-        (node, peers): (&Arc<Node>, &Arc<PeerMonitor>),
+        node: &Arc<Node>,
+        peers: &Arc<PeerMonitor>,
         bound: Vec<(BoundListener, ListenerRole)>,
         tokens: (TokenKeysReader, OwnTokens),
     ) -> Result<Self, StartError> {

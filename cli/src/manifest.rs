@@ -20,7 +20,8 @@ pub(crate) struct ManifestCluster<'a> {
 pub(crate) fn document(
     cluster: ManifestCluster<'_>,
     kind: &str,
-    (field, name): (&str, &str),
+    field: &str,
+    name: &str,
     mut spec: Value,
 ) -> Result<String> {
     check_name(kind, name).map_err(Error::Usage)?;
@@ -44,10 +45,10 @@ mod tests {
     #[test]
     fn spec_holds_kafka_name_if_it_differs() {
         let home = ManifestCluster { cluster: "events", namespace: Some("kafka") };
-        let text = document(home, "KafkaUser", ("userName", "Shop_App"), json!({})).unwrap();
+        let text = document(home, "KafkaUser", "userName", "Shop_App", json!({})).unwrap();
         assert!(text.contains("  userName: Shop_App\n"), "{text}");
         assert!(text.contains("  namespace: kafka\n"), "{text}");
-        let text = document(home, "KafkaUser", ("userName", "app"), json!({})).unwrap();
+        let text = document(home, "KafkaUser", "userName", "app", json!({})).unwrap();
         assert!(!text.contains("userName"), "{text}");
     }
 }

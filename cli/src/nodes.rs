@@ -99,7 +99,7 @@ pub(crate) async fn restart(connection: &ConnectionArguments, restart: &Restart)
         before.push((node.pod.to_owned(), pod.uid()));
     }
     for node in &chosen {
-        handle.namespace.annotate((POD, node.pod), (RESTART, REQUESTED), is_dry_run).await?;
+        handle.namespace.annotate(POD, node.pod, RESTART, REQUESTED, is_dry_run).await?;
     }
     let is_done = handle.wait_for(&WaitCondition::Restarted(before), restart.flags).await?;
     let result = match (is_dry_run, is_done) {
@@ -189,7 +189,7 @@ impl ClusterHandle {
     async fn annotate(&self, broker: i64, value: Option<&str>, is_dry_run: bool) -> Result<()> {
         let name = self.cluster.name_any();
         let annotation = format!("{DRAIN}{broker}");
-        self.namespace.annotate((KAFKA_CLUSTER, &name), (&annotation, value), is_dry_run).await
+        self.namespace.annotate(KAFKA_CLUSTER, &name, &annotation, value, is_dry_run).await
     }
 
     /// Whether a retained PVC or a recent Event shows that a scale-down removed the broker.

@@ -57,7 +57,7 @@ pub(crate) async fn approve(connection: &ConnectionArguments, approve: &Approve)
     let cluster = kubernetes.cluster_in(&namespace).await?;
     let id = approvable(&cluster, approve.id.as_deref())?;
     let name = cluster.name_any();
-    namespace.annotate((KAFKA_CLUSTER, &name), (APPROVE, Some(id)), approve.dry_run).await?;
+    namespace.annotate(KAFKA_CLUSTER, &name, APPROVE, Some(id), approve.dry_run).await?;
     let maintenance = &cluster.data["spec"]["maintenance"];
     if maintenance["paused"] == true {
         print_note("the plan starts once spec.maintenance.paused is unset");

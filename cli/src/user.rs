@@ -132,7 +132,7 @@ pub(crate) async fn run(connection: &ConnectionArguments, command: &UserCommand)
                     "user already exists: use `barnabas user password` to change the password";
                 return Err(Error::Failed(format!("{}: {text}", create.user)));
             }
-            set_password((&cluster, &configs), create, &[], "created").await
+            set_password(&cluster, &configs, create, &[], "created").await
         }
         UserCommand::Password(password) => {
             let (cluster, configs) = connection.cluster_with_configs(&[]).await?;
@@ -140,7 +140,7 @@ pub(crate) async fn run(connection: &ConnectionArguments, command: &UserCommand)
             if old.is_empty() {
                 return Err(not_found(&password.user));
             }
-            set_password((&cluster, &configs), password, &old, "changed").await
+            set_password(&cluster, &configs, password, &old, "changed").await
         }
         UserCommand::Delete { users, dry_run } => {
             let cluster = cluster().await?;
@@ -161,7 +161,7 @@ impl Password {
     fn manifest(&self, cluster: ManifestCluster<'_>) -> Result<Report> {
         let mechanism = ScramMechanism::from(self.mechanism).name().to_ascii_lowercase();
         let spec = json!({"authentication": {"type": mechanism}});
-        let text = document(cluster, "KafkaUser", ("userName", &self.user), spec)?;
+        let text = document(cluster, "KafkaUser", "userName", &self.user, spec)?;
         Ok(Report::default().with_text(text))
     }
 }
@@ -201,7 +201,8 @@ async fn credentials(cluster: &Cluster, user: &str) -> Result<Vec<CredentialInfo
 
 /// Sets a password and deletes the user's credentials for other mechanisms.
 async fn set_password(
-    (cluster, connection): (&Cluster, &Properties),
+    cluster: &Cluster,
+    connection: &Properties,
     arguments: &Password,
     old: &[CredentialInfo],
     done: &'static str,

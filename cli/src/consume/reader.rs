@@ -72,8 +72,15 @@ impl<'a> Reader<'a> {
             partitions.retain(|(_, index)| chosen.is_empty() || chosen.contains(index));
             let ranges = match selection.from {
                 Position::BeforeEnd(count @ ..=tail::COUNTED_MAX) => {
-                    let of = (topic.as_str(), partitions.as_slice());
-                    Box::pin(tail::locate_last(cluster, &metadata, of, count, isolation)).await?
+                    Box::pin(tail::locate_last(
+                        cluster,
+                        &metadata,
+                        topic.as_str(),
+                        partitions.as_slice(),
+                        count,
+                        isolation,
+                    ))
+                    .await?
                 }
                 position => locate(cluster, &metadata, &partitions, position, isolation).await?,
             };

@@ -37,7 +37,8 @@ struct Searches(BTreeMap<i32, Search>);
 pub(crate) async fn locate_last(
     cluster: &Cluster,
     metadata: &Metadata,
-    (topic, partitions): (&str, &[Partition]),
+    topic: &str,
+    partitions: &[Partition],
     count: i64,
     isolation: Isolation,
 ) -> Result<BTreeMap<Partition, OffsetRange>> {

@@ -85,8 +85,10 @@ impl Namespace {
     /// Sets or removes an annotation, optionally as a server-side dry run.
     pub(crate) async fn annotate(
         &self,
-        (kind, name): (ApiKind, &str),
-        (annotation, value): (&str, Option<&str>),
+        kind: ApiKind,
+        name: &str,
+        annotation: &str,
+        value: Option<&str>,
         is_dry_run: bool,
     ) -> Result<()> {
         let patch = json!({"metadata": {"annotations": {annotation: value}}});
@@ -99,7 +101,8 @@ impl Namespace {
     /// Returns the result of a merge patch or creation without storing it. Rejects unknown fields.
     pub(crate) async fn dry_run(
         &self,
-        (kind, name): (ApiKind, &str),
+        kind: ApiKind,
+        name: &str,
         patch: &Value,
         exists: bool,
     ) -> Result<DynamicObject> {

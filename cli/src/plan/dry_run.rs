@@ -30,7 +30,7 @@ pub(super) async fn dry_run(
         let last = last.map_or_else(|| json!({"spec": old.data["spec"]}), |it| editable(&it));
         mark_removed(&mut patch, &last);
     }
-    let new = namespace.dry_run((kind, name), &patch, old.is_some()).await?;
+    let new = namespace.dry_run(kind, name, &patch, old.is_some()).await?;
     Ok((old, new))
 }
 

@@ -42,7 +42,7 @@ impl CopySchemas {
         let (source, destination) = inventory::read_both(from, to).await?;
         let plan = plan::plan(&source, &destination);
         check_conflicts(from, to, &plan).await?;
-        let configs = configs::differences((from, &source), (to, &destination)).await?;
+        let configs = configs::differences(from, &source, to, &destination).await?;
         let (configs, kept): (Vec<_>, Vec<_>) = configs.into_iter().partition(|it| it.is_copied);
         let mut table = Table::new(&["versions", "softDeleted", "configs", "unchanged", "result"]);
         table.push([

@@ -62,7 +62,7 @@ impl<'a> External<'a> {
         self.set_address(kafka, at, listener);
         let mut is_complete = true;
         for (part, template) in PARTS {
-            let (entries, conflicts) = self.broker_metadata(kafka, at, kinds, (part, template));
+            let (entries, conflicts) = self.broker_metadata(kafka, at, kinds, part, template);
             let path = format!("{at}/brokers/{part}");
             put(listener, part, metadata::without_reserved(kafka, &path, &entries, &RESERVED));
             for key in conflicts.iter().filter(|key| !RESERVED.iter().any(|it| key.starts_with(it)))
@@ -151,7 +151,8 @@ impl<'a> External<'a> {
         kafka: &mut Object,
         at: &str,
         kinds: &[&str],
-        (part, template): (&str, &str),
+        part: &str,
+        template: &str,
     ) -> (Value, BTreeSet<String>) {
         let (mut entries, mut conflicts) = (json!({}), BTreeSet::new());
         for name in kinds.iter().map(|kind| format!("perPod{kind}")) {

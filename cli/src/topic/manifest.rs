@@ -13,7 +13,7 @@ impl Create {
     pub(crate) fn manifests(&self, manifest_cluster: ManifestCluster<'_>) -> Result<Report> {
         let documents = self.topics.iter().map(|name| {
             check_topic_name(name).map_err(Error::Usage)?;
-            document(manifest_cluster, "KafkaTopic", ("topicName", name), self.spec())
+            document(manifest_cluster, "KafkaTopic", "topicName", name, self.spec())
         });
         let documents: Vec<String> = documents.collect::<Result<_>>()?;
         Ok(Report::default().with_text(documents.join("---\n")))

@@ -50,7 +50,9 @@ impl Clients {
 /// Fails if a connection is rejected or `work` fails.
 pub(super) fn probe_during(
     work: impl FnOnce() -> Result<()>,
-    (brokers, all, pause): (&[Broker], &[Clients], Duration),
+    brokers: &[Broker],
+    all: &[Clients],
+    pause: Duration,
 ) -> Result<usize> {
     let is_done = AtomicBool::new(false);
     let connect = |clients: &Clients, broker: &Broker| -> Result<usize> {

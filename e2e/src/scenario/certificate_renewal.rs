@@ -101,8 +101,8 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     fixture.await_reconciled(CLUSTER, READY_TIMEOUT)?;
     let brokers = Brokers::new(fixture, CLUSTER);
     brokers.create_topic("")?;
-    let user = User::create(fixture, (CLUSTER, "app"), "scram-sha-512", TOPIC)?;
-    let machine = User::create(fixture, (CLUSTER, "machine"), "tls", TOPIC)?;
+    let user = User::create(fixture, CLUSTER, "app", "scram-sha-512", TOPIC)?;
+    let machine = User::create(fixture, CLUSTER, "machine", "tls", TOPIC)?;
     let before = brokers.list()?;
     let mut load = brokers.load_as(&user)?;
     let mut connected = connect(fixture, CLUSTER, &user)?;
@@ -139,7 +139,7 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
         }
         advance(&FIRST, &|| kubectl(&["delete", "secret", CA_SECRET]))
     };
-    let attempts = auth_probe::probe_during(renew, (&before, &all, PAUSE))?;
+    let attempts = auth_probe::probe_during(renew, &before, &all, PAUSE)?;
     fixture.log(&format!("{attempts} new connections meanwhile, none rejected"));
 
     let wait = load.mark()?.as_secs_f64();

@@ -39,8 +39,8 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
 fn revoke_on_return(fixture: &Fixture<'_>) -> Result<()> {
     let manifest = scram_cluster("kept");
     fixture.apply(&manifest)?;
-    let deleted = User::create(fixture, ("kept", "deleted"), "scram-sha-512", "orders")?;
-    let other = User::create(fixture, ("kept", "other"), "scram-sha-512", "orders")?;
+    let deleted = User::create(fixture, "kept", "deleted", "scram-sha-512", "orders")?;
+    let other = User::create(fixture, "kept", "other", "scram-sha-512", "orders")?;
     fixture
         .kubernetes
         .until("the user authenticates", READY_TIMEOUT, || deleted.can_authenticate())?;

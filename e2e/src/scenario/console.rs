@@ -31,7 +31,7 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     let url = format!("https://events-bootstrap.{}.svc:8083", fixture.namespace);
     ensure!(status["console"]["url"] == url, "no console in {status}");
 
-    let user = User::create(fixture, (CLUSTER, "app"), "scram-sha-512", "orders")?;
+    let user = User::create(fixture, CLUSTER, "app", "scram-sha-512", "orders")?;
     let mut browser = Browser { fixture, user };
     browser.await_status("401")?;
     browser.sign_in()?;

@@ -56,7 +56,7 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     fixture.apply(&topic_manifest(CLUSTER, TOPIC, "  partitions: 1\n"))?;
     fixture.await_ready(&format!("kafkatopic/{TOPIC}"))?;
 
-    let app = User::create(fixture, (CLUSTER, "app"), "scram-sha-512", TOPIC)?;
+    let app = User::create(fixture, CLUSTER, "app", "scram-sha-512", TOPIC)?;
     let ca_count = app.files.text("ca.crt")?.matches("BEGIN CERTIFICATE").count();
     ensure!(ca_count == 2, "the user's Secret has {ca_count} CAs");
     // Trust only the custom CA.
@@ -68,7 +68,7 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     fixture.kubernetes.until("the broker presents the certificate", DETECTION_TIMEOUT, shown)?;
     app.send(TOPIC, "a record\n")?;
 
-    let partner = User::create(fixture, (CLUSTER, "partner"), "tls-external", TOPIC)?;
+    let partner = User::create(fixture, CLUSTER, "partner", "tls-external", TOPIC)?;
     for extension in ["crt", "key"] {
         let file = dir.path().join(format!("partner.{extension}"));
         fs::copy(file, partner.files.path(&format!("user.{extension}")))?;

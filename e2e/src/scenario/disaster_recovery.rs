@@ -78,11 +78,11 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
 fn back_up<'a>(fixture: &'a Fixture<'a>, store: &Store) -> Result<(Clients<'a>, Content)> {
     apply_credentials(fixture, SECRET_KEY)?;
     apply_key(fixture, "right")?;
-    apply_manifests(fixture, store, (SOURCE, "first"), "")?;
+    apply_manifests(fixture, store, SOURCE, "first", "")?;
     fixture.await_reconciled(SOURCE, RESTORE_TIMEOUT)?;
     let (app, device) = (User::load(fixture, "app")?, User::load(fixture, "device")?);
-    let by_password = User::create(fixture, (SOURCE, "left"), "scram-sha-512", "orders")?;
-    let by_certificate = User::create(fixture, (SOURCE, "lost"), "tls", "orders")?;
+    let by_password = User::create(fixture, SOURCE, "left", "scram-sha-512", "orders")?;
+    let by_certificate = User::create(fixture, SOURCE, "lost", "tls", "orders")?;
     fill(fixture, &app)?;
     ensure!(by_password.can_authenticate()? && by_certificate.topics()? == ["orders"], "no access");
     let expected = content(fixture, &app)?;
@@ -95,7 +95,7 @@ fn back_up<'a>(fixture: &'a Fixture<'a>, store: &Store) -> Result<(Clients<'a>, 
 fn restore(fixture: &Fixture<'_>, store: &Store) -> Result<()> {
     apply_key(fixture, "wrong")?;
     let restore_from = format!("  restoreFrom: {}\n", json!({"url": url("first")}));
-    apply_manifests(fixture, store, (RESTORED, "second"), &restore_from)?;
+    apply_manifests(fixture, store, RESTORED, "second", &restore_from)?;
     let cause = fixture.until_condition(RESTORED, "Stalled", "BucketCheckFailed", READY_TIMEOUT)?;
     fixture.log(&cause);
     let started_at = Instant::now();
@@ -133,7 +133,8 @@ pub(super) fn backup_spec() -> Value {
 fn apply_manifests(
     fixture: &Fixture<'_>,
     store: &Store,
-    (cluster, prefix): (&str, &str),
+    cluster: &str,
+    prefix: &str,
     more: &str,
 ) -> Result<()> {
     apply_secret(fixture, "password", &json!({"password": "kept-in-a-vault"}))?;

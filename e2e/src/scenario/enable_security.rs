@@ -60,7 +60,7 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     fixture.apply(&topic_manifest(CLUSTER, "orders", "  partitions: 1\n"))?;
     fixture.await_ready("kafkatopic/orders")?;
     let users = [("by-password", "scram-sha-512"), ("by-certificate", "tls")];
-    let users = users.map(|(name, type_)| User::create(fixture, (CLUSTER, name), type_, "orders"));
+    let users = users.map(|(name, type_)| User::create(fixture, CLUSTER, name, type_, "orders"));
     let users: Vec<User<'_>> = users.into_iter().collect::<Result<_>>()?;
     java_opens_store(users.last().context("no user")?)?;
     fixture.patch_spec(CLUSTER, &json!({"listeners": guarded}))?;

@@ -83,7 +83,7 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     let before = Brokers::new(fixture, CLUSTER).list()?;
     fixture.apply(&topic_manifest(CLUSTER, TOPIC, "  partitions: 3\n"))?;
     fixture.await_ready(&format!("kafkatopic/{TOPIC}"))?;
-    let user = User::create(fixture, (CLUSTER, USER), "scram-sha-512", TOPIC)?;
+    let user = User::create(fixture, CLUSTER, USER, "scram-sha-512", TOPIC)?;
 
     // The Secret has the addresses of the first listener. The CLI needs the last one.
     let mut list = fixture.barnabas()?;

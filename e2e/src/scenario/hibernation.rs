@@ -18,12 +18,12 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     fixture.await_reconciled(CLUSTER, READY_TIMEOUT)?;
     fixture.apply(&topic_manifest(CLUSTER, TOPIC, "  partitions: 1\n"))?;
     fixture.await_ready(&format!("kafkatopic/{TOPIC}"))?;
-    let user = User::create(fixture, (CLUSTER, "app"), "scram-sha-512", TOPIC)?;
+    let user = User::create(fixture, CLUSTER, "app", "scram-sha-512", TOPIC)?;
     fixture
         .kubernetes
         .until("the user authenticates", READY_TIMEOUT, || user.can_authenticate())?;
     user.send(TOPIC, "kept\n")?;
-    let deleted = User::create(fixture, (CLUSTER, "deleted"), "scram-sha-512", TOPIC)?;
+    let deleted = User::create(fixture, CLUSTER, "deleted", "scram-sha-512", TOPIC)?;
     fixture
         .kubernetes
         .until("the second user authenticates", READY_TIMEOUT, || deleted.can_authenticate())?;

@@ -24,7 +24,7 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
 
 fn in_shop(fixture: &Fixture<'_>, shop: &Fixture<'_>) -> Result<()> {
     let tenant_topic = format!("{}.orders", shop.namespace);
-    topic(fixture, shop, "orders", &tenant_topic, (2, 1_000_000))?;
+    topic(fixture, shop, "orders", &tenant_topic, 2, 1_000_000)?;
     shop.await_rejected("kafkatopic/orders", "NotGranted")?;
     fixture.apply(&format!(
         "apiVersion: kafka.barnabas.dev/v1alpha1
@@ -40,20 +40,20 @@ spec:
         shop.namespace
     ))?;
     shop.await_ready("kafkatopic/orders")?;
-    topic(fixture, shop, "foreign", "salaries", (1, 1_000_000))?;
+    topic(fixture, shop, "foreign", "salaries", 1, 1_000_000)?;
     shop.await_rejected("kafkatopic/foreign", "TopicPrefix")?;
-    for (name, size, rule) in
-        [("wide", (2, 500_000), "PartitionLimit"), ("deep", (1, 1_000_001), "StorageLimit")]
+    for (name, partitions, bytes, rule) in
+        [("wide", 2, 500_000, "PartitionLimit"), ("deep", 1, 1_000_001, "StorageLimit")]
     {
-        topic(fixture, shop, name, &format!("{}.{name}", shop.namespace), size)?;
+        topic(fixture, shop, name, &format!("{}.{name}", shop.namespace), partitions, bytes)?;
         shop.await_rejected(&format!("kafkatopic/{name}"), rule)?;
     }
 
-    user(fixture, shop, "greedy", ("'*'", 1_000))?;
+    user(fixture, shop, "greedy", "'*'", 1_000)?;
     shop.await_rejected("kafkauser/greedy", "AclPrefix")?;
-    user(fixture, shop, "app", (&tenant_topic, 900_000))?;
+    user(fixture, shop, "app", &tenant_topic, 900_000)?;
     let app = User::load(shop, "app")?;
-    user(fixture, shop, "fast", (&tenant_topic, 200_000))?;
+    user(fixture, shop, "fast", &tenant_topic, 200_000)?;
     shop.await_rejected("kafkauser/fast", "ProducerLimit")?;
     app.send(&tenant_topic, "ours\n")?;
     ensure!(app.receive(&tenant_topic)? == "ours\n", "the tenant does not get its own record back");
@@ -138,7 +138,8 @@ fn topic(
     shop: &Fixture<'_>,
     name: &str,
     in_kafka: &str,
-    (partitions, bytes): (i32, i32),
+    partitions: i32,
+    bytes: i32,
 ) -> Result<()> {
     let cluster = format!("{CLUSTER}, namespace: {}", fixture.namespace);
     let more = format!(
@@ -156,7 +157,8 @@ fn user(
     fixture: &Fixture<'_>,
     shop: &Fixture<'_>,
     name: &str,
-    (topics, rate): (&str, u32),
+    topics: &str,
+    rate: u32,
 ) -> Result<()> {
     shop.apply(&format!(
         "apiVersion: kafka.barnabas.dev/v1alpha1

@@ -30,7 +30,7 @@ fn healthy(fixture: &Fixture<'_>) -> Result<()> {
         fixture.apply(&topic_manifest("healthy", name, &more))?;
         fixture.await_ready(&format!("kafkatopic/{name}"))?;
     }
-    User::create(fixture, ("healthy", "app"), "scram-sha-512", "kept").map(|_| ())
+    User::create(fixture, "healthy", "app", "scram-sha-512", "kept").map(|_| ())
 }
 
 fn unready(fixture: &Fixture<'_>) -> Result<()> {

@@ -39,7 +39,7 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
         fixture.apply(&topic_manifest(CLUSTER, topic, "  partitions: 1\n"))?;
         fixture.await_ready(&format!("kafkatopic/{topic}"))?;
     }
-    let scram = User::create(fixture, (CLUSTER, SCRAM_USER), "scram-sha-512", TOPIC)?;
+    let scram = User::create(fixture, CLUSTER, SCRAM_USER, "scram-sha-512", TOPIC)?;
     let page = Page::open("docs/security/oidc.md", DocTest::Kubernetes)?;
     let oidc = Oidc { fixture, page, scram };
     let provider = Provider::start(fixture.local_cluster.slot().host())?;

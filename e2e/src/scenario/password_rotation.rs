@@ -36,7 +36,7 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
     fixture.await_reconciled(CLUSTER, READY_TIMEOUT)?;
     fixture.apply(&topic_manifest(CLUSTER, TOPIC, "  partitions: 1\n"))?;
     fixture.await_ready(&format!("kafkatopic/{TOPIC}"))?;
-    let old = User::create(fixture, (CLUSTER, USER), "scram-sha-512", TOPIC)?;
+    let old = User::create(fixture, CLUSTER, USER, "scram-sha-512", TOPIC)?;
     old.send(TOPIC, "by the old one\n")?;
 
     let (brokers, clients) = (Brokers::new(fixture, CLUSTER).list()?, [Clients::new(&old.files)?]);
@@ -45,7 +45,7 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
         fixture.kubectl(&["patch", "kafkauser", USER, "--type=merge", "-p", request])?;
         replaced_once(fixture, &old, &clients[0])
     };
-    let attempts = auth_probe::probe_during(replace, (&brokers, &clients, PAUSE))?;
+    let attempts = auth_probe::probe_during(replace, &brokers, &clients, PAUSE)?;
     fixture.log(&format!("{attempts} authentications during the rotation, none rejected"));
     let new = User::load(fixture, USER)?;
     new.send(TOPIC, "by the new one\n")?;

@@ -198,7 +198,7 @@ fn secure_listeners() -> Value {
 fn create_user_and_produce<'a>(fixture: &'a Fixture<'a>) -> Result<User<'a>> {
     fixture.apply(&topic_manifest(CLUSTER, "orders", "  partitions: 1\n"))?;
     fixture.await_ready("kafkatopic/orders")?;
-    let user = User::create(fixture, (CLUSTER, "app"), "scram-sha-512", "orders")?;
+    let user = User::create(fixture, CLUSTER, "app", "scram-sha-512", "orders")?;
     user.send("orders", &format!("{RECORD}\n"))?;
     Ok(user)
 }

@@ -33,7 +33,7 @@ pub(super) fn run(fixture: &Fixture<'_>) -> Result<()> {
         fixture.await_ready(&format!("kafkatopic/{topic}"))?;
     }
     fixture.kubectl(&["create", "serviceaccount", ACCOUNT])?;
-    let user = User::create(fixture, (CLUSTER, ACCOUNT), "service-account", TOPIC)?;
+    let user = User::create(fixture, CLUSTER, ACCOUNT, "service-account", TOPIC)?;
     let audience = format!("--audience={CLUSTER}-bootstrap.{}.svc", fixture.namespace);
     let token = fixture.kubectl(&["create", "token", ACCOUNT, &audience])?;
     let seen = topics(fixture, &user, &token)?;

@@ -26,7 +26,8 @@ impl<'a> User<'a> {
     /// Creates a user with read and write access to `topics` and loads its Secret once it is Ready.
     pub(super) fn create(
         fixture: &'a Fixture<'a>,
-        (cluster, name): (&str, &str),
+        cluster: &str,
+        name: &str,
         authentication: &str,
         topics: &str,
     ) -> Result<Self> {

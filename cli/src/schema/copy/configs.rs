@@ -33,8 +33,10 @@ impl Difference<'_> {
 }
 
 pub(super) async fn differences<'a>(
-    (from, source): (&RegistryClient, &'a Inventory),
-    (to, destination): (&RegistryClient, &Inventory),
+    from: &RegistryClient,
+    source: &'a Inventory,
+    to: &RegistryClient,
+    destination: &Inventory,
 ) -> Result<Vec<Difference<'a>>> {
     let scopes: BTreeSet<&str> =
         source.keys().flat_map(|(it, _)| [it.as_str(), context(it)]).collect();

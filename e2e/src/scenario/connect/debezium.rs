@@ -39,7 +39,7 @@ pub(in crate::scenario) fn run(platform: &Fixture<'_>) -> Result<()> {
     platform.apply(&fs::read_to_string(repository().join("manifests/samples/cluster.yaml"))?)?;
     platform.apply(&example("postgres-cdc/tenant.yaml")?)?;
     platform.await_ready(&format!("kafkacluster/{CLUSTER}"))?;
-    let auditor = User::create(platform, (CLUSTER, "auditor"), "scram-sha-512", "'*'")?;
+    let auditor = User::create(platform, CLUSTER, "auditor", "scram-sha-512", "'*'")?;
     platform.in_namespace("shop", |shop| {
         let (workers, postgres) = (Workers::new(shop, "cdc"), database::start(shop)?);
         let pipeline =

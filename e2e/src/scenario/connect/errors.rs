@@ -37,7 +37,7 @@ pub(in crate::scenario) fn run(fixture: &Fixture<'_>) -> Result<()> {
         fixture.apply(&topic_manifest(CLUSTER, topic, "  partitions: 1\n"))?;
     }
     let postgres = RefCell::new(database::start(fixture)?);
-    let writer = User::create(fixture, (CLUSTER, "writer"), "scram-sha-512", lifecycle::TOPIC)?;
+    let writer = User::create(fixture, CLUSTER, "writer", "scram-sha-512", lifecycle::TOPIC)?;
     workers.explain(workers.await_rolled_out())?;
     workers.check_all(&[
         ("a wrong class", &|| wrong_class(&workers)),

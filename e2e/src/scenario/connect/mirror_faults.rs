@@ -137,7 +137,7 @@ fn idle_partition(workers: &Workers<'_>) -> Result<()> {
 fn gaps(workers: &Workers<'_>, source: &Apache) -> Result<()> {
     let has_id = |it: &Value| it["status"]["sourceTopicIds"]["recreated"].is_string();
     workers.await_object(MIRROR, "has recorded the topic IDs", has_id)?;
-    set_state(workers, "stopped", ("Ready", "Stopped"))?;
+    set_state(workers, "stopped", "Ready", "Stopped")?;
     let is_idle = |it: &Value| it["status"]["mirrorMaker"]["source"]["tasks"][0].is_null();
     workers.await_object(MIRROR, "has no tasks", is_idle)?;
     let (mut client, now) = (connect(source)?, kafka::now_ms());
@@ -150,9 +150,9 @@ fn gaps(workers: &Workers<'_>, source: &Apache) -> Result<()> {
     produce(&mut client, "recreated", 15, now)?;
     produce(&mut client, "expired", 50, now)?;
     trim(&mut client, "expired", 50)?;
-    set_state(workers, "running", ("Stalled", "TopicRecreated"))?;
+    set_state(workers, "running", "Stalled", "TopicRecreated")?;
 
-    set_state(workers, "stopped", ("Ready", "Stopped"))?;
+    set_state(workers, "stopped", "Ready", "Stopped")?;
     let path = "/connectors/strimzi_source/offsets";
     let offsets = workers.request("GET", path, None)?;
     let mut all = offsets["offsets"].as_array().into_iter().flatten();
@@ -160,7 +160,7 @@ fn gaps(workers: &Workers<'_>, source: &Apache) -> Result<()> {
     ensure!(stored["offset"]["offset"] == 9, "the mirror ran before the check: {stored}");
     let removal = json!({"offsets": [{"partition": stored["partition"], "offset": null}]});
     workers.request("PATCH", path, Some(&removal))?;
-    set_state(workers, "running", ("Ready", "Running"))?;
+    set_state(workers, "running", "Ready", "Running")?;
 
     let (report, errors) = rejection(workers, &[MORE_PARTITIONS, "--wait", "2m"])?;
     ensure!(row(&report, "partitions", "recreated")?["matched"] == 15, "{report}");
@@ -176,7 +176,7 @@ fn lost_source(workers: &Workers<'_>) -> Result<()> {
     workers.await_reason(MIRROR, "Stalled", "SourceUnreachable").map(drop)
 }
 
-fn set_state(workers: &Workers<'_>, state: &str, (kind, reason): (&str, &str)) -> Result<()> {
+fn set_state(workers: &Workers<'_>, state: &str, kind: &str, reason: &str) -> Result<()> {
     workers.patch(MIRROR, &json!({"state": state}))?;
     workers.await_reason(MIRROR, kind, reason).map(drop)
 }

@@ -60,7 +60,7 @@ fn share_address(fixture: &Fixture<'_>) -> Result<()> {
     fixture.await_reconciled(CLUSTER, TIMEOUT)?;
     fixture.apply(&topic_manifest(CLUSTER, TOPIC, "  partitions: 3\n"))?;
     fixture.await_ready(&format!("kafkatopic/{TOPIC}"))?;
-    let user = User::create(fixture, (CLUSTER, USER), "scram-sha-512", TOPIC)?;
+    let user = User::create(fixture, CLUSTER, USER, "scram-sha-512", TOPIC)?;
     round_trip(fixture, "partners", &Outside::new(fixture, &user)?)
 }
 

@@ -14,7 +14,7 @@ const TOPIC: &str = "bank.rates";
 pub(super) fn run(fixture: &Fixture<'_>, shop: &Fixture<'_>, cluster: &str) -> Result<()> {
     fixture.apply(&topic_manifest(cluster, TOPIC, "  partitions: 1\n"))?;
     fixture.await_ready(&format!("kafkatopic/{TOPIC}"))?;
-    User::create(fixture, (cluster, "bank"), "scram-sha-512", TOPIC)?.send(TOPIC, "1.08\n")?;
+    User::create(fixture, cluster, "bank", "scram-sha-512", TOPIC)?.send(TOPIC, "1.08\n")?;
     let grant = |prefixes: Value| {
         let patch = json!({"spec": {"readOnlyTopicPrefixes": prefixes}}).to_string();
         fixture.kubectl(&["patch", "kafkatenant", "shop", "--type=merge", "-p", &patch])

@@ -15,9 +15,9 @@ const PASSWORD_SECRET: &str = "billing-password";
 
 /// Without `rotation`, the old password is rejected as soon as the new one takes effect.
 pub(super) fn replace(fixture: &Fixture<'_>, brokers: &[Broker]) -> Result<()> {
-    let old = set_password(fixture, brokers, ("first-choice", 1_000_000))?;
+    let old = set_password(fixture, brokers, "first-choice", 1_000_000)?;
     old.send(TOPIC, "by the first choice\n")?;
-    let new = set_password(fixture, brokers, ("second-choice", 2_000_000))?;
+    let new = set_password(fixture, brokers, "second-choice", 2_000_000)?;
     for broker in brokers {
         let result = authenticate(&old, broker);
         let is_rejected =
@@ -35,7 +35,8 @@ pub(super) fn replace(fixture: &Fixture<'_>, brokers: &[Broker]) -> Result<()> {
 fn set_password<'a>(
     fixture: &'a Fixture<'a>,
     brokers: &[Broker],
-    (password, rate): (&str, u32),
+    password: &str,
+    rate: u32,
 ) -> Result<User<'a>> {
     // The operator rereads the Secret after a minute or when the KafkaUser changes. So apply the
     // Secret first, and change the quota with each password.

@@ -214,7 +214,7 @@ fn with_latency(runner: &Runner<'_>, binary: &Path) -> Result<()> {
 /// each new coordinator lookup keeps the fetch connection active.
 fn idle_connections(runner: &Runner<'_>, binary: &Path) -> Result<()> {
     // No multiple is near 5 s: see `PROPERTIES`.
-    with_heartbeats(runner, binary, ("share", 2200), |address| Test::plaintext("0180", address))
+    with_heartbeats(runner, binary, "share", 2200, |address| Test::plaintext("0180", address))
 }
 
 /// Runs 0113 with the consumer protocol.
@@ -224,14 +224,15 @@ fn idle_connections(runner: &Runner<'_>, binary: &Path) -> Result<()> {
 /// these times. It also expects a heartbeat within 3 s.
 fn subscription_changes(runner: &Runner<'_>, binary: &Path) -> Result<()> {
     let test = |address: &str| Test::plaintext("0113", address).with_consumer_protocol();
-    with_heartbeats(runner, binary, ("consumer", 2850), test)
+    with_heartbeats(runner, binary, "consumer", 2850, test)
 }
 
 /// Runs a test on its own broker, with this heartbeat interval for one type of group.
 fn with_heartbeats(
     runner: &Runner<'_>,
     binary: &Path,
-    (group_type, interval_ms): (&str, u32),
+    group_type: &str,
+    interval_ms: u32,
     test: fn(&str) -> Test,
 ) -> Result<()> {
     let [port] = ports::free()?;

@@ -38,7 +38,7 @@ impl Controller {
         // A broker whose registration has kept the features off must be able to restart.
         if NodeSoftware::of(request.features.iter().map(|it| &it.name)) == NodeSoftware::Kafka
             && !self.state.blocking_kafka_nodes(&[]).brokers.contains(&request.broker_id)
-            && let Some(conflict) = self.state.kafka_conflict(self.layers())
+            && let Some(conflict) = self.state.kafka_conflict(Some(self.layers()))
         {
             return Err(ApiError::new(ErrorCode::UNSUPPORTED_VERSION, conflict.to_string()));
         }
@@ -48,7 +48,7 @@ impl Controller {
     /// Stale Kafka registrations count from the new format version on, and must not turn off a
     /// feature that is in use.
     pub(crate) fn check_format_upgrade(&self) -> Result<(), String> {
-        if self.state.kafka_conflict(self.layers()).is_none() {
+        if self.state.kafka_conflict(Some(self.layers())).is_none() {
             return Ok(());
         }
         let nodes = self.state.kafka_nodes(&self.config.quorum.voters);

@@ -98,7 +98,7 @@ impl Offsets {
         let topics = self.groups.entry(group.to_owned()).or_default();
         let before = topics.entry(topic.to_owned()).or_default().insert(partition, committed);
         self.count += usize::from(before.is_none());
-        self.uncommitted.push((group, topic, partition), before);
+        self.uncommitted.push(group, topic, partition, before);
     }
 
     /// Removes the committed offset and those of open transactions. Returns whether there were any:
@@ -121,7 +121,7 @@ impl Offsets {
             self.groups.remove(group);
         }
         if removed {
-            self.uncommitted.push((group, topic, partition), before);
+            self.uncommitted.push(group, topic, partition, before);
         }
         removed
     }

@@ -4,7 +4,7 @@
 //! cluster that has finalized a feature unknown to it.
 
 use crate::feature::{KRAFT_VERSION, METADATA_VERSION, MetadataVersion};
-use crate::image::{ConfigResource, ConfigResourceType, Image};
+use crate::image::{BrokerImage, ConfigResource, ConfigResourceType, ControllerImage, Image};
 use crate::record::{ConfigRecord, MetadataRecord};
 
 /// The feature that gates what Apache Kafka and Barnabas 0.3.0 would not enforce: tenants.
@@ -86,17 +86,32 @@ impl NodeSoftware {
     /// Recognizes the software by the feature names of its registration, in order. Kafka's list is
     /// in hash order, and so starts differently from that of Barnabas.
     #[must_use]
-    pub fn of<'a>(features: impl Iterator<Item = &'a String>) -> Self {
-        let names: Vec<&str> = features.map(String::as_str).collect();
-        if names.contains(&FormatVersion::FEATURE) {
+    pub fn of<'a>(mut features: impl Iterator<Item = &'a String> + Clone) -> Self {
+        if features.clone().any(|name| name == FormatVersion::FEATURE) {
             Self::Barnabas
-        } else if names.starts_with(&[METADATA_VERSION, KRAFT_VERSION]) {
+        } else if features.clone().take(2).eq([METADATA_VERSION, KRAFT_VERSION]) {
             Self::EarlyBarnabas
-        } else if names.contains(&METADATA_VERSION) {
+        } else if features.any(|name| name == METADATA_VERSION) {
             Self::Kafka
         } else {
             Self::Unknown
         }
+    }
+}
+
+impl BrokerImage {
+    /// The software that registered the broker.
+    #[must_use]
+    pub fn software(&self) -> NodeSoftware {
+        NodeSoftware::of(self.features.iter().map(|it| &it.name))
+    }
+}
+
+impl ControllerImage {
+    /// The software that registered the controller.
+    #[must_use]
+    pub fn software(&self) -> NodeSoftware {
+        NodeSoftware::of(self.registration.features.iter().map(|it| &it.name))
     }
 }
 
@@ -120,14 +135,8 @@ impl Image {
     /// Without a stored version, the last active controller was Apache Kafka or an early release,
     /// and its registration is still in the image.
     fn comes_from_kafka(&self) -> bool {
-        let mut nodes = Vec::new();
-        for broker in self.cluster.brokers() {
-            nodes.push(NodeSoftware::of(broker.features.iter().map(|it| &it.name)));
-        }
-        for controller in self.cluster.controllers() {
-            let features = &controller.registration.features;
-            nodes.push(NodeSoftware::of(features.iter().map(|it| &it.name)));
-        }
+        let mut nodes: Vec<_> = self.cluster.brokers().map(|it| it.software()).collect();
+        nodes.extend(self.cluster.controllers().map(|it| it.software()));
         // If controllers do not register, an upgraded broker may have an early one behind it.
         let may_hide_early_release = nodes.contains(&NodeSoftware::Barnabas)
             && !self.features.metadata_version_or_oldest().supports_controller_registration();

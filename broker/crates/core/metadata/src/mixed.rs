@@ -88,13 +88,12 @@ impl Image {
     #[must_use]
     pub fn kafka_nodes(&self, voters: &[i32]) -> KafkaNodes {
         let brokers = self.cluster.brokers().filter(|broker| is_kafka(broker));
-        let controllers = self.cluster.controllers().map(|it| &it.registration).filter(|it| {
-            let software = NodeSoftware::of(it.features.iter().map(|feature| &feature.name));
-            software == NodeSoftware::Kafka && voters.contains(&it.controller_id)
-        });
+        let controllers =
+            self.cluster.controllers().filter(|it| it.software() == NodeSoftware::Kafka);
+        let controllers = controllers.map(|it| it.registration.controller_id);
         KafkaNodes {
             brokers: brokers.map(|broker| broker.id).collect(),
-            controllers: controllers.map(|it| it.controller_id).collect(),
+            controllers: controllers.filter(|id| voters.contains(id)).collect(),
         }
     }
 
@@ -116,21 +115,22 @@ impl Image {
     }
 
     /// The first topic that keeps Kafka out. If `layers` do not enable tiered storage, a tiered
-    /// topic is Kafka's own and no conflict.
+    /// topic is Kafka's own and no conflict. Without `layers`, every tiered topic counts.
     #[must_use]
-    pub fn kafka_conflict(&self, layers: Layers<'_>) -> Option<KafkaConflict> {
+    pub fn kafka_conflict(&self, layers: Option<Layers<'_>>) -> Option<KafkaConflict> {
         let has_restored =
             ClusterRestore::of(self).is_some() || !TopicRestore::all(self).is_empty();
         let defaults = ResourceConfigs::new();
+        let unset = Layers { broker: &defaults, default_broker: &defaults, file: &defaults };
         self.topics.iter().find_map(|topic| {
             let name: &str = &topic.name;
             let overrides = self.configs.get(&ConfigResource::topic(name));
             let overrides: &ResourceConfigs = overrides.map_or(&defaults, |configs| configs);
             // Resolving is too slow to do for every topic.
-            let config = || TopicConfig::resolve(overrides, layers);
+            let config = || TopicConfig::resolve(overrides, layers.unwrap_or(unset));
             if is_validated(overrides) {
                 Some(KafkaConflict::Validated(name.to_owned()))
-            } else if is_tiered(overrides) && config().tiering.is_available {
+            } else if is_tiered(overrides) && (layers.is_none() || config().tiering.is_available) {
                 Some(KafkaConflict::Tiered(name.to_owned()))
             } else if has_restored && depends_on_backup(topic, config) {
                 Some(KafkaConflict::Restored(name.to_owned()))
@@ -151,7 +151,7 @@ pub fn enabled_feature(before: &ResourceConfigs, after: &ResourceConfigs) -> Opt
 }
 
 fn is_kafka(broker: &BrokerImage) -> bool {
-    NodeSoftware::of(broker.features.iter().map(|it| &it.name)) == NodeSoftware::Kafka
+    broker.software() == NodeSoftware::Kafka
 }
 
 fn is_tiered(overrides: &ResourceConfigs) -> bool {

@@ -40,8 +40,14 @@ pub(crate) struct ReplicaTracker {
 
 impl ReplicaTracker {
     /// Records a Fetch. An unknown replica is added only if `remember` is set.
-    pub(crate) fn fetched(&mut self, key: ReplicaKey, at: (u64, i64, i64), remember: bool) {
-        let (now_ms, offset, leader_end) = at;
+    pub(crate) fn fetched(
+        &mut self,
+        key: ReplicaKey,
+        now_ms: u64,
+        offset: i64,
+        leader_end: i64,
+        remember: bool,
+    ) {
         if let Some(replica) = self.replicas.get_mut(&key) {
             replica.fetched(now_ms, offset, leader_end);
         } else if remember {

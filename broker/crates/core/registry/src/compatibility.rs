@@ -19,7 +19,8 @@ pub(crate) fn conflicts(
     image: &Image,
     parser: &dyn Parser,
     config: &Config,
-    (schema, content): (&Schema, &Content),
+    schema: &Schema,
+    content: &Content,
     earlier: &[Arc<Entry>],
 ) -> Result<Vec<String>, Error> {
     if config.field("validateFields") == Some(true)

@@ -44,8 +44,13 @@ pub fn delete_version(
     let entry = found.or_else(|_| image.version(subject, version, true))?;
     image.check_writable(subject)?;
     let what = format!("Subject '{subject}' version {}", entry.version);
-    let codes = (Code::VersionSoftDeleted, Code::VersionNotSoftDeleted);
-    check_order(&what, entry.is_deleted, permanent, codes)?;
+    check_order(
+        &what,
+        entry.is_deleted,
+        permanent,
+        Code::VersionSoftDeleted,
+        Code::VersionNotSoftDeleted,
+    )?;
     check_unreferenced(image, &[entry], |referrer| deletion.is_blocked_by(referrer))?;
     let mut plan = Plan::new(entry.version);
     if permanent {
@@ -73,8 +78,13 @@ pub fn delete_subject(
     let last = image.version(subject, Version::Latest, true)?.version;
     image.check_writable(subject)?;
     let is_deleted = image.versions(subject).all(|entry| entry.is_deleted);
-    let codes = (Code::SubjectSoftDeleted, Code::SubjectNotSoftDeleted);
-    check_order(&format!("Subject '{subject}'"), is_deleted, permanent, codes)?;
+    check_order(
+        &format!("Subject '{subject}'"),
+        is_deleted,
+        permanent,
+        Code::SubjectSoftDeleted,
+        Code::SubjectNotSoftDeleted,
+    )?;
     let counts = |entry: &Entry| permanent || !entry.is_deleted;
     let entries: Vec<_> = image.versions(subject).filter(|entry| counts(entry)).collect();
     check_unreferenced(image, &entries, |it| {
@@ -129,7 +139,8 @@ fn check_order(
     what: &str,
     is_deleted: bool,
     permanent: bool,
-    (already, not_yet): (Code, Code),
+    already: Code,
+    not_yet: Code,
 ) -> Result<(), Error> {
     match (is_deleted, permanent) {
         (true, false) => {

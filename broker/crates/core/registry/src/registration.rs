@@ -129,7 +129,7 @@ impl<'a> Registration<'a> {
         };
         let candidate = self.new_candidate()?;
         let content = self.annotated(candidate.content.clone());
-        conflicts(self.image, self.parser, &self.config, (&candidate.schema, &content), earlier)
+        conflicts(self.image, self.parser, &self.config, &candidate.schema, &content, earlier)
     }
 
     /// Plans the registration. `force` skips the compatibility check.

@@ -39,13 +39,13 @@ impl Encryption {
         on_rejection: impl FnOnce(&ConnectionContext, &dyn Display),
     ) -> Option<Ready> {
         if !self.is_optional {
-            return handshake(&self.tls, (stream, context), connections, on_rejection).await;
+            return handshake(&self.tls, stream, context, connections, on_rejection).await;
         }
         let peeked = timeout(connections.limits.max_handshake, PeekedStream::read(stream)).await;
         let stream = peeked.ok()?.ok()?;
         if stream.first == Some(TLS_HANDSHAKE) {
-            let ready: Ready = (Box::new(stream), context);
-            return handshake(&self.tls, ready, connections, on_rejection).await;
+            return handshake(&self.tls, Box::new(stream), context, connections, on_rejection)
+                .await;
         }
         Some((Box::new(stream), context))
     }

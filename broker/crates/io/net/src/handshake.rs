@@ -13,7 +13,8 @@ use crate::{ConnectionContext, Connections};
 /// failure or timeout.
 pub(super) async fn handshake(
     tls: &TlsListener,
-    (stream, mut context): (Box<dyn Stream>, ConnectionContext),
+    stream: Box<dyn Stream>,
+    mut context: ConnectionContext,
     connections: &Connections,
     on_rejection: impl FnOnce(&ConnectionContext, &dyn Display),
 ) -> Option<(Box<dyn Stream>, ConnectionContext)> {

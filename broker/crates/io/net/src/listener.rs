@@ -146,11 +146,11 @@ impl Listening {
                         ConnectionDecision::Admitted(wait) if wait.is_zero() => {}
                         ConnectionDecision::Admitted(wait) => tokio::time::sleep(wait).await,
                         ConnectionDecision::Rejected(wait) => {
-                            self.close_after(connections, (stream, peer), wait);
+                            self.close_after(connections, stream, peer, wait);
                             continue;
                         }
                     }
-                    if let Err(rejection) = self.admit(connections, &handler, (stream, peer)) {
+                    if let Err(rejection) = self.admit(connections, &handler, stream, peer) {
                         self.log_rejection(connections, peer, rejection);
                         if rejection == ConnectionRejection::Files {
                             tokio::time::sleep(ACCEPT_PAUSE).await;
@@ -174,7 +174,8 @@ impl Listening {
     fn close_after(
         &self,
         connections: &Connections,
-        (stream, peer): (Box<dyn Stream>, SocketAddr),
+        stream: Box<dyn Stream>,
+        peer: SocketAddr,
         wait: Duration,
     ) {
         let listener = &self.config.name;
@@ -205,7 +206,8 @@ impl Listening {
         &self,
         connections: &Arc<Connections>,
         handler: impl Fn(Box<dyn Stream>, ConnectionContext) -> F,
-        (stream, peer): (Box<dyn Stream>, SocketAddr),
+        stream: Box<dyn Stream>,
+        peer: SocketAddr,
     ) -> Result<(), ConnectionRejection> {
         let permit = connections.admission.enter(&self.config.name, self.client(peer))?;
         let address_limits = if self.config.is_internal && self.config.role == ListenerRole::Broker

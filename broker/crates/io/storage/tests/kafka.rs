@@ -88,7 +88,7 @@ fn kafka_opens_small_log_without_snapshot() {
     let log = open(&dir, true);
     for time in [*TIME, *TIME + 1_000] {
         append(&log, &[batch(time, Codec::None, None, false)]);
-        log.seal().unwrap();
+        log.finish_writes().unwrap();
     }
     let expected = print(&log);
     log.assign_epoch(1, log.end_offset());

@@ -79,7 +79,8 @@ impl BrokerLinks {
     /// See [`ForwardError`].
     pub async fn forward(
         &self,
-        (to, epoch): (&PeerAddress, i64),
+        to: &PeerAddress,
+        epoch: i64,
         api: ApiKind,
         caller: &Caller,
         request: ApiRequest,

@@ -274,24 +274,11 @@ impl ThreadState {
             self.deactivate();
         }
         let now_ms = self.driver.now_ms();
-        // Only requests that involve features need the quorum description.
-        let concerns_quorum = matches!(
-            request,
-            Request::AlterConfigs(_)
-                | Request::BrokerRegistration(_)
-                | Request::CreateTopics(_)
-                | Request::IncrementalAlterConfigs(_)
-                | Request::Link(_)
-                | Request::Restore(_)
-                | Request::UpdateFeatures(_)
-        );
-        let quorum = concerns_quorum.then(|| self.quorum());
+        let quorum = self.quorum();
         let Some(controller) = &mut self.controller else { return Ok(()) };
         controller.set_next_offset(self.driver.log.end().offset);
         controller.set_wall_ms(self.driver.wall_ms());
-        if let Some(quorum) = quorum {
-            controller.set_quorum(quorum);
-        }
+        controller.set_quorum(quorum);
         let outcome = match controller.handle(now_ms, request) {
             Ok(outcome) => outcome,
             Err(fault) => return self.resign(&fault.into()),

@@ -10,7 +10,7 @@ use barnabas_storage::LogError;
 use barnabas_storage::directory::CleanShutdown;
 use futures::future::join_all;
 
-use crate::maintenance::{Tasks, checkpoint, replicas_of, seal, sync_volume};
+use crate::maintenance::{Tasks, checkpoint, finish_writes, replicas_of, sync_volume};
 use crate::{LogDir, Partitions, Replica};
 
 /// How long shutdown waits for logs being opened. Unfinished recoveries are repeated at the next
@@ -81,7 +81,7 @@ async fn close(
     // Check before listing the logs, so that a log opened concurrently is treated as unrecovered.
     let are_others_clean = dir.are_unopened_clean();
     let replicas = replicas_of(partitions, dir);
-    in_parallel(dir, &replicas, seal).await?;
+    in_parallel(dir, &replicas, finish_writes).await?;
     let (at, sealed) = (Arc::clone(dir), replicas.clone());
     dir.threads.run(move || sync_volume(&at, &sealed)).await??;
     in_parallel(dir, &replicas, close_logs).await?;

@@ -52,7 +52,10 @@ impl Replica {
         if !self.is_sealed(link) {
             self.append_seal(i64::MAX, leader_epoch, clock)?;
         }
-        self.log.seal().map_err(PartitionError::from).inspect_err(|error| self.handle_error(error))
+        self.log
+            .finish_writes()
+            .map_err(PartitionError::from)
+            .inspect_err(|error| self.handle_error(error))
     }
 
     /// Seals the copy unless it is sealed. Returns the cut-over point once the seal is synced and

@@ -13,7 +13,8 @@ impl Replica {
     /// the watch was registered.
     pub fn watch(
         &self,
-        (watch, position): (&Arc<Watch>, SessionPosition),
+        watch: &Arc<Watch>,
+        position: SessionPosition,
         follower: Option<(NodeId, BrokerEpoch)>,
         offset: i64,
         read: &ReadResult,
@@ -69,7 +70,7 @@ mod tests {
         let replica = partitions.get(&KEY).unwrap();
         let read = replica.redirected(NodeId(1));
         let watch = Arc::new(Watch::default());
-        let try_watch = || replica.watch((&watch, SessionPosition(0)), None, 0, &read);
+        let try_watch = || replica.watch(&watch, SessionPosition(0), None, 0, &read);
         assert!(try_watch());
         replica.set_retired();
         assert!(!try_watch());

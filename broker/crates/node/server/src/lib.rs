@@ -8,6 +8,7 @@
 
 pub mod access;
 pub mod api;
+mod append_queue;
 mod audit;
 mod backups;
 mod cluster_events;
@@ -29,6 +30,5 @@ mod share_states;
 pub mod telemetry;
 pub mod tiered_storage;
 pub mod tls;
-mod verification_queue;
 
 pub use node::Node;

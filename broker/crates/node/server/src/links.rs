@@ -126,7 +126,7 @@ impl ClusterAccess for LocalCluster {
             let Some(node) = self.node.upgrade() else {
                 return vec![SyncOutcome::Failed("the broker is stopping".into()); groups.len()];
             };
-            brokers::sync_offsets(&node, &self.offsets, (&link, revision), groups).await
+            brokers::sync_offsets(&node, &self.offsets, &link, revision, groups).await
         })
     }
 }

@@ -106,7 +106,8 @@ impl ClientTelemetry {
     /// The error code for the response. `limit` lowers the maximum decompressed size.
     pub fn export(
         &self,
-        (client, principal): (&Client<'_>, &Principal),
+        client: &Client<'_>,
+        principal: &Principal,
         request: &PushTelemetryRequest,
         limit: usize,
     ) -> Result<(), ErrorCode> {

@@ -56,7 +56,8 @@ pub fn run(data: &[u8]) {
                         &rules.with_acls(index.clone()),
                         &entry,
                         &entries,
-                        (is_super, open),
+                        is_super,
+                        open,
                     );
                 }
             }
@@ -109,7 +110,8 @@ fn check_decision(
     rules: &AccessRules,
     query: &Entry,
     entries: &[Entry],
-    (is_super, open): (bool, bool),
+    is_super: bool,
+    open: bool,
 ) {
     let [name, user, host] = &query.texts;
     let AclOperation::Only(operation) = query.operation else { return };

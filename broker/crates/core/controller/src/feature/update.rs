@@ -227,8 +227,7 @@ impl Controller {
         for broker in self.state.cluster.brokers() {
             let range = broker.features.iter().find(|feature| feature.name == name);
             let range = range.map(|f| (f.min_supported_version, f.max_supported_version));
-            let software = NodeSoftware::of(broker.features.iter().map(|it| &it.name));
-            check(&format!("broker {}", broker.id), software, range)?;
+            check(&format!("broker {}", broker.id), broker.software(), range)?;
         }
         if !self.metadata_version().supports_controller_registration() {
             if name == EXTENSIONS_FEATURE && self.config.quorum.voters.len() > 1 {
@@ -246,8 +245,7 @@ impl Controller {
             let features = &controller.registration.features;
             let range = features.iter().find(|feature| feature.name == name);
             let range = range.map(|f| (f.min_supported_version, f.max_supported_version));
-            let software = NodeSoftware::of(features.iter().map(|it| &it.name));
-            check(&format!("controller {id}"), software, range)?;
+            check(&format!("controller {id}"), controller.software(), range)?;
         }
         Ok(())
     }

@@ -52,14 +52,14 @@ impl Controller {
         for topic in &directory.topics {
             let partitions = topic.partitions.iter().map(|partition| {
                 let partition_index = partition.partition_index;
-                let key = (topic.topic_id, partition_index);
-                let error_code = match self.assign(broker, directory.id, key) {
-                    Ok(record) => {
-                        records.extend(record);
-                        ErrorCode::NONE
-                    }
-                    Err(code) => code,
-                };
+                let error_code =
+                    match self.assign(broker, directory.id, topic.topic_id, partition_index) {
+                        Ok(record) => {
+                            records.extend(record);
+                            ErrorCode::NONE
+                        }
+                        Err(code) => code,
+                    };
                 ResponsePartitionData { partition_index, error_code }
             });
             let partitions = partitions.collect();
@@ -75,7 +75,8 @@ impl Controller {
         &self,
         broker: i32,
         directory: Uuid,
-        (topic_id, id): (Uuid, i32),
+        topic_id: Uuid,
+        id: i32,
     ) -> Result<Option<MetadataRecord>, ErrorCode> {
         let topic = self.state.topics.by_id(topic_id).ok_or(ErrorCode::UNKNOWN_TOPIC_ID)?;
         let partition = topic.partition(id).ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)?;

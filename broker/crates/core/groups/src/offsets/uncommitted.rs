@@ -43,7 +43,9 @@ impl Uncommitted {
 
     pub(super) fn push(
         &mut self,
-        (group, topic, partition): (&str, &str, i32),
+        group: &str,
+        topic: &str,
+        partition: i32,
         before: Option<CommittedOffset>,
     ) {
         if !self.is_loaded {

@@ -111,21 +111,21 @@ pub(crate) fn consumer_v0_3(group: &str, record: &ConsumerRecord) -> Result<Reco
             encode_group_record::<GroupEpoch>(TOPIC_METADATA, group, None)
         }
         ConsumerRecord::Member(member, value) => {
-            encode_part_record(MEMBER, (group, member), value.as_ref())
+            encode_part_record(MEMBER, group, member, value.as_ref())
         }
         ConsumerRecord::TargetEpoch(value) => {
             encode_group_record(TARGET_EPOCH, group, value.as_ref())
         }
         ConsumerRecord::Target(member, value) => {
             let value = value.as_ref().map(TargetAssignmentValue::from);
-            encode_part_record(TARGET, (group, member), value.as_ref())
+            encode_part_record(TARGET, group, member, value.as_ref())
         }
         ConsumerRecord::Current(member, value) => {
             let value = value.as_ref().map(CurrentAssignmentValue::from);
-            encode_part_record(CURRENT, (group, member), value.as_ref())
+            encode_part_record(CURRENT, group, member, value.as_ref())
         }
         ConsumerRecord::Pattern(pattern, value) => {
-            encode_part_record(PATTERN, (group, pattern), value.as_ref())
+            encode_part_record(PATTERN, group, pattern, value.as_ref())
         }
     }
 }

@@ -43,7 +43,8 @@ pub(super) fn encode_group_record<V: Message>(
 /// Encodes a per-member or per-pattern record.
 pub(super) fn encode_part_record<V: Message>(
     record_type: i16,
-    (group, part): (&str, &str),
+    group: &str,
+    part: &str,
     value: Option<&V>,
 ) -> Result<Record, RecordError> {
     let key = PartKey { group: group.to_owned(), part: part.to_owned() };

@@ -87,17 +87,17 @@ pub(super) fn decode(
 pub(crate) fn share(group: &str, record: &ShareRecord) -> Result<Record, RecordError> {
     match record {
         ShareRecord::Member(member, value) => {
-            encode_part_record(MEMBER, (group, member), value.as_ref())
+            encode_part_record(MEMBER, group, member, value.as_ref())
         }
         ShareRecord::Group(value) => encode_group_record(GROUP, group, value.as_ref()),
         ShareRecord::TargetEpoch(value) => encode_group_record(TARGET_EPOCH, group, value.as_ref()),
         ShareRecord::Target(member, value) => {
             let value = value.as_ref().map(TargetAssignmentValue::from);
-            encode_part_record(TARGET, (group, member), value.as_ref())
+            encode_part_record(TARGET, group, member, value.as_ref())
         }
         ShareRecord::Current(member, value) => {
             let value = value.as_ref().map(CurrentAssignmentValue::from);
-            encode_part_record(CURRENT, (group, member), value.as_ref())
+            encode_part_record(CURRENT, group, member, value.as_ref())
         }
         ShareRecord::States(value) => {
             let value = value.as_ref().map(StatesValue::from);

@@ -88,18 +88,18 @@ pub(crate) fn streams(group: &str, record: &StreamsRecord) -> Result<Record, Rec
         StreamsRecord::Group(value) => encode_group_record(GROUP, group, value.as_ref()),
         StreamsRecord::Topology(value) => encode_group_record(TOPOLOGY, group, value.as_ref()),
         StreamsRecord::Member(member, value) => {
-            encode_part_record(MEMBER, (group, member), value.as_ref())
+            encode_part_record(MEMBER, group, member, value.as_ref())
         }
         StreamsRecord::TargetEpoch(value) => {
             encode_group_record(TARGET_EPOCH, group, value.as_ref())
         }
         StreamsRecord::Target(member, value) => {
             let value = value.as_ref().map(TargetTasksValue::from);
-            encode_part_record(TARGET, (group, member), value.as_ref())
+            encode_part_record(TARGET, group, member, value.as_ref())
         }
         StreamsRecord::Current(member, value) => {
             let value = value.as_ref().map(CurrentTasksValue::from);
-            encode_part_record(CURRENT, (group, member), value.as_ref())
+            encode_part_record(CURRENT, group, member, value.as_ref())
         }
     }
 }

@@ -19,7 +19,8 @@ impl Group {
     pub(super) fn add_endpoints(
         &self,
         member: &Member,
-        (request, topology): (&StreamsGroupHeartbeatRequest, &StreamsTopology),
+        request: &StreamsGroupHeartbeatRequest,
+        topology: &StreamsTopology,
         context: GroupContext<'_>,
         response: &mut StreamsGroupHeartbeatResponse,
         changes: &GroupUpdate,

@@ -57,7 +57,7 @@ impl Group {
             changes.task_offsets = Some((member.id.clone(), member.task_offsets.clone()));
         }
         let has_changed = member.needs_rebalance(&before);
-        let epoch = self.next_epoch(has_changed, (&topology, &topics), context, changes);
+        let epoch = self.next_epoch(has_changed, &topology, &topics, context, changes);
         let delay = self.delay(epoch, heartbeat.is_waiting, context);
         let target = match delay {
             None if epoch > self.target_epoch => {
@@ -77,11 +77,11 @@ impl Group {
             changes.shutdown_requested_by = Some(member.id.clone());
         }
         let mut response = self.response(&member, context);
-        let reported = (request, owned.as_ref());
-        changes.endpoints_changed = add_tasks(&before, &member, reported, &mut response)
-            || member.description.user_endpoint != before.description.user_endpoint;
-        self.add_endpoints(&member, (request, &topology), context, &mut response, changes);
-        let mut status = self.status(&member, (&topology, &topics), delay, changes);
+        changes.endpoints_changed =
+            add_tasks(&before, &member, request, owned.as_ref(), &mut response)
+                || member.description.user_endpoint != before.description.user_endpoint;
+        self.add_endpoints(&member, request, &topology, context, &mut response, changes);
+        let mut status = self.status(&member, &topology, &topics, delay, changes);
         if heartbeat.client.version >= DESCRIPTIONS_SINCE {
             status.extend(self.missing_tags(&member, context));
             let is_current = member.description.topology_epoch == topology.epoch;
@@ -170,7 +170,8 @@ impl Group {
     fn next_epoch(
         &self,
         member_has_changed: bool,
-        (topology, topics): (&StreamsTopology, &Topics),
+        topology: &StreamsTopology,
+        topics: &Topics,
         context: GroupContext<'_>,
         changes: &mut GroupUpdate,
     ) -> i32 {
@@ -238,7 +239,8 @@ impl Group {
     fn status(
         &self,
         member: &Member,
-        (topology, topics): (&StreamsTopology, &Topics),
+        topology: &StreamsTopology,
+        topics: &Topics,
         delay: Option<Delay>,
         changes: &GroupUpdate,
     ) -> Vec<Status> {
@@ -322,7 +324,8 @@ fn owned(request: &StreamsGroupHeartbeatRequest) -> Option<Roles<Tasks>> {
 fn add_tasks(
     before: &Member,
     member: &Member,
-    (request, owned): (&StreamsGroupHeartbeatRequest, Option<&Roles<Tasks>>),
+    request: &StreamsGroupHeartbeatRequest,
+    owned: Option<&Roles<Tasks>>,
     response: &mut StreamsGroupHeartbeatResponse,
 ) -> bool {
     let assigned = &member.current.assigned;

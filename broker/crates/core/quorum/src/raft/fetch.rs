@@ -106,7 +106,7 @@ impl Raft {
         let voter = self.history.voters().contains(&key);
         let Role::Leader(leader) = &mut self.role else { return };
         let has_capacity = leader.progress.len() < self.config.limits.observers_max;
-        leader.progress.fetched(key, (now_ms, offset, leader_end), voter || has_capacity);
+        leader.progress.fetched(key, now_ms, offset, leader_end, voter || has_capacity);
         self.record_contact(now_ms, key);
         self.advance_high_watermark(log);
     }

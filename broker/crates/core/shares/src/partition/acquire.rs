@@ -71,7 +71,8 @@ impl SharePartition {
     pub fn acquire(
         &mut self,
         request: &AcquireRequest<'_>,
-        (fetch_offset, read): (i64, &[ReadBatch]),
+        fetch_offset: i64,
+        read: &[ReadBatch],
         limits: &Limits,
         now_ms: i64,
     ) -> Vec<Acquired> {

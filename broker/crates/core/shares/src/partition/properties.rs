@@ -120,7 +120,7 @@ impl Model {
         let mode = if is_exact { AcquireMode::RecordLimit } else { AcquireMode::BatchOptimized };
         let name: Arc<str> = Arc::from(MEMBERS[member]);
         let request = AcquireRequest { member: &name, mode, records, batch_size: 10 };
-        let acquired = self.partition.acquire(&request, (offset, &read), &LIMITS, self.now_ms);
+        let acquired = self.partition.acquire(&request, offset, &read, &LIMITS, self.now_ms);
         let offsets = acquired
             .iter()
             .flat_map(|run| (run.first..=run.last).map(move |offset| (offset, run.count)))

@@ -50,7 +50,7 @@ impl Fixture {
         let request = AcquireRequest { member: &member(name), mode, records, batch_size: 1_000 };
         let offset = self.partition.next_fetch_offset();
         let read = &read[read.partition_point(|batch| batch.last < offset)..];
-        let acquired = self.partition.acquire(&request, (offset, read), &self.limits, self.now_ms);
+        let acquired = self.partition.acquire(&request, offset, read, &self.limits, self.now_ms);
         acquired.into_iter().map(|run| (run.first, run.last, run.count)).collect()
     }
 

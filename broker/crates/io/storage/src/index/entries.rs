@@ -244,7 +244,7 @@ impl<const N: usize> Entries<N> {
     }
 
     /// Frees cached state and closes the file if it is synced. The next use reloads it. The last
-    /// entry stays known, so that sealing an idle segment needs no I/O.
+    /// entry stays known, so that finishing an idle segment needs no I/O.
     pub(crate) fn release(&mut self, partition_dir: &PartitionDir) -> Result<(), DiskError> {
         self.write(partition_dir)?;
         self.loaded = self.is_known_empty();

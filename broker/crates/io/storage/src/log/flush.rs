@@ -77,7 +77,7 @@ impl Log {
     /// # Errors
     ///
     /// Fails on a disk error.
-    pub fn seal(&self) -> Result<(), LogError> {
+    pub fn finish_writes(&self) -> Result<(), LogError> {
         let mut writer = self.writer.lock().unpoisoned();
         let view = self.view.lock().unpoisoned().clone();
         let is_small = view.segments.len() == 1 && view.active().size() <= REPLAYED_BYTES_MAX;
@@ -90,12 +90,12 @@ impl Log {
         }
         self.write_epochs()?;
         if view.active().size() > 0 {
-            view.active().seal()?;
+            view.active().finish_writes()?;
         }
         Ok(())
     }
 
-    /// Whether [`Log::close`] would have to sync a file of this sealed log.
+    /// Whether [`Log::close`] would have to sync a file after [`Log::finish_writes`].
     #[must_use]
     pub fn is_unsynced(&self) -> bool {
         let writer = self.writer.lock().unpoisoned();
@@ -116,7 +116,7 @@ impl Log {
     pub fn close(&self) -> Result<(), LogError> {
         // Wait for the cleaner, which the caller has stopped.
         let _cleaning = self.cleaning.lock().unpoisoned();
-        self.seal()?;
+        self.finish_writes()?;
         self.flush_all()?;
         // Sync even without new records, because the next start skips recovery.
         let flushing = self.flushing.lock().unpoisoned();

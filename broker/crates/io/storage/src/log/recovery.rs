@@ -194,7 +194,7 @@ impl<'a> Recovery<'a> {
                 tracing::warn!(bytes, end, dir = %dir.display(), "truncated torn tail");
                 self.drop_from(index)?;
             } else if index < self.segments.len() {
-                segment.seal()?;
+                segment.finish_writes()?;
             }
         }
         self.epochs_dirty |= dirty;

@@ -32,9 +32,9 @@ impl StagedSegment {
         Ok(Self { partition_dir: Arc::clone(partition_dir), segment })
     }
 
-    /// Seals and syncs the segment.
+    /// Finishes and syncs the segment.
     pub(super) fn finish(&self) -> Result<(), DiskError> {
-        self.segment.seal()?;
+        self.segment.finish_writes()?;
         self.segment.sync()?;
         self.segment.release()
     }

@@ -42,7 +42,7 @@ impl Log {
             return Err(DiskError::new("roll", &self.dir(), exists));
         }
         roll_marker::lower(&self.partition_dir(), &mut writer.contiguous_from, old.base())?;
-        old.seal()?;
+        old.finish_writes()?;
         self.take_snapshot(writer)?;
         let next = Segment::create(self.partition_dir(), base, now_ms)?;
         self.view.lock().unpoisoned().push(Arc::new(next));

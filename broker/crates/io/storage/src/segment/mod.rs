@@ -228,7 +228,7 @@ impl Segment {
     }
 
     /// Ends the time index with the largest timestamp, as at a roll and a clean close.
-    pub(crate) fn seal(&self) -> Result<(), DiskError> {
+    pub(crate) fn finish_writes(&self) -> Result<(), DiskError> {
         let mut state = self.state.lock().unpoisoned();
         // Nothing was appended to a segment whose largest timestamp is unread.
         if let MaxTimestamp::Known(Some(largest)) = state.largest {

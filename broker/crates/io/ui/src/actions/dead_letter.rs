@@ -89,7 +89,7 @@ pub(crate) async fn resend(backend: &Backend, plan: Plan) -> Result<Value, Sourc
     }
     let record = RawRecord { timestamp_ms: backend.host.wall_ms(), ..record };
     let note = format!(" from {}", plan.letter.name());
-    append(backend, Action::Resend, (plan.topic.as_str(), partition), record, &note).await
+    append(backend, Action::Resend, plan.topic.as_str(), partition, record, &note).await
 }
 
 impl Location {

@@ -63,7 +63,7 @@ pub(crate) async fn produce(backend: &Backend, request: Produce) -> Result<Value
     let headers = headers.into_iter().map(|it| (it.0.into_bytes(), it.1.map(String::into_bytes)));
     let timestamp_ms = backend.host.wall_ms();
     let record = RawRecord { timestamp_ms, key, value, headers: headers.collect() };
-    append(backend, Action::Produce, (topic.as_str(), partition), record, "").await
+    append(backend, Action::Produce, topic.as_str(), partition, record, "").await
 }
 
 /// Checks the requested partition, or chooses one as the Java producer does. The topic must exist.
@@ -90,7 +90,8 @@ pub(super) async fn choose_partition(
 pub(super) async fn append(
     backend: &Backend,
     action: Action,
-    (topic, partition): (&str, i32),
+    topic: &str,
+    partition: i32,
     record: RawRecord,
     note: &str,
 ) -> Result<Value, SourceError> {

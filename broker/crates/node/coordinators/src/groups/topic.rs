@@ -51,8 +51,7 @@ pub(super) fn cluster_placement(image: &Image) -> Placement {
 /// The broker's placement level, or `None` for a Barnabas release that predates the feature. Apache
 /// Kafka also lacks the feature but gets level 0.
 fn registered_level(broker: &BrokerImage) -> Option<i16> {
-    let software = NodeSoftware::of(broker.features.iter().map(|feature| &feature.name));
-    let is_early = software == NodeSoftware::EarlyBarnabas;
+    let is_early = broker.software() == NodeSoftware::EarlyBarnabas;
     let feature = broker.features.iter().find(|feature| feature.name == Placement::FEATURE);
     feature.map(|feature| feature.max_supported_version).or((!is_early).then_some(0))
 }

@@ -154,8 +154,9 @@ impl SharePartitions {
         let mut non_empty = 0;
         let mut results = Vec::with_capacity(led.len());
         for leading in led {
-            let room = (remaining, non_empty == 0);
-            let mut result = self.read_partition(&request.reader, rules, leading, room).await;
+            let mut result = self
+                .read_partition(&request.reader, rules, leading, remaining, non_empty == 0)
+                .await;
             if let PartitionRead::Records(_, read) = &mut result
                 && let Some(range) = &read.range
             {
@@ -176,7 +177,8 @@ impl SharePartitions {
         reader: &Reader,
         rules: &GroupRules,
         leading: &LookupResult,
-        (max_bytes, min_one): (usize, bool),
+        max_bytes: usize,
+        min_one: bool,
     ) -> PartitionRead {
         let leading = match leading {
             Ok(leading) => leading,
@@ -258,7 +260,7 @@ impl SharePartitions {
                         return Ok(Fetched::default());
                     }
                 };
-                let fetched = self.acquire(request, rules, leading, (offset, &read), remaining)?;
+                let fetched = self.acquire(request, rules, leading, offset, &read, remaining)?;
                 self.start_lock_timer(leading, &rules.limits);
                 remaining -=
                     fetched.acquired.iter().map(|run| run.last - run.first + 1).sum::<i64>();
@@ -272,7 +274,8 @@ impl SharePartitions {
         request: &ShareFetch<'_>,
         rules: &GroupRules,
         leading: &LedSharePartition,
-        (offset, read): (i64, &ReadResult),
+        offset: i64,
+        read: &ReadResult,
         max_records: i64,
     ) -> Result<Fetched, ErrorCode> {
         let Some(range) = &read.range else { return Ok(Fetched::default()) };
@@ -293,7 +296,8 @@ impl SharePartitions {
         let acquired = leading.acquire(
             &params,
             &request.access,
-            (offset, &parsed.batches),
+            offset,
+            &parsed.batches,
             &rules.limits,
             now_ms,
         );

@@ -170,13 +170,14 @@ impl LedSharePartition {
         &self,
         request: &AcquireRequest<'_>,
         access: &Arc<dyn MemberAccess>,
-        read: (i64, &[ReadBatch]),
+        fetch_offset: i64,
+        read: &[ReadBatch],
         limits: &Limits,
         now_ms: i64,
     ) -> Vec<Acquired> {
         match &mut *self.state() {
             LeaderState::Active(active) => {
-                let acquired = active.core.acquire(request, read, limits, now_ms);
+                let acquired = active.core.acquire(request, fetch_offset, read, limits, now_ms);
                 active.add_holder(request.member, access);
                 acquired
             }

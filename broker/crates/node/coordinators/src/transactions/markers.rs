@@ -57,9 +57,14 @@ impl TransactionCoordinator {
             let targets = targets.collect();
             let topics = marker.topics.iter().map(|topic| {
                 let partitions = topic.partition_indexes.iter().map(|index| {
-                    let partition = (topic.name.as_str(), *index);
-                    let written =
-                        self.write_marker(image, marker, &targets, partition, &mut unreplicated);
+                    let written = self.write_marker(
+                        image,
+                        marker,
+                        &targets,
+                        topic.name.as_str(),
+                        *index,
+                        &mut unreplicated,
+                    );
                     WritableTxnMarkerPartitionResult {
                         partition_index: *index,
                         error_code: written.map_or_else(|error| error, |()| ErrorCode::NONE),
@@ -92,7 +97,8 @@ impl TransactionCoordinator {
         image: &Image,
         marker: &WritableTxnMarker,
         targets: &BTreeMap<PartitionKey, LeaderEpoch>,
-        (topic, partition): (&str, i32),
+        topic: &str,
+        partition: i32,
         unreplicated: &mut Unreplicated,
     ) -> Result<(), ErrorCode> {
         let metadata = image.topics.by_name(topic).and_then(|topic| topic.partition(partition));

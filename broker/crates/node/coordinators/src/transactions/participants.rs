@@ -73,7 +73,8 @@ impl TransactionCoordinator {
         &self,
         image: &Image,
         images: &(dyn Fn() -> Arc<Image> + Sync),
-        (transactional_id, producer): (&str, Producer),
+        transactional_id: &str,
+        producer: Producer,
         partitions: &[TopicPartition],
         operation: TxnOperation,
     ) -> BTreeMap<TopicPartition, ErrorCode> {
@@ -150,7 +151,7 @@ impl TransactionCoordinator {
                 .query(|core, _| core.missing_partitions(transactional_id, producer, &partitions));
             return missing.await?.map_err(TransactionError::code);
         }
-        let add = || add(&shard, (transactional_id.as_str(), producer), &partitions, version);
+        let add = || add(&shard, transactional_id.as_str(), producer, &partitions, version);
         let mut added = add().await;
         if added == Err(ErrorCode::CONCURRENT_TRANSACTIONS) {
             let mut completion = self.completions.subscribe(transactional_id);
@@ -207,7 +208,8 @@ impl TransactionCoordinator {
 
 async fn add(
     shard: &Arc<TransactionShard>,
-    (transactional_id, producer): (&str, Producer),
+    transactional_id: &str,
+    producer: Producer,
     partitions: &[TopicPartition],
     version: TransactionVersion,
 ) -> Result<(), ErrorCode> {

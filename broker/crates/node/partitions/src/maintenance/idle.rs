@@ -11,7 +11,7 @@ const VOLUME_SYNC_MIN_LOGS: usize = 32;
 
 /// Makes idle logs durable.
 pub(super) fn sync(partitions: &Partitions, dir: &Arc<LogDir>, logs: &[Arc<Replica>]) {
-    if let Err(error) = seal(logs).and_then(|()| sync_volume(dir, logs)) {
+    if let Err(error) = finish_writes(logs).and_then(|()| sync_volume(dir, logs)) {
         tracing::error!(dir = %dir.path.display(), %error, "failed to sync idle logs");
         if let Some(error) = error.disk() {
             dir.handle_disk_error(error);
@@ -37,14 +37,14 @@ pub(super) fn sync(partitions: &Partitions, dir: &Arc<LogDir>, logs: &[Arc<Repli
 }
 
 /// Writes all buffered data of the logs, without syncing.
-pub(crate) fn seal(logs: &[Arc<Replica>]) -> Result<(), LogError> {
-    logs.iter().try_for_each(|replica| match replica.log.seal() {
+pub(crate) fn finish_writes(logs: &[Arc<Replica>]) -> Result<(), LogError> {
+    logs.iter().try_for_each(|replica| match replica.log.finish_writes() {
         Err(_) if replica.log.is_deleted() => Ok(()),
-        sealed => sealed,
+        finished => finished,
     })
 }
 
-/// Syncs many sealed logs with one volume-wide sync if possible, making their own flushes cheap.
+/// Syncs many finished logs with one volume-wide sync if possible, making their own flushes cheap.
 pub(crate) fn sync_volume(dir: &LogDir, logs: &[Arc<Replica>]) -> Result<(), LogError> {
     let volume = dir.disk.volume(&dir.path);
     let mut unsynced = logs.iter().filter(|replica| replica.log.is_unsynced());

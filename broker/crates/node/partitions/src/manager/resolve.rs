@@ -36,10 +36,9 @@ impl<'a> Resolver<'a> {
         me: i32,
         is_current: bool,
     ) -> bool {
-        let has_early_controller = self.image.cluster.controllers().any(|controller| {
-            let features = controller.registration.features.iter().map(|it| &it.name);
-            NodeSoftware::of(features) == NodeSoftware::EarlyBarnabas
-        });
+        let mut controllers = self.image.cluster.controllers();
+        let has_early_controller =
+            controllers.any(|it| it.software() == NodeSoftware::EarlyBarnabas);
         let has_successor = partition.isr.len() > 1
             || (partition.leader == me && partition.elr.iter().any(|id| self.is_active(*id)));
         let blocks_others = is_current && partition.isr.contains(&me) && has_successor;

@@ -40,7 +40,8 @@ impl DelegationTokens {
     pub fn find(
         &self,
         tokens: &TokensImage,
-        (mechanism, id): (ScramMechanism, &str),
+        mechanism: ScramMechanism,
+        id: &str,
         seed: &[u8],
         now_ms: i64,
     ) -> Option<DelegationToken> {

@@ -333,7 +333,7 @@ impl ScramUsers for ListenerUsers<'_> {
 
     fn delegation_token(&self, mechanism: ScramMechanism, id: &str) -> Option<DelegationToken> {
         let now_ms = self.node.clock.wall_ms();
-        self.node.security.tokens.find(&self.image.tokens, (mechanism, id), self.seed(), now_ms)
+        self.node.security.tokens.find(&self.image.tokens, mechanism, id, self.seed(), now_ms)
     }
 
     fn seed(&self) -> &[u8] {

@@ -90,7 +90,8 @@ impl RequestContext {
     /// Creates the context of a forwarded request, with the original principal and address.
     pub(super) fn forwarded(
         &self,
-        (principal, address): (&Principal, IpAddr),
+        principal: &Principal,
+        address: IpAddr,
         header: RequestHeader,
     ) -> Self {
         let connection = Arc::new(ConnectionContext {

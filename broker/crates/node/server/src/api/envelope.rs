@@ -69,7 +69,7 @@ fn open(call: &Call, envelope: EnvelopeRequest) -> Result<Call, ErrorCode> {
         return Err(ErrorCode::INVALID_REQUEST);
     }
     Ok(Call {
-        context: call.context.forwarded((&principal, address), header),
+        context: call.context.forwarded(&principal, address, header),
         body,
         frame_bytes,
         started: Instant::now(),

@@ -271,11 +271,7 @@ impl ClusterController {
 /// Whether the controller would ignore the principal's OAuth groups, and with them their deny ACLs.
 /// The broker then authorizes the request itself.
 fn drops_groups(image: &Image, controller: i32, envelope: &EnvelopeRequest) -> bool {
-    let ignores_groups = image.cluster.controller(controller).is_some_and(|registered| {
-        let features = registered.registration.features.iter().map(|it| &it.name);
-        NodeSoftware::of(features) != NodeSoftware::Barnabas
-    });
-    ignores_groups
+    image.cluster.controller(controller).is_some_and(|it| it.software() != NodeSoftware::Barnabas)
         && envelope.request_principal.clone().is_some_and(|bytes| {
             DefaultPrincipalData::from_bytes(bytes).is_ok_and(|it| !it.groups.is_empty())
         })

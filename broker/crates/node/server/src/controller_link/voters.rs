@@ -4,8 +4,6 @@ use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use barnabas_client::{PeerAddress, Peers, Probe};
-use barnabas_metadata::config::Layers;
-use barnabas_metadata::image::ResourceConfigs;
 use barnabas_metadata::mixed::KafkaConflict;
 use barnabas_metadata::{EXTENSIONS_FEATURE, FormatVersion, Image};
 use barnabas_metadata_log::MetadataLink;
@@ -145,10 +143,7 @@ fn voter_conflict(image: &Image) -> Option<KafkaConflict> {
     if image.format_version() == FormatVersion::V0_3 {
         return None;
     }
-    // Every tiered topic counts, whichever software tiered it.
-    let tiering = ("remote.log.storage.system.enable".to_owned(), "true".to_owned());
-    let (none, file) = (ResourceConfigs::new(), ResourceConfigs::from([tiering]));
-    image.kafka_conflict(Layers { broker: &none, default_broker: &none, file: &file })
+    image.kafka_conflict(None)
 }
 
 /// Sends a change to a remote leader.

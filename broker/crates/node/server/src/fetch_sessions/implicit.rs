@@ -167,8 +167,8 @@ impl ImplicitSession {
             (slot.requested, slot.idle, slot.quiet_responses) = (*requested, None, 0);
         }
         slot.quiet_responses = slot.quiet_responses.saturating_add(1);
-        let watcher = (&self.watch, SessionPosition(position as u64));
-        if slot.quiet_responses >= QUIET_RESPONSES && replica.watch(watcher, None, end_offset, read)
+        if slot.quiet_responses >= QUIET_RESPONSES
+            && replica.watch(&self.watch, SessionPosition(position as u64), None, end_offset, read)
         {
             let (replica, log_start_offset) = (Arc::downgrade(replica), read.log_start_offset);
             slot.idle = Some(IdlePartition { replica, end_offset, log_start_offset });

@@ -343,7 +343,7 @@ fn handle_partitions(
             if let Some((requested, task)) = decided
                 && let Some(replica) = node.replicas.partitions.get(&key)
             {
-                execute(node, source, &replica, requested, (task, data));
+                execute(node, source, &replica, requested, task, data);
             }
         }
     }
@@ -354,7 +354,8 @@ fn execute(
     source: &Arc<FetchSource>,
     replica: &Arc<Replica>,
     requested: FetchPosition,
-    (task, data): (FetchTask, PartitionData),
+    task: FetchTask,
+    data: PartitionData,
 ) {
     match task {
         FetchTask::Store | FetchTask::Bootstrap | FetchTask::Reset

@@ -103,7 +103,7 @@ impl ClusterAccess for NodeClusterAccess {
     ) -> BoxFuture<'a, Result<ApiResponse, ForwardError>> {
         Box::pin(async move {
             let (to, epoch) = self.locate(node_id).ok_or(ForwardError::UnknownBroker(node_id))?;
-            self.links.forward((&to, epoch), api, caller, request, timeout).await
+            self.links.forward(&to, epoch, api, caller, request, timeout).await
         })
     }
 }

@@ -93,7 +93,7 @@ fn targets(image: &Image, local_id: i32, listener: &str) -> BTreeMap<i32, ProbeT
         !broker.fenced
             && !broker.in_controlled_shutdown
             && broker.id != local_id
-            && NodeSoftware::of(broker.features.iter().map(|it| &it.name)) != NodeSoftware::Kafka
+            && broker.software() != NodeSoftware::Kafka
     });
     let targets = others.filter_map(|broker| {
         let endpoint = broker.endpoint(listener).or_else(|| broker.endpoints.first())?;

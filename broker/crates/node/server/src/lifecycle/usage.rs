@@ -51,13 +51,20 @@ impl UsageMeter {
     pub async fn measure(&mut self, node: &Node) {
         let (image, partitions) = (node.cluster.image.load_full(), &node.replicas.partitions);
         let mut measurement = partitions.usage.ledger().begin();
-        let (shards, kind) = (node.coordinators.groups.all(), (Meter::Groups, OFFSETS_TOPIC));
+        let shards = node.coordinators.groups.all();
         let count = barnabas_groups::Coordinator::count_prefixed;
-        count_ids(&image, kind, &shards, count, &mut measurement).await;
+        count_ids(&image, Meter::Groups, OFFSETS_TOPIC, &shards, count, &mut measurement).await;
         let shards = node.coordinators.transactions.all();
-        let kind = (Meter::TransactionalIds, TRANSACTIONS_TOPIC);
         let count = barnabas_transactions::Coordinator::count_prefixed;
-        count_ids(&image, kind, &shards, count, &mut measurement).await;
+        count_ids(
+            &image,
+            Meter::TransactionalIds,
+            TRANSACTIONS_TOPIC,
+            &shards,
+            count,
+            &mut measurement,
+        )
+        .await;
         let compactable = self.measure_logs(node, &image, &mut measurement).await;
         partitions.usage.ledger().finish(measurement);
         self.rounds_until_compaction = self.rounds_until_compaction.saturating_sub(1);
@@ -140,7 +147,8 @@ impl UsageMeter {
 /// Counts each tenant's ids in the loaded shards of a coordinator's topic.
 async fn count_ids<C: Core>(
     image: &Image,
-    (meter, topic): (Meter, &str),
+    meter: Meter,
+    topic: &str,
     shards: &[Arc<Shard<C>>],
     count: fn(&C, &str) -> usize,
     measurement: &mut Measurement,

@@ -53,11 +53,12 @@ pub(super) async fn call<T: DeserializeOwned>(
     parse_reply(response).map_err(|error| failed(error.to_string()))
 }
 
-/// Stores offsets for a link's name and revision. The outcomes are in the order of `groups`.
+/// Stores offsets for a revision of a link. The outcomes are in the order of `groups`.
 pub(super) async fn sync_offsets(
     node: &Node,
     peers: &Peers,
-    link: (&str, i64),
+    link: &str,
+    revision: i64,
     groups: Vec<GroupOffsets>,
 ) -> Vec<SyncOutcome> {
     let has_topic = node.cluster.image.load().topics.by_name(OFFSETS_TOPIC).is_some();
@@ -75,8 +76,9 @@ pub(super) async fn sync_offsets(
             outcomes.insert(index, SyncOutcome::Failed(error));
         }
     }
-    let writes =
-        by_broker.into_iter().map(|(broker, batches)| store(node, peers, link, broker, batches));
+    let writes = by_broker
+        .into_iter()
+        .map(|(broker, batches)| store(node, peers, link, revision, broker, batches));
     let stored = join_all(writes).await;
     outcomes.extend(stored.into_iter().flatten());
     outcomes.into_values().collect()
@@ -107,7 +109,8 @@ fn add(batches: &mut Vec<Batch>, index: usize, group: GroupOffsets) -> Result<()
 async fn store(
     node: &Node,
     peers: &Peers,
-    (link, revision): (&str, i64),
+    link: &str,
+    revision: i64,
     broker: i32,
     batches: Vec<Batch>,
 ) -> Vec<(usize, SyncOutcome)> {

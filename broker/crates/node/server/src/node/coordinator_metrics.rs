@@ -18,7 +18,8 @@ impl Node {
     pub async fn join_transaction(
         &self,
         image: &Image,
-        transaction: (&str, Producer),
+        transactional_id: &str,
+        producer: Producer,
         partitions: &[TopicPartition],
         operation: TxnOperation,
     ) -> BTreeMap<TopicPartition, ErrorCode> {
@@ -27,7 +28,7 @@ impl Node {
         let rejected = self
             .coordinators
             .transactions
-            .add_or_verify(image, &images, transaction, partitions, operation)
+            .add_or_verify(image, &images, transactional_id, producer, partitions, operation)
             .await;
         let ms = self.clock.monotonic_ms() - started_ms;
         self.monitoring.metrics.coordinators.verified(ms, rejected.len());

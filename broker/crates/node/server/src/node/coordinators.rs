@@ -11,7 +11,7 @@ use barnabas_metadata::LiveConfig;
 use barnabas_partitions::Partitions;
 use barnabas_partitions::follower::ReplicaSettings;
 
-use crate::verification_queue::VerificationQueues;
+use crate::append_queue::AppendQueues;
 
 /// The group, transaction and share coordinators, and the share partitions led here.
 #[derive(Debug)]
@@ -27,7 +27,7 @@ pub struct Coordinators {
     /// The share partitions that this broker leads.
     pub share_partitions: Arc<SharePartitions>,
     /// Orders requests that wait for transaction verification.
-    pub(crate) verification_queues: VerificationQueues,
+    pub(crate) append_queues: AppendQueues,
 }
 
 impl Coordinators {
@@ -71,7 +71,7 @@ impl Coordinators {
             persister,
             share_states,
             share_partitions: Arc::new(share_partitions),
-            verification_queues: VerificationQueues::default(),
+            append_queues: AppendQueues::default(),
         }
     }
 }

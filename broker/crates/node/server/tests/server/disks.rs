@@ -94,7 +94,7 @@ impl Broker {
     /// Registers a watch at the end of the partition, as an idle reader does.
     fn watch(replica: &Replica) -> Arc<Watch> {
         let (watch, read) = (Arc::default(), Self::read(replica).unwrap());
-        assert!(replica.watch((&watch, SessionPosition::default()), None, read.end_offset, &read));
+        assert!(replica.watch(&watch, SessionPosition::default(), None, read.end_offset, &read));
         watch
     }
 

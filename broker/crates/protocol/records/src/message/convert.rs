@@ -54,9 +54,9 @@ impl MessageConverter {
         }
         let fits = |pending: &PendingBatch| pending.accepts(message, leader_epoch);
         let completed = if self.pending.as_ref().is_some_and(fits) { None } else { self.finish() };
-        let first = (message.offset, message.timestamp_type());
-        let pending =
-            self.pending.get_or_insert_with(|| PendingBatch::new(first, Codec::None, leader_epoch));
+        let pending = self.pending.get_or_insert_with(|| {
+            PendingBatch::new(message.offset, message.timestamp_type(), Codec::None, leader_epoch)
+        });
         pending.add(message.offset, message.timestamp, message)?;
         Ok(completed.into_iter().collect())
     }
@@ -81,8 +81,12 @@ impl MessageConverter {
             _ => 0,
         };
         let timestamp_type = wrapper.timestamp_type();
-        let start = (base.saturating_add(first), timestamp_type);
-        let mut batch = PendingBatch::new(start, wrapper.codec()?, leader_epoch);
+        let mut batch = PendingBatch::new(
+            base.saturating_add(first),
+            timestamp_type,
+            wrapper.codec()?,
+            leader_epoch,
+        );
         for message in wrapper.inner(self.limit)? {
             let message = message?;
             if message.codec()? != Codec::None {
@@ -100,7 +104,8 @@ impl MessageConverter {
 
 impl PendingBatch {
     fn new(
-        (base_offset, timestamp_type): (i64, TimestampType),
+        base_offset: i64,
+        timestamp_type: TimestampType,
         codec: Codec,
         leader_epoch: i32,
     ) -> Self {

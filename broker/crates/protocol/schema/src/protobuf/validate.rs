@@ -146,7 +146,7 @@ impl Layouts {
             }
             let field = fields.binary_search_by_key(&number, |it| it.number).ok();
             let field = field.map(|index| &fields[index]);
-            bytes += self.value(field, (number, wire_type), data, depth).map_err(|error| {
+            bytes += self.value(field, number, wire_type, data, depth).map_err(|error| {
                 if let Some(field) = field { error.within(&field.name) } else { error }
             })?;
             bytes += field.map_or(0, |field| field.overhead_bytes);
@@ -161,7 +161,8 @@ impl Layouts {
     fn value(
         &self,
         field: Option<&FieldLayout>,
-        (number, wire_type): (u32, WireType),
+        number: u32,
+        wire_type: WireType,
         data: &mut &[u8],
         depth: usize,
     ) -> Result<usize, DataError> {

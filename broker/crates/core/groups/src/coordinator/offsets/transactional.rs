@@ -44,8 +44,14 @@ impl Coordinator {
             let topic_id = topic.topic_id;
             let partitions = topic.partitions.iter().map(|partition| {
                 let committed = committed(partition, committed_ms, topic_id);
-                let key = (topic.name.as_str(), partition.partition_index);
-                let record = checked.and_then(|()| self.offset_record(request, key, &committed));
+                let record = checked.and_then(|()| {
+                    self.offset_record(
+                        request,
+                        topic.name.as_str(),
+                        partition.partition_index,
+                        &committed,
+                    )
+                });
                 let error_code = record.map_or_else(GroupError::code, |record| {
                     output.records.push(record);
                     ErrorCode::NONE
@@ -62,7 +68,8 @@ impl Coordinator {
     fn offset_record(
         &self,
         request: &TxnOffsetCommitRequest,
-        (topic, partition): (&str, i32),
+        topic: &str,
+        partition: i32,
         committed: &CommittedOffset,
     ) -> Result<Record, GroupError> {
         if committed.metadata.len() > self.config().offset_metadata_max_bytes {

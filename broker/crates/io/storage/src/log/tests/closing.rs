@@ -35,7 +35,7 @@ fn closes_idle_log_without_io() {
     for timestamp in 1..100 {
         append(&log, batch(3, timestamp));
     }
-    log.seal().and_then(|()| log.flush_all()).and_then(|()| log.release()).unwrap();
+    log.finish_writes().and_then(|()| log.flush_all()).and_then(|()| log.release()).unwrap();
     log.assign_epoch(1, log.end_offset());
     for operation in ["open", "stat", "list", "read", "write", "sync"] {
         disk.inject(Fault { operation, path: "", after: 0, times: u64::MAX, kind: FaultKind::Io });
@@ -49,7 +49,7 @@ fn writes_epoch_once_it_has_records() {
     let disk = closed_with(batch(3, 50));
     let log = open_sim(&disk, options(DIR));
     log.assign_epoch(4, 3);
-    log.seal().unwrap();
+    log.finish_writes().unwrap();
     assert_eq!(disk.operations(), 0);
     log.append_as_leader(&[batch(1, 60)], 4, Origin::Client, 1_000).unwrap();
     log.close().unwrap();

@@ -5,7 +5,7 @@ use barnabas_wire::api::alter_configs::{
     AlterConfigsRequest, AlterConfigsResource, AlterConfigsResourceResponse, AlterConfigsResponse,
 };
 
-use super::config_resource::alter;
+use super::config_resource::{ResourceId, alter};
 use super::registry_topic::take_policy_changes;
 use super::tls_change::{ConfigChange, take_misdirected, take_rejected};
 use crate::api::RequestContext;
@@ -45,8 +45,8 @@ async fn alter_shared(ctx: &RequestContext, request: AlterConfigsRequest) -> Alt
     AlterConfigsResponse { throttle_time_ms: 0, responses }
 }
 
-fn id(resource: &AlterConfigsResource) -> (i8, &str) {
-    (resource.resource_type, &resource.resource_name)
+fn id(resource: &AlterConfigsResource) -> ResourceId<'_> {
+    ResourceId::new(resource.resource_type, &resource.resource_name)
 }
 
 fn change(resource: &AlterConfigsResource) -> ConfigChange<'_> {

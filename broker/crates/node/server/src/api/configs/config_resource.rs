@@ -10,12 +10,25 @@ use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::api::resource_error::{ResourceError, no_controller};
 
+/// A config resource as a request names it. The type may be unknown.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct ResourceId<'a> {
+    pub(super) resource_type: i8,
+    pub(super) name: &'a str,
+}
+
+impl<'a> ResourceId<'a> {
+    pub(super) const fn new(resource_type: i8, name: &'a str) -> Self {
+        Self { resource_type, name }
+    }
+}
+
 /// Authorizes `operation` on a config resource. Unknown types are authorized against the cluster,
 /// so unauthorized clients learn nothing.
 pub(super) fn authorize(
     ctx: &RequestContext,
     operation: Operation,
-    (resource_type, name): (i8, &str),
+    ResourceId { resource_type, name }: ResourceId<'_>,
 ) -> Result<(), ResourceError> {
     let (resource, code) = match ConfigResourceType::from_value(resource_type) {
         Some(ConfigResourceType::Topic) => {
@@ -38,12 +51,12 @@ pub(super) fn authorize(
 fn split_allowed<R>(
     ctx: &RequestContext,
     resources: Vec<R>,
-    id: impl Fn(&R) -> (i8, &str),
+    id: impl Fn(&R) -> ResourceId<'_>,
     change: fn(&R) -> ConfigChange<'_>,
 ) -> (Vec<R>, Vec<(R, ResourceError)>) {
     let (mut allowed, mut rejected) = (Vec::new(), Vec::new());
     for resource in resources {
-        let operation = match id(&resource).0 {
+        let operation = match id(&resource).resource_type {
             // The permission that also changes ACLs and credentials.
             TENANT_RESOURCE | USER_OWNERS_RESOURCE => Operation::Alter,
             SIGN_OUTS_RESOURCE => Operation::ClusterAction,
@@ -64,7 +77,7 @@ fn split_allowed<R>(
 pub(super) async fn alter<R: Clone, A>(
     ctx: &RequestContext,
     resources: Vec<R>,
-    id: impl Fn(&R) -> (i8, &str),
+    id: impl Fn(&R) -> ResourceId<'_>,
     change: fn(&R) -> ConfigChange<'_>,
     reject: impl Fn(&R, ResourceError) -> A,
     send: impl AsyncFnOnce(Vec<R>) -> Option<Vec<A>>,

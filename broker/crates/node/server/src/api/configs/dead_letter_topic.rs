@@ -6,6 +6,7 @@ use barnabas_metadata::feature::SHARE_VERSION;
 use barnabas_metadata::image::{ConfigResource, ConfigResourceType};
 use barnabas_wire::ErrorCode;
 
+use super::config_resource::ResourceId;
 use super::tls_change::ConfigChange;
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
@@ -15,7 +16,7 @@ use crate::api::resource_error::ResourceError;
 /// Rejects an illegal name, since writes to it would be retried forever.
 pub(super) fn authorize(
     ctx: &RequestContext,
-    (resource_type, group): (i8, &str),
+    ResourceId { resource_type, name: group }: ResourceId<'_>,
     change: &ConfigChange<'_>,
 ) -> Result<(), ResourceError> {
     if resource_type != ConfigResourceType::Group.value() {

@@ -21,7 +21,7 @@ use barnabas_wire::api::describe_configs::{
 
 use self::allowance::ResourceBudget;
 use super::broker_loggers::{self, BROKER_LOGGER};
-use super::config_resource::authorize;
+use super::config_resource::{ResourceId, authorize};
 use super::{links, tenants};
 use crate::access::Operation;
 use crate::api::RequestContext;
@@ -60,11 +60,11 @@ pub(crate) async fn handle(
             let described = tenants::describe(ctx, &image, &resource, &mut seen);
             return result(resource, described);
         }
-        let id = (resource.resource_type, resource.resource_name.as_str());
+        let id = ResourceId::new(resource.resource_type, &resource.resource_name);
         let allowed =
             authorize(ctx, Operation::DescribeConfigs, id).and_then(|()| budget.take(&image, id));
-        let described = allowed.and_then(|()| match id {
-            (BROKER_LOGGER, name) => broker_loggers::describe(cluster, monitoring, name),
+        let described = allowed.and_then(|()| match id.resource_type {
+            BROKER_LOGGER => broker_loggers::describe(cluster, monitoring, id.name),
             _ => describe(cluster.identity.node_id, &image, live.layers(), id)
                 .map(|configs| configs.into_iter().map(|config| entry(config, &options)).collect()),
         });
@@ -76,7 +76,7 @@ pub(crate) async fn handle(
 fn backup_status(
     ctx: &RequestContext,
 ) -> Result<Vec<DescribeConfigsResourceResult>, ResourceError> {
-    authorize(ctx, Operation::DescribeConfigs, (BACKUP_RESOURCE, ""))?;
+    authorize(ctx, Operation::DescribeConfigs, ResourceId::new(BACKUP_RESOURCE, ""))?;
     Ok(link_wire::reply(&ctx.node().bucket_services.backups.as_deref().map(Backups::status)))
 }
 
@@ -90,7 +90,7 @@ fn describe(
     node_id: i32,
     image: &Image,
     layers: Layers<'_>,
-    (resource_type, name): (i8, &str),
+    ResourceId { resource_type, name }: ResourceId<'_>,
 ) -> Result<Vec<DescribedConfig>, ResourceError> {
     let invalid = |message: String| ResourceError::new(ErrorCode::INVALID_REQUEST, message);
     match ConfigResourceType::from_value(resource_type) {

@@ -11,7 +11,7 @@ use barnabas_wire::api::incremental_alter_configs::{
 };
 
 use super::broker_loggers::{self, BROKER_LOGGER};
-use super::config_resource::{alter, authorize};
+use super::config_resource::{ResourceId, alter, authorize};
 use super::links;
 use super::registry_topic::take_policy_changes;
 use super::tls_change::{ConfigChange, take_misdirected, take_rejected};
@@ -81,8 +81,8 @@ async fn alter_shared(
     IncrementalAlterConfigsResponse { throttle_time_ms: 0, responses }
 }
 
-fn id(resource: &AlterConfigsResource) -> (i8, &str) {
-    (resource.resource_type, &resource.resource_name)
+fn id(resource: &AlterConfigsResource) -> ResourceId<'_> {
+    ResourceId::new(resource.resource_type, &resource.resource_name)
 }
 
 fn change(resource: &AlterConfigsResource) -> ConfigChange<'_> {

@@ -10,13 +10,13 @@ use barnabas_wire::api::describe_configs::{
 };
 use barnabas_wire::api::incremental_alter_configs::AlterConfigsResource;
 
-use super::config_resource::authorize;
+use super::config_resource::{ResourceId, authorize};
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::api::resource_error::{ResourceError, no_controller};
 use crate::links::{offsets, status};
 
-const LINKS: (i8, &str) = (LINK_RESOURCE, "");
+const LINKS: ResourceId<'_> = ResourceId::new(LINK_RESOURCE, "");
 
 /// Serves a [`LinkCall`].
 pub(super) async fn describe(

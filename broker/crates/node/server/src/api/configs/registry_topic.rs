@@ -3,7 +3,7 @@
 use barnabas_metadata::config::AlterOp;
 use barnabas_metadata::image::ConfigResourceType;
 
-use super::config_resource::authorize;
+use super::config_resource::{ResourceId, authorize};
 use super::tls_change::ConfigChange;
 use crate::access::Operation;
 use crate::api::RequestContext;
@@ -16,11 +16,11 @@ const UNCLEAN: &str = "unclean.leader.election.enable";
 pub(super) fn take_policy_changes<R>(
     ctx: &RequestContext,
     resources: &mut Vec<R>,
-    id: fn(&R) -> (i8, &str),
+    id: fn(&R) -> ResourceId<'_>,
     change: fn(&R) -> ConfigChange<'_>,
 ) -> Vec<(R, ResourceError)> {
     let taken = resources.extract_if(.., |resource| {
-        let (resource_type, name) = id(resource);
+        let ResourceId { resource_type, name } = id(resource);
         resource_type == ConfigResourceType::Topic.value()
             && ctx.node().is_owned_by_registry(name)
             && !(keeps_compaction(&change(resource)) && keeps_clean_elections(&change(resource)))

@@ -14,7 +14,7 @@ use barnabas_wire::api::describe_configs::{
     DescribeConfigsResource, DescribeConfigsResourceResult,
 };
 
-use super::config_resource::authorize;
+use super::config_resource::{ResourceId, authorize};
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::api::resource_error::ResourceError;
@@ -31,7 +31,7 @@ pub(super) fn describe(
     seen: &mut BTreeSet<(i8, String)>,
 ) -> Result<Vec<DescribeConfigsResourceResult>, ResourceError> {
     let kind = resource.resource_type;
-    let name = authorized_name(ctx, image, (kind, &resource.resource_name))?;
+    let name = authorized_name(ctx, image, kind, &resource.resource_name)?;
     let named = image.tenants.get(name).filter(|_| kind != USER_OWNERS_RESOURCE);
     if named.is_none() && !name.is_empty() {
         return Err(ResourceError::new(ErrorCode::RESOURCE_NOT_FOUND, "there is no such tenant"));
@@ -62,7 +62,8 @@ pub(super) fn describe(
 fn authorized_name<'a>(
     ctx: &RequestContext,
     image: &'a Image,
-    (kind, name): (i8, &'a str),
+    kind: i8,
+    name: &'a str,
 ) -> Result<&'a str, ResourceError> {
     let allows = |operation| ctx.allows_unaudited(operation, Resource::Cluster);
     let operation =
@@ -74,7 +75,7 @@ fn authorized_name<'a>(
     {
         return Ok(&*own.name);
     }
-    authorize(ctx, operation, (kind, name)).map(|()| name)
+    authorize(ctx, operation, ResourceId::new(kind, name)).map(|()| name)
 }
 
 fn entry((name, value): (String, String)) -> DescribeConfigsResourceResult {

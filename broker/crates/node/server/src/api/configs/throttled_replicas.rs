@@ -5,6 +5,7 @@ use barnabas_metadata::config::AlterOp;
 use barnabas_metadata::image::{ConfigResource, ConfigResourceType};
 use barnabas_wire::ErrorCode;
 
+use super::config_resource::ResourceId;
 use super::tls_change::ConfigChange;
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
@@ -16,7 +17,7 @@ const LISTS: [&str; 2] =
 /// Only those who may reassign partitions or set throttle rates may change an unlisted throttle.
 pub(super) fn authorize(
     ctx: &RequestContext,
-    (resource_type, topic): (i8, &str),
+    ResourceId { resource_type, name: topic }: ResourceId<'_>,
     change: &ConfigChange<'_>,
 ) -> Result<(), ResourceError> {
     if resource_type != ConfigResourceType::Topic.value() {

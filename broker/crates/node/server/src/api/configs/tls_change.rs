@@ -7,6 +7,7 @@ use barnabas_net::ListenerRole;
 use barnabas_runtime::machine;
 use barnabas_wire::ErrorCode;
 
+use super::config_resource::ResourceId;
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
 use crate::api::resource_error::ResourceError;
@@ -31,11 +32,11 @@ pub(super) fn take_rejected<R>(
     security: &Security,
     ctx: &RequestContext,
     resources: &mut Vec<R>,
-    id: fn(&R) -> (i8, &str),
+    id: fn(&R) -> ResourceId<'_>,
     change: fn(&R) -> ConfigChange<'_>,
 ) -> Option<(R, ResourceError)> {
     let node_id = cluster.identity.node_id.to_string();
-    let own_id = (ConfigResourceType::Broker.value(), node_id.as_str());
+    let own_id = ResourceId::new(ConfigResourceType::Broker.value(), node_id.as_str());
     let index = resources.iter().position(|resource| id(resource) == own_id)?;
     let is_repeated = resources[index + 1..].iter().any(|resource| id(resource) == own_id);
     // The errors reveal which files exist, so authorization comes first.
@@ -53,7 +54,7 @@ pub(super) fn take_misdirected<R>(
     cluster: &ClusterState,
     ctx: &RequestContext,
     resources: &mut Vec<R>,
-    id: fn(&R) -> (i8, &str),
+    id: fn(&R) -> ResourceId<'_>,
     change: fn(&R) -> ConfigChange<'_>,
 ) -> Vec<(R, ResourceError)> {
     // Controllers receive what brokers have validated, and report denials.
@@ -66,7 +67,7 @@ pub(super) fn take_misdirected<R>(
         bare.starts_with("ssl.") && op != Some(AlterOp::Delete)
     };
     let taken = resources.extract_if(.., |resource| {
-        let (kind, name) = id(resource);
+        let ResourceId { resource_type: kind, name } = id(resource);
         kind == ConfigResourceType::Broker.value()
             && !["", &node_id].contains(&name)
             && change(resource).edits.iter().any(sets_tls)

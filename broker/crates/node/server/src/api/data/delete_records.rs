@@ -86,7 +86,7 @@ async fn delete(
     deadline: Instant,
 ) -> Result<i64, ErrorCode> {
     let replica =
-        lookup::replica_without_authorization(replicas, image, (topic, requested.partition_index))?;
+        lookup::replica_without_authorization(replicas, image, topic, requested.partition_index)?;
     if is_internal(topic) {
         return Err(ErrorCode::INVALID_TOPIC_EXCEPTION);
     }

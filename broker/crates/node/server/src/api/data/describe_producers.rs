@@ -23,8 +23,14 @@ pub(crate) async fn handle(
     let topics = request.topics.into_iter().map(|mut requested| {
         seen.keep_new(&requested.name, &mut requested.partition_indexes);
         let partitions = requested.partition_indexes.iter().map(|index| {
-            let topic_partition = (requested.name.as_str(), *index);
-            let replica = lookup::replica(replicas, ctx, &image, Operation::Read, topic_partition);
+            let replica = lookup::replica(
+                replicas,
+                ctx,
+                &image,
+                Operation::Read,
+                requested.name.as_str(),
+                *index,
+            );
             let producers = replica.and_then(|replica| {
                 // Followers also keep producer state, which may differ from the leader's.
                 replica.check_online().map_err(|error| error.code())?;

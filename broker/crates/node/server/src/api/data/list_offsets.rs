@@ -111,8 +111,12 @@ struct OffsetLookup<'a> {
 
 impl OffsetLookup<'_> {
     fn plan(&self, topic: &str, requested: &ListOffsetsPartition) -> Result<Plan, ErrorCode> {
-        let key = (topic, requested.partition_index);
-        let replica = lookup::replica_without_authorization(self.replicas, self.image, key)?;
+        let replica = lookup::replica_without_authorization(
+            self.replicas,
+            self.image,
+            topic,
+            requested.partition_index,
+        )?;
         replica.check_leader(requested.current_leader_epoch).map_err(|error| error.code())?;
         let is = |(timestamp, since): (i64, i16)| {
             requested.timestamp == timestamp && self.ctx.version >= since

@@ -16,19 +16,21 @@ pub(super) fn replica(
     ctx: &RequestContext,
     image: &Image,
     operation: Operation,
-    (topic, partition): (&str, i32),
+    topic: &str,
+    partition: i32,
 ) -> Result<Arc<Replica>, ErrorCode> {
     if !ctx.allows(operation, Resource::Topic(topic)) {
         return Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED);
     }
-    self::replica_without_authorization(replicas, image, (topic, partition))
+    self::replica_without_authorization(replicas, image, topic, partition)
 }
 
 /// Returns the replica without an authorization check.
 pub(super) fn replica_without_authorization(
     replicas: &ReplicaManager,
     image: &Image,
-    (topic, partition): (&str, i32),
+    topic: &str,
+    partition: i32,
 ) -> Result<Arc<Replica>, ErrorCode> {
     let exists = image.topics.by_name(topic).is_some_and(|t| t.partition(partition).is_some());
     if !exists {

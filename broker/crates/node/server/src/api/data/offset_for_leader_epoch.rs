@@ -21,11 +21,22 @@ pub(crate) async fn handle(
     let is_broker = ctx.allows_unaudited(Operation::ClusterAction, Resource::Cluster);
     let topics = request.topics.into_iter().map(|requested| {
         let partitions = requested.partitions.iter().map(|partition| {
-            let topic_partition = (requested.topic.as_str(), partition.partition);
             let replica = if is_broker {
-                lookup::replica_without_authorization(replicas, &image, topic_partition)
+                lookup::replica_without_authorization(
+                    replicas,
+                    &image,
+                    requested.topic.as_str(),
+                    partition.partition,
+                )
             } else {
-                lookup::replica(replicas, ctx, &image, Operation::Describe, topic_partition)
+                lookup::replica(
+                    replicas,
+                    ctx,
+                    &image,
+                    Operation::Describe,
+                    requested.topic.as_str(),
+                    partition.partition,
+                )
             };
             let end = replica.and_then(|replica| {
                 let OffsetForLeaderPartition { current_leader_epoch, leader_epoch, .. } =

@@ -1,10 +1,10 @@
 //! Produce: appends record batches.
 
+mod deferred;
 mod producer_ids;
 mod schemas;
 mod stored_bytes;
 mod validation;
-mod verified;
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
@@ -27,9 +27,9 @@ use barnabas_wire::{ErrorCode, Uuid};
 use bytes::Bytes;
 use tokio::sync::OwnedSemaphorePermit;
 
+use self::deferred::{Deferred, Position, Transaction};
 use self::schemas::{RegistryState, SchemaCheck};
 use self::validation::{BatchValidation, INLINE_COST_MAX, Verdict};
-use self::verified::{Deferred, Transaction};
 use super::new_leader;
 use crate::access::{Operation, Resource};
 use crate::api::{Reply, RequestContext};
@@ -59,17 +59,15 @@ pub(crate) async fn handle(
     if !(-1..=1).contains(&acks) {
         rejected = rejected.or(Some(ErrorCode::INVALID_REQUIRED_ACKS));
     }
-    let (pending, deferred) = (Vec::new(), Vec::new());
     let mut appends = Appends {
         node,
         ctx,
         acks_all: acks == -1,
         transaction,
-        pending,
+        pending: Vec::new(),
         notified: 0,
-        deferred,
+        deferred: Vec::new(),
         deferred_keys: BTreeSet::new(),
-        expensive_keys: BTreeSet::new(),
         inline_cost: 0,
         registry: None,
         budget: RequestBudget::default(),
@@ -83,7 +81,7 @@ pub(crate) async fn handle(
     if !appends.deferred.is_empty() {
         ctx.mark_waiting();
         appends.budget = RequestBudget::default();
-        Box::pin(verified::append(&mut appends, &mut response)).await;
+        Box::pin(deferred::append(&mut appends, &mut response)).await;
         appends.notify_waiters();
     }
     if !appends.delay.is_zero() {
@@ -133,10 +131,10 @@ impl PendingResponse {
         })
     }
 
-    /// Sets the response of a deferred partition, by topic and partition index.
-    fn replace(&mut self, (topic, partition): (usize, usize), response: PartitionProduceResponse) {
-        let topic = self.topics.get_mut(topic);
-        let found = topic.and_then(|(_, topic)| topic.partition_responses.get_mut(partition));
+    /// Sets the response of a deferred partition.
+    fn replace(&mut self, at: Position, response: PartitionProduceResponse) {
+        let topic = self.topics.get_mut(at.topic);
+        let found = topic.and_then(|(_, topic)| topic.partition_responses.get_mut(at.partition));
         if let Some(found) = found {
             *found = response;
         }
@@ -176,6 +174,15 @@ struct PendingAppend {
     produced: Produced,
 }
 
+/// The response to a batch, or what the batch must wait for.
+enum Attempt {
+    Done(PartitionProduceResponse),
+    /// Validation is too expensive for this thread.
+    NeedsPool,
+    /// The batch has a schema id that this broker may not have loaded yet.
+    NeedsRegistry,
+}
+
 struct Appends<'a> {
     node: &'a Arc<Node>,
     ctx: &'a RequestContext,
@@ -188,8 +195,6 @@ struct Appends<'a> {
     deferred: Vec<Deferred>,
     /// The partitions of `deferred`. A request may list a partition more than once.
     deferred_keys: BTreeSet<PartitionKey>,
-    /// The partitions whose batches are validated in the CPU pool.
-    expensive_keys: BTreeSet<PartitionKey>,
     /// The validation work on this thread since the request last yielded.
     inline_cost: u64,
     /// Set once the request has tried to catch up with the Schema Registry.
@@ -235,8 +240,10 @@ impl<'a> Appends<'a> {
         let partition_responses = partition_data
             .into_iter()
             .enumerate()
-            .map(|(position, data)| match found {
-                Ok(topic) => self.partition(&image, topic, data, (topic_index, position)),
+            .map(|(partition, data)| match found {
+                Ok(id) => {
+                    self.partition(&image, id, data, Position { topic: topic_index, partition })
+                }
                 Err(code) => failed(data.index, code),
             })
             .collect();
@@ -273,7 +280,7 @@ impl<'a> Appends<'a> {
         image: &Image,
         topic: Uuid,
         data: PartitionProduceData,
-        position: (usize, usize),
+        position: Position,
     ) -> PartitionProduceResponse {
         let index = data.index;
         let key = PartitionKey { topic, partition: index };
@@ -287,14 +294,16 @@ impl<'a> Appends<'a> {
             return failed(index, code);
         };
         let records = data.records.unwrap_or_default();
-        if self.inline_cost < INLINE_COST_MAX
-            && !verified::must_defer(self, &replica, &records)
-            && let Some(response) = self.try_append(&replica, &records, None)
-        {
-            return response;
+        let mut needs_pool = false;
+        if self.inline_cost < INLINE_COST_MAX && !deferred::must_defer(self, &replica, &records) {
+            match self.try_append(&replica, &records, None) {
+                Attempt::Done(response) => return response,
+                Attempt::NeedsPool => needs_pool = true,
+                Attempt::NeedsRegistry => {}
+            }
         }
         self.deferred_keys.insert(key);
-        self.deferred.push(Deferred::new(position, replica, records));
+        self.deferred.push(Deferred { position, replica, records, needs_pool });
         // A placeholder until [`PendingResponse::replace`].
         failed(index, ErrorCode::UNKNOWN_SERVER_ERROR)
     }
@@ -302,25 +311,28 @@ impl<'a> Appends<'a> {
     /// Appends a deferred batch. Catches up with the Schema Registry at most once per request.
     async fn append(
         &mut self,
-        replica: &Arc<Replica>,
-        records: &Bytes,
+        batch: &Deferred,
         guard: Option<VerificationGuard>,
     ) -> PartitionProduceResponse {
+        let Deferred { replica, records, .. } = batch;
+        let mut needs_pool = batch.needs_pool;
         loop {
             if self.inline_cost >= INLINE_COST_MAX {
                 self.inline_cost = 0;
                 backpressure::apply(tokio::task::yield_now()).await;
             }
-            if !self.expensive_keys.contains(&replica.key) {
+            if !needs_pool {
                 let _turn = self.disk_turn(replica).await;
-                if let Some(response) = self.try_append(replica, records, guard) {
-                    return response;
+                match self.try_append(replica, records, guard) {
+                    Attempt::Done(response) => return response,
+                    Attempt::NeedsPool => needs_pool = true,
+                    Attempt::NeedsRegistry => {}
                 }
             }
             self.notify_waiters();
-            // The attempt above may have found the batch expensive.
-            if self.expensive_keys.contains(&replica.key)
-                && let Some(response) = self.append_expensive(replica, records, guard).await
+            if needs_pool
+                && let Attempt::Done(response) =
+                    self.append_expensive(replica, records, guard).await
             {
                 return response;
             }
@@ -336,53 +348,55 @@ impl<'a> Appends<'a> {
         replica.dir().writes.turn().await
     }
 
-    /// Returns `None` if the batch must wait for the CPU pool or the Schema Registry.
+    /// Validates and appends on this thread.
     fn try_append(
         &mut self,
         replica: &Arc<Replica>,
         records: &Bytes,
         guard: Option<VerificationGuard>,
-    ) -> Option<PartitionProduceResponse> {
+    ) -> Attempt {
         let batch = self.validation(replica, records);
         // Only `append_expensive` counts skipped batches and checks those of the registry's topic.
         if (self.budget.is_exhausted() && batch.schemas.is_some())
             || self.node.is_schemas_topic(batch.topic)
         {
-            self.expensive_keys.insert(replica.key);
-            return None;
+            return Attempt::NeedsPool;
         }
         let Some(verdict) = batch.run_inline(&mut self.inline_cost) else {
-            self.expensive_keys.insert(replica.key);
-            return None;
+            return Attempt::NeedsPool;
         };
         self.conclude(replica, &batch, verdict, guard)
     }
 
-    /// Returns `None` if the batch must wait for the Schema Registry.
+    /// Validates in the CPU pool, and appends.
     async fn append_expensive(
         &mut self,
         replica: &Arc<Replica>,
         records: &Bytes,
         guard: Option<VerificationGuard>,
-    ) -> Option<PartitionProduceResponse> {
+    ) -> Attempt {
         let mut batch = self.validation(replica, records);
         match batch.registry_objection().await {
             Ok(None) => {}
             Ok(error_message) => {
                 let response = failed(replica.key.partition, ErrorCode::INVALID_RECORD);
-                return Some(PartitionProduceResponse { error_message, ..response });
+                return Attempt::Done(PartitionProduceResponse { error_message, ..response });
             }
-            Err(error) => return Some(not_appended(&batch, replica, RETRY, &error.to_string())),
+            Err(error) => {
+                return Attempt::Done(not_appended(&batch, replica, RETRY, &error.to_string()));
+            }
         }
         if self.budget.is_exhausted() {
             if let Some(response) = SchemaCheck::new(&batch).and_then(|it| it.skip(replica)) {
-                return Some(response);
+                return Attempt::Done(response);
             }
             batch.schemas = None;
         }
         let verdict = match batch.run_in_pool().await {
             Ok(verdict) => verdict,
-            Err(error) => return Some(not_appended(&batch, replica, RETRY, &error.to_string())),
+            Err(error) => {
+                return Attempt::Done(not_appended(&batch, replica, RETRY, &error.to_string()));
+            }
         };
         let _turn = self.disk_turn(replica).await;
         self.conclude(replica, &batch, verdict, guard)
@@ -397,34 +411,37 @@ impl<'a> Appends<'a> {
         BatchValidation { ctx, topic, records, rules, schemas, budget }
     }
 
-    /// Appends or rejects a batch. Returns `None` if it must wait for the Schema Registry.
+    /// Appends or rejects a batch.
     fn conclude(
         &mut self,
         replica: &Arc<Replica>,
         batch: &BatchValidation<'_>,
         verdict: Verdict,
         guard: Option<VerificationGuard>,
-    ) -> Option<PartitionProduceResponse> {
+    ) -> Attempt {
         let Verdict { validated, findings, budget, .. } = verdict;
         self.budget = budget;
         if validated.is_ok()
             && let Some(response) = producer_ids::rejection(batch, replica)
         {
-            return Some(response);
+            return Attempt::Done(response);
         }
         let Some(check) = SchemaCheck::new(batch) else {
-            return Some(self.append_validated(replica, batch.records, validated, guard));
+            return Attempt::Done(self.append_validated(replica, batch.records, validated, guard));
         };
         if check.schemas.is_enforced && !findings.errors.is_empty() {
-            let registry =
-                if findings.has_unknown_id() { self.registry? } else { RegistryState::Current };
-            return Some(check.reject(replica, findings, registry));
+            let registry = match self.registry {
+                _ if !findings.has_unknown_id() => RegistryState::Current,
+                Some(registry) => registry,
+                None => return Attempt::NeedsRegistry,
+            };
+            return Attempt::Done(check.reject(replica, findings, registry));
         }
         let response = self.append_validated(replica, batch.records, validated, guard);
         if response.error_code == ErrorCode::NONE {
             check.report(findings);
         }
-        Some(response)
+        Attempt::Done(response)
     }
 
     fn append_validated(

@@ -72,15 +72,22 @@ async fn commit(
     // Offsets have no sequence numbers. If a retry overtook a request that is being verified, the
     // older offsets could replace newer ones, even in the producer's next transaction.
     let key = PartitionKey { topic: offsets_topic, partition: shard.partition() };
-    let mut ticket = node.coordinators.verification_queues.enqueue([(key, producer.id)].into());
+    let mut ticket = node.coordinators.append_queues.enqueue([(key, producer.id)].into());
     ticket.ready().await;
     let guard = if node.coordinators.transactions.verifies(operation) {
         let guard = shard.verify(producer, operation == TxnOperation::Add)?;
         if guard.is_some() {
             let topic = OFFSETS_TOPIC.to_owned();
             let partition = [TopicPartition { topic, partition: shard.partition() }];
-            let transaction = (request.transactional_id.as_str(), producer);
-            let errors = node.join_transaction(image, transaction, &partition, operation).await;
+            let errors = node
+                .join_transaction(
+                    image,
+                    request.transactional_id.as_str(),
+                    producer,
+                    &partition,
+                    operation,
+                )
+                .await;
             errors.into_values().next().map_or(Ok(()), Err)?;
         }
         guard

@@ -46,5 +46,5 @@ fn export(
     limit: usize,
 ) -> Result<(), ErrorCode> {
     let client = client(ctx, request.client_instance_id);
-    ctx.node().monitoring.telemetry.export((&client, &ctx.principal), request, limit)
+    ctx.node().monitoring.telemetry.export(&client, &ctx.principal, request, limit)
 }

@@ -243,10 +243,15 @@ async fn verification_ends_when_its_coordinator_is_fenced_or_replaced() {
         let (broker, mut requests) = with_peers().await;
         broker.apply(records::topic("__transaction_state", Uuid([4; 16]), 1, &[OTHER_NODE])).await;
         let image = broker.node.cluster.image.load_full();
-        let transaction = ("app", Producer { id: 7, epoch: 0 });
+        let producer = Producer { id: 7, epoch: 0 };
         let partitions = [TopicPartition { topic: TOPIC.into(), partition: 0 }];
-        let verify =
-            broker.node.join_transaction(&image, transaction, &partitions, TxnOperation::Verify);
+        let verify = broker.node.join_transaction(
+            &image,
+            "app",
+            producer,
+            &partitions,
+            TxnOperation::Verify,
+        );
         // Less than the timeout of requests between brokers.
         let verify = tokio::time::timeout(Duration::from_secs(20), verify);
         let fail = async {

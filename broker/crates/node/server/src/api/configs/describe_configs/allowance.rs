@@ -6,6 +6,7 @@ use barnabas_metadata::Image;
 use barnabas_metadata::image::{ConfigResource, ConfigResourceType};
 use barnabas_wire::ErrorCode;
 
+use crate::api::configs::config_resource::ResourceId;
 use crate::api::resource_error::ResourceError;
 
 /// Limit on duplicate resources and on groups and client metrics subscriptions without configs,
@@ -24,7 +25,7 @@ impl ResourceBudget {
     pub(super) fn take(
         &mut self,
         image: &Image,
-        (resource_type, name): (i8, &str),
+        ResourceId { resource_type, name }: ResourceId<'_>,
     ) -> Result<(), ResourceError> {
         let has_configs = |resource| image.configs.get(&resource).is_some();
         let is_known = match ConfigResourceType::from_value(resource_type) {
@@ -75,7 +76,9 @@ mod tests {
     fn limits_nonexistent_and_duplicate_resources() {
         let (image, mut budget) = (image(3), ResourceBudget::default());
         let mut described = |resource_type, name: &str| {
-            budget.take(&image, (resource_type, name)).map_err(|rejected| rejected.code)
+            budget
+                .take(&image, ResourceId { resource_type, name })
+                .map_err(|rejected| rejected.code)
         };
         for group in 0..OTHERS_MAX {
             assert_eq!(described(32, &format!("g{group}")), Ok(()));

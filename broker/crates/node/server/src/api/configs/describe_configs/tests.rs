@@ -11,7 +11,8 @@ use super::*;
 const EVERYTHING: DescribeOptions = DescribeOptions { synonyms: true, documentation: true };
 
 fn describe_resource(
-    id: (i8, &str),
+    resource_type: i8,
+    name: &str,
     keys: Option<&[&str]>,
     shown: &DescribeOptions,
 ) -> DescribeConfigsResult {
@@ -28,18 +29,18 @@ fn describe_resource(
     let file = BTreeMap::from([("node.id".to_owned(), "1".to_owned())]);
     let live = LiveConfig::new(Arc::new(file)).with_image(1, &image);
     let resource = DescribeConfigsResource {
-        resource_type: id.0,
-        resource_name: id.1.to_owned(),
+        resource_type,
+        resource_name: name.to_owned(),
         configuration_keys: keys.map(|keys| keys.iter().map(|&key| key.to_owned()).collect()),
     };
-    let described = describe(1, &image, live.layers(), id);
+    let described = describe(1, &image, live.layers(), ResourceId { resource_type, name });
     let entries = |configs: Vec<DescribedConfig>| configs.into_iter().map(|it| entry(it, shown));
     result(resource, described.map(|configs| entries(configs).collect()))
 }
 
 #[test]
 fn describes_topic_config_with_source_type_and_documentation() {
-    let response = describe_resource((2, "orders"), Some(&["retention.ms"]), &EVERYTHING);
+    let response = describe_resource(2, "orders", Some(&["retention.ms"]), &EVERYTHING);
     assert_eq!(response.error_code, ErrorCode::NONE);
     let [config] = &response.configs[..] else { panic!("{response:?}") };
     assert_eq!(config.value.as_deref(), Some("5"));
@@ -55,28 +56,27 @@ fn describes_topic_config_with_source_type_and_documentation() {
 #[test]
 fn omits_unrequested_details() {
     let shown = DescribeOptions { synonyms: false, documentation: false };
-    let all = describe_resource((2, "orders"), None, &shown);
+    let all = describe_resource(2, "orders", None, &shown);
     assert_eq!(all.configs.len(), 37);
     assert!(all.configs.iter().all(|c| c.synonyms.is_empty() && c.documentation.is_none()));
-    assert_eq!(describe_resource((2, "orders"), Some(&[]), &shown).configs.len(), 37);
+    assert_eq!(describe_resource(2, "orders", Some(&[]), &shown).configs.len(), 37);
 }
 
 #[test]
 fn describes_only_local_broker() {
-    let local = describe_resource((4, "1"), Some(&["node.id", "log.dirs"]), &EVERYTHING);
+    let local = describe_resource(4, "1", Some(&["node.id", "log.dirs"]), &EVERYTHING);
     let shown: Vec<_> =
         local.configs.iter().map(|c| (c.name.as_str(), c.config_source, c.read_only)).collect();
     assert_eq!(shown, [("log.dirs", 5, true), ("node.id", 4, true)]);
-    assert_eq!(describe_resource((4, ""), None, &EVERYTHING).configs, []);
-    let other = describe_resource((4, "2"), None, &EVERYTHING);
+    assert_eq!(describe_resource(4, "", None, &EVERYTHING).configs, []);
+    let other = describe_resource(4, "2", None, &EVERYTHING);
     assert_eq!(other.error_code, ErrorCode::INVALID_REQUEST);
 }
 
 #[test]
 fn rejects_unknown_resources() {
-    let code = |resource_type, name| {
-        describe_resource((resource_type, name), None, &EVERYTHING).error_code
-    };
+    let code =
+        |resource_type, name| describe_resource(resource_type, name, None, &EVERYTHING).error_code;
     assert_eq!(code(2, "nowhere"), ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
     assert_eq!(code(2, "no/where"), ErrorCode::INVALID_TOPIC_EXCEPTION);
     assert_eq!(code(32, ""), ErrorCode::INVALID_REQUEST);

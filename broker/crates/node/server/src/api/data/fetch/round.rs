@@ -208,8 +208,9 @@ impl<'a> Fetch<'a> {
             let offset = requested.fetch_offset;
             let read = outcome.result.as_ref().ok().filter(|read| read.end_offset == offset)?;
             let replica = outcome.replica.as_ref()?;
-            let watcher = (plan.watch.as_ref()?, *position);
-            replica.watch(watcher, self.follower, offset, read).then_some(*position)
+            replica
+                .watch(plan.watch.as_ref()?, *position, self.follower, offset, read)
+                .then_some(*position)
         };
         quiet.iter().filter_map(watch).collect()
     }

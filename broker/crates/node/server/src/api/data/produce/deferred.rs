@@ -1,8 +1,7 @@
-//! Transaction verification for Produce (KIP-98, KIP-890).
+//! Batches that cannot be appended at once, in the order of their producer.
 //!
-//! A partition must be added to the transaction before its first records are appended. Batches that
-//! need verification are deferred, as are later batches of the same producer. Batches that wait for
-//! the Schema Registry, CPU time or a slow disk share these queues.
+//! A partition must be added to a transaction before its first records are appended (KIP-98,
+//! KIP-890). Other batches wait for the Schema Registry, CPU time or a slow disk.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -19,8 +18,8 @@ use bytes::Bytes;
 use super::{Appends, PendingResponse, failed, rejected};
 use crate::access::{Operation, Resource};
 use crate::api::RequestContext;
+use crate::append_queue::QueueKey;
 use crate::node::{Coordinators, Node};
-use crate::verification_queue::QueueKey;
 
 /// The transaction that a request's records belong to.
 #[derive(Debug)]
@@ -30,21 +29,21 @@ pub(super) struct Transaction {
     operation: TxnOperation,
 }
 
-/// Records that are appended after their transaction or schema ids were verified.
-#[derive(Debug)]
-pub(super) struct Deferred {
-    /// The topic and partition index in the request and the response.
-    position: (usize, usize),
-    replica: Arc<Replica>,
-    /// Set for transactional records.
-    batch: Option<ProducerFields>,
-    records: Bytes,
+/// The indexes of a batch in the request and the response.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Position {
+    pub(super) topic: usize,
+    pub(super) partition: usize,
 }
 
-impl Deferred {
-    pub(super) fn new(position: (usize, usize), replica: Arc<Replica>, records: Bytes) -> Self {
-        Self { position, replica, batch: transactional(&records), records }
-    }
+/// A batch that waits.
+#[derive(Debug)]
+pub(super) struct Deferred {
+    pub(super) position: Position,
+    pub(super) replica: Arc<Replica>,
+    pub(super) records: Bytes,
+    /// Whether an attempt has found the batch too expensive to validate inline.
+    pub(super) needs_pool: bool,
 }
 
 impl Transaction {
@@ -82,15 +81,17 @@ pub(super) fn must_defer(appends: &Appends<'_>, replica: &Replica, records: &Byt
     if replica.has_slow_disk() || appends.deferred_keys.contains(&replica.key) {
         return true;
     }
-    let queues = &appends.node.coordinators.verification_queues;
-    let batch = appends.transaction.as_ref().and_then(|_| transactional(records));
-    queues.is_occupied(&queue_key(appends.ctx, replica, records))
-        || batch.is_some_and(|batch| !replica.has_transaction(batch))
+    let queues = &appends.node.coordinators.append_queues;
+    let header = BatchHeader::parse(records).ok();
+    queues.is_occupied(&queue_key(appends.ctx, replica, header.as_ref()))
+        || header.is_some_and(|it| {
+            it.is_transactional() && !replica.has_transaction(ProducerFields::from(&it))
+        })
 }
 
 /// Producers without an id are told apart by their port. A collision only adds a wait.
-fn queue_key(ctx: &RequestContext, replica: &Replica, records: &Bytes) -> QueueKey {
-    let id = BatchHeader::parse(records).ok().map(|batch| batch.producer_id).filter(|id| *id >= 0);
+fn queue_key(ctx: &RequestContext, replica: &Replica, header: Option<&BatchHeader>) -> QueueKey {
+    let id = header.map(|it| it.producer_id).filter(|id| *id >= 0);
     (replica.key, id.unwrap_or(-1 - i64::from(ctx.connection.peer.port())))
 }
 
@@ -98,30 +99,32 @@ fn queue_key(ctx: &RequestContext, replica: &Replica, records: &Bytes) -> QueueK
 pub(super) async fn append(appends: &mut Appends<'_>, pending: &mut PendingResponse) {
     let deferred = std::mem::take(&mut appends.deferred);
     // Enqueue before the first await, which lets the client's next request start.
-    let keys = deferred.iter().map(|it| queue_key(appends.ctx, &it.replica, &it.records)).collect();
-    let mut ticket = appends.node.coordinators.verification_queues.enqueue(keys);
+    let key = |it: &Deferred| {
+        queue_key(appends.ctx, &it.replica, BatchHeader::parse(&it.records).ok().as_ref())
+    };
+    let keys = deferred.iter().map(key).collect();
+    let mut ticket = appends.node.coordinators.append_queues.enqueue(keys);
     if deferred.iter().any(|deferred| deferred.replica.dir().writes.stall().is_some()) {
         backpressure::apply(ticket.ready()).await;
     } else {
         ticket.ready().await;
     }
     let Some(transaction) = appends.transaction.take() else {
-        for Deferred { position, replica, records, .. } in deferred {
-            pending.replace(position, appends.append(&replica, &records, None).await);
+        for batch in deferred {
+            pending.replace(batch.position, appends.append(&batch, None).await);
         }
         return;
     };
     let guards = guards(&appends.node.coordinators, &transaction, &deferred);
     let unverified = unverified(appends.node, &transaction, &deferred, &guards).await;
-    for (deferred, guard) in deferred.into_iter().zip(guards) {
-        let Deferred { position, replica, records, .. } = deferred;
-        let index = replica.key.partition;
-        let response = match (guard, unverified.get(&partition(&replica))) {
+    for (batch, guard) in deferred.into_iter().zip(guards) {
+        let index = batch.replica.key.partition;
+        let response = match (guard, unverified.get(&partition(&batch.replica))) {
             (Err(error), _) => rejected(index, &error),
             (Ok(_), Some(error)) => not_verified(index, *error, transaction.operation),
-            (Ok(guard), None) => appends.append(&replica, &records, guard).await,
+            (Ok(guard), None) => appends.append(&batch, guard).await,
         };
-        pending.replace(position, response);
+        pending.replace(batch.position, response);
     }
 }
 
@@ -134,7 +137,7 @@ fn guards(
     let has_epoch_per_transaction = transaction.operation == TxnOperation::Add;
     let verifies = coordinators.transactions.verifies(transaction.operation);
     let guard = |deferred: &Deferred| {
-        let Some(batch) = deferred.batch else { return Ok(None) };
+        let Some(batch) = transactional(&deferred.records) else { return Ok(None) };
         if verifies {
             return deferred.replica.verify(batch, has_epoch_per_transaction);
         }
@@ -158,7 +161,7 @@ async fn unverified(
     }
     let image = node.cluster.image.load_full();
     let Transaction { id, producer, operation } = transaction;
-    node.join_transaction(&image, (id.as_str(), *producer), &requested, *operation).await
+    node.join_transaction(&image, id, *producer, &requested, *operation).await
 }
 
 fn needs_verification(guard: &Result<Option<VerificationGuard>, PartitionError>) -> bool {

@@ -1,7 +1,7 @@
-//! Preserves the order of a producer's batches during transaction verification.
+//! Preserves the order of a producer's batches while one of them waits.
 //!
-//! Clients pipeline batches, and a partition accepts them only in sequence. The first batch of a
-//! transaction waits for the coordinator (KIP-890), so later batches queue behind it.
+//! Clients pipeline batches, and a partition accepts them only in sequence. So later batches queue
+//! behind one that waits, as the first of a transaction does for the coordinator (KIP-890).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -18,7 +18,7 @@ pub(crate) type QueueKey = (PartitionKey, i64);
 
 /// Queues of waiting requests. Clones share state.
 #[derive(Clone, Debug)]
-pub(crate) struct VerificationQueues {
+pub(crate) struct AppendQueues {
     tails: Arc<Mutex<QueueTails>>,
     /// The number of queues by producer id modulo [`SLOTS`], so that most batches need no lock.
     counts: Arc<[AtomicU32; SLOTS]>,
@@ -34,20 +34,20 @@ struct QueueTails {
 /// A request's position in one or more queues. Dropping it unblocks the next request.
 #[derive(Debug)]
 pub(crate) struct QueueTicket {
-    queues: VerificationQueues,
+    queues: AppendQueues,
     request: u64,
     keys: BTreeSet<QueueKey>,
     earlier: Vec<oneshot::Receiver<()>>,
     _finished: Vec<oneshot::Sender<()>>,
 }
 
-impl Default for VerificationQueues {
+impl Default for AppendQueues {
     fn default() -> Self {
         Self { tails: Arc::default(), counts: Arc::new([const { AtomicU32::new(0) }; SLOTS]) }
     }
 }
 
-impl VerificationQueues {
+impl AppendQueues {
     /// Whether the queue holds any request.
     #[must_use]
     pub(crate) fn is_occupied(&self, key: &QueueKey) -> bool {
@@ -119,7 +119,7 @@ mod tests {
 
     #[test]
     fn requests_proceed_in_arrival_order() {
-        let queues = VerificationQueues::default();
+        let queues = AppendQueues::default();
         let mut first = queues.enqueue(keys(&[0, 1]));
         let mut second = queues.enqueue(keys(&[1, 2]));
         let mut third = queues.enqueue(keys(&[2, 0]));
@@ -134,7 +134,7 @@ mod tests {
 
     #[test]
     fn queue_is_empty_after_its_last_request() {
-        let queues = VerificationQueues::default();
+        let queues = AppendQueues::default();
         let key = keys(&[0]).pop_first().unwrap();
         let first = queues.enqueue(keys(&[0]));
         let second = queues.enqueue(keys(&[0]));
@@ -147,7 +147,7 @@ mod tests {
 
     #[test]
     fn checks_other_producers_without_lock() {
-        let queues = VerificationQueues::default();
+        let queues = AppendQueues::default();
         let (partition, id) = keys(&[0]).pop_first().unwrap();
         let _ticket = queues.enqueue(keys(&[0]));
         assert!(!queues.is_occupied(&(partition, -id)));
