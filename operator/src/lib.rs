@@ -13,6 +13,8 @@ mod dispatcher;
 mod entry;
 mod event;
 mod failure;
+#[cfg(test)]
+mod fake;
 mod fingerprint;
 mod http;
 mod java;

@@ -160,8 +160,8 @@ mod tests {
     use warp::Filter;
 
     use super::*;
+    use crate::fake::{FakeApi, Fault};
     use crate::topic::FINALIZER;
-    use crate::user::fake::api::{FakeApi, Fault};
 
     type Resources = Arc<Mutex<BTreeMap<String, Value>>>;
 

@@ -8,8 +8,6 @@ mod apply;
 mod broker_tenants;
 mod client_config;
 mod credentials;
-#[cfg(test)]
-pub(crate) mod fake;
 mod groups;
 mod keystores;
 mod ledger;

@@ -81,8 +81,7 @@ mod tests {
 
     #[tokio::test]
     async fn description_change_resets_unchanged_time() {
-        let io =
-            Arc::new(crate::cluster::SystemIo(crate::user::fake::api::FakeApi::default().client()));
+        let io = Arc::new(crate::cluster::SystemIo(crate::fake::FakeApi::default().client()));
         let admins = AdminClients::new(io, Arc::new(Connections::new(Box::new(|_| String::new()))));
         let key = ClusterKey { namespace: "kafka".to_owned(), cluster: "events".to_owned() };
         let start = Instant::now();

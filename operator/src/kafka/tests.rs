@@ -3,30 +3,29 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use barnabas_wire::api::api_versions::{
-    ApiVersion, ApiVersionsResponse, FinalizedFeatureKey, SupportedFeatureKey,
-};
+use barnabas_wire::api::api_versions::{ApiVersion, ApiVersionsResponse, SupportedFeatureKey};
 use barnabas_wire::api::create_acls::{AclCreationResult, CreateAclsResponse};
 use barnabas_wire::api::create_topics::{CreatableTopicResult, CreateTopicsResponse};
 use barnabas_wire::api::metadata::{MetadataResponse, MetadataResponseBroker};
 use barnabas_wire::api::unregister_controller::UnregisterControllerResponse;
 use barnabas_wire::api::update_features::UpdateFeaturesResponse;
-use barnabas_wire::{ApiKey, Decoder, ErrorCode, Message, RequestHeader, Uuid, encode_response};
-use bytes::Bytes;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use barnabas_wire::{ApiKey, ErrorCode, Message, Uuid};
+use tokio::io::AsyncWriteExt;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::sleep;
 
 use super::{AclEntry, Admin, Error, NewTopic, Transport};
+use crate::fake::broker::{Call, finalized};
+
+const METADATA: ApiVersion = api(ApiKey::Metadata, 5, 12);
+const CREATE_TOPICS: ApiVersion = api(ApiKey::CreateTopics, 5, 7);
 
 #[tokio::test]
 async fn returns_a_result_per_topic() {
     let (listener, admin) = peer().await;
     let served = tokio::spawn(async move {
         let (mut stream, _) = listener.accept().await.unwrap();
-        negotiate(&mut stream).await;
-        let header = request(&mut stream).await;
-        assert_eq!(header.api_key, ApiKey::CreateTopics);
+        negotiate(&mut stream, CREATE_TOPICS).await;
         let rejected = CreatableTopicResult {
             name: "old".to_owned(),
             error_code: ErrorCode::TOPIC_ALREADY_EXISTS,
@@ -40,9 +39,7 @@ async fn returns_a_result_per_topic() {
         };
         let response =
             CreateTopicsResponse { topics: vec![rejected, created], throttle_time_ms: 0 };
-        let frame =
-            encode_response(header.api_key, header.api_version, header.correlation_id, &response);
-        stream.write_all(&frame.unwrap().bytes).await.unwrap();
+        assert_eq!(respond(&mut stream, &response).await, ApiKey::CreateTopics);
     });
     let results = admin.create_topics(&[topic("old"), topic("new")]).await.unwrap();
     served.await.unwrap();
@@ -56,10 +53,10 @@ async fn rejects_an_oversized_response_and_reconnects() {
     let (listener, admin) = peer().await;
     let served = tokio::spawn(async move {
         let (mut stream, _) = listener.accept().await.unwrap();
-        request(&mut stream).await;
+        Call::read(&mut stream).await.unwrap();
         stream.write_all(&i32::MAX.to_be_bytes()).await.unwrap();
         let (mut stream, _) = listener.accept().await.unwrap();
-        negotiate(&mut stream).await;
+        negotiate(&mut stream, CREATE_TOPICS).await;
     });
     let error = admin.metadata(&[]).await.unwrap_err();
     assert!(matches!(error, Error::TooLarge(_)), "{error}");
@@ -73,8 +70,8 @@ async fn staller() -> Admin {
     let (listener, admin) = peer().await;
     tokio::spawn(async move {
         let (mut stream, _) = listener.accept().await.unwrap();
-        negotiate_api(&mut stream, 3, 12).await;
-        request(&mut stream).await;
+        negotiate(&mut stream, METADATA).await;
+        Call::read(&mut stream).await.unwrap();
         stream.write_all(&(8_i32 << 20).to_be_bytes()).await.unwrap();
         sleep(Duration::from_secs(3600)).await;
     });
@@ -86,15 +83,14 @@ async fn server_of(brokers: i32) -> Admin {
     let (listener, admin) = peer().await;
     tokio::spawn(async move {
         let (mut stream, _) = listener.accept().await.unwrap();
-        negotiate_api(&mut stream, 3, 12).await;
-        let header = request(&mut stream).await;
+        negotiate(&mut stream, METADATA).await;
         let broker = |node_id: i32| MetadataResponseBroker {
             node_id,
             host: format!("events-brokers-{node_id}.events-brokers.kafka.svc"),
             ..MetadataResponseBroker::default()
         };
         let brokers = (0..brokers).map(broker).collect();
-        respond(&mut stream, &header, &MetadataResponse { brokers, ..Default::default() }).await;
+        respond(&mut stream, &MetadataResponse { brokers, ..Default::default() }).await;
     });
     admin
 }
@@ -131,16 +127,10 @@ async fn reports_a_disconnect() {
 async fn retries_a_read_after_a_disconnect() {
     let (listener, admin) = peer().await;
     let served = tokio::spawn(async move {
-        for results in [1, 1] {
+        for _ in 0..2 {
             let (mut stream, _) = listener.accept().await.unwrap();
-            negotiate_api(&mut stream, 3, 12).await;
-            for _ in 0..results {
-                let header = request(&mut stream).await;
-                let response = MetadataResponse::default();
-                let (key, version) = (header.api_key, header.api_version);
-                let frame = encode_response(key, version, header.correlation_id, &response);
-                stream.write_all(&frame.unwrap().bytes).await.unwrap();
-            }
+            negotiate(&mut stream, METADATA).await;
+            respond(&mut stream, &MetadataResponse::default()).await;
         }
     });
     assert!(admin.metadata(&[]).await.unwrap().brokers.is_empty());
@@ -154,26 +144,18 @@ async fn detects_the_number_of_eligible_brokers() {
         let (listener, admin) = peer().await;
         let served = tokio::spawn(async move {
             let (mut stream, _) = listener.accept().await.unwrap();
-            let apis = [(ApiKey::ApiVersions, 3), (ApiKey::CreateTopics, 7)];
-            let feature = FinalizedFeatureKey {
-                name: "metadata.version".to_owned(),
-                max_version_level: level,
-                min_version_level: level,
-            };
             let versions = ApiVersionsResponse {
-                api_keys: apis.map(|(key, version)| api(key as i16, version, version)).into(),
-                finalized_features: vec![feature],
+                api_keys: vec![api(ApiKey::ApiVersions, 3, 3), api(ApiKey::CreateTopics, 7, 7)],
+                finalized_features: vec![finalized("metadata.version", level)],
                 ..ApiVersionsResponse::default()
             };
             let result = CreatableTopicResult { error_code: rejected, ..Default::default() };
             let topics = CreateTopicsResponse { topics: vec![result], throttle_time_ms: 0 };
             for _ in 0..2 {
-                let header = request(&mut stream).await;
-                respond(&mut stream, &header, &versions).await;
+                respond(&mut stream, &versions).await;
             }
             if level >= 30 {
-                let header = request(&mut stream).await;
-                respond(&mut stream, &header, &topics).await;
+                respond(&mut stream, &topics).await;
             }
         });
         let is_limited = admin.places_on_at_most(2).await.unwrap();
@@ -190,17 +172,13 @@ async fn attributes_a_rejected_acl_to_its_user() {
     let (listener, admin) = peer().await;
     let served = tokio::spawn(async move {
         let (mut stream, _) = listener.accept().await.unwrap();
-        let header = request(&mut stream).await;
-        let api_keys = vec![api(ApiKey::CreateAcls as i16, 1, 3)];
-        respond(&mut stream, &header, &ApiVersionsResponse { api_keys, ..Default::default() })
-            .await;
-        let header = request(&mut stream).await;
+        negotiate(&mut stream, api(ApiKey::CreateAcls, 1, 3)).await;
         let rejected = AclCreationResult {
             error_code: ErrorCode::INVALID_REQUEST,
             error_message: Some("no such resource".to_owned()),
         };
         let results = vec![rejected, AclCreationResult::default(), AclCreationResult::default()];
-        respond(&mut stream, &header, &CreateAclsResponse { throttle_time_ms: 0, results }).await;
+        respond(&mut stream, &CreateAclsResponse { throttle_time_ms: 0, results }).await;
     });
     let acl = |resource_name: &str| AclEntry {
         resource_type: 2,
@@ -223,16 +201,12 @@ async fn remembers_unregistered_controllers_until_they_run_again() {
     let (listener, admin) = peer().await;
     let served = tokio::spawn(async move {
         let (mut stream, _) = listener.accept().await.unwrap();
-        let header = request(&mut stream).await;
-        let api_keys = vec![api(ApiKey::UnregisterController as i16, 0, 0)];
-        respond(&mut stream, &header, &ApiVersionsResponse { api_keys, ..Default::default() })
-            .await;
+        negotiate(&mut stream, api(ApiKey::UnregisterController, 0, 0)).await;
         for error_code in
             [ErrorCode::NONE, ErrorCode::CONTROLLER_ID_NOT_REGISTERED, ErrorCode::INVALID_REQUEST]
         {
-            let header = request(&mut stream).await;
             let response = UnregisterControllerResponse { error_code, ..Default::default() };
-            respond(&mut stream, &header, &response).await;
+            respond(&mut stream, &response).await;
         }
     });
     for (id, expected) in [(3, Some(true)), (4, Some(false)), (5, None)] {
@@ -250,10 +224,9 @@ async fn infers_tls_support_from_api_versions() {
         let (mut stream, _) = listener.accept().await.unwrap();
         // The first response is for version negotiation.
         for more in [ApiKey::Metadata, ApiKey::Metadata, ApiKey::SaslHandshake] {
-            let header = request(&mut stream).await;
-            let api_keys = vec![api(ApiKey::ApiVersions as i16, 0, 4), api(more as i16, 0, 1)];
+            let api_keys = vec![api(ApiKey::ApiVersions, 0, 4), api(more, 0, 1)];
             let response = ApiVersionsResponse { api_keys, ..ApiVersionsResponse::default() };
-            respond(&mut stream, &header, &response).await;
+            respond(&mut stream, &response).await;
         }
     });
     assert!(!admin.supports_tls().await.unwrap());
@@ -265,29 +238,22 @@ async fn finds_highest_metadata_version_of_all_nodes() {
     let (listener, admin) = peer().await;
     tokio::spawn(async move {
         let (mut stream, _) = listener.accept().await.unwrap();
-        let name = || "metadata.version".to_owned();
-        let supported = SupportedFeatureKey { name: name(), min_version: 7, max_version: 30 };
-        let finalized =
-            FinalizedFeatureKey { name: name(), min_version_level: 27, max_version_level: 27 };
+        let name = "metadata.version";
+        let supported = SupportedFeatureKey { name: name.into(), min_version: 7, max_version: 30 };
         let versions = ApiVersionsResponse {
-            api_keys: vec![
-                api(ApiKey::ApiVersions as i16, 0, 4),
-                api(ApiKey::UpdateFeatures as i16, 0, 2),
-            ],
+            api_keys: vec![api(ApiKey::ApiVersions, 0, 4), api(ApiKey::UpdateFeatures, 0, 2)],
             supported_features: vec![supported],
-            finalized_features: vec![finalized],
+            finalized_features: vec![finalized(name, 27)],
             ..ApiVersionsResponse::default()
         };
         for _ in 0..2 {
-            let header = request(&mut stream).await;
-            respond(&mut stream, &header, &versions).await;
+            respond(&mut stream, &versions).await;
         }
         for error_code in [ErrorCode::INVALID_UPDATE_VERSION, ErrorCode::NONE] {
-            let header = request(&mut stream).await;
             let error_message = Some("broker 2 is older".to_owned());
             let response =
                 UpdateFeaturesResponse { error_code, error_message, ..Default::default() };
-            respond(&mut stream, &header, &response).await;
+            respond(&mut stream, &response).await;
         }
     });
     let [levels, format, _] = admin.feature_levels(None).await.unwrap().unwrap();
@@ -312,33 +278,19 @@ fn topic(name: &str) -> NewTopic {
     }
 }
 
-async fn request(stream: &mut TcpStream) -> RequestHeader {
-    let size = stream.read_i32().await.unwrap();
-    let mut body = vec![0; usize::try_from(size).unwrap()];
-    stream.read_exact(&mut body).await.unwrap();
-    RequestHeader::decode(&mut Decoder::new(Bytes::from(body))).unwrap()
+/// Advertises only one API.
+async fn negotiate(stream: &mut TcpStream, api: ApiVersion) {
+    let response = ApiVersionsResponse { api_keys: vec![api], ..ApiVersionsResponse::default() };
+    assert_eq!(respond(stream, &response).await, ApiKey::ApiVersions);
 }
 
-/// Advertises only CreateTopics versions 5 to 7.
-async fn negotiate(stream: &mut TcpStream) {
-    negotiate_api(stream, 19, 7).await;
+const fn api(key: ApiKey, min_version: i16, max_version: i16) -> ApiVersion {
+    ApiVersion { api_key: key as i16, min_version, max_version }
 }
 
-/// Advertises one API, in versions up to `max_version`.
-async fn negotiate_api(stream: &mut TcpStream, api_key: i16, max_version: i16) {
-    let header = request(stream).await;
-    assert_eq!(header.api_key, ApiKey::ApiVersions);
-    let api_keys = vec![api(api_key, 5, max_version)];
-    let response = ApiVersionsResponse { api_keys, ..ApiVersionsResponse::default() };
-    respond(stream, &header, &response).await;
-}
-
-fn api(api_key: i16, min_version: i16, max_version: i16) -> ApiVersion {
-    ApiVersion { api_key, min_version, max_version }
-}
-
-async fn respond(stream: &mut TcpStream, header: &RequestHeader, response: &impl Message) {
-    let (key, version) = (header.api_key, header.api_version);
-    let frame = encode_response(key, version, header.correlation_id, response);
-    stream.write_all(&frame.unwrap().bytes).await.unwrap();
+/// Responds to the next request, and returns its API key.
+async fn respond(stream: &mut TcpStream, response: &impl Message) -> ApiKey {
+    let call = Call::read(stream).await.unwrap();
+    stream.write_all(&call.reply(response)).await.unwrap();
+    call.key()
 }

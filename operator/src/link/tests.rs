@@ -13,8 +13,8 @@ use serde_json::{from_value, json};
 use super::credentials::{self, SourceSecrets};
 use super::status::{StatusInputs, is_urgent};
 use super::{plan, secret};
+use crate::fake::FakeApi;
 use crate::reason::Reason;
-use crate::user::fake::api::FakeApi;
 
 fn resource(state: &str) -> KafkaClusterLink {
     let login = json!({"type": "scram-sha-512", "secretName": "old", "username": "link"});

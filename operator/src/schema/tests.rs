@@ -9,8 +9,8 @@ use tokio::time::timeout;
 use self::world::{Id, SCHEMAS, World};
 use super::FINALIZER;
 use crate::cluster::fixtures::with_bucket;
+use crate::fake::{FakeApi, Fault};
 use crate::k8s::availability::wait_for_crd;
-use crate::user::fake::api::{FakeApi, Fault};
 use crate::worker::Reconciler;
 
 const A: Id<'_> = ("kafka", "a");

@@ -338,8 +338,8 @@ fn is_not_found(error: &Error) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::super::fake::api::FakeApi;
     use super::*;
+    use crate::fake::FakeApi;
 
     async fn loaded(api: &FakeApi) -> Ledger {
         let key = ClusterKey { namespace: "kafka".to_owned(), cluster: "events".to_owned() };

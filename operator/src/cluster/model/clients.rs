@@ -22,13 +22,13 @@ use crate::cluster::{fixtures, key_of};
 use crate::connections::Connections;
 use crate::event::Events;
 use crate::failure::ReconcileError;
+use crate::fake::broker::FakeBroker;
+use crate::fake::{FakeApi, FakeKafka};
 use crate::managed::{ManagedResource, WorkerContext};
 use crate::metrics::Metrics;
 use crate::tenant::Tenants;
 use crate::topic::TopicReconciler;
 use crate::user::UserReconciler;
-use crate::user::fake::api::FakeApi;
-use crate::user::fake::kafka::FakeKafka;
 use crate::view::Clusters;
 use crate::worker::Reconciler;
 

@@ -4,13 +4,12 @@ use std::collections::BTreeSet;
 
 use barnabas_crds::cluster::{EXTENSIONS_FEATURE, METADATA_VERSION};
 use barnabas_wire::ErrorCode;
-use barnabas_wire::api::api_versions::{
-    ApiVersionsResponse, FinalizedFeatureKey, SupportedFeatureKey,
-};
+use barnabas_wire::api::api_versions::{ApiVersionsResponse, SupportedFeatureKey};
 use barnabas_wire::api::update_features::{UpdateFeaturesRequest, UpdateFeaturesResponse};
 use serde_json::{Value, from_value};
 
 use crate::cluster::resources::pod::runs_links;
+use crate::fake::broker::finalized;
 
 /// An image without the feature.
 pub(super) const OLD_IMAGE: &str = "broker:0.3.0";
@@ -42,11 +41,7 @@ impl ExtensionsFeature {
                 SupportedFeatureKey { name: name.to_owned(), min_version: 0, max_version };
             response.supported_features.push(feature);
         }
-        response.finalized_features.push(FinalizedFeatureKey {
-            name: EXTENSIONS_FEATURE.to_owned(),
-            max_version_level: self.level,
-            min_version_level: self.level,
-        });
+        response.finalized_features.push(finalized(EXTENSIONS_FEATURE, self.level));
     }
 
     pub(super) fn update(&mut self, request: &UpdateFeaturesRequest) -> UpdateFeaturesResponse {

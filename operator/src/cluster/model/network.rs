@@ -4,17 +4,14 @@ use std::convert::Infallible;
 use std::future::{pending, ready};
 use std::net::{IpAddr, SocketAddr};
 use std::sync::{Arc, Mutex, MutexGuard};
-use std::{fmt, io};
 
-use barnabas_runtime::network::{Dialer, PeerStream};
-use barnabas_wire::{Decoder, RequestHeader};
+use bytes::Bytes;
 use futures::future::BoxFuture;
 use hyper::{Response, StatusCode};
 use jiff::Timestamp;
 use kube::Client;
 use kube::client::Body;
 use serde_json::json;
-use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream};
 use tokio::sync::Notify;
 
 use super::api::{Request, annotation};
@@ -23,8 +20,9 @@ use super::{protocol, rules};
 use crate::cluster::io::{Io, ProbeKind};
 use crate::cluster::resources::pod::CONFIG;
 use crate::connections::Connections;
+use crate::fake::broker::{Call, FakeBroker};
+use crate::kafka::Admin;
 use crate::kafka::probe::ProbeError;
-use crate::kafka::{Admin, BrokerDialer};
 use crate::key::ClusterKey;
 use crate::usage::{BrokerUsage, Targets, Usage, UsageCache};
 
@@ -109,19 +107,14 @@ impl Network {
         *response.status_mut() = StatusCode::from_u16(code).unwrap();
         Ok(response)
     }
+}
 
-    async fn serve_kafka(self, mut stream: DuplexStream) -> Option<()> {
-        loop {
-            let mut frame = vec![0; stream.read_i32().await.ok()?.try_into().ok()?];
-            stream.read_exact(&mut frame).await.ok()?;
-            let mut body = Decoder::new(frame.into());
-            let header = RequestHeader::decode(&mut body).unwrap();
-            if protocol::WRITES.contains(&header.api_key) {
-                self.before_write().await;
-            }
-            let response = protocol::respond(&mut self.world().kafka, &header, &mut body)?;
-            stream.write_all(&response).await.ok()?;
+impl FakeBroker for Network {
+    async fn respond(&self, call: Call) -> Option<Bytes> {
+        if protocol::WRITES.contains(&call.key()) {
+            self.before_write().await;
         }
+        protocol::respond(&mut self.world().kafka, &call)
     }
 }
 
@@ -136,7 +129,7 @@ impl Io for Network {
     }
 
     fn kafka(&self, _: &Connections, _: &ClusterKey) -> Admin {
-        Admin::with_dialer("simulated:9091", self.fork())
+        self.admin()
     }
 
     fn usage(&self, _: &UsageCache, _: (&ClusterKey, &Arc<Admin>), targets: Targets) -> Arc<Usage> {
@@ -163,27 +156,5 @@ impl Io for Network {
             .pod(id)
             .is_none_or(|it| annotation(it, CONFIG).contains("num.partitions=14"));
         Box::pin(ready(if fails { Err(ProbeError::Disconnected) } else { Ok(()) }))
-    }
-}
-
-impl Dialer for Network {
-    fn dial(&self, _: &str, _: u16) -> BoxFuture<'_, io::Result<Box<dyn PeerStream>>> {
-        let (client, server) = tokio::io::duplex(1 << 16);
-        tokio::spawn(self.clone().serve_kafka(server));
-        Box::pin(ready(Ok(Box::new(client) as Box<dyn PeerStream>)))
-    }
-}
-
-impl BrokerDialer for Network {
-    fn rotate(&self) {}
-
-    fn fork(&self) -> Arc<dyn BrokerDialer> {
-        Arc::new(self.clone())
-    }
-}
-
-impl fmt::Debug for Network {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Network").finish_non_exhaustive()
     }
 }

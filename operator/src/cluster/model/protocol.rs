@@ -8,10 +8,11 @@ use barnabas_wire::api::{
     list_partition_reassignments as list_moves, metadata, remove_raft_voter as remove_voter,
     unregister_broker,
 };
-use barnabas_wire::{ApiKey, Decoder, ErrorCode, Message, RequestHeader, encode_response};
+use barnabas_wire::{ApiKey, ErrorCode};
 use bytes::Bytes;
 
 use super::kafka::{Kafka, MIN_ISR};
+use crate::fake::broker::{self, Call, finalized};
 
 const READS: [ApiKey; 8] = [
     ApiKey::ApiVersions,
@@ -33,83 +34,58 @@ pub(super) const WRITES: [ApiKey; 6] = [
 ];
 
 /// Returns `None` to close the connection.
-pub(super) fn respond(
-    kafka: &mut Kafka,
-    header: &RequestHeader,
-    body: &mut Decoder,
-) -> Option<Bytes> {
-    let (key, version, id) = (header.api_key, header.api_version, header.correlation_id);
+pub(super) fn respond(kafka: &mut Kafka, call: &Call) -> Option<Bytes> {
+    let key = call.key();
     if WRITES.contains(&key) {
         kafka.leader.filter(|_| !kafka.drops_writes)?;
     }
-    macro_rules! reply {
-        ($response:expr) => {
-            encode_response(key, version, id, &$response)
-        };
-    }
-    macro_rules! request {
-        () => {
-            &Message::decode(body, version).unwrap()
-        };
-    }
     let had_leader = kafka.leader.is_some();
     let frame = match key {
-        ApiKey::ApiVersions => reply!(versions(kafka)),
-        ApiKey::UpdateFeatures => reply!(kafka.extensions.as_mut().unwrap().update(request!())),
-        ApiKey::Metadata => reply!(topics(kafka)),
-        ApiKey::DescribeCluster => reply!(brokers(kafka)),
-        ApiKey::DescribeQuorum => reply!(voters(kafka)),
-        ApiKey::DescribeConfigs => reply!(configs(kafka, request!())),
-        ApiKey::ListPartitionReassignments => reply!(moves(kafka)),
-        ApiKey::CreateTopics => reply!(validate_topic(kafka, request!())),
-        ApiKey::DeleteTopics => reply!(delete_topics::DeleteTopicsResponse::default()),
-        ApiKey::IncrementalAlterConfigs => reply!(alter(kafka, request!())),
-        ApiKey::AlterPartitionReassignments => reply!(start_moves(kafka, request!())),
-        ApiKey::ElectLeaders => reply!(elect(kafka, request!())),
+        ApiKey::ApiVersions => call.reply(&versions(kafka)),
+        ApiKey::UpdateFeatures => {
+            call.reply(&kafka.extensions.as_mut().unwrap().update(&call.request()))
+        }
+        ApiKey::Metadata => call.reply(&topics(kafka)),
+        ApiKey::DescribeCluster => call.reply(&brokers(kafka)),
+        ApiKey::DescribeQuorum => call.reply(&voters(kafka)),
+        ApiKey::DescribeConfigs => call.reply(&configs(kafka, &call.request())),
+        ApiKey::ListPartitionReassignments => call.reply(&moves(kafka)),
+        ApiKey::CreateTopics => call.reply(&validate_topic(kafka, &call.request())),
+        ApiKey::DeleteTopics => call.reply(&delete_topics::DeleteTopicsResponse::default()),
+        ApiKey::IncrementalAlterConfigs => call.reply(&alter(kafka, &call.request())),
+        ApiKey::AlterPartitionReassignments => call.reply(&start_moves(kafka, &call.request())),
+        ApiKey::ElectLeaders => call.reply(&elect(kafka, &call.request())),
         ApiKey::AddRaftVoter => {
-            let request: &add_voter::AddRaftVoterRequest = request!();
+            let request: add_voter::AddRaftVoterRequest = call.request();
             assert!(kafka.voters.insert(request.voter_id));
-            reply!(add_voter::AddRaftVoterResponse::default())
+            call.reply(&add_voter::AddRaftVoterResponse::default())
         }
         ApiKey::RemoveRaftVoter => {
-            let request: &remove_voter::RemoveRaftVoterRequest = request!();
+            let request: remove_voter::RemoveRaftVoterRequest = call.request();
             assert!(kafka.voters.remove(&request.voter_id));
-            reply!(remove_voter::RemoveRaftVoterResponse::default())
+            call.reply(&remove_voter::RemoveRaftVoterResponse::default())
         }
         ApiKey::UnregisterBroker => {
-            let request: &unregister_broker::UnregisterBrokerRequest = request!();
+            let request: unregister_broker::UnregisterBrokerRequest = call.request();
             assert!(
                 kafka.brokers.remove(&request.broker_id)
                     && !kafka.running.contains(&request.broker_id)
             );
-            reply!(unregister_broker::UnregisterBrokerResponse::default())
+            call.reply(&unregister_broker::UnregisterBrokerResponse::default())
         }
         other => panic!("unexpected {other:?}"),
     };
     kafka.update();
     assert!(kafka.leader.is_some() || !had_leader, "{key:?} lost the quorum");
-    Some(frame.unwrap().bytes)
+    Some(frame)
 }
 
 fn versions(kafka: &Kafka) -> api_versions::ApiVersionsResponse {
     let keys =
         READS.into_iter().chain(WRITES).chain([ApiKey::DeleteTopics, ApiKey::UpdateFeatures]);
-    let api = |key| api_versions::ApiVersion {
-        api_key: key as i16,
-        min_version: 0,
-        max_version: i16::MAX,
-    };
+    let mut response = broker::versions(keys);
     let level = MetadataVersion::LATEST_PRODUCTION.level();
-    let feature = api_versions::FinalizedFeatureKey {
-        name: METADATA_VERSION.to_owned(),
-        max_version_level: level,
-        min_version_level: level,
-    };
-    let mut response = api_versions::ApiVersionsResponse {
-        api_keys: keys.map(api).collect(),
-        finalized_features: vec![feature],
-        ..Default::default()
-    };
+    response.finalized_features.push(finalized(METADATA_VERSION, level));
     if let Some(extensions) = &kafka.extensions {
         extensions.advertise(&mut response);
     }

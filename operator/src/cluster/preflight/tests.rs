@@ -11,8 +11,8 @@ use crate::cluster::fixtures::{cluster, resource, running, spec, with_bucket, wi
 use crate::cluster::plan::admission::image::{ImageFeature, SKIP, withhold};
 use crate::cluster::resources::{build, labels, pod};
 use crate::cluster::target::Target;
+use crate::fake::{FakeApi, Fault};
 use crate::reason::Reason;
-use crate::user::fake::api::{FakeApi, Fault};
 
 const POD: (&str, &str) = ("kafka", "events-bucket-check");
 const CA_SECRET: (&str, &str) = ("kafka", "events-authorities");

@@ -16,13 +16,13 @@ use crate::cluster::fixtures;
 use crate::cluster::resources::pod;
 use crate::connections::{ClusterTrust, Connections};
 use crate::event::Events;
+use crate::fake::broker::listen;
+use crate::fake::{FakeApi, FakeKafka, Fault};
 use crate::key::ClusterKey;
 use crate::link::LinkReconciler;
 use crate::managed::WorkerContext;
 use crate::metrics::Metrics;
 use crate::tenant::Tenants;
-use crate::user::fake::api::{FakeApi, Fault};
-use crate::user::fake::kafka::FakeKafka;
 use crate::worker::Reconciler;
 
 const LINKS: &str = "kafkaclusterlinks";
@@ -41,7 +41,7 @@ impl World {
     async fn new() -> Self {
         let (api, kafka) = (FakeApi::default(), FakeKafka::default());
         kafka.state().tenants = Some(Default::default());
-        let address = kafka.listen().await;
+        let address = listen(kafka.clone()).await;
         let key = ClusterKey { namespace: "kafka".to_owned(), cluster: "events".to_owned() };
         let connections = Arc::new(Connections::new(Box::new(move |_| address.clone())));
         connections.set_trust(&key, Some(Arc::new(ClusterTrust::default())));

@@ -15,12 +15,12 @@ use serde_json::{Value, json};
 use super::registry::FakeRegistry;
 use crate::connections::Connections;
 use crate::event::Events;
+use crate::fake::FakeApi;
 use crate::key::ClusterKey;
 use crate::managed::WorkerContext;
 use crate::metrics::Metrics;
 use crate::schema::reconciler::{CHECK_INTERVAL, SchemaReconciler};
 use crate::tenant::{Tenants, tenant};
-use crate::user::fake::api::FakeApi;
 use crate::worker::Reconciler;
 
 pub(super) const SCHEMAS: &str = "kafkaschemas";

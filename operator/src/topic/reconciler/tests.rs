@@ -11,9 +11,9 @@ use warp::Filter;
 use super::*;
 use crate::connections::Connections;
 use crate::event::Events;
+use crate::fake::FakeApi;
 use crate::metrics::Metrics;
 use crate::tenant::Tenants;
-use crate::user::fake::api::FakeApi;
 
 /// The bodies of all writes.
 type Written = Arc<Mutex<Vec<Value>>>;

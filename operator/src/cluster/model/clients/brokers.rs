@@ -1,20 +1,15 @@
 //! Serves the topic worker from the model's running brokers, and the user worker from a
 //! [`FakeKafka`].
 
-use std::future::ready;
 use std::sync::{Arc, Mutex};
-use std::{fmt, io};
 
-use barnabas_runtime::network::{Dialer, PeerStream};
-use barnabas_wire::api::{api_versions, create_topics, metadata};
-use barnabas_wire::{ApiKey, Decoder, Message, RequestHeader, encode_response};
+use barnabas_wire::ApiKey;
+use barnabas_wire::api::{create_topics, metadata};
 use bytes::Bytes;
-use futures::future::BoxFuture;
-use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream};
 
 use super::super::kafka::Kafka;
-use crate::kafka::{Admin, BrokerDialer};
-use crate::user::fake::kafka::{APIS, FakeKafka};
+use crate::fake::broker::{Call, FakeBroker, versions};
+use crate::fake::{APIS, FakeKafka};
 
 /// The brokers at one moment. They start without topics.
 #[derive(Clone)]
@@ -28,35 +23,6 @@ impl Brokers {
     pub(super) fn new(kafka: &Kafka, users: FakeKafka) -> Self {
         let ids = kafka.brokers.intersection(&kafka.running).copied().collect();
         Self { ids, topics: Arc::default(), users }
-    }
-
-    pub(super) fn admin(&self) -> Admin {
-        Admin::with_dialer("simulated:9091", self.fork())
-    }
-
-    async fn serve(self, mut stream: DuplexStream) -> Option<()> {
-        loop {
-            let mut frame = vec![0; stream.read_i32().await.ok()?.try_into().ok()?];
-            stream.read_exact(&mut frame).await.ok()?;
-            let response = self.respond(frame.into())?;
-            stream.write_all(&response).await.ok()?;
-        }
-    }
-
-    fn respond(&self, frame: Bytes) -> Option<Bytes> {
-        let body = &mut Decoder::new(frame.clone());
-        let header = RequestHeader::decode(body).unwrap();
-        let (key, version, id) = (header.api_key, header.api_version, header.correlation_id);
-        let response = match key {
-            ApiKey::ApiVersions => encode_response(key, version, id, &versions()),
-            ApiKey::Metadata => encode_response(key, version, id, &self.metadata()),
-            ApiKey::CreateTopics => {
-                let response = self.create(Message::decode(body, version).unwrap());
-                encode_response(key, version, id, &response)
-            }
-            _ => return self.users.state().respond(frame),
-        };
-        Some(response.unwrap().bytes)
     }
 
     fn metadata(&self) -> metadata::MetadataResponse {
@@ -99,34 +65,14 @@ impl Brokers {
     }
 }
 
-fn versions() -> api_versions::ApiVersionsResponse {
-    let keys = APIS.into_iter().chain([ApiKey::Metadata, ApiKey::CreateTopics]);
-    let apis = keys.map(|key| api_versions::ApiVersion {
-        api_key: key as i16,
-        min_version: 0,
-        max_version: i16::MAX,
-    });
-    api_versions::ApiVersionsResponse { api_keys: apis.collect(), ..Default::default() }
-}
-
-impl Dialer for Brokers {
-    fn dial(&self, _: &str, _: u16) -> BoxFuture<'_, io::Result<Box<dyn PeerStream>>> {
-        let (client, server) = tokio::io::duplex(1 << 16);
-        tokio::spawn(self.clone().serve(server));
-        Box::pin(ready(Ok(Box::new(client) as Box<dyn PeerStream>)))
-    }
-}
-
-impl BrokerDialer for Brokers {
-    fn rotate(&self) {}
-
-    fn fork(&self) -> Arc<dyn BrokerDialer> {
-        Arc::new(self.clone())
-    }
-}
-
-impl fmt::Debug for Brokers {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Brokers").finish_non_exhaustive()
+impl FakeBroker for Brokers {
+    async fn respond(&self, call: Call) -> Option<Bytes> {
+        let keys = APIS.into_iter().chain([ApiKey::Metadata, ApiKey::CreateTopics]);
+        Some(match call.key() {
+            ApiKey::ApiVersions => call.reply(&versions(keys)),
+            ApiKey::Metadata => call.reply(&self.metadata()),
+            ApiKey::CreateTopics => call.reply(&self.create(call.request())),
+            _ => self.users.respond(call).await?,
+        })
     }
 }

@@ -9,7 +9,7 @@ use serde_json::json;
 
 use super::worker::{Fault, Stored};
 use super::world::{KIND, World};
-use crate::user::fake::api::Fault as ApiFault;
+use crate::fake::Fault as ApiFault;
 
 const SEEDS: u64 = 24;
 const STEPS: usize = 40;

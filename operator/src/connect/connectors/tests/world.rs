@@ -20,10 +20,10 @@ use crate::connect::runtime::{AccessScope, Availability, Runtime, Worker};
 use crate::connect::testing::{connect, defaults, grant, names, resource, storage};
 use crate::connections::Connections;
 use crate::event::Events;
+use crate::fake::FakeApi;
 use crate::key::ClusterKey;
 use crate::metrics::Metrics;
 use crate::tenant::Tenants;
-use crate::user::fake::api::FakeApi;
 
 pub(super) const KIND: &str = "kafkaconnectors";
 

@@ -15,9 +15,9 @@ use rand::{Rng, SeedableRng};
 use serde_json::{from_value, json};
 
 use super::{ID, LINKS, World};
+use crate::fake::Fault;
 use crate::link::tests::{put_secret, resource};
 use crate::link::{LinkReconciler, credentials, plan};
-use crate::user::fake::api::Fault;
 use crate::worker::Reconciler;
 
 /// Each is also the name of its Secret, and its password.

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::revocation::{TENANT, reads, stalled, topics, with_password_from};
 use super::world::{USERS, World};
-use crate::user::fake::kafka::Account;
+use crate::fake::Account;
 use crate::user::validate::entries;
 
 /// Creates a user that may read `shop.a`, as Kafka's tools do.

@@ -11,9 +11,8 @@ use rand::{Rng, SeedableRng};
 use serde_json::{Value, json};
 
 use super::world::{Id, LISTENERS, World};
+use crate::fake::{Account, Fault};
 use crate::kafka::AclEntry;
-use crate::user::fake::api::Fault;
-use crate::user::fake::kafka::Account;
 use crate::user::validate::{DENY, entries};
 
 const SEEDS: u64 = 32;

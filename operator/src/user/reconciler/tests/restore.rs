@@ -6,8 +6,8 @@ use barnabas_crds::cluster::{RestoreFrom, RestorePhase, RestoreStatus};
 use serde_json::{Value, json};
 
 use super::world::World;
+use crate::fake::{Account, CLUSTER_WIDE};
 use crate::kafka::{AclEntry, HOLD_LISTENERS};
-use crate::user::fake::kafka::{Account, CLUSTER_WIDE};
 use crate::user::plan::ObservedUsers;
 use crate::user::restored::revocations;
 use crate::user::validate::DENY;

@@ -5,8 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 
 use super::world::{Id, LISTENERS, USERS, World};
-use crate::user::fake::api::Fault;
-use crate::user::fake::kafka::Account;
+use crate::fake::{Account, Fault};
 
 const HOME: Id = ("kafka", "app");
 pub(super) const TENANT: Id = ("shop", "app");

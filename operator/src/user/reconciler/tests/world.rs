@@ -14,13 +14,13 @@ use super::super::UserReconciler;
 use crate::connections::{ClusterTrust, Connections};
 use crate::event::Events;
 use crate::failure::ReconcileError;
+use crate::fake::broker::listen;
+use crate::fake::{FakeApi, FakeKafka};
 use crate::key::ClusterKey;
 use crate::managed::WorkerContext;
 use crate::metrics::Metrics;
 use crate::tenant::{Tenants, tenant};
 use crate::user::FINALIZER;
-use crate::user::fake::api::FakeApi;
-use crate::user::fake::kafka::FakeKafka;
 use crate::view::Clusters;
 use crate::worker::Reconciler;
 
@@ -48,7 +48,7 @@ impl World {
     /// A cluster that serves, with the tenants `shop` and `web`.
     pub(super) async fn new() -> Self {
         let (api, kafka) = (FakeApi::default(), FakeKafka::default());
-        let (client, address) = (api.client(), kafka.listen().await);
+        let (client, address) = (api.client(), listen(kafka.clone()).await);
         let key = ClusterKey { namespace: "kafka".to_owned(), cluster: "events".to_owned() };
         let reach = Arc::new(Connections::new(Box::new(move |_| address.clone())));
         reach.set_trust(&key, Some(Arc::new(ClusterTrust::default())));

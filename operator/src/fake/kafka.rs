@@ -1,4 +1,4 @@
-//! A broker on loopback that keeps ACLs, credentials, quotas, owners, tenants, links and configs.
+//! A broker that keeps ACLs, credentials, quotas, owners, tenants, links and configs.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -7,17 +7,16 @@ use barnabas_client::cluster::link_wire::{LINK_RESOURCE, LinkCall, parse_change,
 use barnabas_metadata::EXTENSIONS_FEATURE;
 use barnabas_metadata::link::{Link, LinkRequest, LinkStatus};
 use barnabas_metadata::tenant::{TENANT_RESOURCE, USER_OWNERS_RESOURCE, UserOwner};
-use barnabas_wire::api::api_versions::{ApiVersion, ApiVersionsResponse, FinalizedFeatureKey};
+use barnabas_wire::api::api_versions::ApiVersionsResponse;
 use barnabas_wire::api::{
     alter_client_quotas as alter_quotas, alter_user_scram_credentials as alter_scram, create_acls,
     delete_acls, describe_acls, describe_client_quotas as describe_quotas, describe_configs,
     describe_user_scram_credentials as describe_scram, incremental_alter_configs as alter_configs,
 };
-use barnabas_wire::{ApiKey, Decoder, ErrorCode, Message, RequestHeader, encode_response};
+use barnabas_wire::{ApiKey, ErrorCode};
 use bytes::Bytes;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::{TcpListener, TcpStream};
 
+use super::broker::{Call, FakeBroker, finalized, versions};
 use crate::kafka::{AclEntry, Configs, Quotas, principal};
 
 pub(crate) const APIS: [ApiKey; 10] = [
@@ -80,76 +79,36 @@ impl FakeKafka {
     pub(crate) fn account(&self, name: &str) -> Account {
         self.state().users.get(name).cloned().unwrap_or_default()
     }
+}
 
-    /// Starts to serve, and returns the address.
-    pub(crate) async fn listen(&self) -> String {
-        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let (address, kafka) = (listener.local_addr().unwrap().to_string(), self.clone());
-        tokio::spawn(async move {
-            while let Ok((stream, _)) = listener.accept().await {
-                tokio::spawn(kafka.clone().serve(stream));
-            }
-        });
-        address
-    }
-
-    async fn serve(self, mut stream: TcpStream) -> std::io::Result<()> {
-        loop {
-            let size = stream.read_i32().await?;
-            let mut body = vec![0; usize::try_from(size).unwrap()];
-            stream.read_exact(&mut body).await?;
-            let response = self.state().respond(Bytes::from(body));
-            let Some(response) = response else { return Ok(()) };
-            stream.write_all(&response).await?;
+impl FakeBroker for FakeKafka {
+    async fn respond(&self, call: Call) -> Option<Bytes> {
+        let mut state = self.state();
+        if let Some(left) = &mut state.fails_after {
+            *left = left.checked_sub(1)?;
         }
+        Some(match call.key() {
+            ApiKey::ApiVersions => call.reply(&state.versions()),
+            ApiKey::DescribeAcls => call.reply(&state.describe_acls(call.request())),
+            ApiKey::CreateAcls => call.reply(&state.create_acls(call.request())),
+            ApiKey::DeleteAcls => call.reply(&state.delete_acls(call.request())),
+            ApiKey::DescribeClientQuotas => call.reply(&state.describe_quotas(call.request())),
+            ApiKey::AlterClientQuotas => call.reply(&state.alter_quotas(call.request())),
+            ApiKey::DescribeUserScramCredentials => {
+                call.reply(&state.describe_scram(call.request()))
+            }
+            ApiKey::AlterUserScramCredentials => call.reply(&state.alter_scram(call.request())),
+            ApiKey::DescribeConfigs => call.reply(&state.describe_configs(call.request())),
+            ApiKey::IncrementalAlterConfigs => call.reply(&state.alter_configs(call.request())),
+            other => panic!("{other:?}"),
+        })
     }
 }
 
 impl State {
-    pub(crate) fn respond(&mut self, frame: Bytes) -> Option<Bytes> {
-        if let Some(left) = &mut self.fails_after {
-            *left = left.checked_sub(1)?;
-        }
-        let body = &mut Decoder::new(frame);
-        let header = RequestHeader::decode(body).unwrap();
-        let (key, version, id) = (header.api_key, header.api_version, header.correlation_id);
-        macro_rules! call {
-            ($handler:ident) => {{
-                let response = self.$handler(Message::decode(body, version).unwrap());
-                encode_response(key, version, id, &response)
-            }};
-        }
-        let frame = match key {
-            ApiKey::ApiVersions => {
-                let api = |key: ApiKey| ApiVersion {
-                    api_key: key as i16,
-                    min_version: 0,
-                    max_version: i16::MAX,
-                };
-                let finalized = self.tenants.iter().map(|_| FinalizedFeatureKey {
-                    name: EXTENSIONS_FEATURE.to_owned(),
-                    min_version_level: 1,
-                    max_version_level: 1,
-                });
-                let response = ApiVersionsResponse {
-                    api_keys: APIS.map(api).into(),
-                    finalized_features: finalized.collect(),
-                    ..Default::default()
-                };
-                encode_response(key, version, id, &response)
-            }
-            ApiKey::DescribeAcls => call!(describe_acls),
-            ApiKey::CreateAcls => call!(create_acls),
-            ApiKey::DeleteAcls => call!(delete_acls),
-            ApiKey::DescribeClientQuotas => call!(describe_quotas),
-            ApiKey::AlterClientQuotas => call!(alter_quotas),
-            ApiKey::DescribeUserScramCredentials => call!(describe_scram),
-            ApiKey::AlterUserScramCredentials => call!(alter_scram),
-            ApiKey::DescribeConfigs => call!(describe_configs),
-            ApiKey::IncrementalAlterConfigs => call!(alter_configs),
-            other => panic!("{other:?}"),
-        };
-        Some(frame.unwrap().bytes)
+    fn versions(&self) -> ApiVersionsResponse {
+        let features = self.tenants.iter().map(|_| finalized(EXTENSIONS_FEATURE, 1));
+        ApiVersionsResponse { finalized_features: features.collect(), ..versions(APIS) }
     }
 
     fn user(&mut self, name: &str) -> &mut Account {
