@@ -2,7 +2,9 @@
 
 mod api;
 pub(crate) mod broker;
+pub(crate) mod http;
 mod kafka;
+pub(crate) mod store;
 
-pub(crate) use api::{FakeApi, Fault};
+pub(crate) use api::{FakeApi, Fault, Id};
 pub(crate) use kafka::{APIS, Account, CLUSTER_WIDE, FakeKafka};

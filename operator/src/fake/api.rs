@@ -1,26 +1,33 @@
-//! An API server in memory, with finalizers and injected failures.
+//! An API server in memory, with namespaces, finalizers, injected failures and a request log.
 
 use std::collections::BTreeMap;
-use std::convert::Infallible;
 use std::future::pending;
 use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
 
 use kube::Client;
-use kube::client::Body;
 use serde_json::{Value, json};
-use tower::service_fn;
-use warp::http::{Method, Request, Response, StatusCode};
 
-const MERGE_PATCH: &str = "application/merge-patch+json";
+use super::http::{self, Reply, Request, failure};
+use super::store::{ObjectStore, has_finalizers, is_terminating};
 
-/// Plural of the kind, namespace and name.
-type Id = (String, String, String);
+/// How long a watch lasts. It reports no events.
+const WATCH_DURATION: Duration = Duration::from_secs(1);
 
-/// The requests to fail. Namespace requests always succeed.
+/// The namespace and the name of an object. The namespace is empty if it is cluster-scoped.
+pub(crate) type Id<'a> = (&'a str, &'a str);
+
+type Hook = Box<dyn Fn(&Request) -> Option<Reply> + Send>;
+
+/// The requests to fail. Only `All` and `Hang` affect watches and cluster-wide requests.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) enum Fault {
     #[default]
     None,
+    /// All requests, with this status code.
+    All(u16),
+    /// No request gets a response.
+    Hang,
     /// All requests after this many more.
     After(usize),
     /// All requests for a kind, with this status code.
@@ -31,11 +38,13 @@ pub(crate) enum Fault {
 
 #[derive(Default)]
 struct State {
-    objects: BTreeMap<Id, Value>,
-    fault: Fault,
-    writes: usize,
+    namespaces: BTreeMap<String, ObjectStore>,
     /// The namespace that is being deleted.
     terminating: Option<String>,
+    page_size: Option<usize>,
+    fault: Fault,
+    hook: Option<Hook>,
+    requests: Vec<Arc<Request>>,
 }
 
 /// Clones share the objects. Each namespace exists, and has its name as the label `team`.
@@ -45,144 +54,142 @@ pub(crate) struct FakeApi(Arc<Mutex<State>>);
 impl FakeApi {
     pub(crate) fn client(&self) -> Client {
         let api = self.clone();
-        Client::new(service_fn(move |request: Request<Body>| api.clone().respond(request)), "kafka")
+        http::client(move |request| api.respond(Arc::new(request)))
     }
 
     pub(crate) fn set_fault(&self, fault: Fault) {
         self.state().fault = fault;
     }
 
-    /// The number of requests other than reads.
-    pub(crate) fn writes(&self) -> usize {
-        self.state().writes
+    /// Lets `hook` see each request except watches. If it replies, nothing is read or stored.
+    pub(crate) fn set_hook(&self, hook: impl Fn(&Request) -> Option<Reply> + Send + 'static) {
+        self.state().hook = Some(Box::new(hook));
+    }
+
+    pub(crate) fn set_page_size(&self, items: usize) {
+        self.state().page_size = Some(items);
     }
 
     pub(crate) fn terminate_namespace(&self, name: &str) {
         self.state().terminating = Some(name.to_owned());
     }
 
+    /// Empties the request log, which includes failed requests.
+    pub(crate) fn take_requests(&self) -> Vec<Arc<Request>> {
+        std::mem::take(&mut self.state().requests)
+    }
+
+    /// The number of logged requests other than reads.
+    pub(crate) fn writes(&self) -> usize {
+        self.state().requests.iter().filter(|it| !it.is_read()).count()
+    }
+
     pub(crate) fn list(&self, kind: &str) -> Vec<Value> {
-        let state = self.state();
-        state.objects.iter().filter(|(id, _)| id.0 == kind).map(|(_, it)| it.clone()).collect()
+        self.state().namespaces.values().flat_map(|store| store.list(kind)).cloned().collect()
     }
 
-    pub(crate) fn get(&self, kind: &str, (namespace, name): (&str, &str)) -> Option<Value> {
-        self.state().objects.get(&id(kind, namespace, name)).cloned()
+    pub(crate) fn get(&self, kind: &str, id: Id<'_>) -> Option<Value> {
+        self.state().store(id.0).get(kind, id.1).cloned()
     }
 
-    pub(crate) fn put(&self, kind: &str, (namespace, name): (&str, &str), object: Value) {
-        self.state().store(id(kind, namespace, name), object);
+    /// Stores an object with the metadata that it has. The kind `logs` holds the logs of pods.
+    pub(crate) fn put(&self, kind: &str, id: Id<'_>, object: Value) {
+        let mut state = self.state();
+        let store = state.store(id.0);
+        store.objects.insert((kind.to_owned(), id.1.to_owned()), object);
+        finish_deletion(store, kind, id.1);
     }
 
-    pub(crate) fn remove(&self, kind: &str, (namespace, name): (&str, &str)) {
-        self.state().objects.remove(&id(kind, namespace, name));
+    pub(crate) fn remove(&self, kind: &str, id: Id<'_>) {
+        self.state().store(id.0).remove(kind, id.1);
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
         self.0.lock().unwrap()
     }
 
-    async fn respond(self, request: Request<Body>) -> Result<Response<Body>, Infallible> {
-        let (head, body) = request.into_parts();
-        let body = body.collect_bytes().await.unwrap();
-        if head.uri.query().is_some_and(|query| query.contains("watch=true")) {
-            pending::<()>().await;
+    async fn respond(self, request: Arc<Request>) -> Reply {
+        self.state().requests.push(Arc::clone(&request));
+        let fault = self.state().fault;
+        match fault {
+            Fault::Hang => pending().await,
+            Fault::All(code) => Err(failure(code, "injected")),
+            _ if request.parameter("watch").is_some() => {
+                tokio::time::sleep(WATCH_DURATION).await;
+                Ok(json!(""))
+            }
+            _ => self.state().handle(&request),
         }
-        let body: Value = serde_json::from_slice(&body).unwrap_or_default();
-        let path = head.uri.path().split('/').skip_while(|part| !part.starts_with("v1")).skip(1);
-        let path: Vec<&str> = path.collect();
-        let is_merge = head.headers.get("content-type").is_some_and(|it| it == MERGE_PATCH);
-        let found = self.state().handle(&head.method, &path, (body, is_merge));
-        let (code, reply) = match found {
-            Ok(found) => (200, found),
-            Err(404) => (404, json!({"status": "Failure", "code": 404, "reason": "NotFound"})),
-            Err(code) => (code, json!({"status": "Failure", "code": code, "message": "injected"})),
-        };
-        let text = reply["plainText"].as_str().map_or_else(|| reply.to_string(), str::to_owned);
-        let mut response = Response::new(Body::from(text.into_bytes()));
-        *response.status_mut() = StatusCode::from_u16(code).unwrap();
-        Ok(response)
     }
 }
 
 impl State {
-    fn handle(
-        &mut self,
-        method: &Method,
-        path: &[&str],
-        (body, is_merge): (Value, bool),
-    ) -> Result<Value, u16> {
-        self.writes += usize::from(*method != Method::GET);
-        let list =
-            |items: Vec<&Value>| json!({"metadata": {"resourceVersion": "1"}, "items": items});
-        let (namespace, kind, name) = match *path {
-            ["namespaces", name] => {
-                let mut metadata = json!({"name": name, "labels": {"team": name}});
-                if self.terminating.as_deref() == Some(name) {
-                    metadata["deletionTimestamp"] = json!("2026-11-21T12:00:00Z");
-                }
-                return Ok(json!({"apiVersion": "v1", "kind": "Namespace", "metadata": metadata}));
-            }
-            ["namespaces", namespace, "pods", name, "log"] => (namespace, "logs", Some(name)),
-            ["namespaces", namespace, kind] => (namespace, kind, None),
-            ["namespaces", namespace, kind, name, ..] => (namespace, kind, Some(name)),
-            _ => return Ok(list(Vec::new())),
-        };
-        self.inject(method, kind)?;
-        if name.is_none() && *method == Method::GET {
-            let all = self.objects.iter().filter(|(id, _)| id.0 == kind && id.1 == namespace);
-            return Ok(list(all.map(|(_, object)| object).collect()));
-        }
-        let id = id(kind, namespace, name.or(body["metadata"]["name"].as_str()).unwrap());
-        let object = match method.as_str() {
-            "GET" => return self.objects.get(&id).cloned().ok_or(404),
-            "DELETE" => return self.objects.remove(&id).ok_or(404),
-            _ if body.is_array() => {
-                let mut object = self.objects.get(&id).cloned().ok_or(404_u16)?;
-                let patch: json_patch::Patch = serde_json::from_value(body).unwrap();
-                json_patch::patch(&mut object, &patch).map_err(|_| 422_u16)?;
-                object
-            }
-            _ if is_merge => {
-                let mut object = self.objects.get(&id).cloned().ok_or(404_u16)?;
-                json_patch::merge(&mut object, &body);
-                object
-            }
-            _ => body,
-        };
-        self.store(id, object.clone());
-        Ok(object)
+    fn store(&mut self, namespace: &str) -> &mut ObjectStore {
+        self.namespaces.entry(namespace.to_owned()).or_default()
     }
 
-    fn inject(&mut self, method: &Method, kind: &str) -> Result<(), u16> {
+    fn handle(&mut self, request: &Request) -> Reply {
+        if let Some(reply) = self.hook.as_ref().and_then(|hook| hook(request)) {
+            return reply;
+        }
+        if let Some(code) = self.injected_code(request) {
+            return Err(failure(code, "injected"));
+        }
+        let Request { namespace, kind, .. } = request;
+        match request.name.as_deref() {
+            None if request.is_read() => Ok(self.page(request)),
+            None => self.store(namespace).handle(request),
+            Some(name) if kind == "namespaces" => Ok(self.namespace(name)),
+            Some(name) if request.path.ends_with("/log") => {
+                self.store(namespace).read("logs", name)
+            }
+            Some(name) => {
+                let store = self.store(namespace);
+                let reply = store.handle(request);
+                finish_deletion(store, kind, name);
+                reply
+            }
+        }
+    }
+
+    fn injected_code(&mut self, request: &Request) -> Option<u16> {
         match self.fault {
-            Fault::After(0) => return Err(500),
-            Fault::After(left) => self.fault = Fault::After(left - 1),
-            Fault::Kind(failing, code) if failing == kind => return Err(code),
-            Fault::Writes(failing, code) if failing == kind && *method != Method::GET => {
-                return Err(code);
+            _ if request.namespace.is_empty() => None,
+            Fault::After(0) => Some(500),
+            Fault::After(left) => {
+                self.fault = Fault::After(left - 1);
+                None
             }
-            _ => {}
+            Fault::Kind(kind, code) if kind == request.kind => Some(code),
+            Fault::Writes(kind, code) if kind == request.kind && !request.is_read() => Some(code),
+            _ => None,
         }
-        Ok(())
     }
 
-    /// Removes a deleted KafkaUser and its Secret once its last finalizer is gone.
-    fn store(&mut self, id: Id, mut object: Value) {
-        let metadata = &mut object["metadata"];
-        if metadata["finalizers"].as_array().is_none_or(Vec::is_empty) {
-            // A JSON patch tests for null where there is no list.
-            metadata["finalizers"] = Value::Null;
-            if metadata["deletionTimestamp"].is_string() {
-                self.objects.remove(&id);
-                self.objects.remove(&("secrets".to_owned(), id.1, id.2));
-                return;
-            }
+    fn page(&self, request: &Request) -> Value {
+        let is_in_scope = |name: &str| request.namespace.is_empty() || request.namespace == name;
+        let stores = self.namespaces.iter().filter(|(name, _)| is_in_scope(name));
+        let all: Vec<_> = stores.flat_map(|(_, store)| store.select(request)).collect();
+        let start: usize = request.parameter("continue").map_or(0, |at| at.parse().unwrap());
+        let end = self.page_size.map_or(all.len(), |size| all.len().min(start + size));
+        let next = if end < all.len() { end.to_string() } else { String::new() };
+        json!({"metadata": {"resourceVersion": "1", "continue": next}, "items": all[start..end]})
+    }
+
+    fn namespace(&self, name: &str) -> Value {
+        let mut metadata = json!({"name": name, "labels": {"team": name}});
+        if self.terminating.as_deref() == Some(name) {
+            metadata["deletionTimestamp"] = json!("2026-11-21T12:00:00Z");
         }
-        self.objects.insert(id, object);
+        json!({"apiVersion": "v1", "kind": "Namespace", "metadata": metadata})
     }
 }
 
-fn id(kind: &str, namespace: &str, name: &str) -> Id {
-    (kind.to_owned(), namespace.to_owned(), name.to_owned())
+/// Removes a terminating object once its last finalizer is gone, and the Secret of the same name,
+/// which a KafkaUser owns.
+fn finish_deletion(store: &mut ObjectStore, kind: &str, name: &str) {
+    if store.get(kind, name).is_some_and(|it| is_terminating(it) && !has_finalizers(it)) {
+        store.remove(kind, name);
+        store.remove("secrets", name);
+    }
 }

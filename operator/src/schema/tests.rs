@@ -6,10 +6,10 @@ use std::time::Duration;
 use serde_json::json;
 use tokio::time::timeout;
 
-use self::world::{Id, SCHEMAS, World};
+use self::world::{SCHEMAS, World};
 use super::FINALIZER;
 use crate::cluster::fixtures::with_bucket;
-use crate::fake::{FakeApi, Fault};
+use crate::fake::{FakeApi, Fault, Id};
 use crate::k8s::availability::wait_for_crd;
 use crate::worker::Reconciler;
 

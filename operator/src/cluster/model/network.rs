@@ -1,26 +1,25 @@
 //! Connects the operator to the [`World`], and interrupts it between requests.
 
-use std::convert::Infallible;
 use std::future::{pending, ready};
 use std::net::{IpAddr, SocketAddr};
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
-use hyper::{Response, StatusCode};
 use jiff::Timestamp;
 use kube::Client;
-use kube::client::Body;
 use serde_json::json;
 use tokio::sync::Notify;
 
-use super::api::{Request, annotation};
+use super::api::annotation;
+use super::extensions::has_old_image;
 use super::world::World;
 use super::{protocol, rules};
 use crate::cluster::io::{Io, ProbeKind};
 use crate::cluster::resources::pod::CONFIG;
 use crate::connections::Connections;
 use crate::fake::broker::{Call, FakeBroker};
+use crate::fake::http::{self, Reply, Request};
 use crate::kafka::Admin;
 use crate::kafka::probe::ProbeError;
 use crate::key::ClusterKey;
@@ -71,41 +70,25 @@ impl Network {
         self.traffic().writes += 1;
     }
 
-    async fn serve_kubernetes(
-        self,
-        request: hyper::Request<Body>,
-    ) -> Result<Response<Body>, Infallible> {
-        let (head, body) = request.into_parts();
-        let path = head.uri.path().replace("/namespaces/kafka", "");
-        // The pod of a check is no node, so the kubelets must not see it.
-        let path = path.replace("pods/events-bucket-check", "checks/events-bucket-check");
-        let path = path.replace("pods/events-image-check", "checks/events-image-check");
-        let mut path =
-            path.split('/').skip_while(|it| !it.starts_with("v1")).skip(1).map(str::to_owned);
-        let query = head.uri.query().unwrap_or_default();
-        let request = Request {
-            method: head.method.to_string(),
-            kind: path.next().unwrap(),
-            name: path.next(),
-            query: query.replace("%2F", "/").replace("%3D", "=").replace("%2C", ","),
-            is_apply: head
-                .headers
-                .get("content-type")
-                .is_some_and(|it| it == "application/apply-patch+yaml"),
-            body: serde_json::from_slice(&body.collect_bytes().await.unwrap()).unwrap_or_default(),
-        };
-        if request.is_write() {
+    async fn serve_kubernetes(self, mut request: Request) -> Reply {
+        if request.kind == "pods" && request.path.ends_with("-check") {
+            run_check(&mut request);
+        }
+        if rules::is_write(&request) {
             self.before_write().await;
         }
-        let (code, body) = match rules::check_and_handle(&mut self.world(), &request) {
-            Ok(body) => (200, body),
-            Err((code, why)) => {
-                (code, json!({"status": "Failure", "code": code, "reason": why, "message": why}))
-            }
-        };
-        let mut response = Response::new(Body::from(body.to_string().into_bytes()));
-        *response.status_mut() = StatusCode::from_u16(code).unwrap();
-        Ok(response)
+        rules::check_and_handle(&mut self.world(), &request)
+    }
+}
+
+/// Hides the pod of a bucket or image check from the kubelets, and lets it finish at once.
+fn run_check(request: &mut Request) {
+    "checks".clone_into(&mut request.kind);
+    if request.is_apply {
+        let pod = &mut request.body;
+        let exit = json!({"exitCode": i32::from(has_old_image(pod)), "message": "checked"});
+        let status = json!({"name": "broker", "state": {"terminated": exit}});
+        pod["status"] = json!({"containerStatuses": [status]});
     }
 }
 
@@ -125,7 +108,7 @@ impl Io for Network {
 
     fn kubernetes(&self) -> Client {
         let network = self.clone();
-        Client::new(tower::service_fn(move |it| network.clone().serve_kubernetes(it)), "kafka")
+        http::client(move |request| network.serve_kubernetes(request))
     }
 
     fn kafka(&self, _: &Connections, _: &ClusterKey) -> Admin {

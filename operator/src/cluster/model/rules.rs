@@ -3,11 +3,9 @@
 use std::collections::BTreeSet;
 
 use barnabas_crds::cluster::Extensions;
-use serde_json::Value;
 
 use super::api::{
-    CLAIMS, CLUSTERS, Rejection, Request, SETS, admit_pod, annotation, is_terminating, name,
-    ordinal, ordinals, uid,
+    CLAIMS, CLUSTERS, SETS, admit_pod, annotation, is_terminating, name, ordinal, ordinals, uid,
 };
 use super::eviction::is_ready;
 use super::extensions::has_old_image;
@@ -18,17 +16,26 @@ use crate::cluster::resources::pod::{CONFIG, HOLD_VARIABLE, SETTINGS_FINGERPRINT
 use crate::cluster::resources::{ADVERTISED, labels};
 use crate::cluster::spec::Spec;
 use crate::cluster::spec::scaling::quorum_size;
+use crate::fake::http::{Reply, Request, failure};
+
+/// Whether a request changes the world.
+pub(super) fn is_write(request: &Request) -> bool {
+    !request.is_read() && request.kind != "events" && !request.is_dry_run()
+}
 
 /// Handles a request of the operator, and checks that it was safe.
-pub(super) fn check_and_handle(world: &mut World, request: &Request) -> Result<Value, Rejection> {
-    if request.kind == "events" && request.method != "GET" {
+pub(super) fn check_and_handle(world: &mut World, request: &Request) -> Reply {
+    if request.kind == "events" && !request.is_read() {
         return Ok(request.body.clone());
     }
-    if request.is_write() && world.rejected_kind == Some(&request.kind) {
-        return Err((403, "denied by a webhook"));
+    if is_write(request) && world.rejected_kind == Some(&request.kind) {
+        return Err(failure(403, "denied by a webhook"));
+    }
+    if request.method == "POST" {
+        admit_pod(&request.body["spec"]).map_err(|why| failure(403, why))?;
     }
     let object = world.api.handle(request)?;
-    if !request.is_write() {
+    if !is_write(request) {
         return Ok(object);
     }
     let hibernates = world.api.list(CLUSTERS).any(|it| it["spec"]["hibernate"] == true);

@@ -6,21 +6,21 @@ use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
 
 use super::api::{
-    ApiServer, CLAIMS, SETS, admit_pod, annotation, is_terminating, name, ordinal, ordinals,
-    owners, uid,
+    CLAIMS, SETS, admit_pod, annotation, is_terminating, name, ordinal, ordinals, owners, uid,
 };
 use super::kafka::{Kafka, ZONES};
 use crate::cluster::disruption_budget::POD_NAME;
 use crate::cluster::resources::pod::{CONFIG, NO_AUTO_JOIN};
 use crate::cluster::resources::{ADVERTISED, labels, voters_of};
 use crate::cluster::state::healing::SELECTED_NODE;
+use crate::fake::store::ObjectStore;
 use crate::fingerprint;
 
 pub(super) const TICK: SignedDuration = SignedDuration::from_secs(10);
 
 #[derive(Clone, Default)]
 pub(super) struct World {
-    pub api: ApiServer,
+    pub api: ObjectStore,
     pub kafka: Kafka,
     /// The PVC on which each node last ran: its name and UID.
     pub volumes: BTreeMap<i32, (String, String)>,
@@ -228,7 +228,7 @@ impl World {
     fn create_pod(&mut self, set: &Value, pod_name: &str, revision: &str) {
         let mut pod = set["spec"]["template"].clone();
         self.api.remove("events", pod_name);
-        if let Err((_, why)) = admit_pod(&pod["spec"]) {
+        if let Err(why) = admit_pod(&pod["spec"]) {
             let event = json!({
                 "metadata": {"name": pod_name},
                 "involvedObject": {"name": name(set)},

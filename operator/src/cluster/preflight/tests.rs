@@ -43,8 +43,7 @@ impl World {
     async fn resolve(&mut self) -> (Target, String) {
         self.observed.objects.retain(|(_, name), _| !name.ends_with("bucket-check"));
         let kinds = ["pods", "networkpolicies", "serviceaccounts"];
-        for mut object in kinds.into_iter().flat_map(|kind| self.api.list(kind)) {
-            object["metadata"]["uid"] = json!("uid");
+        for object in kinds.into_iter().flat_map(|kind| self.api.list(kind)) {
             let key = from_value(json!([object["kind"], object["metadata"]["name"]])).unwrap();
             self.observed.objects.insert(key, object);
         }
@@ -68,7 +67,7 @@ impl World {
         let state = json!({"terminated": {"exitCode": code, "message": output}});
         pod["status"] = json!({"containerStatuses": [{"name": "broker", "state": state}]});
         self.api.put("pods", POD, pod);
-        self.api.put("logs", POD, json!({"plainText": output}));
+        self.api.put("logs", POD, json!(output));
     }
 }
 

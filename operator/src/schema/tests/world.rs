@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use super::registry::FakeRegistry;
 use crate::connections::Connections;
 use crate::event::Events;
-use crate::fake::FakeApi;
+use crate::fake::{FakeApi, Id};
 use crate::key::ClusterKey;
 use crate::managed::WorkerContext;
 use crate::metrics::Metrics;
@@ -25,9 +25,7 @@ use crate::worker::Reconciler;
 
 pub(super) const SCHEMAS: &str = "kafkaschemas";
 
-/// Namespace and name. The cluster is in `kafka`, and `shop` is its only tenant.
-pub(super) type Id<'a> = (&'a str, &'a str);
-
+/// The cluster is in `kafka`, and `shop` is its only tenant.
 pub(super) struct World {
     pub api: FakeApi,
     pub registry: Arc<FakeRegistry>,
