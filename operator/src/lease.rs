@@ -181,11 +181,11 @@ impl Election {
 #[cfg(test)]
 mod tests {
     use kube::Config;
-    use serde_json::{Value, json};
+    use serde_json::json;
     use tokio::net::TcpListener;
-    use warp::Filter;
 
     use super::*;
+    use crate::fake::FakeApi;
 
     #[tokio::test(start_paused = true)]
     async fn leader_steps_down_before_expiry_despite_slow_responses() {
@@ -216,24 +216,23 @@ mod tests {
     type LeaseScript = fn(u64) -> (&'static str, u64);
 
     async fn becomes_free(script: LeaseScript) -> bool {
-        let start = Instant::now();
-        let lease = warp::any().map(move || {
+        let (api, start) = (FakeApi::default(), Instant::now());
+        api.set_hook(move |_| {
             let (holder, renewed) = script(start.elapsed().as_secs());
-            let lease: Value = json!({
+            Some(Ok(json!({
                 "apiVersion": "coordination.k8s.io/v1", "kind": "Lease",
                 "metadata": {"name": "operator"},
                 "spec": {
                     "holderIdentity": holder, "leaseDurationSeconds": 15,
                     "renewTime": format!("2026-11-21T12:00:{renewed:02}.000000Z"),
                 },
-            });
-            warp::reply::json(&lease)
+            })))
         });
-        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let address = format!("http://{}", listener.local_addr().unwrap());
-        tokio::spawn(warp::serve(lease).incoming(listener).run());
-        let client = Client::try_from(Config::new(address.parse().unwrap())).unwrap();
-        Election::new(client, "kafka", "operator", "").wait_until_free().await.unwrap().is_ok()
+        Election::new(api.client(), "kafka", "operator", "")
+            .wait_until_free()
+            .await
+            .unwrap()
+            .is_ok()
     }
 
     #[tokio::test(start_paused = true)]

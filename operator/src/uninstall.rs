@@ -153,122 +153,66 @@ async fn with_retries<T, F: Future<Output = kube::Result<T>>>(
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeMap;
-    use std::sync::{Arc, Mutex};
-
     use serde_json::{Value, json};
-    use warp::Filter;
 
     use super::*;
     use crate::fake::{FakeApi, Fault};
     use crate::topic::FINALIZER;
 
-    type Resources = Arc<Mutex<BTreeMap<String, Value>>>;
-
-    fn topic(name: &str, finalizers: &[&str]) -> (String, Value) {
-        let topic = json!({
-            "apiVersion": "kafka.barnabas.dev/v1alpha1", "kind": "KafkaTopic",
+    fn put(api: &FakeApi, kind: &str, name: &str, finalizers: &[&str]) {
+        let mut resource = json!({
+            "apiVersion": "kafka.barnabas.dev/v1alpha1", "kind": kind,
             "metadata": {"name": name, "namespace": "kafka", "uid": name, "finalizers": finalizers},
             "spec": {"clusterRef": {"name": "events"}},
         });
-        (name.to_owned(), topic)
+        if kind == "KafkaUser" {
+            resource["spec"]["authentication"] = json!({"type": "scram-sha-512"});
+        }
+        api.put(&format!("{}s", kind.to_lowercase()), ("kafka", name), resource);
     }
 
-    fn user(name: &str, finalizers: &[&str]) -> (String, Value) {
-        let (name, mut user) = topic(name, finalizers);
-        user["kind"] = json!("KafkaUser");
-        user["spec"]["authentication"] = json!({"type": "scram-sha-512"});
-        (name, user)
-    }
-
-    /// A fake API server with a page size of one and a namespace `kafka` that may be terminating.
-    async fn serve(resources: Resources, terminating: bool) -> Client {
-        let namespace = warp::path!("api" / "v1" / "namespaces" / "kafka").map(move || {
-            let deleted = terminating.then_some("2026-11-21T12:00:00Z");
-            warp::reply::json(&json!({
-                "apiVersion": "v1", "kind": "Namespace",
-                "metadata": {"name": "kafka", "deletionTimestamp": deleted},
-            }))
-        });
-        let base = warp::path!("apis" / "kafka.barnabas.dev" / "v1alpha1" / ..);
-        let all = Arc::clone(&resources);
-        let list = warp::get()
-            .and(warp::path!(String).or(warp::path!("namespaces" / "kafka" / String)))
-            .unify()
-            .and(warp::query::<BTreeMap<String, String>>())
-            .map(move |plural: String, query: BTreeMap<String, String>| {
-                let at = query.get("continue").map_or(0, |at| at.parse::<usize>().unwrap());
-                let all = all.lock().unwrap();
-                let kind = match plural.as_str() {
-                    "kafkausers" => "KafkaUser",
-                    "kafkaschemas" => "KafkaSchema",
-                    "kafkaclusterlinks" => "KafkaClusterLink",
-                    _ => "KafkaTopic",
-                };
-                let found: Vec<&Value> = all.values().filter(|it| it["kind"] == kind).collect();
-                let next = if at + 1 < found.len() { (at + 1).to_string() } else { String::new() };
-                let items: Vec<&Value> = found.into_iter().skip(at).take(1).collect();
-                warp::reply::json(&json!({
-                    "apiVersion": "kafka.barnabas.dev/v1alpha1", "kind": format!("{kind}List"),
-                    "metadata": {"continue": next}, "items": items,
-                }))
-            });
-        let change = warp::path!("namespaces" / "kafka" / String / String)
-            .and(warp::patch())
-            .and(warp::body::bytes())
-            .map(move |_: String, name: String, body: bytes::Bytes| {
-                let mut all = resources.lock().unwrap();
-                let resource = all.get_mut(&name).unwrap();
-                let patch: json_patch::Patch = serde_json::from_slice(&body).unwrap();
-                json_patch::patch(resource, &patch).unwrap();
-                warp::reply::json(resource)
-            });
-        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let address = format!("http://{}", listener.local_addr().unwrap());
-        tokio::spawn(warp::serve(base.and(list.or(change)).or(namespace)).incoming(listener).run());
-        Client::try_from(kube::Config::new(address.parse().unwrap())).unwrap()
+    fn finalizers(api: &FakeApi, kind: &str) -> Vec<Value> {
+        api.list(kind).iter().map(|it| it["metadata"]["finalizers"].clone()).collect()
     }
 
     #[tokio::test]
     async fn removes_only_own_finalizers() {
-        let all = [
-            topic("a", &[FINALIZER]),
-            topic("b", &["x"]),
-            topic("c", &["x", FINALIZER]),
-            user("d", &["x", user::FINALIZER]),
-        ];
-        let resources: Resources = Arc::new(Mutex::new(all.into()));
-        let client = serve(Arc::clone(&resources), false).await;
-        assert_eq!(release(&client, &[None]).await.unwrap(), 3);
-        let left = resources.lock().unwrap();
-        let left: Vec<_> = left.values().map(|it| &it["metadata"]["finalizers"]).collect();
-        assert_eq!(left, [&json!([]), &json!(["x"]), &json!(["x"]), &json!(["x"])]);
+        let api = FakeApi::default();
+        api.set_page_size(1);
+        put(&api, "KafkaTopic", "a", &[FINALIZER]);
+        put(&api, "KafkaTopic", "b", &["x"]);
+        put(&api, "KafkaTopic", "c", &["x", FINALIZER]);
+        put(&api, "KafkaUser", "d", &["x", user::FINALIZER]);
+        assert_eq!(release(&api.client(), &[None]).await.unwrap(), 3);
+        assert_eq!(finalizers(&api, "kafkatopics"), [Value::Null, json!(["x"]), json!(["x"])]);
+        assert_eq!(finalizers(&api, "kafkausers"), [json!(["x"])]);
     }
 
     #[tokio::test]
     async fn releases_schemas_if_available() {
-        let (api, id) = (FakeApi::default(), ("kafka", "a"));
-        let (_, mut resource) = topic("a", &[schema::FINALIZER]);
-        resource["kind"] = json!("KafkaSchema");
-        api.put("kafkaschemas", id, resource);
+        let api = FakeApi::default();
+        put(&api, "KafkaSchema", "a", &[schema::FINALIZER]);
         let failing = |code| Fault::Kind("kafkaschemas", code);
         for (fault, released) in [(failing(404), 0), (failing(403), 0), (Fault::None, 1)] {
             api.set_fault(fault);
             assert_eq!(release(&api.client(), &[Some("kafka".into())]).await.unwrap(), released);
         }
-        assert!(api.get("kafkaschemas", id).unwrap()["metadata"]["finalizers"].is_null());
+        assert_eq!(finalizers(&api, "kafkaschemas"), [Value::Null]);
     }
 
     #[tokio::test]
     async fn releases_resources_if_own_namespace_is_terminating() {
         for (terminating, scope) in [(true, None), (true, Some("kafka".to_owned())), (false, None)]
         {
-            let topics: Resources = Arc::new(Mutex::new([topic("a", &[FINALIZER])].into()));
-            let client = serve(Arc::clone(&topics), terminating).await;
-            let released = release_if_terminating(&client, "kafka", &[scope]).await.unwrap();
+            let api = FakeApi::default();
+            put(&api, "KafkaTopic", "a", &[FINALIZER]);
+            if terminating {
+                api.terminate_namespace("kafka");
+            }
+            let released = release_if_terminating(&api.client(), "kafka", &[scope]).await.unwrap();
             assert_eq!(released, usize::from(terminating));
-            let left = &topics.lock().unwrap()["a"]["metadata"]["finalizers"];
-            assert_eq!(left, &if terminating { json!([]) } else { json!([FINALIZER]) });
+            let left = if terminating { Value::Null } else { json!([FINALIZER]) };
+            assert_eq!(finalizers(&api, "kafkatopics"), [left]);
         }
     }
 }

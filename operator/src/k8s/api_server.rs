@@ -152,12 +152,17 @@ mod tests {
 
     use super::*;
 
-    #[tokio::test(start_paused = true)]
-    async fn request_without_response_times_out() {
+    /// These tests need a socket, because they check the HTTP layers that `FakeApi` bypasses.
+    async fn listen() -> (TcpListener, Client) {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = format!("http://{}", listener.local_addr().unwrap());
-        let client =
-            Client::try_from(with_timeouts(Config::new(address.parse().unwrap()))).unwrap();
+        let config = with_timeouts(Config::new(address.parse().unwrap()));
+        (listener, Client::try_from(config).unwrap())
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn request_without_response_times_out() {
+        let (_listener, client) = listen().await;
         let response = timeout(READ_TIMEOUT * 2, client.apiserver_version()).await;
         assert!(response.expect("the client should time out first").is_err());
     }
@@ -175,11 +180,8 @@ mod tests {
             let busy = StatusCode::TOO_MANY_REQUESTS;
             warp::reply::with_status(warp::reply::json(&status), busy)
         });
-        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let address = format!("http://{}", listener.local_addr().unwrap());
+        let (listener, client) = listen().await;
         tokio::spawn(warp::serve(busy).incoming(listener).run());
-        let client =
-            Client::try_from(with_timeouts(Config::new(address.parse().unwrap()))).unwrap();
         let error = client.apiserver_version().await.unwrap_err();
         assert_eq!(requests.load(Ordering::Relaxed), 1);
         let Error::Api(response) = &error else { panic!("{error}") };
@@ -225,15 +227,12 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn idle_watch_does_not_fail() {
-        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let address = format!("http://{}", listener.local_addr().unwrap());
+        let (listener, client) = listen().await;
         tokio::spawn(async move {
             while let Ok((stream, _)) = listener.accept().await {
                 tokio::spawn(serve_idle_watches(stream));
             }
         });
-        let client =
-            Client::try_from(with_timeouts(Config::new(address.parse().unwrap()))).unwrap();
         let mut events = watcher(api::<Pod>(&client, None), watcher_config()).boxed();
         let watched = async {
             while let Some(event) = events.next().await {

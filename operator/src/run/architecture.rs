@@ -40,18 +40,16 @@ fn kubernetes_name(architecture: &str) -> &str {
 #[cfg(test)]
 mod tests {
     use serde_json::json;
-    use warp::Filter;
 
     use super::*;
+    use crate::fake::FakeApi;
 
     #[tokio::test]
     async fn prefers_node_label_to_local_architecture() {
-        let node = warp::path!("api" / "v1" / "nodes" / "readable")
-            .map(|| json!({"metadata": {"labels": {ARCHITECTURE: "s390x"}}}).to_string());
-        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let address = format!("http://{}", listener.local_addr().unwrap());
-        tokio::spawn(barnabas_http::serve(listener, node, std::future::pending()));
-        let client = Client::try_from(kube::Config::new(address.parse().unwrap())).unwrap();
+        let api = FakeApi::default();
+        let node = json!({"metadata": {"labels": {ARCHITECTURE: "s390x"}}});
+        api.put("nodes", ("", "readable"), node);
+        let client = api.client();
         assert_eq!(detect(&client, Some("readable")).await, "s390x");
         for node in [Some("unreadable"), None] {
             assert!(["amd64", "arm64"].contains(&detect(&client, node).await.as_str()));

@@ -1,116 +1,44 @@
-use std::convert::Infallible;
-use std::mem::take;
-use std::sync::Mutex;
-
 use clap::Parser;
-use kube::client::Body;
 use serde_json::{Value, json};
 use tokio::sync::oneshot;
 use tokio::time::Instant;
-use tower::service_fn;
-use warp::http::{Method, Request, Response, StatusCode};
 
 use super::*;
 use crate::cli::{Cli, Command};
+use crate::fake::{FakeApi, Fault, Id};
 
 /// How long Kubernetes waits after SIGTERM: `terminationGracePeriodSeconds` of the chart.
 const GRACE: Duration = Duration::from_secs(20);
+const LEASE: Id<'_> = ("kafka", "barnabas-operator");
 
-/// The behavior of the fake API server.
-#[derive(Clone, Copy, Debug, Default)]
-enum Behavior {
-    #[default]
-    Responds,
-    Hangs,
-    Rejects(u16),
+fn lease(api: &FakeApi) -> Value {
+    api.get("leases", LEASE).unwrap()["spec"].take()
 }
 
-/// A fake API server with a lease and no resources. It uses no socket, so a paused clock does not
-/// advance during a request.
-#[derive(Clone, Default)]
-struct Server {
-    behavior: Arc<Mutex<Behavior>>,
-    lease: Arc<Mutex<Option<Value>>>,
-    requests: Arc<Mutex<Vec<String>>>,
-    /// Further arguments of the operator.
-    arguments: &'static [&'static str],
-}
-
-impl Server {
-    fn client(&self) -> Client {
-        let server = self.clone();
-        let respond = move |request: Request<Body>| server.clone().respond(request);
-        Client::new(service_fn(respond), "kafka")
-    }
-
-    async fn respond(self, request: Request<Body>) -> Result<Response<Body>, Infallible> {
-        let (head, body) = request.into_parts();
-        let body = body.collect_bytes().await.unwrap();
-        self.requests.lock().unwrap().push(head.uri.path().to_owned());
-        let behavior = *self.behavior.lock().unwrap();
-        let is_watch = head.uri.query().is_some_and(|query| query.contains("watch=true"));
-        let found = match behavior {
-            Behavior::Hangs => pending().await,
-            Behavior::Rejects(code) => Err(code),
-            Behavior::Responds if is_watch => {
-                sleep(Duration::from_secs(1)).await;
-                return Ok(Response::new(Body::empty()));
-            }
-            Behavior::Responds if head.uri.path().contains("/leases") => {
-                let mut lease = self.lease.lock().unwrap();
-                if head.method != Method::GET {
-                    *lease = Some(serde_json::from_slice(&body).unwrap());
-                }
-                lease.clone().ok_or(404)
-            }
-            Behavior::Responds => Ok(json!({"metadata": {"resourceVersion": "1"}, "items": []})),
-        };
-        let (code, reply) = match found {
-            Ok(found) => (200, found),
-            Err(404) => (404, json!({"status": "Failure", "code": 404, "reason": "NotFound"})),
-            Err(code) => (code, json!({"status": "Failure", "code": code})),
-        };
-        let mut response = Response::new(Body::from(reply.to_string().into_bytes()));
-        *response.status_mut() = StatusCode::from_u16(code).unwrap();
-        Ok(response)
-    }
-
-    fn set(&self, behavior: Behavior) {
-        *self.behavior.lock().unwrap() = behavior;
-    }
-
-    /// The paths requested since the last call.
-    fn requests(&self) -> Vec<String> {
-        take(&mut *self.requests.lock().unwrap())
-    }
-
-    fn holder(&self) -> Value {
-        let lease = self.lease.lock().unwrap();
-        lease.as_ref().map_or(Value::Null, |lease| lease["spec"]["holderIdentity"].clone())
-    }
-
-    /// Runs an operator during `script`, then asserts that it shuts down within the grace period.
-    async fn operate(&self, script: impl AsyncFnOnce(&Metrics, &AtomicBool)) -> Result<(), Error> {
-        let arguments = ["barnabas-operator", "run", "--identity=a", "--lease-namespace=kafka"];
-        let Command::Run(options) = Cli::parse_from(arguments.iter().chain(self.arguments)).command
-        else {
-            panic!()
-        };
-        let (metrics, ready) = (Metrics::new().unwrap(), AtomicBool::new(false));
-        let (end, ended) = oneshot::channel::<()>();
-        let stop = ended.map(drop).boxed().shared();
-        let client = self.client();
-        let scripted = async {
-            script(&metrics, &ready).await;
-            drop(end);
-            Instant::now()
-        };
-        let operator = operate(&client, &options, &metrics, &ready, &stop);
-        let (outcome, stopped_at) = tokio::join!(operator, scripted);
-        let took = stopped_at.elapsed();
-        assert!(took < GRACE, "shutdown took {took:?}, longer than the grace period");
-        outcome
-    }
+/// Runs an operator during `script`, then asserts that it shuts down within the grace period.
+async fn operate_during(
+    api: &FakeApi,
+    arguments: &[&str],
+    script: impl AsyncFnOnce(&Metrics, &AtomicBool),
+) -> Result<(), Error> {
+    let command = ["barnabas-operator", "run", "--identity=a", "--lease-namespace=kafka"];
+    let Command::Run(options) = Cli::parse_from(command.iter().chain(arguments)).command else {
+        panic!()
+    };
+    let (metrics, ready) = (Metrics::new().unwrap(), AtomicBool::new(false));
+    let (end, ended) = oneshot::channel::<()>();
+    let stop = ended.map(drop).boxed().shared();
+    let client = api.client();
+    let scripted = async {
+        script(&metrics, &ready).await;
+        drop(end);
+        Instant::now()
+    };
+    let operator = operate(&client, &options, &metrics, &ready, &stop);
+    let (outcome, stopped_at) = tokio::join!(operator, scripted);
+    let took = stopped_at.elapsed();
+    assert!(took < GRACE, "shutdown took {took:?}, longer than the grace period");
+    outcome
 }
 
 async fn seconds(count: u64) {
@@ -119,97 +47,98 @@ async fn seconds(count: u64) {
 
 #[tokio::test(start_paused = true)]
 async fn stops_controllers_until_lease_is_reacquired() {
-    for outage in [Behavior::Hangs, Behavior::Rejects(503)] {
-        let server = Server::default();
+    for outage in [Fault::Hang, Fault::All(503)] {
+        let api = FakeApi::default();
         let outages = async |metrics: &Metrics, _: &AtomicBool| {
             for _ in 0..2 {
-                server.set(Behavior::Responds);
+                api.set_fault(Fault::None);
                 seconds(9).await;
                 assert_eq!(metrics.leader.get(), 1);
-                assert!(server.requests().iter().any(|path| path.ends_with("/kafkatopics")));
-                server.set(outage);
+                assert!(api.take_requests().iter().any(|it| it.path.ends_with("/kafkatopics")));
+                api.set_fault(outage);
                 seconds(13).await;
                 assert_eq!(metrics.leader.get(), 0);
-                server.requests();
+                api.take_requests();
                 seconds(60).await;
-                let requests = server.requests();
-                let is_lease = |path: &String| path.contains("/leases");
+                let requests = api.take_requests();
                 assert!(
-                    !requests.is_empty() && requests.iter().all(is_lease),
+                    !requests.is_empty() && requests.iter().all(|it| it.kind == "leases"),
                     "{outage:?}: {requests:?}"
                 );
             }
         };
-        server.operate(outages).await.unwrap();
+        operate_during(&api, &[], outages).await.unwrap();
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn longer_lease_outlasts_outage() {
-    let arguments = &["--lease-duration-seconds=60", "--lease-renew-deadline-seconds=50"];
-    let server = Server { arguments, ..Server::default() };
+    let arguments = ["--lease-duration-seconds=60", "--lease-renew-deadline-seconds=50"];
+    let api = FakeApi::default();
     let outage = async |metrics: &Metrics, _: &AtomicBool| {
         seconds(9).await;
-        let lease = server.lease.lock().unwrap().clone().unwrap();
-        assert_eq!(lease["spec"]["leaseDurationSeconds"], 60);
-        server.set(Behavior::Hangs);
+        assert_eq!(lease(&api)["leaseDurationSeconds"], 60);
+        api.set_fault(Fault::Hang);
         seconds(45).await;
         assert_eq!(metrics.leader.get(), 1);
         seconds(6).await;
         assert_eq!(metrics.leader.get(), 0);
     };
-    server.operate(outage).await.unwrap();
+    operate_during(&api, &arguments, outage).await.unwrap();
 }
 
 #[tokio::test(start_paused = true)]
 async fn exits_if_leader_would_outlast_lease() {
-    let server = Server { arguments: &["--lease-duration-seconds=10"], ..Server::default() };
-    let outcome = server.operate(async |_: &Metrics, _: &AtomicBool| seconds(5).await).await;
+    let (api, arguments) = (FakeApi::default(), ["--lease-duration-seconds=10"]);
+    let outcome =
+        operate_during(&api, &arguments, async |_: &Metrics, _: &AtomicBool| seconds(5).await)
+            .await;
     assert!(matches!(outcome, Err(Error::LeaseTimings(_))), "{outcome:?}");
-    assert!(server.requests().is_empty());
+    assert!(api.take_requests().is_empty());
 }
 
 #[tokio::test(start_paused = true)]
 async fn waits_for_api_server_at_startup() {
-    for outage in [Behavior::Hangs, Behavior::Rejects(503)] {
-        let server = Server::default();
-        server.set(outage);
+    for outage in [Fault::Hang, Fault::All(503)] {
+        let api = FakeApi::default();
+        api.set_fault(outage);
         let start = async |metrics: &Metrics, ready: &AtomicBool| {
             seconds(300).await;
             assert!(!ready.load(Ordering::Relaxed));
-            server.set(Behavior::Responds);
+            api.set_fault(Fault::None);
             seconds(15).await;
             assert!(ready.load(Ordering::Relaxed));
             assert_eq!(metrics.leader.get(), 1);
         };
-        server.operate(start).await.unwrap();
-        assert_eq!(server.holder(), Value::Null, "the next operator need not wait");
+        operate_during(&api, &[], start).await.unwrap();
+        assert_eq!(lease(&api)["holderIdentity"], Value::Null, "the next operator need not wait");
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn exits_if_credentials_are_rejected() {
-    let server = Server::default();
-    server.set(Behavior::Rejects(401));
-    let outcome = server.operate(async |_: &Metrics, _: &AtomicBool| seconds(5).await).await;
+    let api = FakeApi::default();
+    api.set_fault(Fault::All(401));
+    let outcome =
+        operate_during(&api, &[], async |_: &Metrics, _: &AtomicBool| seconds(5).await).await;
     assert!(matches!(outcome, Err(Error::Client(_))), "{outcome:?}");
 }
 
 #[tokio::test(start_paused = true)]
 async fn shuts_down_while_waiting_for_lease() {
-    let server = Server::default();
-    let lease = json!({"metadata": {"name": "barnabas-operator"}, "spec": {
+    let api = FakeApi::default();
+    let held = json!({"metadata": {"name": "barnabas-operator"}, "spec": {
         "holderIdentity": "b", "leaseDurationSeconds": 15,
     }});
-    *server.lease.lock().unwrap() = Some(lease);
-    for behavior in [Behavior::Responds, Behavior::Hangs, Behavior::Rejects(503)] {
-        server.set(behavior);
+    api.put("leases", LEASE, held);
+    for fault in [Fault::None, Fault::Hang, Fault::All(503)] {
+        api.set_fault(fault);
         let wait = async |metrics: &Metrics, _: &AtomicBool| {
             seconds(5).await;
             assert_eq!(metrics.leader.get(), 0);
         };
-        server.operate(wait).await.unwrap();
-        assert_eq!(server.holder(), "b");
+        operate_during(&api, &[], wait).await.unwrap();
+        assert_eq!(lease(&api)["holderIdentity"], "b");
     }
 }
 

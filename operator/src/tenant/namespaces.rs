@@ -79,38 +79,32 @@ async fn find(client: &Client, name: &str) -> Option<Option<NamespaceInfo>> {
 
 #[cfg(test)]
 pub(super) mod tests {
-    use kube::Config;
     use serde_json::json;
-    use warp::Filter;
-    use warp::http::StatusCode;
 
     use super::*;
+    use crate::fake::FakeApi;
+    use crate::fake::http::failure;
 
     /// A fake API server with the namespaces `shop` and `dev-shop`. It denies access to `secret`
     /// and `secret-shop`.
-    pub(crate) async fn api_server() -> Client {
-        let all = warp::path::full().map(|path: warp::path::FullPath| {
-            let (code, reply) = match path.as_str().rsplit('/').next() {
+    pub(crate) fn api_server() -> Client {
+        let api = FakeApi::default();
+        api.set_hook(|request| {
+            Some(match request.name.as_deref() {
                 Some(name @ ("shop" | "dev-shop")) => {
                     let labels = json!({"kubernetes.io/metadata.name": name, "team": "shop"});
-                    let metadata = json!({"name": name, "labels": labels});
-                    (200, json!({"apiVersion": "v1", "kind": "Namespace", "metadata": metadata}))
+                    Ok(json!({"metadata": {"name": name, "labels": labels}}))
                 }
-                Some("secret" | "secret-shop") => (403, json!({"status": "Failure", "code": 403})),
-                _ => (404, json!({"status": "Failure", "code": 404, "reason": "NotFound"})),
-            };
-            let code = StatusCode::from_u16(code).unwrap();
-            warp::reply::with_status(warp::reply::json(&reply), code)
+                Some("secret" | "secret-shop") => Err(failure(403, "forbidden")),
+                _ => Err(failure(404, "not found")),
+            })
         });
-        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let address = format!("http://{}", listener.local_addr().unwrap());
-        tokio::spawn(warp::serve(all).incoming(listener).run());
-        Client::try_from(Config::new(address.parse().unwrap())).unwrap()
+        api.client()
     }
 
     #[tokio::test]
     async fn reports_namespace_missing_only_after_lookup() {
-        let (client, mut namespaces) = (api_server().await, Namespaces::default());
+        let (client, mut namespaces) = (api_server(), Namespaces::default());
         let name = "kubernetes.io/metadata.name";
         for (labels, expected) in [
             (json!({name: "shop"}), false),

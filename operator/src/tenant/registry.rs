@@ -457,7 +457,7 @@ mod tests {
 
     #[tokio::test]
     async fn looks_up_colliding_namespace_by_name() {
-        let (client, (tenants, mut writer)) = (api_server().await, Tenants::new());
+        let (client, (tenants, mut writer)) = (api_server(), Tenants::new());
         let prefixes = ["{namespace}.", "dev-{namespace}.", "secret-{namespace}."];
         let tenant = tenant("a", &json!({"topicPrefixes": prefixes}));
         writer.apply_watcher_event(&Event::Apply(Arc::unwrap_or_clone(tenant)));
@@ -475,7 +475,7 @@ mod tests {
 
     #[tokio::test]
     async fn tells_deleted_from_unreadable_namespaces() {
-        let (client, (tenants, mut writer)) = (api_server().await, Tenants::new());
+        let (client, (tenants, mut writer)) = (api_server(), Tenants::new());
         let labels = json!({"kubernetes.io/metadata.name": "shop"});
         let tenant = tenant("a", &json!({"namespaceSelector": {"matchLabels": labels}}));
         writer.apply_watcher_event(&Event::Apply(Arc::unwrap_or_clone(tenant)));
@@ -488,7 +488,7 @@ mod tests {
 
     #[tokio::test]
     async fn selects_namespaces_of_status_after_restart() {
-        let (client, (tenants, mut writer)) = (api_server().await, Tenants::new());
+        let (client, (tenants, mut writer)) = (api_server(), Tenants::new());
         let mut tenant = Arc::unwrap_or_clone(tenant("a", &json!({})));
         tenant.status.get_or_insert_default().namespaces =
             vec![Amounts::default().to_status("shop")];

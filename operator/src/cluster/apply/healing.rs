@@ -39,15 +39,9 @@ pub(super) async fn apply(
 
 #[cfg(test)]
 mod tests {
-    use std::convert::Infallible;
-    use std::sync::mpsc;
-
-    use hyper::{Request, Response};
-    use kube::client::Body;
-    use serde_json::Value;
-
     use super::*;
     use crate::cluster::fixtures::{running, three_node_cluster};
+    use crate::fake::FakeApi;
 
     #[tokio::test]
     async fn deletes_by_uid_and_keeps_the_pod_of_a_replaced_claim() {
@@ -55,22 +49,14 @@ mod tests {
         let mut observed = running(&three_node_cluster());
         observed.claims.get_mut(&claim).unwrap().metadata.uid = Some("claim".into());
         let step = RebuildStep::ReplaceVolume { claim, pod, node: "worker".into() };
-        for (code, expected) in [(200_u16, vec!["claim", "pod"]), (409, vec!["claim"])] {
-            let (sender, uids) = mpsc::channel();
-            let service = tower::service_fn(move |request: Request<Body>| {
-                let sender = sender.clone();
-                async move {
-                    let body = request.into_body().collect_bytes().await.unwrap();
-                    let body: Value = serde_json::from_slice(&body).unwrap();
-                    sender.send(body["preconditions"]["uid"].clone()).unwrap();
-                    let body = json!({"kind": "Status", "code": code}).to_string().into_bytes();
-                    let response = Response::builder().status(code).body(Body::from(body));
-                    Ok::<_, Infallible>(response.unwrap())
-                }
-            });
-            let result = apply(&Client::new(service, "kafka"), "kafka", &step, &observed).await;
-            assert_eq!(result.is_ok(), code == 200);
-            assert_eq!(uids.try_iter().collect::<Vec<_>>(), expected);
+        for (uid, expected) in [("claim", vec!["claim", "pod"]), ("replaced", vec!["claim"])] {
+            let (api, id) = (FakeApi::default(), ("kafka", "data-events-brokers-0"));
+            api.put("persistentvolumeclaims", id, json!({"metadata": {"uid": uid}}));
+            let result = apply(&api.client(), "kafka", &step, &observed).await;
+            assert_eq!(result.is_ok(), uid == "claim");
+            let requests = api.take_requests();
+            let uids = requests.iter().map(|it| it.body["preconditions"]["uid"].clone());
+            assert_eq!(uids.collect::<Vec<_>>(), expected);
         }
     }
 }

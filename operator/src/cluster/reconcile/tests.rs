@@ -1,15 +1,13 @@
 use std::collections::BTreeMap;
-use std::sync::Mutex;
 
 use barnabas_crds::KafkaClusterStatus;
 use barnabas_crds::cluster::{Rack, Role};
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::ByteString;
+use kube::ResourceExt;
 use kube::runtime::controller::Action;
 use rcgen::{BasicConstraints, CertificateParams, IsCa, KeyPair};
 use serde_json::{Value, json};
-use warp::Filter;
-use warp::http::{Method, StatusCode};
 
 use super::super::fixtures::{ID, cluster, defaults, resource, running, three_node_cluster};
 use super::super::status::{StatusInputs, health};
@@ -25,6 +23,8 @@ use crate::cluster::spec::TlsStage;
 use crate::cluster::target::Target;
 use crate::connections::Connections;
 use crate::event::Events;
+use crate::fake::FakeApi;
+use crate::fake::http::{Reply, Request, failure};
 use crate::k8s::rendered::Rendered;
 use crate::metrics::Metrics;
 use crate::pki::{CaSet, Identity};
@@ -63,58 +63,54 @@ fn idle_single_node_causes_no_work() {
     );
 }
 
-/// Recorded API requests: method, path and body.
-type Requests = Arc<Mutex<Vec<(Method, String, Value)>>>;
-
-/// Starts an empty mock API server that handles writes with the given function.
-async fn serve<F>(response: F) -> (Arc<Context>, Requests)
-where
-    F: Fn(&str, &Value) -> (u16, Value) + Clone + Send + Sync + 'static,
-{
-    serve_objects(BTreeMap::new(), response).await
+/// Starts an API server that has only the KafkaCluster. `reply` handles writes, so none is stored.
+fn serve(reply: impl Fn(&Request) -> Reply + Send + 'static) -> (Arc<Context>, FakeApi) {
+    serve_objects(BTreeMap::new(), reply)
 }
 
-/// Like [`serve`], with objects and lists keyed by path suffix.
-async fn serve_objects<F>(objects: BTreeMap<String, Value>, response: F) -> (Arc<Context>, Requests)
-where
-    F: Fn(&str, &Value) -> (u16, Value) + Clone + Send + Sync + 'static,
-{
-    let requests = Requests::default();
-    let log = Arc::clone(&requests);
-    let all = warp::method().and(warp::path::full()).and(warp::body::bytes()).map(
-        move |method: Method, path: warp::path::FullPath, body: bytes::Bytes| {
-            let path = path.as_str().to_owned();
-            let body = serde_json::from_slice(&body).unwrap_or_default();
-            let lists =
-                ["statefulsets", "persistentvolumeclaims", "pods", "services", "networkpolicies"];
-            let found = objects.iter().find(|(end, _)| path.ends_with(end.as_str()));
-            let (code, reply) = match method {
-                Method::GET if found.is_some() => {
-                    let object = found.unwrap().1.clone();
-                    (if object["code"] == 403 { 403 } else { 200 }, object)
-                }
-                Method::GET if path.ends_with("/kafkaclusters/events") => (200, json!(resource())),
-                Method::GET if lists.iter().any(|kind| path.ends_with(kind)) => {
-                    (200, json!({"metadata": {}, "items": []}))
-                }
-                Method::GET => {
-                    (404, json!({"status": "Failure", "code": 404, "reason": "NotFound"}))
-                }
-                _ => response(&path, &body),
-            };
-            log.lock().unwrap().push((method, path, body));
-            let code = StatusCode::from_u16(code).unwrap();
-            warp::reply::with_status(warp::reply::json(&reply), code)
-        },
-    );
-    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let address = format!("http://{}", listener.local_addr().unwrap());
-    tokio::spawn(warp::serve(all).incoming(listener).run());
-    let client = Client::try_from(kube::Config::new(address.parse().unwrap())).unwrap();
+/// Like [`serve`], with objects keyed by `kind/name`.
+fn serve_objects(
+    objects: BTreeMap<String, Value>,
+    reply: impl Fn(&Request) -> Reply + Send + 'static,
+) -> (Arc<Context>, FakeApi) {
+    let api = FakeApi::default();
+    api.put("kafkaclusters", ("kafka", "events"), json!(resource()));
+    for (key, object) in objects {
+        let (kind, name) = key.split_once('/').unwrap();
+        api.put(kind, ("kafka", name), object);
+    }
+    api.set_hook(move |request| (!request.is_read()).then(|| reply(request)));
+    let client = api.client();
     let connections = Arc::new(Connections::new(Box::new(|_| "127.0.0.1:1".to_owned())));
     let sinks = (Events::new(client.clone(), "test"), Metrics::new().unwrap());
     let context = Context::new(Arc::new(SystemIo(client)), connections, defaults(), sinks);
-    (Arc::new(context), requests)
+    (Arc::new(context), api)
+}
+
+/// Reconciles once against [`serve_objects`], and returns the requests.
+async fn requests_of(
+    raw: Arc<KafkaCluster>,
+    objects: BTreeMap<String, Value>,
+    reply: impl Fn(&Request) -> Reply + Send + 'static,
+) -> Vec<Arc<Request>> {
+    let (context, api) = serve_objects(objects, reply);
+    Box::pin(reconcile(raw, context)).await.unwrap();
+    api.take_requests()
+}
+
+/// The bodies of the PATCH requests whose path contains `part`.
+fn patches<'a>(requests: &'a [Arc<Request>], part: &str) -> Vec<&'a Value> {
+    let matching = requests.iter().filter(|it| it.method == "PATCH" && it.path.contains(part));
+    matching.map(|it| &it.body).collect()
+}
+
+fn last_patch<'a>(requests: &'a [Arc<Request>], part: &str) -> &'a Value {
+    patches(requests, part).pop().expect(part)
+}
+
+fn events<'a>(requests: &'a [Arc<Request>], reason: &str) -> Vec<&'a Value> {
+    let all = requests.iter().filter(|it| it.kind == "events").map(|it| &it.body);
+    all.filter(|event| event["reason"] == reason).collect()
 }
 
 /// A resource without a status, as the watch has it.
@@ -124,58 +120,56 @@ fn read() -> Arc<KafkaCluster> {
     Arc::new(raw)
 }
 
-fn failure(code: u16, message: &str) -> (u16, Value) {
-    (code, json!({"status": "Failure", "code": code, "message": message}))
-}
-
 #[tokio::test]
 async fn does_not_overwrite_concurrently_stored_cluster_id() {
-    let (context, requests) = serve(|_, _| failure(409, "the object has been modified")).await;
+    let (context, api) = serve(|_| Err(failure(409, "the object has been modified")));
     assert_eq!(reconcile(read(), context).await.unwrap(), Action::requeue(REQUEUE_WAITING));
-    let requests = requests.lock().unwrap();
-    let writes: Vec<_> = requests.iter().filter(|(method, ..)| method != Method::GET).collect();
-    let [(_, path, body)] = writes.as_slice() else { panic!("{writes:?}") };
+    let requests = api.take_requests();
+    let writes: Vec<_> = requests.iter().filter(|it| !it.is_read()).collect();
+    let [write] = writes.as_slice() else { panic!("{writes:?}") };
+    let Request { path, body, .. } = write.as_ref();
     assert!(path.ends_with("/kafkaclusters/events/status"), "{path}");
     assert_eq!(body["metadata"]["resourceVersion"], "7");
 }
 
 /// Responds to a write with the updated object.
-fn written(path: &str, body: &Value) -> (u16, Value) {
-    if !path.ends_with("/status") {
-        return (200, body.clone());
+fn written(request: &Request) -> Reply {
+    if !request.is_for_status() {
+        return Ok(request.body.clone());
     }
     let mut written = serde_json::to_value(resource()).unwrap();
     written["metadata"]["resourceVersion"] = json!("8");
-    written["status"] = body["status"].clone();
-    (200, written)
+    written["status"] = request.body["status"].clone();
+    Ok(written)
+}
+
+/// Rejects the writes of one kind.
+fn rejecting(kind: &'static str, code: u16, message: &'static str) -> impl Fn(&Request) -> Reply {
+    move |request| if request.kind == kind { Err(failure(code, message)) } else { written(request) }
 }
 
 #[tokio::test]
 async fn reports_admission_denial_with_any_code() {
-    let (context, requests) = serve(|path, body| {
-        if !path.ends_with("/status") {
-            return failure(400, "admission webhook denied the request: no team label");
+    let (context, api) = serve(|request| {
+        if !request.is_for_status() {
+            return Err(failure(400, "admission webhook denied the request: no team label"));
         }
-        written(path, body)
-    })
-    .await;
+        written(request)
+    });
     let next = reconcile(read(), context).await.unwrap();
     assert_eq!(next, Action::requeue(Duration::from_secs(2)));
-    let requests = requests.lock().unwrap();
-    let statuses = requests.iter().filter(|(_, path, _)| path.ends_with("/status"));
-    let statuses: Vec<&Value> = statuses.map(|(_, _, body)| body).collect();
+    let requests = api.take_requests();
+    let statuses = patches(&requests, "/status");
     let [first, last] = statuses.as_slice() else { panic!("{statuses:?}") };
     assert_eq!(first["status"]["clusterId"], last["status"]["clusterId"]);
     assert_eq!(last["metadata"]["resourceVersion"], "8");
     let stalled = &last["status"]["conditions"][1];
     assert_eq!((&stalled["type"], &stalled["reason"]), (&json!("Stalled"), &json!("Refused")));
     assert!(stalled["message"].as_str().unwrap().ends_with("no team label"), "{stalled}");
-    let mut events = requests.iter().filter(|(_, path, _)| path.starts_with("/apis/events"));
-    let is_warning = |event: &Value| event["type"] == "Warning" && event["reason"] == "Refused";
-    assert!(events.any(|(_, _, event)| is_warning(event)), "{requests:?}");
+    assert!(events(&requests, "Refused").iter().any(|it| it["type"] == "Warning"), "{requests:?}");
 }
 
-/// The objects of a running cluster, keyed by path suffix.
+/// The objects of a running cluster, keyed by `kind/name`.
 fn objects(desired: &Target) -> BTreeMap<String, Value> {
     let desired = &Target { admitted: Some(NodeSettings::of(desired)), ..desired.clone() };
     let observed = running(desired);
@@ -183,14 +177,26 @@ fn objects(desired: &Target) -> BTreeMap<String, Value> {
         (format!("{}/{}", it.api.plural, it.name), observed.object(it).unwrap().clone())
     };
     let mut objects: BTreeMap<String, Value> = build(desired).iter().map(object).collect();
-    let lists = [
-        ("statefulsets", json!(observed.stateful_sets.values().collect::<Vec<_>>())),
-        ("persistentvolumeclaims", json!(observed.claims.values().collect::<Vec<_>>())),
-        ("pods", json!(observed.pods.values().collect::<Vec<_>>())),
-    ];
+    for (name, claim) in &observed.claims {
+        objects.insert(format!("persistentvolumeclaims/{name}"), json!(claim));
+    }
+    for (name, mut pod) in observed.pods {
+        pod.labels_mut().insert(labels::CLUSTER.to_owned(), desired.name.clone());
+        objects.insert(format!("pods/{name}"), json!(pod));
+    }
     objects
-        .extend(lists.map(|(kind, all)| (kind.to_owned(), json!({"metadata": {}, "items": all}))));
-    objects
+}
+
+fn with_tls(raw: &mut KafkaCluster) {
+    raw.spec.listeners[0].tls = Some(true);
+}
+
+fn with_own_image(raw: &mut KafkaCluster) {
+    raw.spec.image = Some(crate::BROKER_IMAGE.to_owned());
+}
+
+fn text(text: &str) -> ByteString {
+    ByteString(text.into())
 }
 
 /// A resource whose cluster has its id.
@@ -204,16 +210,13 @@ fn with_cluster_id(edit: impl FnOnce(&mut KafkaCluster)) -> Arc<KafkaCluster> {
 
 #[tokio::test]
 async fn caches_idle_cluster_until_changed() {
-    let (context, requests) = serve_objects(objects(&cluster(|_| {})), written).await;
+    let (context, api) = serve_objects(objects(&cluster(|_| {})), written);
     let raw = with_cluster_id(|_| {});
     let reads = async || {
-        requests.lock().unwrap().clear();
         reconcile(Arc::clone(&raw), Arc::clone(&context)).await.unwrap();
-        let requests = requests.lock().unwrap();
-        let (reads, writes): (Vec<_>, Vec<_>) =
-            requests.iter().partition(|(method, ..)| method == Method::GET);
-        let is_report = |path: &str| path.ends_with("/status") || path.starts_with("/apis/events");
-        assert!(writes.iter().all(|(_, path, _)| is_report(path)), "{writes:?}");
+        let requests = api.take_requests();
+        let (reads, writes): (Vec<_>, Vec<_>) = requests.iter().partition(|it| it.is_read());
+        assert!(writes.iter().all(|it| it.is_for_status() || it.kind == "events"), "{writes:?}");
         reads.len()
     };
     assert_eq!((reads().await, reads().await), (15, 0));
@@ -227,8 +230,8 @@ async fn does_not_cache_managed_fields() {
     let history = json!([{"manager": "kubelet", "operation": "Update"}]);
     let set = objects.get_mut("statefulsets/events-brokers").unwrap();
     set["metadata"]["managedFields"] = history.clone();
-    objects.get_mut("pods").unwrap()["items"][0]["metadata"]["managedFields"] = history;
-    let (context, _) = serve_objects(objects, written).await;
+    objects.get_mut("pods/events-brokers-0").unwrap()["metadata"]["managedFields"] = history;
+    let (context, _) = serve_objects(objects, written);
     let raw = with_cluster_id(|_| {});
     reconcile(Arc::clone(&raw), Arc::clone(&context)).await.unwrap();
     let kept = format!("{:?}", context.cache.get(&key_of(&raw), &raw).unwrap());
@@ -241,12 +244,10 @@ async fn status_lists_brokers_without_rack() {
         raw.spec.rack = Some(Rack { topology_key: "example.com/rakc".to_owned() });
     };
     let mut objects = objects(&cluster(with_rack));
-    let pod = &mut objects.get_mut("pods").unwrap()["items"][0];
+    let pod = objects.get_mut("pods/events-brokers-0").unwrap();
     pod["metadata"]["annotations"] = json!({RACK: NO_RACK});
-    let (context, requests) = serve_objects(objects, written).await;
-    reconcile(with_cluster_id(with_rack), context).await.unwrap();
-    let requests = requests.lock().unwrap();
-    let (_, _, body) = requests.iter().rfind(|(_, path, _)| path.ends_with("/status")).unwrap();
+    let requests = requests_of(with_cluster_id(with_rack), objects, written).await;
+    let body = last_patch(&requests, "/status");
     let message = "brokers 0 have no rack: their Kubernetes nodes have no label example.com/rakc";
     assert!(body["status"].to_string().contains(message), "{body}");
 }
@@ -254,19 +255,11 @@ async fn status_lists_brokers_without_rack() {
 /// Reconciles against an empty API server that rejects one kind. Returns the applied kinds and the
 /// last condition.
 async fn applied_without(rejected: &'static str) -> (Vec<String>, Value) {
-    let (context, requests) = serve(move |path, body| {
-        if path.contains(rejected) {
-            return failure(403, "denied by a policy");
-        }
-        written(path, body)
-    })
-    .await;
-    reconcile(read(), context).await.unwrap();
-    let requests = requests.lock().unwrap();
-    let patches = || requests.iter().filter(|(method, ..)| method == Method::PATCH);
-    let status = patches().rfind(|(_, path, _)| path.ends_with("/status")).unwrap();
-    let conditions = status.2["status"]["conditions"].as_array().unwrap();
-    let kinds = patches().map(|(_, _, body)| body["kind"].as_str().unwrap().to_owned());
+    let requests =
+        requests_of(read(), BTreeMap::new(), rejecting(rejected, 403, "denied by a policy")).await;
+    let conditions = last_patch(&requests, "/status")["status"]["conditions"].as_array().unwrap();
+    let kinds =
+        patches(&requests, "/").into_iter().map(|it| it["kind"].as_str().unwrap().to_owned());
     (kinds.collect(), conditions.last().unwrap().clone())
 }
 
@@ -286,25 +279,18 @@ async fn rejected_object_blocks_only_its_dependents() {
 
 #[tokio::test]
 async fn stops_writing_after_create_conflict() {
-    let (context, requests) = serve(|path, body| {
-        if path.contains("configmaps") {
-            return failure(409, "the object has been modified");
-        }
-        written(path, body)
-    })
-    .await;
+    let (context, api) = serve(rejecting("configmaps", 409, "the object has been modified"));
     let next = reconcile(read(), context).await.unwrap();
     assert_eq!(next, Action::requeue(Duration::from_secs(2)));
-    let requests = requests.lock().unwrap();
-    let patches = requests.iter().filter(|(method, ..)| method == Method::PATCH);
-    let kinds: Vec<&Value> = patches.map(|(_, _, body)| &body["kind"]).collect();
+    let requests = api.take_requests();
+    let kinds: Vec<&Value> = patches(&requests, "/").into_iter().map(|it| &it["kind"]).collect();
     let [.., before_last, last] = kinds.as_slice() else { panic!("{kinds:?}") };
     assert_eq!((*before_last, *last), (&json!("ConfigMap"), &json!("KafkaCluster")));
 }
 
 #[tokio::test]
 async fn writes_certificates_before_pods_and_keys_only_to_secrets() {
-    let (context, requests) = serve(written).await;
+    let (context, api) = serve(written);
     let raw = with_cluster_id(|raw| {
         raw.spec.listeners[0].tls = Some(true);
         let status = raw.status.get_or_insert_default();
@@ -312,37 +298,30 @@ async fn writes_certificates_before_pods_and_keys_only_to_secrets() {
     });
     reconcile(raw, Arc::clone(&context)).await.unwrap();
     assert!(context.admins.connections().trust(&key_of(&resource())).is_some());
-    let requests = requests.lock().unwrap();
-    let patches: Vec<_> = requests.iter().filter(|(method, ..)| method == Method::PATCH).collect();
-    let first = |kind: &str| patches.iter().position(|(_, _, body)| body["kind"] == kind);
+    let requests = api.take_requests();
+    let all = patches(&requests, "/");
+    let first = |kind: &str| all.iter().position(|body| body["kind"] == kind);
     assert!(first("Secret").unwrap() < first("StatefulSet").unwrap());
-    let (_, _, patch) = patches.last().unwrap();
+    let patch = all.last().unwrap();
     let expires = patch["status"]["certificateExpires"].as_str().unwrap();
     assert!(expires.ends_with("T00:00:00Z"), "{expires}");
-    let mut reasons = requests.iter().map(|(_, _, body)| &body["reason"]);
-    assert!(reasons.any(|reason| reason == "CertificateReplaced"), "{requests:?}");
+    assert!(!events(&requests, "CertificateReplaced").is_empty(), "{requests:?}");
     let metric = "expiration_timestamp_seconds{cluster=\"events\",namespace=\"kafka\"} ";
     assert!(context.metrics.text().contains(metric), "{}", context.metrics.text());
-    let others = patches.iter().filter(|(_, _, body)| body["kind"] != "Secret");
-    for (_, path, body) in others {
-        assert!(!body.to_string().contains("PRIVATE"), "{path}");
+    for body in all.iter().filter(|body| body["kind"] != "Secret") {
+        assert!(!body.to_string().contains("PRIVATE"), "{}", body["kind"]);
     }
 }
 
 /// Returns the last written status and pod template.
-fn status_and_template(requests: &Requests) -> (String, String) {
-    let requests = requests.lock().unwrap();
-    let patches = || requests.iter().filter(|(method, ..)| method == Method::PATCH);
-    let (_, _, set) = patches().rfind(|(_, path, _)| path.contains("/statefulsets/")).unwrap();
-    let (_, _, patch) = patches().rfind(|(_, path, _)| path.ends_with("/status")).unwrap();
+fn status_and_template(requests: &[Arc<Request>]) -> (String, String) {
+    let (set, patch) = (last_patch(requests, "/statefulsets/"), last_patch(requests, "/status"));
     (patch["status"].to_string(), set["spec"]["template"].to_string())
 }
 
 #[tokio::test]
 async fn new_cluster_uses_inter_node_tls() {
-    let (context, requests) = serve(written).await;
-    let ours = |raw: &mut KafkaCluster| raw.spec.image = Some(crate::BROKER_IMAGE.to_owned());
-    reconcile(with_cluster_id(ours), context).await.unwrap();
+    let requests = requests_of(with_cluster_id(with_own_image), BTreeMap::new(), written).await;
     let (status, template) = status_and_template(&requests);
     assert!(template.contains("CONTROLLER:SSL,REPLICATION:SSL,CLIENTS:PLAINTEXT"), "{template}");
     assert!(!template.contains("authorizer") && !template.contains("migration"), "{template}");
@@ -362,11 +341,8 @@ async fn foreign_stateful_set_does_not_revert_tls() {
     theirs["metadata"]["ownerReferences"][0]["uid"] = json!("another");
     let mut objects = objects(&Target { stage: TlsStage::TlsOnly, ..three_node_cluster() });
     objects.insert(name.to_owned(), theirs);
-    let (context, requests) = serve_objects(objects, written).await;
-    reconcile(with_cluster_id(more), context).await.unwrap();
-    let requests = requests.lock().unwrap();
-    let mut patches = requests.iter().filter(|(method, ..)| method == Method::PATCH);
-    assert!(!patches.any(|(_, path, _)| path.contains("/statefulsets/")), "{requests:?}");
+    let requests = requests_of(with_cluster_id(more), objects, written).await;
+    assert!(patches(&requests, "/statefulsets/").is_empty(), "{requests:?}");
 }
 
 #[tokio::test]
@@ -374,10 +350,9 @@ async fn nodes_stay_on_plaintext_without_certificates() {
     let mut objects = objects(&cluster(|_| {}));
     let foreign = json!({"metadata": {"name": "events-tls"}, "data": {}});
     objects.insert("secrets/events-tls".to_owned(), foreign);
-    let (context, requests) = serve_objects(objects, written).await;
-    let ours = |raw: &mut KafkaCluster| raw.spec.image = Some(crate::BROKER_IMAGE.to_owned());
-    reconcile(with_cluster_id(ours), Arc::clone(&context)).await.unwrap();
-    let (status, template) = status_and_template(&requests);
+    let (context, api) = serve_objects(objects, written);
+    reconcile(with_cluster_id(with_own_image), Arc::clone(&context)).await.unwrap();
+    let (status, template) = status_and_template(&api.take_requests());
     assert!(template.contains(crate::BROKER_IMAGE), "{template}");
     assert!(!template.contains("SSL"), "{template}");
     assert!(
@@ -392,15 +367,9 @@ async fn nodes_stay_on_plaintext_without_certificates() {
 
 #[tokio::test]
 async fn rejected_secret_does_not_block_plaintext_cluster() {
-    let (context, requests) = serve_objects(objects(&cluster(|_| {})), |path, body| {
-        if path.contains("/secrets/") {
-            return failure(403, "exceeded quota: secrets");
-        }
-        written(path, body)
-    })
-    .await;
-    let ours = |raw: &mut KafkaCluster| raw.spec.image = Some(crate::BROKER_IMAGE.to_owned());
-    reconcile(with_cluster_id(ours), context).await.unwrap();
+    let quota = rejecting("secrets", 403, "exceeded quota: secrets");
+    let requests =
+        requests_of(with_cluster_id(with_own_image), objects(&cluster(|_| {})), quota).await;
     let (status, template) = status_and_template(&requests);
     assert!(template.contains(crate::BROKER_IMAGE), "{template}");
     assert!(!template.contains("SSL"), "{template}");
@@ -409,28 +378,22 @@ async fn rejected_secret_does_not_block_plaintext_cluster() {
 
 #[tokio::test]
 async fn terminating_namespace_is_not_a_certificate_error() {
-    let (context, requests) = serve(|path, body| {
-        if path.ends_with("/status") {
-            return written(path, body);
+    let (context, api) = serve(|request| {
+        if request.is_for_status() {
+            return written(request);
         }
-        let (code, mut response) = failure(403, "it is being terminated");
+        let mut response = failure(403, "it is being terminated");
         response["details"] = json!({"causes": [{"reason": "NamespaceTerminating"}]});
-        (code, response)
-    })
-    .await;
-    let with_tls = |raw: &mut KafkaCluster| raw.spec.listeners[0].tls = Some(true);
+        Err(response)
+    });
     reconcile(with_cluster_id(with_tls), context).await.unwrap();
-    let requests = requests.lock().unwrap();
-    assert!(requests.iter().any(|(_, path, _)| path.contains("/secrets/")));
-    assert!(
-        !requests.iter().any(|(_, _, body)| body.to_string().contains("Stalled")),
-        "{requests:?}"
-    );
+    let requests = api.take_requests();
+    assert!(requests.iter().any(|it| it.kind == "secrets"));
+    assert!(!requests.iter().any(|it| it.body.to_string().contains("Stalled")), "{requests:?}");
 }
 
 #[tokio::test]
 async fn corrupt_ca_secret_does_not_block_running_nodes() {
-    let with_tls = |raw: &mut KafkaCluster| raw.spec.listeners[0].tls = Some(true);
     let desired = Target { stage: TlsStage::TlsOnly, ..cluster(with_tls) };
     let mut objects = objects(&desired);
     let key = "-----BEGIN PRIVATE KEY-----\n-----END PRIVATE KEY-----\n";
@@ -440,12 +403,10 @@ async fn corrupt_ca_secret_does_not_block_running_nodes() {
     });
     objects.insert("secrets/events-authorities".to_owned(), corrupt);
     objects.remove("services/events-bootstrap").unwrap();
-    let (context, requests) = serve_objects(objects, written).await;
-    reconcile(with_cluster_id(with_tls), context).await.unwrap();
-    let requests = requests.lock().unwrap();
-    let patches: Vec<_> = requests.iter().filter(|(method, ..)| method == Method::PATCH).collect();
-    assert!(patches.iter().any(|(_, _, body)| body["kind"] == "Service"), "{patches:?}");
-    let (_, _, patch) = patches.last().unwrap();
+    let requests = requests_of(with_cluster_id(with_tls), objects, written).await;
+    let all = patches(&requests, "/");
+    assert!(all.iter().any(|body| body["kind"] == "Service"), "{all:?}");
+    let patch = all.last().unwrap();
     assert!(
         patch["status"].to_string().contains("Secret events-authorities is corrupt"),
         "{patch}"
@@ -461,13 +422,12 @@ async fn issues_new_certificates_for_recreated_cluster() {
             raw.metadata.uid = Some(uid.to_owned());
         });
         let objects = [("kafkaclusters/events".to_owned(), json!(*raw))].into();
-        let (context, requests) = serve_objects(objects, written).await;
+        let (context, api) = serve_objects(objects, written);
         let context = Arc::new(Context { certificates, ..Arc::into_inner(context).unwrap() });
         reconcile(raw, Arc::clone(&context)).await.unwrap();
         certificates = Arc::into_inner(context).unwrap().certificates;
-        let requests = requests.lock().unwrap();
-        let mut patches = requests.iter().filter(|(method, ..)| method == Method::PATCH);
-        assert!(patches.any(|(_, path, _)| path.ends_with("/secrets/events-tls")), "{uid}");
+        let requests = api.take_requests();
+        assert!(!patches(&requests, "/secrets/events-tls").is_empty(), "{uid}");
     }
 }
 
@@ -485,7 +445,6 @@ fn custom_certificate(at: i64) -> (Identity, BTreeMap<String, Value>) {
     company.renew("company", at).unwrap();
     let hosts = ["events-bootstrap.kafka.svc", "*.events-brokers.kafka.svc"].map(str::to_owned);
     let own = company.issue("kafka", &hosts, at).unwrap();
-    let text = |text: &str| ByteString(text.into());
     let data = json!({
         "tls.crt": text(&own.certificate),
         "tls.key": text(own.key.reveal()),
@@ -497,16 +456,13 @@ fn custom_certificate(at: i64) -> (Identity, BTreeMap<String, Value>) {
 
 #[tokio::test]
 async fn listener_does_not_wait_for_custom_certificate() {
-    let (context, requests) = serve(written).await;
-    reconcile(with_certificate(), context).await.unwrap();
-    let requests = requests.lock().unwrap();
-    let patches: Vec<_> = requests.iter().filter(|(method, ..)| method == Method::PATCH).collect();
-    let is_node_secret = |path: &str| path.ends_with("/secrets/events-tls");
-    let (_, _, secret) = patches.iter().find(|(_, path, _)| is_node_secret(path)).unwrap();
+    let requests = requests_of(with_certificate(), BTreeMap::new(), written).await;
+    let all = patches(&requests, "/");
+    let secret = patches(&requests, "/secrets/events-tls")[0];
     assert!(secret["data"]["node.pem"].is_string());
     assert_eq!(secret["data"]["listener-clients.pem"], secret["data"]["node.pem"]);
-    assert!(patches.iter().any(|(_, _, body)| body["kind"] == "StatefulSet"));
-    let status = patches.last().unwrap().2["status"].to_string();
+    assert!(all.iter().any(|body| body["kind"] == "StatefulSet"));
+    let status = all.last().unwrap()["status"].to_string();
     let why = "Secret web (certificate of listener clients) does not exist";
     assert!(status.contains(why), "{status}");
 }
@@ -519,16 +475,14 @@ async fn keeps_and_reports_previous_client_secret_if_new_one_is_invalid() {
         let data = json!({"secret": ByteString(value.into())});
         objects
             .insert("secrets/web".to_owned(), json!({"metadata": {"name": "web"}, "data": data}));
-        let (context, requests) = serve_objects(objects.clone(), written).await;
-        reconcile(Arc::clone(&raw), context).await.unwrap();
-        let requests = requests.lock().unwrap();
-        for (_, _, body) in requests.iter().filter(|it| it.2["kind"] == "Secret") {
+        let requests = requests_of(Arc::clone(&raw), objects.clone(), written).await;
+        for body in patches(&requests, "/secrets/") {
             let name = body["metadata"]["name"].as_str().unwrap();
             objects.insert(format!("secrets/{name}"), body.clone());
         }
         let entries = objects["secrets/events-tls"]["data"].as_object().unwrap();
         assert!(entries.values().any(|it| *it == json!(ByteString("valid".into()))));
-        let (_, _, status) = requests.iter().rfind(|it| it.1.ends_with("/status")).unwrap();
+        let status = last_patch(&requests, "/status");
         assert_eq!(status.to_string().contains("use the previous value"), is_reported, "{status}");
     }
 }
@@ -549,8 +503,7 @@ async fn missing_secret_withholds_only_what_needs_it() {
             let authentication = raw.spec.listeners[1].authentication.as_mut().unwrap();
             authentication.oauth.as_mut().unwrap().ca_secret_name = ca.map(str::to_owned);
         });
-        let (context, requests) = serve(written).await;
-        reconcile(raw, context).await.unwrap();
+        let requests = requests_of(raw, BTreeMap::new(), written).await;
         let (status, template) = status_and_template(&requests);
         assert!(status.contains(cause), "{status}");
         assert!(template.contains("SCRAM://") && !template.contains("console.oidc"), "{template}");
@@ -564,11 +517,9 @@ async fn pinned_image_gets_console_only_after_check_passes() {
         raw.spec.console = serde_yaml::from_str(PASSWORDS).unwrap();
         raw.spec.image = Some("broker:0.3.0".to_owned());
     });
-    let (context, first) = serve(written).await;
-    reconcile(Arc::clone(&raw), context).await.unwrap();
-    let created = |kind: &str| {
-        first.lock().unwrap().iter().find(|it| it.2["kind"] == kind).map(|it| it.2.clone())
-    };
+    let first = requests_of(Arc::clone(&raw), BTreeMap::new(), written).await;
+    let created =
+        |kind: &str| first.iter().map(|it| &it.body).find(|it| it["kind"] == kind).cloned();
     assert!(created("StatefulSet").is_none());
     for code in [0, 2] {
         let mut pod = created("Pod").unwrap();
@@ -578,8 +529,7 @@ async fn pinned_image_gets_console_only_after_check_passes() {
             ("pods/events-image-check".to_owned(), pod),
             ("serviceaccounts/events-broker".to_owned(), created("ServiceAccount").unwrap()),
         ]);
-        let (context, requests) = serve_objects(objects, written).await;
-        reconcile(Arc::clone(&raw), context).await.unwrap();
+        let requests = requests_of(Arc::clone(&raw), objects, written).await;
         let (status, template) = status_and_template(&requests);
         assert_eq!(template.contains("console.listener"), code == 0, "{template}");
         assert_eq!(status.contains("or remove spec.console"), code != 0, "{status}");
@@ -589,10 +539,8 @@ async fn pinned_image_gets_console_only_after_check_passes() {
 #[tokio::test]
 async fn status_reports_custom_certificate_expiry() {
     let (own, objects) = custom_certificate(Timestamp::now().as_second());
-    let (context, requests) = serve_objects(objects, written).await;
-    reconcile(with_certificate(), context).await.unwrap();
-    let requests = requests.lock().unwrap();
-    let (_, _, patch) = requests.iter().rfind(|(_, path, _)| path.ends_with("/status")).unwrap();
+    let requests = requests_of(with_certificate(), objects, written).await;
+    let patch = last_patch(&requests, "/status");
     let expires = own.expires().unwrap().to_string();
     assert_eq!(patch["status"]["listeners"][0]["certificateExpires"], expires, "{patch}");
 }
@@ -602,17 +550,13 @@ async fn reports_expiring_certificate_once() {
     let (now, year) = (Timestamp::now().as_second(), 365 * 24 * 60 * 60);
     // The certificate expires in five days.
     let (_, objects) = custom_certificate(now - year + 5 * 24 * 60 * 60);
-    let (context, requests) = serve_objects(objects, written).await;
+    let (context, api) = serve_objects(objects, written);
     let raw = with_certificate();
     for _ in 0..2 {
         reconcile(Arc::clone(&raw), Arc::clone(&context)).await.unwrap();
     }
-    let requests = requests.lock().unwrap();
-    let events: Vec<&Value> = requests
-        .iter()
-        .map(|(_, _, body)| body)
-        .filter(|body| body["reason"] == "CertificateExpires")
-        .collect();
+    let requests = api.take_requests();
+    let events = events(&requests, "CertificateExpires");
     let [event] = events.as_slice() else { panic!("{events:?}") };
     assert!(event["note"].as_str().unwrap().contains("by listener: clients "), "{event}");
 }
@@ -620,7 +564,6 @@ async fn reports_expiring_certificate_once() {
 /// A cluster's CA Secret, annotated for replacement.
 fn cas_to_replace(desired: &Target) -> (String, Value) {
     let now = Timestamp::now().as_second();
-    let text = |text: &str| ByteString(text.into());
     let mut data = BTreeMap::new();
     for name in ["nodes", "clients"] {
         let mut cas = CaSet::default();
@@ -637,28 +580,22 @@ fn cas_to_replace(desired: &Target) -> (String, Value) {
 
 #[tokio::test]
 async fn reports_ca_rollover_deadline() {
-    let with_tls = |raw: &mut KafkaCluster| raw.spec.listeners[0].tls = Some(true);
     let desired = Target { stage: TlsStage::TlsOnly, ..cluster(with_tls) };
     let mut objects = objects(&desired);
     objects.extend([cas_to_replace(&desired)]);
-    let (context, requests) = serve_objects(objects, written).await;
+    let (context, api) = serve_objects(objects, written);
     reconcile(with_cluster_id(with_tls), Arc::clone(&context)).await.unwrap();
-    let requests = requests.lock().unwrap();
-    let last = |end: &str| {
-        let found = requests.iter().rfind(|(how, at, _)| how == Method::PATCH && at.ends_with(end));
-        found.unwrap().2.clone()
-    };
-    let cas = last("/secrets/events-authorities");
+    let requests = api.take_requests();
+    let cas = last_patch(&requests, "/secrets/events-authorities");
     let annotation = cas["metadata"]["annotations"]["kafka.barnabas.dev/replace"].as_str();
     let (_, since) = annotation.unwrap().split_once(" since ").unwrap();
     let signs = since.parse::<Timestamp>().unwrap() + SignedDuration::from_hours(14 * 24);
     let expected = format!("need the new ca.crt before {}, when", &signs.to_string()[..10]);
-    let renewal = requests.iter().find(|(_, _, body)| body["reason"] == "AuthorityRenewed");
-    let (_, _, event) = renewal.unwrap();
+    let event = events(&requests, "AuthorityRenewed")[0];
     assert_eq!(event["type"], "Warning");
     assert!(event["note"].as_str().unwrap().contains(&expected), "{event}");
     // An Event is gone after an hour.
-    let ready = &last("/status")["status"]["conditions"][0];
+    let ready = &last_patch(&requests, "/status")["status"]["conditions"][0];
     assert_eq!((&ready["type"], &ready["status"]), (&json!("Ready"), &json!("True")));
     assert!(ready["message"].as_str().unwrap().contains(&expected), "{ready}");
     let metrics = context.metrics.text();
@@ -670,16 +607,9 @@ async fn reports_ca_rollover_deadline() {
 
 #[tokio::test]
 async fn annotation_triggers_ca_replacement() {
-    let with_tls = |raw: &mut KafkaCluster| raw.spec.listeners[0].tls = Some(true);
     let objects = BTreeMap::from([cas_to_replace(&cluster(with_tls))]);
-    let (context, requests) = serve_objects(objects, written).await;
-    reconcile(with_cluster_id(with_tls), context).await.unwrap();
-    let requests = requests.lock().unwrap();
-    let written = |end: &str| {
-        let found =
-            requests.iter().find(|(how, path, _)| how == Method::PATCH && path.ends_with(end));
-        found.unwrap().2.clone()
-    };
+    let requests = requests_of(with_cluster_id(with_tls), objects, written).await;
+    let written = |part: &str| patches(&requests, part)[0];
     let cas = written("/secrets/events-authorities");
     let annotation = &cas["metadata"]["annotations"]["kafka.barnabas.dev/replace"];
     let annotation = annotation.as_str().unwrap();
@@ -698,27 +628,21 @@ async fn certificates_chain_to_custom_ca() {
     let mut params = CertificateParams::default();
     params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     let company = params.self_signed(&key).unwrap().pem();
-    let text = |text: &str| ByteString(text.into());
     let data = json!({"tls.crt": text(&company), "tls.key": text(&key.serialize_pem())});
     let secret = json!({"metadata": {"name": "company"}, "data": data});
     let there = BTreeMap::from([("secrets/company".to_owned(), secret)]);
     for (objects, is_there) in [(there, true), (BTreeMap::new(), false)] {
-        let (context, requests) = serve_objects(objects, written).await;
+        let (context, api) = serve_objects(objects, written);
         let raw = with_cluster_id(|raw| {
             raw.spec.listeners[0].tls = Some(true);
             raw.spec.authority = Some("company".to_owned());
         });
         reconcile(raw, context).await.unwrap();
-        let requests = requests.lock().unwrap();
-        let last = |end: &str| {
-            let found =
-                requests.iter().rfind(|(how, path, _)| how == Method::PATCH && path.ends_with(end));
-            found.unwrap().2.clone()
-        };
-        let served = last("/secrets/events-tls")["data"]["node.pem"].clone();
+        let requests = api.take_requests();
+        let served = last_patch(&requests, "/secrets/events-tls")["data"]["node.pem"].clone();
         let served: ByteString = serde_json::from_value(served).unwrap();
         assert_eq!(String::from_utf8(served.0).unwrap().ends_with(&company), is_there);
-        let status = last("/status")["status"].clone();
+        let status = last_patch(&requests, "/status")["status"].clone();
         let expires = &status["listeners"][0]["certificateExpires"];
         assert_eq!(expires.as_str(), is_there.then_some("4096-01-01T00:00:00Z"), "{status}");
         let why = "Secret company (cluster CA) does not exist: create it";
@@ -728,24 +652,21 @@ async fn certificates_chain_to_custom_ca() {
 
 #[tokio::test]
 async fn omits_status_fields_unknown_to_older_crd() {
-    let (context, requests) = serve(|path, body| {
-        let status = &body["status"];
-        if path.ends_with("/status") && status["listeners"][0].get("openTo").is_some() {
-            return failure(
+    let (context, api) = serve(|request| {
+        let status = &request.body["status"];
+        if request.is_for_status() && status["listeners"][0].get("openTo").is_some() {
+            return Err(failure(
                 500,
                 "failed to create typed patch object (kafka/events; kafka.barnabas.dev/v1alpha1, \
                  Kind=KafkaCluster): errors:\n  .status.certificateExpires: field not declared in \
                  schema\n  .status.listeners[0].openTo: field not declared in schema",
-            );
+            ));
         }
-        written(path, body)
-    })
-    .await;
-    let with_tls = |raw: &mut KafkaCluster| raw.spec.listeners[0].tls = Some(true);
+        written(request)
+    });
     reconcile(with_cluster_id(with_tls), context).await.unwrap();
-    let requests = requests.lock().unwrap();
-    let request = requests.iter().rfind(|(_, path, _)| path.ends_with("/status")).unwrap();
-    let status = &request.2["status"];
+    let requests = api.take_requests();
+    let status = &last_patch(&requests, "/status")["status"];
     assert_eq!(status["listeners"][0]["name"], "clients", "{status}");
     assert_eq!(status["listeners"][0].get("openTo"), None);
     assert_eq!(status.get("certificateExpires"), None);

@@ -1,10 +1,8 @@
-use std::convert::Infallible;
-
-use hyper::{Request, Response};
-use kube::client::Body;
 use serde_json::{Value, json};
 
 use super::*;
+use crate::fake::FakeApi;
+use crate::fake::http::failure;
 
 fn claim() -> PersistentVolumeClaim {
     let metadata = json!({"uid": "claim", "annotations": {SELECTED_NODE: "worker"}});
@@ -34,30 +32,26 @@ fn only_volumes_of_a_single_node_qualify() {
     assert_eq!(node_requirement(&volume("other", &[on("a")]), &claim()), None);
 }
 
-/// Requests whose URI contains `pattern` get this status code, and a Node if it is 200.
-async fn check(pattern: &'static str, code: u16) -> kube::Result<Option<String>> {
-    let service = tower::service_fn(move |request: Request<Body>| async move {
-        let uri = request.uri().to_string();
-        assert!(!uri.contains("resourceVersion"), "a cached list may be stale");
-        let (code, body) = match code {
-            200 if uri.contains(pattern) => {
-                (200, json!({"metadata": {}, "items": [{"metadata": {}}]}))
-            }
-            _ if uri.contains(pattern) => (code, json!({"status": "Failure", "code": code})),
-            _ if uri.contains("/nodes") => (200, json!({"metadata": {}, "items": []})),
-            _ => (200, json!(volume("claim", &[term(HOSTNAME, "In", &["host"])]))),
-        };
-        let body = Body::from(body.to_string().into_bytes());
-        Ok::<_, Infallible>(Response::builder().status(code).body(body).unwrap())
-    });
-    deleted_node(&Client::new(service, "kafka"), &claim()).await
+/// Checks a volume on the Node `host`.
+async fn check(api: &FakeApi) -> kube::Result<Option<String>> {
+    let volume = volume("claim", &[term(HOSTNAME, "In", &["host"])]);
+    api.put("persistentvolumes", ("", "pv"), json!(volume));
+    let result = deleted_node(&api.client(), &claim()).await;
+    for request in api.take_requests() {
+        assert!(!request.query.contains("resourceVersion"), "a cached list may be stale");
+    }
+    result
 }
 
 #[tokio::test]
 async fn node_is_deleted_only_if_no_name_or_label_matches() {
-    assert_eq!(check("nothing", 200).await.unwrap().as_deref(), Some("host"));
-    for existing in ["metadata.name%3Dhost", "metadata.name%3Dworker", "hostname%3Dhost"] {
-        assert_eq!(check(existing, 200).await.unwrap(), None, "{existing}");
+    let api = FakeApi::default();
+    assert_eq!(check(&api).await.unwrap().as_deref(), Some("host"));
+    for (name, hostname) in [("host", "other"), ("worker", "other"), ("other", "host")] {
+        let node = json!({"metadata": {"name": name, "labels": {HOSTNAME: hostname}}});
+        api.put("nodes", ("", name), node);
+        assert_eq!(check(&api).await.unwrap(), None, "{name}");
+        api.remove("nodes", ("", name));
     }
 }
 
@@ -65,7 +59,12 @@ async fn node_is_deleted_only_if_no_name_or_label_matches() {
 async fn errors_are_no_proof_of_deletion() {
     for request in ["persistentvolumes", "fieldSelector", "labelSelector"] {
         for code in [403, 404, 500] {
-            assert!(check(request, code).await.is_err(), "{request} {code}");
+            let api = FakeApi::default();
+            api.set_hook(move |it| {
+                let fails = it.kind == request || it.parameter(request).is_some();
+                fails.then(|| Err(failure(code, "injected")))
+            });
+            assert!(check(&api).await.is_err(), "{request} {code}");
         }
     }
 }
