@@ -2,6 +2,7 @@
 
 mod api;
 pub(crate) mod broker;
+pub(crate) mod context;
 pub(crate) mod http;
 mod kafka;
 pub(crate) mod store;

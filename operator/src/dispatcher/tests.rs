@@ -1,11 +1,12 @@
 use barnabas_crds::{KafkaCluster, KafkaTopic};
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
-use kube::Config;
 use kube::runtime::reflector::store::Writer;
 use serde_json::json;
 
 use super::*;
+use crate::fake::FakeApi;
+use crate::fake::context::{connections, worker_context};
 
 /// Workers driven by simulated watch events.
 struct Fixture {
@@ -16,21 +17,12 @@ struct Fixture {
 
 impl Fixture {
     fn new() -> Self {
-        let client = Client::try_from(Config::new("http://127.0.0.1:1".parse().unwrap())).unwrap();
         let (clusters, cluster_writer) = reflector::store();
         let (members, topic_writer) = reflector::store();
-        let metrics = Metrics::new().unwrap();
-        let count = metrics.topics.clone();
-        let context = Arc::new(WorkerContext {
-            events: Events::new(client.clone(), "test"),
-            metrics,
-            connections: Arc::new(Connections::new(Box::new(|_| "127.0.0.1:1".to_owned()))),
-            tenants: Tenants::new().0,
-            client,
-            members,
-            clusters: clusters.into(),
-        });
-        let workers = Workers::new(context, idle, count);
+        let connections = connections(String::new());
+        let context = worker_context(&FakeApi::default(), members, clusters.into(), connections);
+        let count = context.metrics.topics.clone();
+        let workers = Workers::new(Arc::new(context), idle, count);
         Self { clusters: cluster_writer, topics: topic_writer, workers }
     }
 

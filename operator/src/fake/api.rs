@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use kube::Client;
+use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use super::http::{self, Reply, Request, failure};
@@ -86,6 +87,10 @@ impl FakeApi {
 
     pub(crate) fn list(&self, kind: &str) -> Vec<Value> {
         self.state().namespaces.values().flat_map(|store| store.list(kind)).cloned().collect()
+    }
+
+    pub(crate) fn list_as<K: DeserializeOwned>(&self, kind: &str) -> Vec<K> {
+        self.list(kind).into_iter().map(|it| serde_json::from_value(it).unwrap()).collect()
     }
 
     pub(crate) fn get(&self, kind: &str, id: Id<'_>) -> Option<Value> {

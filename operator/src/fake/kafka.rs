@@ -65,6 +65,8 @@ pub(crate) struct State {
     pub is_open: bool,
     /// The number of requests left before the broker closes every connection.
     pub fails_after: Option<usize>,
+    /// Called for each request that gets a response.
+    pub on_request: Option<Box<dyn Fn(ApiKey) + Send>>,
 }
 
 /// Clones share the state.
@@ -86,6 +88,9 @@ impl FakeBroker for FakeKafka {
         let mut state = self.state();
         if let Some(left) = &mut state.fails_after {
             *left = left.checked_sub(1)?;
+        }
+        if let Some(on_request) = &state.on_request {
+            on_request(call.key());
         }
         Some(match call.key() {
             ApiKey::ApiVersions => call.reply(&state.versions()),

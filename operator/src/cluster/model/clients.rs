@@ -8,8 +8,6 @@ use std::sync::Arc;
 
 use barnabas_crds::condition::{READY, STALLED};
 use k8s_openapi::api::core::v1::Secret;
-use kube::runtime::reflector::{self, Store};
-use kube::runtime::watcher::Event;
 use serde_json::{Value, from_value, json};
 
 use self::brokers::Brokers;
@@ -20,13 +18,11 @@ use super::world::World;
 use crate::cluster::resources::pod::CONFIG;
 use crate::cluster::{fixtures, key_of};
 use crate::connections::Connections;
-use crate::event::Events;
 use crate::failure::ReconcileError;
 use crate::fake::broker::FakeBroker;
+use crate::fake::context::{cache, worker_context};
 use crate::fake::{FakeApi, FakeKafka};
 use crate::managed::{ManagedResource, WorkerContext};
-use crate::metrics::Metrics;
-use crate::tenant::Tenants;
 use crate::topic::TopicReconciler;
 use crate::user::UserReconciler;
 use crate::view::Clusters;
@@ -162,7 +158,7 @@ impl Clients {
         let (cluster, api) = (self.model.typed(), &self.api);
         let key = key_of(&cluster);
         let (connections, runtime) = self.model.process();
-        let clusters = Clusters::new(store([cluster]), Arc::clone(connections));
+        let clusters = Clusters::new(cache([cluster]), Arc::clone(connections));
         runtime.block_on(async {
             let topics = TopicReconciler::new(key.clone(), context(api, &clusters, connections));
             reconcile(topics.with_admin(brokers.admin())).await;
@@ -224,30 +220,13 @@ fn has_proxy(secret: &Secret) -> bool {
     secret.data.as_ref().unwrap().contains_key("rest.proxy.url")
 }
 
-fn store<K>(all: impl IntoIterator<Item = K>) -> Store<K>
-where
-    K: kube::Resource<DynamicType = ()> + Clone + 'static,
-{
-    let (store, mut writer) = reflector::store();
-    all.into_iter().for_each(|it| writer.apply_watcher_event(&Event::Apply(it)));
-    store
-}
-
 fn context<K: ManagedResource>(
     api: &FakeApi,
     clusters: &Clusters,
     connections: &Arc<Connections>,
 ) -> Arc<WorkerContext<K>> {
-    let members = api.list(&K::plural(&())).into_iter().map(|it| from_value(it).unwrap());
-    Arc::new(WorkerContext {
-        client: api.client(),
-        members: store(members),
-        clusters: clusters.clone(),
-        connections: Arc::clone(connections),
-        tenants: Tenants::new().0,
-        events: Events::new(api.client(), "model"),
-        metrics: Metrics::new().unwrap(),
-    })
+    let members = cache(api.list_as(&K::plural(&())));
+    Arc::new(worker_context(api, members, clusters.clone(), Arc::clone(connections)))
 }
 
 async fn reconcile(mut worker: impl Reconciler) {

@@ -14,15 +14,11 @@ use serde_json::{Value, from_value, json};
 use super::{put_secret, resource};
 use crate::cluster::fixtures;
 use crate::cluster::resources::pod;
-use crate::connections::{ClusterTrust, Connections};
-use crate::event::Events;
 use crate::fake::broker::listen;
+use crate::fake::context::{cache, cluster_key, connections, worker_context};
 use crate::fake::{FakeApi, FakeKafka, Fault};
-use crate::key::ClusterKey;
 use crate::link::LinkReconciler;
 use crate::managed::WorkerContext;
-use crate::metrics::Metrics;
-use crate::tenant::Tenants;
 use crate::worker::Reconciler;
 
 const LINKS: &str = "kafkaclusterlinks";
@@ -41,26 +37,14 @@ impl World {
     async fn new() -> Self {
         let (api, kafka) = (FakeApi::default(), FakeKafka::default());
         kafka.state().tenants = Some(Default::default());
-        let address = listen(kafka.clone()).await;
-        let key = ClusterKey { namespace: "kafka".to_owned(), cluster: "events".to_owned() };
-        let connections = Arc::new(Connections::new(Box::new(move |_| address.clone())));
-        connections.set_trust(&key, Some(Arc::new(ClusterTrust::default())));
+        let connections = connections(listen(kafka.clone()).await);
         let (reader, clusters) = reflector::store();
-        let context = WorkerContext {
-            client: api.client(),
-            members: reflector::store().0,
-            clusters: reader.into(),
-            connections,
-            tenants: Tenants::new().0,
-            events: Events::new(api.client(), "test"),
-            metrics: Metrics::new().unwrap(),
-        };
+        let context = Arc::new(worker_context(&api, cache([]), reader.into(), connections));
         let mut link = resource("Mirroring");
         (link.metadata.uid, link.metadata.generation) = (Some("1".to_owned()), Some(1));
         api.put(LINKS, ID, json!(link));
         put_secret(&api, "old", "password", "first");
-        let context = Arc::new(context);
-        let worker = LinkReconciler::new(key, Arc::clone(&context));
+        let worker = LinkReconciler::new(cluster_key(), Arc::clone(&context));
         let mut world = Self { api, kafka, clusters, context, worker };
         world.request(Some(Extensions::Enabled));
         world.start_pod("a", Extensions::Enabled);

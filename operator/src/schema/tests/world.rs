@@ -6,21 +6,17 @@ use std::time::Duration;
 
 use barnabas_crds::{KafkaCluster, KafkaSchema, KafkaTenant};
 use barnabas_registry_client::RegistryClient;
-use futures::FutureExt;
 use jiff::Timestamp;
 use kube::runtime::reflector::{self, store::Writer};
 use kube::runtime::watcher::Event;
 use serde_json::{Value, json};
 
 use super::registry::FakeRegistry;
-use crate::connections::Connections;
-use crate::event::Events;
+use crate::fake::context::{cluster_key, connections, listed_tenants, relist, worker_context};
 use crate::fake::{FakeApi, Id};
-use crate::key::ClusterKey;
 use crate::managed::WorkerContext;
-use crate::metrics::Metrics;
 use crate::schema::reconciler::{CHECK_INTERVAL, SchemaReconciler};
-use crate::tenant::{Tenants, tenant};
+use crate::tenant::tenant;
 use crate::worker::Reconciler;
 
 pub(super) const SCHEMAS: &str = "kafkaschemas";
@@ -38,22 +34,12 @@ pub(super) struct World {
 impl World {
     pub(super) async fn new() -> Self {
         let (api, registry) = (FakeApi::default(), Arc::<FakeRegistry>::default());
-        let client = api.client();
-        let key = ClusterKey { namespace: "kafka".to_owned(), cluster: "events".to_owned() };
-        let connections = Arc::new(Connections::new(Box::new(|_| String::new())));
-        connections.set_trust(&key, Some(Arc::default()));
-        let (tenants, tenant_writer) = Tenants::new();
-        // The controller runs only until it has marked the KafkaTenants as listed.
-        let listed = tenants.grants(&client, &key, BTreeSet::from(["shop".to_owned()])).map(drop);
-        let watched = (Arc::clone(&tenants), Tenants::new().1);
-        Box::pin(crate::tenant::run(client.clone(), &[None], watched, listed)).await.unwrap();
+        let (tenants, tenant_writer) = listed_tenants(&api).await;
         let (clusters, cluster_writer) = reflector::store();
-        let clusters = clusters.into();
         let (members, schema_writer) = reflector::store();
-        let (events, metrics) = (Events::new(client.clone(), "test"), Metrics::new().unwrap());
-        let context =
-            WorkerContext { client, members, clusters, connections, tenants, events, metrics };
-        let mut worker = SchemaReconciler::new(key, Arc::new(context));
+        let context = worker_context(&api, members, clusters.into(), connections(String::new()));
+        let context = Arc::new(WorkerContext { tenants, ..context });
+        let mut worker = SchemaReconciler::new(cluster_key(), context);
         worker.registry = RegistryClient::new(registry.clone(), Duration::from_secs(30));
         let mut cluster = crate::cluster::fixtures::resource();
         cluster.spec.schema_registry = Some(Default::default());
@@ -103,11 +89,7 @@ impl World {
 
     pub(super) async fn resync(&mut self) {
         self.writers.0.apply_watcher_event(&Event::Apply(self.cluster.clone()));
-        let all = self.api.list(SCHEMAS).into_iter();
-        let all = all.map(|it| Event::InitApply(serde_json::from_value(it).unwrap()));
-        for event in [Event::Init].into_iter().chain(all).chain([Event::InitDone]) {
-            self.writers.2.apply_watcher_event(&event);
-        }
+        relist(&mut self.writers.2, self.api.list_as(SCHEMAS));
         let batch = self.worker.next_batch(&mut BTreeSet::new(), true);
         Box::pin(self.worker.reconcile(&batch, true)).await.unwrap();
     }

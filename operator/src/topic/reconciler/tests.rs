@@ -1,40 +1,11 @@
-use std::sync::Mutex;
-
 use barnabas_crds::condition::READY;
 use barnabas_crds::{KafkaCluster, KafkaClusterStatus};
-use kube::runtime::reflector;
-use kube::runtime::watcher::Event;
-use kube::{Client, Config};
 use serde_json::{Value, json};
-use warp::Filter;
 
 use super::*;
 use crate::connections::Connections;
-use crate::event::Events;
 use crate::fake::FakeApi;
-use crate::metrics::Metrics;
-use crate::tenant::Tenants;
-
-/// The bodies of all writes.
-type Written = Arc<Mutex<Vec<Value>>>;
-
-/// A fake API server that accepts every KafkaTopic write.
-async fn api_server() -> (Client, Written) {
-    let written = Written::default();
-    let log = Arc::clone(&written);
-    let all = warp::path::full().and(warp::body::bytes()).map(
-        move |path: warp::path::FullPath, body: bytes::Bytes| {
-            let body: Value = serde_json::from_slice(&body).unwrap();
-            log.lock().unwrap().push(body);
-            let name = path.as_str().rsplit('/').nth(1).unwrap_or_default().to_owned();
-            warp::reply::json(&topic(&name, &json!({})))
-        },
-    );
-    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let address = format!("http://{}", listener.local_addr().unwrap());
-    tokio::spawn(warp::serve(all).incoming(listener).run());
-    (Client::try_from(Config::new(address.parse().unwrap())).unwrap(), written)
-}
+use crate::fake::context::{cache, cluster_key, worker_context};
 
 fn topic(name: &str, status: &Value) -> KafkaTopic {
     serde_json::from_value(json!({
@@ -58,10 +29,10 @@ fn in_sync() -> Value {
 }
 
 /// A reconciler for a serving cluster that the operator cannot reach.
-async fn worker(topics: Vec<KafkaTopic>) -> (TopicReconciler, Written) {
-    let (worker, written) = early_worker(topics).await;
+fn worker(topics: Vec<KafkaTopic>) -> (TopicReconciler, FakeApi) {
+    let (worker, api) = early_worker(topics);
     worker.context.connections.set_trust(&worker.key, Some(Arc::default()));
-    (worker, written)
+    (worker, api)
 }
 
 fn serving_cluster() -> KafkaCluster {
@@ -72,84 +43,72 @@ fn serving_cluster() -> KafkaCluster {
 }
 
 /// Like `worker`, before the cluster's TLS config is loaded.
-async fn early_worker(topics: Vec<KafkaTopic>) -> (TopicReconciler, Written) {
-    let cluster = serving_cluster();
-    let (client, written) = api_server().await;
-    let (clusters, mut cluster_writer) = reflector::store();
-    let (store, mut topic_writer) = reflector::store();
-    let key = ClusterKey { namespace: cluster.namespace().unwrap(), cluster: cluster.name_any() };
-    cluster_writer.apply_watcher_event(&Event::Apply(cluster));
-    for topic in topics {
-        topic_writer.apply_watcher_event(&Event::Apply(topic));
+fn early_worker(topics: Vec<KafkaTopic>) -> (TopicReconciler, FakeApi) {
+    let api = FakeApi::default();
+    for topic in &topics {
+        api.put("kafkatopics", (&topic.namespace().unwrap(), &topic.name_any()), json!(topic));
     }
-    let context = WorkerContext {
-        events: Events::new(client.clone(), "test"),
-        metrics: Metrics::new().unwrap(),
-        connections: Arc::new(Connections::new(Box::new(|_| "127.0.0.1:1".to_owned()))),
-        tenants: Tenants::new().0,
-        client,
-        members: store,
-        clusters: clusters.into(),
-    };
-    (TopicReconciler::new(key, Arc::new(context)), written)
+    let connections = Arc::new(Connections::new(Box::new(|_| "127.0.0.1:1".to_owned())));
+    let clusters = cache([serving_cluster()]).into();
+    let context = worker_context(&api, cache(topics), clusters, connections);
+    (TopicReconciler::new(cluster_key(), Arc::new(context)), api)
+}
+
+fn set_cluster(worker: &mut TopicReconciler, cluster: KafkaCluster) {
+    Arc::get_mut(&mut worker.context).unwrap().clusters = cache([cluster]).into();
 }
 
 /// The `Ready` statuses written by one full resync.
-async fn reported(worker: &mut TopicReconciler, written: &Written) -> Vec<Value> {
+async fn reported(worker: &mut TopicReconciler, api: &FakeApi) -> Vec<Value> {
     let topics = worker.next_batch(&mut BTreeSet::new(), true);
     assert!(matches!(worker.reconcile(&topics, true).await, Err(ReconcileError::Kafka(_))));
-    let written = std::mem::take(&mut *written.lock().unwrap());
-    written.iter().map(|body| body[1]["value"]["conditions"][0]["status"].clone()).collect()
+    let written = api.take_requests();
+    written.iter().map(|it| it.body[1]["value"]["conditions"][0]["status"].clone()).collect()
 }
 
 #[tokio::test(start_paused = true)]
 async fn topics_stay_ready_during_unreachable_grace_period() {
-    let (mut worker, written) =
-        worker(vec![topic("a", &in_sync()), topic("new", &json!({}))]).await;
-    assert_eq!(reported(&mut worker, &written).await, ["False"], "the new one only");
+    let (mut worker, api) = worker(vec![topic("a", &in_sync()), topic("new", &json!({}))]);
+    assert_eq!(reported(&mut worker, &api).await, ["False"], "the new one only");
     tokio::time::advance(UNOBSERVED_MAX / 2).await;
-    assert!(reported(&mut worker, &written).await.is_empty());
+    assert!(reported(&mut worker, &api).await.is_empty());
     tokio::time::advance(UNOBSERVED_MAX / 2).await;
-    assert_eq!(reported(&mut worker, &written).await, ["Unknown"]);
-    assert!(reported(&mut worker, &written).await.is_empty(), "written only once");
+    assert_eq!(reported(&mut worker, &api).await, ["Unknown"]);
+    assert!(reported(&mut worker, &api).await.is_empty(), "written only once");
 }
 
 #[tokio::test(start_paused = true)]
 async fn thousands_of_topics_are_not_written_at_once() {
     let many = (0..REPORTED_MAX * 2 + 1).map(|number| topic(&format!("t{number}"), &in_sync()));
-    let (mut worker, written) = worker(many.collect()).await;
-    assert!(reported(&mut worker, &written).await.is_empty());
+    let (mut worker, api) = worker(many.collect());
+    assert!(reported(&mut worker, &api).await.is_empty());
     tokio::time::advance(UNOBSERVED_MAX).await;
     for expected in [REPORTED_MAX, REPORTED_MAX, 1, 0] {
-        assert_eq!(reported(&mut worker, &written).await.len(), expected);
+        assert_eq!(reported(&mut worker, &api).await.len(), expected);
     }
 }
 
 #[tokio::test]
 async fn reserves_schemas_topic_only_with_registry() {
-    let (mut worker, _) = worker(Vec::new()).await;
+    let (mut worker, _) = worker(Vec::new());
     let [schemas, other] =
         [SCHEMAS_TOPIC, "_other"].map(|it| validate(&Arc::new(topic(it, &in_sync()))));
     assert_eq!(worker.reserved(&schemas).unwrap().stalled.unwrap(), Reason::InternalTopic);
     assert_eq!(worker.reserved(&other), None);
-    let (clusters, mut writer) = reflector::store();
-    writer.apply_watcher_event(&Event::Apply(crate::cluster::fixtures::resource()));
-    Arc::get_mut(&mut worker.context).unwrap().clusters = clusters.into();
+    set_cluster(&mut worker, crate::cluster::fixtures::resource());
     assert_eq!(worker.reserved(&schemas), None);
 }
 
 #[tokio::test]
 async fn creates_no_topic_ahead_of_restore() {
-    let (mut worker, written) = worker(vec![topic("new", &json!({}))]).await;
+    let (mut worker, api) = worker(vec![topic("new", &json!({}))]);
     let mut cluster = serving_cluster();
     cluster.status.as_mut().unwrap().restore = Some(Default::default());
-    let (clusters, mut writer) = reflector::store();
-    writer.apply_watcher_event(&Event::Apply(cluster));
-    Arc::get_mut(&mut worker.context).unwrap().clusters = clusters.into();
+    set_cluster(&mut worker, cluster);
     let topics = worker.next_batch(&mut BTreeSet::new(), true);
     // Succeeds despite unreachable brokers, because no request is sent.
     worker.reconcile(&topics, true).await.unwrap();
-    assert!(written.lock().unwrap()[0].to_string().contains("WaitingForCluster"));
+    assert!(api.take_requests()[0].body.to_string().contains("WaitingForCluster"));
 }
 
 #[tokio::test]
@@ -158,15 +117,10 @@ async fn keeps_topic_for_last_backup_of_terminating_namespace() {
     deleted["spec"]["deletionPolicy"] = json!("Delete");
     deleted["metadata"]["finalizers"] = json!([crate::topic::FINALIZER]);
     deleted["metadata"]["deletionTimestamp"] = json!("2026-11-21T12:00:00Z");
-    let api = FakeApi::default();
-    api.put("kafkatopics", ("kafka", "a"), deleted.clone());
-    let (mut worker, _) = worker(vec![serde_json::from_value(deleted).unwrap()]).await;
+    let (mut worker, api) = worker(vec![serde_json::from_value(deleted).unwrap()]);
     let mut cluster = serving_cluster();
     crate::cluster::fixtures::with_bucket(&mut cluster);
-    let (clusters, mut writer) = reflector::store();
-    writer.apply_watcher_event(&Event::Apply(cluster));
-    let context = Arc::get_mut(&mut worker.context).unwrap();
-    (context.clusters, context.client) = (clusters.into(), api.client());
+    set_cluster(&mut worker, cluster);
     let topics = worker.next_batch(&mut BTreeSet::new(), true);
     assert!(matches!(worker.reconcile(&topics, true).await, Err(ReconcileError::Kafka(_))));
     assert_eq!(api.list("kafkatopics").len(), 1, "the deletion waits for the brokers");
@@ -178,17 +132,17 @@ async fn keeps_topic_for_last_backup_of_terminating_namespace() {
 
 #[tokio::test]
 async fn sends_no_requests_before_tls_config_is_loaded() {
-    let (mut worker, written) = early_worker(vec![topic("a", &in_sync())]).await;
+    let (mut worker, api) = early_worker(vec![topic("a", &in_sync())]);
     let topics = worker.next_batch(&mut BTreeSet::new(), true);
     assert!(matches!(worker.reconcile(&topics, true).await, Err(ReconcileError::TrustNotLoaded)));
-    assert!(written.lock().unwrap().is_empty());
+    assert!(api.take_requests().is_empty());
     worker.context.connections.set_trust(&worker.key, Some(Arc::default()));
     assert!(matches!(worker.reconcile(&topics, true).await, Err(ReconcileError::Kafka(_))));
 }
 
 #[tokio::test]
 async fn paces_resyncs_once_requirements_are_published() {
-    let (worker, _) = worker(Vec::new()).await;
+    let (worker, _) = worker(Vec::new());
     let is_paced = || TopicReconciler::RESYNC.is_paced && !worker.is_resync_urgent();
     assert!(!is_paced());
     worker.publish(Requirements::new(), true);
@@ -199,7 +153,7 @@ async fn paces_resyncs_once_requirements_are_published() {
 async fn ignores_resource_recreated_for_another_cluster() {
     let mut again = topic("a", &json!({}));
     again.metadata.namespace = Some("shop".to_owned());
-    let (mut worker, _) = worker(vec![again, topic("b", &json!({}))]).await;
+    let (mut worker, _) = worker(vec![again, topic("b", &json!({}))]);
     // Both belonged to this cluster when they were queued.
     let name = |namespace: &str, name: &str| (namespace.to_owned(), name.to_owned());
     let mut dirty = BTreeSet::from([name("shop", "a"), name("kafka", "b")]);
@@ -217,7 +171,7 @@ async fn admission_checks_the_reconciled_generation() {
         foreign.spec.cluster_ref.namespace = Some("kafka".to_owned());
         Arc::new(foreign)
     };
-    let (worker, _) = worker(vec![(*foreign(2)).clone(), topic("b", &json!({}))]).await;
+    let (worker, _) = worker(vec![(*foreign(2)).clone(), topic("b", &json!({}))]);
     let checked = |taken: &[Arc<KafkaTopic>]| -> Vec<Option<i64>> {
         let checked = worker.context.cross_namespace(&worker.key, taken.iter());
         checked.iter().map(|topic| topic.metadata.generation).collect()
@@ -235,12 +189,12 @@ async fn cross_namespace_topic_waits_for_its_grant() {
         foreign
     };
     let both = vec![foreign("new", &json!({})), foreign("old", &in_sync())];
-    let (mut worker, written) = worker(both).await;
+    let (mut worker, api) = worker(both);
     let topics = worker.next_batch(&mut BTreeSet::new(), true);
     // Succeeds despite unreachable brokers, because no request is sent.
     worker.reconcile(&topics, true).await.unwrap();
-    let written = written.lock().unwrap();
+    let written = api.take_requests();
     assert_eq!(written.len(), 1, "the old one keeps its status: {written:?}");
-    let conditions = &written[0][1]["value"]["conditions"];
+    let conditions = &written[0].body[1]["value"]["conditions"];
     assert_eq!(conditions[1]["reason"], "WaitingForTenant", "{conditions}");
 }

@@ -21,7 +21,7 @@ use crate::connect::testing::{connect, defaults, grant, names, resource, storage
 use crate::connections::Connections;
 use crate::event::Events;
 use crate::fake::FakeApi;
-use crate::key::ClusterKey;
+use crate::fake::context::cluster_key;
 use crate::metrics::Metrics;
 use crate::tenant::Tenants;
 
@@ -126,11 +126,7 @@ impl World {
     }
 
     fn list<K: DeserializeOwned>(&self, kind: &str) -> Vec<Arc<K>> {
-        self.api
-            .list(kind)
-            .into_iter()
-            .map(|it| Arc::new(serde_json::from_value(it).unwrap()))
-            .collect()
+        self.api.list_as(kind).into_iter().map(Arc::new).collect()
     }
 
     pub(super) fn runtime(&self) -> Runtime {
@@ -154,7 +150,7 @@ impl World {
         let worker = ConnectClient::new(self.worker.clone());
         Runtime {
             connect: Arc::new(connect(&json!({"secrets": self.secrets}))),
-            cluster: ClusterKey { namespace: "kafka".to_owned(), cluster: "events".to_owned() },
+            cluster: cluster_key(),
             cluster_id: Some("target".to_owned()),
             scope: self.scope.clone(),
             storage: storage(),

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::world::{Id, LISTENERS, USERS, World};
 use crate::fake::{Account, Fault};
 
-const HOME: Id = ("kafka", "app");
+pub(super) const HOME: Id = ("kafka", "app");
 pub(super) const TENANT: Id = ("shop", "app");
 
 pub(super) fn reads(topics: &[&str]) -> Value {

@@ -1,25 +1,19 @@
 //! A real worker between a fake API server and a fake broker.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use barnabas_crds::{KafkaCluster, KafkaClusterStatus, KafkaTenant, KafkaUser};
-use futures::FutureExt;
-use kube::Resource;
 use kube::runtime::reflector::{self, store::Writer};
-use kube::runtime::watcher::Event;
 use serde_json::{Value, json};
 
 use super::super::UserReconciler;
-use crate::connections::{ClusterTrust, Connections};
-use crate::event::Events;
 use crate::failure::ReconcileError;
 use crate::fake::broker::listen;
+use crate::fake::context::{cluster_key, connections, listed_tenants, relist, worker_context};
 use crate::fake::{FakeApi, FakeKafka};
-use crate::key::ClusterKey;
 use crate::managed::WorkerContext;
-use crate::metrics::Metrics;
-use crate::tenant::{Tenants, tenant};
+use crate::tenant::tenant;
 use crate::user::FINALIZER;
 use crate::view::Clusters;
 use crate::worker::Reconciler;
@@ -48,36 +42,21 @@ impl World {
     /// A cluster that serves, with the tenants `shop` and `web`.
     pub(super) async fn new() -> Self {
         let (api, kafka) = (FakeApi::default(), FakeKafka::default());
-        let (client, address) = (api.client(), listen(kafka.clone()).await);
-        let key = ClusterKey { namespace: "kafka".to_owned(), cluster: "events".to_owned() };
-        let reach = Arc::new(Connections::new(Box::new(move |_| address.clone())));
-        reach.set_trust(&key, Some(Arc::new(ClusterTrust::default())));
-        let (tenants, tenant_writer) = Tenants::new();
-        // The controller runs only until it has marked the KafkaTenants as listed.
-        let listed = tenants.grants(&client, &key, BTreeSet::from(["shop".to_owned()])).map(drop);
-        let watched = (Arc::clone(&tenants), Tenants::new().1);
-        Box::pin(crate::tenant::run(client.clone(), &[None], watched, listed)).await.unwrap();
+        let connections = connections(listen(kafka.clone()).await);
+        let (tenants, tenant_writer) = listed_tenants(&api).await;
         let (clusters, cluster_writer) = reflector::store();
-        let clusters = Clusters::new(clusters, Arc::clone(&reach));
+        let clusters = Clusters::new(clusters, Arc::clone(&connections));
         tenants.set_clusters(&clusters);
         let (members, user_writer) = reflector::store();
-        let (events, metrics) = (Events::new(client.clone(), "test"), Metrics::new().unwrap());
-        let context = WorkerContext {
-            client,
-            members,
-            clusters,
-            connections: reach,
-            tenants,
-            events,
-            metrics,
-        };
+        let context =
+            WorkerContext { tenants, ..worker_context(&api, members, clusters, connections) };
         let mut world = Self {
             api,
             kafka,
             cluster: None,
             tenants: BTreeMap::from([("shop", json!({})), ("web", json!({}))]),
             unwatched: None,
-            worker: UserReconciler::new(key, Arc::new(context)),
+            worker: UserReconciler::new(cluster_key(), Arc::new(context)),
             writers: (cluster_writer, tenant_writer, user_writer),
             created: 0,
         };
@@ -145,7 +124,7 @@ impl World {
     }
 
     pub(super) fn users(&self) -> Vec<KafkaUser> {
-        self.api.list(USERS).into_iter().map(|it| serde_json::from_value(it).unwrap()).collect()
+        self.api.list_as(USERS)
     }
 
     /// Starts a client hold, and returns whether the worker has ended it.
@@ -183,15 +162,4 @@ impl World {
             self.reconcile(None).await.unwrap();
         }
     }
-}
-
-fn relist<K>(writer: &mut Writer<K>, all: impl IntoIterator<Item = K>)
-where
-    K: Resource<DynamicType = ()> + Clone + 'static,
-{
-    writer.apply_watcher_event(&Event::Init);
-    for object in all {
-        writer.apply_watcher_event(&Event::InitApply(object));
-    }
-    writer.apply_watcher_event(&Event::InitDone);
 }
