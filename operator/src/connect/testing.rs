@@ -18,7 +18,8 @@ pub(super) fn defaults() -> Defaults {
 
 /// A resource in the namespace `shop`, whose spec is `base` with the merge patch `changes`.
 pub(super) fn resource<K: DeserializeOwned>(
-    (kind, name): (&str, &str),
+    kind: &str,
+    name: &str,
     mut base: Value,
     changes: &Value,
 ) -> K {
@@ -31,7 +32,7 @@ pub(super) fn resource<K: DeserializeOwned>(
 
 pub(super) fn connect(changes: &Value) -> KafkaConnect {
     let base = json!({"clusterRef": {"name": "events", "namespace": "kafka"}});
-    resource(("KafkaConnect", "cdc"), base, changes)
+    resource("KafkaConnect", "cdc", base, changes)
 }
 
 /// A grant with Connect, changed by a merge patch for the KafkaTenant's spec.

@@ -95,7 +95,7 @@ impl Clients {
     fn new(model: Model) -> Self {
         let clients = Self { model, api: FakeApi::default(), kafka: FakeKafka::default() };
         let spec = json!({"authentication": {"type": "scram-sha-512"}});
-        clients.api.put(USERS, USER, resource("KafkaUser", USER, spec));
+        clients.api.put(USERS, USER, resource("KafkaUser", USER.1, spec));
         clients
     }
 
@@ -153,7 +153,7 @@ impl Clients {
     /// Creates a topic on all original brokers, and reconciles the user.
     fn run_workers(&mut self) {
         let spec = json!({"partitions": 1, "replicas": BROKERS, "placement": {"pools": ["a"]}});
-        self.api.put(TOPICS, TOPIC, resource("KafkaTopic", TOPIC, spec));
+        self.api.put(TOPICS, TOPIC, resource("KafkaTopic", TOPIC.1, spec));
         let brokers = Brokers::new(&self.model.world().kafka, self.kafka.clone());
         let (cluster, api) = (self.model.typed(), &self.api);
         let key = key_of(&cluster);
@@ -200,9 +200,9 @@ impl Clients {
     }
 }
 
-fn resource(kind: &str, (namespace, name): (&str, &str), mut spec: Value) -> Value {
+fn resource(kind: &str, name: &str, mut spec: Value) -> Value {
     spec["clusterRef"] = json!({"name": fixtures::resource().metadata.name});
-    let metadata = json!({"namespace": namespace, "name": name, "uid": name, "generation": 1});
+    let metadata = json!({"namespace": "kafka", "name": name, "uid": name, "generation": 1});
     let version = "kafka.barnabas.dev/v1alpha1";
     json!({"apiVersion": version, "kind": kind, "metadata": metadata, "spec": spec})
 }

@@ -68,7 +68,8 @@ impl Kafka {
         &mut self,
         id: i32,
         initial_voters: BTreeSet<i32>,
-        (is_broker, joins): (bool, bool),
+        is_broker: bool,
+        joins: bool,
     ) -> bool {
         if self.voters.is_empty() {
             self.voters = initial_voters;

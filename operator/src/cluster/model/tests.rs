@@ -85,7 +85,7 @@ fn holds_old_image_for_tenants_even_if_status_missed_raise() {
 }
 
 /// Repeats an edit, and kills the operator before another write each time. `stride` skips writes.
-fn kill_at_writes(stride: usize, (fields, edit): (&str, &str), finish: impl Fn(&mut Model)) {
+fn kill_at_writes(stride: usize, fields: &str, edit: &str, finish: impl Fn(&mut Model)) {
     let mut start = start(fields);
     start.edit(edit);
     let mut complete = start.fork();
@@ -109,14 +109,15 @@ fn resumes_after_kills(stride: usize) {
         }
     };
     let manual = |replicas| format!("{}, {MANUAL}", pool(replicas));
-    kill_at_writes(stride, (&manual(3), ROLL), approved_once(&[0, 1, 2]));
-    kill_at_writes(stride, (&manual(5), &pool(3)), approved_once(&[]));
+    kill_at_writes(stride, &manual(3), ROLL, approved_once(&[0, 1, 2]));
+    kill_at_writes(stride, &manual(5), &pool(3), approved_once(&[]));
     kill_at_writes(
         stride,
-        (&format!("{}, balancing: {{mode: Auto}}", manual(3)), &pool(4)),
+        &format!("{}, balancing: {{mode: Auto}}", manual(3)),
+        &pool(4),
         approved_once(&[]),
     );
-    kill_at_writes(stride, (&pool(4), &format!("{}, image: 'broker:typo'", pool(3))), |model| {
+    kill_at_writes(stride, &pool(4), &format!("{}, image: 'broker:typo'", pool(3)), |model| {
         model.until("the rollback and the scale-down complete", |it| {
             it.resource()["status"]["rollout"]["phase"] == "RolledBack"
                 && it.world().kafka.brokers.len() == 3

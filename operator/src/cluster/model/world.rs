@@ -286,7 +286,7 @@ impl World {
         if let Some(extensions) = &mut self.kafka.extensions {
             extensions.register(id, pod);
         }
-        let is_ready = self.kafka.start(id, initial, (has_role(labels::BROKER), joins));
+        let is_ready = self.kafka.start(id, initial, has_role(labels::BROKER), joins);
         self.set_status(name, &json!({"running": {"startedAt": started.to_string()}}), is_ready);
     }
 

@@ -14,7 +14,7 @@ fn apply(world: &World, changes: &Value) {
     let login = json!({"type": "plain", "secretName": "db-source", "username": "u"});
     let source = json!({"bootstrapServers": "127.0.0.1:9091", "authentication": login, "tls": {}});
     let spec = json!({"connectRef": {"name": "cdc"}, "source": source, "topics": ["shop.*"]});
-    let mut new = json!(resource::<KafkaMirror>(("KafkaMirror", "old"), spec, changes));
+    let mut new = json!(resource::<KafkaMirror>("KafkaMirror", "old", spec, changes));
     if let Some(mut old) = world.api.get("kafkamirrors", ("shop", "old")) {
         new["metadata"]["generation"] = json!(old["metadata"]["generation"].as_i64().unwrap() + 1);
         new["status"] = old["status"].take();

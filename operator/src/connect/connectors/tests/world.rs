@@ -71,7 +71,7 @@ impl World {
     /// Creates a KafkaConnector, or replaces its spec.
     pub(super) fn apply(&self, name: &str, spec: &Value) {
         let base = json!({"connectRef": {"name": "cdc"}, "class": "a.FileSourceConnector"});
-        let mut new = json!(resource::<KafkaConnector>(("KafkaConnector", name), base, spec));
+        let mut new = json!(resource::<KafkaConnector>("KafkaConnector", name, base, spec));
         if let Some(old) = self.api.get(KIND, ("shop", name)) {
             new["metadata"] = old["metadata"].clone();
             new["metadata"]["generation"] =

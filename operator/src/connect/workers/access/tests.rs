@@ -6,7 +6,7 @@ use crate::connect::testing::{connect, grant, resource, storage};
 
 fn cluster(listeners: &Value) -> ClusterView {
     let spec = json!({"nodePools": [], "listeners": listeners});
-    let cluster: KafkaCluster = resource(("KafkaCluster", "events"), spec, &json!({}));
+    let cluster: KafkaCluster = resource("KafkaCluster", "events", spec, &json!({}));
     cluster.into()
 }
 

@@ -87,14 +87,14 @@ impl World {
             "authentication": {"type": "scram-sha-512"},
         });
         json_patch::merge(&mut spec, overrides);
-        let mut user = self.api.get(USERS, id).unwrap_or_else(|| self.create(id));
+        let mut user = self.api.get(USERS, id).unwrap_or_else(|| self.create(id.0, id.1));
         user["spec"] = spec;
         let generation = user["metadata"]["generation"].as_i64().unwrap_or_default();
         user["metadata"]["generation"] = json!(generation + 1);
         self.api.put(USERS, id, user);
     }
 
-    fn create(&mut self, (namespace, name): Id) -> Value {
+    fn create(&mut self, namespace: &str, name: &str) -> Value {
         self.created += 1;
         let time = format!("2026-11-21T12:{:02}:{:02}Z", self.created / 60, self.created % 60);
         let uid = self.created.to_string();
