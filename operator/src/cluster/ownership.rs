@@ -9,15 +9,19 @@ use super::resources::labels;
 use crate::cluster::spec::Spec;
 use crate::k8s::ownership::{Owner, controller_of};
 
-/// Checks that an object belongs to the cluster.
+/// Returns the metadata of an object that belongs to the cluster.
 ///
 /// # Errors
 ///
-/// Fails if the cluster does not own the object.
-pub(super) fn check_owner(cluster: &Spec, title: &str, live: &Value) -> Result<(), Conflict> {
+/// Fails if the cluster does not own the object, or the metadata cannot be parsed.
+pub(super) fn check_owner(
+    cluster: &Spec,
+    title: &str,
+    live: &Value,
+) -> Result<ObjectMeta, Conflict> {
     let metadata = ObjectMeta::deserialize(&live["metadata"]).unwrap_or_default();
     if is_ours(&metadata, &cluster.name, Some(&cluster.owner.uid)) {
-        return Ok(());
+        return Ok(metadata);
     }
     let owner = controller_of(&metadata).map_or_else(
         || "exists and is not managed by the operator".to_owned(),

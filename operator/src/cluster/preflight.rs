@@ -127,12 +127,11 @@ async fn remove(
     (resource, name): (&ApiResource, &str),
 ) -> kube::Result<()> {
     let live = observed.objects.get(&(resource.kind.clone(), name.to_owned()));
-    let live = live.filter(|live| {
-        check_owner(cluster, name, live).is_ok() && live["metadata"]["deletionTimestamp"].is_null()
-    });
-    let Some(uid) = live.and_then(|live| live["metadata"]["uid"].as_str()) else { return Ok(()) };
+    let owned = live.and_then(|live| check_owner(cluster, name, live).ok());
+    let uid = owned.filter(|it| it.deletion_timestamp.is_none()).and_then(|it| it.uid);
+    let Some(uid) = uid else { return Ok(()) };
     let api = Api::<DynamicObject>::namespaced_with(client.clone(), &cluster.namespace, resource);
-    delete(&api, name, (uid, None), PropagationPolicy::Background).await
+    delete(&api, name, (&uid, None), PropagationPolicy::Background).await
 }
 
 #[cfg(test)]

@@ -3,8 +3,9 @@
 //! After a rejection, every step that does not depend on the rejected one still runs, because it
 //! may fix the cause. Ready nodes are not restarted into a partially applied spec.
 
-use k8s_openapi::api::core::v1::Pod;
+use k8s_openapi::api::core::v1::{Pod, Service};
 use kube::ResourceExt;
+use serde::Deserialize;
 use serde_json::Value;
 
 use crate::cluster::plan::addresses::serves_in_cluster;
@@ -106,10 +107,12 @@ fn is_independent_service(object: &Rendered, cluster: &Spec, observed: &Observed
     let endpoint = endpoints::all(cluster).find(|it| it.name(cluster) == object.name);
     let Some(endpoint) = endpoint.filter(|_| object.api.kind == "Service") else { return false };
     let Some((id, pool)) = endpoint.broker else { return true };
+    let address = |service: &Value| {
+        let spec = Service::deserialize(service).ok()?.spec?;
+        Some((spec.type_, spec.ports?.first()?.port))
+    };
     match observed.object(object) {
-        Some(live) => ["/spec/type", "/spec/ports/0/port"]
-            .iter()
-            .all(|field| live.pointer(field) == object.value.pointer(field)),
+        Some(live) => address(live).is_some_and(|live| Some(live) == address(&object.value)),
         None => {
             // An address from the spec is advertised even if no Service leads to it.
             let is_fixed = endpoint.host().is_some() && endpoint.port().is_some();

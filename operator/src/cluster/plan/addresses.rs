@@ -9,9 +9,9 @@ use std::net::IpAddr;
 
 use barnabas_crds::cluster::{Listener, ListenerType};
 use jiff::SignedDuration;
-use k8s_openapi::api::core::v1::{Node as Host, Pod};
+use k8s_openapi::api::core::v1::{Node as Host, Pod, Service};
 use kube::ResourceExt;
-use serde_json::Value;
+use serde::Deserialize;
 
 use super::roll::Node;
 use super::step::KubeAction;
@@ -41,12 +41,13 @@ fn external_address(
     endpoint: Endpoint<'_>,
     observed: &Observed,
 ) -> Option<(String, u16)> {
-    let service = service(cluster, endpoint, observed);
+    let service = || service(cluster, endpoint, observed);
     let pod = endpoint.broker.and_then(|(id, pool)| observed.pods.get(&pool.pod(id)));
-    let port = endpoint.port().map_or_else(|| node_port(service?), |it| u16::try_from(it).ok())?;
+    let port =
+        endpoint.port().map_or_else(|| node_port(&service()?), |it| u16::try_from(it).ok())?;
     let host = endpoint.host().or_else(|| match endpoint.listener.effective_type() {
         ListenerType::NodePort => host_of(pod?, observed),
-        ListenerType::LoadBalancer => load_balancer_host(endpoint.listener, port, service?, pod),
+        ListenerType::LoadBalancer => load_balancer_host(endpoint.listener, port, &service()?, pod),
         ListenerType::Internal | ListenerType::Sni => None,
     })?;
     Some((host, port))
@@ -61,16 +62,14 @@ pub(crate) fn resolve(
     external_address(cluster, endpoint, observed).map(|(host, port)| join_host_port(&host, port))
 }
 
-fn service<'a>(
-    cluster: &Spec,
-    endpoint: Endpoint<'_>,
-    observed: &'a Observed,
-) -> Option<&'a Value> {
-    observed.objects.get(&("Service".to_owned(), endpoint.name(cluster)))
+/// A Service that cannot be parsed counts as missing, so nothing advertises its address.
+fn service(cluster: &Spec, endpoint: Endpoint<'_>, observed: &Observed) -> Option<Service> {
+    let live = observed.objects.get(&("Service".to_owned(), endpoint.name(cluster)))?;
+    Service::deserialize(live).ok()
 }
 
-fn node_port(service: &Value) -> Option<u16> {
-    u16::try_from(service["spec"]["ports"][0]["nodePort"].as_i64()?).ok()
+fn node_port(service: &Service) -> Option<u16> {
+    u16::try_from(service.spec.as_ref()?.ports.as_ref()?.first()?.node_port?).ok()
 }
 
 /// The address that a broker had before its listener got load balancers.
@@ -95,7 +94,7 @@ fn earlier_address(cluster: &Spec, endpoint: Endpoint<'_>, observed: &Observed) 
     let name = listeners::name_of(listener);
     let peers = || brokers().filter(|it| it.listener.name == listener.name);
     let advertises_node_port = |peer: Endpoint<'_>| {
-        let port = format!(":{}", node_port(service(cluster, peer, observed)?)?);
+        let port = format!(":{}", node_port(&service(cluster, peer, observed)?)?);
         let mut addresses = pod_of(peer)?.annotations().get(ADVERTISED)?.split(',');
         addresses.find(|it| it.starts_with(&format!("{name}://")) && it.ends_with(&port))
     };
@@ -103,7 +102,7 @@ fn earlier_address(cluster: &Spec, endpoint: Endpoint<'_>, observed: &Observed) 
         return Some(Earlier::InCluster);
     }
     peers().find_map(advertises_node_port)?;
-    let port = service(cluster, endpoint, observed).and_then(node_port);
+    let port = service(cluster, endpoint, observed).as_ref().and_then(node_port);
     let host = pod_of(endpoint).and_then(|pod| host_of(pod, observed));
     Some(host.zip(port).map_or(Earlier::InCluster, |(host, port)| Earlier::NodePort { host, port }))
 }
@@ -113,7 +112,7 @@ fn earlier_address(cluster: &Spec, endpoint: Endpoint<'_>, observed: &Observed) 
 fn load_balancer_host(
     listener: &Listener,
     port: u16,
-    service: &Value,
+    service: &Service,
     pod: Option<&Pod>,
 ) -> Option<String> {
     let annotation = pod.and_then(|pod| pod.annotations().get(ADVERTISED));
@@ -126,9 +125,10 @@ fn load_balancer_host(
     advertised.or_else(|| load_balancer_hosts(service).next()).map(str::to_owned)
 }
 
-fn load_balancer_hosts(service: &Value) -> impl Iterator<Item = &str> {
-    let ingress = service["status"]["loadBalancer"]["ingress"].as_array().into_iter().flatten();
-    ingress.filter_map(|it| it["hostname"].as_str().or_else(|| it["ip"].as_str()))
+fn load_balancer_hosts(service: &Service) -> impl Iterator<Item = &str> {
+    let balancer = service.status.as_ref().and_then(|it| it.load_balancer.as_ref());
+    let ingress = balancer.into_iter().flat_map(|it| it.ingress.iter().flatten());
+    ingress.filter_map(|it| it.hostname.as_deref().or(it.ip.as_deref()))
 }
 
 /// The address of the Kubernetes node that a pod runs on.
@@ -297,7 +297,7 @@ pub(crate) fn hosts(cluster: &Spec, observed: &Observed) -> BTreeSet<String> {
 pub(crate) fn is_pending(cluster: &Target, endpoint: Endpoint<'_>, observed: &Observed) -> bool {
     endpoint.listener.effective_type() == ListenerType::LoadBalancer
         && service(cluster, endpoint, observed)
-            .is_none_or(|it| load_balancer_hosts(it).next().is_none())
+            .is_none_or(|it| load_balancer_hosts(&it).next().is_none())
 }
 
 /// Describes the first load balancer that has no address.

@@ -4,7 +4,8 @@
 //! The token enters the pod templates in the same write that starts the brokers, and stays until
 //! the next such start, so it restarts nothing. Its release is recorded in the pools' ConfigMaps.
 
-use k8s_openapi::api::core::v1::PodSpec;
+use k8s_openapi::api::core::v1::{ConfigMap, PodSpec};
+use serde::Deserialize;
 
 use super::config_files::is_same_image;
 use crate::cluster::resources::RELEASED_TOKEN;
@@ -70,7 +71,8 @@ fn current(spec: &Spec, state: &ClusterState) -> Option<ClientHold> {
         variables.filter(|it| it.name == HOLD_VARIABLE).filter_map(|it| it.value.clone()).max()?;
     let is_recorded = |pool: &Pool| {
         let map = state.observed.objects.get(&("ConfigMap".to_owned(), pool.full_name.clone()));
-        map.is_some_and(|it| it["data"][RELEASED_TOKEN] == token)
+        let data = map.and_then(|it| ConfigMap::deserialize(it).ok()?.data);
+        data.is_some_and(|it| it.get(RELEASED_TOKEN) == Some(&token))
     };
     let is_released =
         state.released_hold.as_ref() == Some(&token) || spec.pools.iter().any(is_recorded);

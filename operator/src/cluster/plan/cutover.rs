@@ -1,44 +1,62 @@
 //! Keeps an external address working until the brokers that advertise it restart. No I/O.
 
 use barnabas_crds::cluster::ListenerType;
+use k8s_openapi::api::core::v1::ServiceSpec;
+use k8s_openapi::api::networking::v1::IngressSpec;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::ResourceExt;
-use serde_json::{Value, json};
+use serde::Deserialize;
+use serde_json::Value;
 
 use crate::cluster::resources::endpoints::{Endpoint, LISTENER};
 use crate::cluster::resources::network_policy;
-
 use crate::cluster::resources::pod::{SETTINGS_FINGERPRINT, settings_fingerprint};
 use crate::cluster::state::observed::Observed;
 use crate::cluster::target::Target;
 
-/// Whether a Service or route must stay unchanged. `desired` is `None` for a deletion.
+/// The spec of an object that exposes an endpoint.
+#[derive(Deserialize)]
+#[serde(tag = "kind", content = "spec")]
+enum Exposure {
+    Service(Box<ServiceSpec>),
+    Ingress(Box<IngressSpec>),
+    #[serde(rename = "TLSRoute")]
+    TlsRoute {
+        hostnames: Option<Vec<String>>,
+    },
+}
+
+/// Whether a Service or route must stay unchanged. `desired` is `None` for a deletion. An object
+/// that cannot be parsed never stays, because it may grant access that the spec has removed.
 pub(super) fn is_deferred(
     cluster: &Target,
     observed: &Observed,
+    metadata: &ObjectMeta,
     live: &Value,
     desired: Option<&Value>,
 ) -> bool {
-    let metadata = &live["metadata"];
+    let name = metadata.labels.as_ref().and_then(|labels| labels.get(LISTENER));
     // Removing a listener revokes access, which never waits.
-    let Some(listener) =
-        cluster.listeners.iter().find(|it| metadata["labels"][LISTENER] == it.name)
-    else {
+    let Some(listener) = cluster.listeners.iter().find(|it| Some(&it.name) == name) else {
         return false;
     };
+    let Ok(live) = Exposure::deserialize(live) else { return false };
     // Neither do new source ranges, and an open listener must never be reachable from outside.
-    let ranges = json!(Vec::from_iter(network_policy::ranges(listener)));
-    let is_restricted = live["spec"]["type"] == "LoadBalancer"
-        && ranges != json!([])
-        && ranges != live["spec"]["loadBalancerSourceRanges"];
+    let ranges = Vec::from_iter(network_policy::ranges(listener).cloned());
+    let is_restricted = matches!(&live, Exposure::Service(service) if is_load_balancer(service)
+        && !ranges.is_empty()
+        && service.load_balancer_source_ranges != Some(ranges));
     if is_restricted || listener.authentication.is_none() {
         return false;
     }
-    let cuts_off = match desired {
-        Some(desired) => closes_address(&live["spec"], &desired["spec"]),
-        None if live["kind"] == "Service" => listener.effective_type() == ListenerType::Internal,
+    let cuts_off = match desired.map(Exposure::deserialize) {
+        Some(desired) => desired.is_ok_and(|desired| closes_address(&live, &desired)),
+        None if matches!(live, Exposure::Service(_)) => {
+            listener.effective_type() == ListenerType::Internal
+        }
         None => listener.effective_type() != ListenerType::Sni,
     };
-    let is_for = |broker| metadata["name"] == Endpoint { listener, broker }.name(cluster);
+    let is_for = |broker| metadata.name == Some(Endpoint { listener, broker }.name(cluster));
     cuts_off
         && cluster
             .nodes()
@@ -52,11 +70,25 @@ pub(super) fn is_deferred(
             })
 }
 
-/// Each Service type has the addresses of the one before it.
-fn closes_address(live: &Value, desired: &Value) -> bool {
-    let rank =
-        |spec: &Value| ["NodePort", "LoadBalancer"].iter().position(|it| spec["type"] == *it);
-    rank(desired) < rank(live)
-        || ["/hostnames", "/rules/0/host"].iter().any(|it| live.pointer(it) != desired.pointer(it))
-        || live["type"] == "LoadBalancer" && live["ports"][0]["port"] != desired["ports"][0]["port"]
+fn closes_address(live: &Exposure, desired: &Exposure) -> bool {
+    // Each Service type has the addresses of the one before it.
+    let rank = |service: &ServiceSpec| {
+        ["NodePort", "LoadBalancer"].iter().position(|it| service.type_.as_deref() == Some(it))
+    };
+    let port = |service: &ServiceSpec| Some(service.ports.as_ref()?.first()?.port);
+    let host = |ingress: &IngressSpec| ingress.rules.as_ref()?.first()?.host.clone();
+    match (live, desired) {
+        (Exposure::Service(live), Exposure::Service(desired)) => {
+            rank(desired) < rank(live) || is_load_balancer(live) && port(live) != port(desired)
+        }
+        (Exposure::Ingress(live), Exposure::Ingress(desired)) => host(live) != host(desired),
+        (Exposure::TlsRoute { hostnames }, Exposure::TlsRoute { hostnames: desired }) => {
+            hostnames != desired
+        }
+        _ => false,
+    }
+}
+
+fn is_load_balancer(service: &ServiceSpec) -> bool {
+    service.type_.as_deref() == Some("LoadBalancer")
 }

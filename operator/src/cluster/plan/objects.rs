@@ -57,15 +57,15 @@ pub(crate) fn changes(
             }
             continue;
         };
-        check_owner(cluster, &rendered.title(), live)?;
-        if !live["metadata"]["deletionTimestamp"].is_null() {
+        let metadata = check_owner(cluster, &rendered.title(), live)?;
+        if metadata.deletion_timestamp.is_some() {
             continue;
         }
         match observed.stateful_sets.get(&rendered.name) {
             Some(set) if rendered.api.kind == "StatefulSet" => {
                 actions.extend(stateful_set(cluster, rendered, set, live, observed));
             }
-            _ if is_deferred(cluster, observed, live, Some(&rendered.value)) => {}
+            _ if is_deferred(cluster, observed, &metadata, live, Some(&rendered.value)) => {}
             _ if differs(rendered, live, observed) => {
                 actions.push(KubeAction::Apply(rendered.clone()));
             }
@@ -89,10 +89,8 @@ pub(crate) fn budget_change(
 /// Deletes the NetworkPolicy if the spec disables it.
 fn drop_policy(cluster: &Target, observed: &Observed) -> Option<KubeAction> {
     let live = observed.objects.get(&("NetworkPolicy".to_owned(), cluster.name.clone()))?;
-    let is_ours = check_owner(cluster, "NetworkPolicy", live).is_ok();
-    let uid = live["metadata"]["uid"].as_str()?.to_owned();
-    (!cluster.network_policy && is_ours)
-        .then(|| KubeAction::DropPolicy { name: cluster.name.clone(), uid })
+    let uid = check_owner(cluster, "NetworkPolicy", live).ok()?.uid?;
+    (!cluster.network_policy).then(|| KubeAction::DropPolicy { name: cluster.name.clone(), uid })
 }
 
 /// Deletes the Services and routes of removed listeners and brokers, since load balancers cost
@@ -103,20 +101,19 @@ fn delete_external_objects(
     observed: &Observed,
 ) -> Vec<KubeAction> {
     let deletion = |((kind, name), live): (&(String, String), &Value)| {
-        let metadata = &live["metadata"];
-        let is_desired = desired.iter().any(|it| it.api.kind == *kind && it.name == *name);
-        let should_skip = is_desired || !metadata["deletionTimestamp"].is_null();
-        if should_skip
-            || !metadata["labels"][LISTENER].is_string()
-            || is_deferred(cluster, observed, live, None)
+        if desired.iter().any(|it| it.api.kind == *kind && it.name == *name) {
+            return None;
+        }
+        let metadata = check_owner(cluster, name, live).ok()?;
+        if metadata.deletion_timestamp.is_some()
+            || !metadata.labels.as_ref()?.contains_key(LISTENER)
+            || is_deferred(cluster, observed, &metadata, live, None)
         {
             return None;
         }
-        check_owner(cluster, name, live).ok()?;
         let service = ApiResource::erase::<Service>(&());
         let api = routes().into_iter().chain([service]).find(|api| api.kind == *kind)?;
-        let uid = metadata["uid"].as_str()?.to_owned();
-        Some(KubeAction::DeleteExternalObject { api, name: name.clone(), uid })
+        Some(KubeAction::DeleteExternalObject { api, name: name.clone(), uid: metadata.uid? })
     };
     // Delete routes first, because they are only listed while Services exist.
     let is_service = |((kind, _), _): &(&(String, String), &Value)| kind == "Service";
