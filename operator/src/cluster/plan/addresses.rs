@@ -4,6 +4,7 @@
 //! annotates each pod with its addresses, and the broker waits for the annotation before it
 //! registers.
 
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
@@ -72,39 +73,54 @@ fn node_port(service: &Service) -> Option<u16> {
     u16::try_from(service.spec.as_ref()?.ports.as_ref()?.first()?.node_port?).ok()
 }
 
-/// The address that a broker had before its listener got load balancers.
-enum Earlier {
-    InCluster,
-    NodePort { host: String, port: u16 },
-}
+/// The node port addresses that brokers had before their listener got load balancers, by listener
+/// and pod name. `None` stands for the in-cluster address.
+type EarlierAddresses<'a> = BTreeMap<(&'a str, String), Option<(String, u16)>>;
 
-/// Returns what a broker advertises in place of a load balancer's address that turned out to be
+/// Returns what brokers advertise in place of a load balancer's address that turned out to be
 /// shared: the kind of address that some broker still has.
 ///
 /// Admission cannot hold such an edit, since the addresses exist only once it is applied.
-fn earlier_address(cluster: &Spec, endpoint: Endpoint<'_>, observed: &Observed) -> Option<Earlier> {
-    let listener = endpoint.listener;
-    if listener.effective_type() != ListenerType::LoadBalancer || endpoint.broker.is_none() {
-        return None;
-    }
-    let pod_of = |it: Endpoint<'_>| it.broker.and_then(|(id, it)| observed.pods.get(&it.pod(id)));
-    let address = Some(external_address(cluster, endpoint, observed)?);
-    let brokers = || endpoints::all(cluster).filter(|it| it.broker.is_some());
-    brokers().filter(|it| external_address(cluster, *it, observed) == address).nth(1)?;
-    let name = listeners::name_of(listener);
-    let peers = || brokers().filter(|it| it.listener.name == listener.name);
-    let advertises_node_port = |peer: Endpoint<'_>| {
-        let port = format!(":{}", node_port(&service(cluster, peer, observed)?)?);
-        let mut addresses = pod_of(peer)?.annotations().get(ADVERTISED)?.split(',');
-        addresses.find(|it| it.starts_with(&format!("{name}://")) && it.ends_with(&port))
+pub(super) fn earlier_addresses<'a>(
+    cluster: &'a Spec,
+    observed: &Observed,
+) -> EarlierAddresses<'a> {
+    let brokers = |listener: &'a Listener| {
+        let all = endpoints::of_listener(cluster, listener).into_iter();
+        all.filter_map(|it| it.broker.map(|(id, pool)| (it, pool.pod(id))))
     };
-    if peers().filter_map(pod_of).any(|pod| serves_in_cluster(pod, &name)) {
-        return Some(Earlier::InCluster);
+    let address_of = |endpoint| external_address(cluster, endpoint, observed);
+    let port_of = |endpoint| node_port(&service(cluster, endpoint, observed)?);
+    let shared = LazyCell::new(|| {
+        let mut seen = BTreeSet::new();
+        let all = cluster.listeners.iter().flat_map(brokers).filter_map(|(it, _)| address_of(it));
+        all.filter(|address| !seen.insert(address.clone())).collect::<BTreeSet<_>>()
+    });
+    let mut earlier = BTreeMap::new();
+    for listener in
+        cluster.listeners.iter().filter(|it| it.effective_type() == ListenerType::LoadBalancer)
+    {
+        let name = listeners::name_of(listener);
+        let pods =
+            || brokers(listener).filter_map(|(it, pod)| Some((it, observed.pods.get(&pod)?)));
+        let advertised_node_port = |(endpoint, pod): (_, &Pod)| {
+            let port = format!(":{}", port_of(endpoint)?);
+            let mut addresses = pod.annotations().get(ADVERTISED)?.split(',');
+            Some(addresses.any(|it| it.starts_with(&format!("{name}://")) && it.ends_with(&port)))
+        };
+        let is_in_cluster = pods().any(|(_, pod)| serves_in_cluster(pod, &name));
+        if !is_in_cluster && !pods().any(|it| advertised_node_port(it) == Some(true)) {
+            continue;
+        }
+        for (endpoint, pod) in brokers(listener) {
+            if address_of(endpoint).is_some_and(|it| shared.contains(&it)) {
+                let host = observed.pods.get(&pod).and_then(|pod| host_of(pod, observed));
+                let address = host.zip(port_of(endpoint)).filter(|_| !is_in_cluster);
+                earlier.insert((listener.name.as_str(), pod), address);
+            }
+        }
     }
-    peers().find_map(advertises_node_port)?;
-    let port = service(cluster, endpoint, observed).as_ref().and_then(node_port);
-    let host = pod_of(endpoint).and_then(|pod| host_of(pod, observed));
-    Some(host.zip(port).map_or(Earlier::InCluster, |(host, port)| Earlier::NodePort { host, port }))
+    earlier
 }
 
 /// Returns a load balancer's host. Some have several that change with the Kubernetes nodes. Prefers
@@ -159,18 +175,17 @@ pub(crate) fn needs_node_addresses(cluster: &Spec, observed: &Observed) -> bool 
 }
 
 fn earlier_hosts<'a>(cluster: &'a Spec, observed: &'a Observed) -> impl Iterator<Item = String> {
-    endpoints::all(cluster).filter_map(|it| match earlier_address(cluster, it, observed)? {
-        Earlier::NodePort { host, .. } => Some(host),
-        Earlier::InCluster => None,
-    })
+    earlier_addresses(cluster, observed).into_values().flatten().map(|(host, _)| host)
 }
 
 /// Returns a broker's `advertised.listeners` and whether all addresses are final. Unknown addresses
 /// fall back to the in-cluster address.
 pub(super) fn advertised(
     cluster: &Target,
-    (id, pool): (i32, &Pool),
+    id: i32,
+    pool: &Pool,
     observed: &Observed,
+    earlier: &EarlierAddresses<'_>,
 ) -> (String, bool) {
     let (node_id, pod) = (id.to_string(), pool.pod(id));
     let mut is_complete = true;
@@ -179,10 +194,9 @@ pub(super) fn advertised(
         let listener =
             listeners::for_clients(cluster, &name).filter(|it| listeners::has_dynamic_address(it));
         let endpoint = listener.map(|listener| Endpoint { listener, broker: Some((id, pool)) });
-        let earlier = endpoint.and_then(|it| earlier_address(cluster, it, observed));
-        let dynamic = match &earlier {
-            Some(Earlier::NodePort { host, port }) => Some(join_host_port(host, *port)),
-            Some(Earlier::InCluster) => None,
+        let earlier = listener.and_then(|it| earlier.get(&(it.name.as_str(), pod.clone())));
+        let dynamic = match earlier {
+            Some(earlier) => earlier.as_ref().map(|(host, port)| join_host_port(host, *port)),
             None => endpoint.and_then(|it| resolve(cluster, it, observed)),
         };
         is_complete &= listener.is_none() || dynamic.is_some() && earlier.is_none();
@@ -227,6 +241,7 @@ fn dynamic_brokers(cluster: &Target) -> impl Iterator<Item = (i32, &Pool)> {
 /// Returns the actions that annotate waiting pods with their addresses.
 #[must_use]
 pub(crate) fn address_actions(cluster: &Target, observed: &Observed) -> Vec<KubeAction> {
+    let earlier = earlier_addresses(cluster, observed);
     let action = |(id, pool): (i32, &Pool)| {
         let pod = observed.pods.get(&pool.pod(id))?;
         let has_addresses = pod.annotations().contains_key(ADVERTISED);
@@ -245,7 +260,7 @@ pub(crate) fn address_actions(cluster: &Target, observed: &Observed) -> Vec<Kube
             return None;
         }
         let age = pods::runs_for(pod, BROKER_CONTAINER, observed.at).unwrap_or_default();
-        let (addresses, is_complete) = advertised(cluster, (id, pool), observed);
+        let (addresses, is_complete) = advertised(cluster, id, pool, observed, &earlier);
         let is_due = is_complete || age >= LOAD_BALANCER_TIMEOUT;
         (is_due && age < ANNOTATION_DEADLINE).then(|| KubeAction::SetAddresses {
             pod: pod.name_any(),
@@ -258,6 +273,7 @@ pub(crate) fn address_actions(cluster: &Target, observed: &Observed) -> Vec<Kube
 
 /// Marks brokers for a restart if they advertise outdated addresses.
 pub(crate) fn mark_outdated(nodes: &mut [Node], cluster: &Target, observed: &Observed) {
+    let earlier = earlier_addresses(cluster, observed);
     for (id, pool) in dynamic_brokers(cluster) {
         let node = nodes.iter_mut().find(|node| node.id == id);
         let Some(pod) = node.and_then(|node| node.pod.as_mut()) else { continue };
@@ -266,7 +282,7 @@ pub(crate) fn mark_outdated(nodes: &mut [Node], cluster: &Target, observed: &Obs
         }
         let current =
             observed.pods.get(&pod.name).and_then(|pod| pod.annotations().get(ADVERTISED));
-        let (addresses, is_complete) = advertised(cluster, (id, pool), observed);
+        let (addresses, is_complete) = advertised(cluster, id, pool, observed, &earlier);
         if is_complete && current != Some(&addresses) {
             pod.outdated = Some(MOVED);
         }

@@ -3,7 +3,7 @@
 use k8s_openapi::api::core::v1::PodSpec;
 use kube::ResourceExt;
 
-use super::addresses;
+use super::addresses::{self, advertised, earlier_addresses};
 use super::pod_change::PodChange;
 use crate::cluster::resources::listeners::has_dynamic_addresses;
 use crate::cluster::resources::{ADVERTISED, console};
@@ -14,9 +14,11 @@ use crate::cluster::target::Target;
 pub(super) fn gets_bad_address(cluster: &Target, state: &ClusterState, id: i32) -> bool {
     let observed = &state.observed;
     let node = cluster.nodes().find(|(node, _)| *node == id);
-    let Some((node, change)) = node.zip(PodChange::of(cluster, observed, id)) else { return false };
-    let (dynamic, is_final) = has_dynamic_addresses(cluster, node.1)
-        .then(|| addresses::advertised(cluster, node, observed))
+    let Some(((_, pool), change)) = node.zip(PodChange::of(cluster, observed, id)) else {
+        return false;
+    };
+    let (dynamic, is_final) = has_dynamic_addresses(cluster, pool)
+        .then(|| advertised(cluster, id, pool, observed, &earlier_addresses(cluster, observed)))
         .unzip();
     let is_changed = is_final == Some(false)
         || dynamic.as_ref() != change.pod.annotations().get(ADVERTISED)

@@ -144,7 +144,7 @@ fn restart(cluster: &Target, service: &Value, addresses: &str) -> Option<&'stati
 fn restarts_broker_with_outdated_addresses() {
     let cluster = with_external_listener(&json!({"type": "nodePort"}));
     let observed = waiting(&cluster, 0, &json!({"nodePort": 31_234}));
-    let (right, _) = advertised(&cluster, (0, &cluster.pools[0]), &observed);
+    let (right, _) = advertised(&cluster, 0, &cluster.pools[0], &observed, &BTreeMap::new());
     assert_eq!(restart(&cluster, &json!({"nodePort": 31_234}), &right), None);
     assert_eq!(restart(&cluster, &json!({"nodePort": 31_235}), &right), Some(MOVED));
     assert_eq!(restart(&cluster, &json!({}), &right), None, "the new address is unknown");
@@ -158,7 +158,7 @@ fn skips_restart_while_load_balancer_address_matches() {
         json!({"status": {"loadBalancer": {"ingress": ingress}}})
     };
     let observed = waiting(&cluster, 0, &balancer(&["10.0.0.2"]));
-    let (addresses, _) = advertised(&cluster, (0, &cluster.pools[0]), &observed);
+    let (addresses, _) = advertised(&cluster, 0, &cluster.pools[0], &observed, &BTreeMap::new());
     let more = balancer(&["10.0.0.1", "10.0.0.2"]);
     assert_eq!(restart(&cluster, &more, &addresses), None);
     assert_eq!(restart(&cluster, &balancer(&["10.0.0.1"]), &addresses), Some(MOVED));
