@@ -245,7 +245,7 @@ impl Pool {
     /// Name of a node's PersistentVolumeClaim.
     #[must_use]
     pub(crate) fn claim(&self, node_id: i32) -> String {
-        format!("data-{}", self.pod(node_id))
+        claim_name(&self.full_name, node_id)
     }
 
     /// Parses the node ID from the name of a PVC in this pool.
@@ -253,6 +253,16 @@ impl Pool {
     pub(crate) fn node_of_claim(&self, claim: &str) -> Option<i32> {
         self.node_id(claim.strip_prefix("data-")?)
     }
+}
+
+/// Name of a pool's StatefulSet.
+pub(super) fn set_name(cluster: &str, pool: &str) -> String {
+    format!("{cluster}-{pool}")
+}
+
+/// Name of the PVC that a StatefulSet creates for a node.
+pub(super) fn claim_name(set: &str, node_id: i32) -> String {
+    format!("data-{set}-{node_id}")
 }
 
 impl Spec {
@@ -557,7 +567,7 @@ fn pools(raw: &KafkaCluster, pools: &[NodePool], image: &str, defaults: &Default
     let (spec, name) = (&raw.spec, raw.name_any());
     let pools = pools.iter().map(|pool| Pool {
         name: pool.name.clone(),
-        full_name: format!("{name}-{}", pool.name),
+        full_name: set_name(&name, &pool.name),
         broker: pool.roles.contains(&Role::Broker),
         controller: pool.roles.contains(&Role::Controller),
         replicas: pool.replicas,

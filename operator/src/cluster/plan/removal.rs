@@ -14,7 +14,7 @@ use super::step::{AdminRequest, KubeAction, PlanStep};
 use super::{scale, unbound_claims};
 use crate::cluster::ownership::check_owner;
 use crate::cluster::spec::Pool;
-use crate::cluster::spec::Spec;
+use crate::cluster::spec::{Spec, set_name};
 use crate::cluster::state::ClusterState;
 use crate::cluster::state::live::KafkaState;
 use crate::cluster::state::observed::Observed;
@@ -30,7 +30,7 @@ pub(crate) fn removed_pools(cluster: &Spec, observed: &Observed) -> Vec<NodePool
     };
     let recorded = |name: &String| {
         let pool = observed.recorded_pool(name)?;
-        (*name == format!("{}-{}", cluster.name, pool.name)).then_some(pool)
+        (*name == set_name(&cluster.name, &pool.name)).then_some(pool)
     };
     let maps = observed.objects.iter().filter(|((kind, name), live)| {
         kind == "ConfigMap" && check_owner(cluster, name, live).is_ok()
