@@ -74,6 +74,15 @@ fn is_gone_or_replaced(status: &Status) -> bool {
     matches!(status.code, 404 | 409) || status.code == 422 && other_uid()
 }
 
+/// Returns the object that an apply would store.
+pub(crate) async fn dry_run<K, P>(api: &Api<K>, name: &str, object: &P) -> kube::Result<K>
+where
+    K: Clone + serde::de::DeserializeOwned + std::fmt::Debug,
+    P: serde::Serialize + std::fmt::Debug,
+{
+    api.patch(name, &PatchParams::apply(MANAGER).force().dry_run(), &Patch::Apply(object)).await
+}
+
 /// Dry-runs a replacement under a temporary name, since the old object still exists.
 pub(crate) async fn dry_run_replacement(
     client: &Client,
@@ -84,8 +93,7 @@ pub(crate) async fn dry_run_replacement(
     let mut object = rendered.value.clone();
     object["metadata"]["name"] = json!(name);
     let api: Api<DynamicObject> = Api::namespaced_with(client.clone(), namespace, &rendered.api);
-    let manager = PatchParams::apply(MANAGER).force().dry_run();
-    match api.patch(&name, &manager, &Patch::Apply(&object)).await {
+    match dry_run(&api, &name, &object).await {
         Err(Error::Api(status)) if may_fit_quota(&status.message) => Ok(()),
         other => other.map(|_| ()),
     }
@@ -113,8 +121,7 @@ pub(crate) async fn would_change(
     rendered: &Rendered,
     live: &Value,
 ) -> kube::Result<bool> {
-    let manager = PatchParams::apply(MANAGER).force().dry_run();
-    let after = match api.patch(&rendered.name, &manager, &Patch::Apply(&rendered.value)).await {
+    let after = match dry_run(api, &rendered.name, &rendered.value).await {
         Ok(after) => serde_json::to_value(&after).map_err(Error::SerdeError)?,
         // The real apply reports the error.
         Err(Error::Api(_)) => return Ok(true),

@@ -10,7 +10,7 @@ use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{Secret, ServiceAccount};
 use k8s_openapi::api::networking::v1::NetworkPolicy;
 use kube::ResourceExt;
-use kube::api::{Api, Patch, PatchParams, PropagationPolicy};
+use kube::api::{Api, PropagationPolicy};
 
 use super::access::{self, Login};
 use super::files::{self, CLIENT_FILE, LOGGING_FILE, REVISION, WORKER_FILE};
@@ -21,13 +21,13 @@ use crate::connect::context::Context;
 use crate::connect::owned::{Parent, SecretData, failure, secret_data};
 use crate::connect::runtime::ClientProperties;
 use crate::connect::topics::{self, InternalTopic};
-use crate::k8s::apply::delete;
+use crate::java;
+use crate::k8s::apply::{delete, dry_run};
 use crate::k8s::secret::has_owner_label;
 use crate::key::ClusterKey;
 use crate::reason::Reason;
 use crate::tenant::Grant;
 use crate::view::ClusterView;
-use crate::{MANAGER, java};
 
 /// An admitted KafkaConnect.
 pub(super) struct Target<'a> {
@@ -64,7 +64,7 @@ pub(super) async fn converge(
     let revision = write_secrets(context, (&parent, names), files, now).await?;
     let desired = objects::stateful_set(&parent, &target.pods, &revision, target.found);
     if target.found.and_then(template_fingerprint) != template_fingerprint(&desired) {
-        Box::pin(dry_run(context, &target.pods, &desired)).await?;
+        Box::pin(check_stateful_set(context, &target.pods, &desired)).await?;
     }
     let annotations = &connect.spec.service_account_annotations;
     parent.ensure(client, objects::service_account(&parent, names, annotations)).await?;
@@ -77,10 +77,14 @@ pub(super) async fn converge(
 }
 
 /// Fails if the API server would reject the StatefulSet or drop its image volumes.
-async fn dry_run(context: &Context, pods: &Pods<'_>, desired: &StatefulSet) -> Result<(), Health> {
+async fn check_stateful_set(
+    context: &Context,
+    pods: &Pods<'_>,
+    desired: &StatefulSet,
+) -> Result<(), Health> {
     let api = Api::<StatefulSet>::namespaced(context.client.clone(), &pods.names.namespace);
-    let (name, manager) = (pods.names.workers(), PatchParams::apply(MANAGER).force().dry_run());
-    let applied = api.patch(&name, &manager, &Patch::Apply(desired)).await;
+    let name = pods.names.workers();
+    let applied = dry_run(&api, &name, desired).await;
     pods.check_applied(&applied.map_err(|it| failure(&format!("StatefulSet {name}"), &it))?)
 }
 
