@@ -17,7 +17,6 @@ use self::decision::{CheckStep, failed};
 use super::history::History;
 use super::ownership::check_owner;
 use super::plan::admission::bucket;
-use super::remembered::Remembered;
 use super::resources::bucket::user_secrets;
 use super::resources::bucket_check;
 use super::retry::is_final;
@@ -78,11 +77,7 @@ async fn check(
         Ok(versions) => versions,
         Err(cause) => return Ok(Some(failed(&cause))),
     };
-    let objects = bucket_check::build(
-        &Target::draft(cluster, &Remembered::default()),
-        &observed.egress,
-        &versions,
-    );
+    let objects = bucket_check::build(&Target::initial(cluster), &observed.egress, &versions);
     match decision::next(cluster, objects, observed) {
         CheckStep::Apply(objects) => {
             for object in &objects {

@@ -62,6 +62,11 @@ pub(crate) struct ClientHold {
 }
 
 impl Target {
+    /// The target of a cluster without any history, for what depends on the spec alone.
+    pub(super) fn initial(spec: &Spec) -> Self {
+        Self::draft(spec, &Remembered::default())
+    }
+
     /// The starting point of the planner, with provisional voters.
     pub(super) fn draft(spec: &Spec, remembered: &Remembered) -> Self {
         let controllers = spec.controller_ids();

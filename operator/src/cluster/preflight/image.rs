@@ -19,7 +19,6 @@ use super::remove;
 use crate::cluster::history::History;
 use crate::cluster::plan::admission::image::{ImageFeature, SKIP, UnverifiedImage, had_console};
 use crate::cluster::plan::quorum::formed_before;
-use crate::cluster::remembered::Remembered;
 use crate::cluster::resources::image_check::{account, build, pod_name};
 use crate::cluster::retry::is_final;
 use crate::cluster::spec::Spec;
@@ -120,7 +119,7 @@ pub(super) async fn resolve(
         return Ok(None);
     }
     let objects: Vec<_> = {
-        let cluster = Target::draft(spec, &Remembered::default());
+        let cluster = Target::initial(spec);
         // A new cluster has no ServiceAccount yet.
         let absent = Some(account(&cluster)).filter(|it| observed.object(it).is_none());
         absent.into_iter().chain(build(&cluster)).collect()

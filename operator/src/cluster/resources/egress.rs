@@ -21,7 +21,6 @@ use kube::core::{Selector, SelectorExt};
 
 use super::network_policy::{namespace, own_pods};
 use super::{CONTROLLER_PORT, REPLICATION_PORT, pod, properties};
-use crate::cluster::remembered::Remembered;
 use crate::cluster::spec::Spec;
 use crate::cluster::spec::TlsStage;
 use crate::cluster::target::Target;
@@ -136,8 +135,7 @@ pub(super) fn external_rules(
 /// Returns the host and port of each URL in the brokers' configuration.
 fn endpoints(cluster: &Spec) -> BTreeSet<(String, i32)> {
     // Only the last stage is certain to configure every listener.
-    let cluster =
-        Target { stage: TlsStage::TlsOnly, ..Target::draft(cluster, &Remembered::default()) };
+    let cluster = Target { stage: TlsStage::TlsOnly, ..Target::initial(cluster) };
     let configs = cluster.pools.iter().flat_map(|pool| properties::properties(&cluster, pool));
     configs
         .filter(|(name, _)| URL_CONFIGS.iter().any(|suffix| name.ends_with(suffix)))
