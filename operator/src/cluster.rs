@@ -107,7 +107,8 @@ impl Context {
         io: Arc<dyn Io>,
         connections: Arc<Connections>,
         defaults: Defaults,
-        (events, metrics): (Events, Metrics),
+        events: Events,
+        metrics: Metrics,
     ) -> Self {
         Self {
             client: io.kubernetes(),

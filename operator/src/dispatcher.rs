@@ -70,8 +70,10 @@ type Work<K> =
 pub(crate) async fn run<R: Reconciler>(
     client: Client,
     namespaces: &[Option<String>],
-    (connections, tenants): (Arc<Connections>, Arc<Tenants>),
-    (events, metrics): (Events, Metrics),
+    connections: Arc<Connections>,
+    tenants: Arc<Tenants>,
+    events: Events,
+    metrics: Metrics,
     stop: impl Future<Output = ()>,
 ) -> Result<(), watcher::Error> {
     let (clusters, cluster_writer) = reflector::store();

@@ -31,7 +31,7 @@ impl Events {
     where
         K: Resource<DynamicType = ()>,
     {
-        self.publish_about(resource, None, (type_, reason), note).await;
+        self.publish_about(resource, None, type_, reason, note).await;
     }
 
     /// Publishes an Event with a related object. Events that differ only in their note are
@@ -40,7 +40,8 @@ impl Events {
         &self,
         resource: &K,
         related: Option<ObjectReference>,
-        (type_, reason): (EventType, &str),
+        type_: EventType,
+        reason: &str,
         note: &str,
     ) where
         K: Resource<DynamicType = ()>,

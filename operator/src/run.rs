@@ -220,9 +220,15 @@ async fn controllers(
         operator_namespace: pod_namespace(options),
         client_dns_cache_seconds: options.client_dns_cache_seconds,
     };
-    let (io, sinks) =
-        (Arc::new(cluster::SystemIo(client.clone())), (events.clone(), metrics.clone()));
-    let context = Arc::new(cluster::Context::new(io, Arc::clone(&connections), defaults, sinks));
+    let io = Arc::new(cluster::SystemIo(client.clone()));
+    let context = cluster::Context::new(
+        io,
+        Arc::clone(&connections),
+        defaults,
+        events.clone(),
+        metrics.clone(),
+    );
+    let context = Arc::new(context);
     let with_clusters = scopes(&options.namespaces);
     let clusters = join_all(with_clusters.iter().map(|namespace| {
         cluster::run(Arc::clone(&context), namespace.as_deref(), stop.clone()).boxed()
@@ -242,10 +248,16 @@ async fn controllers(
         },
     };
     let connects = connect::run(connects, &with_clusters, stop.clone()).boxed();
-    let sinks = (events.clone(), metrics.clone());
-    let shared = (connections, Arc::clone(&all_tenants));
-    let tenants = tenant::run(client.clone(), &namespaces, (all_tenants, writer), stop.clone());
-    let workers = WorkerInputs { client, namespaces: &namespaces, shared, sinks, stop };
+    let workers = WorkerInputs {
+        client,
+        namespaces: &namespaces,
+        connections,
+        tenants: Arc::clone(&all_tenants),
+        events,
+        metrics,
+        stop,
+    };
+    let tenants = tenant::run(client.clone(), &namespaces, all_tenants, writer, stop.clone());
     let users = workers.run::<user::UserReconciler>();
     let topics = workers.run::<topic::TopicReconciler>();
     let schemas = workers.run_optional::<schema::SchemaReconciler>();
@@ -265,15 +277,20 @@ async fn controllers(
 struct WorkerInputs<'a> {
     client: &'a Client,
     namespaces: &'a [Option<String>],
-    shared: (Arc<Connections>, Arc<Tenants>),
-    sinks: (Events, Metrics),
+    connections: Arc<Connections>,
+    tenants: Arc<Tenants>,
+    events: &'a Events,
+    metrics: &'a Metrics,
     stop: &'a Stop,
 }
 
 impl WorkerInputs<'_> {
     fn run<R: Reconciler>(&self) -> BoxFuture<'_, Result<(), watcher::Error>> {
-        let (shared, sinks, stop) = (self.shared.clone(), self.sinks.clone(), self.stop.clone());
-        dispatcher::run::<R>(self.client.clone(), self.namespaces, shared, sinks, stop).boxed()
+        let Self { client, namespaces, connections, tenants, events, metrics, stop } = self.clone();
+        let (client, events, metrics, stop) =
+            (client.clone(), events.clone(), metrics.clone(), stop.clone());
+        dispatcher::run::<R>(client, namespaces, connections, tenants, events, metrics, stop)
+            .boxed()
     }
 
     /// Like [`Self::run`], for a kind whose CRD may not be installed yet.

@@ -81,7 +81,8 @@ pub(super) async fn execute(
     context: &Context,
     cluster: &KafkaCluster,
     steps: &[PlanStep],
-    (spec, observed): (&Spec, &Observed),
+    spec: &Spec,
+    observed: &Observed,
 ) -> Result<StepFailures, Error> {
     let admin = context.admins.get(&key_of(cluster));
     let mut failures = StepFailures::default();
@@ -271,8 +272,7 @@ async fn report_step(
     let namespace = cluster.namespace().unwrap_or_default();
     tracing::info!(cluster = cluster.name_any(), namespace, "{title}");
     if let Some(reason) = reason {
-        let kind = (EventType::Normal, reason);
-        context.events.publish_about(cluster, related, kind, title).await;
+        context.events.publish_about(cluster, related, EventType::Normal, reason, title).await;
     }
 }
 

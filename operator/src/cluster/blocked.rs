@@ -25,7 +25,8 @@ use crate::condition::Health;
 /// Reports the holds and the `earlier` failures. Readiness and the disruption budget keep following
 /// the running nodes.
 pub(super) async fn report(
-    (context, resource): (&Context, &KafkaCluster),
+    context: &Context,
+    resource: &KafkaCluster,
     spec: &Admitted,
     state: &mut ClusterState,
     earlier: StepFailures,
@@ -46,12 +47,12 @@ pub(super) async fn report(
     }
     let admin = context.admins.get(&key);
     query_brokers(&admin, spec, state).await;
-    state.released_hold = Box::pin(release_clients((context, resource), spec, state)).await;
+    state.released_hold = Box::pin(release_clients(context, resource, spec, state)).await;
     state.healing = context.cordoned.get();
     let target = spec.as_observed(state);
     let budget = objects::budget_change(&target, &target.budget, &state.observed);
     let steps = Vec::from_iter(budget.map(PlanStep::Kubernetes));
-    execute(context, resource, &steps, (spec, &state.observed)).await?;
+    execute(context, resource, &steps, spec, &state.observed).await?;
     let (status, mut health) = availability(resource, spec, state);
     health.unobserved = health.unobserved.map(|_| admin.unresponsive_for());
     let problem = (!health.ready.0).then(|| format!("; {}", health.message));
@@ -62,15 +63,16 @@ pub(super) async fn report(
 }
 
 pub(super) async fn hibernate(
-    (context, resource): (&Context, &KafkaCluster),
+    context: &Context,
+    resource: &KafkaCluster,
     spec: &Admitted,
     state: &ClusterState,
     earlier: StepFailures,
 ) -> Result<Next, Error> {
     update_ca_owner(&context.client, spec).await?;
-    Box::pin(image::discard((context, resource), spec, &state.observed)).await?;
+    Box::pin(image::discard(context, resource, spec, &state.observed)).await?;
     let steps = hibernation::steps(spec, &state.observed);
-    let failures = execute(context, resource, &steps, (spec, &state.observed)).await?.or(earlier);
+    let failures = execute(context, resource, &steps, spec, &state.observed).await?.or(earlier);
     let failures =
         failures.blocking.into_iter().chain(failures.non_blocking).chain(state.holds.problem());
     let health = failures.fold(hibernation::health(&state.observed), Health::or_failure);

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use barnabas_crds::KafkaCluster;
 use kube::runtime::events::EventType;
 
-use super::apply::certificates::discard_leftover_cas;
+use super::apply::certificates::{NodeNeeds, discard_leftover_cas};
 use super::history::History;
 use super::plan::addresses;
 use super::plan::admission::checks::{CertificateResult, CheckKind, Checks, PendingCheck};
@@ -99,13 +99,15 @@ async fn reconcile_certificates(
     let now = observed.at.as_second();
     let progress = progress(spec, observed, state.live.as_ref());
     let keeps_old = may_read_old_console_entries(spec, observed);
-    let nodes = (spec, progress, addresses::hosts(spec, observed), keeps_old);
+    let nodes = NodeNeeds { progress, external: addresses::hosts(spec, observed), keeps_old };
     let mut is_plaintext = false;
-    let result = match context.certificates.reconcile(client, connections, nodes, now).await? {
+    let result = match context.certificates.reconcile(client, connections, spec, nodes, now).await?
+    {
         Err(conflict) if can_run_without_certificates(spec, observed) => {
             is_plaintext = true;
-            let as_before = (spec, MigrationState::PLAINTEXT, BTreeSet::new(), keeps_old);
-            let result = context.certificates.reconcile(client, connections, as_before, now);
+            let progress = MigrationState::PLAINTEXT;
+            let as_before = NodeNeeds { progress, external: BTreeSet::new(), keeps_old };
+            let result = context.certificates.reconcile(client, connections, spec, as_before, now);
             result.await?.map(|_| Some(conflict))
         }
         result => result,

@@ -12,7 +12,8 @@ use crate::kafka::ConfigChange;
 /// Admits clients once the user worker has completed its revocations. The release follows them in
 /// the metadata log, so each broker applies them first. Returns the token if it is released now.
 pub(crate) async fn release_clients(
-    (context, cluster): (&Context, &KafkaCluster),
+    context: &Context,
+    cluster: &KafkaCluster,
     spec: &Spec,
     state: &ClusterState,
 ) -> Option<String> {

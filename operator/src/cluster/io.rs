@@ -42,7 +42,8 @@ pub(crate) trait Io: Send + Sync {
     fn usage(
         &self,
         cache: &UsageCache,
-        cluster: (&ClusterKey, &Arc<Admin>),
+        key: &ClusterKey,
+        admin: &Arc<Admin>,
         targets: Targets,
     ) -> Arc<Usage>;
 
@@ -82,7 +83,8 @@ impl Io for SystemIo {
     fn usage(
         &self,
         cache: &UsageCache,
-        (key, admin): (&ClusterKey, &Arc<Admin>),
+        key: &ClusterKey,
+        admin: &Arc<Admin>,
         targets: Targets,
     ) -> Arc<Usage> {
         cache.track(key, admin, targets);

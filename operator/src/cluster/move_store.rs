@@ -81,7 +81,7 @@ impl MoveStore {
             });
             api.patch(&name, &PatchParams::apply(MANAGER).force(), &Patch::Apply(object)).await?;
         } else if let Some(uid) = uid {
-            delete(&api, &name, (&uid, None), PropagationPolicy::Background).await?;
+            delete(&api, &name, &uid, None, PropagationPolicy::Background).await?;
         }
         self.update(cluster, |state| state.journal = journal);
         Ok(())

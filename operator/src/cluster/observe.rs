@@ -77,7 +77,7 @@ pub(super) async fn load(
         return Ok(Some(Observed { at: context.io.now(), ..observed }));
     }
     let change_count = context.cache.change_count(&key);
-    let observed = read_state((&context.client, context.io.now()), cluster, spec).await?;
+    let observed = read_state(&context.client, context.io.now(), cluster, spec).await?;
     // Objects that a deletion has orphaned must not get their owner back, or they would be
     // garbage-collected. Writes are conditional on the versions read before this check.
     let api = Api::<KafkaCluster>::namespaced(context.client.clone(), &key.namespace);
@@ -95,7 +95,8 @@ pub(super) async fn load(
 
 /// Reads the Kubernetes state from the API server.
 async fn read_state(
-    (client, at): (&Client, Timestamp),
+    client: &Client,
+    at: Timestamp,
     cluster: &KafkaCluster,
     spec: &Spec,
 ) -> kube::Result<Observed> {

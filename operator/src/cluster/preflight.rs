@@ -60,7 +60,7 @@ pub(super) async fn check_bucket(
         }
         _ => {
             for (api, name) in bucket_check::names(cluster) {
-                remove(client, cluster, observed, (&api, &name)).await?;
+                remove(client, cluster, observed, &api, &name).await?;
             }
             None
         }
@@ -84,7 +84,7 @@ async fn check(
                 apply_object(client, &cluster.namespace, object).await?;
             }
         }
-        CheckStep::Delete(pod) => remove(client, cluster, observed, (&pod.api, &pod.name)).await?,
+        CheckStep::Delete(pod) => remove(client, cluster, observed, &pod.api, &pod.name).await?,
         CheckStep::Conflict(health) => return Ok(Some(health)),
         CheckStep::Running => {}
         CheckStep::Failed(cause) => return Ok(Some(failed(&cause))),
@@ -119,14 +119,15 @@ async fn remove(
     client: &Client,
     cluster: &Spec,
     observed: &Observed,
-    (resource, name): (&ApiResource, &str),
+    resource: &ApiResource,
+    name: &str,
 ) -> kube::Result<()> {
     let live = observed.objects.get(&(resource.kind.clone(), name.to_owned()));
     let owned = live.and_then(|live| check_owner(cluster, name, live).ok());
     let uid = owned.filter(|it| it.deletion_timestamp.is_none()).and_then(|it| it.uid);
     let Some(uid) = uid else { return Ok(()) };
     let api = Api::<DynamicObject>::namespaced_with(client.clone(), &cluster.namespace, resource);
-    delete(&api, name, (&uid, None), PropagationPolicy::Background).await
+    delete(&api, name, &uid, None, PropagationPolicy::Background).await
 }
 
 #[cfg(test)]

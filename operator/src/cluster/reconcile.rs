@@ -87,7 +87,6 @@ async fn converge(context: &Context, cluster: &KafkaCluster, spec: &Spec) -> Res
     let Some(observed) = observe::load(context, cluster, spec).await? else {
         return Ok(Next::requeue(REQUEUE_CHANGING));
     };
-    let scope = (context, cluster);
     let spec =
         &with_removed_pools(spec, cluster, &removed_pools(spec, &observed), &context.defaults);
     let history = Box::new(History::read(spec, &observed));
@@ -95,43 +94,45 @@ async fn converge(context: &Context, cluster: &KafkaCluster, spec: &Spec) -> Res
     let served = serving::served(spec, &history, &observed);
     context.admins.connections().set_served(&key_of(cluster), served);
     let steps = claims::steps(spec, &observed);
-    let failures = execute(context, cluster, &steps, (spec, &observed)).await?;
+    let failures = execute(context, cluster, &steps, spec, &observed).await?;
     let mut state =
         ClusterState { observed, remembered: Remembered::of(cluster), ..ClusterState::default() };
     let requested = Requested { resource: cluster, spec };
     let admitted = &Box::pin(check_and_admit(context, &requested, &history, &mut state)).await?;
     match state.holds.blocks() {
         Blocks::Nothing if admitted.hibernates => {
-            Box::pin(blocked::hibernate(scope, admitted, &state, failures)).await
+            Box::pin(blocked::hibernate(context, cluster, admitted, &state, failures)).await
         }
         Blocks::Nothing => {
             let mut rollout = Rollout::load(admitted, *history, &state.observed);
             rollout.constrain(&mut state.remembered);
-            Box::pin(advance(scope, admitted, &mut state, &mut rollout, failures)).await
+            Box::pin(advance(context, cluster, admitted, &mut state, &mut rollout, failures)).await
         }
         Blocks::Edits => {
             let steps = admitted.startup_steps(&state);
-            execute(context, cluster, &steps, (admitted, &state.observed)).await?;
-            Box::pin(blocked::report(scope, admitted, &mut state, failures)).await
+            execute(context, cluster, &steps, admitted, &state.observed).await?;
+            Box::pin(blocked::report(context, cluster, admitted, &mut state, failures)).await
         }
-        Blocks::Nodes => Box::pin(blocked::report(scope, admitted, &mut state, failures)).await,
+        Blocks::Nodes => {
+            Box::pin(blocked::report(context, cluster, admitted, &mut state, failures)).await
+        }
     }
 }
 
 /// Reads the Kafka state, and applies what it can of `admitted`.
 async fn advance(
-    (context, cluster): (&Context, &KafkaCluster),
+    context: &Context,
+    cluster: &KafkaCluster,
     admitted: &Admitted,
     state: &mut ClusterState,
     rollout: &mut Rollout,
     earlier: StepFailures,
 ) -> Result<Next, Error> {
-    let scope = (context, cluster);
     let first = admitted.early_steps(state);
     if !first.is_empty() && is_outdated(context, cluster, &state.observed) {
         return Ok(Next::requeue(Duration::ZERO));
     }
-    let early_failures = execute(context, cluster, &first, (admitted, &state.observed)).await?;
+    let early_failures = execute(context, cluster, &first, admitted, &state.observed).await?;
     if !first.is_empty() && early_failures.non_blocking.is_none() {
         return Ok(Next::requeue(REQUEUE_CHANGING));
     }
@@ -139,7 +140,7 @@ async fn advance(
     let admin = context.admins.get(&key_of(cluster));
     state.observed.unresolved = observe::dns::unresolved(&*context.io, admitted, state).await;
     query_brokers(&admin, admitted, state).await;
-    state.released_hold = Box::pin(release_clients(scope, admitted, state)).await;
+    state.released_hold = Box::pin(release_clients(context, cluster, admitted, state)).await;
     state.healing = observe::healing::read(context, admitted, &state.observed).await;
     discard_probe_topic(&admin, state).await;
     state.usage = observe::usage::snapshot(context, cluster, admitted, state);
@@ -149,34 +150,36 @@ async fn advance(
         Err(conflict) => {
             let hold = Hold::problem(Held::Spec, conflict.health(cluster, state.observed.at));
             state.holds.extend([hold.blocking(Blocks::Nodes)]);
-            return Box::pin(blocked::report(scope, admitted, state, failures)).await;
+            return Box::pin(blocked::report(context, cluster, admitted, state, failures)).await;
         }
     };
-    if rollout.advance(scope, &target, state).await?.is_break() {
+    if rollout.advance(context, cluster, &target, state).await?.is_break() {
         return Ok(Next::requeue(Duration::ZERO));
     }
-    Box::pin(plan_and_apply(scope, &target, std::mem::take(state), rollout, failures)).await
+    Box::pin(plan_and_apply(context, cluster, &target, std::mem::take(state), rollout, failures))
+        .await
 }
 
 /// Runs the steps towards `target` and updates the status.
 async fn plan_and_apply(
-    (context, cluster): (&Context, &KafkaCluster),
+    context: &Context,
+    cluster: &KafkaCluster,
     target: &DesiredState,
     mut cluster_state: ClusterState,
     rollout: &mut Rollout,
     early_failures: StepFailures,
 ) -> Result<Next, Error> {
-    observe::moves::load(context, (cluster, &target.cluster), &mut cluster_state).await;
+    observe::moves::load(context, cluster, &target.cluster, &mut cluster_state).await;
     observe::mark_converged(&context.client, target, &mut cluster_state.observed).await?;
     let mut plan = plan(target, &cluster_state);
     if !plan.steps.is_empty() && is_outdated(context, cluster, &cluster_state.observed) {
         return Ok(Next::requeue(Duration::ZERO));
     }
-    if rollout.prepare((context, cluster), &target.cluster, &plan).await?.is_break() {
+    if rollout.prepare(context, cluster, &target.cluster, &plan).await?.is_break() {
         return Ok(Next::requeue(Duration::ZERO));
     }
-    let inputs = (&target.cluster.spec, &cluster_state.observed);
-    let mut failures = execute(context, cluster, &plan.steps, inputs).await?.or(early_failures);
+    let failures = execute(context, cluster, &plan.steps, &target.cluster, &cluster_state.observed);
+    let mut failures = failures.await?.or(early_failures);
     if failures.is_stale {
         return Ok(Next::requeue(Duration::ZERO));
     }
@@ -188,13 +191,14 @@ async fn plan_and_apply(
     plan.steps.retain(|step| !failures.independent.contains(step));
     let problems = failures.non_blocking.take().into_iter().chain(cluster_state.holds.problem());
     failures.non_blocking = problems.reduce(Health::or_failure);
-    let mut report = report(target, &cluster_state, &plan, failures.blocking.as_ref());
-    moves::fill(&mut report.0, cluster.status.as_ref(), (&target.cluster, &cluster_state));
-    let report = rollout.report(report, failures.non_blocking.is_some());
-    let (mut status, health) = bucket::report(report, cluster, (&target.cluster, &cluster_state));
+    let (mut status, health) = report(target, &cluster_state, &plan, failures.blocking.as_ref());
+    moves::fill(&mut status, cluster.status.as_ref(), &target.cluster, &cluster_state);
+    let (status, health) = rollout.report(status, health, failures.non_blocking.is_some());
+    let (mut status, health) =
+        bucket::report(status, health, cluster, &target.cluster, &cluster_state);
     console::report(&mut status, cluster, &target.cluster, cluster_state.observed.at);
-    let report = (status, client_hold::explain(health, &target.cluster, &cluster_state));
-    finish(context, cluster, &target.cluster, report, failures).await
+    let health = client_hold::explain(health, &target.cluster, &cluster_state);
+    finish(context, cluster, &target.cluster, status, health, failures).await
 }
 
 /// Lets drains proceed between the attempts of a restart that a failure holds up.
@@ -228,7 +232,8 @@ async fn finish(
     context: &Context,
     cluster: &KafkaCluster,
     validated: &Target,
-    (mut status, mut health): (KafkaClusterStatus, Health),
+    mut status: KafkaClusterStatus,
+    mut health: Health,
     failures: StepFailures,
 ) -> Result<Next, Error> {
     let key = key_of(cluster);

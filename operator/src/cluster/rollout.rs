@@ -72,7 +72,8 @@ impl Rollout {
     /// Fails if the state cannot be persisted.
     pub(super) async fn advance(
         &mut self,
-        (context, raw): (&Context, &KafkaCluster),
+        context: &Context,
+        raw: &KafkaCluster,
         target: &DesiredState,
         state: &ClusterState,
     ) -> kube::Result<ControlFlow<()>> {
@@ -88,15 +89,15 @@ impl Rollout {
         if machine::is_probe_due(&next, &facts) {
             let admin = context.admins.get(&key_of(raw));
             let round =
-                Box::pin(probe::run((&*context.io, &admin), (cluster, state), &next, &facts)).await;
+                Box::pin(probe::run(&*context.io, &admin, cluster, state, &next, &facts)).await;
             facts.now = context.io.now().as_second();
             machine::probed(&mut next, &facts, &round);
-            return_leadership(&admin, (cluster, state), &next).await;
+            return_leadership(&admin, cluster, state, &next).await;
             // A restart must not rely on ISRs from before the probe.
             is_stale = next.attempt.as_ref().is_some_and(|it| it.subjects().is_empty());
         }
         if self.record.as_ref() != Some(&next) || store::is_orphan(cluster, &state.observed) {
-            is_stale |= !self.persist((context, raw), cluster, next).await?;
+            is_stale |= !self.persist(context, raw, cluster, next).await?;
         }
         let starts_over = is_stale || self.directive() != directive;
         Ok(if starts_over { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
@@ -109,7 +110,8 @@ impl Rollout {
     /// Fails if the state cannot be persisted.
     pub(super) async fn prepare(
         &mut self,
-        (context, raw): (&Context, &KafkaCluster),
+        context: &Context,
+        raw: &KafkaCluster,
         cluster: &Target,
         plan: &ClusterPlan,
     ) -> kube::Result<ControlFlow<()>> {
@@ -122,7 +124,7 @@ impl Rollout {
             restarted.contains(&id) || reconfigures && cluster.gate.admits(id)
         });
         let is_stored = self.record.as_ref() == Some(&next)
-            || self.persist((context, raw), cluster, next).await?;
+            || self.persist(context, raw, cluster, next).await?;
         Ok(if is_stored { ControlFlow::Continue(()) } else { ControlFlow::Break(()) })
     }
 
@@ -130,7 +132,8 @@ impl Rollout {
     /// the `Stalled` condition of a failed step.
     pub(super) fn report(
         &self,
-        (mut status, mut health): (KafkaClusterStatus, Health),
+        mut status: KafkaClusterStatus,
+        mut health: Health,
         has_failed_step: bool,
     ) -> (KafkaClusterStatus, Health) {
         if let Some(cause) = &self.unavailable {
@@ -150,7 +153,8 @@ impl Rollout {
     /// Returns false if the stored record has changed since it was read.
     async fn persist(
         &mut self,
-        (context, raw): (&Context, &KafkaCluster),
+        context: &Context,
+        raw: &KafkaCluster,
         cluster: &Target,
         next: Record,
     ) -> kube::Result<bool> {
@@ -169,7 +173,7 @@ impl Rollout {
             // Events about the same objects would be merged, and lose all notes but the first.
             let mut related = stored.object_ref(&());
             related.resource_version = stored.resource_version();
-            context.events.publish_about(raw, Some(related), (type_, reason), &note).await;
+            context.events.publish_about(raw, Some(related), type_, reason, &note).await;
         }
         (self.record, self.version) = (Some(next), stored.resource_version());
         Ok(true)
@@ -187,11 +191,7 @@ pub(super) async fn discard_probe_topic(admin: &Admin, state: &mut ClusterState)
 }
 
 /// Lets a restarted canary lead its partitions again, so that it soaks under client traffic.
-async fn return_leadership(
-    admin: &Admin,
-    (cluster, state): (&Target, &ClusterState),
-    record: &Record,
-) {
+async fn return_leadership(admin: &Admin, cluster: &Target, state: &ClusterState, record: &Record) {
     let (Some(attempt), Some(live)) = (&record.attempt, &state.live) else { return };
     let Some(canary) = attempt.report.canary.filter(|id| !cluster.demoted.contains(id)) else {
         return;

@@ -47,8 +47,10 @@ where
 pub(crate) async fn annotate_pod(
     client: &Client,
     namespace: &str,
-    (pod, uid): (&str, &str),
-    (name, value): (&str, &str),
+    pod: &str,
+    uid: &str,
+    name: &str,
+    value: &str,
 ) -> kube::Result<()> {
     let api: Api<Pod> = Api::namespaced(client.clone(), namespace);
     merge_patch(&api, pod, Some(uid), json!({"metadata": {"annotations": {name: value}}})).await
@@ -63,7 +65,7 @@ pub(crate) async fn restart_pod(
     uid: &str,
 ) -> kube::Result<()> {
     let api: Api<Pod> = Api::namespaced(client.clone(), namespace);
-    delete(&api, pod, (uid, None), PropagationPolicy::Background).await
+    delete(&api, pod, uid, None, PropagationPolicy::Background).await
 }
 
 /// Whether a patch with a UID failed because the object was deleted or recreated. UIDs are
@@ -143,7 +145,8 @@ pub(crate) async fn would_change(
 pub(crate) async fn delete<K>(
     api: &Api<K>,
     name: &str,
-    (uid, version): (&str, Option<&str>),
+    uid: &str,
+    version: Option<&str>,
     propagation: PropagationPolicy,
 ) -> kube::Result<()>
 where

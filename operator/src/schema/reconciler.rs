@@ -161,7 +161,7 @@ impl SchemaReconciler {
             }
             Err(SchemaFailure::Blocked(health)) => Some(health),
             Err(SchemaFailure::Outage(cause)) => {
-                status::during_outage(schema, &before, (&cause, self.record_outage(&cause)))
+                status::during_outage(schema, &before, &cause, self.record_outage(&cause))
             }
             Err(SchemaFailure::Kube(error)) => return Err(error.into()),
         };

@@ -29,7 +29,8 @@ pub(super) fn registered(status: &KafkaSchemaStatus) -> Health {
 pub(super) fn during_outage(
     schema: &KafkaSchema,
     before: &KafkaSchemaStatus,
-    (cause, duration): (&str, Duration),
+    cause: &str,
+    duration: Duration,
 ) -> Option<Health> {
     let health = Health::reconciling(Reason::WaitingForRegistry, cause);
     let was_in_sync = before.observed_generation == schema.metadata.generation

@@ -39,7 +39,8 @@ const NAMED_MAX: usize = 256;
 pub(crate) async fn run(
     client: Client,
     namespaces: &[Option<String>],
-    (tenants, writer): (Arc<Tenants>, Writer<KafkaTenant>),
+    tenants: Arc<Tenants>,
+    writer: Writer<KafkaTenant>,
     stop: impl Future<Output = ()>,
 ) -> Result<(), watcher::Error> {
     let scopes = namespaces.iter().map(|scope| (scope.clone(), ready(()).boxed())).collect();
@@ -96,8 +97,10 @@ async fn write_statuses(
         if let Some(cluster) = cluster {
             let enforced = enforced.clone().unwrap_or_default();
             warnings.extend(enforcement::warnings(
-                (&**tenant, all.as_slice()),
-                (&key, cluster),
+                tenant,
+                all.as_slice(),
+                &key,
+                cluster,
                 &enforced,
             ));
         }

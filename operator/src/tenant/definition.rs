@@ -12,7 +12,8 @@ pub(crate) const NAME_PREFIX: &str = "namespace/";
 
 /// `declared` has the topic and the namespace of each KafkaTopic.
 pub(crate) fn desired(
-    (namespace, grant): (&str, &Grant),
+    namespace: &str,
+    grant: &Grant,
     cluster: &ClusterView,
     declared: &BTreeSet<(String, String)>,
 ) -> Tenant {
@@ -99,7 +100,7 @@ mod tests {
         let (mut grant, mut cluster) = (Grant::new(tenant("a", &spec), "shop"), resource());
         grant.withhold(PrefixScope::Topics, "dev-shop.", String::new());
         cluster.spec.node_pools[0].replicas = 2;
-        let found = desired(("shop", &grant), &cluster.into(), &BTreeSet::new());
+        let found = desired("shop", &grant, &cluster.into(), &BTreeSet::new());
         found.validate().unwrap();
         assert_eq!(found.topic_prefixes, ["mm2-offset-syncs.shop.", "shop."]);
         assert_eq!(found.policy.brokers, Some(vec![0, 1]));
@@ -116,7 +117,7 @@ mod tests {
             let grant = Grant::new(tenant("a", &json!({"allowTopicAdmin": is_admin})), "shop");
             let declared = BTreeSet::from([("shop.a".to_owned(), owner.to_owned())]);
             assert_eq!(
-                desired(("shop", &grant), &resource().into(), &declared).policy.delegated,
+                desired("shop", &grant, &resource().into(), &declared).policy.delegated,
                 expected
             );
         }

@@ -34,8 +34,10 @@ pub(crate) fn expects_enforcement(cluster: &ClusterView) -> bool {
 
 /// `all` are the KafkaTenants of all clusters.
 pub(super) fn warnings(
-    (tenant, all): (&KafkaTenant, &[Arc<KafkaTenant>]),
-    (key, cluster): (&ClusterKey, &ClusterView),
+    tenant: &KafkaTenant,
+    all: &[Arc<KafkaTenant>],
+    key: &ClusterKey,
+    cluster: &ClusterView,
     found: &Enforcement,
 ) -> Vec<Warning> {
     let spec = &tenant.spec;
@@ -107,11 +109,8 @@ mod tests {
             let (all, mut cluster) = ([tenant("a", &spec)], resource());
             cluster.spec.extensions = Some(Extensions::Enabled);
             cluster.status = from_value(json!({"extensions": level})).unwrap();
-            let found = warnings(
-                (&*all[0], all.as_slice()),
-                (&key(), &cluster.into()),
-                &Enforcement::default(),
-            );
+            let found =
+                warnings(&all[0], all.as_slice(), &key(), &cluster.into(), &Enforcement::default());
             assert_eq!(found.first().map(|it| it.reason), expected, "{spec}");
         }
     }

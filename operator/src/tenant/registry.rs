@@ -291,7 +291,8 @@ impl Tenants {
         &self,
         client: &Client,
         key: &ClusterKey,
-        (users, tenant_users): (&[Arc<KafkaUser>], &[Arc<KafkaUser>]),
+        users: &[Arc<KafkaUser>],
+        tenant_users: &[Arc<KafkaUser>],
         admissions: &mut Admissions,
     ) {
         let mut candidates = Vec::new();
@@ -306,9 +307,9 @@ impl Tenants {
         let can_certify = self.can_get_certificates(client, key, namespaces).await;
         let certified = reserved::certified(tenant_users);
         for (user, namespace) in candidates {
-            let info =
-                (can_certify.get(&namespace).copied(), certified.contains(&*user.user_name()));
-            reserved::check(user, &namespace, info, admissions);
+            let is_open = can_certify.get(&namespace).copied();
+            let is_certified = certified.contains(&*user.user_name());
+            reserved::check(user, &namespace, is_open, is_certified, admissions);
         }
     }
 

@@ -53,7 +53,8 @@ pub(super) fn certified(tenant_users: &[Arc<KafkaUser>]) -> BTreeSet<String> {
 pub(super) fn check(
     user: &KafkaUser,
     namespace: &str,
-    (is_open, is_certified): (Option<bool>, bool),
+    is_open: Option<bool>,
+    is_certified: bool,
     admissions: &mut Admissions,
 ) {
     let (uid, is_new) = (user.uid().unwrap_or_default(), !had_access(user));
@@ -124,7 +125,7 @@ mod tests {
         }]});
         let (new, working) = (json!({}), json!({"secretName": "app"}));
         // Rejected, never touched, warned, waiting.
-        for (status, certificate_state, expected) in [
+        for (status, (is_open, is_certified), expected) in [
             (&new, (Some(true), false), [true, true, false, false]),
             (&new, (Some(false), false), [false; 4]),
             (&new, (Some(false), true), [true, true, false, false]),
@@ -138,7 +139,8 @@ mod tests {
             check(
                 &user("kafka", "api.partner.com", status),
                 "api",
-                certificate_state,
+                is_open,
+                is_certified,
                 &mut admissions,
             );
             let found = [
@@ -147,7 +149,7 @@ mod tests {
                 admissions.warnings.contains_key("1"),
                 admissions.unknown.contains("1"),
             ];
-            assert_eq!(found, expected, "{status} {certificate_state:?}");
+            assert_eq!(found, expected, "{status} {is_open:?} {is_certified}");
         }
         assert!(is_name_rejected(&user("kafka", "api.x", &stalled)));
         assert!(!is_name_rejected(&user("kafka", "api.x", &new)));

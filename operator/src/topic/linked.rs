@@ -15,7 +15,8 @@ pub(super) const CHANGE_COPIED: &str = "kafka.barnabas.dev/change-copied-configs
 /// Stalls a spec that omits or changes a copied config, or the partition count of a read-only copy.
 pub(super) fn conflict(
     topic: &Topic,
-    (state, configs): (&TopicState, &Configs),
+    state: &TopicState,
+    configs: &Configs,
     linked: &LinkedTopic,
 ) -> Option<TopicStep> {
     let (link, is_read_only) = (&linked.link, linked.access != TopicAccess::Released);

@@ -227,7 +227,7 @@ fn change(
         );
     }
     let link = observed.linked.get(&topic.name);
-    if let Some(step) = link.and_then(|it| linked::conflict(topic, (state, configs), it)) {
+    if let Some(step) = link.and_then(|it| linked::conflict(topic, state, configs, it)) {
         return step;
     }
     let current = state.count();

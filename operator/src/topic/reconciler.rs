@@ -124,11 +124,11 @@ impl Reconciler for TopicReconciler {
                     self.key.cluster, self.key.namespace
                 ),
             );
-            self.report_without_kafka(topics, (&health, &admissions), true).await?;
+            self.report_without_kafka(topics, &health, &admissions, true).await?;
             return Ok(Vec::new());
         }
         if !self.context.cluster_serves(&self.key) {
-            self.report_without_kafka(topics, (&self.waiting(), &admissions), false).await?;
+            self.report_without_kafka(topics, &self.waiting(), &admissions, false).await?;
             return Ok(Vec::new());
         }
         // Wait for the TLS config: nodes with TLS close plaintext connections.
@@ -326,7 +326,7 @@ impl TopicReconciler {
             self.report_changes(&owned, &steps).await;
         } else {
             let planned = steps.clone();
-            let changed = self.change(&owned, &mut observed, (steps, requests));
+            let changed = self.change(&owned, &mut observed, steps, requests);
             steps = join(changed, self.report_changes(&owned, &planned)).await.0?;
             steps.extend(blocked);
         }
@@ -354,7 +354,8 @@ impl TopicReconciler {
         &self,
         owned: &[&Topic],
         observed: &mut ObservedTopics,
-        (before, requests): (BTreeMap<String, TopicStep>, plan::Requests),
+        before: BTreeMap<String, TopicStep>,
+        requests: plan::Requests,
     ) -> Result<BTreeMap<String, TopicStep>, kafka::Error> {
         let rejections = apply(&self.admin, requests).await?;
         let names: Vec<String> = owned.iter().map(|topic| topic.name.clone()).collect();
@@ -468,9 +469,9 @@ impl TopicReconciler {
             topics.iter().cloned().partition(|topic| self.was_in_sync(topic));
         if outage_duration >= UNOBSERVED_MAX {
             let health = self.waiting().unobserved_for(outage_duration);
-            self.report_without_kafka(&was_in_sync, (&health, admissions), false).await?;
+            self.report_without_kafka(&was_in_sync, &health, admissions, false).await?;
         }
-        self.report_without_kafka(&others, (&self.waiting(), admissions), false).await
+        self.report_without_kafka(&others, &self.waiting(), admissions, false).await
     }
 
     /// Whether the topic matched its current spec when last observed.
@@ -488,7 +489,8 @@ impl TopicReconciler {
     async fn report_without_kafka(
         &mut self,
         topics: &[Topic],
-        (health, admissions): (&Health, &Admissions),
+        health: &Health,
+        admissions: &Admissions,
         release: bool,
     ) -> Result<(), ReconcileError> {
         let now = Timestamp::now();

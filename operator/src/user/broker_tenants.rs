@@ -29,8 +29,6 @@ const USAGE_EVERY: Duration = Duration::from_secs(30);
 const MEASURED: [Limit; 4] =
     [Limit::StoredBytes, Limit::Groups, Limit::TransactionalIds, Limit::Schemas];
 
-type Scope<'a> = (&'a ClusterKey, &'a WorkerContext<KafkaUser>);
-
 /// What the user worker knows about a cluster's tenants. The maps are by namespace.
 #[derive(Default)]
 pub(super) struct BrokerTenants {
@@ -58,12 +56,12 @@ impl BrokerTenants {
     /// Removes a grant whose enforcement matters but is unknown, so that its users keep their ACLs.
     pub(super) async fn sync(
         &mut self,
-        scope: Scope<'_>,
+        key: &ClusterKey,
+        context: &WorkerContext<KafkaUser>,
         admin: &Admin,
         grants: &mut Grants,
         full: bool,
     ) {
-        let (key, context) = scope;
         let Some(cluster) = context.cluster(key).filter(|it| it.requested_extensions().is_some())
         else {
             *self = Self::default();
@@ -76,7 +74,8 @@ impl BrokerTenants {
         let mut all = grants.clone();
         let mut is_known = context.cluster_serves(key) && context.trust(key).is_ok();
         if is_known
-            && let Err(error) = Box::pin(self.converge(scope, (&cluster, admin), &mut all)).await
+            && let Err(error) =
+                Box::pin(self.converge(key, context, &cluster, admin, &mut all)).await
         {
             if !self.is_pending {
                 let (cluster, namespace) = (&key.cluster, &key.namespace);
@@ -85,7 +84,7 @@ impl BrokerTenants {
             is_known = false;
         }
         self.is_pending = !is_known;
-        let wanted = wanted(scope, &cluster, &all);
+        let wanted = wanted(key, context, &cluster, &all);
         let is_raising = self.unraised_since.is_some_and(|it| it.elapsed() < RAISE_GRACE);
         grants.retain(|namespace, grant| {
             let Some((grant, tenant)) = grant.as_mut().zip(wanted.get(namespace)) else {
@@ -111,11 +110,12 @@ impl BrokerTenants {
     /// Reads and writes the tenants, and adds the other known namespaces to `grants`.
     async fn converge(
         &mut self,
-        scope: Scope<'_>,
-        (cluster, admin): (&ClusterView, &Admin),
+        key: &ClusterKey,
+        context: &WorkerContext<KafkaUser>,
+        cluster: &ClusterView,
+        admin: &Admin,
         grants: &mut Grants,
     ) -> Result<(), Error> {
-        let (key, context) = scope;
         let is_enabled = cluster.requested_extensions() == Some(Extensions::Enabled);
         if !admin.has_extensions().await? {
             let since = self.unraised_since.unwrap_or_else(Instant::now);
@@ -135,8 +135,10 @@ impl BrokerTenants {
                 targets.insert(namespace.clone(), None);
             }
         }
-        targets.extend(wanted(scope, cluster, grants).into_iter().map(|(of, it)| (of, Some(it))));
-        Box::pin(self.keep_relied_on(scope, admin, grants, &mut targets)).await?;
+        targets.extend(
+            wanted(key, context, cluster, grants).into_iter().map(|(of, it)| (of, Some(it))),
+        );
+        Box::pin(self.keep_relied_on(key, context, admin, grants, &mut targets)).await?;
         targets.retain(|namespace, target| target.as_ref() != self.stored.get(namespace));
         self.write(admin, targets).await
     }
@@ -144,7 +146,8 @@ impl BrokerTenants {
     /// Keeps `targets` from releasing topics for which an ACL has yet to be revoked.
     async fn keep_relied_on(
         &mut self,
-        scope: Scope<'_>,
+        key: &ClusterKey,
+        context: &WorkerContext<KafkaUser>,
         admin: &Admin,
         grants: &Grants,
         targets: &mut BTreeMap<String, Option<Tenant>>,
@@ -158,7 +161,7 @@ impl BrokerTenants {
                 continue;
             }
             if acls.is_none() {
-                acls = Some(topic_admins(scope, admin).await?);
+                acls = Some(topic_admins(key, context, admin).await?);
             }
             let grant = grants.get(namespace).cloned().flatten().map(|mut grant| {
                 grant.is_enforced = target.is_some();
@@ -250,7 +253,8 @@ impl BrokerTenants {
 
 /// The tenants that `grants` call for, by namespace.
 fn wanted(
-    (key, context): Scope<'_>,
+    key: &ClusterKey,
+    context: &WorkerContext<KafkaUser>,
     cluster: &ClusterView,
     grants: &Grants,
 ) -> BTreeMap<String, Tenant> {
@@ -259,17 +263,15 @@ fn wanted(
     }
     let declared = context.tenants.declared_topics(key, grants);
     let all = grants.iter().filter_map(|(namespace, grant)| {
-        Some((
-            namespace.clone(),
-            desired((namespace.as_str(), grant.as_ref()?), cluster, &declared),
-        ))
+        Some((namespace.clone(), desired(namespace.as_str(), grant.as_ref()?, cluster, &declared)))
     });
     all.collect()
 }
 
 /// The principal and topic of each ACL that allows administration, except the cluster owner's.
 async fn topic_admins(
-    (key, context): Scope<'_>,
+    key: &ClusterKey,
+    context: &WorkerContext<KafkaUser>,
     admin: &Admin,
 ) -> Result<Vec<(String, String)>, Error> {
     let acls = match admin.acls(None).await {

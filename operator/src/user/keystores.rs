@@ -30,14 +30,14 @@ pub(super) fn add(
     put(desired, PASSWORD, password.clone().into_bytes());
     let password = sasl::Secret::new(password);
     if let Some(cas) = text(desired, CA_BUNDLE) {
-        let store = match reusable(desired, found, (TRUST_STORE, &[CA_BUNDLE])) {
+        let store = match reusable(desired, found, TRUST_STORE, &[CA_BUNDLE]) {
             Some(store) => store,
             None => trust_store(cas, &password)?,
         };
         put(desired, TRUST_STORE, store);
     }
     if let Some(own) = stored_certificate(desired) {
-        let store = match reusable(desired, found, (KEY_STORE, &[CERTIFICATE, KEY])) {
+        let store = match reusable(desired, found, KEY_STORE, &[CERTIFICATE, KEY]) {
             Some(store) => store,
             None => key_store(&own, &password)?,
         };
@@ -50,7 +50,8 @@ pub(super) fn add(
 fn reusable(
     desired: &Secret,
     found: Option<&Secret>,
-    (store, source_keys): (&str, &[&str]),
+    store: &str,
+    source_keys: &[&str],
 ) -> Option<Vec<u8>> {
     let found = found?;
     let is_same = |key: &&str| text(found, key) == text(desired, key);

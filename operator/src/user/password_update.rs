@@ -35,7 +35,8 @@ type Steps = BTreeMap<String, UserStep>;
 ///
 /// Fails if the API server or the cluster does not respond.
 pub(super) async fn publish_secrets(
-    (client, admin): (&Client, &Admin),
+    client: &Client,
+    admin: &Admin,
     prepared: &PreparedSecrets,
     steps: &mut Steps,
 ) -> Result<(), ReconcileError> {

@@ -194,8 +194,8 @@ impl UserReconciler {
     async fn admissions(&mut self, batch: &[Arc<KafkaUser>], full: bool) -> Admissions {
         let tenant_users = self.context.cross_namespace(&self.key, batch.iter());
         let mut grants = self.context.grants(&self.key, &tenant_users).await;
-        let scope = (&self.key, &*self.context);
-        Box::pin(self.broker_tenants.sync(scope, &self.admin, &mut grants, full)).await;
+        let (key, context) = (&self.key, &*self.context);
+        Box::pin(self.broker_tenants.sync(key, context, &self.admin, &mut grants, full)).await;
         let state =
             |user: &KafkaUser| tenancy::state(user, self.had_access(user), self.last_status(user));
         let unclaimed = |_: &Grant| Amounts::default();
@@ -205,8 +205,8 @@ impl UserReconciler {
             UsageKind::Users,
             std::mem::take(&mut admissions.used),
         );
-        let (client, all) = (&self.context.client, (batch, tenant_users.as_slice()));
-        self.context.tenants.reserve_names(client, &self.key, all, &mut admissions).await;
+        let (client, tenants) = (&self.context.client, &self.context.tenants);
+        tenants.reserve_names(client, &self.key, batch, &tenant_users, &mut admissions).await;
         admissions
     }
 

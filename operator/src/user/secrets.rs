@@ -178,7 +178,8 @@ impl Secrets {
     /// Fails if the API server is unavailable.
     pub(super) async fn prepare(
         &self,
-        (client, cluster_info): (&Client, ClusterInfo<'_>),
+        client: &Client,
+        cluster_info: ClusterInfo<'_>,
         users: &[&User],
         observed: &ObservedUsers,
         full: bool,
@@ -195,8 +196,10 @@ impl Secrets {
             all.map(|(_, iterations)| *iterations).collect()
         };
         let reads = self.due(users, observed, full, config_hash).into_iter().map(|user| {
-            let input = (user, config_hash(user), in_kafka(user));
-            async move { Ok::<_, Error>((user, prepare(client, cluster_info, input).await?)) }
+            let (hash, in_kafka) = (config_hash(user), in_kafka(user));
+            async move {
+                Ok::<_, Error>((user, prepare(client, cluster_info, user, hash, in_kafka).await?))
+            }
         });
         let read: Vec<_> = futures::stream::iter(reads.collect::<Vec<_>>())
             .buffer_unordered(REQUESTS)
@@ -283,7 +286,9 @@ pub(super) async fn valid_passwords(client: &Client, user: &User) -> Option<Vec<
 async fn prepare(
     client: &Client,
     cluster_info: ClusterInfo<'_>,
-    (user, config_hash, in_kafka): (&User, u64, Vec<i32>),
+    user: &User,
+    config_hash: u64,
+    in_kafka: Vec<i32>,
 ) -> kube::Result<Result<PreparedSecret, UserStep>> {
     let resource = &*user.resource;
     let access = match access(
@@ -307,7 +312,7 @@ async fn prepare(
     }
     let now = Timestamp::now().as_second();
     let (credential, rotation_state) =
-        match resolve_credential(&api, cluster_info.trust, (user, now), found.as_ref()).await? {
+        match resolve_credential(&api, cluster_info.trust, user, now, found.as_ref()).await? {
             Ok(resolved) => resolved,
             Err(step) => return Ok(Err(step)),
         };
@@ -339,7 +344,8 @@ async fn prepare(
 async fn resolve_credential(
     api: &Api<Secret>,
     trust: &ClusterTrust,
-    (user, now): (&User, i64),
+    user: &User,
+    now: i64,
     found: Option<&Secret>,
 ) -> kube::Result<Result<(Credential, Option<RotationState>), UserStep>> {
     let authentication = &user.resource.spec.authentication;
@@ -353,7 +359,7 @@ async fn resolve_credential(
         };
         let new = Password::new(chosen, &rand::random());
         let rotation = authentication.rotation.as_ref();
-        return Ok(Ok(reuse_or_rotate(rotation, mechanism, (found, new), now)));
+        return Ok(Ok(reuse_or_rotate(rotation, mechanism, found, new, now)));
     }
     match authentication.type_ {
         AuthenticationType::Tls => {}
@@ -406,7 +412,8 @@ fn is_added(credential: &Credential, found: Option<&Secret>) -> bool {
 fn reuse_or_rotate(
     rotation: Option<&Rotation>,
     mechanism: ScramMechanism,
-    (found, new): (Option<&Secret>, Password),
+    found: Option<&Secret>,
+    new: Password,
     now: i64,
 ) -> (Credential, Option<RotationState>) {
     let stored = found.and_then(RotationState::stored);
@@ -578,7 +585,7 @@ mod tests {
             ClientConnection { bootstrap, ca_bundle, is_public: false, ..Default::default() };
         let next = |found: Option<&Secret>, chosen: Option<&str>| {
             let new = Password::new(chosen.map(sasl::Secret::new), &rand::random());
-            let (credential, _) = reuse_or_rotate(None, ScramMechanism::Sha512, (found, new), 0);
+            let (credential, _) = reuse_or_rotate(None, ScramMechanism::Sha512, found, new, 0);
             secret(&user, &access, &credential)
         };
         let chosen = next(None, Some("mine"));
@@ -608,9 +615,9 @@ mod tests {
         let mut in_kafka = BTreeMap::from([(ScramMechanism::Sha512, last)]);
         // Each time, the operator crashes after updating Kafka and before writing the Secret.
         for _ in 0..3 {
-            let new = (Some(&found), Password::new(None, &rand::random()));
+            let new = Password::new(None, &rand::random());
             let (credential, rotation_state) =
-                reuse_or_rotate(rotation, ScramMechanism::Sha512, new, NOW);
+                reuse_or_rotate(rotation, ScramMechanism::Sha512, Some(&found), new, NOW);
             let iterations: Vec<i32> = in_kafka.values().copied().collect();
             let credential = make_distinct(credential, Some(&found), &iterations);
             assert!(is_added(&credential, Some(&found)), "can be set in Kafka first");

@@ -16,7 +16,8 @@ use crate::tenant::{Admissions, Warning, warn};
 pub(super) fn status(
     user: &User,
     step: &UserStep,
-    (open, expires): (Option<&str>, Option<Timestamp>),
+    open: Option<&str>,
+    expires: Option<Timestamp>,
     now: Timestamp,
 ) -> KafkaUserStatus {
     let health = match step {
@@ -103,7 +104,7 @@ mod tests {
                 .map(|topic| json!({"topics": [topic], "operations": ["Read"]}))
                 .collect();
             let user = validate(&resource(&json!({}), &json!({"acls": acls})));
-            let status = status(&user, &UserStep::Nothing, (open, None), Timestamp::UNIX_EPOCH);
+            let status = status(&user, &UserStep::Nothing, open, None, Timestamp::UNIX_EPOCH);
             let ready = &status.conditions[0];
             assert_eq!(ready.status, "True");
             assert_eq!(status.secret_name.as_deref(), Some("app"));

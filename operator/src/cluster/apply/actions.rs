@@ -45,18 +45,18 @@ pub(crate) async fn apply(
         }
         KubeAction::DropClaim { name, uid, version, pod } => {
             let api: Api<PersistentVolumeClaim> = Api::namespaced(client.clone(), namespace);
-            delete(&api, name, (uid, Some(version)), PropagationPolicy::Background).await?;
+            delete(&api, name, uid, Some(version), PropagationPolicy::Background).await?;
             if let Some((pod, uid)) = pod {
                 restart_pod(client, namespace, pod, uid).await?;
             }
         }
         KubeAction::DeleteEmptyClaim { name, uid } => {
             let api: Api<PersistentVolumeClaim> = Api::namespaced(client.clone(), namespace);
-            delete(&api, name, (uid, None), PropagationPolicy::Background).await?;
+            delete(&api, name, uid, None, PropagationPolicy::Background).await?;
         }
         KubeAction::DropPool { name, uid } => {
             let api: Api<StatefulSet> = Api::namespaced(client.clone(), namespace);
-            delete(&api, name, (uid, None), PropagationPolicy::Background).await?;
+            delete(&api, name, uid, None, PropagationPolicy::Background).await?;
             let api: Api<ConfigMap> = Api::namespaced(client.clone(), namespace);
             match api.delete(name, &DeleteParams::default()).await {
                 Err(Error::Api(status)) if status.code == 404 => {}
@@ -65,15 +65,15 @@ pub(crate) async fn apply(
         }
         KubeAction::DropPolicy { name, uid } => {
             let api: Api<NetworkPolicy> = Api::namespaced(client.clone(), namespace);
-            delete(&api, name, (uid, None), PropagationPolicy::Background).await?;
+            delete(&api, name, uid, None, PropagationPolicy::Background).await?;
         }
         KubeAction::DeleteExternalObject { api, name, uid } => {
-            delete(&dynamic(api), name, (uid, None), PropagationPolicy::Background).await?;
+            delete(&dynamic(api), name, uid, None, PropagationPolicy::Background).await?;
         }
         KubeAction::Replace { name, uid, successor } => {
             dry_run_replacement(client, namespace, successor).await?;
             let api: Api<StatefulSet> = Api::namespaced(client.clone(), namespace);
-            delete(&api, name, (uid, None), PropagationPolicy::Orphan).await?;
+            delete(&api, name, uid, None, PropagationPolicy::Orphan).await?;
         }
         KubeAction::KeepRestarted { name, at } => {
             keep_restarted(client, namespace, name, at).await?;
@@ -81,10 +81,10 @@ pub(crate) async fn apply(
         KubeAction::Restart { pod, uid, .. } => restart_pod(client, namespace, pod, uid).await?,
         KubeAction::SetRack { pod, uid, rack } => {
             let rack = if rack.is_empty() { NO_RACK } else { rack };
-            annotate_pod(client, namespace, (pod, uid), (RACK, rack)).await?;
+            annotate_pod(client, namespace, pod, uid, RACK, rack).await?;
         }
         KubeAction::SetAddresses { pod, uid, addresses } => {
-            annotate_pod(client, namespace, (pod, uid), (ADVERTISED, addresses)).await?;
+            annotate_pod(client, namespace, pod, uid, ADVERTISED, addresses).await?;
         }
     }
     Ok(())

@@ -75,6 +75,15 @@ pub(crate) struct Expiry {
     unrelated_ca: Option<String>,
 }
 
+/// What the nodes need in their Secret, besides what the spec requests.
+pub(crate) struct NodeNeeds {
+    pub progress: MigrationState,
+    /// Hosts that external clients connect to.
+    pub external: BTreeSet<String>,
+    /// Whether a node may still read old console entries.
+    pub keeps_old: bool,
+}
+
 /// The reason of an Event, and its note.
 type Notice = (&'static str, String);
 
@@ -102,9 +111,8 @@ struct CertificateCheck {
 
 impl Certificates {
     /// Issues and renews a cluster's certificates and updates the operator's client TLS settings.
-    /// `nodes` includes the hosts that external clients use, and whether a node may still read old
-    /// console entries. An inner `Err` blocks the whole cluster; `Some` conflict affects only a
-    /// listener or the console.
+    /// An inner `Err` blocks the whole cluster; `Some` conflict affects only a listener or the
+    /// console.
     ///
     /// # Errors
     ///
@@ -113,10 +121,11 @@ impl Certificates {
         &self,
         client: &Client,
         connections: &Connections,
-        nodes: (&Spec, MigrationState, BTreeSet<String>, bool),
+        spec: &Spec,
+        nodes: NodeNeeds,
         now: i64,
     ) -> Result<Result<Option<Conflict>, Conflict>, Error> {
-        match self.renew(client, connections, nodes, now).await {
+        match self.renew(client, connections, spec, nodes, now).await {
             // No nodes will start in a terminating namespace.
             Err(Error::Kube(error)) if is_namespace_terminating(&error) => Ok(Ok(None)),
             Err(Error::Kube(kube::Error::Api(response))) if is_final(response.code) => {
@@ -130,7 +139,8 @@ impl Certificates {
         &self,
         client: &Client,
         connections: &Connections,
-        (cluster, progress, external, keeps_old): (&Spec, MigrationState, BTreeSet<String>, bool),
+        cluster: &Spec,
+        NodeNeeds { progress, external, keeps_old }: NodeNeeds,
         now: i64,
     ) -> Result<Result<Option<Conflict>, Conflict>, Error> {
         let key =
@@ -151,22 +161,16 @@ impl Certificates {
         };
         let (custom, unusable) = load_user_provided(client, cluster, now).await?;
         let unusable = parent.err().or(unusable);
-        let (leaf, listener_data) = match reconcile_node_secret(
-            client,
-            cluster,
-            (&trust, &custom),
-            (&external, keeps_old),
-            now,
-        )
-        .await?
-        {
+        let issued =
+            reconcile_node_secret(client, cluster, &trust, &custom, &external, keeps_old, now);
+        let (leaf, listener_data) = match issued.await? {
             Ok(issued) => issued,
             Err(conflict) => return Ok(Err(conflict)),
         };
         let missing = find_missing(cluster, &custom, &listener_data);
         let unusable = missing.first().cloned().or(unusable);
         trust.listeners = custom_certificates::ca_bundle(&listener_data);
-        let mut expires = Expiry::new(cluster, (&leaf, &listener_data), &trust, now);
+        let mut expires = Expiry::new(cluster, &leaf, &listener_data, &trust, now);
         expires.unrelated_ca = custom.unrelated_ca_warning();
         let tls =
             progress.uses_tls.then(|| identity(cluster, &trust.nodes, &leaf, now)).transpose();
@@ -255,7 +259,8 @@ impl Expiry {
     /// Collects expiry times from the node certificate, the listener certificates and the CAs.
     fn new(
         cluster: &Spec,
-        (leaf, listener_data): (&Identity, &SecretData),
+        leaf: &Identity,
+        listener_data: &SecretData,
         trust: &ClusterTrust,
         now: i64,
     ) -> Self {
@@ -368,8 +373,7 @@ async fn reconcile_cas(
         None
     };
     let node_data = node_data.unwrap_or_default();
-    let stored = (&entries, annotation.as_deref(), &node_data);
-    let renewed = match renewed(cluster, stored, parent, now) {
+    let renewed = match renewed(cluster, &entries, annotation.as_deref(), &node_data, parent, now) {
         Ok(renewed) => renewed,
         Err(error) => return Ok(Err(corrupt(&name, &error))),
     };
@@ -384,7 +388,7 @@ async fn reconcile_cas(
             (CLIENTS_CHAIN, clients.chains()),
         ];
         let entries = entries.into_iter().filter(|(_, text)| !text.is_empty()).collect();
-        write(client, (metadata, is_new), (entries, replacement)).await?;
+        write(client, metadata, is_new, entries, replacement).await?;
         let replacement = replacement.map(|it| it.to_string());
         tracing::info!(cluster = cluster.name, replacement, "updated the cluster CAs");
     }
@@ -404,7 +408,9 @@ struct RenewedCas {
 /// issued by it.
 fn renewed(
     cluster: &Spec,
-    (entries, annotation, node_data): (&SecretData, Option<&str>, &SecretData),
+    entries: &SecretData,
+    annotation: Option<&str>,
+    node_data: &SecretData,
     parent: &Result<Option<ParentCa>, Conflict>,
     now: i64,
 ) -> Result<RenewedCas, pki::Error> {
@@ -504,8 +510,10 @@ fn ok_or_record<T>(custom: Result<T, Conflict>, first: &mut Option<Conflict>) ->
 async fn reconcile_node_secret(
     client: &Client,
     cluster: &Spec,
-    (trust, custom): (&ClusterTrust, &CustomTls),
-    (external, keeps_old): (&BTreeSet<String>, bool),
+    trust: &ClusterTrust,
+    custom: &CustomTls,
+    external: &BTreeSet<String>,
+    keeps_old: bool,
     now: i64,
 ) -> Result<Result<(Identity, SecretData), Conflict>, Error> {
     let name = cluster.tls_secret();
@@ -545,7 +553,7 @@ async fn reconcile_node_secret(
             && desired.iter().all(|(key, text)| found.get(*key) == Some(text))
     });
     if !is_written {
-        write(client, (metadata(cluster, &name, None), found.is_none()), (desired, None)).await?;
+        write(client, metadata(cluster, &name, None), found.is_none(), desired, None).await?;
     }
     Ok(Ok((leaf, listener_data)))
 }
@@ -714,8 +722,8 @@ mod tests {
         let cluster = cluster(|_| {});
         // One map serves as both Secrets.
         let check = |stored: &SecretData, annotation: &str, day: i64| {
-            let stored = (stored, Some(annotation), stored);
-            renewed(&cluster, stored, &Ok(None), START + day * DAY).unwrap()
+            renewed(&cluster, stored, Some(annotation), stored, &Ok(None), START + day * DAY)
+                .unwrap()
         };
         let store = |all: &RenewedCas, leaf: &Identity| -> SecretData {
             let entries = [

@@ -115,7 +115,13 @@ impl Io for Network {
         self.admin()
     }
 
-    fn usage(&self, _: &UsageCache, _: (&ClusterKey, &Arc<Admin>), targets: Targets) -> Arc<Usage> {
+    fn usage(
+        &self,
+        _: &UsageCache,
+        _: &ClusterKey,
+        _: &Arc<Admin>,
+        targets: Targets,
+    ) -> Arc<Usage> {
         let brokers = targets.brokers.into_keys().map(|id| (id, BrokerUsage::default()));
         Arc::new(Usage { at: Some(self.now()), brokers: brokers.collect(), ..Usage::default() })
     }

@@ -67,8 +67,9 @@ impl Process {
                 Default::default(),
                 true,
             );
-            let sinks = (Events::new(network.kubernetes(), "model"), Metrics::new().unwrap());
-            Context::new(Arc::new(network.clone()), connections, fixtures::defaults(), sinks)
+            let (io, events) =
+                (Arc::new(network.clone()), Events::new(network.kubernetes(), "model"));
+            Context::new(io, connections, fixtures::defaults(), events, Metrics::new().unwrap())
         });
         Self { context: Arc::new(context), connections, runtime, watched: None, version: 0 }
     }

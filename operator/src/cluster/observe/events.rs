@@ -84,7 +84,7 @@ pub(crate) async fn claim_errors(
     claims: &BTreeMap<String, PersistentVolumeClaim>,
 ) -> kube::Result<BTreeMap<String, String>> {
     let waiting = claims.iter().filter(|(_, claim)| never_bound(claim)).map(|(name, _)| name);
-    errors((client, namespace), ("PersistentVolumeClaim", waiting.collect()), latest_failure).await
+    errors(client, namespace, "PersistentVolumeClaim", waiting.collect(), latest_failure).await
 }
 
 /// Returns the latest warning about each pod that is slow to create its broker container.
@@ -103,12 +103,14 @@ pub(super) async fn pod_errors(
             .filter(|it| it.type_.as_deref() == Some("Warning"))?
             .message
     };
-    errors((client, namespace), ("Pod", waiting.collect()), latest).await
+    errors(client, namespace, "Pod", waiting.collect(), latest).await
 }
 
 async fn errors(
-    (client, namespace): (&Client, &str),
-    (kind, names): (&str, Vec<&String>),
+    client: &Client,
+    namespace: &str,
+    kind: &str,
+    names: Vec<&String>,
     select: fn(Vec<Event>) -> Option<String>,
 ) -> kube::Result<BTreeMap<String, String>> {
     let api: Api<Event> = Api::namespaced(client.clone(), namespace);

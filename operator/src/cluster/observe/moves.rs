@@ -23,7 +23,8 @@ const FAILURE_AGE_MAX: SignedDuration = SignedDuration::from_secs(10);
 /// Fills in [`ClusterState::moves`]. A failure blocks only the moves.
 pub(crate) async fn load(
     context: &Context,
-    (resource, cluster): (&KafkaCluster, &Target),
+    resource: &KafkaCluster,
+    cluster: &Target,
     state: &mut ClusterState,
 ) {
     let Some(live) = state.live.as_ref().filter(|it| it.quorum.leader.is_some()) else { return };

@@ -32,7 +32,7 @@ pub(super) async fn rejected(
         if pods.any(|pod| runs_current_template(pod, observed)) {
             continue;
         }
-        let Some(error) = dry_run(api, (set, pod), &spec.template).await? else { continue };
+        let Some(error) = dry_run(api, set, pod, &spec.template).await? else { continue };
         // A policy may reject any pod that the operator creates itself.
         let control = PodTemplateSpec {
             metadata: Some(pod.metadata.clone()),
@@ -43,7 +43,7 @@ pub(super) async fn rejected(
             }),
         };
         if FOR_ANY_CREATOR.iter().any(|it| error.contains(it))
-            || dry_run(api, (set, pod), &control).await?.is_none()
+            || dry_run(api, set, pod, &control).await?.is_none()
         {
             rejections.insert(name.clone(), error);
         }
@@ -54,7 +54,8 @@ pub(super) async fn rejected(
 /// Returns the error for a pod from `template` in place of `predecessor`.
 async fn dry_run(
     api: &Api<Pod>,
-    (set, predecessor): (&StatefulSet, &Pod),
+    set: &StatefulSet,
+    predecessor: &Pod,
     template: &PodTemplateSpec,
 ) -> kube::Result<Option<String>> {
     let ObjectMeta { labels, annotations, .. } = template.metadata.clone().unwrap_or_default();

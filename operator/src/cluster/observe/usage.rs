@@ -36,7 +36,7 @@ pub(crate) fn snapshot(
         generation: resource.metadata.generation,
         idle_interval: if expands { AUTO_EXPAND_INTERVAL } else { IDLE_INTERVAL },
     };
-    let usage = context.io.usage(cache, (&key, &context.admins.get(&key)), targets);
+    let usage = context.io.usage(cache, &key, &context.admins.get(&key), targets);
     if state.live.iter().flat_map(|live| &live.partitions).any(|it| !it.adding.is_empty()) {
         cache.boost(&key);
     }

@@ -201,7 +201,7 @@ pub(super) fn advertised(
         };
         is_complete &= listener.is_none() || dynamic.is_some() && earlier.is_none();
         let address = dynamic.unwrap_or_else(|| {
-            let (host, port) = listeners::address(cluster, (&name, port), (&node_id, &pod));
+            let (host, port) = listeners::address(cluster, &name, port, &node_id, &pod);
             format!("{host}:{port}")
         });
         all.push(format!("{name}://{address}"));

@@ -26,7 +26,7 @@ pub(crate) fn steps(cluster: &Spec, observed: &Observed) -> Vec<PlanStep> {
     });
     let claims = observed.claims.iter().filter_map(|(name, claim)| {
         let pool = cluster.pools.iter().find(|pool| pool.node_of_claim(name).is_some())?;
-        let patch = metadata_patch(cluster, (pool, claim), observed)?;
+        let patch = metadata_patch(cluster, pool, claim, observed)?;
         Some(KubeAction::patch(claim, "metadata", json!({"metadata": patch})))
     });
     sets.chain(claims).map(PlanStep::Kubernetes).collect()
@@ -41,7 +41,8 @@ fn deletes_claims(set: &StatefulSet) -> bool {
 
 fn metadata_patch(
     cluster: &Spec,
-    (pool, claim): (&Pool, &PersistentVolumeClaim),
+    pool: &Pool,
+    claim: &PersistentVolumeClaim,
     observed: &Observed,
 ) -> Option<Value> {
     let mut patch = Value::Null;

@@ -55,7 +55,7 @@ pub(crate) async fn check(
     {
         ImageFeature::Console
     } else {
-        return discard((context, raw), spec, observed).await.map(|()| None);
+        return discard(context, raw, spec, observed).await.map(|()| None);
     };
     // The pod is not watched.
     context.cache.invalidate(&key_of(raw));
@@ -68,14 +68,15 @@ pub(crate) async fn check(
 ///
 /// Fails if an API request fails.
 pub(crate) async fn discard(
-    (context, raw): (&Context, &KafkaCluster),
+    context: &Context,
+    raw: &KafkaCluster,
     spec: &Spec,
     observed: &Observed,
 ) -> kube::Result<()> {
     if pod(spec, observed).is_some() {
         context.cache.invalidate(&key_of(raw));
     }
-    remove(&context.client, spec, observed, (&api::<Pod>(), &pod_name(spec))).await
+    remove(&context.client, spec, observed, &api::<Pod>(), &pod_name(spec)).await
 }
 
 /// The status lags behind a raise, so the brokers are asked too.
@@ -139,7 +140,7 @@ pub(super) async fn resolve(
             }
         }
         CheckStep::Delete(pod) => {
-            remove(client, spec, observed, (&pod.api, &pod.name)).await?;
+            remove(client, spec, observed, &pod.api, &pod.name).await?;
             cause = overdue(spec, observed, "deletionTimestamp");
         }
         CheckStep::Conflict(health) => cause = Some(health.message),

@@ -82,8 +82,9 @@ fn serve_objects(
     api.set_hook(move |request| (!request.is_read()).then(|| reply(request)));
     let client = api.client();
     let connections = Arc::new(Connections::new(Box::new(|_| "127.0.0.1:1".to_owned())));
-    let sinks = (Events::new(client.clone(), "test"), Metrics::new().unwrap());
-    let context = Context::new(Arc::new(SystemIo(client)), connections, defaults(), sinks);
+    let (events, metrics) = (Events::new(client.clone(), "test"), Metrics::new().unwrap());
+    let context =
+        Context::new(Arc::new(SystemIo(client)), connections, defaults(), events, metrics);
     (Arc::new(context), api)
 }
 

@@ -297,7 +297,7 @@ pub(crate) fn hosts(cluster: &Spec, listener: &Listener) -> Vec<String> {
     let name = listeners::name_of(listener);
     let host_of = |(id, pool): (i32, &Pool)| {
         let (number, pod) = (id.to_string(), pool.pod(id));
-        listeners::address(cluster, (&name, listener.port), (&number, &pod)).0
+        listeners::address(cluster, &name, listener.port, &number, &pod).0
     };
     let brokers = cluster.nodes().filter(|(_, pool)| pool.broker).map(host_of);
     let bootstrap = format!("{}.{}.svc", cluster.bootstrap_service(), cluster.namespace);

@@ -64,11 +64,7 @@ pub(crate) fn is_in(listener: &Listener, file: &str) -> bool {
 
 /// Returns a node's static host and port for a listener. `id` and `pod` may be variables that the
 /// kubelet expands.
-pub(crate) fn address(
-    cluster: &Spec,
-    (name, port): (&str, i32),
-    (id, pod): (&str, &str),
-) -> (String, i32) {
+pub(crate) fn address(cluster: &Spec, name: &str, port: i32, id: &str, pod: &str) -> (String, i32) {
     let routed = for_clients(cluster, name).filter(|it| it.effective_type() == ListenerType::Sni);
     let external = routed.and_then(|it| advertised_host(it, id).zip(advertised_port(it, None)));
     external.unwrap_or_else(|| (headless_service::host(cluster, pod), port))

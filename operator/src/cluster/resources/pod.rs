@@ -258,8 +258,7 @@ fn arguments(cluster: &Target, pool: &Pool) -> Vec<String> {
         format!("--override=controller.quorum.bootstrap.servers=$({CONTROLLERS})"),
     ];
     let advertised = listeners::of_pool(cluster, pool).into_iter().map(|(name, port)| {
-        let node = ("$(NODE_ID)", "$(POD_NAME)");
-        let (host, port) = listeners::address(cluster, (&name, port), node);
+        let (host, port) = listeners::address(cluster, &name, port, "$(NODE_ID)", "$(POD_NAME)");
         format!("{name}://{host}:{port}")
     });
     let advertised: Vec<String> = advertised.collect();

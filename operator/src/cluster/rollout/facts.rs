@@ -119,7 +119,7 @@ pub(super) fn gather(request: &Request, target: &DesiredState, state: &ClusterSt
         let idle_seconds = cached.get(&pool.pod(id)).map_or(0, |it| it.as_secs() + 1);
         facts.insert(
             id,
-            NodeFacts { idle_seconds, ..node_facts(&gated, state, (node, pool), lagging) },
+            NodeFacts { idle_seconds, ..node_facts(&gated, state, node, pool, lagging) },
         );
     }
     gated.gate = RolloutGate::Open;
@@ -151,7 +151,7 @@ pub(super) fn gather(request: &Request, target: &DesiredState, state: &ClusterSt
         rejection: dynamic_config::rejection(cluster, state)
             .map(|it| (Reason::ConfigRejected, it))
             .or_else(|| Some((Reason::PodRefused, rejected_template(observed)?))),
-        deployed: deployed(&request.revision, (cluster, is_settled), state),
+        deployed: deployed(&request.revision, cluster, is_settled, state),
         is_uniform: cluster.pools.iter().all(runs_settings),
         nodes: facts,
     }
@@ -160,7 +160,8 @@ pub(super) fn gather(request: &Request, target: &DesiredState, state: &ClusterSt
 fn node_facts(
     cluster: &Target,
     state: &ClusterState,
-    (node, pool): (&Node, &Pool),
+    node: &Node,
+    pool: &Pool,
     lagging: usize,
 ) -> NodeFacts {
     let (id, observed, live) = (node.id, &state.observed, state.live.as_ref());
@@ -243,7 +244,8 @@ fn has_fingerprint(cluster: &Target, pool: &Pool, observed: &Observed) -> bool {
 
 fn deployed(
     requested: &Revision,
-    (cluster, is_settled): (&Target, bool),
+    cluster: &Target,
+    is_settled: bool,
     state: &ClusterState,
 ) -> Option<GoodRevision> {
     let template = |pool: &Pool| {

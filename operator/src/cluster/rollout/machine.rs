@@ -93,7 +93,7 @@ pub(super) fn probed(record: &mut Record, facts: &Facts, round: &Round) {
             continue;
         }
         let verdict = verdict(round, *id, &progress.baseline, &subjects);
-        if let Err(failure) = verify::probe(progress, (*id, verdict), facts, is_excused) {
+        if let Err(failure) = verify::probe(progress, *id, verdict, facts, is_excused) {
             return fail(attempt, good, facts, &failure);
         }
         if verdict != Verdict::Passed || !can_pass(progress, node) {
@@ -314,7 +314,7 @@ fn check(attempt: &mut Attempt, good: &GoodRevision, facts: &Facts) -> Result<()
             result => result?,
         }
         if progress.stage == Stage::Updated {
-            verify::health(progress, (*id, node), facts, is_excused)?;
+            verify::health(progress, *id, node, facts, is_excused)?;
         }
     }
     Ok(())

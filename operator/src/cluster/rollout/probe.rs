@@ -44,8 +44,10 @@ type Configs = BTreeMap<String, String>;
 
 /// Probes the ready brokers concurrently.
 pub(super) async fn run(
-    (io, admin): (&dyn Io, &Admin),
-    (cluster, state): (&Target, &ClusterState),
+    io: &dyn Io,
+    admin: &Admin,
+    cluster: &Target,
+    state: &ClusterState,
     record: &Record,
     facts: &Facts,
 ) -> Round {
@@ -72,8 +74,8 @@ pub(super) async fn run(
         let partition = (0..).zip(&hosts).find(|(_, host)| *host == id).map(|(index, _)| index);
         let partition = partition.filter(|_| created == Some(Ok(())));
         let config = if subjects.contains(id) { candidate } else { good };
-        let records = (partition, batch_bytes(good).min(batch_bytes(candidate)));
-        probes.push(probe((io, admin), *address, records, (&cluster.listeners, config)));
+        let bytes = batch_bytes(good).min(batch_bytes(candidate));
+        probes.push(probe(io, admin, *address, partition, bytes, &cluster.listeners, config));
     }
     let results = join_all(probes).await;
     if uses_topic {
@@ -115,10 +117,13 @@ async fn create_topic(admin: &Admin, hosts: &[i32]) -> Result<(), String> {
 /// Probes one broker. A check that fails quickly is repeated once, so that a single error does not
 /// enter the baseline.
 async fn probe(
-    (io, admin): (&dyn Io, &Admin),
+    io: &dyn Io,
+    admin: &Admin,
     address: SocketAddr,
-    (partition, bytes): (Option<i32>, usize),
-    (listeners, config): (&[Listener], &Configs),
+    partition: Option<i32>,
+    bytes: usize,
+    listeners: &[Listener],
+    config: &Configs,
 ) -> Probe {
     let (broker, started) = (admin.for_broker(address), Instant::now());
     let result =

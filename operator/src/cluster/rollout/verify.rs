@@ -47,7 +47,8 @@ pub(super) fn starts(progress: &Progress, node: &NodeFacts) -> Result<(), Failur
 /// while something other than the update could be the cause.
 pub(super) fn health(
     progress: &mut Progress,
-    (id, node): (i32, &NodeFacts),
+    id: i32,
+    node: &NodeFacts,
     facts: &Facts,
     is_excused: bool,
 ) -> Result<(), Failure> {
@@ -102,7 +103,8 @@ pub(super) fn health(
 /// Records the verdict of a probe. Fails once probes have failed for long enough.
 pub(super) fn probe(
     progress: &mut Progress,
-    (id, verdict): (i32, Verdict<'_>),
+    id: i32,
+    verdict: Verdict<'_>,
     facts: &Facts,
     is_excused: bool,
 ) -> Result<(), Failure> {

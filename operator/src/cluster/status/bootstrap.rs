@@ -23,7 +23,7 @@ pub(crate) fn bootstrap(
     observed: &Observed,
 ) -> Option<String> {
     let brokers = || cluster.nodes().filter(|(_, pool)| pool.broker);
-    if !brokers().any(|broker| listens(listener, broker, observed)) {
+    if !brokers().any(|(id, pool)| listens(listener, id, pool, observed)) {
         return None;
     }
     external(cluster, listener, observed).or_else(|| {
@@ -66,11 +66,11 @@ fn is_served(cluster: &Target, endpoint: Endpoint<'_>, observed: &Observed) -> b
     // The Service comes first. Either of two routes is enough.
     matches!(exists.as_slice(), [true] | [true, true, ..] | [true, _, true])
         && !is_pending(cluster, endpoint, observed)
-        && endpoint.broker.is_none_or(|broker| listens(endpoint.listener, broker, observed))
+        && endpoint.broker.is_none_or(|(id, pool)| listens(endpoint.listener, id, pool, observed))
 }
 
 /// Whether a broker's pod has the listener. A missing pod is about to be created with it.
-fn listens(listener: &Listener, (id, pool): (i32, &Pool), observed: &Observed) -> bool {
+fn listens(listener: &Listener, id: i32, pool: &Pool, observed: &Observed) -> bool {
     let config = observed.pods.get(&pool.pod(id)).and_then(|pod| pod.annotations().get(CONFIG));
     config.is_none_or(|file| listeners::is_in(listener, file))
 }

@@ -23,9 +23,11 @@ use crate::tenant::warn;
 
 /// Completes a status. What the nodes do not report now is kept from the status of `raw`.
 pub(crate) fn report(
-    (mut status, mut health): (KafkaClusterStatus, Health),
+    mut status: KafkaClusterStatus,
+    mut health: Health,
     raw: &KafkaCluster,
-    (cluster, state): (&Target, &ClusterState),
+    cluster: &Target,
+    state: &ClusterState,
 ) -> (KafkaClusterStatus, Health) {
     if state.holds.has(Held::Bucket) {
         status.tiered_storage = Some(TieredStorageStatus::default());

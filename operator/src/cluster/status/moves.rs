@@ -21,7 +21,8 @@ const TRAFFIC_NOISE: u32 = 20;
 pub(crate) fn fill(
     status: &mut KafkaClusterStatus,
     before: Option<&KafkaClusterStatus>,
-    (cluster, state): (&Target, &ClusterState),
+    cluster: &Target,
+    state: &ClusterState,
 ) {
     let moves = before.and_then(|it| it.moves.as_ref());
     let view = MoveView::new(cluster, state).filter(|it| it.moves.requirements.is_some());

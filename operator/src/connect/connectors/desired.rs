@@ -108,7 +108,8 @@ impl Desired {
     pub(super) fn template(
         &self,
         mut config: Config,
-        (class, tasks): (&str, i32),
+        class: &str,
+        tasks: i32,
         runtime: &Runtime,
     ) -> Result<Template, Problem> {
         let owner = format!("{}{}", owner_prefix(runtime), self.owner);
@@ -143,7 +144,7 @@ pub(super) fn of_connector(connector: &KafkaConnector, runtime: &Runtime) -> Des
     desired.config = user_config(&spec.config, |_| None).and_then(|mut config| {
         let class = find_class(&spec.class, runtime)?;
         add_defaults(&mut config, &desired.name, class, runtime);
-        desired.template(config, (&spec.class, spec.tasks), runtime)
+        desired.template(config, &spec.class, spec.tasks, runtime)
     });
     desired
 }
@@ -152,7 +153,8 @@ pub(super) fn of_connector(connector: &KafkaConnector, runtime: &Runtime) -> Des
 pub(super) fn keep_group(
     desired: &Desired,
     config: Config,
-    (live, runtime): (&Connector, &Runtime),
+    live: &Connector,
+    runtime: &Runtime,
 ) -> Result<Config, Problem> {
     let is_adoption = desired.may_adopt && live.type_ == "sink" && !live.config.contains_key(OWNER);
     let current = live.config.get(GROUP_ID).cloned();

@@ -24,7 +24,8 @@ const START_DELAY_MAX: SignedDuration = SignedDuration::from_mins(1);
 
 /// The health of a mirror that must be stopped.
 pub(super) fn check(
-    (status, generation): (&KafkaMirrorStatus, Option<i64>),
+    status: &KafkaMirrorStatus,
+    generation: Option<i64>,
     sample: Option<&SourceLag>,
     target_id: Option<&str>,
 ) -> Option<Health> {
@@ -75,12 +76,22 @@ pub(super) fn may_measure_early(
     scope.allows(|_| was_measured(mirror, status))
 }
 
+/// A mirror's connector as the workers have it.
+#[derive(Clone, Copy)]
+pub(super) struct LiveConnector {
+    pub state: State,
+    /// Whether the mirror now selects other topics.
+    pub is_outdated: bool,
+}
+
 /// Keeps a connector from starting before the source is measured, because its first commit would
-/// hide a gap. Also reports a source that no longer responds. `live` is the connector's state.
-/// If its topic selection `is_outdated`, the new one waits too, so that its topics exist first.
+/// hide a gap. Also reports a source that no longer responds. A new topic selection waits too, so
+/// that its topics exist first.
 pub(super) fn await_measurement(
-    (desired, live, is_outdated): (&mut Desired, Option<State>, bool),
-    (mirror, status): (&KafkaMirror, &KafkaMirrorStatus),
+    desired: &mut Desired,
+    live: Option<LiveConnector>,
+    mirror: &KafkaMirror,
+    status: &KafkaMirrorStatus,
     sample: Option<&SourceLag>,
     scope: &AccessScope,
     now: Timestamp,
@@ -93,7 +104,8 @@ pub(super) fn await_measurement(
     let is_lost = sample.is_none()
         && was_measured(mirror, status)
         && !accepts(mirror, Reason::SourceUnreachable);
-    let idle = match live {
+    let is_outdated = live.is_some_and(|it| it.is_outdated);
+    let idle = match live.map(|it| it.state) {
         None | Some(State::Stopped) => Some(TargetState::Stopped),
         Some(State::Paused) => Some(TargetState::Paused),
         Some(_) => None,
@@ -163,19 +175,19 @@ mod tests {
             KafkaMirrorStatus { source_cluster_id: Some("old".into()), ..Default::default() };
         let sample = |id: &str| SourceLag { cluster_id: Some(id.into()), ..SourceLag::default() };
         let overrun = SourceLag { overrun: Some(("t".into(), 0)), ..sample("old") };
-        assert_eq!(check((&known, Some(1)), Some(&sample("old")), Some("target")), None);
-        assert_eq!(check((&Default::default(), Some(1)), Some(&SourceLag::default()), None), None);
+        assert_eq!(check(&known, Some(1), Some(&sample("old")), Some("target")), None);
+        assert_eq!(check(&Default::default(), Some(1), Some(&SourceLag::default()), None), None);
         for (sample, reason) in [
             (sample("target"), Reason::SourceIsTarget),
             (sample("new"), Reason::SourceChanged),
             (overrun, Reason::OffsetsOutOfRange),
         ] {
-            let health = check((&known, Some(1)), Some(&sample), Some("target")).unwrap();
+            let health = check(&known, Some(1), Some(&sample), Some("target")).unwrap();
             assert_eq!(health.stalled, Some(reason));
             let conditions = health.conditions(&[], Some(1), Timestamp::UNIX_EPOCH);
             let stalled = KafkaMirrorStatus { conditions, ..known.clone() };
-            assert_eq!(check((&stalled, Some(1)), None, None), Some(health));
-            assert_eq!(check((&stalled, Some(2)), None, None), None);
+            assert_eq!(check(&stalled, Some(1), None, None), Some(health));
+            assert_eq!(check(&stalled, Some(2), None, None), None);
         }
     }
 }

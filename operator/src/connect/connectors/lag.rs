@@ -112,7 +112,8 @@ fn with_timeout((name, sample): Sample) -> BoxFuture<'static, (String, Option<So
 /// Measures a sink's consumer group. The operator is a super user, so the group and the topics are
 /// checked against the grant first.
 pub(super) fn of_sink(
-    (name, live): (&str, &Connector),
+    name: &str,
+    live: &Connector,
     client: &Arc<LagClient>,
     runtime: &Runtime,
 ) -> Option<Sample> {
@@ -141,7 +142,8 @@ pub(super) fn of_sink(
 /// resource what the operator can reach.
 pub(super) fn of_mirror(
     mirror: &KafkaMirror,
-    (target, known_id): (MirrorTarget, Option<String>),
+    target: MirrorTarget,
+    known_id: Option<String>,
     copied: CopiedTopics,
     worker: &ConnectClient,
     values: &Values,

@@ -67,12 +67,11 @@ pub(super) fn connectors(mirror: &KafkaMirror, runtime: &Runtime) -> Vec<Desired
     let desired = |name| Desired { state: spec.state, ..Desired::new(mirror, name) };
     let mut source =
         Desired { without_tasks: Some(WITHOUT_TASKS), ..desired(mirror.source_connector()) };
-    let class = (SOURCE_CLASS, settings.tasks.unwrap_or(TASKS));
     let mut defaults = pairs(&SOURCE_DEFAULTS);
     // Excludes all other configs: a single one that the target rejects fails the topic's creation.
     defaults.insert(EXCLUDE.to_owned(), format!(r"(?!({})\z).*", PORTABLE.map(regex).join("|")));
-    let configs = (defaults, &settings.source_config);
-    source.config = template(mirror, &source, class, configs, runtime);
+    let (tasks, overrides) = (settings.tasks.unwrap_or(TASKS), &settings.source_config);
+    source.config = template(mirror, &source, SOURCE_CLASS, tasks, defaults, overrides, runtime);
     let groups = spec.group_filter(&runtime.storage);
     if groups.include.is_empty() {
         return vec![source];
@@ -80,8 +79,9 @@ pub(super) fn connectors(mirror: &KafkaMirror, runtime: &Runtime) -> Vec<Desired
     let mut checkpoint = desired(mirror.checkpoint_connector());
     let mut defaults = pairs(&CHECKPOINT_DEFAULTS);
     defaults.extend(filter_configs("groups", &groups));
-    let configs = (defaults, &settings.checkpoint_config);
-    checkpoint.config = template(mirror, &checkpoint, (CHECKPOINT_CLASS, 1), configs, runtime);
+    let overrides = &settings.checkpoint_config;
+    checkpoint.config =
+        template(mirror, &checkpoint, CHECKPOINT_CLASS, 1, defaults, overrides, runtime);
     vec![source, checkpoint]
 }
 
@@ -145,14 +145,16 @@ fn alias(mirror: &KafkaMirror, runtime: &Runtime) -> String {
 fn template(
     mirror: &KafkaMirror,
     desired: &Desired,
-    class: (&str, i32),
-    (mut config, overrides): (Config, &ConnectConfig),
+    class: &str,
+    tasks: i32,
+    mut config: Config,
+    overrides: &ConnectConfig,
     runtime: &Runtime,
 ) -> Result<Template, Problem> {
     config.extend(pairs(&DEFAULTS));
     config.extend(user_config(overrides, managed_by)?);
     check_address(&mirror.spec.source.bootstrap_servers, runtime)?;
-    find_class(class.0, runtime)?;
+    find_class(class, runtime)?;
     config.extend(filter_configs("topics", &mirror.spec.topic_filter(&runtime.storage)));
     config.extend(pairs(&[
         ("source.cluster.alias", &alias(mirror, runtime)),
@@ -165,7 +167,7 @@ fn template(
     config.extend(source.map(|(name, value)| (format!("source.cluster.{name}"), value)));
     let target = runtime.client.keys().filter(|name| !is_registry(name));
     config.extend(target.map(|it| (format!("target.cluster.{it}"), format!("${{cluster:{it}}}"))));
-    desired.template(config, class, runtime)
+    desired.template(config, class, tasks, runtime)
 }
 
 fn managed_by(name: &str) -> Option<&'static str> {

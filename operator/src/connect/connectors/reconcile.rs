@@ -147,7 +147,7 @@ impl<'a> Connectors<'a> {
         let session =
             &mut *Self::load(&mut self.session, context, &self.names, runtime, now).await?;
         let wanted = all_desired(&connectors, &mirrors).flat_map(Desired::references).collect();
-        session.sync.read(client, (&wanted, runtime), now).await;
+        session.sync.read(client, &wanted, runtime, now).await;
         drop(wanted);
         session.sync.write(client, now).await?;
         let listing = worker.connectors().await.map_err(|error| {
@@ -159,18 +159,17 @@ impl<'a> Connectors<'a> {
         if session.jobs.configs().any(|config| !session.sync.is_visible(config)) {
             session.sync.probe(client, &runtime.workers, now).await;
         }
-        let view = (&listing, runtime);
         let names = all_desired(&connectors, &mirrors).map(|it| it.name.as_str()).collect();
-        session.begin(&names, view, now);
+        session.begin(&names, &listing, runtime, now);
         drop(names);
         let sources = mirrors.iter().map(|(mirror, _)| mirror.source_connector());
         self.sampler.track(sources, |name| listing.contains_key(name));
         self.sampler.start(now, |sampler| {
-            let pass = Pass { context, view, sampler, now };
-            pass.samples((&connectors, &mirrors), &self.mirrors, session, worker)
+            let pass = Pass { context, listing: &listing, runtime, sampler, now };
+            pass.samples(&connectors, &mirrors, &self.mirrors, session, worker)
         });
 
-        let pass = Pass { context, view, sampler: &self.sampler, now };
+        let pass = Pass { context, listing: &listing, runtime, sampler: &self.sampler, now };
         pass.await_measurements(&mut mirrors, &self.mirrors);
         pass.run(session, &connectors, &mut self.connectors).await;
         pass.run(session, &mirrors, &mut self.mirrors).await;
@@ -210,12 +209,14 @@ impl<'a> Connectors<'a> {
     /// Stops the mirrors that [`guard::check`] rejects.
     fn guard(&mut self, mirrors: &mut Requests<KafkaMirror>, runtime: &Runtime) {
         for (mirror, connectors) in mirrors {
-            let status = (&self.mirrors.of(mirror), mirror.metadata.generation);
-            if status.0.observed_generation != status.1 {
+            let (status, generation) = (self.mirrors.of(mirror), mirror.metadata.generation);
+            if status.observed_generation != generation {
                 self.sampler.forget(mirror.source_connector());
             }
             let sample = self.sampler.last(&mirror.source_connector());
-            let Some(health) = guard::check(status, sample, runtime.cluster_id.as_deref()) else {
+            let Some(health) =
+                guard::check(&status, generation, sample, runtime.cluster_id.as_deref())
+            else {
                 continue;
             };
             for desired in connectors {
@@ -267,7 +268,7 @@ impl<'a> Connectors<'a> {
             // A measurement from before the outage may belong to an earlier spec.
             self.sampler.forget(mirror.source_connector());
             // Another reason would release a mirror that the guard has stopped.
-            let held = guard::check((&status, generation), None, None);
+            let held = guard::check(&status, generation, None, None);
             let health = held.as_ref().unwrap_or(health);
             if !is_brief || status.observed_generation != generation {
                 self.mirrors.write_unobserved(self.context, mirror, health, now).await;
@@ -279,7 +280,8 @@ impl<'a> Connectors<'a> {
 /// Plans and reports the resources of one kind.
 struct Pass<'a> {
     context: &'a Context,
-    view: (&'a Listing, &'a Runtime),
+    listing: &'a Listing,
+    runtime: &'a Runtime,
     sampler: &'a LagSampler,
     now: Timestamp,
 }
@@ -289,17 +291,19 @@ impl Pass<'_> {
     /// workers can reach it too, or if [`guard::may_measure_early`] allows it.
     fn samples(
         &self,
-        (connectors, mirrors): (&Requests<KafkaConnector>, &Requests<KafkaMirror>),
+        connectors: &Requests<KafkaConnector>,
+        mirrors: &Requests<KafkaMirror>,
         statuses: &Statuses<KafkaMirror>,
         session: &Session,
         worker: &ConnectClient,
     ) -> Vec<Sample> {
-        let ((listing, runtime), connections) = (self.view, &self.context.connections);
+        let (listing, runtime, connections) =
+            (self.listing, self.runtime, &self.context.connections);
         let client = Arc::new(connections.lag(&runtime.cluster));
         let names: BTreeSet<&String> =
             connectors.iter().flat_map(|it| &it.1).map(|it| &it.name).collect();
         let live = listing.iter().filter(|(name, _)| names.contains(name));
-        let sinks = live.filter_map(|(name, live)| lag::of_sink((name, live), &client, runtime));
+        let sinks = live.filter_map(|(name, live)| lag::of_sink(name, live, &client, runtime));
         let of_mirrors = mirrors.iter().map(|(mirror, desired)| {
             let (name, status) = (mirror.source_connector(), statuses.of(mirror));
             let is_early = guard::may_measure_early(mirror, &status, &runtime.scope)
@@ -318,8 +322,15 @@ impl Pass<'_> {
                     && status.source_address.is_none()
                     && listing.get(&name).is_some_and(|live| !live.tasks.is_empty());
                 let copied = self.sampler.copied.get(&name).cloned().unwrap_or_default();
-                let target = (target, status.source_cluster_id);
-                lag::of_mirror(mirror, target, copied, worker, &session.sync.values, runtime)
+                lag::of_mirror(
+                    mirror,
+                    target,
+                    status.source_cluster_id,
+                    copied,
+                    worker,
+                    &session.sync.values,
+                    runtime,
+                )
             });
             sample.flatten().unwrap_or_else(|| (name, Box::pin(std::future::ready(None))))
         });
@@ -331,18 +342,26 @@ impl Pass<'_> {
         mirrors: &mut Requests<KafkaMirror>,
         statuses: &Statuses<KafkaMirror>,
     ) {
-        let (listing, runtime) = self.view;
+        let Self { listing, runtime, .. } = *self;
         for (mirror, connectors) in mirrors {
             let mirror: &KafkaMirror = mirror;
             let (status, sample) =
                 (statuses.of(mirror), self.sampler.last(&mirror.source_connector()));
             for desired in connectors {
                 desired.unready = findings::stall(mirror, &status, sample);
-                let (live, scope) = (listing.get(&desired.name), &runtime.scope);
-                let is_outdated =
-                    live.is_some_and(|it| mirror::has_other_topics(mirror, &it.config, runtime));
-                let connector = (desired, live.map(|it| it.status.state), is_outdated);
-                guard::await_measurement(connector, (mirror, &status), sample, scope, self.now);
+                let live = listing.get(&desired.name).map(|it| guard::LiveConnector {
+                    state: it.status.state,
+                    is_outdated: mirror::has_other_topics(mirror, &it.config, runtime),
+                });
+                guard::await_measurement(
+                    desired,
+                    live,
+                    mirror,
+                    &status,
+                    sample,
+                    &runtime.scope,
+                    self.now,
+                );
             }
         }
     }
@@ -358,7 +377,9 @@ impl Pass<'_> {
             let mut reports = Vec::new();
             for desired in connectors {
                 let before = before.next().unwrap_or_default();
-                reports.extend(session.reconcile((desired, &before), self.view, self.now));
+                let report =
+                    session.reconcile(desired, &before, self.listing, self.runtime, self.now);
+                reports.extend(report);
                 if session.was_restarted(&desired.name) {
                     let note = format!("restarted what had failed in connector {}", desired.name);
                     self.context
@@ -369,7 +390,7 @@ impl Pass<'_> {
             }
             if reports.len() == connectors.len() {
                 let lag = connectors.first().and_then(|it| self.sampler.samples.get(&it.name));
-                statuses.write(self.context, resource, (reports, lag.cloned()), self.now).await;
+                statuses.write(self.context, resource, reports, lag.cloned(), self.now).await;
             }
         }
     }

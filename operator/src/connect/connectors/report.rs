@@ -82,7 +82,8 @@ impl<K: Member> Statuses<K> {
         &mut self,
         context: &Context,
         resource: &K,
-        (reports, lag): (Vec<Report>, Measured),
+        reports: Vec<Report>,
+        lag: Measured,
         now: Timestamp,
     ) {
         let severity = |it: &&Health| (it.stalled.is_none(), it.ready.0);
@@ -123,7 +124,7 @@ impl<K: Member> Statuses<K> {
                     ConnectorStatus { connector_name, restarts, ..ConnectorStatus::default() };
                 Report { status, health: health.clone() }
             });
-        self.write(context, resource, (reports.collect(), Some(None)), now).await;
+        self.write(context, resource, reports.collect(), Some(None), now).await;
     }
 }
 

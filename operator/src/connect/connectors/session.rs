@@ -47,7 +47,8 @@ impl Session {
     pub(super) fn begin(
         &mut self,
         desired: &BTreeSet<&str>,
-        (listing, runtime): (&Listing, &Runtime),
+        listing: &Listing,
+        runtime: &Runtime,
         now: Timestamp,
     ) {
         self.succeeded = self.jobs.collect(now);
@@ -80,8 +81,10 @@ impl Session {
     /// Plans the steps of a connector. Returns `None` while its Secrets have not been read.
     pub(super) fn reconcile(
         &mut self,
-        (desired, before): (&Desired, &ConnectorStatus),
-        (listing, runtime): (&Listing, &Runtime),
+        desired: &Desired,
+        before: &ConnectorStatus,
+        listing: &Listing,
+        runtime: &Runtime,
         now: Timestamp,
     ) -> Option<Report> {
         let (name, live) = (desired.name.as_str(), listing.get(&desired.name));
@@ -96,7 +99,7 @@ impl Session {
             Err(problem) => Err(problem.clone()),
         };
         let config = match live {
-            Some(live) => config.and_then(|config| keep_group(desired, config, (live, runtime))),
+            Some(live) => config.and_then(|config| keep_group(desired, config, live, runtime)),
             None => config,
         };
         let revoked = live.and_then(|live| revocation(&live.config, runtime));

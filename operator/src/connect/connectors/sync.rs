@@ -67,7 +67,8 @@ impl ValueSync {
     pub(super) async fn read(
         &mut self,
         client: &Client,
-        (wanted, runtime): (&BTreeSet<&Reference>, &Runtime),
+        wanted: &BTreeSet<&Reference>,
+        runtime: &Runtime,
         now: Timestamp,
     ) {
         self.values.restrict(wanted, runtime);
@@ -143,9 +144,9 @@ impl ValueSync {
             if seen_revision(worker).await.is_some_and(|seen| seen.as_bytes() == revision) {
                 return true;
             }
-            let (pod, time) = ((worker.pod.as_str(), worker.pod_uid.as_str()), now.to_string());
+            let (pod, uid, time) = (&worker.pod, &worker.pod_uid, now.to_string());
             // Without the annotation, the kubelet updates the volume within a minute or two.
-            let _ = annotate_pod(client, namespace, pod, (REFRESHED, &time)).await;
+            let _ = annotate_pod(client, namespace, pod, uid, REFRESHED, &time).await;
             false
         });
         if !workers.is_empty() && join_all(checks).await.into_iter().all(|is_current| is_current) {

@@ -105,7 +105,8 @@ pub(super) fn anonymous_properties(
 
 /// The workers' KafkaUser. The user controller checks it against the tenant's rules like any other.
 pub(super) fn user(
-    (connect, names): (&KafkaConnect, &ConnectNames),
+    connect: &KafkaConnect,
+    names: &ConnectNames,
     type_: AuthenticationType,
     storage: &ConnectStorage,
     grant: Option<&Grant>,

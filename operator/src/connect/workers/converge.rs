@@ -61,7 +61,7 @@ pub(super) async fn converge(
         (LOGGING_FILE, properties::logging(connect.spec.log_level.unwrap_or_default())),
         (CLIENT_FILE, java::properties(&properties)),
     ];
-    let revision = write_secrets(context, (&parent, names), files, now).await?;
+    let revision = write_secrets(context, &parent, names, files, now).await?;
     let desired = objects::stateful_set(&parent, &target.pods, &revision, target.found);
     if target.found.and_then(template_fingerprint) != template_fingerprint(&desired) {
         Box::pin(check_stateful_set(context, &target.pods, &desired)).await?;
@@ -123,7 +123,7 @@ async fn client_properties(
             return Err(waiting_for_cluster(key));
         }
     }
-    let user = access::user((connect, names), type_, target.storage, target.grant);
+    let user = access::user(connect, names, type_, target.storage, target.grant);
     let user = parent.ensure(&context.client, user).await?;
     let name = user.name_any();
     let waiting =
@@ -146,14 +146,15 @@ async fn client_properties(
 /// the rest of the spec is rejected.
 pub(super) async fn update_user(
     context: &Context,
-    (connect, names): (&KafkaConnect, &ConnectNames),
+    connect: &KafkaConnect,
+    names: &ConnectNames,
     storage: &ConnectStorage,
     grant: Option<&Grant>,
 ) {
     let (parent, client) = (Parent::from(connect), &context.client);
     let api = Api::<KafkaUser>::namespaced(client.clone(), &names.namespace);
     let Ok(Some(found)) = parent.get(&api, &names.workers()).await else { return };
-    let user = access::user((connect, names), found.spec.authentication.type_, storage, grant);
+    let user = access::user(connect, names, found.spec.authentication.type_, storage, grant);
     if let Err(Health { message, .. }) = parent.ensure(client, user).await {
         tracing::warn!(names.namespace, names.name, error = message, "failed to update the ACLs");
     }
@@ -198,7 +199,8 @@ pub(super) fn waiting_for_cluster(key: &ClusterKey) -> Health {
 /// Returns the revision of the configuration files.
 async fn write_secrets(
     context: &Context,
-    (parent, names): (&Parent, &ConnectNames),
+    parent: &Parent,
+    names: &ConnectNames,
     files: [(&str, String); 3],
     now: Timestamp,
 ) -> Result<String, Health> {
@@ -246,6 +248,6 @@ async fn network_policy(
     // A policy of another owner may have the name.
     let Ok(Some(policy)) = parent.get(&api, &name).await else { return Ok(()) };
     let uid = policy.uid().unwrap_or_default();
-    let deleted = delete(&api, &name, (&uid, None), PropagationPolicy::Background).await;
+    let deleted = delete(&api, &name, &uid, None, PropagationPolicy::Background).await;
     deleted.map_err(|error| failure(&format!("NetworkPolicy {name}"), &error))
 }

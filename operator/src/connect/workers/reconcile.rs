@@ -194,8 +194,14 @@ impl<'a> Workers<'a> {
             (Err(obstacle), Some(found)) => {
                 self.revoke(connect, &found, &scope).await?;
                 if let Some(storage) = storage.as_ref().filter(|_| scope.allows(|_| true)) {
-                    let target = (&**connect, &self.names);
-                    Box::pin(update_user(self.context, target, storage, scope.grant())).await;
+                    Box::pin(update_user(
+                        self.context,
+                        connect,
+                        &self.names,
+                        storage,
+                        scope.grant(),
+                    ))
+                    .await;
                 }
                 (found, Some(obstacle))
             }
@@ -205,9 +211,9 @@ impl<'a> Workers<'a> {
                 return Ok(Outcome { health, status, availability });
             }
         };
-        let (scope, may_roll) = ((scope, storage), obstacle.is_none());
+        let may_roll = obstacle.is_none();
         let mut outcome =
-            Box::pin(self.observe(connect, &stateful_set, scope, may_roll, now)).await?;
+            Box::pin(self.observe(connect, &stateful_set, scope, storage, may_roll, now)).await?;
         if let Some(obstacle) = obstacle {
             if replicas(&stateful_set) == 0 {
                 outcome.health = obstacle;
@@ -282,7 +288,8 @@ impl<'a> Workers<'a> {
         &mut self,
         connect: &Arc<KafkaConnect>,
         stateful_set: &StatefulSet,
-        (scope, storage): (AccessScope, Option<ConnectStorage>),
+        scope: AccessScope,
+        storage: Option<ConnectStorage>,
         may_roll: bool,
         now: Timestamp,
     ) -> Result<Outcome, Health> {
@@ -307,9 +314,9 @@ impl<'a> Workers<'a> {
         if workers.len() < observed.len() {
             redactor = self.redactor(&parent, &properties).await?;
         }
-        let health = status::health(&observed, (wanted, updated), &redactor, now);
+        let health = status::health(&observed, wanted, updated, &redactor, now);
         let classes = self.prober.classes();
-        let status = self.status(connect, (&members, wanted), &classes, storage.clone());
+        let status = self.status(connect, &members, wanted, &classes, storage.clone());
         // Until the StatefulSet controller has seen the template, it would recreate the old pod.
         let seen = stateful_set.status.as_ref().and_then(|status| status.observed_generation);
         if may_roll && seen == stateful_set.metadata.generation {
@@ -337,7 +344,8 @@ impl<'a> Workers<'a> {
     fn status(
         &self,
         connect: &KafkaConnect,
-        (members, wanted): (&[RollMember], usize),
+        members: &[RollMember],
+        wanted: usize,
         classes: &[ConnectorClass],
         storage: Option<ConnectStorage>,
     ) -> KafkaConnectStatus {

@@ -17,7 +17,8 @@ const JOIN_MAX: SignedDuration = SignedDuration::from_mins(2);
 /// The health, given the number of requested and of updated workers.
 pub(super) fn health(
     observed: &[ObservedPod],
-    (replicas, updated): (usize, usize),
+    replicas: usize,
+    updated: usize,
     redactor: &Redactor,
     now: Timestamp,
 ) -> Health {

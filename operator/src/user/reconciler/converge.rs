@@ -65,7 +65,7 @@ impl UserReconciler {
         let observed = observe(&self.admin, &watched).await?;
         let held: BTreeSet<String> = managed.iter().map(|user| user.name.clone()).collect();
         let prepared = match loaded {
-            Ok(()) => self.prepare(&granted, (&observed, admissions), cluster_info, full).await,
+            Ok(()) => self.prepare(&granted, &observed, admissions, cluster_info, full).await,
             Err(error) => Err(ReconcileError::Kube(error)),
         };
         match &prepared {
@@ -94,7 +94,7 @@ impl UserReconciler {
                 _ => {}
             }
         }
-        let reports = self.reports(users, (&steps, &restricted), (&observed, admissions), &cluster);
+        let reports = self.reports(users, &steps, &restricted, &observed, admissions, &cluster);
         self.record_revoked(&reports, observed.acls.is_some());
         Ok(reports)
     }
@@ -110,9 +110,12 @@ impl UserReconciler {
         let user = validate::validate(resource);
         let users = [&user];
         let Ok(observed) = observe(&self.admin, &users).await else { return false };
-        let target = (&context.client, ClusterInfo { cluster: &cluster, trust: &trust });
-        let prepared =
-            self.secrets.prepare(target, &users, &observed, false).await.unwrap_or_default();
+        let info = ClusterInfo { cluster: &cluster, trust: &trust };
+        let prepared = self
+            .secrets
+            .prepare(&context.client, info, &users, &observed, false)
+            .await
+            .unwrap_or_default();
         let Some(Ok(secret)) = prepared.get(&user.name) else { return false };
         matches!(secrets::store(&context.client, secret, true).await, Ok(None))
     }
@@ -133,14 +136,15 @@ impl UserReconciler {
     async fn prepare(
         &mut self,
         users: &[&User],
-        (observed, admissions): (&ObservedUsers, &Admissions),
+        observed: &ObservedUsers,
+        admissions: &Admissions,
         cluster_info: ClusterInfo<'_>,
         full: bool,
     ) -> Result<(Steps, BTreeMap<String, CachedSecret>, Credentials), ReconcileError> {
         let client = &self.context.client;
         let prepared = self
             .secrets
-            .prepare((client, cluster_info), &first_per_resource(users), observed, full)
+            .prepare(client, cluster_info, &first_per_resource(users), observed, full)
             .await?;
         let mut steps = self.plan(users, observed, &prepared, cluster_info.cluster);
         for user in users {
@@ -161,7 +165,7 @@ impl UserReconciler {
             }
         }
         self.ledger.save().await?;
-        publish_secrets((&self.context.client, &self.admin), &prepared, &mut steps).await?;
+        publish_secrets(&self.context.client, &self.admin, &prepared, &mut steps).await?;
         let cached = prepared
             .iter()
             .filter_map(|(name, prepared)| {
@@ -215,8 +219,10 @@ impl UserReconciler {
     fn reports(
         &self,
         users: &[User],
-        (steps, restricted): (&Steps, &BTreeSet<String>),
-        (observed, admissions): (&ObservedUsers, &Admissions),
+        steps: &Steps,
+        restricted: &BTreeSet<String>,
+        observed: &ObservedUsers,
+        admissions: &Admissions,
         cluster: &ClusterView,
     ) -> Vec<UserReport> {
         let now = Timestamp::now();
@@ -241,8 +247,8 @@ impl UserReconciler {
                 );
                 step = UserStep::Wait { reason: Reason::WaitingForCluster, message };
             }
-            let status_inputs = (open, self.secrets.expires(user));
-            let mut report = UserReport::after(user, &step, observed, status_inputs, now);
+            let mut report =
+                UserReport::after(user, &step, observed, open, self.secrets.expires(user), now);
             if report.release
                 && let Some(health) = tenancy::withdrawal(&user.resource, admissions)
             {

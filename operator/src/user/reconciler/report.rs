@@ -33,19 +33,20 @@ impl UserReport {
         Self { user: user.clone(), release: false, released: BTreeSet::new(), status }
     }
 
-    /// The report for a user whose remaining work is `step`. See [`status::status`] for `details`.
+    /// The report for a user whose remaining work is `step`. See [`status::status`] for the rest.
     pub(super) fn after(
         user: &User,
         step: &UserStep,
         observed: &ObservedUsers,
-        details: (Option<&str>, Option<Timestamp>),
+        open: Option<&str>,
+        expires: Option<Timestamp>,
         now: Timestamp,
     ) -> Self {
-        let mut status = status::status(user, step, details, now);
+        let mut status = status::status(user, step, open, expires, now);
         if *step == UserStep::Nothing
             && let Some(obstacle) = plan::obstacle(user, observed)
         {
-            status.conditions = status::status(user, &obstacle, details, now).conditions;
+            status.conditions = status::status(user, &obstacle, open, expires, now).conditions;
         }
         let release = *step == UserStep::Release;
         let released = release.then(|| Entity::User(user.name.clone())).into_iter().collect();

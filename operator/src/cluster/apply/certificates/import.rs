@@ -31,7 +31,7 @@ pub(crate) async fn import_cas(
     {
         let metadata = ca_metadata(client, cluster, found.as_ref()).await?;
         let entries = entries.iter().map(|(key, text)| (key.as_str(), text.clone())).collect();
-        write(client, (metadata, found.is_none()), (entries, None)).await?;
+        write(client, metadata, found.is_none(), entries, None).await?;
         tracing::info!(cluster = cluster.name, "restored the cluster CAs from the backup");
     }
     Ok(found.map(drop))

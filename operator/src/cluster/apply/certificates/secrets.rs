@@ -53,8 +53,10 @@ pub(super) fn lossy_secret_data(secret: Secret) -> SecretData {
 /// Writes a Secret, annotated with the progress of the CA replacement.
 pub(super) async fn write(
     client: &Client,
-    (mut metadata, is_new): (ObjectMeta, bool),
-    (entries, replacement): (BTreeMap<&str, String>, Option<CaRotation>),
+    mut metadata: ObjectMeta,
+    is_new: bool,
+    entries: BTreeMap<&str, String>,
+    replacement: Option<CaRotation>,
 ) -> kube::Result<()> {
     let data =
         entries.into_iter().map(|(key, text)| (key.to_owned(), ByteString(text.into_bytes())));

@@ -41,7 +41,7 @@ fn require(world: &mut World, replicas: Option<usize>, racks: &[&str]) {
 
 fn status(world: &World, before: Option<&KafkaClusterStatus>) -> KafkaClusterStatus {
     let mut status = KafkaClusterStatus::default();
-    fill(&mut status, before, (&world.cluster, &world.state));
+    fill(&mut status, before, &world.cluster, &world.state);
     status
 }
 

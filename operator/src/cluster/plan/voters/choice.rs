@@ -35,7 +35,7 @@ pub(super) fn choose(
     let is_surplus = |it: &Candidate<'_>| cluster.scaling.surplus.contains(&it.id);
     let controllers = cluster.nodes().filter(|(_, pool)| pool.controller);
     let mut candidates: Vec<_> =
-        controllers.map(|node| candidate(node, cluster, observed, live)).collect();
+        controllers.map(|(id, pool)| candidate(id, pool, cluster, observed, live)).collect();
     let is_frozen = candidates.iter().any(|it| is_surplus(it) && it.is_voter);
     if cluster.quorum_formed && !is_frozen {
         candidates.retain(|it| !is_surplus(it));
@@ -71,7 +71,8 @@ fn size(cluster: &Target, candidates: &[Candidate<'_>], is_frozen: bool) -> usiz
 }
 
 fn candidate<'a>(
-    (id, pool): (i32, &'a Pool),
+    id: i32,
+    pool: &'a Pool,
     cluster: &Target,
     observed: &'a Observed,
     live: Option<&'a KafkaState>,

@@ -15,8 +15,9 @@ fn reconcile(raw: &mut KafkaCluster, second: i64, nodes: &[Value]) -> (Value, He
     let mut state = ClusterState::default();
     state.bucket.nodes = (0..).zip(nodes).map(node).collect();
     state.observed.at = Timestamp::from_second(second).unwrap();
-    let ready = (KafkaClusterStatus::default(), Health::ready(Reason::BrokersReady, "ready"));
-    let (status, health) = report(ready, raw, (&cluster(|it| it.clone_from(raw)), &state));
+    let (status, ready) =
+        (KafkaClusterStatus::default(), Health::ready(Reason::BrokersReady, "ready"));
+    let (status, health) = report(status, ready, raw, &cluster(|it| it.clone_from(raw)), &state);
     raw.status = Some(status);
     (json!(raw.status), health)
 }

@@ -38,7 +38,7 @@ fn keeps_login_until_added_listener_is_served() {
 fn confirms_only_type_of_ready_user() {
     use AuthenticationType::{ScramSha512, Tls};
     let names = crate::connect::testing::names();
-    let mut user = user((&connect(&json!({})), &names), ScramSha512, &storage(), None);
+    let mut user = user(&connect(&json!({})), &names, ScramSha512, &storage(), None);
     assert!(!is_in_use(&user, ScramSha512));
     let conditions = Health::ready(Reason::Granted, "").conditions(&[], None, Default::default());
     user.status = serde_json::from_value(json!({"conditions": conditions})).unwrap();

@@ -5,7 +5,7 @@ use super::*;
 fn health_of(status: &Value) -> Health {
     let pod = json!({"metadata": {"name": "cdc-connect-0"}, "status": status});
     let pod = ObservedPod { pod: serde_json::from_value(pod).unwrap(), worker: None, error: None };
-    health(&[pod], (1, 1), &Redactor::new([&b"hunter2"[..]]), Timestamp::UNIX_EPOCH)
+    health(&[pod], 1, 1, &Redactor::new([&b"hunter2"[..]]), Timestamp::UNIX_EPOCH)
 }
 
 fn container(name: &str, state: &Value, last_state: &Value) -> Value {
